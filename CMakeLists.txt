@@ -7,6 +7,8 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# Without this, position-independent code inlines no function that has an external name.
+add_compile_options(-fno-semantic-interposition)
 
 option(KEELSON_WITH_GRPC "Build what links the gRPC library: client, kvctl, tests over the wire" ON)
 option(KEELSON_TESTS "Build the tests" ON)
@@ -50,7 +52,10 @@ if(KEELSON_FUZZ)
 endif()
 
 # All that the tests of a label need, by one name.
-foreach(label fast thread process etcd)
+foreach(label fast thread process etcd outside mutant)
   get_property(labelled GLOBAL PROPERTY KEELSON_TESTS_${label})
-  add_custom_target(${label}_tests DEPENDS ${labelled})
+  add_custom_target(${label}_tests)
+  if(labelled)
+    add_dependencies(${label}_tests ${labelled})
+  endif()
 endforeach()

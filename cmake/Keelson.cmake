@@ -1,4 +1,4 @@
-# Compiler settings and the two functions with which every folder declares what it builds.
+# Compiler settings and the functions with which every folder declares what it builds.
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
@@ -24,7 +24,10 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   find_program(CCACHE ccache)
   if(CCACHE)
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+    # In its depend mode ccache does not run the preprocessor a second time. Huge pages spare the
+    # compiler page faults.
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1
+      GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864 ${CCACHE})
   endif()
 endif()
 
@@ -61,6 +64,7 @@ target_compile_definitions(keelson_asio INTERFACE
   # Else Asio picks malloc or operator new per file, by which standard header came first: their
   # mix in one binary frees what the other allocated.
   ASIO_DISABLE_STD_ALIGNED_ALLOC)
+target_compile_options(keelson_asio INTERFACE -fexceptions)  # also in tests
 target_link_libraries(keelson_asio INTERFACE Threads::Threads)
 
 # RocksDB as Debian ships it (its CMake package asks for more than we need). Shared, so that tests
@@ -78,14 +82,16 @@ set(KEELSON_TSAN_OPTIONS ignore_noninstrumented_modules=1:halt_on_error=1)
 
 # Headers cost the compiler more than our own code: several sources are compiled as one. (CMake's own
 # way has absolute paths in what it makes, so that another clone finds nothing in the cache.)
-set(KEELSON_BATCH 10 CACHE STRING "How many sources are compiled as one")
+set(KEELSON_BATCH 28 CACHE STRING "How many sources are compiled as one, at most")
 
 # keelson_batches(OUT NAME a.cc ...): files that include the sources of the target NAME.
 function(keelson_batches out name)
   set(files)
   set(count 0)
+  list(LENGTH ARGN all)
+  math(EXPR batches "(${all} + ${KEELSON_BATCH} - 1) / ${KEELSON_BATCH}")
   foreach(source ${ARGN})
-    math(EXPR number "${count} / ${KEELSON_BATCH}")
+    math(EXPR number "${count} * ${batches} / ${all}")
     math(EXPR count "${count} + 1")
     set(file ${CMAKE_CURRENT_BINARY_DIR}/${name}_${number}.cc)
     if(NOT file IN_LIST files)
@@ -131,48 +137,10 @@ function(keelson_library name)
   endif()
 endfunction()
 
-# keelson_test(NAME SRCS a_test.cc ... DEPS lib ... [LABELS l ...] [TIMEOUT seconds] [ARGS ...])
-# One GoogleTest binary, one ctest entry. Label "fast" is the default; "process" starts servers,
-# "etcd" compares them with etcd;
-# "thread", besides, is for what has threads of its own: those run under TSan.
-function(keelson_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SRCS;DEPS;LABELS;ARGS" ${ARGN})
-  # Under a sanitizer the release build's tests drive the server (tests/client/CMakeLists.txt).
-  if(KEELSON_SANITIZED AND ("process" IN_LIST ARG_LABELS OR "etcd" IN_LIST ARG_LABELS))
-    return()
-  endif()
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
-  if(KEELSON_SANITIZED)
-    math(EXPR ARG_TIMEOUT "3 * ${ARG_TIMEOUT}")
-  endif()
-  if(NOT ARG_LABELS)
-    set(ARG_LABELS fast)
-  endif()
-  keelson_batches(batches ${name} ${ARG_SRCS})
-  add_executable(${name} ${batches})
-  target_link_libraries(${name} PRIVATE keelson_options ${ARG_DEPS} GTest::gtest GTest::gmock
-                        GTest::gtest_main)
-  add_test(NAME ${name} COMMAND ${name} ${ARG_ARGS} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
-  if("thread" IN_LIST ARG_LABELS)
-    set_tests_properties(${name} PROPERTIES ENVIRONMENT TSAN_OPTIONS=${KEELSON_TSAN_OPTIONS})
-  endif()
-  foreach(label ${ARG_LABELS})
-    set_property(GLOBAL APPEND PROPERTY KEELSON_TESTS_${label} ${name})
-  endforeach()
-endfunction()
-
-# keelson_fuzz(NAME SRCS a_fuzz.cc ... DEPS lib ...): a libFuzzer target, only with KEELSON_FUZZ.
-function(keelson_fuzz name)
-  if(NOT KEELSON_FUZZ)
-    return()
-  endif()
-  cmake_parse_arguments(ARG "" "" "SRCS;DEPS" ${ARGN})
-  add_executable(${name} ${ARG_SRCS})
-  target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
-  target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-  target_link_libraries(${name} PRIVATE keelson_options ${ARG_DEPS})
-  set_property(GLOBAL APPEND PROPERTY KEELSON_FUZZERS ${name})
+# keelson_require_built(TARGET COMPONENT): `cmake --install` says what to do if TARGET was not built.
+function(keelson_require_built target component)
+  install(CODE "
+    if(NOT EXISTS \"$<TARGET_FILE:${target}>\")
+      message(FATAL_ERROR \"${target} was not built: cmake --build ${CMAKE_BINARY_DIR} --target ${target}\")
+    endif()" COMPONENT ${component})
 endfunction()

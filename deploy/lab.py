@@ -92,13 +92,13 @@ class Host:
                    "--listen-peer-urls", f"https://{self.address}:2380",
                    "--initial-advertise-peer-urls", f"https://{self.address}:2380")
 
-    def start_agent(self, **environment: str) -> None:
+    def start_agent(self, *join: str | Path, **environment: str) -> None:
+        join = join or ("--join", self.lab.endpoints, "--token-file", self.lab.directory / "host.token")
         memory = self.directory / "run"  # what /run is on a machine of its own
         if not memory.is_mount():
             memory.mkdir(parents=True, exist_ok=True)
             run("mount", "-t", "tmpfs", "tmpfs", memory)
-        self.start("kvagent", self.lab.bin / "kvagent", "--join", self.lab.endpoints,
-                   "--token-file", self.lab.directory / "host.token", "--name", self.name,
+        self.start("kvagent", self.lab.bin / "kvagent", *join, "--name", self.name,
                    "--address", self.address, "--engine", self.agent_socket,
                    "--data-dir", self.directory / "agent", "--run-dir", memory, **environment)
 

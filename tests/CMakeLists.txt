@@ -1,3 +1,6 @@
+include(Tests)
+keelson_library(keelson_test_main SRCS main.cc DEPS GTest::gtest GTest::gmock)
+
 # The compiler takes most of a test's time: those that don't compute much are compiled as quickly as can be.
 set(busy cluster hosts mvcc node raft sim snapshot wal watch)
 # The usual linker takes four times as long as lld, gold over twice.
@@ -21,8 +24,9 @@ foreach(file ${folders})
   if(KEELSON_FUZZ)
     list(APPEND options -fno-sanitize=fuzzer-no-link)  # what they test has it
   endif()
-  # A failed test names its line by itself: it needs no line numbers for debuggers.
+  # A failed test names its line by itself: it needs no line numbers for debuggers. Nothing catches
+  # exceptions, and the code that cleans up after them costs the compiler a sixth.
   set_property(DIRECTORY PROPERTY COMPILE_OPTIONS
-    "$<$<NOT:$<CONFIG:Debug>>:${options}>" $<$<CONFIG:Release>:-g0>)
+    "$<$<NOT:$<CONFIG:Debug>>:${options}>" $<$<CONFIG:Release>:-g0> -fno-exceptions)
   add_subdirectory(${folder})
 endforeach()

@@ -10,7 +10,7 @@
 namespace keelson::agent {
 namespace {
 
-constexpr absl::Duration kPause = absl::Seconds(1);
+constexpr absl::Duration kGovernorPause = absl::Seconds(1);
 constexpr absl::Duration kUntilKnown = absl::Milliseconds(100);
 
 // Of allocations from before there were places; and places that were left behind.
@@ -81,7 +81,7 @@ void Governor::Campaign() {
         if (!*alive) return;
         if (granted.ok()) return Claim(*granted);
         busy_ = false;
-        LookIn(kPause);
+        LookIn(kGovernorPause);
       });
 }
 
@@ -94,7 +94,7 @@ void Governor::Claim(const client::LeaseGrantResult& granted) {
         if (!*alive) return;
         busy_ = false;
         // The watch may have told of the next vacancy meanwhile.
-        if (!result.ok() || !result->succeeded) return LookIn(kPause);
+        if (!result.ok() || !result->succeeded) return LookIn(kGovernorPause);
         token_ = result->header.revision;
         keeper_ = client_.leases().KeepAlive(
             granted, {.on_renewed =
@@ -116,7 +116,7 @@ void Governor::Abdicate() {
   // Ends later: this may be the keeper's own call.
   loop_.Post([keeper = std::exchange(keeper_, nullptr)] {});
   options_.log("no longer places containers", "another agent does");
-  LookIn(kPause);
+  LookIn(kGovernorPause);
 }
 
 // On a host that is too busy to renew it in time the next one lasts longer.
@@ -145,7 +145,7 @@ void Governor::AwaitLostHosts() {
   for (const std::string& name : waiting) follower_.SetAwaited(name, true);
   awaited_ = waiting;
   const bool awaits = !waiting.empty();
-  if (awaits) LookIn(std::min(kPause, pace_.Next(now)));
+  if (awaits) LookIn(std::min(kGovernorPause, pace_.Next(now)));
   if (std::exchange(awaits_, awaits) == awaits) return;
   options_.log(awaits ? "containers of lost hosts are replaced slowly"
                       : "no container of a lost host waits any longer",
@@ -192,7 +192,7 @@ void Governor::OnWritten(FencedWriter::End how) {
   busy_ = false;
   if (how == FencedWriter::End::kWritten) return Look();
   if (how == FencedWriter::End::kDeposed) Abdicate();
-  LookIn(kPause);
+  LookIn(kGovernorPause);
 }
 
 }  // namespace keelson::agent

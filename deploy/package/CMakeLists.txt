@@ -5,30 +5,35 @@
 include(GNUInstallDirs)
 set(units lib/systemd/system)
 
-# keelson_install_program(TARGET COMPONENT): says what to do if it was not built.
+# keelson_install_program(TARGET COMPONENT): the program and its manual page.
 function(keelson_install_program target component)
-  install(CODE "
-    if(NOT EXISTS \"$<TARGET_FILE:${target}>\")
-      message(FATAL_ERROR \"${target} was not built: cmake --build ${CMAKE_BINARY_DIR} --target ${target}\")
-    endif()" COMPONENT ${component})
+  keelson_require_built(${target} ${component})
   install(TARGETS ${target} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT ${component})
   # Made by ./dev package from their --help; packages have them, other installations may not.
   install(DIRECTORY ${CMAKE_BINARY_DIR}/man/${component}/ DESTINATION ${CMAKE_INSTALL_MANDIR}/man1
     COMPONENT ${component} OPTIONAL)
 endfunction()
 
+# keelson_install_unit(FILE COMPONENT): the unit starts the program where it is installed.
+function(keelson_install_unit unit component)
+  install(CODE "
+    file(READ \"${CMAKE_CURRENT_SOURCE_DIR}/${unit}\" text)
+    string(REPLACE =/usr/bin/ \"=\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/\" text \"\${text}\")
+    file(WRITE \"${CMAKE_CURRENT_BINARY_DIR}/${unit}\" \"\${text}\")" COMPONENT ${component})
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${unit} DESTINATION ${units} COMPONENT ${component})
+endfunction()
+
 keelson_install_program(kvd server)
 keelson_install_program(kvagent agent)
 keelson_install_program(kvctl kvctl)
-install(FILES kvd.service DESTINATION ${units} COMPONENT server)
-install(FILES kvagent.service DESTINATION ${units} COMPONENT agent)
+keelson_install_unit(kvd.service server)
+keelson_install_unit(kvagent.service agent)
+# Settings that are there already stay. Other prefixes get the example alone.
 install(CODE "
-  set(etc \"\${CMAKE_INSTALL_PREFIX}/etc\")
-  if(CMAKE_INSTALL_PREFIX STREQUAL \"/usr\")
-    set(etc /etc)
-  endif()
-  file(INSTALL DESTINATION \"\${etc}/keelson\" TYPE FILE
-    FILES \"${CMAKE_CURRENT_SOURCE_DIR}/kvd.yaml\")" COMPONENT server)
+  if(CMAKE_INSTALL_PREFIX STREQUAL \"/usr\" AND NOT EXISTS \"\$ENV{DESTDIR}/etc/keelson/kvd.yaml\")
+    file(INSTALL DESTINATION /etc/keelson TYPE FILE FILES \"${CMAKE_CURRENT_SOURCE_DIR}/kvd.yaml\")
+  endif()" COMPONENT server)
+install(FILES kvd.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/keelson-server COMPONENT server)
 install(FILES kvagent.conf.example DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/keelson-agent
   COMPONENT agent)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/completion/ DESTINATION ${CMAKE_INSTALL_DATADIR}

@@ -9,6 +9,7 @@ listen-client-urls: http://127.0.0.1:2379
 advertise-client-urls: http://127.0.0.1:2379
 listen-peer-urls: http://127.0.0.1:2380
 
-# The same on all members, each with its own name above. They count at the first start only.
+# The same on all members, each with its own name above. They count only for an empty data-dir,
+# and the package starts a member when it is installed: move its data away first.
 initial-advertise-peer-urls: http://127.0.0.1:2380
 initial-cluster: default=http://127.0.0.1:2380

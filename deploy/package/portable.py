@@ -37,6 +37,8 @@ def install(build: Path, components: list[str], root: Path) -> None:
     """The programs in bin/ with their libraries in lib/keelson/, wherever both are put."""
     for component in components:
         run("cmake", "--install", build, "--component", component, "--prefix", root, "--strip")
+    for unit in root.glob("lib/systemd/system/*.service"):
+        unit.write_text(unit.read_text().replace(f"={root}/", "=/usr/local/"))  # where the manual unpacks it
     own = root / "lib" / "keelson"
     own.mkdir(parents=True)
     for program in sorted((root / "bin").iterdir()):

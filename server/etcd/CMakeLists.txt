@@ -1,3 +1,4 @@
+keelson_compile_quickly()
 keelson_library(keelson_etcd_backup
   SRCS etcd_backup.cc etcd_loader.cc etcd_writer.cc
   DEPS keelson_access keelson_apply keelson_bolt keelson_mvcc keelson_proto absl::status

@@ -75,13 +75,14 @@ if(KEELSON_WITH_GRPC)
     SRCS exactly_once_wire_test.cc DEPS keelson_client keelson_harness)
   keelson_wire_test(failover_wire_test
     SRCS failover_wire_test.cc DEPS keelson_client keelson_harness TIMEOUT 240)
+  set_tests_properties(failover_wire_test PROPERTIES COST 40)  # the longest starts first
   keelson_wire_test(stale_reads_wire_test
     SRCS stale_reads_wire_test.cc DEPS keelson_client keelson_harness)
   keelson_wire_test(watch_storm_wire_test
     SRCS watch_copy.cc watch_storm_wire_test.cc DEPS keelson_client keelson_harness TIMEOUT 300)
   foreach(name access_wire_test client_wire_test kvctl_access_wire_test kvctl_wire_test
                stale_reads_wire_test)
-    add_test(NAME ${name}_etcd COMMAND ${name})
+    add_test(NAME ${name}_etcd COMMAND ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
     set_tests_properties(${name}_etcd PROPERTIES LABELS etcd TIMEOUT 120
       ENVIRONMENT KEELSON_TEST_SERVER=etcd)
   endforeach()

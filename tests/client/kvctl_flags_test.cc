@@ -27,7 +27,7 @@ ParsedFlags Parse(const Words& words) {
   return *std::move(parsed);
 }
 
-std::string FailureOf(const Words& words) {
+std::string ParseFailure(const Words& words) {
   return std::string(ParseFlags(Specs(), words).status().message());
 }
 
@@ -65,7 +65,7 @@ TEST(FlagsTest, ABoolIsReadInAnyCaseAndAsGoReadsIt) {
   for (const char* no : {"FALSE", "f", "0"}) {
     EXPECT_FALSE(Parse({std::string("--prefix=") + no}).Bool("prefix")) << no;
   }
-  EXPECT_EQ(FailureOf({"--prefix=maybe"}), "--prefix=maybe: give true or false");
+  EXPECT_EQ(ParseFailure({"--prefix=maybe"}), "--prefix=maybe: give true or false");
 }
 
 TEST(FlagsTest, AfterTwoDashesEverythingIsAnArgument) {
@@ -86,13 +86,13 @@ TEST(FlagsTest, ListsSplitAtCommasAndWordsDoNot) {
 }
 
 TEST(FlagsTest, FailuresNameTheFlagAndWhatToGive) {
-  EXPECT_EQ(FailureOf({"--limit=x"}), "--limit=x: give a number");
-  EXPECT_EQ(FailureOf({"--timeout=5"}), "--timeout=5: give a time such as 5s, 1m30s or 250ms");
-  EXPECT_EQ(FailureOf({"--output=yaml"}), "--output=yaml: give one of json, simple");
-  EXPECT_EQ(FailureOf({"--limit"}), "--limit needs a value");
-  EXPECT_EQ(FailureOf({"--prefix=yes"}), "--prefix=yes: give true or false");
-  EXPECT_EQ(FailureOf({"--perfix"}), "unknown flag --perfix; did you mean --prefix?");
-  EXPECT_EQ(FailureOf({"-7"}),
+  EXPECT_EQ(ParseFailure({"--limit=x"}), "--limit=x: give a number");
+  EXPECT_EQ(ParseFailure({"--timeout=5"}), "--timeout=5: give a time such as 5s, 1m30s or 250ms");
+  EXPECT_EQ(ParseFailure({"--output=yaml"}), "--output=yaml: give one of json, simple");
+  EXPECT_EQ(ParseFailure({"--limit"}), "--limit needs a value");
+  EXPECT_EQ(ParseFailure({"--prefix=yes"}), "--prefix=yes: give true or false");
+  EXPECT_EQ(ParseFailure({"--perfix"}), "unknown flag --perfix; did you mean --prefix?");
+  EXPECT_EQ(ParseFailure({"-7"}),
             "unknown flag -7 (a word that begins with - and is no flag goes after --)");
 }
 
@@ -105,7 +105,7 @@ TEST(FlagsTest, TheFirstArgumentIsFoundBehindFlagsWithValues) {
 
 TEST(FlagsTest, AShortFlagMayHaveItsValueBehindIt) {
   EXPECT_EQ(Parse({"-wjson"}).String("output"), "json");
-  EXPECT_EQ(FailureOf({"-xjson"}),
+  EXPECT_EQ(ParseFailure({"-xjson"}),
             "unknown flag -xjson (a word that begins with - and is no flag goes after --)");
 }
 

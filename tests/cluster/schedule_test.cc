@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::UnorderedElementsAre;
 
-constexpr char kWeb[] = R"({"web":{"image":"nginx"}})";
+constexpr char kWebServices[] = R"({"web":{"image":"nginx"}})";
 
 ClusterMaker ThreeHosts() {
   ClusterMaker cluster;
@@ -55,7 +55,7 @@ TEST(ScheduleTest, AServiceBeginsWhenWhatItDependsOnIsDone) {
 
 TEST(ScheduleTest, WhatRanOnALostHostRunsElsewhere) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   const std::string host = cluster.HostsOf("web")[0];
   cluster.Lose(host);
@@ -66,7 +66,7 @@ TEST(ScheduleTest, WhatRanOnALostHostRunsElsewhere) {
 
 TEST(ScheduleTest, WhatRanOnALostHostStaysThereWhileTheHostIsAwaited) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   const std::string host = cluster.HostsOf("web")[0];
   cluster.Await(host, true);
@@ -82,7 +82,7 @@ TEST(ScheduleTest, WhatRanOnALostHostStaysThereWhileTheHostIsAwaited) {
 
 TEST(ScheduleTest, ASuccessorThatRunsIsNotGivenUpForAnAwaitedHost) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   const std::string host = cluster.HostsOf("web")[0];
   cluster.Lose(host);
@@ -97,7 +97,7 @@ TEST(ScheduleTest, ASuccessorThatRunsIsNotGivenUpForAnAwaitedHost) {
 
 TEST(ScheduleTest, AHostThatReturnsBeforeItsSuccessorIsReadyKeepsItsContainer) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   const std::string host = cluster.HostsOf("web")[0];
   cluster.Lose(host);
@@ -141,7 +141,7 @@ TEST(ScheduleTest, AServiceIsNotStartedOnAnEmptyCopyOfItsVolume) {
 
 TEST(ScheduleTest, TheNewContainerIsReadyBeforeTheOldOneGoes) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   cluster.Up("shop", R"({"web":{"image":"nginx:2"}})");
   cluster.Step();
@@ -198,7 +198,7 @@ TEST(ScheduleTest, AReleaseThatFailsIsUndoneAsAWhole) {
 
 TEST(ScheduleTest, ADrainedHostIsLeftOnceTheSuccessorsAreReady) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   const std::string host = cluster.HostsOf("web")[0];
   cluster.Settings(host, {.cordoned = true, .drained = true});
@@ -239,7 +239,7 @@ TEST(ScheduleTest, AGlobalServiceFollowsTheHosts) {
 
 TEST(ScheduleTest, DownLeavesNothingInTheStore) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   cluster.Down("shop");
   cluster.Settle();
@@ -259,7 +259,7 @@ TEST(ScheduleTest, ServicesThatShareANetworkStayTogether) {
 
 TEST(ScheduleTest, AContainerThatItsHostRefusesRunsOnAnother) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Step();
   const auto first = cluster.view().containers().begin()->first;
   cluster.Say(first, {.phase = Phase::kFailed, .failing = true, .refused = true});
@@ -287,7 +287,7 @@ TEST(ScheduleTest, AHostThatRefusedAContainerLongAgoIsTriedAgain) {
     }
     return std::string();
   };
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   const std::string first = home();
   cluster.Lose(first);
@@ -351,7 +351,7 @@ TEST(ScheduleTest, AHostPortThatAnotherProgramHoldsIsToldWithItsHolder) {
 TEST(ScheduleTest, AContainerThatEveryHostRefusesHasFailed) {
   ClusterMaker cluster;
   cluster.Host("h1");
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Step();
   cluster.Say(cluster.view().containers().begin()->first,
               {.phase = Phase::kFailed, .failing = true, .refused = true, .message = "no room"});
@@ -362,7 +362,7 @@ TEST(ScheduleTest, AContainerThatEveryHostRefusesHasFailed) {
 TEST(ScheduleTest, AReleaseThatFailedIsTriedAgainWhenItIsAskedForAgain) {
   ClusterMaker cluster = ThreeHosts();
   cluster.fails["web"] = 1;
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   ASSERT_EQ(cluster.StatusOf("shop").step, Status::Step::kFailed);
   cluster.fails.clear();
@@ -374,7 +374,7 @@ TEST(ScheduleTest, AReleaseThatFailedIsTriedAgainWhenItIsAskedForAgain) {
 
 TEST(ScheduleTest, WhileARollOutIsPausedTheOldContainersStay) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   cluster.Up("shop", R"({"web":{"image":"nginx:2"}})");
   cluster.Want("shop", {.release = 2, .paused = true});
@@ -401,7 +401,7 @@ TEST(ScheduleTest, ARenewedServiceGetsNewContainersAndOthersKeepTheirs) {
 
 TEST(ScheduleTest, ARunBeginsOnceAndGoesWithItsKey) {
   ClusterMaker cluster = ThreeHosts();
-  cluster.Up("shop", kWeb);
+  cluster.Up("shop", kWebServices);
   cluster.Settle();
   cluster.Run("shop", "web-run-1", R"({"image":"nginx","command":["true"]})");
   cluster.ends["web-run-1"] = true;

@@ -1,7 +1,11 @@
+keelson_library(keelson_store_harness
+  SRCS expect_same.cc model.cc requests.cc store_harness.cc
+  DEPS keelson_mvcc keelson_fs GTest::gtest GTest::gmock)
+
 keelson_test(mvcc_test
-  SRCS codec_test.cc count_index_test.cc disk_test.cc expect_same.cc model.cc random_test.cc
-       large_batch_test.cc lease_keys_test.cc recent_versions_test.cc requests.cc store_harness.cc store_test.cc version_test.cc
-  DEPS keelson_mvcc keelson_fs
+  SRCS codec_test.cc count_index_test.cc disk_test.cc random_test.cc
+       large_batch_test.cc lease_keys_test.cc recent_versions_test.cc store_test.cc version_test.cc
+  DEPS keelson_store_harness
   TIMEOUT 300)
 
 keelson_test(mvcc_threads_test

@@ -17,7 +17,7 @@ namespace {
 using storage::StoreHarness;
 using v1::LogEntry;
 
-constexpr Origin kSelf{1, 9};
+constexpr Origin kOwnOrigin{1, 9};
 
 class MachineTest : public ::testing::Test {
  protected:
@@ -27,7 +27,7 @@ class MachineTest : public ::testing::Test {
     }
     StoreHarness store;
     SliceLimits limits;
-    Machine machine{{store.Release()}, kSelf};
+    Machine machine{{store.Release()}, kOwnOrigin};
     std::vector<std::string> answers;
     std::vector<storage::Change> changes;
     std::vector<int64_t> lease_changes;
@@ -82,8 +82,8 @@ class MachineTest : public ::testing::Test {
   };
 
   void Add(LogEntry entry) {
-    entry.mutable_id()->set_member(kSelf.member);
-    entry.mutable_id()->set_boot(kSelf.boot);
+    entry.mutable_id()->set_member(kOwnOrigin.member);
+    entry.mutable_id()->set_boot(kOwnOrigin.boot);
     entry.mutable_id()->set_sequence(log_.size() + 1);
     raft::Entry raw;
     raw.index = raft::Index(log_.size() + 1);
@@ -260,12 +260,12 @@ TEST_F(MachineTest, AStoreOfANewerClusterIsRefusedWithTheAdviceToUpgrade) {
   entry.mutable_cluster_version()->set_version(2);
   Add(entry);
   StoreHarness store;
-  Machine newer({store.Release()}, kSelf, 2);
+  Machine newer({store.Release()}, kOwnOrigin, 2);
   ASSERT_EQ(newer.Load(), absl::OkStatus());
   newer.Enqueue(log_);
   ASSERT_TRUE(newer.ApplySlice(kSmall).ok());
   EXPECT_EQ(newer.facts().version(), 2u);
-  Machine older(newer.TakeStore(), kSelf, 1);
+  Machine older(newer.TakeStore(), kOwnOrigin, 1);
   const absl::Status status = older.Load();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
   EXPECT_NE(status.message().find("version 2, this kvd reads them up to version 1: upgrade"),

@@ -2,7 +2,7 @@
 
 Installs it to a prefix of its own, looks at what the public headers show, builds tests/package/outside
 with CMake and with pkg-config, and runs both against a cluster of deploy/cluster.py. With --part it does so
-with tests/package/part, which fetches this clone and builds the library itself: some minutes.
+with tests/package/part, which fetches this clone and builds the library itself.
 """
 
 import os
@@ -58,9 +58,9 @@ def build_as_part(work):
     """A project of its own, by FetchContent: no flags of ours, and nothing but the library."""
     build = work / "part"
     commit = run("git", "rev-parse", "HEAD").strip()
-    run("cmake", "-S", "tests/package/part", "-B", str(build), "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
+    run("cmake", "-S", "tests/package/part", "-B", str(build), "-G", "Ninja",
         f"-DKEELSON_REPOSITORY=file://{os.getcwd()}", f"-DKEELSON_COMMIT={commit}",
-        "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON", "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache")
+        "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
     commands = (build / "compile_commands.json").read_text()
     own = next(line for line in commands.splitlines() if '"command"' in line and "part/main.cc" in line)
     deploy.expect("no flags of ours are in its command", "-Werror" not in own and "keelson-src " not in own,
@@ -83,6 +83,18 @@ def check_part(build):
             cluster.stop()
 
 
+def check_installed_server(build: str, work: Path) -> None:
+    run("cmake", "--install", build, "--component", "server", "--prefix", str(work / "server"))
+    unit = (work / "server/lib/systemd/system/kvd.service").read_text()
+    deploy.expect("the unit starts the installed program", f"ExecStart={work}/server/bin/kvd " in unit, unit)
+    settings = work / "root/etc/keelson/kvd.yaml"
+    settings.parent.mkdir(parents=True)
+    settings.write_text("name: mine\n")
+    run("cmake", "--install", build, "--component", "server", "--prefix", "/usr",
+        env={**os.environ, "DESTDIR": str(work / "root")})
+    deploy.expect("an installation keeps the settings", settings.read_text() == "name: mine\n")
+
+
 def main():
     build = sys.argv[1]
     if "--part" in sys.argv:
@@ -92,6 +104,7 @@ def main():
         work = Path(directory)
         prefix = work / "prefix"
         run("cmake", "--install", build, "--component", "client", "--prefix", str(prefix))
+        check_installed_server(build, work)
         check_headers(prefix, work)
         programs = [build_with_cmake(prefix, work), build_with_pkg_config(prefix, work)]
         cluster = deploy.Cluster(f"{build}/bin")

@@ -9,10 +9,8 @@ endfunction()
 if(KEELSON_WITH_GRPC)
   add_subdirectory(fencing)
   keelson_process_test(kill_test kill_test.cc)
-  keelson_process_test(named_writes_test named_writes_test.cc)
-  target_link_libraries(named_writes_test PRIVATE keelson_proto_grpc)
-  keelson_process_test(claims_test claims_test.cc)
-  target_link_libraries(claims_test PRIVATE keelson_proto_grpc)
+  keelson_process_test(named_writes_test named_writes_test.cc DEPS keelson_proto_grpc)
+  keelson_process_test(claims_test claims_test.cc DEPS keelson_proto_grpc)
   keelson_process_test(snapshot_process_test snapshot_test.cc)
   add_dependencies(snapshot_process_test kvctl)
   keelson_process_test(secrets_test secrets_test.cc)
@@ -24,15 +22,14 @@ if(KEELSON_WITH_GRPC)
   keelson_process_test(membership_test membership_test.cc load_writer.cc)
   keelson_process_test(growth_test growth_test.cc load_writer.cc)
   keelson_process_test(force_new_cluster_test force_new_cluster_test.cc load_writer.cc)
-  keelson_process_test(corruption_test corruption_test.cc load_writer.cc)
-  target_link_libraries(corruption_test PRIVATE keelson_mvcc)
+  keelson_process_test(corruption_test corruption_test.cc load_writer.cc DEPS keelson_mvcc)
   keelson_process_test(error_texts_test
     error_texts/claim_errors_test.cc error_texts/cluster_errors_test.cc error_texts/learner_errors_test.cc
     error_texts/member_errors_test.cc
-    error_texts/request_errors_test.cc error_texts/wire_client.cc)
-  target_link_libraries(error_texts_test PRIVATE
-    keelson_proto_grpc keelson_gateway rpc_test_support)
-  target_compile_definitions(error_texts_test PRIVATE
+    error_texts/request_errors_test.cc error_texts/wire_client.cc
+    DEPS keelson_proto_grpc keelson_asio keelson_gateway rpc_test_support
+    ALONE)  # the end of its program checks that every text was met
+  target_compile_definitions(error_texts_test_alone PRIVATE
     KEELSON_ERRORS_H="${CMAKE_SOURCE_DIR}/server/apply/errors.h")
 
   # What README and ./dev promise.
@@ -43,9 +40,6 @@ if(KEELSON_WITH_GRPC)
   add_test(NAME examples_test
     COMMAND ${Python3_EXECUTABLE} tests/process/readme_session_test.py ${CMAKE_BINARY_DIR}/bin
             client/examples/README.md "Run them"
-    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  add_test(NAME package_test
-    COMMAND ${Python3_EXECUTABLE} tests/package/package_test.py ${CMAKE_BINARY_DIR}
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME kvd_process_test
     COMMAND ${Python3_EXECUTABLE} tests/process/kvd_process_test.py ${CMAKE_BINARY_DIR}/bin
@@ -71,7 +65,7 @@ if(KEELSON_WITH_GRPC)
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(etcd_backup_test PROPERTIES LABELS process TIMEOUT 120 SKIP_RETURN_CODE 77)
   set_property(GLOBAL APPEND PROPERTY KEELSON_TESTS_process
-    examples keelson_archive kvctl kvd kvd_next net_process)
+    examples kvctl kvd kvd_next net_process)
   # kvd of the next version plays the other side of a rolling upgrade.
   add_executable(kvd_next next_kvd.cc)
   target_link_libraries(kvd_next PRIVATE keelson_kvd)
@@ -80,5 +74,7 @@ if(KEELSON_WITH_GRPC)
     COMMAND ${Python3_EXECUTABLE} tests/process/rolling_upgrade_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(readme_session_test kvd_process_test two_disks_test tls_process_test identity_process_test users_process_test cluster_smoke rolling_upgrade_test
-    examples_test package_test PROPERTIES LABELS process TIMEOUT 120)
+    examples_test PROPERTIES LABELS process TIMEOUT 120)
+  # The longest start first.
+  set_tests_properties(error_texts_test identity_process_test metrics_test PROPERTIES COST 30)
 endif()

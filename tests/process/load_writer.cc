@@ -10,7 +10,7 @@
 
 namespace keelson::testing {
 
-std::unique_ptr<client::Client> ClientOf(const std::vector<std::string>& endpoints) {
+std::unique_ptr<client::Client> WritingClient(const std::vector<std::string>& endpoints) {
   client::ClientOptions options;
   options.endpoints = endpoints;
   auto made = client::Client::Create(options);
@@ -19,7 +19,7 @@ std::unique_ptr<client::Client> ClientOf(const std::vector<std::string>& endpoin
 }
 
 std::set<std::string> WrittenKeysAt(const std::string& endpoint) {
-  const auto got = ClientOf({endpoint})->kv().Get(client::KeyRange::Prefix("w/"));
+  const auto got = WritingClient({endpoint})->kv().Get(client::KeyRange::Prefix("w/"));
   EXPECT_TRUE(got.ok()) << got.status();
   std::set<std::string> keys;
   if (got.ok()) {
@@ -29,7 +29,7 @@ std::set<std::string> WrittenKeysAt(const std::string& endpoint) {
 }
 
 LoadWriter::LoadWriter(const std::vector<std::string>& endpoints)
-    : client_(ClientOf(endpoints)), thread_([this] { Run(); }) {}
+    : client_(WritingClient(endpoints)), thread_([this] { Run(); }) {}
 
 void LoadWriter::Stop() {
   stop_ = true;

@@ -26,7 +26,7 @@
 namespace keelson::testing {
 namespace {
 
-constexpr int kWriters = 16;
+constexpr int kNamedWriters = 16;
 
 struct Answer {
   grpc::Status status;
@@ -219,11 +219,11 @@ TEST_F(NamedWritesTest, EachIsAppliedOnceOverKillsOfTheLeader) {
   Counts counts;
   std::vector<std::unique_ptr<Writer>> writers;
   std::vector<std::thread> threads;
-  std::atomic<int> running{kWriters};
-  for (int i = 0; i < kWriters; ++i) {
+  std::atomic<int> running{kNamedWriters};
+  for (int i = 0; i < kNamedWriters; ++i) {
     writers.push_back(std::make_unique<Writer>(cluster_->endpoints(), i, &counts));
     threads.emplace_back([&running, writes, writer = writers.back().get()] {
-      writer->Run(writes / kWriters);
+      writer->Run(writes / kNamedWriters);
       --running;
     });
   }

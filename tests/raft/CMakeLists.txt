@@ -13,7 +13,7 @@ keelson_test(raft_transcript_test
   SRCS transcript.cc transcript_test.cc DEPS keelson_raft_harness)
 keelson_fuzz(fuzz_raft_config SRCS fuzz_config_codec.cc DEPS keelson_raft)
 keelson_test(raft_randomized_test SRCS randomized_test.cc DEPS keelson_raft_harness)
-target_compile_definitions(raft_randomized_test PRIVATE
+target_compile_definitions(raft_fast_tests PRIVATE
   $<$<BOOL:${KEELSON_SANITIZED}>:KEELSON_SANITIZED>)
 
 # A core with one deliberate bug each: the file that has the switch is compiled again with it and
@@ -21,15 +21,17 @@ target_compile_definitions(raft_randomized_test PRIVATE
 if(KEELSON_SANITIZED)
   return()
 endif()
+add_library(raft_mutant_main OBJECT mutant_main.cc)
+target_link_libraries(raft_mutant_main PRIVATE keelson_raft_harness)
 function(keelson_raft_mutant name source)
   string(TOLOWER ${name} lower)
   set(target raft_mutant_${lower})
-  add_executable(${target} mutant_main.cc ${CMAKE_SOURCE_DIR}/raft/${source})
+  add_executable(${target} $<TARGET_OBJECTS:raft_mutant_main> ${CMAKE_SOURCE_DIR}/raft/${source})
   target_compile_definitions(${target} PRIVATE KEELSON_MUTANT_${name})
   target_link_libraries(${target} PRIVATE keelson_raft_harness)
   add_test(NAME ${target} COMMAND ${target})
-  set_tests_properties(${target} PROPERTIES TIMEOUT 240 LABELS fast)
-  set_property(GLOBAL APPEND PROPERTY KEELSON_TESTS_fast ${target})
+  set_tests_properties(${target} PROPERTIES TIMEOUT 240 LABELS mutant)
+  set_property(GLOBAL APPEND PROPERTY KEELSON_TESTS_mutant ${target})
 endfunction()
 keelson_raft_mutant(ACK_BEFORE_QUORUM quorum.cc)
 keelson_raft_mutant(COMMIT_OLD_TERM leader.cc)

@@ -10,7 +10,7 @@
 namespace keelson::raft::testing {
 namespace {
 
-ConfChange Change(ConfChangeType type, uint64_t id) { return {.type = type, .node = NodeId(id)}; }
+ConfChange ChangeOf(ConfChangeType type, uint64_t id) { return {.type = type, .node = NodeId(id)}; }
 
 using Type = ConfChangeType;
 
@@ -25,25 +25,25 @@ std::string Result(const Configuration& from, std::vector<ConfChange> changes) {
 
 TEST(ConfigChange, OneVoterAtATimeIsSimple) {
   const Configuration three = MakeConfiguration({1, 2, 3}, {4});
-  EXPECT_EQ(Result(three, {Change(Type::kAddVoter, 5)}), "voters=(1 2 3 5) learners=(4)");
-  EXPECT_EQ(Result(three, {Change(Type::kAddLearner, 5)}), "voters=(1 2 3) learners=(4 5)");
-  EXPECT_EQ(Result(three, {Change(Type::kPromote, 4)}), "voters=(1 2 3 4)");
-  EXPECT_EQ(Result(three, {Change(Type::kRemove, 3)}), "voters=(1 2) learners=(4) removed=(3)");
-  EXPECT_EQ(Result(three, {Change(Type::kRemove, 4)}), "voters=(1 2 3) removed=(4)");
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kAddVoter, 5)}), "voters=(1 2 3 5) learners=(4)");
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kAddLearner, 5)}), "voters=(1 2 3) learners=(4 5)");
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kPromote, 4)}), "voters=(1 2 3 4)");
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kRemove, 3)}), "voters=(1 2) learners=(4) removed=(3)");
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kRemove, 4)}), "voters=(1 2 3) removed=(4)");
 }
 
 TEST(ConfigChange, MoreThanOneVoterIsJoint) {
   const Configuration three = MakeConfiguration({1, 2, 3});
-  EXPECT_EQ(Result(three, {Change(Type::kAddVoter, 4), Change(Type::kRemove, 1)}),
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kAddVoter, 4), ChangeOf(Type::kRemove, 1)}),
             "voters=(2 3 4) outgoing=(1 2 3) auto_leave");
-  EXPECT_EQ(Result(three, {Change(Type::kDemote, 3)}),
+  EXPECT_EQ(Result(three, {ChangeOf(Type::kDemote, 3)}),
             "voters=(1 2) outgoing=(1 2 3) learners_next=(3) auto_leave");
 }
 
 TEST(ConfigChange, LeavingAJointConfigurationSettlesWhoIsWhat) {
   const Configuration three = MakeConfiguration({1, 2, 3});
-  const auto joint = Apply(three, {Change(Type::kDemote, 3), Change(Type::kRemove, 2),
-                                   Change(Type::kAddVoter, 4), Change(Type::kAddLearner, 5)});
+  const auto joint = Apply(three, {ChangeOf(Type::kDemote, 3), ChangeOf(Type::kRemove, 2),
+                                   ChangeOf(Type::kAddVoter, 4), ChangeOf(Type::kAddLearner, 5)});
   ASSERT_TRUE(joint.ok());
   EXPECT_EQ(Describe(*joint),
             "voters=(1 4) outgoing=(1 2 3) learners=(5) learners_next=(3) auto_leave");
@@ -54,24 +54,25 @@ TEST(ConfigChange, LeavingAJointConfigurationSettlesWhoIsWhat) {
 TEST(ConfigChange, ContradictionsAreRefused) {
   const Configuration c = MakeConfiguration({1, 2, 3}, {4});
   EXPECT_EQ(Result(c, {}), "INVALID_ARGUMENT");
-  EXPECT_EQ(Result(c, {Change(Type::kAddVoter, 1)}), "ALREADY_EXISTS");
-  EXPECT_EQ(Result(c, {Change(Type::kAddLearner, 4)}), "ALREADY_EXISTS");
-  EXPECT_EQ(Result(c, {Change(Type::kPromote, 1)}), "INVALID_ARGUMENT");
-  EXPECT_EQ(Result(c, {Change(Type::kDemote, 4)}), "INVALID_ARGUMENT");
-  EXPECT_EQ(Result(c, {Change(Type::kRemove, 9)}), "NOT_FOUND");
-  EXPECT_EQ(Result(c, {Change(Type::kAddLearner, 0)}), "INVALID_ARGUMENT");
-  EXPECT_EQ(Result(c, {Change(Type::kRemove, 1), Change(Type::kAddVoter, 1)}), "INVALID_ARGUMENT");
-  EXPECT_EQ(Result(MakeConfiguration({1}), {Change(Type::kRemove, 1)}), "INVALID_ARGUMENT");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kAddVoter, 1)}), "ALREADY_EXISTS");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kAddLearner, 4)}), "ALREADY_EXISTS");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kPromote, 1)}), "INVALID_ARGUMENT");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kDemote, 4)}), "INVALID_ARGUMENT");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kRemove, 9)}), "NOT_FOUND");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kAddLearner, 0)}), "INVALID_ARGUMENT");
+  EXPECT_EQ(Result(c, {ChangeOf(Type::kRemove, 1), ChangeOf(Type::kAddVoter, 1)}),
+            "INVALID_ARGUMENT");
+  EXPECT_EQ(Result(MakeConfiguration({1}), {ChangeOf(Type::kRemove, 1)}), "INVALID_ARGUMENT");
 }
 
 TEST(ConfigChange, ARemovedIdNeverComesBack) {
-  const auto without = Apply(MakeConfiguration({1, 2, 3}), {Change(Type::kRemove, 3)});
-  EXPECT_EQ(Result(*without, {Change(Type::kAddLearner, 3)}), "ALREADY_EXISTS");
+  const auto without = Apply(MakeConfiguration({1, 2, 3}), {ChangeOf(Type::kRemove, 3)});
+  EXPECT_EQ(Result(*without, {ChangeOf(Type::kAddLearner, 3)}), "ALREADY_EXISTS");
 }
 
 TEST(ConfigChange, NothingIsChangedWhileJoint) {
-  const auto joint = Apply(MakeConfiguration({1, 2, 3}), {Change(Type::kDemote, 3)});
-  EXPECT_EQ(Result(*joint, {Change(Type::kAddLearner, 4)}), "FAILED_PRECONDITION");
+  const auto joint = Apply(MakeConfiguration({1, 2, 3}), {ChangeOf(Type::kDemote, 3)});
+  EXPECT_EQ(Result(*joint, {ChangeOf(Type::kAddLearner, 4)}), "FAILED_PRECONDITION");
 }
 
 TEST(ConfigChange, AKnownIncarnationNeverChanges) {
@@ -109,7 +110,7 @@ TEST(ConfigChange, AnyTwoQuorumsOfAStepOverlap) {
   for (int i = 0; i < 3000; ++i) {
     std::vector<ConfChange> changes;
     for (uint32_t n = 1 + random() % 3; n > 0; --n) {
-      changes.push_back(Change(static_cast<Type>(random() % 5), 1 + random() % 8));
+      changes.push_back(ChangeOf(static_cast<Type>(random() % 5), 1 + random() % 8));
     }
     absl::StatusOr<Configuration> next = Apply(current, changes);
     if (!next.ok()) continue;

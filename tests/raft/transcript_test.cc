@@ -1,14 +1,14 @@
 // Plays every file of tests/raft/transcripts and compares. After a change that is meant:
-//   raft_transcript_test --rewrite      (from the root of the repository)
+//   KEELSON_REWRITE_GOLDEN=1 raft_transcript_test      (from the root of the repository)
 // Then read the difference.
 #include "tests/raft/transcript.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <sstream>
 
 namespace keelson::raft::testing {
@@ -38,26 +38,12 @@ TEST(Transcripts, PlayAsWritten) {
   for (const auto& file : files) {
     SCOPED_TRACE(file);
     const std::string text = ReadFile(file);
-    EXPECT_EQ(Transcript().Play(text), text);
-  }
-}
-
-void Rewrite() {
-  for (const auto& file : Files()) {
-    const std::string text = Transcript().Play(ReadFile(file));
-    std::ofstream(file) << text;
-    std::cout << "rewrote " << file.string() << "\n";
+    const std::string played = Transcript().Play(text);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
+    if (std::getenv("KEELSON_REWRITE_GOLDEN") != nullptr) std::ofstream(file) << played;
+    EXPECT_EQ(played, ReadFile(file));
   }
 }
 
 }  // namespace
 }  // namespace keelson::raft::testing
-
-int main(int argc, char** argv) {
-  ::testing::InitGoogleTest(&argc, argv);
-  if (argc > 1 && std::string(argv[1]) == "--rewrite") {
-    keelson::raft::testing::Rewrite();
-    return 0;
-  }
-  return RUN_ALL_TESTS();
-}

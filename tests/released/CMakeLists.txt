@@ -5,4 +5,8 @@ if(KEELSON_WITH_GRPC)
     COMMAND ${Python3_EXECUTABLE} tests/released/released_data_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(released_data_test PROPERTIES LABELS process TIMEOUT 120)
+  add_test(NAME released_programs_test
+    COMMAND ${Python3_EXECUTABLE} tests/released/released_programs_test.py ${CMAKE_BINARY_DIR}
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(released_programs_test PROPERTIES LABELS outside TIMEOUT 300)
 endif()

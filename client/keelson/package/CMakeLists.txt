@@ -15,6 +15,8 @@ foreach(folder ${folders})
     file(CONFIGURE OUTPUT ${short}/${name} CONTENT "#include \"${header}\"  // IWYU pragma: export\n")
   endforeach()
 endforeach()
+file(CONFIGURE OUTPUT ${short}/keelson/version.h
+  CONTENT "#pragma once\n#define KEELSON_CLIENT_VERSION \"${PROJECT_VERSION}\"\n")
 set(absl absl::status absl::statusor absl::strings absl::str_format absl::time)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
@@ -42,6 +44,7 @@ target_compile_features(keelson_archive INTERFACE cxx_std_20)
 target_link_libraries(keelson_archive INTERFACE
   gRPC::grpc++ protobuf::libprotobuf ${absl} OpenSSL::Crypto Threads::Threads)
 
+keelson_require_built(keelson_archive client)
 install(TARGETS keelson_archive EXPORT keelsonTargets COMPONENT client
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client
   INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} ${headers})

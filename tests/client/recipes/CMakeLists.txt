@@ -14,7 +14,7 @@ if(KEELSON_WITH_GRPC)
   add_dependencies(recipes_wire_test kvd)
   set_tests_properties(recipes_wire_test PROPERTIES
     ENVIRONMENT "KEELSON_TEST_SERVER=$<TARGET_FILE:kvd>")
-  add_test(NAME recipes_wire_test_etcd COMMAND recipes_wire_test)
+  add_test(NAME recipes_wire_test_etcd COMMAND ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/recipes_wire_test)
   set_tests_properties(recipes_wire_test_etcd PROPERTIES LABELS etcd TIMEOUT 120
     ENVIRONMENT KEELSON_TEST_SERVER=etcd)
 endif()

@@ -68,6 +68,14 @@ std::string DescribeIgnoredFlags(const NodeOptions& options, const Identity& ide
                     options.data_dir,
                     options.wal_dir.empty() ? "" : absl::StrCat(" and --wal-dir ", options.wal_dir),
                     ", and start again");
+  } else if (now.members.size() == 1 && identity.initial_configuration.members.size() == 1 &&
+             options.initial_cluster.size() > 1) {
+    absl::StrAppend(&text,
+                    ". This member began alone and stays a cluster of its own. To begin a new "
+                    "cluster with the others: stop it, move --data-dir ",
+                    options.data_dir,
+                    options.wal_dir.empty() ? "" : absl::StrCat(" and --wal-dir ", options.wal_dir),
+                    " away, and start it again");
   } else if (moved) {
     const std::string urls = absl::StrJoin(options.peer_urls, ",");
     absl::StrAppend(&text, ". The others reach this member at ", absl::StrJoin(known, ","),

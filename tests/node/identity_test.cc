@@ -135,6 +135,17 @@ TEST_F(IdentityTest, WhatIsIgnoredOfAFirstStartsFlagsIsSaidAndHowToMove) {
                Hex(identity.member.value()) + " --peer-urls http://moved:1"));
 }
 
+TEST_F(IdentityTest, ASingleMemberWithTheSettingsOfSeveralIsToldThatItStaysAlone) {
+  const auto several = options_.initial_cluster;
+  options_.initial_cluster = {{options_.name, several.at(options_.name)}};
+  const Identity identity = *Open();
+  options_.initial_cluster = several;
+  const std::string said = DescribeIgnoredFlags(options_, identity, identity.initial_configuration,
+                                                /*log_is_empty=*/false);
+  EXPECT_THAT(said, HasSubstr("stays a cluster of its own"));
+  EXPECT_THAT(said, HasSubstr("move --data-dir /d away"));
+}
+
 TEST_F(IdentityTest, NoNewMemberBeginsOnWhatAnotherServerOrALostIdentityLeft) {
   const auto write = [this](const std::string& dir, const std::string& name) {
     ASSERT_TRUE(storage::CreateDirectoriesDurably(fs_, dir).ok());

@@ -84,6 +84,9 @@ struct Heartbeat {
   ReadNonce read{};
   FreshnessEcho echo{};
   bool needs_answer = true;  // else it only brings the echo
+  // For the sender, not on the wire: it only asks for a read round, and other voters were enough
+  // to confirm the last one. The sender may wait briefly for Ready::round_confirmed, and drop it.
+  bool spare = false;
 };
 
 struct HeartbeatResponse {

@@ -63,7 +63,7 @@ bool ReadRounds::IsConfirmed(const Configuration& configuration, NodeId self,
 std::vector<PendingRead> ReadRounds::Finish() {
   KEELSON_CHECK(InFlight(), "no round to finish");
   first_ = 0;
-  answered_.clear();
+  quickest_ = std::exchange(answered_, {});
   return std::exchange(asked_, {});
 }
 

@@ -54,6 +54,9 @@ class ReadRounds {
   // Removes and returns all reads: leadership is over.
   std::vector<PendingRead> TakeAll();
 
+  // Whether other voters confirmed the last round before `voter` had answered.
+  bool WasNotNeeded(NodeId voter) const { return !quickest_.empty() && !quickest_.contains(voter); }
+
  private:
   Term term_;
   uint64_t boot_id_;
@@ -62,6 +65,7 @@ class ReadRounds {
   Index index_;
   uint64_t began_at_ = 0;
   NodeSet answered_;
+  NodeSet quickest_;  // answered_ of the last confirmed round
   std::vector<PendingRead> asked_;
   std::vector<PendingRead> waiting_;
 };

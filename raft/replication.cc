@@ -88,10 +88,12 @@ void Core::Impl::NeedSnapshot(NodeId id, Peer& peer) {
 }
 
 void Core::Impl::SendHeartbeat(Leader& leader, NodeId id, const Peer& peer, bool needs_answer) {
+  const bool only_for_reads = !leader.heartbeat_due && !leader.echo_due;
   Send(id, Heartbeat{.commit = std::min(peer.progress.match(), log_.commit()),
                      .read = leader.reads.Current(),
                      .echo = peer.freshness.confirmed,
-                     .needs_answer = needs_answer});
+                     .needs_answer = needs_answer,
+                     .spare = only_for_reads && leader.reads.WasNotNeeded(id)});
 }
 
 // Members that the configuration drops learn of it before they are forgotten, so that they stop by

@@ -86,6 +86,7 @@ void Node::Impl::Stop(const absl::Status& status) {
   if (stopped_) return;
   stopped_ = true;
   seams.loop->Cancel(tick_timer_);
+  seams.loop->Cancel(held_timer_);
   store_switch->Stop();
   proposals->FailAll(status);
   reads->FailAll(status);

@@ -13,6 +13,7 @@
 #include "server/node/beside.h"
 #include "server/node/disk_guard.h"
 #include "server/node/freshness.h"
+#include "server/node/held_messages.h"
 #include "server/node/journal.h"
 #include "server/node/leader_moves.h"
 #include "server/node/lease_desk.h"
@@ -205,6 +206,8 @@ class Node::Impl {
                                                  const Asker& asker = {}) const;
 
   // node_peers.cc
+  void SendHeld();
+  void SendAtOnce(std::vector<raft::Message> messages);
   PeerRefusal Admit(const PeerHello& peer) const;
   uint64_t IncarnationOf(raft::NodeId member) const;
   std::vector<KnownMember> KnownMembers() const;
@@ -249,6 +252,8 @@ class Node::Impl {
   int removed_ticks_ = 0;       // since this member knows that it was removed
   uint64_t leader_changes_ = 0;
   NodeCounters counters_;
+  HeldMessages held_;
+  Loop::TimerId held_timer_ = 0;
   Loop::TimerId tick_timer_ = 0;
   Instant ticked_at_;
   bool heartbeat_came_ = false;  // in this turn

@@ -20,12 +20,6 @@ void Stamp(raft::Message* message, uint64_t boot_nanos, uint64_t boot_id) {
   }
 }
 
-// Tells a follower of a commit and nothing else: it leaves behind the answers of the turn.
-bool IsCommitNotice(const raft::Message& message) {
-  const auto* append = std::get_if<raft::AppendRequest>(&message.body);
-  return append != nullptr && append->entries.empty() && append->read.IsNone();
-}
-
 absl::Status Removed(const NodeOptions& options) {
   return absl::FailedPreconditionError(absl::StrCat(
       "this member has been removed from the cluster; its data directory is of no further use. To "
@@ -52,11 +46,25 @@ void Node::Impl::FlushPeers() {
 }
 
 void Node::Impl::SendRaft(std::vector<raft::Message> messages) {
+  if (messages.empty()) return;
+  SendAtOnce(held_.Pass(std::move(messages), seams.loop->Now()));
+  // The timer is not cancelled with each dropped message: that would cost a system call.
+  if (held_timer_ != 0 || held_.empty()) return;
+  held_timer_ =
+      seams.loop->After(HeldMessages::kLongest, lifetime_.IfAlive([this] { SendHeld(); }));
+}
+
+void Node::Impl::SendHeld() {
+  held_timer_ = 0;
+  SendAtOnce(held_.TakeAll());
+}
+
+void Node::Impl::SendAtOnce(std::vector<raft::Message> messages) {
   if (network == nullptr) return;
   for (raft::Message& message : messages) {
     Stamp(&message, seams.loop->BootNanos(), boot_id);
     const raft::NodeId to = message.to;
-    peers_wait_ = peers_wait_ || !IsCommitNotice(message);
+    peers_wait_ = peers_wait_ || !IsCommitNotice(message);  // those leave behind the answers
     const bool append = std::holds_alternative<raft::AppendRequest>(message.body);
     if (!network->Send(to, std::move(message)) && append) core->PeerUnreachable(to);
   }
@@ -104,6 +112,7 @@ void Node::Impl::OnForward(raft::NodeId from, const ForwardProposal& forward) {
   if (!forward.term.IsNone() && forward.term != core->term()) {
     return refuse(ForwardRefused::Reason::kNotLeader);
   }
+  held_.ClientsWaitAt(from, seams.loop->Now());
   const auto proposed = core->Propose(forward.payload);
   if (proposed.ok()) return;
   const auto refusal = raft::RefusalOf(proposed.status());

@@ -58,6 +58,7 @@ void Node::Impl::Pump() {
 void Node::Impl::TakeReady(raft::Ready ready) {
   if (ready.soft_state) OnSoftState(*ready.soft_state);
   NoteFreshness(ready);
+  if (ready.round_confirmed) held_.RoundConfirmed();
   SendRaft(std::move(ready.messages));
   if (ready.persist) {
     journal->Add(*std::move(ready.persist), std::move(ready.messages_after_persist));

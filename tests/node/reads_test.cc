@@ -39,6 +39,23 @@ TEST(NodeReadsTest, AMemberThatLagsTellsNoOldKeysOfALease) {
   EXPECT_EQ(response.keys(0), "k");
 }
 
+TEST(NodeReadsTest, AReadDoesNotWaitForAHeartbeatIfTheQuickestFollowerFallsSilent) {
+  NodeCluster cluster(3);
+  const size_t leader = cluster.WaitForLeader();
+  ASSERT_TRUE(cluster.Put(leader, "k", "v").ok());
+  ASSERT_TRUE(cluster.WaitForRest());
+  etcdserverpb::RangeRequest get;
+  get.set_key("k");
+  for (size_t turn = 0; turn < 6; ++turn) {
+    SimMember& silent = cluster.member((leader + 1 + turn % 2) % 3);
+    silent.Pause();
+    const Outcome outcome = cluster.Call(leader, "/etcdserverpb.KV/Range", get);
+    EXPECT_TRUE(outcome.ok()) << outcome.status;
+    EXPECT_LT(outcome.took, milliseconds(10)) << "simulated time, turn " << turn;
+    silent.Resume();
+  }
+}
+
 TEST(NodeReadsTest, ALongTransactionIsOfOneRevisionWhileWritesGoOn) {
   NodeCluster cluster(1);
   cluster.WaitForLeader();

@@ -22,6 +22,23 @@ TEST(Read, TheLeaderServesAReadAfterOneRound) {
   EXPECT_EQ(cluster.seen(1).reads, (std::vector<ReadState>{{7, Index(2)}}));
 }
 
+TEST(Read, TheQuestionToAVoterThatTheLastRoundDidNotNeedIsSpareButNoHeartbeatIs) {
+  Cluster cluster({1, 2, 3});
+  cluster.Elect(1);
+  cluster.Cut(2, 1);
+  Read(cluster, 1, 1);
+  cluster.Settle();
+  Read(cluster, 1, 2);
+  const Ready round = cluster.Turn(1);
+  ASSERT_EQ(round.messages.size(), 2u);
+  for (const Message& one : round.messages)
+    EXPECT_EQ(As<Heartbeat>(one).spare, one.to == NodeId(2));
+  cluster.at(1).Do([](Core& core) { core.Tick(); });
+  const Ready beat = cluster.Turn(1);
+  ASSERT_EQ(beat.messages.size(), 2u);
+  for (const Message& one : beat.messages) EXPECT_FALSE(As<Heartbeat>(one).spare);
+}
+
 TEST(Read, AFollowerAsksOnceForAllItsReads) {
   Cluster cluster({1, 2, 3});
   cluster.Elect(1);

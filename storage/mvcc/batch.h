@@ -95,6 +95,7 @@ class Batch : public ApplyBatch, private UndoSource {
   void MoveAttachment(std::string_view key, int64_t from, int64_t to);
   void KeepRequest();
 
+  size_t GuessEncodedBytes() const;
   void EncodeChanges(rocksdb::WriteBatch* out);
   void NoteSuperseded(const PendingChange& pending);
   void EncodeRaw(Family family, const RawOverlay& overlay, rocksdb::WriteBatch* out) const;

@@ -10,7 +10,7 @@ namespace {
 
 constexpr int64_t kBalanceKeysPerCommit = 64;
 constexpr int64_t kBalanceKeysPerNewKey = 4;
-constexpr size_t kBytesPerChangeGuess = 256;
+constexpr size_t kFramingBytesGuess = 160;  // of a change, besides keys and values
 
 }  // namespace
 
@@ -18,7 +18,7 @@ absl::Status Batch::Prepare(raft::EntryId applied, std::optional<std::string> co
   KEELSON_CHECK(!request_open_ && !prepared_, "requests end before the commit");
   KEELSON_CHECK(applied.index >= state_.applied.index, "the applied index only grows");
   state_.applied = applied;
-  rocksdb::WriteBatch out(64 + pending_.size() * kBytesPerChangeGuess);
+  rocksdb::WriteBatch out(GuessEncodedBytes());
   EncodeChanges(&out);
   EncodeRaw(kLeases, leases_, &out);
   EncodeRaw(kLeaseKeys, attachments_, &out);
@@ -48,6 +48,16 @@ CommitResult Batch::Publish() {
   core_->key_count = core_->counts.total();
   core_->view = nullptr;
   return std::move(result_);
+}
+
+size_t Batch::GuessEncodedBytes() const {
+  size_t bytes = kFramingBytesGuess;
+  for (const PendingChange& pending : pending_) {
+    const Change& change = pending.change;
+    bytes += kFramingBytesGuess + 2 * change.now->key.size() + change.now->value.size();
+    if (change.prev != nullptr) bytes += change.prev->value.size();
+  }
+  return bytes;
 }
 
 void Batch::EncodeChanges(rocksdb::WriteBatch* out) {

@@ -141,11 +141,10 @@ void Passwords::Check(std::string user, std::string peer, std::string password, 
   if (!wait || waiting_ >= kMostWaiting) return Later([attempt] { attempt->done(TooMany()); });
   if (wait->count() == 0) return Compare(std::move(attempt));
   ++waiting_;
-  loop_.After(*wait, [this, attempt, alive = std::weak_ptr<char>(alive_)] {
-    if (alive.expired()) return;
+  loop_.After(*wait, lifetime_.IfAlive([this, attempt] {
     --waiting_;
     Compare(attempt);
-  });
+  }));
 }
 
 void Passwords::Compare(std::shared_ptr<Attempt> attempt) {
@@ -189,19 +188,16 @@ void Passwords::StartNext() {
   }
   --waiting_;
   busy_ = true;
-  runner_.Run(Runner::Lane::kPassword, std::move(job.work),
-              [this, done = std::move(job.done), alive = std::weak_ptr<char>(alive_)] {
-                if (alive.expired()) return;
-                busy_ = false;
-                StartNext();
-                done();  // it may destroy this
-              });
+  RunBeside(runner_, Runner::Lane::kPassword, lifetime_, std::move(job.work),
+            [this, done = std::move(job.done)] {
+              busy_ = false;
+              StartNext();
+              done();  // it may destroy this
+            });
 }
 
 void Passwords::Later(std::function<void()> task) {
-  loop_.Post([task = std::move(task), alive = std::weak_ptr<char>(alive_)] {
-    if (!alive.expired()) task();
-  });
+  loop_.Post(lifetime_.IfAlive(std::move(task)));
 }
 
 }  // namespace keelson::server

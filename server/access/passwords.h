@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/node/beside.h"
 #include "server/node/seams.h"
 
 namespace keelson::server {
@@ -70,7 +71,7 @@ class Passwords {
   std::deque<std::string> turns_;                // the addresses with jobs
   size_t waiting_ = 0;                           // jobs in all, and attempts that have to wait
   bool busy_ = false;
-  std::shared_ptr<char> alive_ = std::make_shared<char>();
+  Lifetime lifetime_;
 };
 
 }  // namespace keelson::server

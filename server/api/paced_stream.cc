@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/node/beside.h"
 #include "storage/mvcc/read_view.h"
 
 namespace keelson::server {
@@ -89,8 +90,7 @@ void PacedStream::End(const absl::Status& status) {
 void PacedStream::LetGo() {
   slow_client_.Stop();
   if (making_ || source_ == nullptr) return;
-  runner_.Run(
-      Runner::Lane::kRead, [source = std::move(source_)] {}, [] {});
+  DestroyBeside(runner_, Runner::Lane::kRead, std::move(source_));
 }
 
 }  // namespace keelson::server

@@ -29,16 +29,15 @@ AdminToken::AdminToken(Loop& loop, Runner& runner, storage::FileSystem& fs, cons
 
 void AdminToken::Write() {
   constexpr int64_t kDay = 24 * 3600;
-  const auto status = std::make_shared<absl::Status>();
-  runner_.Run(
-      Runner::Lane::kStore,
-      [this, status, token = authority_.MakeToken(kAdminRole, authority_.Now() + kDay)] {
-        *status = storage::WriteFileDurably(fs_, path_, absl::StrCat(token, "\n"));
+  RunBeside(
+      runner_, Runner::Lane::kStore, lifetime_,
+      [&fs = fs_, path = path_, token = authority_.MakeToken(kAdminRole, authority_.Now() + kDay)] {
+        return storage::WriteFileDurably(fs, path, absl::StrCat(token, "\n"));
       },
-      [&logger = logger_, status] {
-        if (status->ok()) return;
-        logger.Warn("server/kvd", "the token for admins could not be written",
-                    {{"error", std::string(status->message())}});
+      [this](const absl::Status& status) {
+        if (status.ok()) return;
+        logger_.Warn("server/kvd", "the token for admins could not be written",
+                     {{"error", std::string(status.message())}});
       });
   loop_.Cancel(next_);
   next_ = loop_.After(std::chrono::hours(1), [this] { Write(); });
@@ -46,8 +45,8 @@ void AdminToken::Write() {
 
 // Behind what is being written.
 void AdminToken::Delete(Runner& runner, storage::FileSystem& fs, const std::string& directory) {
-  runner.Run(
-      Runner::Lane::kStore, [&fs, path = PathIn(directory)] { (void)fs.Remove(path); }, [] {});
+  RunBeside(runner, Runner::Lane::kStore,
+            [&fs, path = PathIn(directory)] { (void)fs.Remove(path); });
 }
 
 }  // namespace keelson::server

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "server/log/logger.h"
+#include "server/node/beside.h"
 #include "server/node/seams.h"
 #include "server/tls/cluster_authority.h"
 #include "storage/fs/fs.h"
@@ -34,6 +35,7 @@ class AdminToken {
   const ClusterAuthority& authority_;
   const std::string path_;
   Loop::TimerId next_ = 0;
+  Lifetime lifetime_;
 };
 
 }  // namespace keelson::server

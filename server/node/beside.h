@@ -4,6 +4,7 @@
 // its owner, and comes to nothing once that has ended.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <type_traits>
@@ -48,6 +49,17 @@ void RunBeside(Runner& runner, Runner::Lane lane, const Lifetime& owner, Work wo
         lane, [result, work = std::move(work)]() mutable { result->emplace(work()); },
         owner.IfAlive([result, done = std::move(done)]() mutable { done(*std::move(*result)); }));
   }
+}
+
+// Calls `work` on the lane. Nothing follows on the loop, so it needs no owner.
+inline void RunBeside(Runner& runner, Runner::Lane lane, std::function<void()> work) {
+  runner.Run(lane, std::move(work), [] {});
+}
+
+// Destroys `value` on the lane, if that would take too long for the loop.
+template <typename Value>
+void DestroyBeside(Runner& runner, Runner::Lane lane, Value value) {
+  RunBeside(runner, lane, [value = std::move(value)]() mutable { value = Value(); });
 }
 
 }  // namespace keelson::server

@@ -201,9 +201,7 @@ void Node::Impl::Applied(AppliedSlice slice, Instant begin) {
   }
   AfterSlice(slice, begin, end);
   if (slice.changes.size() < kManyChanges) return;
-  auto garbage = std::make_shared<std::vector<storage::Change>>(std::move(slice.changes));
-  seams.runner->Run(
-      Runner::Lane::kApply, [garbage = std::move(garbage)] {}, [] {});
+  DestroyBeside(*seams.runner, Runner::Lane::kApply, std::move(slice.changes));
 }
 
 void Node::Impl::AfterSlice(AppliedSlice& slice, Instant begin, Instant end) {

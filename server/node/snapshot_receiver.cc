@@ -141,12 +141,10 @@ void SnapshotReceiver::Sealed(const absl::StatusOr<uint64_t>& generation) {
     return;
   } else {
     // The core has gone on without it, or another transfer has begun.
-    env_.runner->Run(
-        Runner::Lane::kStore,
-        [fs = env_.fs, root = env_.root, number = *generation] {
-          (void)storage::ReleaseGeneration(fs, root, number);
-        },
-        [] {});
+    RunBeside(*env_.runner, Runner::Lane::kStore,
+              [fs = env_.fs, root = env_.root, number = *generation] {
+                (void)storage::ReleaseGeneration(fs, root, number);
+              });
     if (offered_) {
       Ack(SnapshotChunkAck::State::kInstalled);
       Drop();

@@ -71,8 +71,7 @@ void SnapshotSender::Begin(raft::NodeId peer, uint64_t stream) {
 void SnapshotSender::DropKept() {
   if (kept_ == nullptr) return;
   // The last one who holds it removes its files.
-  env_.runner->Run(
-      Runner::Lane::kStore, [kept = std::exchange(kept_, nullptr)] {}, [] {});
+  DestroyBeside(*env_.runner, Runner::Lane::kStore, std::exchange(kept_, nullptr));
 }
 
 void SnapshotSender::OnCheckpoint(raft::NodeId peer, uint64_t stream,

@@ -126,9 +126,8 @@ void StoreSwitch::TakeSuccessor() {
 void StoreSwitch::Retire(storage::OpenedStore store) {
   const auto release = lifetime_.IfAlive([runner = env_.runner, fs = env_.fs, root = env_.root,
                                           generation = store.generation] {
-    runner->Run(
-        Runner::Lane::kStore,
-        [fs, root, generation] { (void)storage::ReleaseGeneration(fs, root, generation); }, [] {});
+    RunBeside(*runner, Runner::Lane::kStore,
+              [fs, root, generation] { (void)storage::ReleaseGeneration(fs, root, generation); });
   });
   // Whoever held the last view may outlive the member, and with it the loop.
   storage::MvccStore::Retire(std::move(store.store), lifetime_.IfAlive([loop = env_.loop, release] {

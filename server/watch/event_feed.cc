@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/node/beside.h"
 #include "server/watch/key_filter.h"
 
 namespace keelson::server {
@@ -174,8 +175,7 @@ void EventFeed::OnRead(WatchGroup* group, Read* read, Batch::Receiver* receiver)
 void EventFeed::Discard(std::unique_ptr<Batch> batch) {
   std::vector<WatchEventPtr> events = batch->TakeEvents();
   if (events.size() <= kManyChanges) return;
-  environment_.runner.Run(
-      Runner::Lane::kRead, [events = std::move(events)]() mutable { events.clear(); }, [] {});
+  DestroyBeside(environment_.runner, Runner::Lane::kRead, std::move(events));
 }
 
 void EventFeed::MakeBatch(WatchGroup* group, std::vector<WatchEventPtr> events, bool from_ring,

@@ -16,15 +16,18 @@ int KeepTestsOf(const std::string& files) {
   int kept = 0;
   for (int s = 0; s < all.total_test_suite_count(); ++s) {
     const testing::TestSuite& suite = *all.GetTestSuite(s);
+    const int kept_before = kept;
+    std::string others;
     for (int t = 0; t < suite.total_test_count(); ++t) {
       const testing::TestInfo& test = *suite.GetTestInfo(t);
       const std::string_view path = test.file();
       if (files.find(path.substr(path.rfind('/'))) != std::string::npos) {
         ++kept;
       } else {
-        filter.append(":").append(suite.name()).append(".").append(test.name());
+        others.append(":").append(suite.name()).append(".").append(test.name());
       }
     }
+    filter += kept > kept_before ? others : std::string(":") + suite.name() + ".*";
   }
   GTEST_FLAG_SET(filter, filter);
   return kept;

@@ -33,7 +33,9 @@ TEST(Read, TheQuestionToAVoterThatTheLastRoundDidNotNeedIsSpareButNoHeartbeatIs)
   ASSERT_EQ(round.messages.size(), 2u);
   for (const Message& one : round.messages)
     EXPECT_EQ(As<Heartbeat>(one).spare, one.to == NodeId(2));
-  cluster.at(1).Do([](Core& core) { core.Tick(); });
+  for (int tick = 0; tick < Cluster::DefaultOptions().heartbeat_ticks; ++tick) {
+    cluster.at(1).Do([](Core& core) { core.Tick(); });
+  }
   const Ready beat = cluster.Turn(1);
   ASSERT_EQ(beat.messages.size(), 2u);
   for (const Message& one : beat.messages) EXPECT_FALSE(As<Heartbeat>(one).spare);

@@ -115,6 +115,14 @@ macro(keelson_compile_quickly)
   add_compile_options($<$<CONFIG:Release>:-O1>)
 endmacro()
 
+# For folders that no fuzz target reaches and whose tests compute little: under a sanitizer -O0
+# compiles in a quarter of the time.
+macro(keelson_sanitize_quickly)
+  if(KEELSON_FUZZ)
+    add_compile_options(-O0 -fno-sanitize=fuzzer-no-link)
+  endif()
+endmacro()
+
 function(keelson_jemalloc target)
   if(KEELSON_SANITIZED)  # a sanitizer brings its own allocator
     return()

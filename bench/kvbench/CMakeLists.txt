@@ -1,3 +1,4 @@
+keelson_sanitize_quickly()
 keelson_library(kvbench_lib
   SRCS channel.cc cluster.cc decode.cc h2_connection.cc histogram.cc hpack.cc json_writer.cc
        keepalive_load.cc keyspace.cc load.cc op_builder.cc options.cc options_table.cc poller.cc

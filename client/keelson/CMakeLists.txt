@@ -1,3 +1,4 @@
+keelson_sanitize_quickly()
 # All but the binding to gRPC, so that the decisions are tested without it (and under ASan and TSan).
 keelson_library(keelson_client_core
   SRCS

@@ -1,3 +1,4 @@
+keelson_sanitize_quickly()
 keelson_compile_quickly()
 keelson_library(keelson_agent
   SRCS agent_figures.cc container_steps.cc containers.cc decide.cc disk.cc exclusives.cc fenced_writer.cc file_collector.cc files.cc follower.cc

@@ -59,7 +59,7 @@ def check_cpp(build: Path, seconds: float) -> bool:
             return None
         done = subprocess.run(["clang-tidy-14", "-p", str(build), "--quiet", f"--checks={SLOW}",
                                f"--line-filter={chosen}", "--extra-arg=-Wno-unknown-warning-option",
-                               "--extra-arg=-Wno-unused-command-line-argument",
+                               "--extra-arg=-Wno-unused-command-line-argument", "--extra-arg=-fexceptions",
                                name], capture_output=True, text=True, check=False)
         return done.stdout if done.returncode != 0 else ""
 

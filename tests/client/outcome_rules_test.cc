@@ -28,6 +28,17 @@ TEST(OutcomeRulesTest, AWriteThatGotNoAnswerIsUnknown) {
   EXPECT_TRUE(MayRetry(Effect::kReads, end));
 }
 
+TEST(OutcomeRulesTest, ADeadlineThatEtcdNoticesFirstIsADeadline) {
+  CallEnd end;
+  end.reach = Reach::kAnswered;
+  end.status = StatusOfAttempt(absl::StatusCode::kUnknown, "context deadline exceeded");
+  EXPECT_TRUE(absl::IsDeadlineExceeded(end.status));
+  EXPECT_TRUE(MayRetry(Effect::kReads, end));
+  EXPECT_FALSE(MayRetry(Effect::kWrites, end));
+  EXPECT_EQ(Judge(Effect::kWrites, end), Outcome::kUnknown);
+  EXPECT_TRUE(absl::IsUnknown(StatusOfAttempt(absl::StatusCode::kUnknown, "something else")));
+}
+
 TEST(OutcomeRulesTest, AWriteThatWasNeverSentMayBeSentAgain) {
   const CallEnd end = End(absl::StatusCode::kUnavailable, "refused", Reach::kNotSent);
   EXPECT_EQ(Judge(Effect::kWrites, end), Outcome::kFailed);

@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/endpoint_set.h"
+#include "client/keelson/internal/outcome_rules.h"
 #include "client/keelson/internal/tls_credentials.h"
 
 namespace keelson::client::internal {
@@ -84,7 +85,8 @@ CallEnd EndOf(const grpc::ClientContext& context, const grpc::Status& status) {
   CallEnd end;
   end.reach = ReachOf(context, status);
   if (!status.ok()) {
-    end.status = absl::Status(static_cast<absl::StatusCode>(status.error_code()), Reason(status));
+    end.status =
+        StatusOfAttempt(static_cast<absl::StatusCode>(status.error_code()), Reason(status));
   }
   return end;
 }

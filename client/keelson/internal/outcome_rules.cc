@@ -114,4 +114,10 @@ bool BlamesEndpoint(const CallEnd& end) {
   return end.status.code() == absl::StatusCode::kUnavailable || IsLearner(end.status);
 }
 
+absl::Status StatusOfAttempt(absl::StatusCode code, absl::string_view text) {
+  // etcd 3.4 answers so if it notices the attempt's deadline before the client does.
+  const bool timed_out = code == absl::StatusCode::kUnknown && text == "context deadline exceeded";
+  return absl::Status(timed_out ? absl::StatusCode::kDeadlineExceeded : code, text);
+}
+
 }  // namespace keelson::client::internal

@@ -43,4 +43,7 @@ bool IsTooOld(const absl::Status& status);
 // against the request.
 bool BlamesEndpoint(const CallEnd& end);
 
+// Returns the status of a failed attempt, with the code that the rules here expect.
+absl::Status StatusOfAttempt(absl::StatusCode code, absl::string_view text);
+
 }  // namespace keelson::client::internal

@@ -40,6 +40,11 @@ bool NamesOthers(const NodeOptions& options, const Identity& identity,
   return named != UrlsOf(now) && named != UrlsOf(identity.initial_configuration);
 }
 
+std::string DirectoryFlags(const NodeOptions& options) {
+  return absl::StrCat("--data-dir ", options.data_dir,
+                      options.wal_dir.empty() ? "" : " and --wal-dir ", options.wal_dir);
+}
+
 }  // namespace
 
 std::string DescribeIgnoredFlags(const NodeOptions& options, const Identity& identity,
@@ -64,18 +69,14 @@ std::string DescribeIgnoredFlags(const NodeOptions& options, const Identity& ide
   if (log_is_empty) {
     absl::StrAppend(&text,
                     ". This member has never heard of a leader: if the first start had them wrong, "
-                    "remove --data-dir ",
-                    options.data_dir,
-                    options.wal_dir.empty() ? "" : absl::StrCat(" and --wal-dir ", options.wal_dir),
-                    ", and start again");
+                    "remove ",
+                    DirectoryFlags(options), ", and start again");
   } else if (now.members.size() == 1 && identity.initial_configuration.members.size() == 1 &&
              options.initial_cluster.size() > 1) {
     absl::StrAppend(&text,
                     ". This member began alone and stays a cluster of its own. To begin a new "
-                    "cluster with the others: stop it, move --data-dir ",
-                    options.data_dir,
-                    options.wal_dir.empty() ? "" : absl::StrCat(" and --wal-dir ", options.wal_dir),
-                    " away, and start it again");
+                    "cluster with the others: stop it, move ",
+                    DirectoryFlags(options), " away, and start it again");
   } else if (moved) {
     const std::string urls = absl::StrJoin(options.peer_urls, ",");
     absl::StrAppend(&text, ". The others reach this member at ", absl::StrJoin(known, ","),

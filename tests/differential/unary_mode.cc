@@ -15,6 +15,19 @@ namespace {
 
 using namespace etcdserverpb;
 
+// etcd 3.4 answers a change of the members before its Raft knows that the change is applied, and
+// silently drops another one until then (etcd's issue 15528). A linearizable read waits that long.
+void AwaitEarlierMemberChange(Server& server, const Request& next) {
+  const bool changes_members = std::holds_alternative<MemberAddRequest>(next) ||
+                               std::holds_alternative<MemberRemoveRequest>(next) ||
+                               std::holds_alternative<MemberPromoteRequest>(next) ||
+                               std::holds_alternative<MemberUpdateRequest>(next);
+  if (!changes_members) return;
+  RangeRequest read;
+  read.set_key("any");
+  server.Call(read, 0);
+}
+
 class Comparison {
  public:
   Comparison(uint64_t seed, Server& reference, Server& subject, WatchForm watches, AuthForm auth,
@@ -110,6 +123,8 @@ class Comparison {
                             {.request = &request, .subject = subject, .let_through = let_through});
       }
     }
+    // Both are asked, so that both get the next request in the same form.
+    for (Server* server : {&reference_, &subject_}) AwaitEarlierMemberChange(*server, request);
     const Answer reference = reference_.Call(request, handle);
     if (let_through == nullptr) subject = subject_.Call(request, handle);
     const std::string name = MessageOf(request).GetDescriptor()->name();

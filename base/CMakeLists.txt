@@ -1,6 +1,6 @@
 keelson_library(keelson_base
   SRCS check.cc crc32c.cc hmac.cc json.cc json_value.cc nearest.cc sealed_text.cc sha1.cc sha256.cc
-       text_file.cc utf8.cc
+       output_queue.cc text_file.cc utf8.cc
   DEPS OpenSSL::Crypto absl::status absl::statusor absl::strings absl::str_format)
 
 if(NOT PROJECT_IS_TOP_LEVEL)

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "base/utf8.h"
 
 namespace keelson {
 namespace {
@@ -31,25 +32,6 @@ bool Take(std::string_view& text, char c) {
   if (text.empty() || text[0] != c) return false;
   text.remove_prefix(1);
   return true;
-}
-
-void AppendUtf8(uint32_t code, std::string& text) {
-  const auto byte = [&text](uint32_t value) { text += static_cast<char>(value); };
-  if (code < 0x80) {
-    byte(code);
-  } else if (code < 0x800) {
-    byte(0xc0 | code >> 6);
-    byte(0x80 | (code & 0x3f));
-  } else if (code < 0x10000) {
-    byte(0xe0 | code >> 12);
-    byte(0x80 | (code >> 6 & 0x3f));
-    byte(0x80 | (code & 0x3f));
-  } else {
-    byte(0xf0 | code >> 18);
-    byte(0x80 | (code >> 12 & 0x3f));
-    byte(0x80 | (code >> 6 & 0x3f));
-    byte(0x80 | (code & 0x3f));
-  }
 }
 
 // The four digits after "\u".
@@ -78,7 +60,7 @@ absl::Status TakeUnicode(std::string_view& text, std::string& out) {
   } else if (code >= 0xd800 && code <= 0xdfff) {
     return Bad("half a surrogate pair", text);
   }
-  AppendUtf8(code, out);
+  AppendUtf8(code, &out);
   return absl::OkStatus();
 }
 

@@ -29,27 +29,6 @@ absl::Status BadLine(std::string_view before, const std::string& what) {
   return absl::InvalidArgumentError(absl::StrCat("line ", line, ": ", what));
 }
 
-void AppendUtf8(uint32_t character, std::string* text) {
-  const auto tail = [&](int shift) {
-    text->push_back(static_cast<char>(0x80 | ((character >> shift) & 0x3f)));
-  };
-  if (character < 0x80) {
-    text->push_back(static_cast<char>(character));
-  } else if (character < 0x800) {
-    text->push_back(static_cast<char>(0xc0 | (character >> 6)));
-    tail(0);
-  } else if (character < 0x10000) {
-    text->push_back(static_cast<char>(0xe0 | (character >> 12)));
-    tail(6);
-    tail(0);
-  } else {
-    text->push_back(static_cast<char>(0xf0 | (character >> 18)));
-    tail(12);
-    tail(6);
-    tail(0);
-  }
-}
-
 absl::StatusOr<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
   std::string text;
   const auto unit = [&](size_t at) {

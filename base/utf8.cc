@@ -49,4 +49,25 @@ bool IsUtf8(std::string_view text) {
   return true;
 }
 
+void AppendUtf8(uint32_t character, std::string* text) {
+  const auto tail = [&](int shift) {
+    text->push_back(static_cast<char>(0x80 | ((character >> shift) & 0x3f)));
+  };
+  if (character < 0x80) {
+    text->push_back(static_cast<char>(character));
+  } else if (character < 0x800) {
+    text->push_back(static_cast<char>(0xc0 | (character >> 6)));
+    tail(0);
+  } else if (character < 0x10000) {
+    text->push_back(static_cast<char>(0xe0 | (character >> 12)));
+    tail(6);
+    tail(0);
+  } else {
+    text->push_back(static_cast<char>(0xf0 | (character >> 18)));
+    tail(12);
+    tail(6);
+    tail(0);
+  }
+}
+
 }  // namespace keelson

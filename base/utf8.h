@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace keelson {
@@ -10,5 +12,8 @@ namespace keelson {
 size_t Utf8Length(std::string_view text);
 
 bool IsUtf8(std::string_view text);
+
+// REQUIRES: `character` is at most U+10FFFF.
+void AppendUtf8(uint32_t character, std::string* text);
 
 }  // namespace keelson

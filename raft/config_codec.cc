@@ -57,15 +57,9 @@ class Reader {
   // The shortest form only, so that equal values have equal bytes.
   std::optional<uint64_t> Varint(uint64_t max) {
     uint64_t value = 0;
-    for (int shift = 0; shift < 35; shift += 7) {
-      const std::optional<uint8_t> byte = Byte();
-      if (!byte.has_value()) return std::nullopt;
-      value |= uint64_t{*byte & 0x7fu} << shift;
-      if ((*byte & 0x80) != 0) continue;
-      if ((*byte == 0 && shift > 0) || value > max) return std::nullopt;
-      return value;
-    }
-    return std::nullopt;
+    const size_t before = rest_.size();
+    if (!TakeVarint(&rest_, &value) || value > max) return std::nullopt;
+    return before - rest_.size() == VarintSize(value) ? std::optional(value) : std::nullopt;
   }
 
   bool String(std::string* out) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/bytes.h"
+
 namespace keelson::kvbench {
 namespace {
 
@@ -49,15 +51,7 @@ bool DecodeEvent(std::string_view message, WatchEvent& event) {
 }  // namespace
 
 bool ProtoReader::ReadVarint(uint64_t& value) {
-  value = 0;
-  for (size_t i = 0; i < rest_.size() && i < 10; ++i) {
-    const uint64_t byte = static_cast<uint8_t>(rest_[i]);
-    value |= (byte & 0x7f) << (7 * i);
-    if (byte < 0x80) {
-      rest_.remove_prefix(i + 1);
-      return true;
-    }
-  }
+  if (TakeVarint(&rest_, &value)) return true;
   ok_ = false;
   return false;
 }

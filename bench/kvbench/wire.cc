@@ -1,34 +1,24 @@
 #include "bench/kvbench/wire.h"
 
-#include <bit>
+#include "base/bytes.h"
 
 namespace keelson::kvbench {
 namespace {
 
-size_t VarintSize(uint64_t value) { return static_cast<size_t>(std::bit_width(value | 1) + 6) / 7; }
-
-void PutVarint(uint64_t value, std::string& out) {
-  while (value >= 0x80) {
-    out.push_back(static_cast<char>(value | 0x80));
-    value >>= 7;
-  }
-  out.push_back(static_cast<char>(value));
-}
-
 void PutTag(int field, int wire_type, std::string& out) {
-  PutVarint(static_cast<uint64_t>(field) << 3 | static_cast<uint64_t>(wire_type), out);
+  AppendVarint(static_cast<uint64_t>(field) << 3 | static_cast<uint64_t>(wire_type), &out);
 }
 
 // Proto3: a zero is not written.
 void PutInt(int field, int64_t value, std::string& out) {
   if (value == 0) return;
   PutTag(field, 0, out);
-  PutVarint(static_cast<uint64_t>(value), out);
+  AppendVarint(static_cast<uint64_t>(value), &out);
 }
 
 void PutLength(int field, size_t length, std::string& out) {
   PutTag(field, 2, out);
-  PutVarint(length, out);
+  AppendVarint(length, &out);
 }
 
 void PutBytes(int field, std::string_view value, std::string& out) {
@@ -111,7 +101,7 @@ void EncodeCompareAndPut(std::string_view key, int64_t mod_revision, std::string
   PutInt(2, 2, out);
   PutBytes(3, key, out);
   PutTag(6, 0, out);
-  PutVarint(static_cast<uint64_t>(mod_revision), out);
+  AppendVarint(static_cast<uint64_t>(mod_revision), &out);
   PutPutOp(2, key, value, out);
   const size_t range = BytesSize(key);
   PutLength(3, 1 + VarintSize(range) + range, out);

@@ -1,6 +1,6 @@
 # Frames without a socket: the transport, the simulator's network and the fuzzer share them.
 keelson_library(keelson_server_peer_codec
-  SRCS channel.cc decode.cc encode.cc frame_reader.cc handshake.cc peer_url.cc scatter_list.cc
+  SRCS channel.cc decode.cc encode.cc frame_reader.cc handshake.cc peer_url.cc
   DEPS keelson_base keelson_raft keelson_proto absl::status absl::statusor absl::strings absl::span)
 
 keelson_library(keelson_server_peer

@@ -19,8 +19,8 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "base/output_queue.h"
 #include "server/node/peer_network.h"
-#include "server/peer/scatter_list.h"
 
 namespace keelson::server {
 
@@ -43,7 +43,7 @@ struct FrameHead {
 // Appends `message` as one frame; entry payloads of some size are shared, not copied. Returns false
 // and leaves `out` alone when the message is beyond the limits of a frame.
 // REQUIRES: the entries of an append follow each other from prev.index on.
-bool EncodeFrame(PeerMessage message, ScatterList& out);
+bool EncodeFrame(PeerMessage message, OutputQueue& out);
 
 // DataLoss when the lengths are out of bounds. REQUIRES: at least kFrameHeadBytes bytes.
 absl::StatusOr<FrameHead> ParseFrameHead(std::string_view bytes);
@@ -60,7 +60,7 @@ struct PeerProbe {
   bool answer = false;
 };
 
-void EncodeProbe(const PeerProbe& probe, ScatterList& out);
+void EncodeProbe(const PeerProbe& probe, OutputQueue& out);
 
 // None when the frame is another one. REQUIRES: DecodeFrame has verified it.
 std::optional<PeerProbe> DecodeProbe(std::string_view frame);

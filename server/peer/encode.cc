@@ -1,5 +1,6 @@
 #include <utility>
 
+#include "absl/container/fixed_array.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
@@ -33,20 +34,15 @@ void Put(const raft::FreshnessEcho& from, v1::PeerEcho* to) {
   to->set_commit(from.commit.value());
 }
 
-// What follows the header. At most one of the two is used, but for the entries of an append.
+// What follows the header.
 struct Body {
   std::vector<std::shared_ptr<const std::string>> shared;
-  std::string own;
   size_t bytes = 0;
 
   void Share(std::shared_ptr<const std::string> payload) {
     if (payload == nullptr) return;
     bytes += payload->size();
     shared.push_back(std::move(payload));
-  }
-  void Take(std::string data) {
-    bytes += data.size();
-    own = std::move(data);
   }
 };
 
@@ -221,7 +217,7 @@ class Encoder {
     to->set_last(from.last);
     to->set_length(static_cast<uint32_t>(from.data.size()));
     to->set_checksum(Crc32c(from.data));
-    body_.Take(std::move(from.data));
+    body_.Share(std::make_shared<const std::string>(std::move(from.data)));
   }
 
   void operator()(SnapshotChunkAck& from) {
@@ -239,31 +235,32 @@ class Encoder {
 
 // REQUIRES: `header_bytes` is what ByteSizeLong of `frame` told last.
 void AppendHeader(const PeerFrame& frame, size_t header_bytes, size_t body_bytes,
-                  ScatterList& out) {
-  char* const head = out.Extend(kFrameHeadBytes + header_bytes);
+                  OutputQueue& out) {
+  absl::FixedArray<char> bytes(kFrameHeadBytes + header_bytes);
+  char* const head = bytes.data();
   char* const header = head + kFrameHeadBytes;
   PutLittle(static_cast<uint32_t>(header_bytes), head);
   PutLittle(static_cast<uint32_t>(body_bytes), head + 4);
   frame.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(header));
   const uint32_t lengths_crc = Crc32c(std::string_view(head, 8));
   PutLittle(Crc32c(std::string_view(header, header_bytes), lengths_crc), head + 8);
+  out.Append({head, bytes.size()});
 }
 
 }  // namespace
 
-bool EncodeFrame(PeerMessage message, ScatterList& out) {
+bool EncodeFrame(PeerMessage message, OutputQueue& out) {
   PeerFrame frame;
   Body body;
   std::visit(Encoder(frame, body), message);
   const size_t header_bytes = frame.ByteSizeLong();
   if (header_bytes > kMaxHeaderBytes || body.bytes > kMaxBodyBytes) return false;
   AppendHeader(frame, header_bytes, body.bytes, out);
-  for (auto& payload : body.shared) out.Share(std::move(payload));
-  out.Take(std::move(body.own));
+  for (const auto& payload : body.shared) out.AppendShared(payload, 0, payload->size());
   return true;
 }
 
-void EncodeProbe(const PeerProbe& probe, ScatterList& out) {
+void EncodeProbe(const PeerProbe& probe, OutputQueue& out) {
   PeerFrame frame;
   frame.mutable_probe()->set_sequence(probe.sequence);
   frame.mutable_probe()->set_answer(probe.answer);

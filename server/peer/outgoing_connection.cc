@@ -188,7 +188,7 @@ size_t OutgoingConnection::QueueLimit() const {
 }
 
 bool OutgoingConnection::Send(PeerMessage message) {
-  const size_t before = queue_.bytes();
+  const size_t before = queue_.size();
   // A full queue takes no more; one message may pass the limit, so that any message fits once.
   if (!open() || before >= QueueLimit() || !EncodeFrame(std::move(message), queue_)) {
     ++stats_.frames_dropped;
@@ -200,7 +200,7 @@ bool OutgoingConnection::Send(PeerMessage message) {
 }
 
 bool OutgoingConnection::SendProbe(const PeerProbe& probe) {
-  if (!open() || queue_.bytes() >= QueueLimit()) return false;
+  if (!open() || queue_.size() >= QueueLimit()) return false;
   EncodeProbe(probe, queue_);
   ++stats_.frames_sent;
   ++queued_frames_;
@@ -210,7 +210,7 @@ bool OutgoingConnection::SendProbe(const PeerProbe& probe) {
 void OutgoingConnection::Flush() {
   while (open() && writable_ && !queue_.empty()) {
     std::array<std::string_view, kMaxWritePieces> pieces;
-    const size_t count = queue_.Pieces(absl::MakeSpan(pieces));
+    const size_t count = queue_.Gather(pieces);
     std::error_code error;
     const size_t written = stream_->Write(absl::MakeConstSpan(pieces.data(), count), error);
     if (error) return Break(TroubleOf(error));

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/output_queue.h"
 #include "server/loop/asio_loop.h"
 #include "server/peer/codec.h"
 #include "server/peer/dialer.h"
@@ -22,7 +23,6 @@
 #include "server/peer/handshake.h"
 #include "server/peer/peer_options.h"
 #include "server/peer/peer_stream.h"
-#include "server/peer/scatter_list.h"
 
 namespace keelson::server {
 
@@ -74,7 +74,7 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
   bool open() const { return state_ == State::kOpen; }
   // The process that answered. REQUIRES: open.
   const PeerHello& hello() const { return hello_; }
-  size_t queued_bytes() const { return queue_.bytes(); }
+  size_t queued_bytes() const { return queue_.size(); }
   const Stats& stats() const { return stats_; }
   // The URL that was dialled last; empty before Start.
   const std::string& url() const { return url_; }
@@ -119,7 +119,7 @@ class OutgoingConnection : public std::enable_shared_from_this<OutgoingConnectio
   PeerHello hello_;
   Instant opened_at_;
   bool writable_ = true;  // open only: false while WhenWritable is pending
-  ScatterList queue_;
+  OutputQueue queue_;
   uint64_t queued_frames_ = 0;  // since the queue was last empty
   Stats stats_;
   std::string trouble_;

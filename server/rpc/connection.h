@@ -14,8 +14,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/output_queue.h"
 #include "server/rpc/deadline_queue.h"
-#include "server/rpc/output_queue.h"
 #include "server/rpc/session.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/transport.h"

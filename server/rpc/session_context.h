@@ -1,13 +1,13 @@
 // What all connections of one front end share.
 #pragma once
 
+#include "base/output_queue.h"
 #include "server/api/call.h"
 #include "server/api/http.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/http2_config.h"
 #include "server/rpc/http_date.h"
 #include "server/rpc/options.h"
-#include "server/rpc/output_queue.h"
 
 namespace keelson::server {
 

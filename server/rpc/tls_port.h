@@ -5,7 +5,7 @@
 #include <memory>
 #include <string_view>
 
-#include "server/rpc/output_queue.h"
+#include "base/output_queue.h"
 #include "server/rpc/transport.h"
 #include "server/tls/tls_context.h"
 

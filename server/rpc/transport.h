@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/rpc/output_queue.h"
+#include "base/output_queue.h"
 
 namespace keelson::server {
 

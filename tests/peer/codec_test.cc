@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <random>
-
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "proto/keelson/peer.pb.h"
@@ -13,7 +11,7 @@ namespace keelson::server {
 namespace {
 
 std::string Encode(const PeerMessage& message) {
-  ScatterList out;
+  OutputQueue out;
   EXPECT_TRUE(EncodeFrame(message, out));
   return out.ToString();
 }
@@ -59,7 +57,7 @@ TEST(PeerCodec, TheExamplesCoverEveryKindOfBody) {
 
 TEST(PeerCodec, AProbeIsAFrameThatWhoKnowsNonePassesOver) {
   for (const bool answer : {false, true}) {
-    ScatterList out;
+    OutputQueue out;
     EncodeProbe({.sequence = 7, .answer = answer}, out);
     const std::string bytes = out.ToString();
     EXPECT_TRUE(absl::IsUnimplemented(DecodeFrame(bytes).status()));
@@ -79,10 +77,10 @@ TEST(PeerCodec, LargePayloadsAreSharedAndSmallOnesCopiedTogether) {
   const auto large = std::make_shared<const std::string>(100'000, 'x');
   entries.push_back(
       raft::MakeEntry({raft::Term(8), raft::Index(103)}, raft::EntryType::kNormal, large));
-  ScatterList out;
+  OutputQueue out;
   ASSERT_TRUE(EncodeFrame(message, out));
   std::vector<std::string_view> pieces(8);
-  ASSERT_EQ(out.Pieces(absl::MakeSpan(pieces)), 2u);
+  ASSERT_EQ(out.Gather(pieces), 2u);
   EXPECT_EQ(pieces[1].data(), large->data());
 }
 
@@ -131,8 +129,8 @@ TEST(PeerCodec, LengthsAreRefusedBeforeAnythingIsAllocatedForThem) {
 }
 
 TEST(PeerCodec, AMessageBeyondTheLimitsIsNotEncoded) {
-  ScatterList out;
-  out.Copy("before");
+  OutputQueue out;
+  out.Append("before");
   EXPECT_FALSE(EncodeFrame(
       ForwardProposal{1, std::make_shared<const std::string>(kMaxBodyBytes + 1, 'x')}, out));
   EXPECT_EQ(out.ToString(), "before");
@@ -207,40 +205,6 @@ TEST(PeerChannels, SeparateWhatIsUrgentFromWhatIsBulky) {
   EXPECT_EQ(ChannelOf(SnapshotChunk()), PeerChannel::kSnapshot);
   EXPECT_EQ(ChannelOf(SnapshotChunkAck()), PeerChannel::kSnapshot);
 }
-
-class ScatterListTest : public ::testing::TestWithParam<int> {};
-
-TEST_P(ScatterListTest, KeepsAllBytesInOrderWhateverIsCopiedSharedTakenAndConsumed) {
-  std::mt19937_64 random(GetParam());  // the seed is the test's number: --gtest_filter replays it
-  ScatterList list;
-  std::string expected;
-  for (int step = 0; step < 500; ++step) {
-    std::string bytes(random() % 3 == 0 ? random() % 70'000 : random() % 100, '\0');
-    for (char& c : bytes) c = static_cast<char>(random());
-    const uint64_t action = random() % 5;
-    if (action < 3) expected += bytes;
-    if (action == 0) list.Copy(bytes);
-    if (action == 1) list.Share(std::make_shared<const std::string>(bytes));
-    if (action == 2) list.Take(std::move(bytes));
-    if (action > 2) {
-      std::vector<std::string_view> pieces(1 + random() % 8);
-      const size_t count = list.Pieces(absl::MakeSpan(pieces));
-      std::string front;
-      for (size_t i = 0; i < count; ++i) front += pieces[i];
-      ASSERT_EQ(front, expected.substr(0, front.size()));
-      const size_t drop = front.empty() ? 0 : random() % (front.size() + 1);
-      list.Consume(drop);
-      expected.erase(0, drop);
-    }
-    ASSERT_EQ(list.bytes(), expected.size());
-  }
-  EXPECT_EQ(list.ToString(), expected);
-  list.Consume(list.bytes());
-  EXPECT_TRUE(list.empty());
-  EXPECT_EQ(list.ToString(), "");
-}
-
-INSTANTIATE_TEST_SUITE_P(Seeds, ScatterListTest, ::testing::Range(0, 8));
 
 }  // namespace
 }  // namespace keelson::server

@@ -14,7 +14,7 @@ namespace keelson::server {
 namespace {
 
 std::string ProposalFrame(size_t payload_bytes) {
-  ScatterList out;
+  OutputQueue out;
   EXPECT_TRUE(EncodeFrame(
       ForwardProposal{payload_bytes, std::make_shared<const std::string>(payload_bytes, 'x')},
       out));

@@ -21,7 +21,7 @@ void DecodeOne(std::string_view bytes) {
   const absl::StatusOr<PeerMessage> message = DecodeFrame(bytes);
   if (!message.ok()) return;
   (void)ChannelOf(*message);
-  ScatterList out;
+  OutputQueue out;
   KEELSON_CHECK(EncodeFrame(*message, out), "what was received can be sent");
   const absl::StatusOr<PeerMessage> again = DecodeFrame(out.ToString());
   KEELSON_CHECK(again.ok(), "what was encoded decodes");

@@ -42,7 +42,7 @@ class RawPeer {
 };
 
 std::string Frame(const PeerMessage& message) {
-  ScatterList out;
+  OutputQueue out;
   EXPECT_TRUE(EncodeFrame(message, out));
   return out.ToString();
 }

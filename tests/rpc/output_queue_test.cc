@@ -1,8 +1,9 @@
-#include "server/rpc/output_queue.h"
+#include "base/output_queue.h"
 
 #include <gtest/gtest.h>
 
 #include <array>
+#include <random>
 #include <string>
 
 #include "server/rpc/stream_body.h"
@@ -87,6 +88,40 @@ TEST(StreamBodyTest, TakingInAnyStepsGivesTheSameBytes) {
     EXPECT_EQ(tail.use_count(), 1);
   }
 }
+
+class OutputQueueOrderTest : public ::testing::TestWithParam<int> {};
+
+TEST_P(OutputQueueOrderTest, KeepsAllBytesInOrderWhateverIsCopiedSharedAndConsumed) {
+  std::mt19937_64 random(GetParam());  // the seed is the test's number: --gtest_filter replays it
+  OutputQueue queue;
+  std::string expected;
+  for (int step = 0; step < 500; ++step) {
+    std::string bytes(random() % 3 == 0 ? random() % 70'000 : random() % 100, '\0');
+    for (char& c : bytes) c = static_cast<char>(random());
+    const uint64_t action = random() % 4;
+    if (action < 2) expected += bytes;
+    if (action == 0) queue.Append(bytes);
+    if (action == 1)
+      queue.AppendShared(std::make_shared<const std::string>(bytes), 0, bytes.size());
+    if (action >= 2) {
+      std::vector<std::string_view> pieces(1 + random() % 8);
+      const size_t count = queue.Gather(pieces);
+      std::string front;
+      for (size_t i = 0; i < count; ++i) front += pieces[i];
+      ASSERT_EQ(front, expected.substr(0, front.size()));
+      const size_t drop = front.empty() ? 0 : random() % (front.size() + 1);
+      queue.Consume(drop);
+      expected.erase(0, drop);
+    }
+    ASSERT_EQ(queue.size(), expected.size());
+  }
+  EXPECT_EQ(queue.ToString(), expected);
+  queue.Consume(queue.size());
+  EXPECT_TRUE(queue.empty());
+  EXPECT_EQ(queue.ToString(), "");
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, OutputQueueOrderTest, ::testing::Range(0, 8));
 
 }  // namespace
 }  // namespace keelson::server

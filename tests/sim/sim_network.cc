@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/output_queue.h"
 #include "server/peer/codec.h"
-#include "server/peer/scatter_list.h"
 
 namespace keelson::sim {
 namespace {
@@ -74,7 +74,7 @@ bool SimPort::Send(raft::NodeId to, server::PeerMessage message) {
   const server::PeerChannel channel = server::ChannelOf(message);
   // A connection never repeats a frame; Raft alone must bear it even so.
   const bool repeatable = std::holds_alternative<raft::Message>(message);
-  server::ScatterList list;
+  OutputQueue list;
   if (!server::EncodeFrame(std::move(message), list)) return false;
   unsent_.push_back({to, channel, repeatable, list.ToString()});
   return true;

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-namespace keelson::server {
+namespace keelson {
 
 // Spare blocks that all queues of a loop share, so that an idle connection owns none.
 class BlockPool {
@@ -31,6 +31,8 @@ class OutputQueue {
   // From this size on, sharing is cheaper than copying.
   static constexpr size_t kShareFrom = 4 << 10;
 
+  // Keeps its own spare blocks.
+  OutputQueue() : own_pool_(std::make_unique<BlockPool>()), pool_(*own_pool_) {}
   // `pool` must outlive the queue.
   explicit OutputQueue(BlockPool& pool) : pool_(pool) {}
   ~OutputQueue() { Clear(); }
@@ -54,6 +56,7 @@ class OutputQueue {
   void Consume(size_t count);
 
   void Clear();
+  std::string ToString() const;
 
  private:
   struct Segment {
@@ -69,9 +72,10 @@ class OutputQueue {
 
   void PopFront();
 
+  std::unique_ptr<BlockPool> own_pool_;
   BlockPool& pool_;
   std::deque<Segment> segments_;
   size_t size_ = 0;
 };
 
-}  // namespace keelson::server
+}  // namespace keelson

@@ -1,11 +1,11 @@
-#include "server/rpc/output_queue.h"
+#include "base/output_queue.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
 
-namespace keelson::server {
+namespace keelson {
 
 std::string BlockPool::Take() {
   std::string block;
@@ -79,10 +79,17 @@ void OutputQueue::Clear() {
   size_ = 0;
 }
 
+std::string OutputQueue::ToString() const {
+  std::string all;
+  all.reserve(size_);
+  for (const Segment& segment : segments_) all.append(segment.view());
+  return all;
+}
+
 void OutputQueue::PopFront() {
   Segment& front = segments_.front();
   if (!front.shared) pool_.Give(std::move(front.block));
   segments_.pop_front();
 }
 
-}  // namespace keelson::server
+}  // namespace keelson

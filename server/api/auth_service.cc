@@ -239,14 +239,14 @@ void AuthService::LogIn(const CallPtr& call, const etcdserverpb::AuthenticateReq
   constexpr int kMostTries = 5;
   if (SignedTokens* const tokens = node_.callers().signed_tokens()) {
     const SignedTokens::Claims claims{.user = request.name(), .revision = revision};
-    const auto token = std::make_shared<absl::StatusOr<std::string>>(std::string());
-    return node_.runner().Run(
-        Runner::Lane::kPassword, [tokens, claims, token] { *token = tokens->Sign(claims); },
-        [this, call, token] {
-          if (!token->ok()) return Answer(*call, token->status());
+    return RunBeside(
+        node_.runner(), Runner::Lane::kPassword, lifetime_,
+        [tokens, claims] { return tokens->Sign(claims); },
+        [this, call](const absl::StatusOr<std::string>& token) {
+          if (!token.ok()) return Answer(*call, token.status());
           etcdserverpb::AuthenticateResponse response;
           node_.FillHeader(response.mutable_header());
-          response.set_token(**token);
+          response.set_token(*token);
           Answer(*call, response);
         });
   }

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "server/api/call.h"
+#include "server/node/beside.h"
 
 namespace etcdserverpb {
 class AuthenticateRequest;
@@ -41,6 +42,7 @@ class AuthService {
 
   Node& node_;
   Passwords& passwords_;
+  Lifetime lifetime_;
 };
 
 }  // namespace keelson::server

@@ -65,8 +65,8 @@ void AuthorityService::CatchUp(std::function<void()> done) {
   storage::ReadViewPtr view = node_.View();
   if (AuthorityState::RevisionIn(*view) == state_->revision()) return done();
   const auto next = std::make_shared<AuthorityState>();
-  node_.runner().Run(
-      Runner::Lane::kJson,
+  RunBeside(
+      node_.runner(), Runner::Lane::kJson, lifetime_,
       [&authority = authority_, next, view = std::move(view)] {
         next->Load(*view);
         if (next->keys() != authority.keys()) authority.Use(next->keys());
@@ -163,17 +163,16 @@ void AuthorityService::Change(const CallPtr& call, const MakeChange& make,
 // Reading a key and signing take up to a millisecond, and anybody may ask for the first.
 void AuthorityService::WithKeyOf(const CallPtr& call, const std::string& request,
                                  std::function<void(const KeyOfCaller&)> done) {
-  const auto key = std::make_shared<absl::StatusOr<KeyPtr>>(absl::UnknownError(""));
-  const auto digest = std::make_shared<std::string>();
-  node_.runner().Run(
-      Runner::Lane::kJson,
-      [request, key, digest] {
-        *key = KeyOfRequest(request);
-        if (key->ok()) *digest = absl::BytesToHexString(DigestOf((*key)->get()));
+  RunBeside(
+      node_.runner(), Runner::Lane::kJson, lifetime_,
+      [request]() -> absl::StatusOr<KeyOfCaller> {
+        absl::StatusOr<KeyPtr> key = KeyOfRequest(request);
+        if (!key.ok()) return key.status();
+        std::string digest = absl::BytesToHexString(DigestOf(key->get()));
+        return KeyOfCaller{*std::move(key), std::move(digest)};
       },
-      [call, key, digest, done = std::move(done)] {
-        if (!key->ok()) return Answer(*call, key->status());
-        done({std::shared_ptr<EVP_PKEY>(*std::move(*key)), *digest});
+      [call, done = std::move(done)](const absl::StatusOr<KeyOfCaller>& key) {
+        key.ok() ? done(*key) : Answer(*call, key.status());
       });
 }
 
@@ -279,8 +278,8 @@ void AuthorityService::Issue(const CallPtr& call, const v1::JoinedIdentity& iden
   response->set_name(identity.name());
   response->set_role(identity.role());
   response->set_replaced(replaced);
-  node_.runner().Run(
-      Runner::Lane::kJson,
+  RunBeside(
+      node_.runner(), Runner::Lane::kJson, lifetime_,
       [&authority = authority_, response, key] {
         response->set_certificate(
             authority.Issue(response->name(), response->role(), key.key.get()));

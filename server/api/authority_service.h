@@ -10,6 +10,7 @@
 #include "server/api/authority_state.h"
 #include "server/api/call.h"
 #include "server/api/rights.h"
+#include "server/node/beside.h"
 #include "server/node/seams.h"
 #include "server/tls/cluster_authority.h"
 
@@ -89,6 +90,7 @@ class AuthorityService {
   const Options options_;
   std::shared_ptr<const AuthorityState> state_;
   Loop::TimerId next_look_ = 0;
+  Lifetime lifetime_;
 };
 
 }  // namespace keelson::server

@@ -79,7 +79,7 @@ class KeepAliveStream : public std::enable_shared_from_this<KeepAliveStream> {
     waiting_.pop_front();
     if (waiting_.size() < kMaxWaiting) call_->PauseReading(false);
     asking_ = true;
-    WhenLeasesChecked(node_, call_, {id}, LeaseUse::kWrite,
+    WhenLeasesChecked(node_, lifetime_, call_, {id}, LeaseUse::kWrite,
                       [self = shared_from_this(), id](const absl::Status& status) {
                         if (status.ok()) return self->Renew(id);
                         self->asking_ = false;
@@ -134,6 +134,7 @@ class KeepAliveStream : public std::enable_shared_from_this<KeepAliveStream> {
   }
 
   Node& node_;
+  Lifetime lifetime_;
   CallPtr call_;
   std::deque<int64_t> waiting_;
   Renewal last_;
@@ -212,7 +213,7 @@ void LeaseService::AddKeys(CallPtr call, const etcdserverpb::LeaseTimeToLiveResp
   };
   node_.WhenReadable([this, call = std::move(call), response, answer](const absl::Status& status) {
     if (!status.ok()) return Answer(*call, status);
-    WhenLeasesChecked(node_, call, {response.id()}, LeaseUse::kRead, answer);
+    WhenLeasesChecked(node_, lifetime_, call, {response.id()}, LeaseUse::kRead, answer);
   });
 }
 
@@ -224,7 +225,7 @@ void LeaseService::List(CallPtr call) {
     response.add_leases()->set_id(lease.id);
     leases.push_back(lease.id);
   }
-  WhenLeasesChecked(node_, call, std::move(leases), LeaseUse::kRead,
+  WhenLeasesChecked(node_, lifetime_, call, std::move(leases), LeaseUse::kRead,
                     [call, response](const absl::Status& status) {
                       status.ok() ? Answer(*call, response) : Answer(*call, status);
                     });

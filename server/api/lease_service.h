@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "server/api/call.h"
+#include "server/node/beside.h"
 
 namespace etcdserverpb {
 class LeaseGrantRequest;
@@ -33,6 +34,7 @@ class LeaseService {
   void List(std::shared_ptr<Call> call);
 
   Node& node_;
+  Lifetime lifetime_;
 };
 
 }  // namespace keelson::server

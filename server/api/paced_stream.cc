@@ -40,14 +40,12 @@ void PacedStream::Fail(const absl::Status& error) {
 
 void PacedStream::Make() {
   making_ = true;
-  using Made = absl::StatusOr<MessageSource::Batch>;
-  auto made = std::make_shared<Made>(absl::UnknownError("not made"));
-  runner_.Run(
-      Runner::Lane::kRead, [made, source = source_] { *made = source->Next(); },
-      [self = shared_from_this(), made] {
+  RunBeside(
+      runner_, Runner::Lane::kRead, lifetime_, [source = source_] { return source->Next(); },
+      [self = shared_from_this()](absl::StatusOr<MessageSource::Batch> made) {
         self->making_ = false;
         if (self->call_ == nullptr) return self->LetGo();
-        self->SendAll(std::move(*made));
+        self->SendAll(std::move(made));
       });
 }
 

@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "server/api/call.h"
 #include "server/api/slow_client.h"
+#include "server/node/beside.h"
 #include "server/node/seams.h"
 
 namespace keelson::server {
@@ -78,6 +79,7 @@ class PacedStream : public std::enable_shared_from_this<PacedStream> {
   std::function<void(Duration took)> on_ready_;  // null once there was something
   bool making_ = false;
   bool in_message_ = false;  // a part of one is out
+  Lifetime lifetime_;
 };
 
 }  // namespace keelson::server

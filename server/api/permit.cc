@@ -5,6 +5,7 @@
 
 #include "server/access/auth_errors.h"
 #include "server/api/call.h"
+#include "server/node/beside.h"
 #include "server/node/node.h"
 
 namespace keelson::server {
@@ -60,8 +61,9 @@ absl::Status CheckCaller(Node& node, const CallContext& context,
   return ask(Judge(node.access(), *caller));
 }
 
-void WhenLeasesChecked(Node& node, const std::shared_ptr<Call>& call, std::vector<int64_t> leases,
-                       LeaseUse use, std::function<void(const absl::Status&)> done) {
+void WhenLeasesChecked(Node& node, const Lifetime& owner, const std::shared_ptr<Call>& call,
+                       std::vector<int64_t> leases, LeaseUse use,
+                       std::function<void(const absl::Status&)> done) {
   std::optional<KeySet> allowed;  // none: all
   const absl::Status status =
       CheckCaller(node, call->context(), [&allowed, use](const Judge& judge) {
@@ -78,8 +80,8 @@ void WhenLeasesChecked(Node& node, const std::shared_ptr<Call>& call, std::vecto
   const auto walk =
       std::make_shared<LeaseWalk>(node.View(), std::move(leases), *std::move(allowed));
   if (walk->Step(kOnLoop)) return done(walk->status());
-  node.runner().Run(
-      Runner::Lane::kRead,
+  RunBeside(
+      node.runner(), Runner::Lane::kRead, owner,
       [walk] {
         while (!walk->Step(kBesideIt)) {
         }

@@ -14,6 +14,7 @@ namespace keelson::server {
 
 class Call;
 struct CallContext;
+class Lifetime;
 class Node;
 
 // What `ask` says of the caller; an error where it can't be recognised.
@@ -27,9 +28,10 @@ absl::Status CheckCallerMay(Node& node, const CallContext& context, const Reques
 }
 
 // Calls `done` with whether the caller may read, or write, all keys that are attached to `leases`:
-// at once, or after they were read beside the loop.
+// at once, or after they were read beside the loop, unless `owner` has ended by then.
 enum class LeaseUse { kRead, kWrite };
-void WhenLeasesChecked(Node& node, const std::shared_ptr<Call>& call, std::vector<int64_t> leases,
-                       LeaseUse use, std::function<void(const absl::Status&)> done);
+void WhenLeasesChecked(Node& node, const Lifetime& owner, const std::shared_ptr<Call>& call,
+                       std::vector<int64_t> leases, LeaseUse use,
+                       std::function<void(const absl::Status&)> done);
 
 }  // namespace keelson::server

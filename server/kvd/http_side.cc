@@ -10,11 +10,12 @@ namespace {
 
 constexpr char kMetricsFlag[] = "listen-metrics-urls";
 
-GatewayOptions GatewayOptionsOf(const HttpSide::World& world) {
+GatewayOptions GatewayOptionsOf(const HttpSide::World& world, const Lifetime& owner) {
   GatewayOptions options{.loop = world.loop,
-                         .run_beside = [&runner = world.runner](std::function<void()> work,
-                                                                std::function<void()> done) {
-                           runner.Run(Runner::Lane::kJson, std::move(work), std::move(done));
+                         .run_beside = [&runner = world.runner, &owner](
+                                           std::function<void()> work, std::function<void()> done) {
+                           RunBeside(runner, Runner::Lane::kJson, owner, std::move(work),
+                                     std::move(done));
                          }};
   options.max_request_bytes = world.max_message_bytes;
   options.call_times = world.call_times;
@@ -32,7 +33,7 @@ HttpSide::HttpSide(const KvdFlags& flags, const World& world, NodeEndpoints::Pag
       world_(world),
       pages_(world.node, std::move(pages)),
       guarded_(pages_, world.admit),
-      gateway_(world.methods, GatewayOptionsOf(world)),
+      gateway_(world.methods, GatewayOptionsOf(world, lifetime_)),
       client_port_(PortOptionsOf(flags), flags.enable_grpc_gateway ? &gateway_ : nullptr,
                    guarded_) {}
 

@@ -12,6 +12,7 @@
 #include "server/kvd/flags.h"
 #include "server/kvd/monitor.h"
 #include "server/log/logger.h"
+#include "server/node/beside.h"
 
 namespace keelson::server {
 
@@ -42,6 +43,7 @@ class HttpSide {
  private:
   const KvdFlags& flags_;
   const World world_;
+  Lifetime lifetime_;
   NodeEndpoints pages_;
   GuardedPages guarded_;
   Gateway gateway_;

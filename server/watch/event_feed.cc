@@ -145,17 +145,15 @@ void EventFeed::StartRead(const std::shared_ptr<WatchGroup>& group, Batch::Recei
   group->reading = true;
   ++group->slices;
   // Groups live no longer than the hub, so a group that is there means that all the rest is.
-  environment_.runner.Run(
-      Runner::Lane::kRead,
+  RunBeside(
+      environment_.runner, Runner::Lane::kRead, group->lifetime,
       [read] {
         std::vector<storage::Change> changes;
         read->status = read->cursor->Next(read->budget, &changes);
         // Here, since one revision may be very many.
         if (read->status.ok()) read->events = MakeWatchEvents(std::move(changes));
       },
-      [this, read, receiver, weak = std::weak_ptr<WatchGroup>(group)] {
-        if (const auto alive = weak.lock()) OnRead(alive.get(), read.get(), receiver);
-      });
+      [this, read, receiver, reader = group.get()] { OnRead(reader, read.get(), receiver); });
 }
 
 void EventFeed::OnRead(WatchGroup* group, Read* read, Batch::Receiver* receiver) {

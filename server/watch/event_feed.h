@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "server/node/beside.h"
 #include "server/node/seams.h"
 #include "server/watch/batch.h"
 #include "server/watch/event_ring.h"
@@ -40,6 +41,7 @@ struct WatchGroup {
   bool reading = false;                            // a slice of it is being read off the loop
   size_t slices = 0;                               // of history, read so far
   absl::Status error;                              // of the last slice
+  Lifetime lifetime;
 };
 
 // Loop thread only.

@@ -108,7 +108,6 @@ class LeaseTable::Impl {
   int64_t sweep_due = 0;                              // lease time of the next sweep
   uint64_t expired = 0;
   bool primary = false;
-  bool wheel_behind = false;
   uint32_t leadership = 0;  // counts promotions
   int64_t promoted_at = 0;  // lease time of the last one
   int64_t extension = 0;    // what it gave on top of the TTL
@@ -257,8 +256,8 @@ std::vector<int64_t> LeaseTable::Expired(Instant now, size_t max) {
   if (!impl_->primary || !impl_->clock.InContact(now)) return expired;
   LeaseWheel& wheel = impl_->wheel;
   size_t budget = kTouchesPerCall;
-  impl_->wheel_behind = !wheel.Advance(impl_->NowTick(), &budget,
-                                       [this](LeaseWheel::Index index) { impl_->Settle(index); });
+  wheel.Advance(impl_->NowTick(), &budget,
+                [this](LeaseWheel::Index index) { impl_->Settle(index); });
   for (budget = kTouchesPerCall; expired.size() < max && budget > 0; --budget) {
     const LeaseWheel::Index index = wheel.First(Impl::List::kDue);
     if (index == LeaseWheel::kNone) break;
@@ -277,11 +276,6 @@ std::vector<int64_t> LeaseTable::Expired(Instant now, size_t max) {
     expired.push_back(record.id);
   }
   return expired;
-}
-
-bool LeaseTable::MoreExpired() const {
-  return impl_->primary &&
-         (impl_->wheel_behind || impl_->wheel.First(Impl::List::kDue) != LeaseWheel::kNone);
 }
 
 void LeaseTable::ExpiryLost(const std::vector<int64_t>& ids) {

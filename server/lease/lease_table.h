@@ -102,8 +102,6 @@ class LeaseTable {
   // REQUIRES: a proposal made from it enters the log under this very leadership or not at all; it
   // is never forwarded.
   std::vector<int64_t> Expired(Instant now, size_t max);
-  // Whether something is left over.
-  bool MoreExpired() const;
   // The proposal for these ids surely will not be applied (refused, dropped): hands them out anew.
   void ExpiryLost(const std::vector<int64_t>& ids);
 

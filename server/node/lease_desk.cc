@@ -10,11 +10,11 @@ LeaseDesk::LeaseDesk(LeaseTable* table, Environment environment, Duration electi
     : table_(table),
       environment_(std::move(environment)),
       election_timeout_(election_timeout),
-      last_sequence_(environment_.boot_id) {}
+      asked_(environment_.boot_id) {}
 
 void LeaseDesk::Ask(LeaseQuestion::Kind kind, int64_t lease, Done done, Hurry hurry) {
-  const uint64_t sequence = ++last_sequence_;
-  Asked& asked = asked_[sequence];
+  const uint64_t sequence = asked_.NextSequence();
+  Asked& asked = asked_.Add(sequence);
   asked.question = {sequence, kind, lease};
   asked.done = std::move(done);
   asked.since = environment_.now();
@@ -115,10 +115,10 @@ void LeaseDesk::ProposeCheckpoints(Instant now) {
 }
 
 void LeaseDesk::OnAnswer(const LeaseAnswer& answer) {
-  const auto found = asked_.find(answer.sequence);
-  if (found == asked_.end()) return;
+  auto* const found = asked_.Find(answer.sequence);
+  if (found == nullptr) return;
   if (answer.outcome == LeaseAnswer::Outcome::kNotLeader) {
-    found->second.sent = false;  // the next tick asks again
+    found->sent = false;  // the next tick asks again
     return;
   }
   LeaseWord word;
@@ -129,11 +129,7 @@ void LeaseDesk::OnAnswer(const LeaseAnswer& answer) {
 }
 
 void LeaseDesk::Finish(uint64_t sequence, const absl::Status& status, LeaseWord word) {
-  const auto found = asked_.find(sequence);
-  if (found == asked_.end()) return;
-  Done done = std::move(found->second.done);
-  asked_.erase(found);
-  done(status, word);
+  if (const auto asked = asked_.Take(sequence)) asked->done(status, word);
 }
 
 void LeaseDesk::OnApplied(const std::vector<LeaseChange>& changes) {
@@ -164,22 +160,15 @@ void LeaseDesk::Tick(bool quorum_contact) {
     }
     ProposeCheckpoints(now);
   }
-  std::vector<uint64_t> given_up;
-  std::vector<uint64_t> again;
-  for (auto& [sequence, asked] : asked_) {
+  // Asking twice does no harm, so a question without an answer is sent again, too.
+  asked_.ForEach([&](uint64_t sequence, Asked& asked) {
     if (now - asked.since > kGiveUp) {
-      given_up.push_back(sequence);
+      Finish(sequence, environment_.leader().IsNone() ? errors::NoLeader() : errors::TimedOut(),
+             {});
     } else if (!asked.sent || now - asked.since > election_timeout_) {
-      again.push_back(sequence);
+      Try(&asked);
     }
-  }
-  for (const uint64_t sequence : again) {
-    const auto found = asked_.find(sequence);
-    if (found != asked_.end()) Try(&found->second);
-  }
-  for (const uint64_t sequence : given_up) {
-    Finish(sequence, environment_.leader().IsNone() ? errors::NoLeader() : errors::TimedOut(), {});
-  }
+  });
 }
 
 void LeaseDesk::OnPromoted() { table_->Promote(environment_.now(), election_timeout_); }
@@ -187,11 +176,11 @@ void LeaseDesk::OnPromoted() { table_->Promote(environment_.now(), election_time
 void LeaseDesk::OnDemoted() {
   table_->Demote();
   while (!clearing_.empty()) RenewAgain(clearing_.begin()->first);
-  for (auto& [sequence, asked] : asked_) asked.sent = false;
+  asked_.ForEach([](uint64_t, Asked& asked) { asked.sent = false; });
 }
 
 uint64_t LeaseDesk::RequireLeader(std::function<void()> end) {
-  const uint64_t stream = ++last_sequence_;
+  const uint64_t stream = ++last_stream_;
   require_leader_.emplace(stream, std::move(end));
   return stream;
 }
@@ -201,9 +190,7 @@ void LeaseDesk::OnNoLeaderFor3Timeouts() {
 }
 
 void LeaseDesk::FailAll(const absl::Status& status) {
-  std::vector<uint64_t> all;
-  for (const auto& [sequence, asked] : asked_) all.push_back(sequence);
-  for (const uint64_t sequence : all) Finish(sequence, status, {});
+  asked_.ForEach([&](uint64_t sequence, const Asked&) { Finish(sequence, status, {}); });
 }
 
 }  // namespace keelson::server

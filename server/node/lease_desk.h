@@ -12,6 +12,7 @@
 #include "raft/types.h"
 #include "server/apply/applier.h"
 #include "server/lease/lease_table.h"
+#include "server/node/leader_questions.h"
 #include "server/node/peer_network.h"
 #include "server/node/seams.h"
 
@@ -109,8 +110,8 @@ class LeaseDesk {
   LeaseTable* table_;
   Environment environment_;
   Duration election_timeout_;
-  uint64_t last_sequence_;
-  std::map<uint64_t, Asked> asked_;
+  LeaderQuestions<Asked> asked_;
+  uint64_t last_stream_ = 0;
   std::map<uint64_t, std::function<void()>> require_leader_;
   std::map<int64_t, std::vector<Waiting>> clearing_;  // by lease: this is on its way to the log
 };

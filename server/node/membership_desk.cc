@@ -8,11 +8,6 @@
 namespace keelson::server {
 namespace {
 
-// As for other writes (Proposals::Limits).
-constexpr Duration kTotal = std::chrono::seconds(7);
-constexpr Duration kNeverSent = std::chrono::milliseconds(3000);
-constexpr Duration kLeaderless = std::chrono::milliseconds(1500);
-
 MemberOutcome OutcomeOf(const absl::Status& refusal) {
   switch (raft::RefusalOf(refusal).value_or(raft::Refusal::kNotLeader)) {
     case raft::Refusal::kNotLeader:
@@ -27,14 +22,11 @@ MemberOutcome OutcomeOf(const absl::Status& refusal) {
 }  // namespace
 
 MembershipDesk::MembershipDesk(raft::Core& core, Environment environment)
-    : core_(core),
-      environment_(std::move(environment)),
-      // An answer to a question of an earlier process must not be taken for one to this one's.
-      last_sequence_(environment_.boot_id) {}
+    : core_(core), environment_(std::move(environment)), asked_(environment_.boot_id) {}
 
 void MembershipDesk::Ask(MemberChange change, Done done) {
-  const uint64_t sequence = ++last_sequence_;
-  Asked& asked = asked_[sequence];
+  const uint64_t sequence = asked_.NextSequence();
+  Asked& asked = asked_.Add(sequence);
   asked.question = {sequence, std::move(change)};
   asked.done = std::move(done);
   asked.since = environment_.now();
@@ -85,9 +77,9 @@ MemberOutcome MembershipDesk::Begin(const MemberChange& change, MemberAnswer* an
 }
 
 void MembershipDesk::OnAnswer(const MemberAnswer& answer) {
-  const auto found = asked_.find(answer.sequence);
-  if (found == asked_.end() || found->second.state != State::kSent) return;
-  Asked& asked = found->second;
+  auto* const found = asked_.Find(answer.sequence);
+  if (found == nullptr || found->state != State::kSent) return;
+  Asked& asked = *found;
   switch (answer.outcome) {
     case MemberOutcome::kBegun:
       asked.state = State::kBegun;
@@ -104,18 +96,18 @@ void MembershipDesk::OnAnswer(const MemberAnswer& answer) {
 }
 
 void MembershipDesk::OnApplied(const std::vector<raft::EntryId>& ids) {
-  for (const uint64_t sequence : AllIn(State::kBegun)) {
-    Asked& asked = asked_.at(sequence);
+  asked_.ForEach([&](uint64_t sequence, Asked& asked) {
+    if (asked.state != State::kBegun) return;
     const auto found = std::find_if(ids.begin(), ids.end(), [&asked](const raft::EntryId& id) {
       return id.index == asked.entry.index;
     });
-    if (found == ids.end()) continue;
+    if (found == ids.end()) return;
     if (found->term == asked.entry.term) {
       Finish(sequence, absl::OkStatus());
     } else {
       asked.state = State::kWaiting;  // its entry was overwritten before it was committed
     }
-  }
+  });
 }
 
 // Adding a second voter can't be committed before that one has started, which needs to be told of
@@ -131,8 +123,8 @@ bool MembershipDesk::IsSettledSecondVoter(const Asked& asked) const {
 // Of entries that were applied before this member knew whose they are, or came with a snapshot,
 // only the effect tells.
 void MembershipDesk::FinishWhatIsPassed() {
-  for (const uint64_t sequence : AllIn(State::kBegun)) {
-    const Asked& asked = asked_.at(sequence);
+  asked_.ForEach([&](uint64_t sequence, const Asked& asked) {
+    if (asked.state != State::kBegun) return;
     if (IsSettledSecondVoter(asked)) {
       Finish(sequence, absl::OkStatus());
     } else if (core_.applied() >= asked.entry.index) {
@@ -140,56 +132,37 @@ void MembershipDesk::FinishWhatIsPassed() {
           ShowsIn(asked.question.change, asked.member, core_.committed_configuration());
       Finish(sequence, shows ? absl::OkStatus() : errors::TimedOut());
     }
-  }
+  });
 }
 
-absl::Status MembershipDesk::ExpiryError(const Asked& asked, Instant now,
-                                         Instant leaderless_since) const {
-  const Duration age = now - asked.since;
-  const Duration leaderless = leaderless_since > now ? Duration(0) : now - leaderless_since;
+absl::Status MembershipDesk::ExpiryError(const Asked& asked, const LeaderPatience& patience) const {
   if (asked.state == State::kWaiting) {
-    if (age > kNeverSent && core_.leader().IsNone()) return errors::NoLeader();
-    return age > kTotal ? errors::TimedOut() : absl::OkStatus();
+    if (patience.age > LeaderPatience::kNeverSent && core_.leader().IsNone())
+      return errors::NoLeader();
+  } else if (patience.LeaderFailed()) {
+    return errors::TimedOutLeaderFailed();
   }
-  if (leaderless > kLeaderless && age > kLeaderless) return errors::TimedOutLeaderFailed();
-  return age > kTotal ? errors::TimedOut() : absl::OkStatus();
+  return patience.IsOver() ? errors::TimedOut() : absl::OkStatus();
 }
 
 void MembershipDesk::Tick(Instant leaderless_since) {
-  if (asked_.empty()) return;
   FinishWhatIsPassed();
-  for (const uint64_t sequence : AllIn(State::kWaiting)) {
-    if (asked_.contains(sequence)) Try(sequence);
-  }
-  const Instant now = environment_.now();
-  std::vector<std::pair<uint64_t, absl::Status>> expired;
-  for (const auto& [sequence, asked] : asked_) {
-    const absl::Status error = ExpiryError(asked, now, leaderless_since);
-    if (!error.ok()) expired.emplace_back(sequence, error);
-  }
-  for (const auto& [sequence, error] : expired) Finish(sequence, error);
-}
-
-std::vector<uint64_t> MembershipDesk::AllIn(State state) const {
-  std::vector<uint64_t> all;
-  for (const auto& [sequence, asked] : asked_) {
-    if (asked.state == state) all.push_back(sequence);
-  }
-  return all;
+  asked_.ForEach([this](uint64_t sequence, const Asked& asked) {
+    if (asked.state == State::kWaiting) Try(sequence);
+  });
+  asked_.ForEach([&](uint64_t sequence, const Asked& asked) {
+    const absl::Status error =
+        ExpiryError(asked, {asked.since, environment_.now(), leaderless_since});
+    if (!error.ok()) Finish(sequence, error);
+  });
 }
 
 void MembershipDesk::Finish(uint64_t sequence, const absl::Status& status) {
-  const auto found = asked_.find(sequence);
-  if (found == asked_.end()) return;
-  const Asked asked = std::move(found->second);
-  asked_.erase(found);
-  asked.done(status, asked.member);
+  if (const auto asked = asked_.Take(sequence)) asked->done(status, asked->member);
 }
 
 void MembershipDesk::FailAll(const absl::Status& status) {
-  std::vector<uint64_t> all;
-  for (const auto& [sequence, asked] : asked_) all.push_back(sequence);
-  for (const uint64_t sequence : all) Finish(sequence, status);
+  asked_.ForEach([&](uint64_t sequence, const Asked&) { Finish(sequence, status); });
 }
 
 }  // namespace keelson::server

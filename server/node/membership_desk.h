@@ -14,11 +14,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "raft/core.h"
+#include "server/node/leader_questions.h"
 #include "server/node/member_change.h"
 #include "server/node/peer_network.h"
 #include "server/node/seams.h"
@@ -76,14 +76,12 @@ class MembershipDesk {
   MemberOutcome Begin(const MemberChange& change, MemberAnswer* answer);
   bool IsSettledSecondVoter(const Asked& asked) const;
   void FinishWhatIsPassed();
-  absl::Status ExpiryError(const Asked& asked, Instant now, Instant leaderless_since) const;
-  std::vector<uint64_t> AllIn(State state) const;
+  absl::Status ExpiryError(const Asked& asked, const LeaderPatience& patience) const;
   void Finish(uint64_t sequence, const absl::Status& status);
 
   raft::Core& core_;
   Environment environment_;
-  uint64_t last_sequence_;
-  std::map<uint64_t, Asked> asked_;
+  LeaderQuestions<Asked> asked_;
 };
 
 }  // namespace keelson::server

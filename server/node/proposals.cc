@@ -1,8 +1,6 @@
 #include "server/node/proposals.h"
 
-#include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/check.h"
 #include "server/apply/errors.h"
@@ -19,8 +17,7 @@ ApplyResult Failure(const absl::Status& status) {
 }  // namespace
 
 void Proposals::Add(uint64_t sequence, Payload payload, Done done, Instant now, bool urgent) {
-  KEELSON_CHECK(!pending_.contains(sequence), "a sequence number is used once");
-  Pending& pending = pending_[sequence];
+  Pending& pending = pending_.Add(sequence);
   bytes_ += payload->size();
   pending.payload = std::move(payload);
   pending.done = std::move(done);
@@ -110,10 +107,9 @@ void Proposals::BackToWaiting(uint64_t sequence) {
 }
 
 void Proposals::Refused(uint64_t sequence, raft::Term term, const absl::Status& final_error) {
-  const auto found = pending_.find(sequence);
+  auto* const found = pending_.Find(sequence);
   // A refusal of what was sent before says nothing of what was sent since.
-  if (found == pending_.end() || found->second.state != State::kForwarded ||
-      found->second.term != term) {
+  if (found == nullptr || found->state != State::kForwarded || found->term != term) {
     return;
   }
   if (final_error.ok()) return BackToWaiting(sequence);
@@ -125,11 +121,11 @@ void Proposals::IndexTaken(raft::EntryId id) {
   while (!appended_.empty() && appended_.begin()->first <= id.index) {
     const uint64_t sequence = appended_.begin()->second;
     appended_.erase(appended_.begin());
-    const auto found = pending_.find(sequence);
-    if (found == pending_.end() || found->second.state != State::kAppended) continue;
+    auto* const found = pending_.Find(sequence);
+    if (found == nullptr || found->state != State::kAppended) continue;
     // Applied() answers it if this is its entry. Any other term at its index means that the
     // entry was overwritten before it was committed.
-    if (found->second.id.index == id.index && found->second.id.term != id.term) {
+    if (found->id.index == id.index && found->id.term != id.term) {
       BackToWaiting(sequence);
     }
   }
@@ -138,25 +134,25 @@ void Proposals::IndexTaken(raft::EntryId id) {
 bool Proposals::TermApplied(raft::Term term) {
   if (term <= applied_term_) return false;
   applied_term_ = term;
-  std::vector<uint64_t> lost;
-  for (const auto& [sequence, pending] : pending_) {
+  bool lost = false;
+  pending_.ForEach([&](uint64_t sequence, const Pending& pending) {
     const bool sent = pending.state != State::kWaiting && !pending.term.IsNone();
-    if (sent && pending.term < term && !pending.log_skipped) lost.push_back(sequence);
-  }
-  for (const uint64_t sequence : lost) BackToWaiting(sequence);
-  return !lost.empty();
+    if (!sent || pending.term >= term || pending.log_skipped) return;
+    BackToWaiting(sequence);
+    lost = true;
+  });
+  return lost;
 }
 
 void Proposals::LogSkipped() {
-  for (auto& [sequence, pending] : pending_) {
-    pending.log_skipped = pending.state != State::kWaiting;
-  }
+  pending_.ForEach(
+      [](uint64_t, Pending& pending) { pending.log_skipped = pending.state != State::kWaiting; });
 }
 
 void Proposals::Applied(uint64_t sequence, ApplyResult result, const ApplyTimes& times) {
-  const auto found = pending_.find(sequence);
-  if (found == pending_.end()) return;
-  TellIfSlow(found->second, times, result.status);
+  auto* const found = pending_.Find(sequence);
+  if (found == nullptr) return;
+  TellIfSlow(*found, times, result.status);
   Finish(sequence, std::move(result));
 }
 
@@ -168,65 +164,52 @@ void Proposals::TellIfSlow(const Pending& pending, const ApplyTimes& times,
 }
 
 void Proposals::Finish(uint64_t sequence, ApplyResult result) {
-  const auto found = pending_.find(sequence);
-  if (found == pending_.end()) return;
-  Done done = std::move(found->second.done);
-  if (found->second.state == State::kWaiting) {
-    (found->second.held_back ? HeldLine(found->second) : waiting_).erase(sequence);
+  std::optional<Pending> pending = pending_.Take(sequence);
+  if (!pending) return;
+  if (pending->state == State::kWaiting) {
+    (pending->held_back ? HeldLine(*pending) : waiting_).erase(sequence);
   }
-  SetState(found->second, State::kWaiting);
-  bytes_ -= found->second.payload->size();
-  pending_.erase(found);
-  done(std::move(result));
+  SetState(*pending, State::kWaiting);
+  bytes_ -= pending->payload->size();
+  pending->done(std::move(result));
 }
 
-absl::Status Proposals::ExpiryError(const Pending& pending, Instant now,
-                                    Instant leaderless_since) const {
-  const Duration age = now - pending.since;
-  const Duration leaderless = leaderless_since > now ? Duration(0) : now - leaderless_since;
+absl::Status Proposals::ExpiryError(const Pending& pending, const LeaderPatience& patience) {
   if (pending.state == State::kWaiting) {
-    if (pending.held_back && leaderless <= limits_.never_sent) {
-      return age > limits_.total ? errors::TooManyRequests() : absl::OkStatus();
+    if (pending.held_back && patience.leaderless <= LeaderPatience::kNeverSent) {
+      return patience.IsOver() ? errors::TooManyRequests() : absl::OkStatus();
     }
-    return age > limits_.never_sent ? errors::NoLeader() : absl::OkStatus();
+    return patience.age > LeaderPatience::kNeverSent ? errors::NoLeader() : absl::OkStatus();
   }
-  const bool gave_up_on_leader = leaderless > limits_.leaderless && age > limits_.leaderless;
-  if (age <= limits_.total && !gave_up_on_leader) return absl::OkStatus();
+  if (!patience.IsOver() && !patience.LeaderFailed()) return absl::OkStatus();
   if (pending.connection_lost) return errors::TimedOutConnectionLost();
-  return gave_up_on_leader ? errors::TimedOutLeaderFailed() : errors::TimedOut();
+  return patience.LeaderFailed() ? errors::TimedOutLeaderFailed() : errors::TimedOut();
 }
 
 void Proposals::Expire(Instant now, Instant leaderless_since) {
-  std::vector<std::pair<uint64_t, absl::Status>> expired;
-  for (const auto& [sequence, pending] : pending_) {
-    absl::Status error = ExpiryError(pending, now, leaderless_since);
-    if (!error.ok()) expired.emplace_back(sequence, std::move(error));
-  }
-  // The map's order is not repeatable; the order of answers must be.
-  std::sort(expired.begin(), expired.end(),
-            [](const auto& a, const auto& b) { return a.first < b.first; });
-  for (auto& [sequence, error] : expired) {
-    ++failed_total_;
-    if (const auto found = pending_.find(sequence); found != pending_.end()) {
-      TellIfSlow(found->second, {.committed = {}, .began = {}, .ended = now}, error);
-    }
-    Finish(sequence, Failure(error));
-  }
+  const auto error_of = [&](const Pending& pending) {
+    return ExpiryError(pending, {pending.since, now, leaderless_since});
+  };
+  pending_.ForEach([&](const Pending& pending) { return !error_of(pending).ok(); },
+                   [&](uint64_t sequence, const Pending& pending) {
+                     const absl::Status error = error_of(pending);
+                     KEELSON_CHECK(!error.ok(), "the end of one proposal does not revive another");
+                     ++failed_total_;
+                     TellIfSlow(pending, {.committed = {}, .began = {}, .ended = now}, error);
+                     Finish(sequence, Failure(error));
+                   });
 }
 
 void Proposals::ConnectionLost(raft::NodeId peer) {
-  for (auto& [sequence, pending] : pending_) {
-    if (pending.state == State::kForwarded && pending.sent_to == peer) {
-      pending.connection_lost = true;
-    }
-  }
+  pending_.ForEach(
+      [peer](const Pending& pending) {
+        return pending.state == State::kForwarded && pending.sent_to == peer;
+      },
+      [](uint64_t, Pending& pending) { pending.connection_lost = true; });
 }
 
 void Proposals::FailAll(const absl::Status& status) {
-  std::vector<uint64_t> all;
-  for (const auto& [sequence, pending] : pending_) all.push_back(sequence);
-  std::sort(all.begin(), all.end());
-  for (const uint64_t sequence : all) Finish(sequence, Failure(status));
+  pending_.ForEach([&](uint64_t sequence, const Pending&) { Finish(sequence, Failure(status)); });
 }
 
 }  // namespace keelson::server

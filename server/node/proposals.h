@@ -28,10 +28,10 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "raft/types.h"
 #include "server/apply/applier.h"
+#include "server/node/leader_questions.h"
 #include "server/node/seams.h"
 #include "server/node/slow_log.h"
 #include "server/node/write_limits.h"
@@ -65,22 +65,16 @@ class Proposals {
   using OnSlow =
       std::function<void(const WriteTimes& times, const Payload& payload, const absl::Status&)>;
 
-  // Times after which a client is told that its write failed or is unknown.
   struct Limits {
-    Duration total = std::chrono::seconds(7);               // with a leader
-    Duration never_sent = std::chrono::milliseconds(3000);  // waiting for a leader
-    Duration leaderless = std::chrono::milliseconds(1500);  // sent, and no leader for so long
     Duration slow = Duration::max();  // applied or given up later is told as slow
     size_t large = SIZE_MAX;          // bytes; above it a proposal is held back among large ones
   };
 
-  // Sequence numbers go on from `boot_id`, which is of this start of the member: a late refusal of
-  // what the process before it forwarded is not taken for one of this one's.
   explicit Proposals(Limits limits, OnSlow on_slow = {}, uint64_t boot_id = 0)
-      : limits_(limits), on_slow_(std::move(on_slow)), last_sequence_(boot_id) {}
+      : limits_(limits), on_slow_(std::move(on_slow)), pending_(boot_id) {}
 
   // The next sequence number; it goes into the payload's ProposalId.
-  uint64_t NextSequence() { return ++last_sequence_; }
+  uint64_t NextSequence() { return pending_.NextSequence(); }
   // `urgent`: not to be held back.
   void Add(uint64_t sequence, Payload payload, Done done, Instant now, bool urgent = false);
   bool IsUrgent(uint64_t sequence) const { return pending_.at(sequence).urgent; }
@@ -100,8 +94,6 @@ class Proposals {
   // The state went on without the entries in between (a snapshot): of what was sent before nobody
   // can tell any more whether it is in the log, unless it is applied yet.
   void LogSkipped();
-  // Whether a client of this member waits for `sequence`.
-  bool Waits(uint64_t sequence) const { return pending_.contains(sequence); }
   void Applied(uint64_t sequence, ApplyResult result, const ApplyTimes& times);
 
   // Call at every tick. `leaderless_since` is Instant{INT64_MAX} while there is a leader.
@@ -139,7 +131,7 @@ class Proposals {
   // Waiting ones in order of arrival; sequence numbers are that order.
   using Line = absl::btree_set<uint64_t>;
 
-  absl::Status ExpiryError(const Pending& pending, Instant now, Instant leaderless_since) const;
+  static absl::Status ExpiryError(const Pending& pending, const LeaderPatience& patience);
   void TellIfSlow(const Pending& pending, const ApplyTimes& times, const absl::Status& outcome);
   void Finish(uint64_t sequence, ApplyResult result);
   void BackToWaiting(uint64_t sequence);
@@ -151,10 +143,9 @@ class Proposals {
 
   Limits limits_;
   OnSlow on_slow_;
-  uint64_t last_sequence_;
   uint64_t failed_total_ = 0;
   raft::Term applied_term_;
-  absl::flat_hash_map<uint64_t, Pending> pending_;
+  LeaderQuestions<Pending> pending_;
   size_t bytes_ = 0;
   WriteBytes sent_;
   Line waiting_;

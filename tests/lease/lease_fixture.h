@@ -40,9 +40,7 @@ class LeaseFixture : public ::testing::Test {
   }
 
   void Collect() {
-    do {
-      for (const int64_t id : table_.Expired(now_, 1000)) expired_.push_back(id);
-    } while (table_.MoreExpired());
+    for (const int64_t id : table_.Expired(now_, SIZE_MAX)) expired_.push_back(id);
   }
 
   // The answer, or nullopt while it is still waiting.

@@ -20,7 +20,6 @@ TEST_F(LeaseLeadershipTest, FollowerEndsNoLease) {
   Grant(7, 2);
   Run(hours(1));
   EXPECT_THAT(expired_, IsEmpty());
-  EXPECT_FALSE(table_.MoreExpired());
 }
 
 TEST_F(LeaseLeadershipTest, FollowerDoesNotRenew) {

@@ -105,9 +105,7 @@ struct Cluster {
     while (!lives.empty() && now < limit) {
       now = now + std::chrono::milliseconds(100);
       Leader().QuorumContact(now);
-      do {
-        Propose();
-      } while (Leader().MoreExpired());
+      for (size_t left = lives.size(); left > 0; --left) Propose();
       for (const int64_t id : std::exchange(proposed, {})) {
         for (auto& member : members) member->OnRevoked(id);
         lives.erase(id);

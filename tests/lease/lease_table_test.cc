@@ -181,7 +181,6 @@ TEST_F(LeaseTableTest, EndedLeaseThatNobodyProposedYetCanStillBeRenewed) {
     table_.QuorumContact(now_);
   }
   EXPECT_THAT(table_.Expired(now_, 1), ElementsAre(1));
-  EXPECT_TRUE(table_.MoreExpired());
   EXPECT_EQ(RenewNow(2), Outcome::kRenewed);
   Run(seconds(1));
   EXPECT_THAT(expired_, IsEmpty());

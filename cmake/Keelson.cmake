@@ -14,6 +14,7 @@ if(PROJECT_IS_TOP_LEVEL)
   pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
   pkg_check_modules(LIBYAML REQUIRED IMPORTED_TARGET yaml-0.1)
   pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
+  pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
   pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
   if(KEELSON_WITH_GRPC)
     pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
@@ -115,12 +116,16 @@ macro(keelson_compile_quickly)
   add_compile_options($<$<CONFIG:Release>:-O1>)
 endmacro()
 
-# For folders that no fuzz target reaches and whose tests compute little: under a sanitizer -O0
-# compiles in a quarter of the time.
-macro(keelson_sanitize_quickly)
+# For folders that no fuzz target reaches: counting their branches slows compiler and tests down.
+macro(keelson_not_fuzzed)
   if(KEELSON_FUZZ)
-    add_compile_options(-O0 -fno-sanitize=fuzzer-no-link)
+    add_compile_options(-fno-sanitize=fuzzer-no-link ${ARGN})
   endif()
+endmacro()
+
+# For those of them whose tests compute little: under a sanitizer -O0 compiles in a quarter of the time.
+macro(keelson_sanitize_quickly)
+  keelson_not_fuzzed(-O0)
 endmacro()
 
 function(keelson_jemalloc target)

@@ -1,3 +1,4 @@
+keelson_not_fuzzed()
 keelson_library(keelson_schedule
   SRCS board.cc eligible.cc forecast.cc host_table.cc make_room.cc make_way.cc movable.cc placement.cc
        planner.cc priorities.cc rebalance.cc roll.cc roll_adopted.cc roll_runs.cc schedule.cc

@@ -1,3 +1,4 @@
+keelson_sanitize_quickly()
 # The record of what callers did.
 keelson_library(keelson_audit
   SRCS audit.cc recorded_call.cc request_names.cc

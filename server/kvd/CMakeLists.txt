@@ -1,3 +1,4 @@
+keelson_sanitize_quickly()
 keelson_library(keelson_kvd
   SRCS admin_token.cc auth_flags.cc client_port.cc compaction_log.cc config_file.cc contact_log.cc debug_vars.cc flag_checks.cc flag_sources.cc
        flag_table.cc flag_urls.cc flag_value.cc flags.cc http_side.cc initial_cluster.cc inspect_command.cc join.cc

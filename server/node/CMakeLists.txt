@@ -1,3 +1,4 @@
+keelson_not_fuzzed()
 keelson_library(keelson_node
   SRCS auto_compactor.cc backup.cc convert.cc disk_guard.cc freshness.cc held_messages.cc first_flags.cc identity.cc inspect.cc journal.cc leader_moves.cc lease_desk.cc log_directory.cc machine.cc member_change.cc membership_desk.cc
        node.cc node_check.cc node_force.cc node_open.cc node_peers.cc node_snapshot.cc node_space.cc node_tie.cc node_turn.cc own_entries.cc proposals.cc reads.cc slow_log.cc

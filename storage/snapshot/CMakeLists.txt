@@ -1,3 +1,4 @@
+keelson_not_fuzzed()
 keelson_compile_quickly()
 keelson_library(keelson_snapshot
   SRCS archive.cc checkpoint.cc file_checksum.cc install.cc manifest.cc receiver.cc

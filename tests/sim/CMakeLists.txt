@@ -8,6 +8,8 @@ keelson_batches(batches keelson_sim
 add_executable(keelson_sim ${batches})
 target_link_libraries(keelson_sim PRIVATE keelson_sim_cluster)
 # A campaign runs for hours.
+keelson_jemalloc(keelson_sim)
+set_target_properties(keelson_sim PROPERTIES KEELSON_STATIC_ROCKSDB ON)
 foreach(target keelson_sim keelson_sim_cluster)
   target_compile_options(${target} PRIVATE $<IF:$<CONFIG:Release>,-O2,-O1>)
 endforeach()

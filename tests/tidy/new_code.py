@@ -81,11 +81,14 @@ def check_python(tools: Path) -> bool:
     good = subprocess.run([tools / "ruff", "check", "--quiet", "--isolated", "--select=E7,E9,F", *files],
                           check=False).returncode == 0
     newest = set(added_since(before_the_newest()))
+    # They are scripts, and find their neighbours by sys.path: one run for each folder.
+    runs: dict[tuple[Path, bool], list[str]] = defaultdict(list)
     for name in files:
-        # Each for itself: they are scripts, and find their neighbours by sys.path.
-        types = ["--disallow-untyped-defs"] if name in newest else []
+        runs[Path(name).parent, name in newest].append(name)
+    for (_, is_newest), names in runs.items():
+        types = ["--disallow-untyped-defs"] if is_newest else []
         done = subprocess.run([tools / "mypy", *types, "--ignore-missing-imports", "--no-error-summary",
-                               "--follow-imports=skip", name], check=False)
+                               "--follow-imports=skip", *names], check=False)
         good = good and done.returncode == 0
     print(f"ruff, mypy: {len(files)} files")
     return good

@@ -8,7 +8,7 @@ import tempfile
 import time
 
 TICK = os.sysconf("SC_CLK_TCK")
-SYNC_CALLS = ("fsync", "fdatasync", "msync", "sync_file_range")
+SYNC_CALLS = ("fsync", "fdatasync", "msync", "sync_file_range", "io_uring_enter")
 SYNCING_WRITES = ("write", "pwrite64", "writev", "pwritev", "pwritev2")
 O_DSYNC = 0o10000
 
@@ -75,8 +75,8 @@ def dsync_descriptors(pid):
 
 class SyncCounter:
     """Counts sync calls of processes: with perf where the kernel's tracepoints can be read, else with
-    strace. Writes to files opened with O_DSYNC or O_SYNC count as syncs. Both see system calls only:
-    a sync through io_uring shows in the device's flushes alone."""
+    strace. Writes to files opened with O_DSYNC or O_SYNC count as syncs. So does io_uring_enter, by
+    which kvd starts one such write."""
 
     def __init__(self, pids):
         self.pids = pids

@@ -27,6 +27,10 @@ constexpr Flag kMember[] = {
      "milliseconds without a leader before an election"},
     {"snapshot-catchup-entries", &KvdFlags::snapshot_catchup_entries,
      "entries of the log kept for members that lag", true},
+    {"busy-poll", &KvdFlags::busy_poll,
+     "under load, poll an idle core for 0.2 ms before sleeping; never under a CPU quota"},
+    {"io-uring", &KvdFlags::io_uring,
+     "start small log writes without a thread, if kernel and disk are fit for it"},
     {"config-file", &KvdFlags::config_file,
      "YAML file with flags as keys; other flags and variables are then not read"},
 };

@@ -20,7 +20,9 @@ struct KvdFlags {
 
   std::string name = "default";
   std::string data_dir;  // "" = NAME.etcd
-  std::string wal_dir;   // "" = in the data directory
+  bool busy_poll = true;
+  bool io_uring = true;
+  std::string wal_dir;  // "" = in the data directory
   std::string listen_client_urls = "http://localhost:2379";
   std::string listen_client_http_urls;
   std::string listen_metrics_urls;

@@ -25,6 +25,7 @@
 #include "server/kvd/join.h"
 #include "server/kvd/log_caller.h"
 #include "server/kvd/lookout.h"
+#include "server/kvd/loop_ring.h"
 #include "server/kvd/metrics.h"
 #include "server/kvd/observed.h"
 #include "server/kvd/request_stats.h"
@@ -160,6 +161,7 @@ class Kvd::Impl {
 
   AsioLoop::Options LoopOptions() {
     AsioLoop::Options options;
+    options.busy_poll = flags_.busy_poll && !HasCpuQuota();
     options.on_stall = [this](const LoopStall& stall) {
       if (!stalls_told_.Allow(static_cast<int64_t>(loop_.LiveMicros()) * 1000)) return;
       logger_.Warn(kKvdCaller, "a turn of the loop took too long",
@@ -400,7 +402,8 @@ class Kvd::Impl {
   Random random_;
   Observed observed_;
   CallTimes call_times_;
-  storage::PosixFileSystem fs_;
+  LoopRing ring_{loop_, flags_.io_uring};
+  storage::PosixFileSystem fs_{ring_.get()};
   Certificates certificates_;
   // Only where TLS is spoken: a flood of clients must not keep other members out.
   std::unique_ptr<ThreadedLoop> client_handshakes_;

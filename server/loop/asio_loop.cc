@@ -1,5 +1,6 @@
 #include "server/loop/asio_loop.h"
 
+#include <sched.h>
 #include <time.h>
 
 #include <algorithm>
@@ -115,10 +116,24 @@ void AsioLoop::WaitForWork() {
     running_.swap(posted_);
   }
   if (!running_.empty()) return;
-  context_.run_one();
+  const Instant began{ReadClock(CLOCK_MONOTONIC)};
+  if (!PollBriefly(began)) context_.run_one();
+  busy_poll_.Waited(Now() - began);
   std::lock_guard lock(mutex_);
   asleep_ = false;
   running_.swap(posted_);
+}
+
+// Returns whether a handler ran.
+bool AsioLoop::PollBriefly(Instant began) {
+  if (!options_.busy_poll || !busy_poll_.IsWorthIt(began)) return false;
+  for (Instant now = began; now - began < BusyPoll::kLongest;) {
+    if (context_.poll_one() > 0) return true;
+    sched_yield();
+    const Instant before = std::exchange(now, {ReadClock(CLOCK_MONOTONIC)});
+    busy_poll_.Yielded(before, now);
+  }
+  return false;
 }
 
 void AsioLoop::RunPosted() {

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/loop/busy_poll.h"
 #include "server/node/seams.h"
 
 namespace keelson::server {
@@ -36,6 +37,7 @@ class AsioLoop final : public Loop {
     Duration turn_budget = std::chrono::milliseconds(1);
     Duration stall_threshold = std::chrono::milliseconds(100);
     std::function<void(const LoopStall&)> on_stall;  // on the loop, after the turn
+    bool busy_poll = false;                          // see BusyPoll
   };
 
   AsioLoop() : AsioLoop(Options()) {}
@@ -77,6 +79,7 @@ class AsioLoop final : public Loop {
   using TimerKey = std::pair<int64_t, TimerId>;  // deadline, id
 
   void WaitForWork();
+  bool PollBriefly(Instant began);
   void RunPosted();
   void RunDueTimers();
   void RunReadyHandlers();
@@ -93,6 +96,7 @@ class AsioLoop final : public Loop {
   bool stopping_ = false;
   uint64_t turns_ = 0;
   std::vector<std::function<void()>> hooks_;
+  BusyPoll busy_poll_;
 
   asio::steady_timer wake_timer_;
   int64_t armed_for_ = INT64_MAX;  // what wake_timer_ waits for; MAX: it does not

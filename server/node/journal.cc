@@ -36,14 +36,32 @@ void Journal::Kick() {
   // The runner's functions are copied, the job is not.
   auto held = std::make_shared<Write>();
   held->job = std::move(job);
+  if (!StartFromLoop(held)) RunOnLane(held);
+}
+
+// Large groups are encoded beside the loop, and stay in the page cache for members that lag. So do
+// the small ones between them: after a direct write the cache has to read its page again.
+bool Journal::StartFromLoop(const std::shared_ptr<Write>& write) {
+  constexpr uint64_t kSmallBytes = 32 << 10;
+  constexpr int kSmallInARow = 16;
+  stay_on_lane_ = write->job->bytes() > kSmallBytes ? kSmallInARow : std::max(stay_on_lane_ - 1, 0);
+  if (stay_on_lane_ > 0) return false;
+  return write->job->Start(lifetime_.IfAlive([this, write, began = loop_->LiveMicros()] {
+    if (!write->job->has_run()) return RunOnLane(write);
+    write->took = std::chrono::microseconds(loop_->LiveMicros() - began);
+    Written(std::move(*write));
+  }));
+}
+
+void Journal::RunOnLane(const std::shared_ptr<Write>& write) {
   RunBeside(
       *runner_, Runner::Lane::kWal, lifetime_,
-      [held, loop = loop_] {
+      [write, loop = loop_] {
         const uint64_t began = loop->LiveMicros();
-        (void)held->job->Run();
-        held->took = std::chrono::microseconds(loop->LiveMicros() - began);
+        (void)write->job->Run();
+        write->took = std::chrono::microseconds(loop->LiveMicros() - began);
       },
-      [this, held] { Written(std::move(*held)); });
+      [this, write] { Written(std::move(*write)); });
 }
 
 void Journal::Upkeep(storage::Wal::Growth growth) {

@@ -80,6 +80,8 @@ class Journal {
   };
 
   bool idle() const { return !writing_since_ && completed_ == last_added_; }
+  bool StartFromLoop(const std::shared_ptr<Write>& write);
+  void RunOnLane(const std::shared_ptr<Write>& write);
   void Written(Write write);
   void ReleaseCompleted();
 
@@ -93,6 +95,7 @@ class Journal {
   uint64_t completed_ = 0;
   std::optional<Instant> writing_since_;
   bool waits_for_room_ = false;
+  int stay_on_lane_ = 0;  // for so many more writes
   std::function<void()> marker_done_;
   raft::Index marker_commit_{};  // while there is marker_done_
   std::vector<std::function<void()>> when_idle_;

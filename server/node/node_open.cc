@@ -139,10 +139,13 @@ absl::Status Node::Impl::OpenLog(storage::WalRecovery* found) {
     if (!probe.ok() && !absl::IsResourceExhausted(probe.status())) return probe.status();
     if (probe.ok()) {
       wal_options.method = probe->best;
+      wal_options.direct = probe->direct;
       seams.logger->Info(
           kNodeCaller, "measured the disk's sync methods",
           {{"fdatasync-p50-us", probe->fdatasync_p50_nanos / 1000},
            {"dsync-p50-us", probe->dsync_p50_nanos / 1000},
+           {"direct-p50-us", probe->direct_p50_nanos / 1000},
+           {"io-uring", probe->direct},
            {"chosen", probe->best == storage::SyncMethod::kDsync ? "O_DSYNC" : "fdatasync"}});
     }
   }

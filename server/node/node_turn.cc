@@ -26,8 +26,8 @@ void Node::Impl::EndTurn() {
   if (proposals->has_waiting()) SendWrites();
   reads->Ask([this](uint64_t context) { core->RequestRead(context); });
   Pump();
-  journal->Kick();
   if (peers_wait_) FlushPeers();
+  journal->Kick();
   ApplySome();
   if (stopped_) return;
   reads->Serve(machine->applied(), seams.loop->Now());
@@ -35,8 +35,8 @@ void Node::Impl::EndTurn() {
   leader_moves->Settle(seams.loop->Now());
   if (proposals->has_held_back()) SendWrites();  // what was applied has made room
   Pump();
-  journal->Kick();
   if (peers_wait_) FlushPeers();
+  journal->Kick();
   watches->Deliver();
   // What the answers above have queued (a read that proposes, a further slice) takes a new turn.
   if (served || MayApply() || core->HasReady()) seams.loop->Post([] {});

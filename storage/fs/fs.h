@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -51,8 +52,26 @@ class File {
   virtual absl::Status DataSync() = 0;
   virtual absl::Status Sync() = 0;
 
+  // A DirectFile's write may outlive its process. Waits until no such write can change this file.
+  virtual absl::Status AwaitDirectWriters() { return absl::OkStatus(); }
+
   virtual absl::StatusOr<uint64_t> Size() const = 0;
   virtual const std::string& path() const = 0;
+};
+
+// Overwrites whole 512-byte sectors of a file past the page cache; each write ends durable. A File
+// of the same path sees what has ended, and must have synced its own writes before one begins.
+class DirectFile {
+ public:
+  using Done = std::function<void(const absl::Status&)>;
+
+  virtual ~DirectFile() = default;
+
+  // Blocks.
+  virtual absl::Status Write(uint64_t offset, std::string_view data) = 0;
+  // On the loop, which gets `done` later; the file must live until then. `parts` are copied.
+  // False, or Unavailable in `done`: the kernel had no means for it, and the disk has not failed.
+  virtual bool StartWrite(uint64_t offset, std::span<const std::string_view> parts, Done done) = 0;
 };
 
 enum class OpenMode {
@@ -80,6 +99,9 @@ class FileSystem {
 
   virtual absl::StatusOr<std::unique_ptr<File>> Open(
       const std::string& path, OpenMode mode, SyncMethod method = SyncMethod::kFdatasync) = 0;
+
+  // Null if the kernel, the file system or the device can't do that.
+  virtual std::unique_ptr<DirectFile> OpenDirect(const std::string& /*path*/) { return nullptr; }
 
   // Atomic; replaces `to` where it exists.
   virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;

@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "storage/fs/errno_status.h"
+#include "storage/fs/posix_direct_file.h"
 
 namespace keelson::storage {
 namespace {
@@ -160,6 +161,8 @@ class PosixFile : public File {
     return fsync(fd_.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "fsync", path_);
   }
 
+  absl::Status AwaitDirectWriters() override { return AwaitPosixDirectFiles(fd_.get(), path_); }
+
   absl::StatusOr<uint64_t> Size() const override {
     struct stat info;
     if (fstat(fd_.get(), &info) != 0) return ErrnoStatus(errno, "fstat", path_);
@@ -217,6 +220,10 @@ absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& p
   if (fstat(fd.get(), &info) != 0) return ErrnoStatus(errno, "fstat", path);
   if (S_ISDIR(info.st_mode)) return ErrnoStatus(EISDIR, "open", path);
   return std::make_unique<PosixFile>(std::move(fd), path, method);
+}
+
+std::unique_ptr<DirectFile> PosixFileSystem::OpenDirect(const std::string& path) {
+  return ring_ == nullptr ? nullptr : OpenPosixDirectFile(path, *ring_);
 }
 
 absl::Status PosixFileSystem::Rename(const std::string& from, const std::string& to) {

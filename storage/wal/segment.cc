@@ -63,6 +63,7 @@ absl::StatusOr<std::shared_ptr<Segment>> Finish(const SegmentPlan& plan, Segment
   auto segment = std::make_shared<Segment>();
   segment->header = header;
   segment->file = std::move(*opened);
+  if (plan.direct) segment->direct = plan.fs->OpenDirect(path);
   segment->file_bytes = *size;
   // One that was made on demand leaves no room for a table.
   segment->is_recyclable = header.area_bytes == AreaBytesWithTable(*size);
@@ -226,6 +227,7 @@ absl::StatusOr<std::shared_ptr<Segment>> OpenSegment(const SegmentPlan& plan,
   }
   if (!found) return WalDamage(*segment, 0, "no valid segment header: damaged, or a foreign file");
   absl::Status status = CheckHeader(plan, *segment, sequence);
+  if (status.ok()) status = segment->file->AwaitDirectWriters();
   if (!status.ok()) return status;
   return segment;
 }

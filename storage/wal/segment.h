@@ -18,6 +18,7 @@ namespace keelson::storage {
 struct Segment {
   SegmentHeader header;
   std::unique_ptr<File> file;
+  std::unique_ptr<DirectFile> direct;  // the same file; may be null
   uint64_t file_bytes = 0;
   // The disk holds what reads of the file show, so that its old content can be told by it later.
   // Not known of what an earlier process wrote: after a failed sync the page cache shows more.
@@ -32,6 +33,7 @@ struct SegmentPlan {
   std::string dir;
   WalIdentity identity;
   SyncMethod method = SyncMethod::kFdatasync;
+  bool direct = false;
   uint64_t sequence = 0;  // of the segment to make: never used before
   uint64_t salt = 0;      // random, never used before
   uint64_t file_bytes = 0;

@@ -35,7 +35,8 @@ absl::StatusOr<SyncProbeResult> Measure(FileSystem& fs, const std::string& path,
   auto dsync = fs.Open(path, OpenMode::kReadWrite, SyncMethod::kDsync);
   if (!dsync.ok()) return dsync.status();
   File* const files[] = {synced->get(), dsync->get()};
-  std::vector<uint64_t> nanos[2];
+  std::vector<uint64_t> nanos[3];
+  const std::unique_ptr<DirectFile> direct = fs.OpenDirect(path);
   const std::string record(kRecordBytes, 'k');
   SyncProbeResult result;
   for (; result.rounds < kRounds && now_nanos() < deadline; ++result.rounds) {
@@ -47,11 +48,20 @@ absl::StatusOr<SyncProbeResult> Measure(FileSystem& fs, const std::string& path,
       if (!status.ok()) return status;
       nanos[method].push_back(now_nanos() - start);
     }
+    if (direct == nullptr) continue;
+    const uint64_t start = now_nanos();
+    // Far from the pages that the others keep in the cache.
+    absl::Status status = direct->Write(kFileBytes / 2 + nanos[2].size() * kRecordBytes, record);
+    if (!status.ok()) return status;
+    nanos[2].push_back(now_nanos() - start);
   }
   result.fdatasync_p50_nanos = Median(std::move(nanos[0]));
   result.dsync_p50_nanos = Median(std::move(nanos[1]));
   const bool dsync_wins = result.dsync_p50_nanos < result.fdatasync_p50_nanos / 10 * 9;
   result.best = dsync_wins ? SyncMethod::kDsync : SyncMethod::kFdatasync;
+  result.direct_p50_nanos = Median(std::move(nanos[2]));
+  const uint64_t cached = std::min(result.fdatasync_p50_nanos, result.dsync_p50_nanos);
+  result.direct = result.direct_p50_nanos != 0 && result.direct_p50_nanos <= cached + cached / 4;
   return result;
 }
 

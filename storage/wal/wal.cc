@@ -61,6 +61,7 @@ SegmentPlan Wal::PlanSegment(uint64_t file_bytes) {
   plan.dir = dir_;
   plan.identity = options_.identity;
   plan.method = options_.method;
+  plan.direct = options_.direct;
   plan.sequence = next_sequence_++;
   plan.salt = options_.random();
   plan.file_bytes = file_bytes;

@@ -39,6 +39,7 @@ struct WalOptions {
   // How many full-size segments are kept ready.
   size_t ready_segments = 2;
   SyncMethod method = SyncMethod::kFdatasync;
+  bool direct = false;  // small groups may be written by WalWrite::Start
   // 64 uniform random bits; salts of segments. REQUIRES: set.
   std::function<uint64_t()> random;
   // What another directory knows of this log: its older copies are refused.

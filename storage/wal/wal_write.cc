@@ -36,6 +36,7 @@ WalWrite::WalWrite(GroupFrame frame, PendingGroup group) : frame_(frame), group_
 uint64_t WalWrite::bytes() const { return PadToSector(frame_.bytes); }
 
 WalWrite::Layout WalWrite::BuildLayout() const {
+  KEELSON_CHECK(offset_ + bytes() <= segment_->header.area_end(), "a group fits its segment");
   Layout layout;
   const uint64_t salt = segment_->header.salt;
   const bool first = offset_ == kAreaOffset;
@@ -75,7 +76,6 @@ WalWrite::Layout WalWrite::BuildLayout() const {
 }
 
 absl::Status WalWrite::WriteAndSync() {
-  KEELSON_CHECK(offset_ + bytes() <= segment_->header.area_end(), "a group fits its segment");
   const Layout layout = BuildLayout();
   absl::Status status = segment_->file->WriteAt(layout.offset, layout.parts);
   if (!status.ok() || kMutantNoFsync) return status;
@@ -90,20 +90,34 @@ absl::Status WalWrite::Run() {
   if (segment_ == nullptr) {
     auto made = MakeSegmentOnDemand(plan_, zeroed_bytes_);
     if (!made.ok()) {
-      status_ = made.status();
-      outcome_ = absl::IsResourceExhausted(status_) ? Outcome::kNoSpace : Outcome::kFailed;
+      Conclude(made.status());
       return status_;
     }
     segment_ = std::move(*made);
   }
-  status_ = WriteAndSync();
+  Conclude(WriteAndSync());
+  return status_;
+}
+
+bool WalWrite::Start(std::function<void()> ended) {
+  KEELSON_CHECK(!has_run(), "a log write is never repeated");
+  if (segment_ == nullptr || segment_->direct == nullptr) return false;
+  const Layout layout = BuildLayout();
+  return segment_->direct->StartWrite(layout.offset, layout.parts,
+                                      [this, ended = std::move(ended)](const absl::Status& status) {
+                                        if (!absl::IsUnavailable(status)) Conclude(status);
+                                        ended();
+                                      });
+}
+
+void WalWrite::Conclude(absl::Status status) {
+  status_ = std::move(status);
   if (status_.ok()) {
     outcome_ = Outcome::kDurable;
   } else {
     // Copy-on-write file systems need room for every write, reserved or not: no broken disk.
     outcome_ = absl::IsResourceExhausted(status_) ? Outcome::kNoSpace : Outcome::kFailed;
   }
-  return status_;
 }
 
 }  // namespace keelson::storage

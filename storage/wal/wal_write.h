@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,6 +22,10 @@ class WalWrite {
   // Blocks. Makes a segment first where none was ready. OK = durable. ResourceExhausted = the disk
   // is full, nothing was written. Every other error ends the log.
   absl::Status Run();
+  // Instead of Run, on the loop and without blocking; the job must live until `ended` is called
+  // there. If this returns false, or the job has not run by then, Run is still to be called.
+  bool Start(std::function<void()> ended);
+  bool has_run() const { return outcome_ != Outcome::kNotRun; }
 
   // The last raft batch in it; 0: none. Meaningful to the caller after WriteDone.
   uint64_t last_persist_seq() const { return group_.last_seq; }
@@ -42,6 +47,7 @@ class WalWrite {
   WalWrite(GroupFrame frame, PendingGroup group);
   Layout BuildLayout() const;
   absl::Status WriteAndSync();
+  void Conclude(absl::Status status);
 
   GroupFrame frame_;
   PendingGroup group_;

@@ -29,7 +29,7 @@ class Disk {
 class PosixDisk : public Disk {
  public:
   PosixDisk() {
-    std::string pattern = testing::TempDir() + "/keelson-fs-XXXXXX";
+    std::string pattern = ::testing::TempDir() + "/keelson-fs-XXXXXX";
     dir_ = mkdtemp(pattern.data());
   }
   ~PosixDisk() override { std::filesystem::remove_all(dir_); }

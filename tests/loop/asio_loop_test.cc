@@ -25,6 +25,23 @@ TEST(AsioLoop, RunsTimersInTheOrderOfTheirDeadlinesAndOfTheirCreation) {
   EXPECT_EQ(order, "abcd");
 }
 
+TEST(AsioLoop, MissesNoTaskOfAnotherThreadWhileItPolls) {
+  AsioLoop::Options options;
+  options.busy_poll = true;
+  AsioLoop loop(options);
+  std::atomic<int> ran = 0;
+  std::thread other([&] {
+    for (int posted = 1; posted <= 300; ++posted) {
+      loop.Post([&ran] { ++ran; });
+      while (ran < posted) std::this_thread::yield();
+    }
+    loop.Stop();
+  });
+  loop.Run();
+  other.join();
+  EXPECT_EQ(ran, 300);
+}
+
 TEST(AsioLoop, NeverRunsATimerBeforeItsDelayIsOver) {
   AsioLoop loop;
   const Instant start = loop.Now();

@@ -148,5 +148,65 @@ TEST_F(JournalTest, ABatchBesideAMarkerDoesNotTakeItsCommitIndexBack) {
   EXPECT_EQ(log_.recovery.hard_state, storage::Hard(3, 2, 50));
 }
 
+class DirectJournalTest : public JournalTest {
+ protected:
+  DirectJournalTest() {
+    log_.options.direct = true;
+    log_.options.on_demand_bytes = log_.options.segment_bytes = 256 << 10;
+  }
+  // Returns whether the write was started from the loop.
+  bool Begin(size_t bytes = 20) {
+    Add(bytes);
+    journal_->Kick();
+    return log_.fs.writes();
+  }
+};
+
+TEST_F(DirectJournalTest, ASmallWriteNeedsNoThreadAndCountsOnlyOnceItHasEnded) {
+  ASSERT_TRUE(Begin());
+  EXPECT_EQ(runner_.waiting(), 0u);
+  EXPECT_THAT(persisted_, IsEmpty());
+  log_.fs.EndWrite();
+  EXPECT_THAT(released_, ElementsAre(1u));
+  log_.LosePowerAndOpen();
+  EXPECT_EQ(log_.Ids(), "1/1");
+}
+
+TEST_F(DirectJournalTest, ALargeWriteAndTheNextFewGoToTheThread) {
+  ASSERT_FALSE(Begin(100'000));
+  do runner_.RunOne();
+  while (!Begin() && seq_ < 100);
+  ASSERT_EQ(seq_, 17u);
+  log_.fs.EndWrite();
+  EXPECT_EQ(released_.size(), 17u);
+}
+
+TEST_F(DirectJournalTest, TheThreadWritesWhatTheKernelHadNoMeansFor) {
+  ASSERT_TRUE(Begin());
+  log_.fs.EndWrite(absl::UnavailableError("no worker"));
+  EXPECT_THAT(released_, IsEmpty());
+  runner_.RunOne();
+  EXPECT_THAT(released_, ElementsAre(1u));
+}
+
+TEST_F(DirectJournalTest, AFailedWriteIsNeitherAcknowledgedNorTriedAgain) {
+  ASSERT_TRUE(Begin());
+  log_.fs.EndWrite(absl::DataLossError("EIO"));
+  EXPECT_EQ(failed_, 1);
+  EXPECT_FALSE(Begin());
+  EXPECT_EQ(runner_.waiting(), 0u);
+  EXPECT_THAT(persisted_, IsEmpty());
+}
+
+TEST_F(DirectJournalTest, AWriteWithoutRoomGoesIntoAnotherSegmentLater) {
+  ASSERT_TRUE(Begin());
+  log_.fs.EndWrite(absl::ResourceExhaustedError("ENOSPC"));
+  EXPECT_EQ(no_space_, 1);
+  journal_->Retry();
+  runner_.RunOne();
+  log_.LosePowerAndOpen();
+  EXPECT_EQ(log_.Ids(), "1/1");
+}
+
 }  // namespace
 }  // namespace keelson::server

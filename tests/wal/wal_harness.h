@@ -9,6 +9,7 @@
 #include <optional>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "storage/fs/faulty_fs.h"
@@ -46,6 +47,43 @@ inline WalOptions SmallOptions(RandomFunction random) {
   options.random = std::move(random);
   return options;
 }
+
+// A faulty disk with direct files. A started write ends when the test says so.
+class DirectFaultyFileSystem : public FaultyFileSystem {
+ public:
+  using FaultyFileSystem::FaultyFileSystem;
+
+  std::unique_ptr<DirectFile> OpenDirect(const std::string& path) override {
+    return std::make_unique<Direct>(*Open(path, OpenMode::kReadWrite, SyncMethod::kDsync), end_);
+  }
+  bool writes() const { return end_ != nullptr; }
+  // Carries the write out, unless there is an `error`.
+  void EndWrite(const absl::Status& error = {}) { std::exchange(end_, nullptr)(error); }
+
+ private:
+  class Direct final : public DirectFile {
+   public:
+    Direct(std::unique_ptr<File> file, Done& end) : file_(std::move(file)), end_(end) {}
+
+    absl::Status Write(uint64_t offset, std::string_view data) override {
+      return file_->WriteAt(offset, data);
+    }
+    bool StartWrite(uint64_t offset, std::span<const std::string_view> parts, Done done) override {
+      std::string bytes;
+      for (const std::string_view part : parts) bytes.append(part);
+      end_ = [this, offset, bytes, done](const absl::Status& error) {
+        done(error.ok() ? Write(offset, bytes) : error);
+      };
+      return true;
+    }
+
+   private:
+    std::unique_ptr<File> file_;
+    Done& end_;
+  };
+
+  DirectFile::Done end_;
+};
 
 class WalHarness {
  public:
@@ -148,7 +186,7 @@ class WalHarness {
     return paths;
   }
 
-  FaultyFileSystem fs;
+  DirectFaultyFileSystem fs;
   WalOptions options;
   WalRecovery recovery;
   std::unique_ptr<Wal> wal;

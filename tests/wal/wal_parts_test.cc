@@ -188,6 +188,16 @@ TEST(SyncProbe, TakesTheFasterMethodAndStopsInTime) {
   EXPECT_LT(result->dsync_p50_nanos, result->fdatasync_p50_nanos);
 }
 
+TEST(SyncProbe, ADiskThatTakesLongForSingleSectorsGetsNoDirectWrites) {
+  DirectFaultyFileSystem fs(Seeded(1));
+  ASSERT_TRUE(fs.CreateDirectories("/data").ok());
+  uint64_t now = 0;
+  EXPECT_TRUE(ProbeSyncMethod(fs, "/data", [&] { return now += 100; })->direct);
+  uint64_t calls = 0;  // the seventh reading of a round ends its direct write
+  const auto slow = [&] { return now += (calls++ % 7 == 0 ? 200 : 100); };
+  EXPECT_FALSE(ProbeSyncMethod(fs, "/data", slow)->direct);
+}
+
 TEST(SyncProbe, AFailingDiskIsReported) {
   FaultyFileSystem fs(Seeded(1));
   ASSERT_TRUE(fs.CreateDirectories("/data").ok());

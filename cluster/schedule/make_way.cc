@@ -55,12 +55,12 @@ class Seeker {
 }  // namespace
 
 Way WayFor(const model::ClusterView& view, Placement& placement, const std::string& app,
-           const Service& service, const std::string& must) {
+           const Service& service, const std::string& must, const Placement::Replaced& replaced) {
   constexpr int64_t kLessImportant = 10;
   const int64_t below = placement.priorities().Of(app, service.name) - kLessImportant;
   if (placement.priorities().lowest() > below) return {};
   Seeker seeker(view, placement, app, below);
-  const std::vector<bool> open = placement.Open(app, service);
+  const std::vector<bool> open = placement.Open(app, service, replaced);
   const Tally& tally = placement.tally();
   Way best;
   double least = 0;

@@ -22,6 +22,7 @@ struct Way {
 //
 // Whoever follows it tells `placement`: Remove() for each that leaves, then Add().
 Way WayFor(const model::ClusterView& view, Placement& placement, const std::string& app,
-           const Service& service, const std::string& must);
+           const Service& service, const std::string& must,
+           const Placement::Replaced& replaced = {});
 
 }  // namespace keelson::schedule

@@ -15,10 +15,6 @@ namespace {
 constexpr char kNoCpus[] = "has too few processors left";
 constexpr char kNoMemory[] = "has too little memory left";
 
-std::string ServiceName(const std::string& app, const Service& service) {
-  return absl::StrCat(app, "/", service.name);
-}
-
 // "h1, h2 and 40 more"
 std::string SomeOf(const std::vector<std::string>& names) {
   constexpr size_t kMost = 8;
@@ -102,7 +98,7 @@ Placement::Eligible& Placement::EligibleFor(const Service& service) {
 }
 
 Placement::Bars& Placement::BarsFor(const std::string& app, const Service& service,
-                                    const std::set<std::string>& avoid) {
+                                    const std::set<std::string>& avoid, const Replaced& replaced) {
   Bars& bars = bars_;
   Eligible& eligible = EligibleFor(service);
   const auto forbid = [&bars](size_t host) { bars[host] |= HostTable::kNever; };
@@ -128,8 +124,7 @@ Placement::Bars& Placement::BarsFor(const std::string& app, const Service& servi
     const Tally::Holders* const holders = tally_.HoldersOf(port);
     if (holders == nullptr) continue;
     for (const auto& [host, names] : *holders) {
-      const bool ours = names.size() == 1 && names.contains(ServiceName(app, service));
-      if (!ours) forbid(host);
+      if (tally_.HolderOf(port, host, replaced) != nullptr) forbid(host);
     }
   }
   if (service.global) return bars;
@@ -143,22 +138,19 @@ Placement::Bars& Placement::BarsFor(const std::string& app, const Service& servi
   return bars;
 }
 
-std::string Placement::PortObjection(size_t host, const std::string& app,
-                                     const Service& service) const {
-  const std::string own = ServiceName(app, service);
+std::string Placement::PortObjection(size_t host, const Service& service,
+                                     const Replaced& replaced) const {
   for (const HostPort& port : service.host_ports) {
-    const Tally::Holders* const holders = tally_.HoldersOf(port);
-    if (holders == nullptr || !holders->contains(host)) continue;
-    for (const auto& [holder, count] : holders->at(host)) {
-      if (holder != own) return absl::StrCat("has port ", port.port, " taken by ", holder);
+    if (const std::string* const holder = tally_.HolderOf(port, host, replaced)) {
+      return absl::StrCat("has port ", port.port, " taken by ", *holder);
     }
   }
   return "";
 }
 
 // "" if `host` fits, else why not, as part of a sentence. BarsFor() has the same rules.
-std::string Placement::Objection(size_t host, const std::string& app,
-                                 const Service& service) const {
+std::string Placement::Objection(size_t host, const std::string& app, const Service& service,
+                                 const Replaced& replaced) const {
   std::string why = IneligibleBecause(tally_.NameOf(host), tally_.ViewOf(host), service);
   if (!why.empty()) return why;
   for (const std::string& volume : service.volumes) {
@@ -168,7 +160,7 @@ std::string Placement::Objection(size_t host, const std::string& app,
     for (const auto& [name, count] : *homes) names.push_back(name);
     return absl::StrCat("doesn't have the data of ", volume, ", which is on ", SomeOf(names));
   }
-  if (why = PortObjection(host, app, service); !why.empty()) return why;
+  if (why = PortObjection(host, service, replaced); !why.empty()) return why;
   const Twins* const twins = tally_.TwinsOf(app, service.name);
   if (service.most_on_a_host > 0 && twins != nullptr) {
     const auto here = twins->hosts.find(host);
@@ -182,9 +174,10 @@ std::string Placement::Objection(size_t host, const std::string& app,
 }
 
 Placement::Choice Placement::Choose(const std::string& app, const Service& service,
-                                    const std::set<std::string>& avoid, const std::string& must) {
+                                    const std::set<std::string>& avoid, const std::string& must,
+                                    const Replaced& replaced) {
   ++questions_;
-  Bars& bars = BarsFor(app, service, avoid);
+  Bars& bars = BarsFor(app, service, avoid, replaced);
   if (!must.empty()) {
     const size_t only = tally_.NumberOf(must);
     for (size_t host = 0; host < bars.size(); ++host) {
@@ -192,7 +185,7 @@ Placement::Choice Placement::Choose(const std::string& app, const Service& servi
     }
   }
   const HostTable::Best best = tally_.table().Find(NeedOf(service), bars);
-  if (best.host == HostTable::Best::kNone) return {"", WhyNone(app, service, must, bars)};
+  if (best.host == HostTable::Best::kNone) return {"", WhyNone(app, service, must, replaced, bars)};
   const std::string& name = tally_.NameOf(best.host);
   if (!must.empty()) {
     if (service.global) return {name, "one runs on each host that fits"};
@@ -222,7 +215,8 @@ std::string Placement::WhyThis(const HostTable::Best& best, const std::string& a
 }
 
 std::string Placement::WhyNone(const std::string& app, const Service& service,
-                               const std::string& must, const Bars& bars) const {
+                               const std::string& must, const Replaced& replaced,
+                               const Bars& bars) const {
   if (!service.unreadable.empty()) {
     return absl::StrCat("the constraint \"", service.unreadable.front(),
                         "\" has neither == nor !=");
@@ -238,7 +232,7 @@ std::string Placement::WhyNone(const std::string& app, const Service& service,
       (tally_.table().HasRoom(host, cpus) ? no_memory : no_cpus).push_back(name);
       continue;
     }
-    std::string objection = Objection(host, app, service);
+    std::string objection = Objection(host, app, service, replaced);
     if (objection.empty()) {
       objection = service.beside.empty()
                       ? absl::StrCat("is not ", must, ", where the whole application has to be")
@@ -258,14 +252,14 @@ std::map<std::string, std::string> Placement::Explain(const std::string& app,
                                                       const Service& service) const {
   std::map<std::string, std::string> objections;
   for (size_t host = 0; host < tally_.table().size(); ++host) {
-    objections[tally_.NameOf(host)] = Objection(host, app, service);
+    objections[tally_.NameOf(host)] = Objection(host, app, service, {});
   }
   return objections;
 }
 
 std::vector<std::string> Placement::AllThatFit(const std::string& app, const Service& service) {
   ++questions_;
-  const Bars& bars = BarsFor(app, service, {});
+  const Bars& bars = BarsFor(app, service, {}, {});
   const Twins* const twins = tally_.TwinsOf(app, service.name);
   const Room need = NeedOf(service);
   std::vector<std::string> fit;
@@ -281,8 +275,9 @@ std::vector<std::string> Placement::AllThatFit(const std::string& app, const Ser
   return fit;
 }
 
-std::vector<bool> Placement::Open(const std::string& app, const Service& service) {
-  const Bars& bars = BarsFor(app, service, {});
+std::vector<bool> Placement::Open(const std::string& app, const Service& service,
+                                  const Replaced& replaced) {
+  const Bars& bars = BarsFor(app, service, {}, replaced);
   std::vector<bool> open(tally_.table().size());
   for (size_t host = 0; host < open.size(); ++host) open[host] = bars[host] < HostTable::kNever;
   return open;

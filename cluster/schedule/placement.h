@@ -25,10 +25,13 @@ class Placement {
     std::string reason = {};  // why this one, or why none
   };
 
+  // The containers that a new one is to replace: they end before it needs their host ports.
+  using Replaced = std::vector<model::ContainerName>;
+
   // For one container of `service` of `app`. `avoid`: hosts where it failed lately, taken if there
   // is no other; `must`: if not empty, the only one.
   Choice Choose(const std::string& app, const Service& service, const std::set<std::string>& avoid,
-                const std::string& must);
+                const std::string& must, const Replaced& replaced = {});
 
   // For each host what keeps it from having one more container of `service`; "": nothing does.
   std::map<std::string, std::string> Explain(const std::string& app, const Service& service) const;
@@ -37,7 +40,8 @@ class Placement {
   std::vector<std::string> AllThatFit(const std::string& app, const Service& service);
 
   // By number, the hosts that may have one more container of `service` if there is room.
-  std::vector<bool> Open(const std::string& app, const Service& service);
+  std::vector<bool> Open(const std::string& app, const Service& service,
+                         const Replaced& replaced = {});
 
   // Counts a container that was placed just now. A service that reserves nothing counts with what
   // its containers were measured to use.
@@ -75,13 +79,15 @@ class Placement {
   void FindDearHosts();
   Eligible& EligibleFor(const Service& service);
   // All that speaks against hosts but want of room. Valid until the next call.
-  Bars& BarsFor(const std::string& app, const Service& service, const std::set<std::string>& avoid);
-  std::string Objection(size_t host, const std::string& app, const Service& service) const;
-  std::string PortObjection(size_t host, const std::string& app, const Service& service) const;
+  Bars& BarsFor(const std::string& app, const Service& service, const std::set<std::string>& avoid,
+                const Replaced& replaced);
+  std::string Objection(size_t host, const std::string& app, const Service& service,
+                        const Replaced& replaced) const;
+  std::string PortObjection(size_t host, const Service& service, const Replaced& replaced) const;
   std::string WhyThis(const HostTable::Best& best, const std::string& app, const Service& service,
                       const Bars& bars) const;
   std::string WhyNone(const std::string& app, const Service& service, const std::string& must,
-                      const Bars& bars) const;
+                      const Replaced& replaced, const Bars& bars) const;
 
   Tally tally_;
   Priorities priorities_;

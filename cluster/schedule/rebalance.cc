@@ -64,9 +64,10 @@ Rebalancer::Rebalancer(const model::ClusterView& view, size_t most)
 size_t Rebalancer::AddPiece(const Movable& one) {
   const auto [known, is_new] = kinds_.try_emplace({one.app, one.service.name}, kinds_.size());
   if (is_new) {
+    const bool has_ports = !one.service.host_ports.empty();
     Board::Kind kind{.open = placement_.Open(one.app, one.service),
-                     .most_on_a_host = one.service.most_on_a_host,
-                     .has_ports = !one.service.host_ports.empty()};
+                     .most_on_a_host = has_ports ? 1 : one.service.most_on_a_host,
+                     .has_ports = has_ports};
     if (const Twins* const twins = placement_.tally().TwinsOf(one.app, one.service.name)) {
       for (const auto& [host, here] : twins->hosts) kind.here[host] = here.count;
     }

@@ -259,14 +259,30 @@ void Roll::Fail(Part& part, const Seat& seat) {
 }
 
 void Roll::Converge(Part& part) {
-  for (const auto& slot : part.slots) {
-    const bool coming = std::any_of(slot.begin(), slot.end(), [&](const Seat* seat) {
-      return IsCurrent(part, *seat) && seat->stays &&
-             (seat->state == nullptr || (!seat->state->ready && !seat->state->refused));
-    });
-    if (coming && slot.size() > 1) ++part.moving;
+  for (size_t slot = 0; slot < part.slots.size(); ++slot) {
+    if (IsMoving(part, slot)) ++part.moving;
   }
   for (size_t slot = 0; slot < part.slots.size(); ++slot) ConvergeSlot(part, slot);
+}
+
+// Whether the slot's new container is not ready yet. Replace() counts the slots that have none.
+bool Roll::IsMoving(const Part& part, size_t slot) const {
+  const std::vector<Seat*>& seats = part.slots[slot];
+  return std::any_of(seats.begin(), seats.end(), [&](const Seat* seat) {
+    if (!IsCurrent(part, *seat) || !seat->stays) return false;
+    if (part.service.stop_first) {
+      // One that has failed holds up a roll-out, which is undone next, but nothing else.
+      return WorthOf(*seat) < 3 && (!HasFailed(*seat) || status_.step == Status::Step::kRolling);
+    }
+    return seats.size() > 1 &&
+           (seat->state == nullptr || (!seat->state->ready && !seat->state->refused));
+  });
+}
+
+Placement::Replaced Roll::NamesIn(const Part& part, size_t slot) {
+  Placement::Replaced names;
+  for (const Seat* seat : part.slots[slot]) names.push_back(*seat->name);
+  return names;
 }
 
 // How good a current container is: the best stays.
@@ -311,9 +327,9 @@ void Roll::ConvergeSlot(Part& part, size_t slot) {
     if (!must.empty() && must != seat->name->host) continue;
     if (best == nullptr || IsBetter(*seat, *best)) best = seat;
   }
-  const bool elsewhere = best != nullptr && best->state != nullptr && best->state->refused &&
-                         !part.service.global &&
-                         !avoid.contains(placement_.Choose(app_, part.service, avoid, must).host);
+  const bool elsewhere =
+      best != nullptr && best->state != nullptr && best->state->refused && !part.service.global &&
+      !avoid.contains(placement_.Choose(app_, part.service, avoid, must, NamesIn(part, slot)).host);
   if (best == nullptr || elsewhere) return Replace(part, slot, avoid, must);
   const bool refuses = best->state != nullptr && best->state->refused;
   if (refuses && best->state->failing) Fail(part, *best);
@@ -357,28 +373,28 @@ void Roll::Replace(Part& part, size_t slot, const std::set<std::string>& avoid,
     if (HasFailed(*seat) && !IsCurrent(part, *seat)) Remove(*seat);
   }
   const std::string only = part.service.global ? part.hosts[slot] : must;
-  Placement::Choice choice = placement_.Choose(app_, part.service, avoid, only);
+  Placement::Choice choice =
+      placement_.Choose(app_, part.service, avoid, only, NamesIn(part, slot));
   const bool moved = !must.empty() && one_host_.empty() && part.service.beside.empty();
   if (moved && !choice.host.empty()) choice.reason = "somebody moved it there";
   if (choice.host.empty()) {
     if (!MakeWay(part, slot, only)) Wait(part, slot, choice.reason);
     return;
   }
+  if (serving || part.service.stop_first) ++part.moving;
   if (part.service.stop_first && !IsFree(part, slot)) {
     for (const Seat* seat : seats) Remove(*seat);
-    if (serving) ++part.moving;
     return Wait(part, slot, "the former container ends first");
   }
   for (const Seat* seat : seats) {
     if (seat->state != nullptr && seat->state->refused && IsCurrent(part, *seat)) Remove(*seat);
   }
-  if (serving) ++part.moving;
   Place(part, slot, choice);
 }
 
 // Has less important containers removed, if that makes room.
 bool Roll::MakeWay(const Part& part, size_t slot, const std::string& must) {
-  const Way way = WayFor(cluster_, placement_, app_, part.service, must);
+  const Way way = WayFor(cluster_, placement_, app_, part.service, must, NamesIn(part, slot));
   for (const model::ContainerName& name : way.leaving) {
     changes_.push_back({model::AllocationKey(name.host, name.id), std::nullopt});
     placement_.Remove(name);
@@ -472,7 +488,7 @@ std::string Roll::HostToMoveTo(const Part& part, size_t slot) {
     const bool moves = seat->name->host == to && seat->stays && !refused;
     return moves && IsCurrent(part, *seat) ? to : "";
   }
-  return placement_.Choose(app_, part.service, {}, to).host;
+  return placement_.Choose(app_, part.service, {}, to, NamesIn(part, slot)).host;
 }
 
 void Roll::Keep(const Part& part, const Seat& seat) {

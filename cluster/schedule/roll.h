@@ -46,7 +46,7 @@ class Roll {
     std::vector<std::vector<Seat*>> slots = {};
     std::vector<std::string> hosts = {};  // of a global service, one for each slot
     size_t running = 0, ready = 0, complete = 0;
-    size_t moving = 0;  // slots that have one coming beside a good one
+    size_t moving = 0;  // slots whose container is being replaced
     std::string failure = {};
   };
 
@@ -61,11 +61,13 @@ class Roll {
   void Read();
   void Seats(Part& part);
   void Converge(Part& part);
+  bool IsMoving(const Part& part, size_t slot) const;
   void ConvergeSlot(Part& part, size_t slot);
   void Replace(Part& part, size_t slot, const std::set<std::string>& avoid,
                const std::string& must);
   bool MakeWay(const Part& part, size_t slot, const std::string& must);
   void Place(Part& part, size_t slot, const Placement::Choice& choice);
+  static Placement::Replaced NamesIn(const Part& part, size_t slot);
   bool IsLive(const std::string& host) const;
   bool IsFree(const Part& part, size_t slot) const;
   int WorthOf(const Seat& seat) const;

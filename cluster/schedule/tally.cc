@@ -255,6 +255,24 @@ const std::map<std::string, int>* Tally::HomesOf(const std::string& volume) cons
   return found != volumes_.end() ? &found->second : nullptr;
 }
 
+const std::string* Tally::HolderOf(const HostPort& port, size_t host,
+                                   const std::vector<model::ContainerName>& gone) const {
+  const Holders* const holders = HoldersOf(port);
+  if (holders == nullptr || !holders->contains(host)) return nullptr;
+  for (const auto& [holder, count] : holders->at(host)) {
+    int64_t left = count;
+    for (const model::ContainerName& name : gone) {
+      const auto found = containers_.find(name);
+      if (found == containers_.end()) continue;
+      const Counted& one = found->second;
+      if (one.host != host || one.name != holder) continue;
+      left -= std::count(one.ports.begin(), one.ports.end(), port);
+    }
+    if (left > 0) return &holder;
+  }
+  return nullptr;
+}
+
 const Tally::Holders* Tally::HoldersOf(const HostPort& port) const {
   const auto found = ports_.find(port);
   return found != ports_.end() ? &found->second : nullptr;

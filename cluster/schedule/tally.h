@@ -80,6 +80,9 @@ class Tally {
   // Who has `port`, by host. Null: nobody.
   using Holders = std::map<size_t, std::map<std::string, int>>;
   const Holders* HoldersOf(const HostPort& port) const;
+  // Who has `port` on `host` once the containers `gone` have ended. Null: nobody.
+  const std::string* HolderOf(const HostPort& port, size_t host,
+                              const std::vector<model::ContainerName>& gone) const;
 
   // Constraints of the containers that are there, as they were written, and how many have each.
   const std::map<std::string, int>& constraints() const { return constraints_; }

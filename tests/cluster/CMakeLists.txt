@@ -1,6 +1,6 @@
 keelson_library(keelson_fake_engine SRCS fake_engine.cc DEPS keelson_engine)
 keelson_test(schedule_test
-  SRCS make_way_test.cc packing_test.cc placement_test.cc planner_test.cc rebalance_test.cc
+  SRCS host_ports_test.cc make_way_test.cc packing_test.cc placement_test.cc planner_test.cc rebalance_test.cc
        roll_adopted_test.cc roll_test.cc schedule_test.cc
   DEPS keelson_schedule)
 keelson_test(containers_test

@@ -28,6 +28,7 @@
 #include "server/kvd/loop_ring.h"
 #include "server/kvd/metrics.h"
 #include "server/kvd/observed.h"
+#include "server/kvd/process_stats.h"
 #include "server/kvd/request_stats.h"
 #include "server/kvd/service_manager.h"
 #include "server/kvd/start_line.h"

@@ -88,7 +88,27 @@ void ReadNetwork(ProcessStats* stats) {
   }
 }
 
+// Without a limit the file begins with "max" (version 2) or -1 (version 1).
+bool LimitsGroupOrParent(const std::string& mount, std::string group, const char* file) {
+  for (;; group.resize(group.rfind('/'))) {
+    const std::string text = ReadSmallFile((mount + group + file).c_str());
+    if (Number(text.substr(0, text.find(' '))) > 0) return true;
+    if (group.empty()) return false;
+  }
+}
+
 }  // namespace
+
+bool HasCpuQuota(const std::string& root) {
+  const std::string mount = root + "/sys/fs/cgroup";
+  const std::string groups = ReadSmallFile((root + "/proc/self/cgroup").c_str());
+  for (const absl::string_view line : absl::StrSplit(groups, '\n', absl::SkipEmpty())) {
+    const std::string group(line.substr(std::min(line.find('/'), line.size())));
+    if (LimitsGroupOrParent(mount, group, "/cpu.max")) return true;
+    if (LimitsGroupOrParent(mount + "/cpu", group, "/cpu.cfs_quota_us")) return true;
+  }
+  return false;
+}
 
 ProcessStats ReadProcessStats() {
   ProcessStats stats;

@@ -24,6 +24,9 @@ struct ProcessStats {
 // Reads /proc. Any thread.
 ProcessStats ReadProcessStats();
 
+// Whether a control group limits this process's processor time. `root` stands before /proc and /sys.
+bool HasCpuQuota(const std::string& root = "");
+
 // The arguments with which the process was started, its name first.
 std::vector<std::string> ReadCommandLine();
 

@@ -5,8 +5,6 @@
 // it yields between two looks, and pauses if others then keep the core for long. Loop thread only.
 #pragma once
 
-#include <string>
-
 #include "server/node/seams.h"
 
 namespace keelson::server {
@@ -25,9 +23,5 @@ class BusyPoll {
   int closeness_ = 0;  // rises with short waits, falls with long ones
   Instant repaid_at_;  // when the time lost in long yields is made up for
 };
-
-// Whether a control group limits this process's processor time, which polling would use up.
-// `root` stands before /proc and /sys.
-bool HasCpuQuota(const std::string& root = "");
 
 }  // namespace keelson::server

@@ -51,7 +51,8 @@ class PosixDirectFile final : public DirectFile {
 };
 
 // ext4 and XFS drop the cached pages of a range before a direct write and again after it (Linux,
-// fs/iomap/direct-io.c), so reads through the cache stay right. That can fail for dirty or mapped pages; a segment has none. The alignment is told since 6.1.
+// fs/iomap/direct-io.c), so reads through the cache stay right. That can fail for dirty or mapped
+// pages; a segment has none. The kernel reports the alignment since 6.1.
 bool TakesSectorsDirectly([[maybe_unused]] int file) {
 #ifdef STATX_DIOALIGN
   struct statfs system = {};
@@ -66,6 +67,13 @@ bool TakesSectorsDirectly([[maybe_unused]] int file) {
 #endif
 }
 
+struct flock WholeFile() {
+  struct flock range = {};
+  range.l_type = F_WRLCK;
+  range.l_whence = SEEK_SET;
+  return range;
+}
+
 }  // namespace
 
 std::unique_ptr<DirectFile> OpenPosixDirectFile(const std::string& path, WriteRing& ring) {
@@ -73,24 +81,21 @@ std::unique_ptr<DirectFile> OpenPosixDirectFile(const std::string& path, WriteRi
   if (file < 0) return nullptr;
   auto direct = std::make_unique<PosixDirectFile>(file, path, ring);
   if (!TakesSectorsDirectly(file) || flock(file, LOCK_SH | LOCK_NB) != 0) return nullptr;
+  struct flock owner = WholeFile();
+  if (fcntl(file, F_SETLK, &owner) != 0) return nullptr;
   return direct;
 }
 
 absl::Status AwaitPosixDirectFiles(int file, const std::string& path) {
-  constexpr int kTries = 5000;
-  constexpr useconds_t kPauseMicros = 2000;
-  for (int tries = 0; tries < kTries; ++tries) {
-    // A file system without locks has no direct files.
-    if (flock(file, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
-      flock(file, LOCK_UN);
-      return absl::OkStatus();
-    }
-    usleep(kPauseMicros);
+  struct flock owner = WholeFile();
+  if (fcntl(file, F_GETLK, &owner) == 0 && owner.l_type != F_UNLCK) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("'", path, "' is being written by process ", owner.l_pid,
+                     ": stop it, or give each member a --wal-dir of its own"));
   }
-  return absl::FailedPreconditionError(
-      absl::StrCat("'", path,
-                   "' is still being written: stop the other process that uses it; if there is "
-                   "none, the disk hangs"));
+  // A file system without locks has no direct files.
+  if (TEMP_FAILURE_RETRY(flock(file, LOCK_EX)) == 0) flock(file, LOCK_UN);
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::storage

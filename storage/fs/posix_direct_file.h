@@ -1,7 +1,7 @@
 // DirectFile on Linux: O_DIRECT and O_DSYNC.
 //
-// Each holds a shared flock. The kernel releases it only when the last write has ended, even if the
-// process was killed before.
+// Each holds two locks. The kernel releases the one of fcntl when the process ends, but the one of
+// flock only when the last write has ended, too.
 #pragma once
 
 #include <memory>
@@ -15,7 +15,8 @@ namespace keelson::storage {
 // Null if that is not possible.
 std::unique_ptr<DirectFile> OpenPosixDirectFile(const std::string& path, WriteRing& ring);
 
-// Waits until no direct file of `path`, which is open as `file`, is left; 10 s at most.
+// Waits until no direct file of `path`, which is open as `file`, is left. FailedPrecondition
+// if another process that still lives has one.
 absl::Status AwaitPosixDirectFiles(int file, const std::string& path);
 
 }  // namespace keelson::storage

@@ -4,6 +4,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <cstdio>
+#include <cstdlib>
 #include <optional>
 #include <thread>
 
@@ -90,6 +92,15 @@ TEST_F(DirectFileTest, AWriteIsWaitedForAlthoughItsFileWasClosed) {
   pollfd ended{ring_->descriptor(), POLLIN, 0};
   EXPECT_EQ(poll(&ended, 1, 0), 1);
   EXPECT_TRUE(Content() == bytes);
+}
+
+TEST_F(DirectFileTest, ASecondProcessIsToldWhoWritesInsteadOfWaitingForIt) {
+  const auto open_beside = [this] {
+    std::fputs(file_->AwaitDirectWriters().ToString().c_str(), stderr);
+    std::_Exit(0);
+  };
+  EXPECT_EXIT(open_beside(), ::testing::ExitedWithCode(0),
+              "being written by process " + std::to_string(getpid()));
 }
 
 }  // namespace

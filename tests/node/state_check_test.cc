@@ -44,6 +44,8 @@ class StateCheckTest : public ::testing::Test {
   }
   // One bit of a table file changes on the medium.
   void DamageFile(size_t index) {
+    // An entry that is applied later would start a compaction, which replaces the file.
+    cluster_->RunFor(seconds(1));
     storage::MvccStore& store = cluster_->node(index).store();
     const auto flush = store.StartFlush();
     ASSERT_TRUE(flush.ok() && *flush != nullptr && (*flush)->Run().ok());

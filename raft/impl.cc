@@ -91,11 +91,12 @@ void Core::Impl::Tick() {
 }
 
 void Core::Impl::TickWithoutLeader() {
-  if (now_ < election_deadline_) return;
+  // At every tick: by the candidate's own deadline, that of a voter may have passed.
   if (const auto* candidate = std::get_if<Candidate>(&role_)) {
     const bool won = Tally(candidate->votes) == VoteResult::kWon;
     if (won && MayWin(*candidate)) return CountVotes();
   }
+  if (now_ < election_deadline_) return;
   ResetElectionTimer();
   if (MayCampaign()) {
     Campaign(options_.pre_vote ? Campaigning::kPreVote : Campaigning::kElection);

@@ -230,6 +230,20 @@ TEST(Pitfall19, ASilentFirstMemberHoldsUpTheFirstCommitForAnElectionTimeoutOnly)
   EXPECT_EQ(cluster.core(1).committed_configuration().IncarnationOf(NodeId(3)), 1003u);
 }
 
+TEST(Pitfall19, ACandidateWaitsForASilentMemberOneElectionTimeoutHoweverLateItsOwnDeadline) {
+  Options options = Recording();
+  options.random = [](uint64_t bound) { return bound - 1; };
+  Cluster cluster({1, 2, 3}, {}, options);
+  cluster.Stop(3);
+  cluster.Tick(1, 2 * options.election_ticks - 1);
+  cluster.Settle();
+  ASSERT_EQ(cluster.core(1).term(), Term(1));
+  cluster.Tick(1, options.election_ticks - 1);
+  EXPECT_FALSE(cluster.core(1).IsLeader());
+  cluster.Tick(1);
+  EXPECT_TRUE(cluster.core(1).IsLeader());
+}
+
 TEST(Pitfall19, AJoinerCountsOnceTheOthersCommittedItsIncarnation) {
   Cluster cluster({1, 2}, {}, Recording());
   cluster.Elect(1);

@@ -194,6 +194,7 @@ void AsioLoop::FinishTurn() {
   CloseStage(now);
   const LoopStall stall{worst_stage_, Duration(worst_took_), Duration(now - Now().nanos)};
   worst_took_ = 0;
+  busy_poll_.Worked(stall.turn_took);
   if (stall.turn_took >= options_.stall_threshold && options_.on_stall) options_.on_stall(stall);
 }
 

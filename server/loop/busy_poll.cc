@@ -30,6 +30,11 @@ void BusyPoll::Waited(Duration took) {
   if (took > 10 * kShortWait) closeness_ = 0;
 }
 
+// Beside such a turn a wake-up costs little, and the member's other threads need the core.
+void BusyPoll::Worked(Duration took) {
+  if (took > kLongest) closeness_ = std::max(closeness_ - kClosest / 2, 0);
+}
+
 void BusyPoll::Yielded(Instant from, Instant until) {
   if (until - from < kLongYield) return;
   repaid_at_ = std::max(repaid_at_, from) + std::min((until - from) * kRepayment, kLongestPause);

@@ -1,8 +1,9 @@
 // Decides whether a loop that has run out of work looks for more before it sleeps. Waking a core
 // that has halted costs more than a whole read, above all in a virtual machine.
 //
-// It polls only while events follow each other closely, and only on a core that nobody else wants:
-// it yields between two looks, and pauses if others then keep the core for long. Loop thread only.
+// It polls only while short turns follow each other closely, and only on a core that nobody else
+// wants: it yields between two looks, and pauses if others then keep the core for long. Loop thread
+// only.
 #pragma once
 
 #include "server/node/seams.h"
@@ -16,6 +17,8 @@ class BusyPoll {
   bool IsWorthIt(Instant now) const;
   // The loop had nothing to do for so long, polling or asleep.
   void Waited(Duration took);
+  // A turn took so long.
+  void Worked(Duration took);
   // The loop offered its core to others, and has it back.
   void Yielded(Instant from, Instant until);
 

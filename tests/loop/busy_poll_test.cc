@@ -37,6 +37,13 @@ TEST_F(BusyPollTest, WritesWithPausesBetweenThemAreNotPolledFor) {
   for (int write = 0; write < 100; ++write) EXPECT_EQ(Wait(1, 2ms) + Wait(3, 100us), 0);
 }
 
+TEST_F(BusyPollTest, ALoopThatWorksOnLargeBatchesDoesNotPoll) {
+  for (int batch = 0; batch < 100; ++batch) {
+    EXPECT_EQ(Wait(10, 50us), 0);
+    poll_.Worked(1ms);
+  }
+}
+
 TEST_F(BusyPollTest, ANeighbourThatKeepsTheCoreCostsATenthOfTheTime) {
   Duration lost{};
   while (now_ < Instant() + 10s) {

@@ -24,7 +24,7 @@ struct ProcessStats {
 // Reads /proc. Any thread.
 ProcessStats ReadProcessStats();
 
-// Whether a control group limits this process's processor time. `root` stands before /proc and /sys.
+// Whether a control group limits this process's processor time. `root` prefixes /proc and /sys.
 bool HasCpuQuota(const std::string& root = "");
 
 // The arguments with which the process was started, its name first.

@@ -6,6 +6,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <optional>
 #include <thread>
 
@@ -70,6 +71,20 @@ TEST_F(DirectFileTest, DirectAndCachedWritesToOnePageKeepEachOtherWhileItIsRead)
   reader = {};
   DropCache();
   EXPECT_TRUE(Content() == expected);
+}
+
+// No sync follows a direct write: this flag alone makes it durable.
+TEST_F(DirectFileTest, TheKernelIsToldToSyncEachWrite) {
+  int direct = 0;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
+    std::error_code error;
+    if (!std::filesystem::equivalent(entry.path(), path_, error)) continue;
+    const int flags = fcntl(std::stoi(entry.path().filename()), F_GETFL);
+    if ((flags & O_DIRECT) == 0) continue;
+    ++direct;
+    EXPECT_EQ(flags & O_DSYNC, O_DSYNC);
+  }
+  EXPECT_EQ(direct, 1);
 }
 
 TEST_F(DirectFileTest, ASecondWriteIsNotStartedBeforeTheFirstHasEnded) {

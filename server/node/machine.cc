@@ -3,6 +3,7 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "base/check.h"
 #include "base/view.h"
 #include "proto/keelson/entry.pb.h"
+#include "server/apply/likely_key.h"
 #include "storage/mvcc/apply_batch.h"
 
 namespace keelson::server {
@@ -39,6 +41,25 @@ bool Decode(std::string_view bytes, v1::LogEntry* entry) {
                                                size);
   input.SetRecursionLimit(kEntryDepth);
   return entry->ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
+}
+
+constexpr size_t kLookAhead = 32;  // entries
+
+// Names the keys of the entries from `first` on, and fetches the bytes of the entries after those.
+void LookAhead(const std::deque<raft::Entry>& queue, size_t first,
+               const storage::ApplyBatch& batch) {
+  const size_t end = std::min(first + kLookAhead, queue.size());
+  if (end - first < 2) return;
+  for (size_t i = end; i < std::min(end + kLookAhead, queue.size()); ++i) {
+    __builtin_prefetch(queue[i].bytes().data());
+  }
+  std::array<std::string_view, kLookAhead> keys;
+  size_t count = 0;
+  for (size_t i = first; i < end; ++i) {
+    keys[count] = LikelyKey(queue[i].bytes());
+    if (!keys[count].empty()) ++count;
+  }
+  batch.Expect({keys.data(), count});
 }
 
 }  // namespace
@@ -149,6 +170,7 @@ absl::StatusOr<AppliedSlice> Machine::ApplySlice(const SliceLimits& limits) {
   auto batch = store_->NewBatch();
   size_t bytes = 0;
   do {
+    if (slice.ids.size() % kLookAhead == 0) LookAhead(queue_, slice.ids.size(), *batch);
     const raft::Entry& entry = queue_[slice.ids.size()];
     batch->LimitWork(limits.entry_work);
     const auto applied = ApplyEntry(entry, *batch, &slice, &configuration);

@@ -24,6 +24,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -52,6 +53,10 @@ struct CommitResult {
 class ApplyBatch {
  public:
   virtual ~ApplyBatch() = default;
+
+  // Names keys that the next requests will probably write, so that their versions come into the
+  // processor's cache side by side instead of one after the other. Changes no result.
+  virtual void Expect(std::span<const std::string_view> keys) const = 0;
 
   virtual void BeginRequest() = 0;
   // Returns the store's revision after the request: one more than before iff it changed a key.

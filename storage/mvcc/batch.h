@@ -29,6 +29,9 @@ class Batch : public ApplyBatch, private UndoSource {
   explicit Batch(StoreCore* core);
   ~Batch() override;
 
+  void Expect(std::span<const std::string_view> keys) const override {
+    core_->recent.Prefetch(keys);
+  }
   void BeginRequest() override;
   int64_t EndRequest() override;
   void AbortRequest() override;

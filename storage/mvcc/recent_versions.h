@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,6 +27,9 @@ class RecentVersions {
     it->second.used = true;
     return it->second.version;
   }
+
+  // Fetches what overwriting `keys` will read into the processor's cache.
+  void Prefetch(std::span<const std::string_view> keys) const;
 
   // `version` was committed as the newest of `key`.
   void Note(std::string_view key, VersionPtr version) {

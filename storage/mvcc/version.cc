@@ -22,6 +22,7 @@ ChainPosition PushVersion(const Version* parent, Revision mod, int64_t compact_r
   if (!roots.empty() && parent->depth - second == second - third) {
     position.jumps.assign(roots.begin() + 1, roots.end());
   } else {
+    position.jumps.reserve(roots.size() + 1);
     position.jumps.push_back({mod, parent->mod, parent->depth});
     position.jumps.insert(position.jumps.end(), roots.begin(), roots.end());
   }

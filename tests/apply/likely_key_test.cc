@@ -1,0 +1,35 @@
+#include "server/apply/likely_key.h"
+
+#include <gtest/gtest.h>
+
+#include "proto/keelson/entry.pb.h"
+
+namespace keelson::server {
+namespace {
+
+TEST(LikelyKey, IsThatOfAPutOrOfTheFirstComparison) {
+  v1::LogEntry entry;
+  entry.mutable_id()->set_sequence(300);
+  entry.mutable_caller()->set_user("ann");
+  entry.mutable_put()->set_key("put");
+  EXPECT_EQ(LikelyKey(entry.SerializeAsString()), "put");
+  etcdserverpb::Compare* const first = entry.mutable_txn()->add_compare();
+  first->set_target(etcdserverpb::Compare::MOD);
+  first->set_key("first");
+  entry.mutable_txn()->add_compare()->set_key("second");
+  EXPECT_EQ(LikelyKey(entry.SerializeAsString()), "first");
+  entry.mutable_delete_range()->set_key("range");
+  EXPECT_EQ(LikelyKey(entry.SerializeAsString()), "");
+}
+
+TEST(LikelyKey, AnEntryThatIsCutOffHasNone) {
+  v1::LogEntry entry;
+  entry.mutable_put()->set_key(std::string(200, 'k'));
+  const std::string bytes = entry.SerializeAsString();
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(LikelyKey(bytes.substr(0, size)), "") << size;
+  }
+}
+
+}  // namespace
+}  // namespace keelson::server

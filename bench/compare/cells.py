@@ -5,6 +5,7 @@ import time
 from dataclasses import dataclass
 
 import procstat
+from idle import idle
 from kvbench_tool import KvbenchError, children_cpu_seconds, first_error
 from servers import Cluster, ClusterError
 
@@ -225,6 +226,7 @@ def groups():
         "syncs": syncs,
         "watch": watch,
         "failover": failover,
+        "idle": idle,
         "tls": connections,
         "big": big,
     }

@@ -36,7 +36,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 MEMORY_FILE_SYSTEMS = {"tmpfs", "ramfs"}
 # More CPU than this used by others makes a cell's figures doubtful.
 FOREIGN_CPU_LIMIT = 10
-ONCE = ("syncs", "big")  # groups that --rounds does not repeat
+ONCE = ("syncs", "idle", "big")  # groups that --rounds does not repeat
 WITH_FLOOR = ("put", "get")  # their single operations can't be faster than bench/floor
 
 
@@ -55,7 +55,7 @@ def parse_args(argv):
                         help="run only these; may be repeated: " + ", ".join(groups()))
     parser.add_argument("--rounds", type=int, help="rounds of each group (5; --quick: 1)")
     parser.add_argument("--big-rounds", type=int, default=1,
-                        help="rounds of the groups that load many keys (1)")
+                        help="rounds of the groups syncs, idle and big (1)")
     parser.add_argument("--seconds", type=float, help="measured time of a cell (5; --quick: 2)")
     parser.add_argument("--big-keys", type=int, help="keys of the big group (1000000)")
     parser.add_argument("--lag-writes", type=int,

@@ -75,7 +75,8 @@ class ReportTest(unittest.TestCase):
             "failover/gap": {"subject": [{"worst_gap_ms": 399}], "baseline": [{}]},
         })
         met = {verdict["what"]: verdict["met"] for verdict in report.verdicts(summary)}
-        self.assertEqual(met, {"put 10x100": True, "memory after a full range": False,
+        self.assertEqual(met, {"put 10x100": True, "CPU of three members a put, us": None,
+                               "memory after a full range": False,
                                "longest write gap after kill -9, ms": True})
 
     def test_the_spread_is_relative_to_the_median(self):

@@ -56,6 +56,8 @@ TARGETS = (
     ("put/1x1", "ops_per_s", "ratio", ">=", 2.0, "put 1x1"),
     ("put/1x1", "subject", "times_floor", "<=", 1.4, "put 1x1, times the floor"),
     ("get/1x1", "subject", "times_floor", "<=", 1.3, "linearizable get 1x1, times the floor"),
+    ("put/10x100", "cpu_us_per_op", "value", "<=", 25, "CPU of three members a put, us"),
+    ("idle/cpu", "percent_of_a_core", "value", "<", 1, "three idle members, % of a core"),
     ("get/10x100", "ops_per_s", "ratio", ">=", 3.0, "linearizable get 10x100"),
     ("watch/max", "ops_per_s", "ratio", ">=", 1.5, "watch fan-out, events/s"),
     ("big/memory-ranged", "rss_mb", "ratio", "<=", 0.5, "memory after a full range"),
@@ -112,7 +114,7 @@ OTHER_METRICS = (
     "rss_mb", "pss_mb", "peak_mb", "syncs_per_op", "device_flushes_per_op", "restart_s",
     "worst_restart_s", "gap_ms", "worst_gap_ms", "p99_moved_ms", "max_ms", "disturbances",
     "disturbance_ms", "catch_up_s", "snapshots_sent", "seconds",
-    "kb_each",
+    "kb_each", "percent_of_a_core",
 )
 
 

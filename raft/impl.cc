@@ -91,7 +91,7 @@ void Core::Impl::Tick() {
 }
 
 void Core::Impl::TickWithoutLeader() {
-  // At every tick: by the candidate's own deadline, that of a voter may have passed.
+  // Check at every tick: a voter may start its own election before this candidate's deadline.
   if (const auto* candidate = std::get_if<Candidate>(&role_)) {
     const bool won = Tally(candidate->votes) == VoteResult::kWon;
     if (won && MayWin(*candidate)) return CountVotes();

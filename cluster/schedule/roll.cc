@@ -271,7 +271,7 @@ bool Roll::IsMoving(const Part& part, size_t slot) const {
   return std::any_of(seats.begin(), seats.end(), [&](const Seat* seat) {
     if (!IsCurrent(part, *seat) || !seat->stays) return false;
     if (part.service.stop_first) {
-      // One that has failed holds up a roll-out, which is undone next, but nothing else.
+      // A failed container blocks the other slots only during a roll-out, which is then undone.
       return WorthOf(*seat) < 3 && (!HasFailed(*seat) || status_.step == Status::Step::kRolling);
     }
     return seats.size() > 1 &&

@@ -30,7 +30,7 @@ void BusyPoll::Waited(Duration took) {
   if (took > 10 * kShortWait) closeness_ = 0;
 }
 
-// Beside such a turn a wake-up costs little, and the member's other threads need the core.
+// A wake-up costs little compared with a long turn, and the member's other threads need the core.
 void BusyPoll::Worked(Duration took) {
   if (took > kLongest) closeness_ = std::max(closeness_ - kClosest / 2, 0);
 }

@@ -7,7 +7,7 @@
 namespace keelson::storage {
 namespace {
 
-// Of more than a kilobyte the processor fetches the rest by itself.
+// Fetches the first kilobyte at most, so that a large value does not evict the others.
 void Fetch(const void* bytes, size_t size) {
   constexpr uintptr_t kLine = 64;
   const auto* const begin = static_cast<const char*>(bytes);

@@ -33,7 +33,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 enable_testing()
 
-foreach(folder base proto raft storage server client cluster bench tests)
+foreach(folder base proto raft storage server client cluster kvctl bench tests)
   if(folder STREQUAL "tests" AND NOT KEELSON_TESTS)
     continue()
   endif()

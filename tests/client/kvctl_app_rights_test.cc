@@ -1,7 +1,7 @@
 // Rights to one application as permissions of a role.
 #include <gtest/gtest.h>
 
-#include "client/kvctl/apps/app_rights.h"
+#include "kvctl/apps/app_rights.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -3,12 +3,12 @@
 #include <fstream>
 #include <sstream>
 
-#include "client/kvctl/apps/copy_files.h"
-#include "client/kvctl/apps/local_archive.h"
-#include "client/kvctl/apps/project_package.h"
-#include "client/kvctl/apps/secret_sealing.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvctl/apps/copy_files.h"
+#include "kvctl/apps/local_archive.h"
+#include "kvctl/apps/project_package.h"
+#include "kvctl/apps/secret_sealing.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::kvctl {

@@ -5,8 +5,8 @@
 #include <cmath>
 
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/doctor.h"
-#include "client/kvctl/metrics.h"
+#include "kvctl/members/doctor.h"
+#include "kvctl/members/metrics.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "client/kvctl/flags.h"
+#include "kvctl/cli/flags.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <sstream>
 
-#include "client/kvctl/help.h"
-#include "client/kvctl/writer.h"
+#include "kvctl/help.h"
+#include "kvctl/output/writer.h"
 #include "tests/client/golden.h"
 
 namespace keelson::kvctl {

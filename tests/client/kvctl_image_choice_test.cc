@@ -1,10 +1,10 @@
 // Which image a service gets.
 #include "absl/strings/str_join.h"
-#include "client/kvctl/apps/image_build.h"
-#include "client/kvctl/apps/image_choice.h"
-#include "client/kvctl/apps/image_preparation.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvctl/apps/image_build.h"
+#include "kvctl/apps/image_choice.h"
+#include "kvctl/apps/image_preparation.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <sstream>
 
-#include "client/kvctl/help.h"
-#include "client/kvctl/password.h"
-#include "client/kvctl/settings.h"
+#include "kvctl/cli/password.h"
+#include "kvctl/cli/settings.h"
+#include "kvctl/help.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 
 #include "client/keelson/internal/identity_files.h"
-#include "client/kvctl/profile_edit.h"
+#include "kvctl/cli/profile_edit.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::kvctl {

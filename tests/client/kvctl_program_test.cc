@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/kvctl/program.h"
+#include "kvctl/locks/program.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::kvctl {

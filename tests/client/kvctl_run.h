@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/kvctl/run.h"
+#include "kvctl/run.h"
 
 namespace keelson::kvctl {
 

@@ -8,7 +8,7 @@
 #include <sstream>
 #include <thread>
 
-#include "client/kvctl/save_file.h"
+#include "kvctl/transfer/save_file.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::kvctl {

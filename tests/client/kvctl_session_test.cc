@@ -1,4 +1,4 @@
-// client/kvctl/SESSION.md run as printed, with the real kvctl, against a cluster of its own; and
+// kvctl/SESSION.md run as printed, with the real kvctl, against a cluster of its own; and
 // what a signal does to the real process.
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -20,7 +20,7 @@
 namespace keelson::testing {
 namespace {
 
-constexpr char kSession[] = "client/kvctl/SESSION.md";
+constexpr char kSession[] = "kvctl/SESSION.md";
 
 struct Step {
   int line = 0;

@@ -3,9 +3,9 @@
 #include <sstream>
 
 #include "base/json.h"
-#include "client/kvctl/addresses.h"
-#include "client/kvctl/table.h"
-#include "client/kvctl/text.h"
+#include "kvctl/cli/addresses.h"
+#include "kvctl/output/table.h"
+#include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "client/kvctl/load.h"
-#include "client/kvctl/transfer.h"
+#include "kvctl/members/load.h"
+#include "kvctl/transfer/transfer.h"
 
 namespace keelson::kvctl {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <sstream>
 
-#include "client/kvctl/txn_text.h"
+#include "kvctl/keys/txn_text.h"
 
 namespace keelson::kvctl {
 namespace {

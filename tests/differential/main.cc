@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/kvctl/flags.h"
+#include "kvctl/cli/flags.h"
 #include "server/tls/authority.h"
 #include "tests/differential/etcdctl_mode.h"
 #include "tests/differential/json_server.h"

@@ -15,14 +15,15 @@ OURS = {
                 # Raft's value types, not its machine.
                 "raft/types.h", "raft/entry.h", "raft/ready.h", "raft/log_reader.h"],
     "server": ["base/", "raft/", "storage/", "proto/"],
-    # kvctl speaks of applications and to agents; the library never does.
-    "client": ["base/", "proto/", "cluster/compose/", "cluster/model/", "cluster/schedule/",
-               "cluster/api/",
-               # Names of images, logins to registries, Docker's own programs: as hosts have them.
-               "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
+    "client": ["base/", "proto/"],
+    "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
+              "cluster/schedule/", "cluster/control/", "cluster/api/",
+              # Names of images, logins to registries, Docker's own programs: as hosts have them.
+              "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
     "cluster": ["base/", "client/keelson/", "proto/"],
     "bench": ["base/", "raft/", "storage/", "server/", "client/", "cluster/", "proto/", "tests/"],
-    "tests": ["base/", "raft/", "storage/", "server/", "client/", "cluster/", "proto/", "bench/"],
+    "tests": ["base/", "raft/", "storage/", "server/", "client/", "cluster/", "kvctl/", "proto/",
+              "bench/"],
 }
 
 TESTING = ["bench", "tests"]
@@ -32,18 +33,18 @@ FOUND_BY_THEMSELVES = ["deploy/checks"]
 
 # Library, by prefix of its header -> the only folders that may include it.
 LIBRARIES = {
-    "absl/": ["base", "raft", "storage", "server", "client", "cluster", *TESTING],
+    "absl/": ["base", "raft", "storage", "server", "client", "cluster", "kvctl", *TESTING],
     "rocksdb/": ["storage/mvcc", "storage/snapshot", *TESTING],
     "asio": ["server/rpc", "server/peer", "server/loop", "server/kvd", "cluster/net", *TESTING],
     "nghttp2/": ["server/rpc", *TESTING],
-    "openssl/": ["base", "server/tls", "client/keelson/internal", "client/kvctl", *TESTING],
-    "grpcpp/": ["client/keelson/internal", "client/kvctl", "cluster/api", *TESTING],
-    "grpc/": ["client/keelson/internal", "client/kvctl", "cluster/api", *TESTING],
+    "openssl/": ["base", "server/tls", "client/keelson/internal", "kvctl", *TESTING],
+    "grpcpp/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
+    "grpc/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
     "curl/": ["cluster/engine"],
     "yaml.h": ["base"],
     "crypt.h": ["server/access"],
-    "archive": ["client/kvctl", "cluster/api"],
-    "google/protobuf/": ["storage", "server", "client", "cluster", *TESTING],
+    "archive": ["kvctl", "cluster/api"],
+    "google/protobuf/": ["storage", "server", "client", "cluster", "kvctl", *TESTING],
     "jemalloc/": ["server/kvd"],
     "systemd/": ["server/kvd"],
     "zookeeper/": ["bench/zkbench"],
@@ -58,18 +59,18 @@ LIBRARIES = {
 # there are none.
 SYSTEM_FOLDERS = ("sys/", "netinet/", "arpa/", "net/", "linux/")
 SYSTEM = ["base", "storage/fs", "server/log", "server/loop", "server/peer", "server/rpc",
-          "server/kvd", "client/keelson/internal", "client/kvctl", "cluster", *TESTING]
+          "server/kvd", "client/keelson/internal", "kvctl", "cluster", *TESTING]
 
 # Standard headers that reach the outside world, or other threads.
 EFFECTS = {
     ("thread", "future", "condition_variable"):
-        ["server/log", "server/loop", "client/keelson", "client/kvctl", "client/examples",
+        ["server/log", "server/loop", "client/keelson", "kvctl", "client/examples",
          "cluster", *TESTING],
     ("mutex", "shared_mutex", "atomic", "semaphore", "latch", "barrier"):
         ["storage/fs", "storage/mvcc", "server/api", "server/log", "server/loop", "server/tls", "client",
-         "cluster", *TESTING],
+         "cluster", "kvctl", *TESTING],
     ("fstream", "iostream", "filesystem"):
-        ["storage/fs", "client/keelson/internal", "client/kvctl", "cluster", *TESTING],
+        ["storage/fs", "client/keelson/internal", "kvctl", "cluster", *TESTING],
     ("random",): ["server/loop", "client/keelson/internal", "cluster", *TESTING],
     ("ctime", "csignal"): ["server/log", "server/kvd", "cluster", *TESTING],
 }

@@ -39,10 +39,10 @@ CAUGHT = {
         source("storage/wal", '#include "server/node/node.h"\n'),
         source("server/node", '#include "client/keelson/client.h"\n'),
         source("server/node", '#include "tests/harness/ports.h"\n'),
-        source("client/kvctl", '#include "raft/types.h"\n'),
-        source("client/kvctl", '#include "storage/fs/fs.h"\n'),
+        source("kvctl", '#include "raft/types.h"\n'),
+        source("kvctl", '#include "storage/fs/fs.h"\n'),
         source("cluster", '#include "server/api/call.h"\n'),
-        source("cluster", '#include "client/kvctl/run.h"\n'),
+        source("cluster", '#include "kvctl/run.h"\n'),
     ],
     "library": [
         source("raft", "#include <thread>\n"),
@@ -67,7 +67,7 @@ CAUGHT = {
          "client/keelson/z.cc": '#include "client/keelson/y.h"\n',
          "client/keelson/CMakeLists.txt": "lib(x.cc z.cc)\n",
          "client/keelson/x.h": '#include "proto/etcd/kv.pb.h"\n'},
-        {**source("client/kvctl", '#include "client/keelson/recipes/x.h"\n'),
+        {**source("kvctl", '#include "client/keelson/recipes/x.h"\n'),
          "client/keelson/recipes/x.h": '#include "proto/etcd/kv.pb.h"\n'},
     ],
     "cycle": [

@@ -1,0 +1,31 @@
+keelson_compile_quickly()
+
+if(KEELSON_WITH_GRPC)
+  # The command line's frame, and the commands of the store.
+  keelson_library(kvctl_store
+    SRCS
+      cli/addresses.cc cli/discovery.cc cli/flags.cc cli/http_get.cc cli/http_socket.cc
+      cli/password.cc cli/profile.cc cli/profile_edit.cc cli/progress.cc cli/report.cc
+      cli/settings.cc cli/stop.cc cli/text_input.cc
+      output/table.cc output/text.cc output/writer_fields.cc output/writer_json.cc
+      output/writer_simple.cc output/writer_table.cc output/yaml.cc
+      keys/diff_command.cc keys/history_command.cc keys/kv_arguments.cc keys/kv_commands.cc
+      keys/lease_commands.cc keys/pages.cc keys/tree_command.cc keys/txn_command.cc keys/txn_text.cc
+      keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc
+      transfer/backup_command.cc transfer/mirror_command.cc transfer/save_file.cc
+      transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
+      members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
+      members/doctor.cc members/doctor_command.cc members/endpoint_commands.cc members/load.cc
+      members/member_commands.cc members/member_names.cc members/metrics.cc members/survey.cc
+      members/top_command.cc
+      access/access_text.cc access/auth_commands.cc access/identity_commands.cc
+      access/profile_commands.cc access/role_commands.cc access/user_commands.cc
+      locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
+    DEPS keelson_client keelson_version OpenSSL::SSL resolv)
+  add_subdirectory(apps)
+  keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc help.cc run.cc
+    DEPS kvctl_apps kvctl_store)
+
+  add_executable(kvctl main.cc)
+  target_link_libraries(kvctl PRIVATE kvctl_lib)
+endif()

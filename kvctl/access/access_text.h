@@ -1,0 +1,27 @@
+// How users, roles and rights are printed: etcdctl's lines and JSON.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/keelson/access.h"
+#include "kvctl/cli/command.h"
+
+namespace keelson::kvctl {
+
+// What became of a change; `line` says which it was.
+ExitCode ShowChange(const Invocation& invocation,
+                    const absl::StatusOr<client::AccessChange>& change, const std::string& line);
+
+// `what` is "users" or "roles".
+Answer NamesAnswer(const client::AccessNames& names, const std::string& what);
+
+// "Role r", "KV Read:", the ranges, "KV Write:", the ranges
+std::string RoleLines(const std::string& role, const std::vector<client::Permission>& permissions);
+std::string PermissionsJson(const std::vector<client::Permission>& permissions);
+Answer RoleAnswer(const std::string& role, const client::RoleResult& result);
+
+// "key a", "range [a, b)" or "range [a, <open ended>"
+std::string RevokedRange(const client::KeyRange& range);
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,160 @@
+// auth enable, disable, status, can-i.
+#include <ostream>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "base/json.h"
+#include "kvctl/access/access_text.h"
+#include "kvctl/cli/command.h"
+#include "kvctl/keys/kv_arguments.h"
+
+namespace keelson::kvctl {
+namespace {
+
+using client::Right;
+
+constexpr char kRoot[] = "root";
+
+// As etcdctl does: the user root gets the role root if it has not.
+absl::StatusOr<client::AccessChange> EnableWithRootRole(const client::Access& access) {
+  auto enabled = access.Enable();
+  if (!absl::StrContains(enabled.status().message(), "root user does not have root role")) {
+    return enabled;
+  }
+  const auto added = access.AddRole(kRoot);
+  const bool there = absl::StrContains(added.status().message(), "role name already exists");
+  if (!added.ok() && !there) return added;
+  const auto granted = access.GrantRole(kRoot, kRoot);
+  return granted.ok() ? access.Enable() : granted;
+}
+
+ExitCode RunEnable(Invocation& invocation) {
+  const auto enabled = EnableWithRootRole(invocation.client().access());
+  const ExitCode code = ShowChange(invocation, enabled, "Authentication Enabled");
+  if (enabled.ok() && invocation.err_is_terminal()) {
+    invocation.err() << "From now on everybody needs a user: kvctl --user root user list\n";
+  }
+  return code;
+}
+
+ExitCode RunDisable(Invocation& invocation) {
+  return ShowChange(invocation, invocation.client().access().Disable(), "Authentication Disabled");
+}
+
+ExitCode RunAuthStatus(Invocation& invocation) {
+  const auto status = invocation.client().access().Status();
+  if (!status.ok()) return invocation.Report(status.status());
+  const std::string revision = absl::StrCat(status->revision);
+  invocation.writer().Show(
+      {.plain = absl::StrCat("Authentication Status: ", status->enabled ? "true" : "false",
+                             "\nAuthRevision: ", revision, "\n"),
+       .columns = {"ENABLED", "REVISION"},
+       .rows = {{status->enabled ? "yes" : "no", revision}},
+       .json = JsonObject()
+                   .Raw("header", HeaderJson(status->header))
+                   .SomeBool("enabled", status->enabled)
+                   .SomeUint("authRevision", status->revision)
+                   .Done()});
+  return kOk;
+}
+
+// What the verbs of kvctl need.
+struct Verb {
+  const char* name;
+  Right right;
+};
+constexpr Verb kVerbs[] = {
+    {"get", Right::kRead}, {"watch", Right::kRead}, {"put", Right::kWrite}, {"del", Right::kWrite}};
+
+const Verb* FindVerb(const std::string& name) {
+  for (const Verb& verb : kVerbs) {
+    if (name == verb.name) return &verb;
+  }
+  return nullptr;
+}
+
+ExitCode RunCanI(Invocation& invocation) {
+  std::vector<std::string> words = invocation.arguments();
+  std::string user;
+  // A user may be called like a verb.
+  const bool names_user =
+      FindVerb(words[0]) == nullptr || (words.size() > 2 && FindVerb(words[1]) != nullptr);
+  if (names_user) {
+    user = words[0];
+    words.erase(words.begin());
+  }
+  const Verb* verb = words.size() < 2 ? nullptr : FindVerb(words[0]);
+  if (verb == nullptr) {
+    return invocation.Misused("say what is to be done: get, watch, put or del, and a KEY");
+  }
+  const auto range = ReadRange({words.begin() + 1, words.end()}, invocation.flags().Bool("prefix"),
+                               invocation.flags().Bool("from-key"));
+  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  const auto may = invocation.client().access().May(user, {.right = verb->right, .range = *range});
+  if (!may.ok()) return invocation.Report(may.status());
+  const std::string word = may->allowed ? "yes" : "no";
+  invocation.writer().Show(
+      {.plain = absl::StrCat(word, ": ", may->reason, "\n"),
+       .columns = {"ALLOWED", "WHY"},
+       .rows = {{word, may->reason}},
+       .json = JsonObject().Bool("allowed", may->allowed).Text("reason", may->reason).Done()});
+  return may->allowed ? kOk : kFailed;
+}
+
+Command CanICommand() {
+  return {
+      .name = "auth can-i",
+      .arguments = "[USER] get|watch|put|del KEY [RANGE_END]",
+      .summary = "Tell whether a user may do something, and why",
+      .details =
+          R"(Without a USER it is about you. It works before authentication is switched on, too, so rights can
+be tried first. Exits with 0 for yes and 1 for no. Others than root may ask about themselves.
+)",
+      .examples = R"(  kvctl auth can-i app get /app/ --prefix
+  kvctl --user app auth can-i put /app/colour
+)",
+      .flags = {{.name = "prefix",
+                 .help = "every key that begins with KEY (all keys for \"\")",
+                 .fallback = "false"},
+                {.name = "from-key",
+                 .help = "every key from KEY on, in byte order",
+                 .fallback = "false"}},
+      .min_arguments = 2,
+      .max_arguments = 4,
+      .run = RunCanI};
+}
+
+}  // namespace
+
+std::vector<Command> AuthCommands() {
+  return {
+      {.name = "auth enable",
+       .arguments = "",
+       .summary = "Switch authentication on: from then on everybody needs a user",
+       .details =
+           R"(The user root must be there first; it gets the role root, which may do everything. Then make a user
+for each program, and give it the password, before you switch authentication on: programs without
+one are refused from that moment. `kvctl auth can-i` tells what a user may do. docs/users.md has the
+whole way.
+)",
+       .examples = R"(  kvctl user add root                         asks for a password
+  kvctl auth enable
+  kvctl --user root user list                 from now on
+)",
+       .run = RunEnable},
+      {.name = "auth disable",
+       .arguments = "",
+       .summary = "Switch authentication off: everybody may do everything again",
+       .details = "Users, roles and passwords stay.\n",
+       .examples = "  kvctl --user root auth disable\n",
+       .run = RunDisable},
+      {.name = "auth status",
+       .arguments = "",
+       .summary = "Tell whether authentication is on",
+       .details = "The revision grows with every change of users and roles.\n",
+       .examples = "  kvctl auth status\n",
+       .run = RunAuthStatus},
+      CanICommand()};
+}
+
+}  // namespace keelson::kvctl

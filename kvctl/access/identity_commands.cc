@@ -1,0 +1,303 @@
+// login, token create, identity list, identity renew, identity revoke, ca rotate.
+#include <unistd.h>
+
+#include <array>
+#include <cstdlib>
+#include <iterator>
+#include <ostream>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/json.h"
+#include "client/keelson/identity.h"
+#include "kvctl/cli/command.h"
+#include "kvctl/cli/profile_edit.h"
+#include "kvctl/cli/settings.h"
+#include "kvctl/cli/text_input.h"
+#include "kvctl/output/text.h"
+
+namespace keelson::kvctl {
+namespace {
+
+using Kind = FlagSpec::Kind;
+
+std::string TimeText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S", time, absl::LocalTimeZone());
+}
+
+std::string JsonTime(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
+}
+
+std::string ThisMachine() {
+  std::array<char, 256> name{};
+  return gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+// USER@MACHINE, but that "@" is no part of a name.
+std::string OwnName() {
+  const char* const user = std::getenv("USER");
+  const std::string machine = ThisMachine();
+  return absl::AsciiStrToLower(
+      user == nullptr || *user == '\0' ? machine : absl::StrCat(user, ".", machine).substr(0, 63));
+}
+
+// Who to be, and whether to leave a namesake alone: unless the name was given, or is that of the
+// same directory already.
+client::JoinOptions WhoJoins(const ParsedFlags& flags, const std::string& directory) {
+  client::JoinOptions options;
+  options.name = flags.String("name");
+  if (!options.name.empty()) return options;
+  options.name = OwnName();
+  const auto former = client::LoadIdentity(directory);
+  options.only_new = !former.ok() || former->name != options.name;
+  return options;
+}
+
+absl::StatusOr<std::string> TokenOf(const Invocation& invocation) {
+  const std::string& file = invocation.flags().String("token-file");
+  if (file.empty()) return invocation.flags().String("token");
+  return ReadTextInput(file, invocation.in());
+}
+
+ExitCode RunLogin(Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const auto token = TokenOf(invocation);
+  if (!token.ok()) return invocation.Misused(std::string(token.status().message()));
+  if (token->empty()) {
+    return invocation.Misused("--token says by which right; `kvctl token create` prints one");
+  }
+  const std::string profiles = ProfilesPath(invocation.environment().variables);
+  const std::string profile = flags.String("profile").empty() ? "default" : flags.String("profile");
+  std::string directory = flags.String("directory");
+  if (directory.empty()) {
+    if (profiles.empty()) return invocation.Misused("--directory says where to; $HOME is not set");
+    directory = absl::StrCat(profiles.substr(0, profiles.rfind('/')), "/", profile);
+  }
+  client::JoinOptions options = WhoJoins(flags, directory);
+  options.endpoints = invocation.endpoints();
+  options.token = *token;
+  options.directory = directory;
+  options.timeout = flags.Duration("command-timeout");
+  const auto identity = client::JoinCluster(options);
+  if (!identity.ok()) return invocation.Report(identity.status());
+  std::string used = absl::StrCat("use it with --identity ", directory);
+  if (flags.String("directory").empty()) {
+    const absl::Status saved = SaveProfile(
+        profiles, profile,
+        {{"endpoints", absl::StrJoin(invocation.endpoints(), ",")}, {"identity", directory}});
+    if (!saved.ok()) return invocation.Report(saved);
+    used = absl::StrCat("[", profile, "] of ", profiles, " uses it");
+  }
+  invocation.writer().Show(
+      {.plain =
+           absl::StrCat("you are ", identity->name, ", ", identity->role, "; ", used, "\n",
+                        identity->replaced ? "you took the place of the former " : "",
+                        identity->replaced ? identity->name + ", whose key is refused now\n" : ""),
+       .columns = {"NAME", "ROLE", "CERTIFICATE UNTIL", "DIRECTORY"},
+       .rows = {{identity->name, identity->role, TimeText(identity->expires), directory}},
+       .json = JsonObject()
+                   .Text("name", identity->name)
+                   .Text("role", identity->role)
+                   .Text("expires", JsonTime(identity->expires))
+                   .Text("directory", directory)
+                   .Done()});
+  return kOk;
+}
+
+ExitCode RunTokenCreate(Invocation& invocation) {
+  const auto made = invocation.client().authority().CreateToken(invocation.flags().String("role"),
+                                                                invocation.flags().Duration("ttl"));
+  if (!made.ok()) return invocation.Report(made.status());
+  if (invocation.err_is_terminal()) {
+    invocation.err() << "good until " << TimeText(made->expires) << "; keep it like a password\n";
+  }
+  invocation.writer().Show({.plain = absl::StrCat(made->token, "\n"),
+                            .columns = {"TOKEN", "UNTIL"},
+                            .rows = {{made->token, TimeText(made->expires)}},
+                            .json = JsonObject()
+                                        .Text("token", made->token)
+                                        .Text("expires", JsonTime(made->expires))
+                                        .Done()});
+  return kOk;
+}
+
+ExitCode RunIdentityList(Invocation& invocation) {
+  const auto listed = invocation.client().authority().List();
+  if (!listed.ok()) return invocation.Report(listed.status());
+  Answer answer{.columns = {"NAME", "ROLE", "JOINED"}};
+  JsonArray array;
+  for (const client::JoinedIdentity& one : *listed) {
+    absl::StrAppend(&answer.plain, one.name, " ", one.role, "\n");
+    answer.rows.push_back({one.name, one.role, TimeText(one.joined)});
+    array.Raw(JsonObject()
+                  .Text("name", one.name)
+                  .Text("role", one.role)
+                  .Text("joined", JsonTime(one.joined))
+                  .Done());
+  }
+  answer.json = JsonObject().Raw("identities", array.Done()).Done();
+  invocation.writer().Show(answer);
+  return kOk;
+}
+
+ExitCode RunRenew(Invocation& invocation) {
+  const std::string directory = IdentityOf(invocation.flags());
+  if (directory.empty()) {
+    return invocation.Misused(
+        "--identity says whose certificate; so does a profile of `kvctl login`");
+  }
+  const auto renewed = client::RenewIdentity(
+      directory, invocation.endpoints(),
+      {.timeout = invocation.flags().Duration("command-timeout"), .early = true});
+  if (!renewed.ok()) return invocation.Report(renewed.status());
+  const std::string until = TimeText(renewed->expires);
+  invocation.writer().Show(
+      {.plain = absl::StrCat(renewed->name, " has a certificate until ", until, "\n"),
+       .columns = {"NAME", "CERTIFICATE UNTIL", "DIRECTORY"},
+       .rows = {{renewed->name, until, directory}},
+       .json = JsonObject()
+                   .Text("name", renewed->name)
+                   .Text("expires", JsonTime(renewed->expires))
+                   .Text("directory", directory)
+                   .Done()});
+  return kOk;
+}
+
+ExitCode RunIdentityRevoke(Invocation& invocation) {
+  const std::string name = absl::AsciiStrToLower(invocation.arguments()[0]);
+  const absl::Status status = invocation.client().authority().Revoke(name);
+  if (!status.ok()) return invocation.Report(status);
+  invocation.writer().Show({.plain = absl::StrCat(name, " is revoked\n"),
+                            .columns = {"REVOKED"},
+                            .rows = {{name}},
+                            .json = JsonObject().Text("revoked", name).Done()});
+  return kOk;
+}
+
+ExitCode RunRotate(Invocation& invocation) {
+  const auto generation =
+      invocation.client().authority().Rotate(invocation.flags().Bool("distrust-former"));
+  if (!generation.ok()) return invocation.Report(generation.status());
+  const std::string number = absl::StrCat(*generation);
+  invocation.writer().Show({.plain = absl::StrCat("key ", number, " is in force\n"),
+                            .columns = {"KEY IN FORCE"},
+                            .rows = {{number}},
+                            .json = JsonObject().Int("generation", *generation).Done()});
+  return kOk;
+}
+
+Command LoginCommand() {
+  return {
+      .name = "login",
+      .arguments = "",
+      .summary = "Join the cluster with a token, and be that person from now on",
+      .details =
+          R"(Makes a key, gets a certificate for it, and writes both to a directory of your own, and a
+profile that uses them (default: [default]; --profile names another). kvctl renews the certificate
+by itself. Only for clusters that are their own certificate authority
+(kvd --cluster-secret-file).
+
+The first admin takes the token that each member writes to DATA-DIR/admin.token, on its own machine;
+so does who has lost the last one. A host joins in the same way, into a --directory.
+)",
+      .examples =
+          R"(  kvctl login --endpoints 10.0.0.1:2379 --token-file /var/lib/kvd/admin.token
+  kvctl login --endpoints 10.0.0.1:2379 --token keelson1.CgRob3N0EIDe...
+  kvctl login --token-file host.token --name h1 --directory /etc/keelson/h1
+)",
+      .flags = {{.name = "token",
+                 .kind = Kind::kString,
+                 .value_name = "TOKEN",
+                 .help = "what `kvctl token create` printed"},
+                {.name = "token-file",
+                 .kind = Kind::kString,
+                 .value_name = "FILE",
+                 .help = "the same from a file; -: from the input"},
+                {.name = "name",
+                 .kind = Kind::kString,
+                 .value_name = "NAME",
+                 .help = "who to be; default: your name and this machine's"},
+                {.name = "directory",
+                 .kind = Kind::kString,
+                 .value_name = "DIRECTORY",
+                 .help = "where key and certificate go, without a profile"}},
+      .run = RunLogin,
+      .asks_members = false};
+}
+
+}  // namespace
+
+std::vector<Command> IdentityCommands() {
+  return {
+      LoginCommand(),
+      {.name = "token create",
+       .arguments = "",
+       .summary = "Make a token with which a host or a person can join",
+       .details =
+           R"(Whoever has it can join until it ends, so keep it like a password. The token names the cluster's
+authority: who joins tells a false member by it.
+
+Roles: host runs containers; manager is a host that may also place them; admin may do everything;
+user:NAME is that user (`kvctl user`), with the rights that its roles give it.
+)",
+       .examples = R"(  kvctl token create --role admin --ttl 10m
+  kvctl token create --role user:ann
+)",
+       .flags = {{.name = "role",
+                  .kind = Kind::kString,
+                  .value_name = "ROLE",
+                  .help = "host, manager, admin or user:NAME",
+                  .fallback = "host"},
+                 {.name = "ttl",
+                  .kind = Kind::kDuration,
+                  .value_name = "TIME",
+                  .help = "how long it is good",
+                  .fallback = "1h"}},
+       .run = RunTokenCreate},
+      {.name = "identity list",
+       .arguments = "",
+       .summary = "List who has joined",
+       .details = "Hosts, managers and admins, with the time when they joined.\n",
+       .examples = "  kvctl identity list\n",
+       .default_output = OutputFormat::kTable,
+       .run = RunIdentityList},
+      {.name = "identity renew",
+       .arguments = "",
+       .summary = "Get the next certificate now",
+       .details =
+           R"(kvctl and the agents do it by themselves when half of a certificate's time is over. This is for the
+timer of programs that only read the files: Patroni, Prometheus, kube-apiserver. The key stays.
+)",
+       .examples = R"(  kvctl --endpoints 10.0.0.1:2379 --identity /etc/keelson/h1 identity renew
+)",
+       .run = RunRenew,
+       .asks_members = false},
+      {.name = "identity revoke",
+       .arguments = "NAME",
+       .summary = "Let somebody in no longer",
+       .details =
+           R"(Certificates of NAME are refused within a second, on open connections, too, and its key gets no
+new one. All tokens made before end, whoever has them. With a new one NAME may come again.
+)",
+       .examples = "  kvctl identity revoke h1\n",
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .run = RunIdentityRevoke},
+      {.name = "ca rotate",
+       .arguments = "",
+       .summary = "Put a new key of the cluster's certificate authority in force",
+       .details =
+           R"(Nobody has to do anything: certificates of the former key are good until they end, and who
+renews his gets one of the new key. After a theft --distrust-former ends them at once; then each
+host is out until it has renewed, which its key is enough for.
+)",
+       .examples = "  kvctl ca rotate\n",
+       .flags = {{.name = "distrust-former",
+                  .help = "refuse certificates of the former key from now on",
+                  .fallback = "false"}},
+       .run = RunRotate}};
+}
+
+}  // namespace keelson::kvctl

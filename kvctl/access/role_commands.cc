@@ -1,0 +1,134 @@
+// role add, delete, get, list, grant-permission, revoke-permission.
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "kvctl/access/access_text.h"
+#include "kvctl/cli/command.h"
+#include "kvctl/keys/kv_arguments.h"
+
+namespace keelson::kvctl {
+namespace {
+
+// KEY [RANGE_END] behind the first `skipped` arguments.
+absl::StatusOr<client::KeyRange> GrantedRange(const Invocation& invocation, int skipped) {
+  const std::vector<std::string> keys(invocation.arguments().begin() + skipped,
+                                      invocation.arguments().end());
+  const auto range =
+      ReadRange(keys, invocation.flags().Bool("prefix"), invocation.flags().Bool("from-key"));
+  if (range.ok() && range->begin().empty()) {
+    return absl::InvalidArgumentError("no key is empty; \"\" --prefix means all keys");
+  }
+  return range;
+}
+
+ExitCode RunRoleAdd(Invocation& invocation) {
+  const std::string& role = invocation.arguments()[0];
+  return ShowChange(invocation, invocation.client().access().AddRole(role),
+                    absl::StrCat("Role ", role, " created"));
+}
+
+ExitCode RunRoleDelete(Invocation& invocation) {
+  const std::string& role = invocation.arguments()[0];
+  return ShowChange(invocation, invocation.client().access().DeleteRole(role),
+                    absl::StrCat("Role ", role, " deleted"));
+}
+
+ExitCode RunRoleGet(Invocation& invocation) {
+  const std::string& role = invocation.arguments()[0];
+  const auto found = invocation.client().access().GetRole(role);
+  if (!found.ok()) return invocation.Report(found.status());
+  invocation.writer().Show(RoleAnswer(role, *found));
+  return kOk;
+}
+
+ExitCode RunRoleList(Invocation& invocation) {
+  const auto roles = invocation.client().access().ListRoles();
+  if (!roles.ok()) return invocation.Report(roles.status());
+  invocation.writer().Show(NamesAnswer(*roles, "roles"));
+  return kOk;
+}
+
+ExitCode RunRoleGrant(Invocation& invocation) {
+  const std::string& role = invocation.arguments()[0];
+  const std::string right = absl::AsciiStrToLower(invocation.arguments()[1]);
+  const auto range = GrantedRange(invocation, 2);
+  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  for (const client::Right one :
+       {client::Right::kRead, client::Right::kWrite, client::Right::kReadWrite}) {
+    if (right != client::RightName(one)) continue;
+    return ShowChange(
+        invocation,
+        invocation.client().access().GrantPermission(role, {.right = one, .range = *range}),
+        absl::StrCat("Role ", role, " updated"));
+  }
+  return invocation.Misused(
+      absl::StrCat("\"", invocation.arguments()[1], "\": give read, write or readwrite"));
+}
+
+ExitCode RunRoleRevoke(Invocation& invocation) {
+  const std::string& role = invocation.arguments()[0];
+  const auto range = GrantedRange(invocation, 1);
+  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  return ShowChange(
+      invocation, invocation.client().access().RevokePermission(role, *range),
+      absl::StrCat("Permission of ", RevokedRange(*range), " is revoked from role ", role));
+}
+
+std::vector<FlagSpec> RangeFlags() {
+  return {
+      {.name = "prefix",
+       .help = "every key that begins with KEY (all keys for \"\")",
+       .fallback = "false"},
+      {.name = "from-key", .help = "every key from KEY on, in byte order", .fallback = "false"}};
+}
+
+Command RoleCommand(const char* name, const char* arguments, int count, const char* summary,
+                    ExitCode (*run)(Invocation&)) {
+  return {.name = name,
+          .arguments = arguments,
+          .summary = summary,
+          .details = {},
+          .examples = {},
+          .min_arguments = count,
+          .max_arguments = count,
+          .run = run};
+}
+
+}  // namespace
+
+std::vector<Command> RoleCommands() {
+  Command add =
+      RoleCommand("role add", "ROLE", 1, "Make a role: rights that users share", RunRoleAdd);
+  add.details = "It allows nothing until it has permissions. The role root allows everything.\n";
+  add.examples = R"(  kvctl role add apps
+  kvctl role grant-permission apps readwrite /app/ --prefix
+  kvctl user grant-role app apps
+)";
+  Command remove = RoleCommand("role delete", "ROLE", 1, "Delete a role", RunRoleDelete);
+  remove.details = "Its users lose it, too.\n";
+  remove.examples = "  kvctl role delete apps\n";
+  Command get = RoleCommand("role get", "ROLE", 1, "Show what a role allows", RunRoleGet);
+  get.examples = "  kvctl role get apps\n";
+  Command list = RoleCommand("role list", "", 0, "List the roles", RunRoleList);
+  list.examples = "  kvctl role list\n";
+  Command grant = RoleCommand("role grant-permission", "ROLE read|write|readwrite KEY [RANGE_END]",
+                              3, "Let the users of a role read or write keys", RunRoleGrant);
+  grant.details =
+      R"(read is for get and watch, write for put and del; a transaction needs what its parts need. A right to
+the same range that the role has already is replaced.
+)";
+  grant.examples = R"(  kvctl role grant-permission apps readwrite /app/ --prefix
+  kvctl role grant-permission apps read /shared/colour
+  kvctl role grant-permission readers read "" --prefix
+)";
+  grant.flags = RangeFlags();
+  grant.max_arguments = 4;
+  Command revoke = RoleCommand("role revoke-permission", "ROLE KEY [RANGE_END]", 2,
+                               "Take a right from a role", RunRoleRevoke);
+  revoke.details = "Name the range as it was granted: `kvctl role get` shows them.\n";
+  revoke.examples = "  kvctl role revoke-permission apps /app/ --prefix\n";
+  revoke.flags = RangeFlags();
+  revoke.max_arguments = 3;
+  return {add, remove, get, list, grant, revoke};
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,184 @@
+// user add, delete, get, list, passwd, grant-role, revoke-role.
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/json.h"
+#include "kvctl/access/access_text.h"
+#include "kvctl/cli/command.h"
+#include "kvctl/cli/password.h"
+
+namespace keelson::kvctl {
+namespace {
+
+absl::StatusOr<std::string> NewPassword(const Invocation& invocation, const std::string& user) {
+  return invocation.flags().Bool("interactive") ? AskNewPassword(user, invocation.environment())
+                                                : ReadPassword(invocation.environment());
+}
+
+ExitCode RunUserAdd(Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const client::Access access = invocation.client().access();
+  std::string user = invocation.arguments()[0];
+  std::string password = flags.String("new-user-password");
+  const size_t colon = user.find(':');
+  if (password.empty() && colon != std::string::npos) {
+    password = user.substr(colon + 1);
+    user.resize(colon);
+  }
+  if (user.empty()) return invocation.Misused("the name is empty; give NAME or NAME:PASSWORD");
+  const std::string created = absl::StrCat("User ", user, " created");
+  if (flags.Bool("no-password")) {
+    if (password.empty())
+      return ShowChange(invocation, access.AddUserWithoutPassword(user), created);
+    return invocation.Misused("--no-password and a password exclude each other");
+  }
+  if (password.empty()) {
+    auto asked = NewPassword(invocation, user);
+    if (!asked.ok()) return invocation.Misused(std::string(asked.status().message()));
+    password = *std::move(asked);
+  }
+  return ShowChange(invocation, access.AddUser(user, password), created);
+}
+
+ExitCode RunUserDelete(Invocation& invocation) {
+  const std::string& user = invocation.arguments()[0];
+  return ShowChange(invocation, invocation.client().access().DeleteUser(user),
+                    absl::StrCat("User ", user, " deleted"));
+}
+
+ExitCode RunUserGet(Invocation& invocation) {
+  const std::string& user = invocation.arguments()[0];
+  const client::Access access = invocation.client().access();
+  const auto found = access.GetUser(user);
+  if (!found.ok()) return invocation.Report(found.status());
+  Answer answer{.plain = absl::StrCat("User: ", user, "\n"), .columns = {"USER", "ROLES"}};
+  answer.rows.push_back({user, absl::StrJoin(found->roles, ", ")});
+  JsonArray names;
+  JsonArray details;
+  for (const std::string& role : found->roles) names.Raw(JsonString(role));
+  JsonObject object;
+  object.Raw("header", HeaderJson(found->header));
+  if (!names.empty()) object.Raw("roles", names.Done());
+  if (!invocation.flags().Bool("detail")) {
+    absl::StrAppend(&answer.plain, "Roles:", found->roles.empty() ? "" : " ",
+                    absl::StrJoin(found->roles, " "), "\n");
+    answer.json = object.Done();
+    invocation.writer().Show(answer);
+    return kOk;
+  }
+  for (const std::string& role : found->roles) {
+    const auto rights = access.GetRole(role);
+    if (!rights.ok()) return invocation.Report(rights.status());
+    absl::StrAppend(&answer.plain, "\n", RoleLines(role, rights->permissions));
+    details.Raw(
+        JsonObject().Text("role", role).Raw("perm", PermissionsJson(rights->permissions)).Done());
+  }
+  answer.columns.clear();
+  answer.json = object.Raw("detail", details.Done()).Done();
+  invocation.writer().Show(answer);
+  return kOk;
+}
+
+ExitCode RunUserList(Invocation& invocation) {
+  const auto users = invocation.client().access().ListUsers();
+  if (!users.ok()) return invocation.Report(users.status());
+  invocation.writer().Show(NamesAnswer(*users, "users"));
+  return kOk;
+}
+
+ExitCode RunPasswd(Invocation& invocation) {
+  const std::string& user = invocation.arguments()[0];
+  const auto password = NewPassword(invocation, user);
+  if (!password.ok()) return invocation.Misused(std::string(password.status().message()));
+  return ShowChange(invocation, invocation.client().access().ChangePassword(user, *password),
+                    "Password updated");
+}
+
+ExitCode RunGrantRole(Invocation& invocation) {
+  const std::string& user = invocation.arguments()[0];
+  const std::string& role = invocation.arguments()[1];
+  return ShowChange(invocation, invocation.client().access().GrantRole(user, role),
+                    absl::StrCat("Role ", role, " is granted to user ", user));
+}
+
+ExitCode RunRevokeRole(Invocation& invocation) {
+  const std::string& user = invocation.arguments()[0];
+  const std::string& role = invocation.arguments()[1];
+  return ShowChange(invocation, invocation.client().access().RevokeRole(user, role),
+                    absl::StrCat("Role ", role, " is revoked from user ", user));
+}
+
+FlagSpec InteractiveFlag() {
+  return {.name = "interactive",
+          .help = "ask for the password, twice; =false: take it from the input",
+          .fallback = "true"};
+}
+
+Command AddCommand() {
+  return {
+      .name = "user add",
+      .arguments = "NAME[:PASSWORD]",
+      .summary = "Make a user",
+      .details =
+          R"(It may do nothing until it has a role: `kvctl user grant-role`. Asks for the password, which is not
+shown; a pipe gives it as a line. Others on this machine can read what is on a command line.
+
+--no-password makes one that is recognised only by its certificate: its CN is the user's name, and
+the members run with --client-cert-auth.
+)",
+      .examples = R"(  kvctl user add app
+  kvctl user add app --interactive=false < password.txt
+  kvctl user add prometheus --no-password
+)",
+      .flags = {{.name = "no-password",
+                 .help = "for one that has a certificate",
+                 .fallback = "false"},
+                {.name = "new-user-password",
+                 .kind = FlagSpec::Kind::kString,
+                 .value_name = "PASSWORD",
+                 .help = "its password, beside a name that may have a colon"},
+                InteractiveFlag()},
+      .min_arguments = 1,
+      .max_arguments = 1,
+      .run = RunUserAdd};
+}
+
+Command UserCommand(const char* name, const char* arguments, int count, const char* summary,
+                    ExitCode (*run)(Invocation&)) {
+  return {.name = name,
+          .arguments = arguments,
+          .summary = summary,
+          .details = {},
+          .examples = {},
+          .min_arguments = count,
+          .max_arguments = count,
+          .run = run};
+}
+
+}  // namespace
+
+std::vector<Command> UserCommands() {
+  Command remove = UserCommand("user delete", "NAME", 1, "Delete a user", RunUserDelete);
+  remove.details = "Who is logged in as NAME is refused from then on.\n";
+  remove.examples = "  kvctl user delete app\n";
+  Command get = UserCommand("user get", "NAME", 1, "Show the roles of a user", RunUserGet);
+  get.examples = "  kvctl user get app --detail                with what they allow\n";
+  get.flags = {{.name = "detail", .help = "what each of them allows", .fallback = "false"}};
+  Command list = UserCommand("user list", "", 0, "List the users", RunUserList);
+  list.examples = "  kvctl user list\n";
+  Command passwd = UserCommand("user passwd", "NAME", 1, "Change a user's password", RunPasswd);
+  passwd.details = "Logins made with the old password end.\n";
+  passwd.examples = R"(  kvctl user passwd app
+  kvctl user passwd app --interactive=false < password.txt
+)";
+  passwd.flags = {InteractiveFlag()};
+  Command grant =
+      UserCommand("user grant-role", "NAME ROLE", 2, "Give a role to a user", RunGrantRole);
+  grant.details = "With several roles a user may do what any of them allows.\n";
+  grant.examples = "  kvctl user grant-role app apps\n";
+  Command revoke =
+      UserCommand("user revoke-role", "NAME ROLE", 2, "Take a role from a user", RunRevokeRole);
+  revoke.examples = "  kvctl user revoke-role app apps\n";
+  return {AddCommand(), remove, get, list, passwd, grant, revoke};
+}
+
+}  // namespace keelson::kvctl

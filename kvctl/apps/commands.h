@@ -1,0 +1,28 @@
+// The families of commands about applications and the hosts that run them.
+#pragma once
+
+#include <vector>
+
+#include "kvctl/cli/command.h"
+
+namespace keelson::kvctl {
+
+std::vector<Command> PlanCommands();
+std::vector<Command> UpCommands();
+std::vector<Command> DownCommands();
+std::vector<Command> ChangeCommands();
+std::vector<Command> RebalanceCommands();
+std::vector<Command> RolloutCommands();
+std::vector<Command> ImageCommands();
+std::vector<Command> PsCommands();
+std::vector<Command> WhyCommands();
+std::vector<Command> EventsCommands();
+std::vector<Command> LogsCommands();
+std::vector<Command> ExecCommands();
+std::vector<Command> RunCommands();
+std::vector<Command> CopyCommands();
+std::vector<Command> VolumeCommands();
+std::vector<Command> NodeCommands();
+std::vector<Command> RightCommands();
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,103 @@
+#include "kvctl/apps/copy_files.h"
+
+#include <array>
+#include <filesystem>
+#include <istream>
+#include <ostream>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "kvctl/apps/local_archive.h"
+
+namespace keelson::kvctl {
+namespace {
+
+// "/a/b/" and "/a/b" are "/a" and "b".
+std::pair<std::string, std::string> Split(std::string path) {
+  while (path.size() > 1 && path.back() == '/') path.pop_back();
+  const size_t slash = path.rfind('/');
+  if (slash == std::string::npos) return {".", path};
+  return {slash == 0 ? "/" : path.substr(0, slash), path.substr(slash + 1)};
+}
+
+// "DIRECTORY/." is what the directory has in it.
+bool MeansContents(const std::string& path) { return path == "." || absl::EndsWith(path, "/."); }
+
+bool IsDirectory(api::HostClient& hosts, const api::HostAddress& host, api::FilesPlace place) {
+  absl::StrAppend(&place.path, "/.");
+  return hosts.GetFiles(host, place)->Next().ok();
+}
+
+absl::Status SendInput(std::istream& in, api::FileSink& sink) {
+  std::array<char, 65536> part;
+  while (in.read(part.data(), part.size()), in.gcount() > 0) {
+    if (!sink.Write({part.data(), static_cast<size_t>(in.gcount())})) break;
+  }
+  return sink.Finish();
+}
+
+absl::Status ToHost(Invocation& invocation, api::HostClient& hosts, const Copy& copy) {
+  api::FilesPlace to = copy.place;
+  if (copy.local == "-") {
+    return SendInput(invocation.in(), *hosts.PutFiles(copy.host, to));
+  }
+  std::error_code ignored;
+  if (!std::filesystem::exists(std::filesystem::symlink_status(copy.local, ignored))) {
+    return absl::NotFoundError(absl::StrCat("there is no ", copy.local, " here"));
+  }
+  std::string name = Split(copy.local).second;
+  if (MeansContents(copy.local)) {
+    name.clear();
+  } else if (!absl::EndsWith(to.path, "/") && !IsDirectory(hosts, copy.host, to)) {
+    std::tie(to.path, name) = Split(to.path);
+  }
+  const auto sink = hosts.PutFiles(copy.host, to);
+  const absl::Status packed =
+      PackFiles(copy.local, name, [&sink](std::string_view bytes) { return sink->Write(bytes); });
+  // Where the host refused, that is the reason, not that we could not write.
+  absl::Status status = packed.ok() ? sink->Finish() : packed;
+  if (!packed.ok()) {
+    const absl::Status refused = sink->Finish();
+    if (!refused.ok()) status = refused;
+  }
+  return status;
+}
+
+absl::Status FromHost(Invocation& invocation, api::HostClient& hosts, const Copy& copy) {
+  const auto source = hosts.GetFiles(copy.host, copy.place);
+  if (copy.local == "-") {
+    while (true) {
+      const auto part = source->Next();
+      if (!part.ok() || part->empty()) return part.status();
+      invocation.out() << *part;
+    }
+  }
+  std::string directory = copy.local;
+  std::string name;
+  std::error_code ignored;
+  const bool there = std::filesystem::is_directory(copy.local, ignored);
+  if (MeansContents(copy.place.path)) {
+    name = ".";
+    if (!there) std::filesystem::create_directory(copy.local, ignored);
+  } else if (!there) {
+    std::tie(directory, name) = Split(copy.local);
+  }
+  return UnpackFiles([&source] { return source->Next(); }, directory, name);
+}
+
+}  // namespace
+
+CopyEnd ParseCopyEnd(const std::string& word) {
+  const size_t colon = word.find(':');
+  const bool here = colon == std::string::npos || colon == 0 || word[0] == '.' || word[0] == '/' ||
+                    word.find('/') < colon;
+  if (here) return {.path = word};
+  return {.owner = word.substr(0, colon), .path = word.substr(colon + 1)};
+}
+
+absl::Status CopyFiles(Invocation& invocation, api::HostClient& hosts, const Copy& copy) {
+  return copy.to_host ? ToHost(invocation, hosts, copy) : FromHost(invocation, hosts, copy);
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,27 @@
+// Copies files between this machine and a container or a volume, as `docker cp` does.
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "cluster/api/host_client.h"
+#include "kvctl/cli/command.h"
+
+namespace keelson::kvctl {
+
+// One end of a copy as it was typed: "web:/etc/app.conf", "./app.conf" or "-".
+struct CopyEnd {
+  std::string owner = {};  // a service or a volume; "": this machine
+  std::string path = {};
+};
+CopyEnd ParseCopyEnd(const std::string& word);
+
+struct Copy {
+  api::HostAddress host = {};
+  api::FilesPlace place = {};
+  std::string local = {};  // "-": a tar archive on standard input or output
+  bool to_host = false;
+};
+absl::Status CopyFiles(Invocation& invocation, api::HostClient& hosts, const Copy& copy);
+
+}  // namespace keelson::kvctl

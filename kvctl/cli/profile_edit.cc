@@ -1,0 +1,78 @@
+#include "kvctl/cli/profile_edit.h"
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "base/text_file.h"
+#include "client/keelson/internal/identity_files.h"
+
+namespace keelson::kvctl {
+namespace {
+
+// The name in "[name]"; "" for another line.
+std::string HeadOf(absl::string_view line) {
+  line = absl::StripAsciiWhitespace(line);
+  const size_t end = line.find(']');
+  if (line.empty() || line[0] != '[' || end == absl::string_view::npos) return "";
+  return std::string(absl::StripAsciiWhitespace(line.substr(1, end - 1)));
+}
+
+bool IsReplaced(absl::string_view line, const Settings& settings) {
+  constexpr std::array<absl::string_view, 8> kWhoTheyAre = {
+      "endpoints", "discovery-srv", "discovery-srv-name", "cacert",
+      "cert",      "key",           "server-name",        "identity"};
+  const size_t equals = line.find('=');
+  if (equals == absl::string_view::npos) return false;
+  const std::string name = absl::StrReplaceAll(
+      absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, equals))), {{"_", "-"}});
+  return settings.count(name) > 0 ||
+         std::find(kWhoTheyAre.begin(), kWhoTheyAre.end(), name) != kWhoTheyAre.end();
+}
+
+}  // namespace
+
+std::string WithProfile(const std::string& text, const std::string& name,
+                        const Settings& settings) {
+  std::vector<std::string> lines;
+  for (const auto& [flag, value] : settings) {
+    lines.push_back(absl::StrCat(
+        flag, " = \"", absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"\"", "\\\""}}), "\""));
+  }
+  const std::string set = absl::StrJoin(lines, "\n");
+  std::vector<std::string> result;
+  bool inside = false;
+  bool found = false;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    if (const std::string head = HeadOf(line); !head.empty()) {
+      inside = head == name;
+      result.emplace_back(line);
+      if (inside) result.push_back(set);
+      found = found || inside;
+    } else if (!inside || !IsReplaced(line, settings)) {
+      result.emplace_back(line);
+    }
+  }
+  while (!result.empty() && result.back().empty()) result.pop_back();
+  if (!found) result.push_back(absl::StrCat(result.empty() ? "" : "\n", "[", name, "]\n", set));
+  return absl::StrJoin(result, "\n") + "\n";
+}
+
+absl::Status SaveProfile(const std::string& path, const std::string& name,
+                         const Settings& settings) {
+  using client::internal::ReadPrivateFile;
+  const absl::Status made = client::internal::MakePrivateDirectory(path.substr(0, path.rfind('/')));
+  if (!made.ok()) return made;
+  auto bytes = ReadPrivateFile(path);
+  if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
+  const auto text = TextOfFile(bytes.ok() ? *std::move(bytes) : "");
+  if (!text.ok()) return text.status();
+  return client::internal::WritePrivateFile(path, WithProfile(*text, name, settings));
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,18 @@
+// Writing a profile into the file of profiles, whose other lines stay as they are.
+#pragma once
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "kvctl/cli/profile.h"
+
+namespace keelson::kvctl {
+
+// `text` with [name] having `settings`; what else says who the members are goes from there.
+std::string WithProfile(const std::string& text, const std::string& name, const Settings& settings);
+
+// The same in the file at `path`, which is made, for its owner alone, if it is not there.
+absl::Status SaveProfile(const std::string& path, const std::string& name,
+                         const Settings& settings);
+
+}  // namespace keelson::kvctl

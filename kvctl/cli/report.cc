@@ -1,0 +1,207 @@
+// How failures are told: what happened, and what to do next.
+#include <ostream>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/keelson/identity.h"
+#include "kvctl/cli/command.h"
+#include "kvctl/cli/http_get.h"
+#include "kvctl/cli/settings.h"
+#include "kvctl/output/text.h"
+
+namespace keelson::kvctl {
+namespace {
+
+using client::Outcome;
+
+ExitCode CodeFor(const absl::Status& status) {
+  if (client::OutcomeOf(status) == Outcome::kUnknown) return kUnknown;
+  const absl::string_view text = status.message();
+  if (absl::EndsWith(text, "user name not found") || absl::EndsWith(text, "role name not found")) {
+    return kNotFound;
+  }
+  switch (status.code()) {
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+      return kUnavailable;
+    case absl::StatusCode::kNotFound:
+      return kNotFound;
+    default:
+      return kFailed;
+  }
+}
+
+std::string AdviceOnUsers(absl::string_view text) {
+  if (absl::StrContains(text, "root user does not exist")) {
+    return "Make it first, then switch authentication on:\n  kvctl user add root\n  kvctl auth "
+           "enable";
+  }
+  if (absl::EndsWith(text, "user name is empty")) {
+    return "Authentication is on: say who you are with --user NAME, or KVCTL_USER and "
+           "KVCTL_PASSWORD.";
+  }
+  if (absl::EndsWith(text, "invalid user ID or password")) {
+    return "If it is lost, root can set another one: kvctl --user root user passwd NAME";
+  }
+  if (absl::StrContains(text, "etcdserver: permission denied")) {
+    return "`kvctl auth can-i` tells what a user may do; root gives rights: `kvctl help role "
+           "grant-permission`.";
+  }
+  if (absl::StrContains(text, "permission is not granted to the role")) {
+    return "Name the range as it was granted: `kvctl role get ROLE` shows them.";
+  }
+  if (absl::StrContains(text, "unknown method AuthStatus")) {
+    return "etcd tells it from 3.5 on.";
+  }
+  return "";
+}
+
+std::string Advice(const absl::Status& status) {
+  const absl::string_view text = status.message();
+  if (absl::StrContains(text, "leader transfer took too long")) {
+    return "`kvctl endpoint status --cluster` shows who leads, and whether the other one answers "
+           "and "
+           "keeps up.";
+  }
+  if (absl::StrContains(text, "bad leader transferee")) {
+    return "Only a member that votes can lead: `kvctl member list` shows who is a learner.";
+  }
+  if (client::OutcomeOf(status) == Outcome::kUnknown) {
+    return "The write may have happened, or may happen yet: read before you try it again.";
+  }
+  if (absl::StrContains(text, "no member could be reached")) {
+    return "Is the cluster running there? `./dev cluster` starts one on this machine; --endpoints "
+           "or KVCTL_ENDPOINTS names another.";
+  }
+  if (absl::StrContains(text, "unhealthy cluster")) {
+    return "A voter is down or was just started: `kvctl endpoint status --cluster` shows which. "
+           "Remove one that is lost for good before you add another, or add that with --learner.";
+  }
+  if (absl::StrContains(text, "no leader") || absl::IsDeadlineExceeded(status) ||
+      absl::IsUnavailable(status)) {
+    return "`kvctl endpoint status` shows which members answer; without a majority of them only "
+           "reads from one member work: `kvctl get --serializable`, or --stale-ok, which tells the "
+           "age.";
+  }
+  if (absl::StrContains(text, "database space exceeded")) {
+    return "The store is full: delete keys, `kvctl compact` old revisions, then `kvctl alarm "
+           "disarm`.";
+  }
+  if (absl::StrContains(text, "has been compacted")) {
+    return "What was before is gone. Ask for a later revision, or leave --rev out for the present.";
+  }
+  if (absl::StrContains(text, "is a future revision")) {
+    return "The store has not come that far: `kvctl get KEY -o fields` shows its revision.";
+  }
+  if (absl::StrContains(text, "ms old, asked for at most")) {
+    return "Without a majority no member has anything newer: --stale-ok takes what there is, and "
+           "tells its age.";
+  }
+  if (absl::StrContains(text, "member not found")) {
+    return "`kvctl member list` shows the members there are.";
+  }
+  if (absl::StrContains(text, "not enough started members")) {
+    return "Those that have started would be no majority any more: start the ones that were added "
+           "(`kvctl member list` shows them as unstarted), or remove them.";
+  }
+  if (absl::StrContains(text, "in sync with leader")) {
+    return "It has not caught up yet, or does not run: try again in a moment.";
+  }
+  if (absl::StrContains(text, "unknown service keelson.v1.Authority")) {
+    return "This cluster has no people and hosts of its own: its members need `kvd "
+           "--cluster-secret-file` for that (docs/tls.md).";
+  }
+  if (absl::StrContains(text, "lease not found")) {
+    return "It has expired or was revoked; `kvctl lease list` shows those alive.";
+  }
+  return AdviceOnUsers(text);
+}
+
+constexpr absl::Duration kPatience = absl::Seconds(1);
+
+// Whether who answers belongs to a cluster that is its own certificate authority. It need not be
+// true: it is only advice.
+bool HasOwnAuthority(const std::string& endpoint) {
+  const auto client = client::Client::Create(
+      {.endpoints = {endpoint}, .timeout = kPatience, .tls = {.skip_verify = true}});
+  return client.ok() && (*client)->authority().Trust().ok();
+}
+
+std::string WithoutScheme(const std::string& endpoint) {
+  const size_t at = endpoint.find("://");
+  return at == std::string::npos ? endpoint : endpoint.substr(at + 3);
+}
+
+// After the key of the cluster's authority was replaced the old certificate is refused.
+std::string RenewedNow(const Invocation& invocation) {
+  const std::string directory = IdentityOf(invocation.flags());
+  if (directory.empty()) return "";
+  const auto renewed = client::RenewIdentity(directory, invocation.endpoints(), {.early = true});
+  return renewed.ok() ? "It is renewed now: run this again."
+                      : absl::StrCat("It could not be renewed: ", renewed.status().message());
+}
+
+// Why no TLS connection was made to `endpoint`, and what to do.
+std::string TlsAdvice(const Invocation& invocation, const std::string& endpoint,
+                      const std::string& why) {
+  const std::string address = WithoutScheme(endpoint);
+  if (absl::StrContains(why, "wrong version number") ||
+      absl::StrContains(why, "packet length too long")) {
+    return absl::StrCat(address, " speaks no TLS: write http://", address);
+  }
+  // The one who vouches for the members may be newer than the identity.
+  if (!IdentityOf(invocation.flags()).empty()) {
+    return absl::StrCat(why, "\n", RenewedNow(invocation));
+  }
+  const bool knows_nobody = invocation.flags().String("cacert").empty();
+  if (!knows_nobody || !HasOwnAuthority(absl::StrCat("https://", address))) return why;
+  return absl::StrCat(address,
+                      " belongs to a cluster that is its own authority: `kvctl login` with a token "
+                      "lets you in");
+}
+
+// gRPC keeps to itself why a connection could not be secured; a request over HTTP tells.
+std::string TlsTrouble(const Invocation& invocation) {
+  if (invocation.endpoints().empty()) return "";
+  const std::string& endpoint = invocation.endpoints().front();
+  const auto answer = HttpGet(endpoint, "/version", kPatience, TlsOf(invocation.flags()));
+  if (!answer.ok()) {
+    const std::string why(answer.status().message());
+    return absl::StrContains(why, " over TLS: ") ? TlsAdvice(invocation, endpoint, why) : "";
+  }
+  if (!absl::StrContains(answer->body, "HTTP request to an HTTPS server")) return "";
+  const std::string address = WithoutScheme(endpoint);
+  return HasOwnAuthority(absl::StrCat("https://", address))
+             ? absl::StrCat(address,
+                            " speaks TLS, and its cluster is its own authority: `kvctl "
+                            "login` with a token lets you in")
+             : absl::StrCat(address,
+                            " speaks TLS: write https://, and --cacert FILE names who vouches");
+}
+
+}  // namespace
+
+ExitCode Invocation::Report(const absl::Status& status) const {
+  err() << "kvctl: " << PlainFailure(std::string(status.message())) << "\n";
+  const absl::string_view text = status.message();
+  std::string advice =
+      absl::StrContains(text, "no member could be reached") ? TlsTrouble(*this) : "";
+  if (absl::StrContains(text, "certificates of the former one are refused")) {
+    advice = RenewedNow(*this);
+  }
+  if (advice.empty()) advice = Advice(status);
+  if (!advice.empty()) err() << advice << "\n";
+  const auto& variables = environment().variables;
+  const bool chose_none = !flags().Given("endpoints") && variables.count("KVCTL_ENDPOINTS") == 0;
+  if (chose_none && variables.count("ETCDCTL_ENDPOINTS") > 0) {
+    err() << "ETCDCTL_ENDPOINTS is not read: export KVCTL_ENDPOINTS=\"$ETCDCTL_ENDPOINTS\"\n";
+  }
+  return CodeFor(status);
+}
+
+ExitCode Invocation::Misused(const std::string& what) const {
+  err() << "kvctl: " << what << "\n";
+  return kUsage;
+}
+
+}  // namespace keelson::kvctl

@@ -6,6 +6,7 @@ keelson_library(keelson_client_core
     authority.cc
     client.cc
     cluster.cc
+    event_loop.cc
     future.cc
     key_range.cc
     kv.cc

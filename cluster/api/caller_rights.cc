@@ -2,16 +2,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/json_value.h"
-#include "client/keelson/internal/host_credentials.h"
+#include "client/keelson/host_credentials.h"
 #include "cluster/api/call_status.h"
 
 namespace keelson::api {
 namespace {
 
-using client::internal::HostCaller;
+using client::HostCaller;
 
 HostCaller CallerIn(const grpc::ServerContext& context) {
-  return client::internal::CallerOf(*context.auth_context());
+  return client::CallerOf(*context.auth_context());
 }
 
 grpc::Status Refused(const HostCaller& caller, absl::string_view who) {

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/keelson/internal/host_credentials.h"
+#include "client/keelson/host_credentials.h"
 
 namespace keelson::api {
 
-absl::Status Callers::Admit(const client::internal::HostCaller& caller) {
+absl::Status Callers::Admit(const client::HostCaller& caller) {
   const std::lock_guard lock(mutex_);
   ++count_;
   if (!refused_.contains(caller.key)) return absl::OkStatus();
@@ -33,7 +33,7 @@ int64_t Callers::count() const {
 
 Callers::Visit::Visit(Callers& callers, grpc::ServerContext& context)
     : callers_(callers), context_(context) {
-  const std::string key = client::internal::CallerOf(*context.auth_context()).key;
+  const std::string key = client::CallerOf(*context.auth_context()).key;
   const std::lock_guard lock(callers_.mutex_);
   callers_.visits_.emplace(&context, key);
   // It may have been revoked since it was admitted.

@@ -13,9 +13,9 @@ namespace grpc {
 class ServerContext;
 }  // namespace grpc
 
-namespace keelson::client::internal {
+namespace keelson::client {
 struct HostCaller;
-}  // namespace keelson::client::internal
+}  // namespace keelson::client
 
 namespace keelson::api {
 
@@ -23,7 +23,7 @@ namespace keelson::api {
 class Callers {
  public:
   // Asked for each call before it begins.
-  absl::Status Admit(const client::internal::HostCaller& caller);
+  absl::Status Admit(const client::HostCaller& caller);
 
   // `keys`: all that are revoked, as HostCaller::key. Ends the visits of theirs.
   void Refuse(std::set<std::string> keys);

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/keelson/internal/host_credentials.h"
+#include "client/keelson/host_credentials.h"
 #include "cluster/api/call_status.h"
 #include "proto/agents/host.grpc.pb.h"
 
@@ -85,8 +85,7 @@ class GrpcProgram final : public RemoteProgram {
 
 }  // namespace
 
-HostClient::HostClient(const client::TlsOptions& tls)
-    : credentials_(client::internal::CallHosts(tls)) {}
+HostClient::HostClient(const client::TlsOptions& tls) : credentials_(client::CallHosts(tls)) {}
 
 HostClient::~HostClient() = default;
 
@@ -95,7 +94,7 @@ std::shared_ptr<grpc::Channel> HostClient::ChannelTo(const HostAddress& host) {
   std::shared_ptr<grpc::Channel>& channel = channels_[absl::StrCat(host.name, "@", host.address)];
   if (channel == nullptr) {
     grpc::ChannelArguments arguments;
-    arguments.SetSslTargetNameOverride(client::internal::HostServerName(host.name));
+    arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
     channel = grpc::CreateCustomChannel(host.address, credentials_, arguments);
   }
   return channel;

@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/json_value.h"
-#include "client/keelson/internal/host_credentials.h"
+#include "client/keelson/host_credentials.h"
 #include "cluster/api/call_status.h"
 #include "cluster/api/caller_rights.h"
 #include "cluster/api/exec_session.h"
@@ -34,11 +34,8 @@ class HostServer::Impl final : public v1::Host::Service {
   absl::Status Start() {
     grpc::ServerBuilder builder;
     int port = 0;
-    const auto admit = [this](const client::internal::HostCaller& caller) {
-      return callers_.Admit(caller);
-    };
-    builder.AddListeningPort(options_.address, client::internal::ServeAsHost(options_.tls, admit),
-                             &port);
+    const auto admit = [this](const client::HostCaller& caller) { return callers_.Admit(caller); };
+    builder.AddListeningPort(options_.address, client::ServeAsHost(options_.tls, admit), &port);
     builder.RegisterService(this);
     server_ = builder.BuildAndStart();
     if (server_ != nullptr && port != 0) return absl::OkStatus();

@@ -2,6 +2,7 @@ keelson_test(client_core_test
   SRCS
     endpoint_monitor_test.cc
     endpoint_set_test.cc
+    event_loop_test.cc
     future_test.cc
     keep_alive_session_test.cc
     key_range_test.cc

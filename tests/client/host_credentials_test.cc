@@ -1,5 +1,5 @@
 // Hosts of a cluster that call each other by their identities.
-#include "client/keelson/internal/host_credentials.h"
+#include "client/keelson/host_credentials.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>

@@ -1,4 +1,4 @@
-#include "client/keelson/internal/host_credentials.h"
+#include "client/keelson/host_credentials.h"
 
 #include <grpc/grpc_security_constants.h>
 #include <grpcpp/security/auth_context.h>
@@ -14,7 +14,7 @@
 #include "client/keelson/internal/identity_files.h"
 #include "client/keelson/internal/tls_credentials.h"
 
-namespace keelson::client::internal {
+namespace keelson::client {
 namespace {
 
 class Gate final : public grpc::AuthMetadataProcessor {
@@ -49,7 +49,7 @@ std::shared_ptr<grpc::ServerCredentials> ServeAsHost(
 }
 
 std::shared_ptr<grpc::ChannelCredentials> CallHosts(const TlsOptions& tls) {
-  return MakeTlsCredentials(tls);
+  return internal::MakeTlsCredentials(tls);
 }
 
 std::string HostServerName(const std::string& name) { return absl::StrCat(name, ".host.keelson"); }
@@ -57,7 +57,7 @@ std::string HostServerName(const std::string& name) { return absl::StrCat(name, 
 HostCaller CallerOf(const grpc::AuthContext& context) {
   HostCaller caller;
   for (const grpc::string_ref& pem : context.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME)) {
-    const auto facts = ReadCertificate({pem.data(), pem.size()});
+    const auto facts = internal::ReadCertificate({pem.data(), pem.size()});
     if (!facts.ok()) continue;
     if (!facts->role.empty()) caller.name = facts->name;
     caller.role = facts->role;
@@ -66,4 +66,4 @@ HostCaller CallerOf(const grpc::AuthContext& context) {
   return caller;
 }
 
-}  // namespace keelson::client::internal
+}  // namespace keelson::client

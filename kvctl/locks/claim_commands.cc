@@ -20,7 +20,6 @@ namespace keelson::kvctl {
 namespace {
 
 using client::recipes::Election;
-using client::recipes::Leader;
 using client::recipes::LeaderObserver;
 using client::recipes::LeaseSession;
 using client::recipes::Lock;
@@ -187,7 +186,7 @@ ExitCode RunLock(Invocation& invocation) {
 }
 
 void ShowLeader(Invocation& invocation, const std::string& key,
-                const std::optional<Leader>& leader) {
+                const std::optional<client::recipes::Leader>& leader) {
   Answer answer{.plain = leader ? absl::StrCat(key, key.empty() ? "" : "\n", leader->value, "\n")
                                 : "(nobody)\n"};
   JsonObject json;
@@ -206,8 +205,9 @@ ExitCode HoldOffice(Claiming& claiming) {
   if (!leads.ok()) return NotHeld(claiming, leads);
   const client::recipes::Fence fence = election.fence();
   if (claiming.program.empty()) {
-    ShowLeader(invocation, fence.key(),
-               Leader{.value = value, .fence = fence, .mod_revision = fence.token()});
+    ShowLeader(
+        invocation, fence.key(),
+        client::recipes::Leader{.value = value, .fence = fence, .mod_revision = fence.token()});
   }
   return Hold(claiming, fence);
 }

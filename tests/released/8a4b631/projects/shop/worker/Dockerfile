@@ -1,0 +1,2 @@
+FROM demo:1
+VOLUME /var/spool

@@ -1,0 +1,5 @@
+services:
+  web:
+    image: demo:1
+    command: ${COMMAND:-serve}
+    expose: ["80"]

@@ -1,4 +1,4 @@
-# Three members of a store on one machine, from the image of `./dev image` (docker load). Check 42 runs it: deploy/checks/own_image.py.
+# Three members of a store on one machine, from the image of `./dev image` (docker load). tests/lab/checks/own_image.py runs it.
 x-member: &member
   image: keelson:latest
   restart: unless-stopped

@@ -52,7 +52,7 @@ def a_restart_of_the_machine_keeps_the_data(machine: Machine) -> None:
 
 
 def all_packages_work_and_tell_one_version(machine: Machine) -> None:
-    # An engine can't run in such a machine; deploy/checks tries the agent on real ones.
+    # An engine can't run in such a machine; tests/lab tries the agent on real ones.
     machine.run("systemctl", "mask", "docker.service", "docker.socket", "containerd.service")
     machine.type("apt install ./keelson-agent_*.deb ./libkeelson-dev_*.deb g++ pkg-config curl")
     machine.run("systemd-analyze", "verify", "--man=no", "kvagent.service")

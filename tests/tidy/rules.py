@@ -29,7 +29,7 @@ OURS = {
 TESTING = ["bench", "tests"]
 
 # Scripts that a program finds by looking into their folder.
-FOUND_BY_THEMSELVES = ["deploy/checks"]
+FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]
 
 # Library, by prefix of its header -> the only folders that may include it.
 LIBRARIES = {

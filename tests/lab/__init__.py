@@ -1,0 +1,1 @@
+"""Several hosts with Docker engines on one machine, and the checks that run there. See README.md."""

@@ -1,0 +1,94 @@
+"""People who may do some things with some applications."""
+
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from lab.check import check
+from lab.cluster import Lab
+from lab.commands import require
+from lab.project import Project
+
+SHOP = """
+  web:
+    <<: *base
+    command: sh -c "echo hello; exec sleep 100000"
+    secrets: [door]
+    volumes: ["data:/data"]
+volumes:
+  data: {}
+secrets:
+  door: {file: ./door.txt}
+"""
+LEVELS = {"lea": "look", "dan": "deploy", "eve": "exec"}
+
+
+class Person:
+    """A user with a certificate of their own."""
+
+    def __init__(self, lab: Lab, name: str) -> None:
+        self.lab = lab
+        self.config = f"XDG_CONFIG_HOME={lab.directory}/config-{name}"
+        token = lab.directory / f"{name}.token"
+        token.write_text(lab.kvctl("token", "create", "--role", f"user:{name}").stdout)
+        self.kvctl("login", "--token-file", token, "--name", name, check=True)
+
+    def kvctl(self, *words: object, check: bool = False) -> subprocess.CompletedProcess[str]:
+        return self.lab.user.run("env", self.config, "kvctl", *map(str, words), check=check,
+                                 timeout=120)
+
+    def does(self, shop: Project, *words: str) -> bool:
+        """Whether they may. Whatever else goes wrong ends the check."""
+        done = self.kvctl(words[0], "--file", shop.directory / "compose.yaml", *words[1:])
+        refused = "permission denied" in done.stderr or "has no right" in done.stderr
+        require(refused or done.returncode == 0,
+                f"{' '.join(words)} ended with {done.returncode}: {done.stderr}")
+        return not refused
+
+
+@contextmanager
+def authentication(lab: Lab, app: str) -> Iterator[dict[str, Person]]:
+    """Switched on, with a user for each level of rights to `app`."""
+    lab.kvctl("user", "add", "root", "--no-password")
+    for name, level in LEVELS.items():
+        lab.kvctl("user", "add", name, "--no-password")
+        lab.kvctl("role", "add", f"{name}s")
+        lab.kvctl("role", "grant-app", f"{name}s", app, level)
+        lab.kvctl("user", "grant-role", name, f"{name}s")
+    people = {name: Person(lab, name) for name in LEVELS}
+    lab.kvctl("auth", "enable")
+    try:
+        yield people
+    finally:
+        lab.kvctl("auth", "disable")
+        for name in LEVELS:
+            lab.kvctl("user", "delete", name)
+            lab.kvctl("role", "delete", f"{name}s")
+        lab.kvctl("user", "delete", "root")
+
+
+@check("permissions",
+       "a user may look at an application, change it or run programs in it, as their role says")
+def rights_count(lab: Lab, count: int) -> str:
+    shop, other = Project(lab, "rights", SHOP), Project(lab, "foreign", SHOP)
+    shop.write("door.txt", "open sesame")
+    other.write("door.txt", "another one")
+    other.up()
+    expected = {"up": "dan", "ps": "lea dan eve", "logs": "lea dan eve", "exec": "eve",
+                "scale": "dan", "cp": "eve"}
+    words = {"up": ["up"], "ps": ["ps"], "logs": ["logs"], "scale": ["scale", "web=2"],
+             "exec": ["exec", "web", "true"], "cp": ["cp", "web:/etc/hosts", "-"]}
+    with authentication(lab, "rights") as people:
+        for what, who in expected.items():
+            may = [name for name, person in people.items() if person.does(shop, *words[what])]
+            require(may == who.split(), f"{what}: {' and '.join(may) or 'nobody'} may, not {who}")
+        for what in expected:
+            may = [name for name, person in people.items() if person.does(other, *words[what])]
+            require(not may, f"{what} in an application of others: {' and '.join(may)} may")
+        read = people["eve"].kvctl("exec", "--file", shop.directory / "compose.yaml", "web", "cat",
+                                   "/run/secrets/door")
+        require(read.stdout == "open sesame", f"the secret of the user who deployed: {read}")
+        require(people["dan"].does(shop, "down", "--volumes"), "who deploys can't remove it")
+        left = [one["application"] for one in lab.json("ls")["applications"]]
+        require(left == ["foreign"], f"there are {left}")
+    return f"{len(expected) * len(people) * 2} attempts"

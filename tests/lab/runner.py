@@ -1,0 +1,130 @@
+"""Runs each check once, and prints a table of the results."""
+
+import enum
+import re
+import time
+import traceback
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.check import Check
+from lab.cluster import Lab
+from lab.commands import Failure, say
+from lab.demo import make_images
+from lab.engines import Engine
+
+CALM_CHECKS_AT_ONCE = 4
+
+
+class Outcome(enum.Enum):
+    PASSED = "passed"
+    FAILED = "FAILED"
+    KNOWN_FAULT = "known fault"
+
+
+@dataclass(frozen=True)
+class Result:
+    name: str
+    outcome: Outcome
+    seconds: float
+    detail: str
+
+    def __str__(self) -> str:
+        last_line = (self.detail.strip().splitlines() or [""])[-1]
+        return f"{self.name:<28} {self.outcome.value:<11} {self.seconds:>6.1f} s  {last_line[:200]}"
+
+
+def attempt(check: Check, action: Callable[[], str]) -> Result:
+    """Runs the action once, and compares what happens with what the check expects."""
+    begin = time.monotonic()
+    fault = check.known_fault
+    try:
+        outcome, detail = Outcome.PASSED, action()
+        if fault:
+            outcome = Outcome.FAILED
+            detail = f"the check passes now; remove its known fault: {fault.description}"
+    except Failure as failure:
+        outcome, detail = Outcome.FAILED, str(failure)
+        if fault and re.search(fault.symptom, detail):
+            outcome, detail = Outcome.KNOWN_FAULT, fault.description
+    except Exception:  # The remaining checks still run.
+        outcome, detail = Outcome.FAILED, traceback.format_exc()
+    return Result(check.name, outcome, time.monotonic() - begin, detail)
+
+
+class Runner:
+    """The checks share one lab. A check that fails or spoils the lab is followed by a new one."""
+
+    def __init__(self, programs: Path, engines: Sequence[Engine], brief: bool) -> None:
+        self._programs = programs
+        self._engines = engines
+        self._brief = brief
+        self._lab: Lab | None = None
+        self._results: list[Result] = []
+
+    def run(self, checks: Sequence[Check]) -> bool:
+        """Returns whether no check failed."""
+        try:
+            for check in checks:
+                if check.alone:
+                    self._run_alone(check)
+            if calm := [check for check in checks if check.calm]:
+                self._run_together(calm)
+            for check in sorted(checks, key=lambda one: one.spoils):
+                if check.in_lab and not check.calm:
+                    self._run_together([check])
+        finally:
+            self._drop_lab()
+        print("", *self._results, sep="\n", flush=True)
+        return all(result.outcome != Outcome.FAILED for result in self._results)
+
+    def _run_alone(self, check: Check) -> None:
+        function = check.alone
+        assert function is not None
+        say(f"{check.name}: {check.what}")
+        self._report(attempt(check, lambda: function(self._programs)))
+
+    def _run_together(self, checks: Sequence[Check]) -> None:
+        lab = self._lab or self._start_lab()
+        if len(checks) == 1:  # in this thread, so that Ctrl-C interrupts it
+            results = [self._run_in(lab, checks[0])]
+        else:
+            with ThreadPoolExecutor(CALM_CHECKS_AT_ONCE) as pool:
+                results = list(pool.map(lambda check: self._run_in(lab, check), checks))
+        if any(check.spoils for check in checks) or any(
+                result.outcome != Outcome.PASSED for result in results):
+            self._drop_lab()
+            return
+        try:
+            lab.clean()
+        except Failure as failure:
+            self._report(Result(f"cleanup of {checks[-1].name}", Outcome.FAILED, 0, str(failure)), lab)
+            self._drop_lab()
+
+    def _run_in(self, lab: Lab, check: Check) -> Result:
+        function = check.in_lab
+        assert function is not None
+        count = check.brief if self._brief else check.full
+        say(f"{check.name}: {check.what}" + (f" ({count} {check.unit})" if check.unit else ""))
+        result = attempt(check, lambda: function(lab, count))
+        self._report(result, lab)
+        return result
+
+    def _report(self, result: Result, lab: Lab | None = None) -> None:
+        self._results.append(result)
+        if result.outcome == Outcome.FAILED:
+            print(result.detail, lab.last_words() if lab else "", sep="\n")
+        print(result, flush=True)
+
+    def _start_lab(self) -> Lab:
+        say("starting three hosts, each with an engine, a member of the store and an agent")
+        self._lab = Lab(self._programs, self._engines).__enter__()
+        make_images(self._lab)
+        return self._lab
+
+    def _drop_lab(self) -> None:
+        lab, self._lab = self._lab, None
+        if lab is not None:
+            lab.stop()

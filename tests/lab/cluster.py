@@ -68,6 +68,8 @@ class Lab:
 
     def start(self) -> None:
         self.user.power_on()
+        # The hosts' name server is a closed port here. Without the limit, every query fails at once.
+        self.user.sh("echo 0 > /proc/sys/net/ipv4/icmp_ratemask")
         self.user.path("/home/me").mkdir()
         self.user.install(self.programs / "kvctl")
         self.on_all_hosts(self.set_up)
@@ -97,7 +99,7 @@ class Lab:
 
     def power_on(self) -> None:
         """Starts the hosts that are off, and waits until all are ready."""
-        self.on_all_hosts(lambda host: host.is_on or host.power_on())
+        self.on_all_hosts(lambda host: None if host.is_on else host.power_on())
         self.on_all_hosts(Host.wait_for_agent)
         self.wait_until_ready()
 

@@ -1,11 +1,18 @@
 keelson_library(keelson_base
-  SRCS check.cc crc32c.cc hmac.cc json.cc json_value.cc nearest.cc sealed_text.cc sha1.cc sha256.cc
-       output_queue.cc text_file.cc utf8.cc
+  SRCS atomic_file.cc check.cc crc32c.cc files.cc hmac.cc json.cc json_value.cc nearest.cc
+       sealed_text.cc sha1.cc sha256.cc output_queue.cc text_file.cc utf8.cc
   DEPS OpenSSL::Crypto absl::status absl::statusor absl::strings absl::str_format)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
+
+# Parts of programs. libkeelson contains keelson_base alone.
+keelson_library(keelson_command_line SRCS flag_reader.cc DEPS keelson_base)
+keelson_library(keelson_logger SRCS logger.cc DEPS keelson_base)
+keelson_library(keelson_metrics_text SRCS metrics_text.cc DEPS keelson_base)
+keelson_library(keelson_subprocess SRCS spawn.cc subprocess.cc DEPS keelson_base absl::time)
+keelson_library(keelson_worker_pool SRCS worker_pool.cc DEPS keelson_base Threads::Threads)
 
 # The one place that uses libyaml.
 keelson_library(keelson_yaml SRCS yaml.cc yaml_scalar.cc DEPS keelson_base PkgConfig::LIBYAML)

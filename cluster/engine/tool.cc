@@ -16,12 +16,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 
 namespace keelson::engine {
 namespace {
-
-using net::OwnedFd;
 
 OwnedFd FileInMemory(std::string_view content) {
   OwnedFd file(memfd_create("keelson-tool", MFD_CLOEXEC));

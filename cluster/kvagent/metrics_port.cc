@@ -10,7 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::agent {
@@ -36,7 +36,7 @@ std::string ReadHead(int connection) {
 void Serve(int listener, const std::function<AgentFigures()>& figures) {
   constexpr timeval kPatience{.tv_sec = 2, .tv_usec = 0};
   while (true) {
-    const net::OwnedFd connection(accept4(listener, nullptr, nullptr, SOCK_CLOEXEC));
+    const OwnedFd connection(accept4(listener, nullptr, nullptr, SOCK_CLOEXEC));
     if (!connection.ok()) {
       // Of files there may be too many.
       if (errno != EINTR && errno != ECONNABORTED) absl::SleepFor(absl::Seconds(1));
@@ -59,7 +59,7 @@ absl::Status ServeMetrics(const std::string& address, std::function<AgentFigures
     return absl::InvalidArgumentError(
         absl::StrCat("--metrics-address: \"", address, "\" is no IP:PORT"));
   }
-  net::OwnedFd listener(socket(at->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  OwnedFd listener(socket(at->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
   setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &kYes, sizeof(kYes));
   if (bind(listener.get(), &at->any, at->size) != 0 || listen(listener.get(), kWaiting) != 0) {
     return absl::UnavailableError(

@@ -12,8 +12,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/owned_fd.h"
 #include "base/view.h"
-#include "cluster/net/owned_fd.h"
 
 namespace keelson::net {
 namespace {

@@ -8,7 +8,7 @@
 #include <functional>
 #include <memory>
 
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 
 namespace asio {
 class io_context;

@@ -16,7 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 #include "cluster/net/port_problem.h"
 #include "cluster/net/socket_stock.h"
 

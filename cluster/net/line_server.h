@@ -9,7 +9,7 @@
 #include <unordered_map>
 
 #include "absl/status/statusor.h"
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 
 namespace asio {
 class io_context;

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "base/owned_fd.h"
 #include "cluster/net/interfaces.h"
-#include "cluster/net/owned_fd.h"
 
 namespace keelson::net {
 

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <memory>
 
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 #include "cluster/net/targets.h"
 
 namespace asio {

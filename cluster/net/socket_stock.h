@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "base/owned_fd.h"
 #include "cluster/net/network_state.h"
-#include "cluster/net/owned_fd.h"
 
 namespace keelson::net {
 

@@ -9,7 +9,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/net/owned_fd.h"
+#include "base/owned_fd.h"
 
 namespace keelson::net {
 namespace {

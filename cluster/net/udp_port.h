@@ -5,8 +5,8 @@
 #include <string>
 #include <unordered_map>
 
+#include "base/owned_fd.h"
 #include "cluster/net/events.h"
-#include "cluster/net/owned_fd.h"
 #include "cluster/net/socket_address.h"
 #include "cluster/net/targets.h"
 

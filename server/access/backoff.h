@@ -12,7 +12,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "base/view.h"
 #include "server/access/auth_errors.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 namespace {

@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "server/access/access_table.h"
 #include "server/access/caller.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -14,8 +14,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

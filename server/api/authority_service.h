@@ -8,10 +8,10 @@
 
 #include "absl/status/status.h"
 #include "server/api/authority_state.h"
-#include "server/api/call.h"
 #include "server/api/rights.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "server/tls/cluster_authority.h"
 
 namespace keelson::server {

@@ -16,8 +16,8 @@
 
 #include "absl/status/status.h"
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/call.h"
 #include "server/api/local_client.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

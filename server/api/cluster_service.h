@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace etcdserverpb {
 class MemberAddRequest;

@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "server/api/call.h"
 #include "server/api/local_client.h"
+#include "server/call/call.h"
 
 namespace v3electionpb {
 class ProclaimRequest;

@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

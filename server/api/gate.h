@@ -2,8 +2,8 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "server/api/call.h"
 #include "server/api/rights.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

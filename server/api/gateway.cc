@@ -9,7 +9,7 @@
 #include "base/view.h"
 #include "server/api/gateway_errors.h"
 #include "server/api/gateway_routes.h"
-#include "server/api/grpc_timeout.h"
+#include "server/call/grpc_timeout.h"
 
 namespace keelson::server {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "server/api/gateway_call.h"
-#include "server/api/http.h"
+#include "server/call/http.h"
 
 namespace keelson::server {
 

@@ -22,12 +22,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/api/call.h"
-#include "server/api/call_times.h"
-#include "server/api/http.h"
 #include "server/api/json_codec.h"
 #include "server/api/json_messages.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/call/call_times.h"
+#include "server/call/http.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

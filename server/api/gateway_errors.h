@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/api/http.h"
+#include "server/call/http.h"
 
 namespace keelson::server {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "proto/grpc/health.pb.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

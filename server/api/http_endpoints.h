@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/api/http.h"
+#include "server/call/http.h"
 
 namespace keelson::server {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "server/api/http.h"
+#include "server/call/http.h"
 
 namespace keelson::server {
 

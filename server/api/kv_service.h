@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace etcdserverpb {
 class RangeRequest;

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/call.h"
 #include "server/api/local_client.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

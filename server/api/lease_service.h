@@ -4,8 +4,8 @@
 #include <memory>
 #include <string_view>
 
-#include "server/api/call.h"
-#include "server/node/beside.h"
+#include "server/call/call.h"
+#include "server/seams/beside.h"
 
 namespace etcdserverpb {
 class LeaseGrantRequest;

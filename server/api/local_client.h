@@ -16,8 +16,8 @@
 #include "absl/container/btree_map.h"
 #include "absl/status/status.h"
 #include "google/protobuf/message_lite.h"
-#include "server/api/call.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -6,8 +6,8 @@
 
 #include "absl/status/statusor.h"
 #include "server/api/answer_source.h"
-#include "server/api/call.h"
 #include "server/api/paced_stream.h"
+#include "server/call/call.h"
 
 namespace etcdserverpb {
 class ResponseHeader;

@@ -12,8 +12,8 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "google/protobuf/message_lite.h"
-#include "server/api/call.h"
 #include "server/api/rights.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "server/node/beside.h"
+#include "server/seams/beside.h"
 #include "storage/mvcc/read_view.h"
 
 namespace keelson::server {

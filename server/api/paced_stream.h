@@ -18,10 +18,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/api/call.h"
 #include "server/api/slow_client.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

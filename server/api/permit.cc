@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "server/access/auth_errors.h"
-#include "server/api/call.h"
-#include "server/node/beside.h"
+#include "server/call/call.h"
 #include "server/node/node.h"
+#include "server/seams/beside.h"
 
 namespace keelson::server {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/call.h"
 #include "server/api/long_answer.h"
 #include "server/api/methods.h"
+#include "server/call/call.h"
 #include "server/node/node.h"
 
 namespace keelson::server {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace google::protobuf {
 class FileDescriptor;

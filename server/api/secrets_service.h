@@ -6,10 +6,10 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/api/call.h"
 #include "server/api/json_codec.h"
 #include "server/api/secret_keys.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/seams.h"
 
 namespace keelson::storage {
 class ReadView;

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

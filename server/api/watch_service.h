@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/access/caller.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "server/watch/watch_hub.h"
 
 namespace keelson::server {

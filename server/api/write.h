@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "server/api/call.h"
 #include "server/api/methods.h"
+#include "server/call/call.h"
 #include "server/node/node.h"
 
 namespace keelson::server {

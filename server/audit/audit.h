@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "server/api/call.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string_view>
 
-#include "server/api/call.h"
+#include "server/call/call.h"
 
 namespace keelson::server {
 

@@ -5,7 +5,7 @@ keelson_library(keelson_kvd
        certificates.cc own_certificate.cc kvd.cc lookout.cc metrics.cc monitor.cc observed.cc problems.cc process_stats.cc
        request_stats.cc secret_file.cc service_manager.cc snapshot_command.cc start_line.cc tls_flags.cc users.cc
   DEPS keelson_api keelson_audit keelson_node keelson_server_peer keelson_server_loop keelson_rpc keelson_tls keelson_fs
-       keelson_log keelson_yaml PkgConfig::SYSTEMD absl::strings absl::str_format absl::time)
+       keelson_command_line keelson_log keelson_logger keelson_metrics_text keelson_yaml PkgConfig::SYSTEMD absl::strings absl::str_format absl::time)
 
 add_executable(kvd main.cc)
 target_compile_definitions(kvd PRIVATE KEELSON_ARCHITECTURE="${CMAKE_SYSTEM_PROCESSOR}")

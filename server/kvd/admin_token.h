@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "server/log/logger.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "base/logger.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "server/tls/cluster_authority.h"
 #include "storage/fs/fs.h"
 

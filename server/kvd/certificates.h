@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
+#include "base/logger.h"
 #include "server/kvd/flags.h"
-#include "server/log/logger.h"
 #include "server/tls/cluster_authority.h"
 #include "server/tls/tls_context.h"
 

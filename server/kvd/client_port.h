@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/logger.h"
 #include "server/kvd/flags.h"
-#include "server/log/logger.h"
 #include "server/rpc/options.h"
 
 namespace keelson::server {

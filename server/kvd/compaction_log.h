@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "server/log/logger.h"
+#include "base/logger.h"
 
 namespace keelson::server {
 

@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
-#include "server/log/logger.h"
-#include "server/node/seams.h"
+#include "base/logger.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/logger.h"
 #include "server/api/json_codec.h"
 #include "server/kvd/process_stats.h"
-#include "server/log/logger.h"
 #include "server/node/node.h"
 
 namespace keelson::server {

@@ -13,12 +13,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/logger.h"
 #include "base/utf8.h"
 #include "base/view.h"
 #include "server/kvd/flag_table.h"
 #include "server/kvd/flag_urls.h"
 #include "server/kvd/initial_cluster.h"
-#include "server/log/logger.h"
 #include "server/node/url_place.h"
 
 namespace keelson::server {

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/flag_reader.h"
 #include "base/view.h"
 
 namespace keelson::server {
@@ -72,37 +73,25 @@ void Take(const Flag& flag, std::string_view value, const std::string& setting, 
 void TakeArguments(const std::vector<std::string>& arguments, KvdFlags* flags, GivenFlags* given,
                    Problems* problems) {
   Spellings spellings;
-  for (size_t i = 0; i < arguments.size(); ++i) {
-    std::string_view argument = arguments[i];
-    if (argument.size() < 2 || argument[0] != '-') {
+  for (FlagReader reader(arguments); reader.Next();) {
+    if (!reader.is_flag()) {
       problems->Add(absl::OutOfRangeError(
-          absl::StrCat("'", arguments[i], "' is not a valid flag; kvd takes flags only")));
+          absl::StrCat("'", reader.word(), "' is not a valid flag; kvd takes flags only")));
       continue;
     }
-    argument.remove_prefix(argument.substr(0, 2) == "--" ? 2 : 1);
-    const size_t equals = argument.find('=');
-    const bool has_value = equals != std::string_view::npos;
-    std::string_view name = argument.substr(0, equals);
-    if (name == "h") name = "help";
+    const std::string name = reader.name() == "h" ? "help" : reader.name();
     const Flag* flag = FindFlag(name);
-    const bool value_follows = i + 1 < arguments.size();
     if (flag == nullptr) {
       problems->Add(UnknownFlag(name));
-      // What follows is its value, most likely.
-      if (!has_value && value_follows && !arguments[i + 1].starts_with('-')) ++i;
+      reader.SkipLikelyValue();
       continue;
     }
-    std::string_view value = "true";
-    if (has_value) {
-      value = argument.substr(equals + 1);
-    } else if (!IsBool(*flag) && !value_follows) {
-      problems->Add(
-          absl::InvalidArgumentError(absl::StrCat("flag needs an argument: --", ToAbsl(name))));
+    const auto value = IsBool(*flag) ? reader.SwitchValue() : reader.TakeValue();
+    if (!value) {
+      problems->Add(absl::InvalidArgumentError(absl::StrCat("flag needs an argument: --", name)));
       continue;
-    } else if (!IsBool(*flag)) {
-      value = arguments[++i];
     }
-    Take(*flag, value, absl::StrCat("--", ToAbsl(flag->name)), flags, given, problems);
+    Take(*flag, *value, absl::StrCat("--", ToAbsl(flag->name)), flags, given, problems);
     problems->Add(NoteSpelling(*flag, name, &spellings));
   }
 }

@@ -6,13 +6,13 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "base/logger.h"
 #include "server/api/gateway.h"
 #include "server/api/http_endpoints.h"
 #include "server/api/http_port.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/monitor.h"
-#include "server/log/logger.h"
-#include "server/node/beside.h"
+#include "server/seams/beside.h"
 
 namespace keelson::server {
 

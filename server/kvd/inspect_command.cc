@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
+#include "base/flag_reader.h"
 #include "base/json.h"
-#include "server/log/logger.h"
+#include "base/logger.h"
 #include "server/node/inspect.h"
 #include "storage/fs/posix_fs.h"
 
@@ -113,18 +113,16 @@ int RunInspectCommand(const std::vector<std::string>& arguments) {
   std::string dir;
   std::string format = "table";
   bool good = true;
-  for (size_t i = 0; i < arguments.size(); ++i) {
-    absl::string_view word = arguments[i];
+  for (FlagReader reader(arguments); reader.Next();) {
+    const std::string& word = reader.word();
     if (word == "--help" || word == "-h") {
       std::fputs(kUsage, stdout);
       return 0;
     }
-    if (word == "-o" && i + 1 < arguments.size()) {
-      format = arguments[++i];
-    } else if (absl::ConsumePrefix(&word, "-o=")) {
-      format = std::string(word);
+    if (reader.is_flag() && !reader.is_long() && reader.name() == "o") {
+      format = reader.TakeValue().value_or("");
     } else if (dir.empty() && !word.empty() && word[0] != '-') {
-      dir = std::string(word);
+      dir = word;
     } else {
       good = false;
     }

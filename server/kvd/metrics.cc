@@ -2,22 +2,22 @@
 
 #include <array>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/logger.h"
+#include "base/metrics_text.h"
 #include "base/view.h"
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/call_times.h"
 #include "server/api/db_size.h"
 #include "server/api/http_endpoints.h"
 #include "server/api/methods.h"
+#include "server/call/call_times.h"
 #include "server/kvd/certificates.h"
 #include "server/kvd/observed.h"
 #include "server/kvd/process_stats.h"
 #include "server/kvd/users.h"
-#include "server/log/logger.h"
 #include "server/node/node.h"
 #include "server/peer/asio_peer_network.h"
 
@@ -43,62 +43,18 @@ constexpr std::array<TimedMethod, 5> kTimedMethods = {{
     {"/etcdserverpb.Maintenance/Snapshot", "etcd_disk_backend_snapshot_duration_seconds"},
 }};
 
-class Page {
- public:
-  template <typename Number>
-  void Gauge(std::string_view name, Number value, std::string_view labels = "") {
-    Head("gauge", name);
-    Line(name, value, labels);
+template <int64_t kFirst>
+void AddHistogram(MetricsPage* page, std::string_view name, const DurationBuckets<kFirst>& times,
+                  std::string_view labels = "") {
+  MetricsPage::Distribution values{.count = times.count(),
+                                   .sum = std::chrono::duration<double>(times.sum()).count()};
+  for (size_t i = 0; i < times.kBounds; ++i) {
+    values.buckets.push_back({.upper_bound = times.BoundSeconds(i), .count = times.buckets()[i]});
   }
-  template <typename Number>
-  void Counter(std::string_view name, Number value, std::string_view labels = "") {
-    Head("counter", name);
-    Line(name, value, labels);
-  }
-  template <int64_t kFirst>
-  void Histogram(std::string_view name, const DurationBuckets<kFirst>& times,
-                 std::string_view labels = "") {
-    Head("histogram", name);
-    const std::string bucket = absl::StrCat(ToAbsl(name), "_bucket");
-    const std::string others = labels.empty() ? "" : absl::StrCat(ToAbsl(labels), ",");
-    uint64_t up_to = 0;
-    for (size_t i = 0; i < times.kBounds; ++i) {
-      up_to += times.buckets()[i];
-      Line(bucket, up_to, absl::StrCat(others, "le=\"", times.BoundSeconds(i), "\""));
-    }
-    Line(bucket, times.count(), absl::StrCat(others, "le=\"+Inf\""));
-    Line(absl::StrCat(ToAbsl(name), "_sum"), std::chrono::duration<double>(times.sum()).count(),
-         labels);
-    Line(absl::StrCat(ToAbsl(name), "_count"), times.count(), labels);
-  }
-  std::string Take() { return std::move(text_); }
-
- private:
-  void Head(std::string_view type, std::string_view name) {
-    if (name == last_) return;
-    absl::StrAppend(&text_, "# TYPE ", ToAbsl(name), " ", ToAbsl(type), "\n");
-    last_ = std::string(name);
-  }
-  template <typename Number>
-  void Line(std::string_view name, Number value, std::string_view labels) {
-    absl::StrAppend(&text_, ToAbsl(name));
-    if (!labels.empty()) absl::StrAppend(&text_, "{", ToAbsl(labels), "}");
-    if constexpr (std::is_floating_point_v<Number>) {
-      absl::StrAppendFormat(&text_, " %.15g\n", value);
-    } else {
-      absl::StrAppend(&text_, " ", value, "\n");
-    }
-  }
-
-  std::string text_;
-  std::string last_;
-};
-
-std::string Label(std::string_view name, std::string_view value) {
-  return absl::StrCat(ToAbsl(name), "=\"", ToAbsl(value), "\"");
+  page->Histogram(name, values, labels);
 }
 
-void ServerMetrics(const Node& node, Page* page) {
+void ServerMetrics(const Node& node, MetricsPage* page) {
   const NodeStatus status = node.status();
   const NodeCounters counters = node.counters();
   page->Gauge("etcd_server_has_leader", status.leader.IsNone() ? 0 : 1);
@@ -107,7 +63,7 @@ void ServerMetrics(const Node& node, Page* page) {
   page->Counter("etcd_server_leader_changes_seen_total", status.leader_changes);
   page->Gauge("etcd_server_proposals_committed_total", status.commit.value());
   page->Gauge("etcd_server_proposals_applied_total", status.applied.value());
-  page->Histogram("etcd_server_apply_duration_seconds", node.times().apply);
+  AddHistogram(page, "etcd_server_apply_duration_seconds", node.times().apply);
   page->Gauge("etcd_server_proposals_pending", status.proposals_pending);
   page->Counter("etcd_server_proposals_failed_total", status.proposals_failed);
   page->Counter("etcd_server_slow_apply_total", counters.slow_applies);
@@ -115,24 +71,25 @@ void ServerMetrics(const Node& node, Page* page) {
   page->Counter("etcd_server_read_indexes_failed_total", counters.failed_reads);
   page->Counter("etcd_debugging_server_lease_expired_total", counters.leases_expired);
   page->Gauge("etcd_server_quota_backend_bytes", node.options().quota_bytes);
-  page->Gauge("etcd_server_version", 1, Label("server_version", node.options().api_version));
+  page->Gauge("etcd_server_version", 1, MetricLabel("server_version", node.options().api_version));
   if (node.facts().version() > 0) {
     const std::string_view version = ClusterApiVersion(node.facts().version());
     page->Gauge("etcd_cluster_version", 1,
-                Label("cluster_version", version.substr(0, version.rfind('.'))));
+                MetricLabel("cluster_version", version.substr(0, version.rfind('.'))));
   }
   page->Gauge("keelson_cluster_entry_version", node.facts().version());
-  page->Gauge("etcd_server_id", 1, Label("server_id", Hex(status.member.value())));
+  page->Gauge("etcd_server_id", 1, MetricLabel("server_id", Hex(status.member.value())));
   for (const auto& [member, kind] : node.facts().AlarmsForClients()) {
     const std::string& name =
         etcdserverpb::AlarmType_Name(static_cast<etcdserverpb::AlarmType>(kind));
-    page->Gauge("etcd_debugging_server_alarms", 1,
-                absl::StrCat(Label("alarm_type", name), ",", Label("server_id", Hex(member))));
+    page->Gauge(
+        "etcd_debugging_server_alarms", 1,
+        absl::StrCat(MetricLabel("alarm_type", name), ",", MetricLabel("server_id", Hex(member))));
   }
 }
 
 // etcd's feature gates: 1 for what this server always does, whatever --feature-gates says.
-void FeatureMetrics(Page* page) {
+void FeatureMetrics(MetricsPage* page) {
   struct Feature {
     std::string_view name;
     std::string_view stage;
@@ -150,17 +107,18 @@ void FeatureMetrics(Page* page) {
       {"TxnModeWriteWithSharedBuffer", "BETA", 0},
   };
   for (const Feature& feature : kFeatures) {
-    page->Gauge("etcd_server_feature_enabled", feature.enabled,
-                absl::StrCat(Label("name", feature.name), ",", Label("stage", feature.stage)));
+    page->Gauge(
+        "etcd_server_feature_enabled", feature.enabled,
+        absl::StrCat(MetricLabel("name", feature.name), ",", MetricLabel("stage", feature.stage)));
   }
 }
 
-void HealthMetrics(const HealthCounts& counts, Page* page) {
+void HealthMetrics(const HealthCounts& counts, MetricsPage* page) {
   page->Counter("etcd_server_health_success", counts.successes);
   page->Counter("etcd_server_health_failures", counts.failures);
   const auto labels = [](const HealthCounts::Check& check) {
-    return absl::StrCat(Label("name", check.name), ",",
-                        Label("type", check.ready ? "readyz" : "livez"));
+    return absl::StrCat(MetricLabel("name", check.name), ",",
+                        MetricLabel("type", check.ready ? "readyz" : "livez"));
   };
   for (const auto& check : counts.checks) {
     page->Gauge("etcd_server_healthcheck", check.ok ? 1 : 0, labels(check));
@@ -172,7 +130,7 @@ void HealthMetrics(const HealthCounts& counts, Page* page) {
   }
 }
 
-void ConnectionMetrics(const FrontEndStats& stats, Page* page) {
+void ConnectionMetrics(const FrontEndStats& stats, MetricsPage* page) {
   page->Gauge("keelson_client_connections_open", stats.connections_open);
   page->Counter("keelson_client_connections_accepted_total", stats.connections_accepted);
   page->Counter("keelson_client_connections_refused_total", stats.connections_refused);
@@ -185,10 +143,10 @@ uint64_t HandledWell(const Methods& methods, std::string_view path) {
   return method == nullptr ? 0 : method->counts->handled[0];
 }
 
-void ClientMetrics(const MetricsSources& sources, Page* page) {
+void ClientMetrics(const MetricsSources& sources, MetricsPage* page) {
   const std::string_view name = "etcd_server_client_requests_total";
   for (const Observed::Client& client : sources.observed.clients()) {
-    const std::string version = Label("client_api_version", client.version);
+    const std::string version = MetricLabel("client_api_version", client.version);
     page->Counter(name, client.streams, absl::StrCat(version, ",type=\"stream\""));
     page->Counter(name, client.unary, absl::StrCat(version, ",type=\"unary\""));
   }
@@ -202,7 +160,7 @@ void ClientMetrics(const MetricsSources& sources, Page* page) {
   for (size_t code = 1; code < kCodes.size(); ++code) {
     if (promote->counts->handled[code] == 0) continue;
     page->Counter("etcd_server_learner_promote_failures", promote->counts->handled[code],
-                  Label("Reason", kCodes[code]));
+                  MetricLabel("Reason", kCodes[code]));
   }
   page->Counter("etcd_debugging_lease_granted_total",
                 HandledWell(sources.methods, "/etcdserverpb.Lease/LeaseGrant"));
@@ -214,14 +172,14 @@ void ClientMetrics(const MetricsSources& sources, Page* page) {
   page->Counter("etcd_debugging_mvcc_total_put_size_in_bytes", sources.observed.put_bytes());
 }
 
-void DiskMetrics(const Node& node, Page* page) {
-  page->Histogram("etcd_disk_wal_fsync_duration_seconds", node.times().log_sync);
-  page->Histogram("etcd_disk_backend_commit_duration_seconds", node.times().store_commit);
+void DiskMetrics(const Node& node, MetricsPage* page) {
+  AddHistogram(page, "etcd_disk_wal_fsync_duration_seconds", node.times().log_sync);
+  AddHistogram(page, "etcd_disk_backend_commit_duration_seconds", node.times().store_commit);
   page->Counter("etcd_disk_wal_write_bytes_total", node.counters().log_bytes);
   page->Gauge("etcd_disk_defrag_inflight", 0);
 }
 
-void StoreMetrics(Node& node, Page* page) {
+void StoreMetrics(Node& node, MetricsPage* page) {
   storage::MvccStore& store = node.store();
   page->Gauge("etcd_mvcc_db_total_size_in_bytes", ShownDbSize(store));
   page->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", ShownDbSize(store));
@@ -237,7 +195,7 @@ void StoreMetrics(Node& node, Page* page) {
   page->Gauge("etcd_debugging_mvcc_pending_events_total", watches.pending_events);
 }
 
-void NetworkMetrics(const MetricsSources& sources, Page* page) {
+void NetworkMetrics(const MetricsSources& sources, MetricsPage* page) {
   page->Counter("etcd_network_client_grpc_sent_bytes_total", sources.front_end.message_bytes_sent);
   page->Counter("etcd_network_client_grpc_received_bytes_total",
                 sources.front_end.message_bytes_received);
@@ -250,32 +208,35 @@ void NetworkMetrics(const MetricsSources& sources, Page* page) {
   page->Counter("etcd_server_heartbeat_send_failures_total", heartbeats_lost);
   const std::string self = Hex(sources.node.status().member.value());
   for (const auto& [id, stats] : peers) {
-    page->Gauge("etcd_network_active_peers", stats.connected ? 1 : 0,
-                absl::StrCat(Label("Local", self), ",", Label("Remote", Hex(id.value()))));
+    page->Gauge(
+        "etcd_network_active_peers", stats.connected ? 1 : 0,
+        absl::StrCat(MetricLabel("Local", self), ",", MetricLabel("Remote", Hex(id.value()))));
   }
   for (const auto& [id, stats] : peers) {
-    page->Counter("etcd_network_disconnected_peers_total", stats.disconnects,
-                  absl::StrCat(Label("Local", self), ",", Label("Remote", Hex(id.value()))));
+    page->Counter(
+        "etcd_network_disconnected_peers_total", stats.disconnects,
+        absl::StrCat(MetricLabel("Local", self), ",", MetricLabel("Remote", Hex(id.value()))));
   }
   for (const auto& [id, stats] : peers) {
-    page->Gauge("etcd_network_known_peers", 1,
-                absl::StrCat(Label("Local", self), ",", Label("Remote", Hex(id.value()))));
+    page->Gauge(
+        "etcd_network_known_peers", 1,
+        absl::StrCat(MetricLabel("Local", self), ",", MetricLabel("Remote", Hex(id.value()))));
   }
   for (const auto& [id, stats] : peers) {
     page->Counter("etcd_network_peer_sent_bytes_total", stats.bytes_sent,
-                  Label("To", Hex(id.value())));
+                  MetricLabel("To", Hex(id.value())));
   }
   for (const auto& [id, stats] : peers) {
     page->Counter("etcd_network_peer_received_bytes_total", stats.bytes_received,
-                  Label("From", Hex(id.value())));
+                  MetricLabel("From", Hex(id.value())));
   }
   for (const auto& [id, stats] : peers) {
     page->Counter("etcd_network_peer_sent_failures_total", stats.frames_dropped,
-                  Label("To", Hex(id.value())));
+                  MetricLabel("To", Hex(id.value())));
   }
   for (const auto& [id, stats] : peers) {
-    page->Histogram("etcd_network_peer_round_trip_time_seconds", stats.round_trips,
-                    Label("To", Hex(id.value())));
+    AddHistogram(page, "etcd_network_peer_round_trip_time_seconds", stats.round_trips,
+                 MetricLabel("To", Hex(id.value())));
   }
 }
 
@@ -296,23 +257,23 @@ std::string_view TypeOf(Method::Kind kind) {
 // "/etcdserverpb.KV/Put" as labels.
 std::string MethodLabels(const Method& method) {
   const size_t slash = method.path.rfind('/');
-  return absl::StrCat(Label("grpc_method", method.path.substr(slash + 1)), ",",
-                      Label("grpc_service", method.path.substr(1, slash - 1)), ",",
-                      Label("grpc_type", TypeOf(method.kind)));
+  return absl::StrCat(MetricLabel("grpc_method", method.path.substr(slash + 1)), ",",
+                      MetricLabel("grpc_service", method.path.substr(1, slash - 1)), ",",
+                      MetricLabel("grpc_type", TypeOf(method.kind)));
 }
 
-void CallMetrics(const Methods& methods, const CallTimes& times, Page* page) {
+void CallMetrics(const Methods& methods, const CallTimes& times, MetricsPage* page) {
   for (const TimedMethod& timed : kTimedMethods) {
     const Method* method = methods.Find(timed.path);
     const DurationHistogram* took = method == nullptr ? nullptr : times.Find(*method);
-    page->Histogram(timed.figure, took == nullptr ? DurationHistogram() : *took);
+    AddHistogram(page, timed.figure, took == nullptr ? DurationHistogram() : *took);
   }
   const std::vector<const Method*> all = methods.All();
   for (const Method* method : all) {
     if (!times.wants_all()) break;
     const DurationHistogram* took = times.Find(*method);
     if (took != nullptr) {
-      page->Histogram("grpc_server_handling_seconds", *took, MethodLabels(*method));
+      AddHistogram(page, "grpc_server_handling_seconds", *took, MethodLabels(*method));
     }
   }
   for (const Method* method : all) {
@@ -320,8 +281,9 @@ void CallMetrics(const Methods& methods, const CallTimes& times, Page* page) {
   }
   for (const Method* method : all) {
     for (size_t code = 0; code < kCodes.size(); ++code) {
-      page->Counter("grpc_server_handled_total", method->counts->handled[code],
-                    absl::StrCat(Label("grpc_code", kCodes[code]), ",", MethodLabels(*method)));
+      page->Counter(
+          "grpc_server_handled_total", method->counts->handled[code],
+          absl::StrCat(MetricLabel("grpc_code", kCodes[code]), ",", MethodLabels(*method)));
     }
   }
   for (const Method* method : all) {
@@ -335,7 +297,7 @@ void CallMetrics(const Methods& methods, const CallTimes& times, Page* page) {
 }
 
 // Of those that somebody has to renew.
-void CertificateMetrics(const Certificates& certificates, Page* page) {
+void CertificateMetrics(const Certificates& certificates, MetricsPage* page) {
   const std::pair<const char*, std::optional<CertificateTime>> ports[] = {
       {"port=\"client\"", certificates.ClientTime()}, {"port=\"peer\"", certificates.PeerTime()}};
   for (const auto& [port, time] : ports) {
@@ -346,11 +308,11 @@ void CertificateMetrics(const Certificates& certificates, Page* page) {
   }
 }
 
-void AuditMetrics(const AuditLog* audit, Page* page) {
+void AuditMetrics(const AuditLog* audit, MetricsPage* page) {
   if (audit != nullptr) page->Counter("keelson_audit_lines_dropped_total", audit->dropped());
 }
 
-void ProcessMetrics(Page* page) {
+void ProcessMetrics(MetricsPage* page) {
   const ProcessStats stats = ReadProcessStats();
   page->Counter("process_cpu_seconds_total", stats.cpu_seconds);
   page->Gauge("process_resident_memory_bytes", stats.resident_bytes);
@@ -374,7 +336,7 @@ void WantFiguresOfMetrics(const Methods& methods, CallTimes* times) {
 }
 
 std::string MetricsText(const MetricsSources& sources) {
-  Page page;
+  MetricsPage page;
   ServerMetrics(sources.node, &page);
   FeatureMetrics(&page);
   HealthMetrics(sources.health, &page);

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/api/call.h"
 #include "server/api/http_endpoints.h"
+#include "server/call/call.h"
 #include "server/loop/threaded_loop.h"
 #include "server/rpc/front_end.h"
 #include "server/rpc/tls_port.h"

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "server/api/http.h"
-#include "server/node/seams.h"
+#include "server/call/http.h"
+#include "server/seams/seams.h"
 #include "server/tls/tls_context.h"
 
 namespace keelson::server {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::server {

@@ -6,9 +6,9 @@
 #include <functional>
 #include <string_view>
 
+#include "base/logger.h"
 #include "server/api/methods.h"
-#include "server/log/logger.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

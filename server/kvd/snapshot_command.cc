@@ -14,11 +14,12 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/flag_reader.h"
+#include "base/logger.h"
 #include "server/etcd/etcd_backup.h"
 #include "server/kvd/flag_checks.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/initial_cluster.h"
-#include "server/log/logger.h"
 #include "server/loop/system_random.h"
 #include "server/node/convert.h"
 #include "server/node/restore.h"
@@ -81,23 +82,15 @@ bool Has(const Names& names, std::string_view name) {
 // In Go's syntax: one or two dashes, --flag=value or --flag value.
 absl::StatusOr<Flags> Split(const std::vector<std::string>& arguments, size_t files) {
   Flags flags;
-  for (size_t i = 0; i < arguments.size(); ++i) {
-    std::string name = arguments[i];
-    if (name.size() < 2 || name[0] != '-') {
-      flags.files.push_back(std::move(name));
+  for (FlagReader reader(arguments); reader.Next();) {
+    if (!reader.is_flag()) {
+      flags.files.push_back(reader.word());
       continue;
     }
-    name.erase(0, name[1] == '-' ? 2 : 1);
-    const size_t equals = name.find('=');
-    if (equals != std::string::npos) {
-      flags.values[name.substr(0, equals)] = name.substr(equals + 1);
-    } else if (Has(kSwitches, name)) {
-      flags.values[name] = "true";
-    } else if (i + 1 == arguments.size()) {
-      return absl::InvalidArgumentError(absl::StrCat("--", name, " needs a value"));
-    } else {
-      flags.values[name] = arguments[++i];
-    }
+    const std::string name = reader.name();
+    const auto value = Has(kSwitches, name) ? reader.SwitchValue() : reader.TakeValue();
+    if (!value) return absl::InvalidArgumentError(absl::StrCat("--", name, " needs a value"));
+    flags.values[name] = *value;
   }
   if (flags.files.size() == files) return flags;
   return absl::InvalidArgumentError(files == 1 ? "one FILE is expected"

@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "base/logger.h"
 #include "server/kvd/flags.h"
-#include "server/log/logger.h"
 #include "storage/fs/fs.h"
 
 namespace keelson::server {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

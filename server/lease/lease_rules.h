@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "absl/status/status.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -13,7 +13,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

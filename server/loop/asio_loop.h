@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "server/loop/busy_poll.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

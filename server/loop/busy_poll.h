@@ -6,7 +6,7 @@
 // only.
 #pragma once
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -1,7 +1,7 @@
 // The random source of a real process.
 #pragma once
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

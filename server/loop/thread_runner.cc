@@ -1,69 +1,42 @@
 #include "server/loop/thread_runner.h"
 
-#include <pthread.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <deque>
-#include <mutex>
+#include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "base/check.h"
+#include "base/worker_pool.h"
 
 namespace keelson::server {
 namespace {
 
 int64_t MonotonicNanos() { return std::chrono::steady_clock::now().time_since_epoch().count(); }
 
-// Best effort: without the right to do so the lane just runs like the others.
-void LowerPriorityOfThisThread() {
-  constexpr int kNice = 10;
-  constexpr int kIoprioWhoProcess = 1;
-  constexpr int kIoprioBestEffortLowest = (2 << 13) | 7;  // class best effort, level 7
-  const auto thread = static_cast<id_t>(syscall(SYS_gettid));
-  (void)setpriority(PRIO_PROCESS, thread, kNice);
-  (void)syscall(SYS_ioprio_set, kIoprioWhoProcess, thread, kIoprioBestEffortLowest);
-}
-
 }  // namespace
 
 class ThreadRunner::LaneThread {
  public:
   LaneThread(Loop& loop, std::string name, bool low_priority)
-      : loop_(loop), name_(std::move(name)), low_priority_(low_priority) {}
+      : loop_(loop),
+        options_{.min_threads = 1, .name = std::move(name), .low_priority = low_priority} {}
 
   void Start() {
-    KEELSON_CHECK(!thread_.joinable(), "a lane starts once");
-    stopping_ = false;
-    thread_ = std::thread([this] { Main(); });
+    KEELSON_CHECK(!thread_, "a lane starts once");
+    thread_.emplace(options_);
   }
 
   void Stop() {
-    if (!thread_.joinable()) return;
-    {
-      std::lock_guard lock(mutex_);
-      stopping_ = true;
-    }
-    ready_.notify_one();
-    thread_.join();
+    if (thread_) thread_->Finish();
+    thread_.reset();
   }
 
   void Enqueue(std::function<void()> work, std::function<void()> done) {
-    KEELSON_CHECK(thread_.joinable(), "jobs only between Start and Stop");
-    bool wake = false;
-    {
-      std::lock_guard lock(mutex_);
-      jobs_.push_back({std::move(work), std::move(done), MonotonicNanos()});
-      wake = std::exchange(waiting_, false);
-    }
-    // Outside the lock, so that the woken thread does not run into it.
-    if (wake) ready_.notify_one();
+    KEELSON_CHECK(thread_.has_value(), "jobs only between Start and Stop");
+    thread_->Add([this, job = Job{std::move(work), std::move(done), MonotonicNanos()}]() mutable {
+      Execute(std::move(job));
+    });
   }
 
   LaneStats Stats() const {
@@ -77,26 +50,6 @@ class ThreadRunner::LaneThread {
     std::function<void()> done;
     int64_t queued_at = 0;
   };
-
-  void Main() {
-    pthread_setname_np(pthread_self(), name_.c_str());
-    if (low_priority_) LowerPriorityOfThisThread();
-    while (true) {
-      Job job;
-      {
-        std::unique_lock lock(mutex_);
-        while (jobs_.empty()) {
-          if (stopping_) return;
-          waiting_ = true;
-          ready_.wait(lock);
-          waiting_ = false;
-        }
-        job = std::move(jobs_.front());
-        jobs_.pop_front();
-      }
-      Execute(std::move(job));
-    }
-  }
 
   void Execute(Job job) {
     const int64_t started = MonotonicNanos();
@@ -113,15 +66,8 @@ class ThreadRunner::LaneThread {
   }
 
   Loop& loop_;
-  const std::string name_;
-  const bool low_priority_;
-  std::thread thread_;
-
-  std::mutex mutex_;
-  std::condition_variable ready_;
-  std::deque<Job> jobs_;  // guarded by mutex_, as are the two below
-  bool waiting_ = false;  // the thread sleeps and nobody has woken it yet
-  bool stopping_ = false;
+  const WorkerPoolOptions options_;
+  std::optional<WorkerPool> thread_;
 
   // Written by the lane's thread only.
   std::atomic<uint64_t> jobs_done_ = 0;

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

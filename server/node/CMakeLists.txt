@@ -4,4 +4,4 @@ keelson_library(keelson_node
        node.cc node_check.cc node_force.cc node_open.cc node_peers.cc node_snapshot.cc node_space.cc node_tie.cc node_turn.cc own_entries.cc proposals.cc reads.cc slow_log.cc
        snapshot_receiver.cc snapshot_sender.cc state_check.cc state_piece.cc store_keeper.cc store_switch.cc restore.cc
   DEPS keelson_etcd_backup keelson_raft keelson_wal keelson_mvcc keelson_snapshot keelson_access keelson_apply keelson_lease
-       keelson_watch keelson_log keelson_proto absl::btree absl::flat_hash_map absl::statusor)
+       keelson_watch keelson_logger keelson_proto absl::btree absl::flat_hash_map absl::statusor)

@@ -14,7 +14,7 @@
 #include <optional>
 
 #include "server/node/node_options.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

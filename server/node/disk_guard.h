@@ -14,9 +14,9 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "server/log/logger.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "base/logger.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "storage/fs/fs.h"
 
 namespace keelson::server {

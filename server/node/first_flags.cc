@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "server/log/logger.h"
+#include "base/logger.h"
 
 namespace keelson::server {
 namespace {

@@ -21,7 +21,7 @@
 
 #include "raft/ready.h"
 #include "raft/types.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

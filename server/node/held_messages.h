@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "raft/message.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -12,7 +12,7 @@
 #include "raft/config.h"
 #include "raft/types.h"
 #include "server/node/node_options.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 #include "storage/fs/fs.h"
 
 namespace keelson::server {

@@ -19,8 +19,8 @@
 #include "absl/status/status.h"
 #include "raft/message.h"
 #include "raft/ready.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "storage/wal/wal.h"
 
 namespace keelson::server {

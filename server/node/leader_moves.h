@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "raft/core.h"
 #include "raft/types.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

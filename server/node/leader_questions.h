@@ -10,7 +10,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

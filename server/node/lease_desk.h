@@ -13,8 +13,8 @@
 #include "server/apply/applier.h"
 #include "server/lease/lease_table.h"
 #include "server/node/leader_questions.h"
-#include "server/node/peer_network.h"
-#include "server/node/seams.h"
+#include "server/seams/peer_network.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "server/log/logger.h"
+#include "base/logger.h"
 #include "server/node/mutants.h"
 
 namespace keelson::server {

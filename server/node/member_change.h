@@ -11,36 +11,9 @@
 #include "raft/config.h"
 #include "raft/config_change.h"
 #include "raft/types.h"
+#include "server/seams/peer_values.h"
 
 namespace keelson::server {
-
-struct MemberChange {
-  enum class Kind : uint8_t {
-    kAddVoter = 0,
-    kAddLearner = 1,
-    kPromote = 2,
-    kRemove = 3,
-    kUpdate = 4  // its peer URLs are replaced
-  };
-  Kind kind = Kind::kAddVoter;
-  raft::NodeId member;                 // all but additions, whose id the leader draws
-  std::vector<std::string> peer_urls;  // additions, kUpdate
-};
-
-// The values go over the wire between members.
-enum class MemberOutcome : uint8_t {
-  kBegun = 0,      // it is in the log
-  kNotLeader = 1,  // ask the leader
-  kNotNow = 2,     // the leader can't yet: ask again
-  kNotFound = 3,
-  kUrlsInUse = 4,
-  kTooManyLearners = 5,
-  kNotEnoughStarted = 6,  // those that have started would be no quorum of the new membership
-  kUnhealthy = 7,         // members are not connected to the leader
-  kNotLearner = 8,
-  kNotInSync = 9,
-  kTooManyMembers = 10,
-};
 
 // The error that a client is to see. REQUIRES: none of the first three.
 absl::Status ErrorOf(MemberOutcome outcome);

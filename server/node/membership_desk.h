@@ -20,8 +20,8 @@
 #include "raft/core.h"
 #include "server/node/leader_questions.h"
 #include "server/node/member_change.h"
-#include "server/node/peer_network.h"
-#include "server/node/seams.h"
+#include "server/seams/peer_network.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

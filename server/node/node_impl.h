@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "raft/core.h"
-#include "server/node/beside.h"
 #include "server/node/disk_guard.h"
 #include "server/node/freshness.h"
 #include "server/node/held_messages.h"
@@ -30,6 +29,7 @@
 #include "server/node/store_keeper.h"
 #include "server/node/store_switch.h"
 #include "server/node/write_limits.h"
+#include "server/seams/beside.h"
 #include "storage/wal/wal.h"
 
 namespace keelson::server {

@@ -14,8 +14,8 @@
 #include "server/apply/entry_version.h"
 #include "server/apply/request_table.h"
 #include "server/node/member_change.h"
-#include "server/node/seams.h"
 #include "server/node/slice_limits.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -10,14 +10,14 @@
 #include <set>
 #include <string>
 
+#include "base/logger.h"
 #include "raft/core.h"
 #include "server/apply/applier.h"
-#include "server/log/logger.h"
 #include "server/node/auto_compactor.h"
 #include "server/node/machine.h"
 #include "server/node/node_options.h"
-#include "server/node/seams.h"
 #include "server/node/write_kind.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -32,9 +32,9 @@
 #include "raft/types.h"
 #include "server/apply/applier.h"
 #include "server/node/leader_questions.h"
-#include "server/node/seams.h"
 #include "server/node/slow_log.h"
 #include "server/node/write_limits.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

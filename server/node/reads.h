@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "raft/types.h"
-#include "server/node/seams.h"
 #include "server/node/slow_log.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

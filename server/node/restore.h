@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/node/node_options.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 #include "storage/fs/fs.h"
 
 namespace keelson::server {

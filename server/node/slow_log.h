@@ -14,10 +14,10 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "base/logger.h"
 #include "raft/types.h"
-#include "server/log/logger.h"
 #include "server/log/rate_limit.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -14,12 +14,12 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/logger.h"
 #include "raft/message.h"
 #include "raft/types.h"
-#include "server/log/logger.h"
-#include "server/node/beside.h"
-#include "server/node/peer_network.h"
-#include "server/node/seams.h"
+#include "server/seams/beside.h"
+#include "server/seams/peer_network.h"
+#include "server/seams/seams.h"
 #include "storage/fs/fs.h"
 #include "storage/snapshot/receiver.h"
 

@@ -23,10 +23,10 @@
 
 #include "absl/status/status.h"
 #include "raft/config.h"
-#include "server/node/beside.h"
-#include "server/node/peer_network.h"
-#include "server/node/seams.h"
 #include "server/node/state_piece.h"
+#include "server/seams/beside.h"
+#include "server/seams/peer_network.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

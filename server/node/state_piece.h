@@ -8,19 +8,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "server/seams/peer_values.h"
 #include "storage/mvcc/read_view.h"
 
 namespace keelson::server {
-
-struct StatePiece {
-  enum class Kind : uint8_t { kPairs = 0, kChanges = 1 };
-  Kind kind = Kind::kPairs;
-  // kPairs: as of it. kChanges: the last one.
-  int64_t revision = 0;
-  int64_t first_revision = 0;           // kChanges
-  std::string begin = {};               // kPairs: keys from here
-  std::optional<std::string> end = {};  // kPairs: to before here; nullopt: all that follow
-};
 
 // What ends a piece early, changes after a whole revision; UINT64_MAX: nothing does.
 struct PieceLimit {

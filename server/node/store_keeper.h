@@ -16,8 +16,8 @@
 
 #include "absl/status/status.h"
 #include "raft/types.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "storage/mvcc/mvcc_store.h"
 
 namespace keelson::server {

@@ -15,15 +15,15 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/logger.h"
 #include "raft/core.h"
-#include "server/log/logger.h"
-#include "server/node/beside.h"
 #include "server/node/disk_guard.h"
 #include "server/node/journal.h"
 #include "server/node/machine.h"
-#include "server/node/seams.h"
 #include "server/node/slice_limits.h"
 #include "server/node/store_keeper.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "storage/fs/fs.h"
 #include "storage/mvcc/mvcc_store.h"
 #include "storage/snapshot/install.h"

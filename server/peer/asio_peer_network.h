@@ -10,7 +10,6 @@
 
 #include "absl/status/status.h"
 #include "server/loop/asio_loop.h"
-#include "server/node/peer_network.h"
 #include "server/peer/acceptor.h"
 #include "server/peer/handshake.h"
 #include "server/peer/incoming_connection.h"
@@ -20,6 +19,7 @@
 #include "server/peer/peer_links.h"
 #include "server/peer/peer_options.h"
 #include "server/peer/unix_acceptor.h"
+#include "server/seams/peer_network.h"
 
 namespace keelson::server {
 

@@ -1,6 +1,6 @@
 #include <variant>
 
-#include "server/node/peer_network.h"
+#include "server/seams/peer_network.h"
 
 namespace keelson::server {
 

@@ -20,7 +20,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/output_queue.h"
-#include "server/node/peer_network.h"
+#include "server/seams/peer_network.h"
 
 namespace keelson::server {
 

@@ -15,7 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "proto/keelson/peer.pb.h"
-#include "server/node/peer_network.h"
+#include "server/seams/peer_network.h"
 
 namespace keelson::server {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/node/peer_network.h"
-#include "server/node/seams.h"
 #include "server/peer/peer_url.h"
+#include "server/seams/peer_network.h"
+#include "server/seams/seams.h"
 #include "server/tls/tls_context.h"
 
 namespace keelson::server {

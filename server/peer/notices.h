@@ -8,8 +8,8 @@
 #include <tuple>
 #include <vector>
 
-#include "server/node/peer_network.h"
-#include "server/node/seams.h"
+#include "server/seams/peer_network.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

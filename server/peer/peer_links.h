@@ -8,9 +8,9 @@
 #include <optional>
 #include <vector>
 
-#include "server/node/duration_histogram.h"
 #include "server/peer/incoming_connection.h"
 #include "server/peer/outgoing_connection.h"
+#include "server/seams/duration_histogram.h"
 
 namespace keelson::server {
 

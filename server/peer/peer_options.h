@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -4,8 +4,8 @@
 #include <asio/generic/stream_protocol.hpp>
 #include <memory>
 
-#include "server/node/seams.h"
 #include "server/peer/peer_stream.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

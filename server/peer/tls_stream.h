@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "server/node/seams.h"
 #include "server/peer/peer_stream.h"
+#include "server/seams/seams.h"
 #include "server/tls/tls_session.h"
 
 namespace keelson::server {

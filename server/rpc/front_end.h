@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "server/api/call.h"
-#include "server/api/http.h"
+#include "server/call/call.h"
+#include "server/call/http.h"
 #include "server/rpc/options.h"
 
 namespace asio {

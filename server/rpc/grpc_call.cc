@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/view.h"
-#include "server/api/call_times.h"
+#include "server/call/call_times.h"
 #include "server/rpc/grpc_text.h"
 #include "server/rpc/http2_session.h"
 

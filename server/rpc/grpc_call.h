@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/http2_stream.h"
 #include "server/rpc/message_deframer.h"

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/view.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "server/rpc/http_text.h"
 
 namespace keelson::server {

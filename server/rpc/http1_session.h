@@ -16,7 +16,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/api/http.h"
+#include "server/call/http.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/http1_parser.h"
 #include "server/rpc/session.h"

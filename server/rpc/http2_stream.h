@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "server/rpc/http2_rules.h"
 #include "server/rpc/request_head.h"
 #include "server/rpc/stream_body.h"

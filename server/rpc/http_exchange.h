@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/api/http.h"
+#include "server/call/http.h"
 #include "server/rpc/http2_stream.h"
 #include "server/rpc/session_context.h"
 

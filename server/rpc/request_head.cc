@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/view.h"
-#include "server/api/grpc_timeout.h"
+#include "server/call/grpc_timeout.h"
 #include "server/rpc/grpc_text.h"
 
 namespace keelson::server {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "base/output_queue.h"
-#include "server/api/call.h"
-#include "server/api/http.h"
+#include "server/call/call.h"
+#include "server/call/http.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/http2_config.h"
 #include "server/rpc/http_date.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/view.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "server/tls/certificate.h"
 #include "server/tls/cluster_authority.h"
 #include "server/tls/tls_session.h"

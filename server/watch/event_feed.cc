@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "server/node/beside.h"
+#include "server/seams/beside.h"
 #include "server/watch/key_filter.h"
 
 namespace keelson::server {

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "server/node/beside.h"
-#include "server/node/seams.h"
+#include "server/seams/beside.h"
+#include "server/seams/seams.h"
 #include "server/watch/batch.h"
 #include "server/watch/event_ring.h"
 #include "server/watch/range_index.h"

@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "absl/container/btree_map.h"
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 #include "server/watch/watch_hub.h"
 #include "server/watch/watch_stream.h"
 

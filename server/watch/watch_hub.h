@@ -17,8 +17,8 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "server/api/call.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/seams.h"
 #include "server/watch/watch_response.h"
 #include "storage/mvcc/read_view.h"
 #include "storage/mvcc/types.h"

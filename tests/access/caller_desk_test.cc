@@ -5,7 +5,7 @@
 
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
-#include "server/api/call.h"
+#include "server/call/call.h"
 #include "tests/apply/state_machine.h"
 
 namespace keelson::server {

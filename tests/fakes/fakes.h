@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/api/call.h"
-#include "server/node/seams.h"
+#include "server/call/call.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

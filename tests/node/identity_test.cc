@@ -6,7 +6,7 @@
 
 #include <random>
 
-#include "server/log/logger.h"
+#include "base/logger.h"
 #include "server/node/first_flags.h"
 #include "storage/fs/faulty_fs.h"
 

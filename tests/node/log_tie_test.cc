@@ -330,9 +330,9 @@ TEST_F(ThreeMembersLogTieTest, AnotherMembersLogIsRefusedByName) {
   cluster_.member(0).Crash();
   cluster_.member(1).Crash();
   CopyDirectory(disk(1), kLog, disk(0), kLog);
-  EXPECT_THAT(RefusalOf(0), HasSubstr(absl::StrCat("holds the log of member ",
-                                                   server::Hex(cluster_.member(1).id().value()),
-                                                   " of cluster ")));
+  EXPECT_THAT(RefusalOf(0),
+              HasSubstr(absl::StrCat("holds the log of member ",
+                                     Hex(cluster_.member(1).id().value()), " of cluster ")));
 }
 
 }  // namespace

@@ -38,9 +38,8 @@ std::string PutEntry(const std::string& key, const std::string& value) {
 class SlowLogTest : public ::testing::Test {
  protected:
   std::vector<std::string> lines_;
-  server::Logger logger_{server::LogLevel::kInfo,
-                         [this](std::string_view line) { lines_.emplace_back(line); },
-                         [] { return std::string("now"); }};
+  Logger logger_{LogLevel::kInfo, [this](std::string_view line) { lines_.emplace_back(line); },
+                 [] { return std::string("now"); }};
   SlowLog log_{&logger_, milliseconds(100)};
 };
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/node/peer_network.h"
+#include "server/seams/peer_network.h"
 
 namespace keelson::server {
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/api/grpc_timeout.h"
+#include "server/call/grpc_timeout.h"
 
 namespace keelson::server {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "server/api/call.h"
-#include "server/api/http.h"
+#include "server/call/call.h"
+#include "server/call/http.h"
 #include "server/rpc/connection.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/transport.h"

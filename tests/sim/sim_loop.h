@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 #include "tests/sim/world.h"
 
 namespace keelson::sim {

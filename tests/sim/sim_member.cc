@@ -54,7 +54,7 @@ SimMember::SimMember(World& world, SimNetwork& network, server::NodeOptions opti
       events_(std::move(events)),
       disk_(std::make_shared<storage::FaultyFileSystem>([&world] { return world.dice().Next(); })),
       logger_(
-          server::LogLevel::kInfo,
+          LogLevel::kInfo,
           [this](std::string_view line) {
             PrintLog(name_, line);
             if (events_.on_log) events_.on_log(*this, line);

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "base/logger.h"
 #include "raft/state_view.h"
-#include "server/log/logger.h"
 #include "server/node/node.h"
 #include "storage/fs/faulty_fs.h"
 #include "tests/fakes/fakes.h"
@@ -113,7 +113,7 @@ class SimMember {
   Events events_;
   std::shared_ptr<storage::FaultyFileSystem> disk_;
   std::vector<storage::DiskCounters> lost_disks_;
-  server::Logger logger_;
+  Logger logger_;
   raft::NodeId id_;
   const int64_t clock_ppm_;  // of its machine
   std::unique_ptr<Process> process_;

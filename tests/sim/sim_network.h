@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/peer_network.h"
+#include "server/seams/peer_network.h"
 #include "tests/sim/sim_loop.h"
 #include "tests/sim/world.h"
 

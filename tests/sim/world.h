@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::sim {
 

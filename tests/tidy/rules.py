@@ -26,6 +26,15 @@ OURS = {
               "bench/"],
 }
 
+# Folder -> its subfolders in layers, lowest first. A file may include its own subfolder and those
+# of lower layers. Each subfolder needs a place; "." stands for the files of the folder itself.
+LAYERS = {
+    "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["apply", "peer"],
+               ["etcd", "lease", "watch"], ["node"], ["api"], ["audit"], ["kvd"]],
+    "kvctl": [["output"], ["cli"], ["locks", "members"], ["keys"], ["access", "transfer"],
+              ["apps"], ["."]],
+}
+
 TESTING = ["bench", "tests"]
 
 # Scripts that a program finds by looking into their folder.
@@ -64,15 +73,15 @@ SYSTEM = ["base", "storage/fs", "server/log", "server/loop", "server/peer", "ser
 # Standard headers that reach the outside world, or other threads.
 EFFECTS = {
     ("thread", "future", "condition_variable"):
-        ["server/log", "server/loop", "client/keelson", "kvctl", "client/examples",
+        ["base", "server/log", "server/loop", "client/keelson", "kvctl", "client/examples",
          "cluster", *TESTING],
     ("mutex", "shared_mutex", "atomic", "semaphore", "latch", "barrier"):
-        ["storage/fs", "storage/mvcc", "server/api", "server/log", "server/loop", "server/tls", "client",
-         "cluster", "kvctl", *TESTING],
+        ["base", "storage/fs", "storage/mvcc", "server/api", "server/log", "server/loop", "server/tls",
+         "client", "cluster", "kvctl", *TESTING],
     ("fstream", "iostream", "filesystem"):
-        ["storage/fs", "client/keelson/internal", "kvctl", "cluster", *TESTING],
+        ["base", "storage/fs", "client/keelson/internal", "kvctl", "cluster", *TESTING],
     ("random",): ["server/loop", "client/keelson/internal", "cluster", *TESTING],
-    ("ctime", "csignal"): ["server/log", "server/kvd", "cluster", *TESTING],
+    ("ctime", "csignal"): ["base", "server/log", "server/kvd", "cluster", *TESTING],
 }
 
 # The library's public headers: nothing that they include, at any depth, is one of these.
@@ -83,8 +92,11 @@ NOT_IN_PUBLIC = ["grpc", "google/protobuf/", "proto/"]
 DRAWERS = {"util", "utils", "common", "misc", "helpers", "lib", "shared"}
 
 # Where nothing may reach the outside world but through a seam.
-PURE = ["raft", "server/apply", "server/lease", "server/watch", "server/node", "storage/mvcc",
-        "storage/wal", "storage/snapshot"]
+PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", "server/node",
+        "storage/mvcc", "storage/wal", "storage/snapshot"]
+# The headers of base/ that reach files, processes or threads. No pure folder includes them.
+IMPURE_HEADERS = ["base/atomic_file.h", "base/files.h", "base/owned_fd.h", "base/spawn.h",
+                  "base/subprocess.h", "base/worker_pool.h"]
 
 CALL = r"(?<![\w.>])(?:std::|::)?"
 BANNED_IN_PURE = {

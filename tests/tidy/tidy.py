@@ -57,6 +57,37 @@ def check_matrix(tree):
                             f"{top}/ may not include {include.header}")
 
 
+def subfolder_of(name: str, folder: str) -> str:
+    """The subfolder of `folder` that holds the file `name`, or "." for a file of the folder itself."""
+    parts = Path(name).relative_to(folder).parts
+    return parts[0] if len(parts) > 1 else "."
+
+
+def check_layers(tree: Tree) -> None:
+    """Includes between the subfolders of a folder point downward: rules.LAYERS."""
+    for folder, layers in rules.LAYERS.items():
+        height = {subfolder: i for i, layer in enumerate(layers) for subfolder in layer}
+        for name, includes in tree.includes.items():
+            if not under(name, [folder]):
+                continue
+            own = subfolder_of(name, folder)
+            if own not in height:
+                tree.report(name, 1, "layer", f"{folder}/{own} is in no layer of tests/tidy/rules.py")
+                continue
+            for line, header in includes:
+                other = subfolder_of(header, folder) if under(header, [folder]) else own
+                if other != own and height.get(other, len(layers)) >= height[own]:
+                    tree.report(name, line, "layer", f"{header} is not below {folder}/{own}")
+
+
+def check_purity(tree: Tree) -> None:
+    """A pure folder does not reach the outside world through base/."""
+    for name, includes in tree.includes.items():
+        for line, header in includes:
+            if header in rules.IMPURE_HEADERS and under(name, rules.PURE):
+                tree.report(name, line, "include", f"a pure folder uses a seam instead of {header}")
+
+
 def check_libraries(tree):
     """Libraries, the operating system and standard headers with effects, each in its places."""
     effects = {header: places for headers, places in rules.EFFECTS.items() for header in headers}
@@ -197,8 +228,8 @@ def check_types(tree):
                 tree.report(name, number, "twice", f"{type_name} is also defined in {first}")
 
 
-CHECKS = [check_types, check_matrix, check_libraries, check_public_headers, check_cycles, check_calls,
-          check_lengths, check_dead_files, check_names]
+CHECKS = [check_types, check_matrix, check_layers, check_purity, check_libraries,
+          check_public_headers, check_cycles, check_calls, check_lengths, check_dead_files, check_names]
 
 
 def apply_waivers(tree, limit):

@@ -41,8 +41,17 @@ CAUGHT = {
         source("server/node", '#include "tests/harness/ports.h"\n'),
         source("kvctl", '#include "raft/types.h"\n'),
         source("kvctl", '#include "storage/fs/fs.h"\n'),
-        source("cluster", '#include "server/api/call.h"\n'),
-        source("cluster", '#include "kvctl/run.h"\n'),
+        source("cluster/agent", '#include "server/call/call.h"\n'),
+        source("cluster/agent", '#include "kvctl/run.h"\n'),
+        source("server/node", '#include "base/worker_pool.h"\n'),
+    ],
+    "layer": [
+        source("server/watch", '#include "server/node/node.h"\n'),
+        source("server/watch", '#include "server/lease/lease_table.h"\n'),
+        source("server/kvd", '#include "server/unlisted/x.h"\n'),
+        source("server/unlisted", "int a;\n"),
+        source("kvctl/output", '#include "kvctl/cli/command.h"\n'),
+        source("kvctl/apps", '#include "kvctl/run.h"\n'),
     ],
     "library": [
         source("raft", "#include <thread>\n"),
@@ -110,7 +119,7 @@ CAUGHT = {
         {"deploy/left_over.py": "print()\n"},
         {"deploy/left_over.sh": "true\n"},
     ],
-    "drawer": [source("server/util", "int a;\n"), source("raft", "int a;\n", "helpers")],
+    "drawer": [source("server/node/util", "int a;\n"), source("raft", "int a;\n", "helpers")],
     "folder": [source("extras", "int a;\n")],
     "waiver": [
         {"tests/tidy/waivers.txt": "raft/x.cc call it was needed once\n"},
@@ -128,6 +137,8 @@ PASSES = [
     source("raft", '#include "base/y.h"\nnamespace a {\nnamespace {\nstruct B {};\n}\nstruct C;\n'
            "struct D::B {};\nenum class E { kOne };\nstruct F {\n  struct B {};\n};\n}\nstruct E {};\n")
     | {"base/y.h": "namespace a {\nstruct B {};\nstruct C {};\nstruct D {\n  struct B;\n};\n}\n"},
+    source("server/node", '#include "server/seams/seams.h"\n#include "server/node/part/y.h"\n'),
+    source("kvctl", '#include "kvctl/apps/commands.h"\n#include "kvctl/run.h"\n'),
     source("raft", function(70)),
     source("raft", "const int kTable[] = {\n" + "    Entry(1),\n" * 80 + "};\n"),
     source("raft", "class A {\n" + "  int F(int a);\n" * 80 + "};\n"),

@@ -11,7 +11,9 @@
 #include <string_view>
 #include <variant>
 
-namespace keelson::server {
+#include "base/json.h"
+
+namespace keelson {
 
 enum class LogLevel : int { kDebug = 0, kInfo, kWarn, kError, kFatal };
 enum class LogFormat { kJson, kConsole };
@@ -34,7 +36,7 @@ struct LogField {
   LogField(std::string_view k, uint64_t v) : key(k), value(v) {}
 };
 
-// Loop thread only, unless the sink says otherwise.
+// Any thread that may call the sink.
 class Logger {
  public:
   // `sink` takes one whole line with its newline; `now` gives the time stamp text.
@@ -44,6 +46,10 @@ class Logger {
 
   void Log(LogLevel level, std::string_view caller, std::string_view message,
            std::initializer_list<LogField> fields = {}) const;
+
+  // The same with fields of any JSON type. A JSON line omits an empty `caller`.
+  void LogObject(LogLevel level, std::string_view caller, std::string_view message,
+                 const JsonObject& fields) const;
 
   void Debug(std::string_view caller, std::string_view message,
              std::initializer_list<LogField> fields = {}) const {
@@ -63,6 +69,10 @@ class Logger {
   }
 
  private:
+  // `fields` is the text of a JSON object.
+  void Write(LogLevel level, std::string_view caller, std::string_view message,
+             std::string_view fields) const;
+
   LogLevel threshold_;
   LogFormat format_;
   std::function<void(std::string_view)> sink_;
@@ -72,7 +82,7 @@ class Logger {
 // The time stamp of a line: now, in UTC, to the microsecond.
 std::string LogTimeNow();
 
-// The hexadecimal form in which members and clusters are shown.
+// The hexadecimal form in which ids are shown.
 std::string Hex(uint64_t id);
 
-}  // namespace keelson::server
+}  // namespace keelson

@@ -3,8 +3,8 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "server/api/call.h"
-#include "server/node/duration_histogram.h"
+#include "server/call/call.h"
+#include "server/seams/duration_histogram.h"
 
 namespace keelson::server {
 

@@ -1,8 +1,8 @@
-#include "server/log/logger.h"
+#include "base/logger.h"
 
 #include <gtest/gtest.h>
 
-namespace keelson::server {
+namespace keelson {
 namespace {
 
 std::string LineOf(LogFormat format) {
@@ -36,6 +36,27 @@ TEST(LoggerTest, ANameInAMessageForPeopleCannotWriteLinesOrCommandTheTerminal) {
   EXPECT_EQ(line, "now\tinfo\tserver/x\tno quorum: m\\n2\\u001b[2J \"a\\b\"\n");
 }
 
+std::string JsonLineOf(std::string_view message, const JsonObject& fields) {
+  std::string line;
+  const Logger logger(
+      LogLevel::kInfo, [&line](std::string_view text) { line += text; },
+      [] { return std::string("now"); });
+  logger.LogObject(LogLevel::kDebug, "", "not shown", fields);
+  logger.LogObject(LogLevel::kInfo, "", message, fields);
+  return line;
+}
+
+TEST(LoggerTest, ALineWithoutACallerHasNoSuchField) {
+  EXPECT_EQ(JsonLineOf("joined", JsonObject().Raw("ports", "[80]")),
+            R"({"level":"info","ts":"now","msg":"joined","ports":[80]})"
+            "\n");
+}
+
+TEST(LoggerTest, BytesThatAreNotUtf8AreReplaced) {
+  EXPECT_EQ(JsonLineOf("\xc3\xa4\xff!", {}),
+            "{\"level\":\"info\",\"ts\":\"now\",\"msg\":\"\xc3\xa4\xef\xbf\xbd!\"}\n");
+}
+
 TEST(LoggerTest, LevelsMayHaveTheNamesThatEtcdTakes) {
   LogLevel level = LogLevel::kInfo;
   for (const char* text : {"warn", "WARN", "warning"}) {
@@ -48,4 +69,4 @@ TEST(LoggerTest, LevelsMayHaveTheNamesThatEtcdTakes) {
 }
 
 }  // namespace
-}  // namespace keelson::server
+}  // namespace keelson

@@ -10,7 +10,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "server/node/seams.h"
+#include "server/seams/seams.h"
 
 namespace keelson::server {
 

@@ -12,8 +12,7 @@
 
 #include "raft/message.h"
 #include "raft/types.h"
-#include "server/node/member_change.h"
-#include "server/node/state_piece.h"
+#include "server/seams/peer_values.h"
 
 namespace keelson::server {
 

@@ -1,4 +1,4 @@
-#include "server/log/logger.h"
+#include "base/logger.h"
 
 #include <chrono>
 #include <cstdio>
@@ -7,9 +7,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/utf8.h"
 #include "base/view.h"
 
-namespace keelson::server {
+namespace keelson {
 namespace {
 
 constexpr std::string_view kLevelNames[] = {"debug", "info", "warn", "error", "fatal"};
@@ -29,9 +30,16 @@ void AppendVisible(char c, std::string* out) {
 
 void AppendQuoted(std::string_view text, std::string* out) {
   out->push_back('"');
-  for (const char c : text) {
-    if (c == '"' || c == '\\') out->push_back('\\');
-    AppendVisible(c, out);
+  while (!text.empty()) {
+    const size_t length = Utf8Length(text);
+    if (length == 1) {
+      if (text[0] == '"' || text[0] == '\\') out->push_back('\\');
+      AppendVisible(text[0], out);
+    } else {
+      // JSON is UTF-8, so other bytes become U+FFFD.
+      out->append(length > 0 ? text.substr(0, length) : "\xef\xbf\xbd");
+    }
+    text.remove_prefix(length > 0 ? length : 1);
   }
   out->push_back('"');
 }
@@ -49,15 +57,16 @@ void AppendValue(const LogField::Value& value, std::string* out) {
   }
 }
 
-// The fields of an object that `out` has begun, and its end.
-void AppendFields(std::initializer_list<LogField> fields, std::string* out) {
+std::string ObjectOf(std::initializer_list<LogField> fields) {
+  std::string object = "{";
   for (const LogField& field : fields) {
-    if (out->back() != '{') out->push_back(',');
-    AppendQuoted(field.key, out);
-    out->push_back(':');
-    AppendValue(field.value, out);
+    if (object.size() > 1) object.push_back(',');
+    AppendQuoted(field.key, &object);
+    object.push_back(':');
+    AppendValue(field.value, &object);
   }
-  out->push_back('}');
+  object.push_back('}');
+  return object;
 }
 
 }  // namespace
@@ -80,22 +89,32 @@ bool ParseLogLevel(std::string_view text, LogLevel* level) {
 
 void Logger::Log(LogLevel level, std::string_view caller, std::string_view message,
                  std::initializer_list<LogField> fields) const {
-  if (level < threshold_ || !sink_) return;
+  if (level >= threshold_ && sink_) Write(level, caller, message, ObjectOf(fields));
+}
+
+void Logger::LogObject(LogLevel level, std::string_view caller, std::string_view message,
+                       const JsonObject& fields) const {
+  if (level >= threshold_ && sink_) Write(level, caller, message, fields.Done());
+}
+
+void Logger::Write(LogLevel level, std::string_view caller, std::string_view message,
+                   std::string_view fields) const {
   const absl::string_view name = ToAbsl(kLevelNames[static_cast<int>(level)]);
+  const bool has_fields = fields != "{}";
   std::string line;
   if (format_ == LogFormat::kConsole) {
     line = absl::StrCat(now_(), "\t", name, "\t", ToAbsl(caller), "\t");
     for (const char c : message) AppendVisible(c, &line);
-    if (fields.size() > 0) {
-      line.append("\t{");
-      AppendFields(fields, &line);
-    }
+    if (has_fields) line.append("\t").append(fields);
   } else {
-    line = absl::StrCat("{\"level\":\"", name, "\",\"ts\":\"", now_(), "\",\"caller\":");
-    AppendQuoted(caller, &line);
+    line = absl::StrCat("{\"level\":\"", name, "\",\"ts\":\"", now_(), "\"");
+    if (!caller.empty()) {
+      line.append(",\"caller\":");
+      AppendQuoted(caller, &line);
+    }
     line.append(",\"msg\":");
     AppendQuoted(message, &line);
-    AppendFields(fields, &line);
+    line.append(has_fields ? "," : "").append(fields.substr(1));
   }
   line.push_back('\n');
   sink_(line);
@@ -116,4 +135,4 @@ std::string LogTimeNow() {
 
 std::string Hex(uint64_t id) { return absl::StrFormat("%x", id); }
 
-}  // namespace keelson::server
+}  // namespace keelson

@@ -4,7 +4,7 @@ if(KEELSON_WITH_GRPC)
   # The command line's frame, and the commands of the store.
   keelson_library(kvctl_store
     SRCS
-      cli/addresses.cc cli/discovery.cc cli/flags.cc cli/http_get.cc cli/http_socket.cc
+      cli/addresses.cc cli/discovery.cc cli/flags.cc cli/http_get.cc
       cli/password.cc cli/profile.cc cli/profile_edit.cc cli/progress.cc cli/report.cc
       cli/settings.cc cli/stop.cc cli/text_input.cc
       output/table.cc output/text.cc output/writer_fields.cc output/writer_json.cc
@@ -21,7 +21,8 @@ if(KEELSON_WITH_GRPC)
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc
       access/profile_commands.cc access/role_commands.cc access/user_commands.cc
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
-    DEPS keelson_client keelson_version OpenSSL::SSL resolv)
+    DEPS keelson_client keelson_command_line keelson_subprocess keelson_version keelson_worker_pool
+      OpenSSL::SSL PkgConfig::CURL resolv)
   add_subdirectory(apps)
   keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc help.cc run.cc
     DEPS kvctl_apps kvctl_store)

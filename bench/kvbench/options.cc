@@ -1,6 +1,7 @@
 #include "bench/kvbench/options.h"
 
 #include "absl/strings/str_format.h"
+#include "base/flag_reader.h"
 #include "bench/kvbench/options_table.h"
 #include "bench/kvbench/text.h"
 
@@ -68,25 +69,18 @@ absl::StatusOr<std::vector<std::pair<OpKind, uint32_t>>> ParseMix(std::string_vi
   return mix;
 }
 
-// Applies args[i] (and its value, if that is the next argument); leaves `i` at the last one used.
-absl::Status ParseFlag(const std::vector<std::string>& args, size_t& i, Options& options) {
-  std::string_view name = args[i];
-  if (name.substr(0, 2) != "--") {
+// Applies the reader's current word and its value.
+absl::Status ParseFlag(FlagReader& reader, Options& options) {
+  if (!reader.is_long()) {
     return absl::InvalidArgumentError(
-        Concat("unexpected argument '", name, "'; options begin with --"));
+        Concat("unexpected argument '", reader.word(), "'; options begin with --"));
   }
-  name.remove_prefix(2);
-  const size_t equals = name.find('=');
-  std::string_view value = equals == std::string_view::npos ? "" : name.substr(equals + 1);
-  name = name.substr(0, equals);
+  const std::string name = reader.name();
   for (const OptionSpec& spec : OptionTable()) {
     if (spec.name != name) continue;
-    if (!spec.value.empty() && equals == std::string_view::npos) {
-      if (i + 1 == args.size()) {
-        return absl::InvalidArgumentError(Concat("--", name, " needs ", spec.value));
-      }
-      value = args[++i];
-    }
+    const auto given = spec.value.empty() ? reader.SwitchValue() : reader.TakeValue();
+    if (!given) return absl::InvalidArgumentError(Concat("--", name, " needs ", spec.value));
+    const std::string& value = *given;
     if (spec.set(options, value)) return absl::OkStatus();
     return absl::InvalidArgumentError(Concat("--", name, ": '", value, "' is not ", spec.value));
   }
@@ -138,9 +132,9 @@ absl::StatusOr<Options> ParseOptions(const std::vector<std::string>& args) {
   options.command = command->command;
   options.name = args[0];
   if (command->command == Command::kScan) options.limit = 10'000;
-  for (size_t i = 1; i < args.size(); ++i) {
-    if (args[i] == "--help" || args[i] == "-h") return Options();
-    if (absl::Status status = ParseFlag(args, i, options); !status.ok()) return status;
+  for (FlagReader reader(args, 1); reader.Next();) {
+    if (reader.word() == "--help" || reader.word() == "-h") return Options();
+    if (absl::Status status = ParseFlag(reader, options); !status.ok()) return status;
   }
   if (absl::Status status = FinishOptions(*command, options); !status.ok()) return status;
   return options;

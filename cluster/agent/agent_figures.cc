@@ -1,14 +1,10 @@
 #include "cluster/agent/agent_figures.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/metrics_text.h"
 
 namespace keelson::agent {
 namespace {
-
-std::string Figure(const char* name, const char* type, double value) {
-  return absl::StrCat("# TYPE keelson_agent_", name, " ", type, "\nkeelson_agent_", name, " ",
-                      value, "\n");
-}
 
 double Seconds(absl::Duration duration) {
   return absl::ToDoubleSeconds(absl::Trunc(duration, absl::Milliseconds(1)));
@@ -17,21 +13,21 @@ double Seconds(absl::Duration duration) {
 }  // namespace
 
 std::string ToText(const AgentFigures& figures) {
-  std::string text = "# TYPE keelson_agent_containers gauge\n";
-  for (int phase = 0; phase <= static_cast<int>(model::Phase::kFailed); ++phase) {
-    const auto found = figures.containers.find(static_cast<model::Phase>(phase));
-    absl::StrAppend(&text, "keelson_agent_containers{phase=\"",
-                    model::PhaseName(static_cast<model::Phase>(phase)), "\"} ",
-                    found != figures.containers.end() ? found->second : 0, "\n");
+  MetricsPage page;
+  for (int number = 0; number <= static_cast<int>(model::Phase::kFailed); ++number) {
+    const auto phase = static_cast<model::Phase>(number);
+    const auto found = figures.containers.find(phase);
+    page.Gauge("keelson_agent_containers", found != figures.containers.end() ? found->second : 0,
+               MetricLabel("phase", model::PhaseName(phase)));
   }
-  return absl::StrCat(text,
-                      Figure("container_restarts", "gauge", static_cast<double>(figures.restarts)),
-                      Figure("engine_up", "gauge", figures.engine ? 1 : 0),
-                      Figure("engine_last_answer_seconds", "gauge", Seconds(figures.engine_age)),
-                      Figure("store_up", "gauge", figures.store ? 1 : 0),
-                      Figure("store_last_answer_seconds", "gauge", Seconds(figures.store_age)),
-                      Figure("is_scheduler", "gauge", figures.places ? 1 : 0),
-                      Figure("calls_total", "counter", static_cast<double>(figures.calls)));
+  page.Gauge("keelson_agent_container_restarts", figures.restarts);
+  page.Gauge("keelson_agent_engine_up", figures.engine ? 1 : 0);
+  page.Gauge("keelson_agent_engine_last_answer_seconds", Seconds(figures.engine_age));
+  page.Gauge("keelson_agent_store_up", figures.store ? 1 : 0);
+  page.Gauge("keelson_agent_store_last_answer_seconds", Seconds(figures.store_age));
+  page.Gauge("keelson_agent_is_scheduler", figures.places ? 1 : 0);
+  page.Counter("keelson_agent_calls_total", figures.calls);
+  return page.Take();
 }
 
 std::string AnswerHttp(std::string_view head, const std::function<AgentFigures()>& figures) {

@@ -4,6 +4,7 @@ if(KEELSON_WITH_GRPC)
     agent_flags.cc host_agent.cc host_images.cc log.cc main.cc metrics_port.cc neighbours.cc
     network_keeper.cc own_host.cc)
   add_executable(kvagent ${batches})
-  target_link_libraries(kvagent PRIVATE keelson_agent keelson_host_api keelson_net keelson_client keelson_version)
+  target_link_libraries(kvagent PRIVATE keelson_agent keelson_host_api keelson_net keelson_client keelson_version
+    keelson_command_line keelson_logger keelson_subprocess)
   keelson_jemalloc(kvagent)
 endif()

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
+#include "base/flag_reader.h"
 
 namespace keelson::agent {
 namespace {
@@ -91,17 +91,34 @@ absl::Status Set(const Flag& flag, const std::string& value, AgentFlags* flags) 
   return absl::OkStatus();
 }
 
+absl::Status TakeFlag(FlagReader& reader, AgentFlags* flags) {
+  if (!reader.is_long()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("unexpected word \"", reader.word(), "\"; see kvagent --help"));
+  }
+  const std::string name = reader.name();
+  const auto* const flag = std::find_if(std::begin(kFlags), std::end(kFlags),
+                                        [&name](const Flag& one) { return one.name == name; });
+  if (flag == std::end(kFlags)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("there is no flag --", name, "; see kvagent --help"));
+  }
+  const auto value = reader.TakeValue();
+  if (!value) return absl::InvalidArgumentError(absl::StrCat("--", name, " needs a value"));
+  return Set(*flag, *value, flags);
+}
+
 }  // namespace
 
 absl::StatusOr<AgentFlags> ParseAgentFlags(const std::vector<std::string>& words) {
   AgentFlags flags;
-  for (size_t i = 0; i < words.size(); ++i) {
-    absl::string_view word = words[i];
-    if (i == 0 && word == "net") {
+  for (FlagReader reader(words); reader.Next();) {
+    const std::string& word = reader.word();
+    if (reader.position() == 0 && word == "net") {
       flags.run = AgentFlags::Run::kNetwork;
       continue;
     }
-    if (i == 0 && word == "leave") {
+    if (reader.position() == 0 && word == "leave") {
       flags.run = AgentFlags::Run::kLeave;
       continue;
     }
@@ -113,23 +130,7 @@ absl::StatusOr<AgentFlags> ParseAgentFlags(const std::vector<std::string>& words
       flags.run = AgentFlags::Run::kVersion;
       return flags;
     }
-    if (!absl::ConsumePrefix(&word, "--")) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("unexpected word \"", words[i], "\"; see kvagent --help"));
-    }
-    const std::string name(word.substr(0, word.find('=')));
-    const auto* const flag = std::find_if(std::begin(kFlags), std::end(kFlags),
-                                          [&name](const Flag& one) { return one.name == name; });
-    if (flag == std::end(kFlags)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("there is no flag --", name, "; see kvagent --help"));
-    }
-    const bool has_value = word.size() > name.size();
-    if (!has_value && i + 1 == words.size()) {
-      return absl::InvalidArgumentError(absl::StrCat("--", name, " needs a value"));
-    }
-    const std::string value = has_value ? std::string(word.substr(name.size() + 1)) : words[++i];
-    if (absl::Status status = Set(*flag, value, &flags); !status.ok()) return status;
+    if (absl::Status status = TakeFlag(reader, &flags); !status.ok()) return status;
   }
   if (flags.run == AgentFlags::Run::kAgent && flags.endpoints.empty()) {
     return absl::InvalidArgumentError(

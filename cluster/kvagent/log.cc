@@ -2,22 +2,24 @@
 
 #include <unistd.h>
 
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
+#include "base/check.h"
+#include "base/logger.h"
 
 namespace keelson::agent {
+namespace {
+
+// One call writes the line, so that lines of several threads stay whole. A failure loses the line.
+void WriteLogLine(std::string_view line) {
+  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line.data(), line.size());
+}
+
+}  // namespace
 
 void Log(std::string_view level, std::string_view message, const JsonObject& fields) {
-  const std::string line =
-      JsonObject()
-          .Text("level", level)
-          .Text("ts", absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::Now(), absl::UTCTimeZone()))
-          .Text("msg", message)
-          .Members(fields)
-          .Done() +
-      "\n";
-  // In one call, so that lines of several threads stay whole. Nothing can be done about a failure.
-  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, line.data(), line.size());
+  LogLevel parsed = LogLevel::kInfo;
+  const bool known = ParseLogLevel(level, &parsed);
+  KEELSON_CHECK(known, "callers name a level of the logger");
+  Logger(LogLevel::kDebug, WriteLogLine, LogTimeNow).LogObject(parsed, "", message, fields);
 }
 
 }  // namespace keelson::agent

@@ -1,17 +1,14 @@
 #include "cluster/kvagent/network_keeper.h"
 
-#include <spawn.h>
 #include <sys/wait.h>
 
-#include <csignal>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "absl/time/clock.h"
+#include "base/spawn.h"
 #include "cluster/kvagent/log.h"
-
-extern char** environ;
 
 namespace keelson::agent {
 namespace {
@@ -22,24 +19,12 @@ constexpr int kPatience = 100;
 
 // The new process, or 0.
 pid_t Spawn(const AgentFlags& flags) {
-  std::vector<std::string> words = {"kvagent",    "net",
-                                    "--data-dir", flags.data_directory,
-                                    "--run-dir",  flags.run_directory,
-                                    "--dns-port", std::to_string(flags.dns_port)};
-  std::vector<char*> arguments;
-  for (std::string& word : words) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  // The agent blocks the signals by which the process is to end.
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+  const Spawner spawner(
+      {"kvagent", "net", "--data-dir", flags.data_directory, "--run-dir", flags.run_directory,
+       "--dns-port", std::to_string(flags.dns_port)},
+      {.executable = "/proc/self/exe", .group = SpawnOptions::Group::kNewSession});
   pid_t child = 0;
-  const int error =
-      posix_spawn(&child, "/proc/self/exe", nullptr, &attributes, arguments.data(), environ);
-  posix_spawnattr_destroy(&attributes);
+  const int error = spawner.Start(&child);
   if (error == 0) return child;
   Warn("can't start `kvagent net`", JsonObject().Int("errno", error));
   return 0;

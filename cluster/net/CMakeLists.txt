@@ -7,6 +7,6 @@ keelson_library(keelson_net_core
 keelson_library(keelson_listeners SRCS listeners.cc DEPS absl::strings)
 
 keelson_library(keelson_net
-  SRCS chores.cc commands.cc container_end.cc dns_forwarder.cc dns_server.cc events.cc front_door.cc hand_over.cc line_server.cc link_watch.cc
+  SRCS commands.cc container_end.cc dns_forwarder.cc dns_server.cc events.cc front_door.cc hand_over.cc line_server.cc link_watch.cc
        network.cc port_holder.cc program_id.cc relay.cc relay_pool.cc socket_stock.cc state_file.cc udp_port.cc
-  DEPS keelson_net_core keelson_listeners keelson_asio)
+  DEPS keelson_net_core keelson_listeners keelson_subprocess keelson_worker_pool keelson_asio)

@@ -16,7 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "base/json_value.h"
 #include "base/view.h"
-#include "cluster/net/chores.h"
+#include "base/worker_pool.h"
 #include "cluster/net/commands.h"
 #include "cluster/net/container_end.h"
 #include "cluster/net/control_core.h"
@@ -106,7 +106,7 @@ class NetworkProcess {
   void MendSoon();
   void EndOverdue();
 
-  // On the thread of chores.
+  // On the worker thread.
   void Prepare(const std::string& text, bool is_new);
   void Tell(Problems problems);
   void Post(std::function<void()> task) { asio::post(loop_, std::move(task)); }
@@ -118,9 +118,9 @@ class NetworkProcess {
   OwnedFd predecessor_;  // until its sockets are in use here
   absl::Status ended_;
   ControlCore core_;
-  DataPlane data_plane_;                     // of the thread of chores
-  std::shared_ptr<const DnsNames> current_;  // of the thread of chores
-  Problems told_;                            // of the thread of chores
+  DataPlane data_plane_;                     // of the worker thread
+  std::shared_ptr<const DnsNames> current_;  // of the worker thread
+  Problems told_;                            // of the worker thread
   DnsServer dns_;
   FrontDoor front_door_;
   std::unique_ptr<LineServer> control_;
@@ -130,7 +130,7 @@ class NetworkProcess {
   Alarm guard_;
   bool in_use_ = false;  // names and ports of some state
   Alarm look_for_end_;
-  Chores chores_;  // last: its thread uses all of the above
+  WorkerPool worker_{{.min_threads = 1}};  // last: its thread uses all of the above
 };
 
 absl::Status NetworkProcess::Run() {
@@ -202,7 +202,7 @@ void NetworkProcess::Act(const ControlSteps& steps) {
 }
 
 void NetworkProcess::Apply(std::string text, bool is_new) {
-  chores_.Do([this, text = std::move(text), is_new] { Prepare(text, is_new); });
+  worker_.Add([this, text = std::move(text), is_new] { Prepare(text, is_new); });
 }
 
 void NetworkProcess::Prepare(const std::string& text, bool is_new) {
@@ -237,7 +237,7 @@ void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Pro
   const int64_t revision = names->state().revision;
   if (ports.empty()) return OnApplied(AnswerText(revision, ports, problems));
   // Who holds a port takes a search.
-  chores_.Do([this, revision, ports, problems] {
+  worker_.Add([this, revision, ports, problems] {
     const std::string answer = AnswerText(revision, ports, problems);
     Post([this, answer] { OnApplied(answer); });
   });
@@ -290,7 +290,7 @@ void NetworkProcess::Mend() {
   mends_soon_ = false;
   mend_.SetIn(kMendEvery);
   dns_.OpenMissing();
-  chores_.Do([this] {
+  worker_.Add([this] {
     if (current_ != nullptr) Tell(data_plane_.Mend(current_->state()));
   });
 }

@@ -10,27 +10,13 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/check.h"
+#include "base/flag_reader.h"
 #include "base/nearest.h"
 
 namespace keelson::kvctl {
 namespace {
 
 using Kind = FlagSpec::Kind;
-
-bool LooksLikeFlag(const std::string& word) { return word.size() > 1 && word[0] == '-'; }
-
-// "--name=value", "--name", "-n=value" or "-n" taken apart.
-struct Word {
-  std::string name;
-  std::optional<std::string> value;
-};
-
-Word TakeApart(const std::string& word) {
-  const size_t dashes = absl::StartsWith(word, "--") ? 2 : 1;
-  const size_t equals = word.find('=');
-  if (equals == std::string::npos) return {word.substr(dashes), std::nullopt};
-  return {word.substr(dashes, equals - dashes), word.substr(equals + 1)};
-}
 
 const FlagSpec* FindSpec(const std::vector<FlagSpec>& specs, const std::string& name) {
   for (const FlagSpec& spec : specs) {
@@ -85,12 +71,11 @@ absl::Status CheckText(const FlagSpec& spec, const std::string& text) {
   return absl::InvalidArgumentError(absl::StrCat("--", spec.name, ": ", spec.refusal));
 }
 
-// "-wjson": a short flag with its value behind it.
-std::optional<Word> WithItsValue(const std::vector<FlagSpec>& specs, const std::string& word) {
-  if (word.size() < 3 || word[1] == '-') return std::nullopt;
-  const FlagSpec* spec = FindSpec(specs, word.substr(1, 1));
-  if (spec == nullptr || spec->kind == Kind::kBool) return std::nullopt;
-  return Word{word.substr(1, 1), word.substr(2)};
+// The flag of a word such as "-wjson": a short flag that has its value attached. Null otherwise.
+const FlagSpec* ShortFlagWithValue(const std::vector<FlagSpec>& specs, const FlagReader& reader) {
+  if (reader.word().size() < 3 || reader.is_long()) return nullptr;
+  const FlagSpec* spec = FindSpec(specs, reader.word().substr(1, 1));
+  return spec != nullptr && spec->kind != Kind::kBool ? spec : nullptr;
 }
 
 }  // namespace
@@ -123,14 +108,14 @@ class FlagParser {
 
   absl::StatusOr<ParsedFlags> Parse(const std::vector<std::string>& words) {
     bool only_arguments = false;
-    for (size_t at = 0; at < words.size(); ++at) {
-      if (only_arguments || !LooksLikeFlag(words[at])) {
-        result_.arguments_.push_back(words[at]);
-      } else if (words[at] == "--") {
+    for (FlagReader reader(words); reader.Next();) {
+      if (only_arguments || !reader.is_flag()) {
+        result_.arguments_.push_back(reader.word());
+      } else if (reader.word() == "--") {
         only_arguments = true;
         result_.has_dashes_ = true;
         result_.before_dashes_ = result_.arguments_.size();
-      } else if (auto status = TakeFlag(words, at); !status.ok()) {
+      } else if (auto status = TakeFlag(reader); !status.ok()) {
         return status;
       }
     }
@@ -139,32 +124,25 @@ class FlagParser {
   }
 
  private:
-  // Takes the flag at `at`, and moves on to its value if that is a word of its own.
-  absl::Status TakeFlag(const std::vector<std::string>& words, size_t& at) {
-    Word word = TakeApart(words[at]);
-    const FlagSpec* spec = FindSpec(specs_, word.name);
-    if (spec == nullptr) {
-      const auto taken = WithItsValue(specs_, words[at]);
-      if (!taken) return Unknown(words[at], word.name);
-      word = *taken;
-      spec = FindSpec(specs_, word.name);
+  // Takes the reader's current flag and its value.
+  absl::Status TakeFlag(FlagReader& reader) {
+    const FlagSpec* spec = FindSpec(specs_, reader.name());
+    std::optional<std::string> given;
+    if (spec != nullptr) {
+      given = spec->kind == Kind::kBool ? reader.SwitchValue() : reader.TakeValue();
+    } else {
+      spec = ShortFlagWithValue(specs_, reader);
+      if (spec == nullptr) return Unknown(reader.word(), reader.name());
+      given = reader.word().substr(2);
     }
-    if (!word.value) {
-      if (spec->kind == Kind::kBool) {
-        word.value = "true";
-      } else if (at + 1 < words.size()) {
-        word.value = words[++at];
-      } else {
-        return absl::InvalidArgumentError(absl::StrCat("--", spec->name, " needs a value"));
-      }
-    }
-    word.value = Normal(*spec, *word.value);
-    if (auto status = CheckText(*spec, *word.value); !status.ok()) return status;
+    if (!given) return absl::InvalidArgumentError(absl::StrCat("--", spec->name, " needs a value"));
+    const std::string text = Normal(*spec, *given);
+    if (auto status = CheckText(*spec, text); !status.ok()) return status;
     ParsedFlags::Value& value = result_.values_[spec->name];
     const bool adds = spec->kind == Kind::kList || spec->kind == Kind::kWords;
     if (!adds || !value.given) value.texts.clear();
     value.given = true;
-    Add(*spec, *word.value, value);
+    Add(*spec, text, value);
     return absl::OkStatus();
   }
 
@@ -200,14 +178,12 @@ absl::StatusOr<ParsedFlags> ParseFlags(const std::vector<FlagSpec>& specs,
 }
 
 size_t FirstArgument(const std::vector<FlagSpec>& specs, const std::vector<std::string>& words) {
-  size_t at = 0;
-  while (at < words.size() && LooksLikeFlag(words[at]) && words[at] != "--") {
-    const Word word = TakeApart(words[at]);
-    const FlagSpec* spec = FindSpec(specs, word.name);
-    const bool takes_next = spec != nullptr && spec->kind != Kind::kBool && !word.value;
-    at += takes_next ? 2 : 1;
+  for (FlagReader reader(words); reader.Next();) {
+    if (!reader.is_flag() || reader.word() == "--") return reader.position();
+    const FlagSpec* spec = FindSpec(specs, reader.name());
+    if (spec != nullptr && spec->kind != Kind::kBool) reader.TakeValue();
   }
-  return std::min(at, words.size());
+  return words.size();
 }
 
 const ParsedFlags::Value& ParsedFlags::Find(const std::string& name, FlagSpec::Kind kind) const {

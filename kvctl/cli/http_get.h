@@ -1,4 +1,4 @@
-// A plain HTTP GET, for what members tell over HTTP only.
+// An HTTP GET with libcurl, for the pages that members serve over HTTP only.
 #pragma once
 
 #include <string>
@@ -15,8 +15,10 @@ struct HttpAnswer {
   std::string body = {};
 };
 
-// Asks `endpoint` ("host:port", perhaps with "http://" or "https://" in front). Unavailable or DeadlineExceeded
-// if it does not answer within `timeout`; ResourceExhausted for more than 32 MiB.
+// Requests `path` from `endpoint`: "host:port", optionally after "http://" or "https://". It uses no
+// proxy and follows no redirect. Returns DeadlineExceeded after `timeout`, ResourceExhausted for a
+// body above 32 MiB, and Unavailable if the connection fails. The message of a TLS failure contains
+// " over TLS: " and OpenSSL's reason. Any thread.
 absl::StatusOr<HttpAnswer> HttpGet(const std::string& endpoint, const std::string& path,
                                    absl::Duration timeout, const client::TlsOptions& tls = {});
 

@@ -9,8 +9,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/atomic_file.h"
+#include "base/files.h"
 #include "base/text_file.h"
-#include "client/keelson/internal/identity_files.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -65,14 +66,13 @@ std::string WithProfile(const std::string& text, const std::string& name,
 
 absl::Status SaveProfile(const std::string& path, const std::string& name,
                          const Settings& settings) {
-  using client::internal::ReadPrivateFile;
-  const absl::Status made = client::internal::MakePrivateDirectory(path.substr(0, path.rfind('/')));
+  const absl::Status made = CreatePrivateDirectory(path.substr(0, path.rfind('/')));
   if (!made.ok()) return made;
-  auto bytes = ReadPrivateFile(path);
+  auto bytes = ReadFileContent(path);
   if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
   const auto text = TextOfFile(bytes.ok() ? *std::move(bytes) : "");
   if (!text.ok()) return text.status();
-  return client::internal::WritePrivateFile(path, WithProfile(*text, name, settings));
+  return WriteFileAtomically(path, WithProfile(*text, name, settings));
 }
 
 }  // namespace keelson::kvctl

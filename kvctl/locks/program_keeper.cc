@@ -118,8 +118,7 @@ void KeepProgram(int channel, const KeeperTask& task) {
   sigfillset(&all);
   sigprocmask(SIG_SETMASK, &all, nullptr);
   pid_t pid = -1;
-  const int error =
-      posix_spawnp(&pid, task.words[0], nullptr, task.attributes, task.words, task.environment);
+  const int error = task.spawner->Start(&pid);
   dup2(channel, kChannel);
   sigset_t children;
   sigemptyset(&children);

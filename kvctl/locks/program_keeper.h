@@ -10,9 +10,9 @@
 // With `end_leftovers` the program's own end leads to "ending", too.
 #pragma once
 
-#include <spawn.h>
-
 #include <cstdint>
+
+#include "base/spawn.h"
 
 namespace keelson::kvctl {
 
@@ -34,9 +34,7 @@ struct KeeperReport {
 };
 
 struct KeeperTask {
-  char* const* words;
-  char* const* environment;
-  const posix_spawnattr_t* attributes;
+  const Spawner* spawner;
   bool end_leftovers;
   int64_t patience_ms;
 };

@@ -1,10 +1,10 @@
 // endpoint status, endpoint health, endpoint hashkv; defrag.
 #include <algorithm>
 #include <ostream>
-#include <thread>
 
 #include "absl/functional/function_ref.h"
 #include "base/json_value.h"
+#include "base/worker_pool.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/http_get.h"
 #include "kvctl/cli/settings.h"
@@ -36,11 +36,7 @@ template <typename Answer>
 std::vector<Answer> AskTogether(const std::vector<std::string>& endpoints,
                                 absl::FunctionRef<Answer(const std::string&)> ask) {
   std::vector<Answer> answers(endpoints.size());
-  std::vector<std::thread> threads;
-  for (size_t i = 0; i < endpoints.size(); ++i) {
-    threads.emplace_back([&answers, &endpoints, &ask, i] { answers[i] = ask(endpoints[i]); });
-  }
-  for (std::thread& thread : threads) thread.join();
+  RunInParallel(endpoints.size(), [&](size_t i) { answers[i] = ask(endpoints[i]); });
   return answers;
 }
 

@@ -5,10 +5,10 @@
 #include <cmath>
 #include <functional>
 #include <mutex>
-#include <thread>
 
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
+#include "base/worker_pool.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -41,10 +41,10 @@ class Load {
 
   LoadResult Run(const std::function<void(const LoadProgress&)>& tick) {
     working_ = plan_.clients;
-    std::vector<std::thread> threads;
-    for (int i = 0; i < plan_.clients; ++i) threads.emplace_back([this] { Work(); });
+    WorkerPool clients({.max_threads = static_cast<size_t>(plan_.clients)});
+    for (int i = 0; i < plan_.clients; ++i) clients.Add([this] { Work(); });
     while (!ended_.Wait(absl::Milliseconds(200))) Tell(tick);
-    for (std::thread& thread : threads) thread.join();
+    clients.Finish();
     result_.took = absl::Now() - start_;
     Tell(tick);
     std::sort(result_.latencies.begin(), result_.latencies.end());

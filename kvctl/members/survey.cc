@@ -1,8 +1,7 @@
 #include "kvctl/members/survey.h"
 
-#include <thread>
-
 #include "absl/time/clock.h"
+#include "base/worker_pool.h"
 #include "kvctl/cli/http_get.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/output/text.h"
@@ -61,15 +60,13 @@ std::vector<MemberFacts> Survey(const Invocation& invocation, const SurveyOption
       all.push_back({.endpoint = endpoint});
     }
   }
-  std::vector<std::thread> threads;
-  for (MemberFacts& facts : all) {
-    if (facts.endpoint.empty()) {
-      facts.error = "it has never started";
+  RunInParallel(all.size(), [&](size_t i) {
+    if (all[i].endpoint.empty()) {
+      all[i].error = "it has never started";
     } else {
-      threads.emplace_back([&] { Ask(invocation, options, facts); });
+      Ask(invocation, options, all[i]);
     }
-  }
-  for (std::thread& thread : threads) thread.join();
+  });
   return all;
 }
 

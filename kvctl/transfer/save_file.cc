@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <ostream>
@@ -30,8 +29,9 @@ std::string Followed(std::string name) {
   return name;
 }
 
-absl::Status System(const std::string& name) {
-  return absl::FailedPreconditionError(absl::StrCat(name, ": ", std::strerror(errno)));
+absl::Status DeviceError(const char* action, const std::string& name) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("can't ", action, " ", name, ": ", std::strerror(errno)));
 }
 
 absl::Status StateOf(const std::ostream& out) {
@@ -46,71 +46,39 @@ bool IsStandardOutput(const std::string& name) {
 }
 
 absl::StatusOr<std::unique_ptr<SaveFile>> SaveFile::Create(const std::string& name) {
+  std::unique_ptr<SaveFile> file(new SaveFile(name));
   struct stat about = {};
   if (stat(name.c_str(), &about) == 0 && !S_ISREG(about.st_mode)) {
-    const int fd = open(name.c_str(), O_WRONLY | O_CLOEXEC);
-    if (fd < 0) return System(name);
-    return std::unique_ptr<SaveFile>(new SaveFile(name, name, fd, nullptr));
+    file->device_ = OwnedFd(open(name.c_str(), O_WRONLY | O_CLOEXEC));
+    if (!file->device_.ok()) return DeviceError("open", name);
+    return file;
   }
-  const std::string target = Followed(name);
-  const std::string part = target + ".part";
-  const int fd = open(part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return System(part);
-  return std::unique_ptr<SaveFile>(new SaveFile(target, part, fd, nullptr));
+  auto regular = AtomicFile::Create(Followed(name), {.temporary_suffix = ".part"});
+  if (!regular.ok()) return regular.status();
+  file->regular_ = *std::move(regular);
+  return file;
 }
 
 absl::StatusOr<std::unique_ptr<SaveFile>> SaveFile::Create(const std::string& name,
                                                            std::ostream& out) {
   if (!IsStandardOutput(name)) return Create(name);
-  return std::unique_ptr<SaveFile>(new SaveFile(name, name, -1, &out));
-}
-
-SaveFile::SaveFile(std::string name, std::string part, int fd, std::ostream* out)
-    : name_(std::move(name)), part_(std::move(part)), fd_(fd), out_(out) {}
-
-SaveFile::~SaveFile() {
-  if (fd_ >= 0) close(fd_);
-  if (!committed_ && part_ != name_) unlink(part_.c_str());
-}
-
-absl::Status SaveFile::Failed(const char* what) const {
-  return absl::FailedPreconditionError(
-      absl::StrCat("can't ", what, " ", part_, ": ", std::strerror(errno)));
+  std::unique_ptr<SaveFile> file(new SaveFile(name));
+  file->out_ = &out;
+  return file;
 }
 
 absl::Status SaveFile::Append(std::string_view bytes) {
-  if (out_ != nullptr) {
-    out_->write(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-    return StateOf(*out_);
-  }
-  while (!bytes.empty()) {
-    const ssize_t written = write(fd_, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return Failed("write");
-    bytes.remove_prefix(static_cast<size_t>(written));
-  }
-  return absl::OkStatus();
+  if (regular_ != nullptr) return regular_->Append(bytes);
+  if (device_.ok()) return device_.WriteAll(bytes) ? absl::OkStatus() : DeviceError("write", name_);
+  return StateOf(out_->write(bytes.data(), static_cast<std::streamsize>(bytes.size())));
 }
 
 absl::Status SaveFile::Commit() {
-  if (out_ != nullptr) {
-    out_->flush();
-    return StateOf(*out_);
-  }
+  if (regular_ != nullptr) return regular_->Commit();
+  if (!device_.ok()) return StateOf(out_->flush());
   // EINVAL: a pipe, or a device without a disk.
-  if (fsync(fd_) != 0 && (part_ != name_ || errno != EINVAL)) return Failed("sync");
-  if (part_ == name_) return absl::OkStatus();
-  if (rename(part_.c_str(), name_.c_str()) != 0) return Failed("rename");
-  committed_ = true;
-  const size_t slash = name_.rfind('/');
-  const std::string directory = slash == std::string::npos ? "." : name_.substr(0, slash + 1);
-  const int fd = open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return Failed("find the directory of");
-  const bool synced = fsync(fd) == 0;
-  const int error = errno;
-  close(fd);
-  errno = error;
-  return synced ? absl::OkStatus() : Failed("sync the directory of");
+  if (fsync(device_.get()) != 0 && errno != EINVAL) return DeviceError("sync", name_);
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::kvctl

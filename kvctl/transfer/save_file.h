@@ -6,9 +6,12 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/atomic_file.h"
+#include "base/owned_fd.h"
 
 namespace keelson::kvctl {
 
@@ -25,23 +28,19 @@ class SaveFile {
   // The same, but writes to `out`, which must outlive it, if `name` is the standard output.
   static absl::StatusOr<std::unique_ptr<SaveFile>> Create(const std::string& name,
                                                           std::ostream& out);
-  ~SaveFile();
-  SaveFile(const SaveFile&) = delete;
-  SaveFile& operator=(const SaveFile&) = delete;
 
   absl::Status Append(std::string_view bytes);
   // Syncs, renames (an older file of that name is replaced) and syncs the directory.
   absl::Status Commit();
 
  private:
-  SaveFile(std::string name, std::string part, int fd, std::ostream* out);
-  absl::Status Failed(const char* what) const;
+  explicit SaveFile(std::string name) : name_(std::move(name)) {}
 
   const std::string name_;
-  const std::string part_;  // name_, if the bytes go there at once
-  const int fd_;            // -1: out_ gets them
-  std::ostream* const out_;
-  bool committed_ = false;
+  // Exactly one of these receives the bytes.
+  std::unique_ptr<AtomicFile> regular_;
+  OwnedFd device_;  // or a pipe
+  std::ostream* out_ = nullptr;
 };
 
 }  // namespace keelson::kvctl

@@ -30,6 +30,7 @@ if(KEELSON_WITH_GRPC)
       kvctl_errors_test.cc
       kvctl_flags_test.cc
       kvctl_golden_test.cc
+      kvctl_http_get_test.cc
       kvctl_image_choice_test.cc
       kvctl_password_test.cc
       kvctl_profile_edit_test.cc
@@ -40,7 +41,7 @@ if(KEELSON_WITH_GRPC)
       kvctl_text_test.cc
       kvctl_transfer_test.cc
       kvctl_txn_text_test.cc
-    DEPS kvctl_lib keelson_harness)
+    DEPS kvctl_lib keelson_harness keelson_tls)
 
   keelson_test(host_credentials_test
     SRCS host_credentials_test.cc identity_files_test.cc

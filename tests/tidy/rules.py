@@ -49,7 +49,7 @@ LIBRARIES = {
     "openssl/": ["base", "server/tls", "client/keelson/internal", "kvctl", *TESTING],
     "grpcpp/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
     "grpc/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
-    "curl/": ["cluster/engine"],
+    "curl/": ["cluster/engine", "kvctl/cli"],
     "yaml.h": ["base"],
     "crypt.h": ["server/access"],
     "archive": ["kvctl", "cluster/api"],

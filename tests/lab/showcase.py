@@ -1,24 +1,30 @@
-"""A lab with an application that a user can try by hand."""
+"""A lab with the reference application, for a user to try by hand."""
 
 import shlex
 import signal
 from pathlib import Path
 
-from lab.cluster import Lab
 from lab.commands import say
-from lab.demo import make_images
-from lab.tour import make_shop
+from lab.platforms import keelson
+from lab.shop import PORT, Shop
 
 
 def show(programs: Path) -> None:
     """Runs until Ctrl-C."""
-    with Lab(programs) as lab:
-        make_images(lab)
-        project = make_shop(lab)
-        wrapper = lab.directory / "kvctl"
-        wrapper.write_text(f'#!/bin/sh\nexec {shlex.join(lab.user.inside("env"))} -C "$PWD" kvctl "$@"\n')
+    say("starting three hosts, and your machine with a registry")
+    with keelson(programs) as platform:
+        shop = Shop(platform)
+        wrapper = platform.directory / "on-my-machine"
+        wrapper.write_text(f'#!/bin/sh\nexec {shlex.join(platform.user.inside("env"))} -C "$PWD" "$@"\n')
         wrapper.chmod(0o755)
+        orders = f"{platform.urls(PORT)[0]}/orders"
         say("three hosts are ready. In another terminal, as root:")
-        print(f"  cd {project}; alias kvctl={wrapper}\n  kvctl node ls\n  kvctl up\n  kvctl ps\n"
-              "Ctrl-C ends and removes everything.", flush=True)
+        print(f"""\
+  cd {shop.directory}; alias kvctl='{wrapper} kvctl' curl='{wrapper} curl'
+  kvctl up
+  kvctl ps
+  curl {orders} -d '{{"id": "first", "item": "tea", "quantity": 2}}'
+  kvctl exec db psql -U shop -c 'select * from orders'
+  kvctl logs worker
+Ctrl-C ends and removes everything.""", flush=True)
         signal.pause()

@@ -1,0 +1,25 @@
+"""Connections to the database and the queue."""
+
+import contextlib
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import psycopg2  # type: ignore[import-untyped]
+import redis  # type: ignore[import-untyped]
+
+NEW_ORDERS = "orders:new"
+
+
+@contextlib.contextmanager
+def transaction() -> Iterator[Any]:
+    """Yields a cursor, and commits if the block raises no exception."""
+    password = Path(os.environ["DATABASE_PASSWORD_FILE"]).read_text().strip()
+    connection = psycopg2.connect(os.environ["DATABASE_URL"], password=password, connect_timeout=10)
+    with contextlib.closing(connection), connection, connection.cursor() as cursor:
+        yield cursor
+
+
+def queue() -> Any:
+    return redis.Redis.from_url(os.environ["REDIS_URL"], decode_responses=True, socket_timeout=10)

@@ -1,0 +1,51 @@
+"""The reference application, deploy/examples/shop, on a platform of the lab."""
+
+import shutil
+
+from lab.commands import REPOSITORY, Done, wait_until
+from lab.ledger import Ledger, Order
+from lab.platforms import Platform
+from lab.registry import REGISTRY
+
+PORT = 8080
+
+
+class Shop:
+    """A copy of the project, with a ledger. The constructor deploys nothing."""
+
+    def __init__(self, platform: Platform) -> None:
+        self.platform = platform
+        self.directory = platform.directory / "shop"
+        shutil.copytree(REPOSITORY / "deploy" / "examples" / "shop", self.directory)
+        self.configure()
+        self.ledger = Ledger(platform.directory / "ledger.jsonl", platform.user, platform.urls(PORT))
+
+    def configure(self, **variables: str) -> None:
+        """Rewrites .env. Variables that are not named get their defaults."""
+        (self.directory / ".env").write_text("".join(
+            f"{name}={value}\n" for name, value in {"REGISTRY": REGISTRY, **variables}.items()))
+
+    def up(self, check: bool = True) -> Done:
+        return self.platform.up(self.directory, check)
+
+    def run(self, *words: str, check: bool = True) -> Done:
+        return self.platform.run(self.directory, *words, check=check)
+
+    def query(self, statement: str) -> list[list[str]]:
+        """Runs psql in the database's container, and returns the rows."""
+        done = self.run("exec", "-T", "db", "psql", "-U", "shop", "--no-align", "--tuples-only",
+                        "--command", statement)
+        return [line.split("|") for line in done.stdout.splitlines()]
+
+    def verify_ledger(self) -> int:
+        """Requires that every acknowledged order is stored and gets shipped. Returns their number.
+
+        REQUIRES: the client has stopped. The worker learns of an order only from Redis, so an
+        order that Redis has lost is never shipped.
+        """
+        rows = self.query("SELECT id, item, quantity FROM orders")
+        self.ledger.require_whole({key: Order(key, item, int(count)) for key, item, count in rows})
+        acknowledged = {order.id for order in self.ledger.acknowledged()}
+        wait_until("the worker ships every acknowledged order", lambda: acknowledged.isdisjoint(
+            key for key, in self.query("SELECT id FROM orders WHERE shipped_by IS NULL")), 120, 0.5)
+        return len(acknowledged)

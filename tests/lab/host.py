@@ -9,9 +9,10 @@ from pathlib import Path
 
 from lab.commands import Word, require, wait_until
 from lab.engines import Engine
-from lab.machine import NETWORK, Machine
+from lab.machine import NETWORK, USER_ADDRESS, Machine
 from lab.namespaces import Switch
 
+REGISTRY = f"{USER_ADDRESS}:5050"  # registry.py starts it.
 ENGINE_SOCKET = "/run/docker.sock"
 MEMBER_DATA = "/var/lib/kvd"
 MEMBER_METRICS = "http://127.0.0.1:2381"
@@ -42,7 +43,8 @@ class DockerHost(Machine):
         for program in self.engine.programs():
             self.install(program)
         self.write("/etc/docker/daemon.json", json.dumps({
-            "insecure-registries": [f"{NETWORK}.0/24"],  # Registries in the lab have no certificate.
+            # Registries in the lab have no certificate. BuildKit ignores a range and needs the URL.
+            "insecure-registries": [f"{NETWORK}.0/24", f"http://{REGISTRY}"],
             "cgroup-parent": f"/{self._cgroup}",  # All machines share one tree of cgroups.
             **self.engine.settings()}))
         self.start("dockerd", "dockerd")

@@ -5,10 +5,10 @@ import json
 from pathlib import Path
 
 from lab.commands import wait_until
+from lab.host import REGISTRY
 from lab.images import RECIPES, images
-from lab.machine import USER_ADDRESS, Machine
+from lab.machine import Machine
 
-REGISTRY = f"{USER_ADDRESS}:5050"
 MEDIA_TYPE = "application/vnd.docker"
 MANIFEST_TYPE = f"{MEDIA_TYPE}.distribution.manifest.v2+json"
 

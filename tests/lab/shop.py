@@ -3,9 +3,9 @@
 import shutil
 
 from lab.commands import REPOSITORY, Done, wait_until
+from lab.host import REGISTRY
 from lab.ledger import Ledger, Order
 from lab.platforms import Platform
-from lab.registry import REGISTRY
 
 PORT = 8080
 

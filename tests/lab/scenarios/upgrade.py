@@ -1,0 +1,144 @@
+"""The released version sets up a cluster, and today's programs take it over under load."""
+
+import contextlib
+import json
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from lab.check import scenario
+from lab.commands import REPOSITORY, require, say
+from lab.demo import make_images
+from lab.platforms import Keelson, keelson
+from lab.released import RELEASED, released_programs
+from lab.shop import Shop
+
+KEPT_PROJECTS = REPOSITORY / "tests" / "released" / RELEASED / "projects"
+BYSTANDERS = ("keys", "subnet", "stopped")  # Together they use most compose keys.
+
+
+@scenario("upgrade", f"an upgrade from {RELEASED} under load replaces no container and loses no order")
+def upgrade(programs: Path) -> str:
+    released = released_programs()
+    with keelson(released) as platform:
+        story = Upgrade(platform, released, programs)
+        story.set_up()
+        with story.shop.ledger.ordering():
+            story.shop.ledger.wait_for_orders()
+            story.upgrade_hosts()
+            story.deploy_unchanged()
+            story.change_and_roll_back()
+            story.use_released_kvctl()
+        story.shop.ledger.require_no_errors()
+        orders = story.shop.verify_ledger()
+        return f"{len(platform.containers())} containers, {orders} orders, none failed"
+
+
+class Upgrade:
+    def __init__(self, platform: Keelson, released: Path, today: Path) -> None:
+        self.platform = platform
+        self.lab = platform.lab
+        self.released = released
+        self.today = today
+        self.shop = Shop(platform)
+        self.bystanders = [platform.directory / name for name in BYSTANDERS]
+
+    @contextlib.contextmanager
+    def replacing(self, step: str, *services: str) -> Iterator[None]:
+        """Requires that the block replaces these services of the shop, and touches nothing else."""
+        say(step)
+        containers, ports = self.platform.containers(), self.listening_ports()
+        yield
+        self.shop.ledger.wait_for_orders()
+        self.shop.ledger.require_no_errors()
+        changed = sorted(self.platform.containers() ^ containers)
+        require({(one.project, one.service) for one in changed} == {("shop", name) for name in services},
+                f"{step}: expected to replace {list(services)}, but these differ: {changed}")
+        now = self.listening_ports()
+        require(now == ports, f"{step}: opened {sorted(now - ports)}, closed {sorted(ports - now)}")
+
+    def listening_ports(self) -> set[str]:
+        return {f"{host.name} {fields[0]} {fields[4]}" for host in self.lab.hosts
+                for fields in map(str.split, host.run("ss", "-Hlntu").stdout.splitlines())}
+
+    def use_kvctl(self, programs: Path) -> None:
+        self.lab.user.install(programs / "kvctl")
+
+    def releases(self, project: Path) -> list[int]:
+        status = json.loads(self.platform.run(project, "rollout", "status", "-o", "json").stdout)
+        return sorted(one["release"] for one in status["releases"])
+
+    def require_carrier(self, carrier: str) -> None:
+        found = self.shop.run("exec", "-T", "worker", "sh", "-c", "echo $CARRIER").stdout.strip()
+        require(found == carrier, f"the worker has the carrier {found!r}, not {carrier!r}")
+
+    def set_up(self) -> None:
+        say(f"deploying two releases of the shop, and other applications, with {RELEASED}")
+        for carrier in ("pigeon", "post"):
+            self.shop.configure(CARRIER=carrier)
+            self.shop.up()
+        make_images(self.lab)
+        self.lab["h1"].path("/srv/uploads").mkdir()
+        for project in self.bystanders:
+            shutil.copytree(KEPT_PROJECTS / project.name, project)
+            self.platform.up(project)
+        self.lab.kvctl("restart", "-p", "stopped", "busy")
+        self.lab.kvctl("stop", "-p", "stopped", "idle")
+
+    def upgrade_hosts(self) -> None:
+        for host in self.lab.hosts:
+            with self.replacing(f"upgrading {host.name}"):
+                host.programs = self.today
+                host.restart_member()
+                host.restart_agent()
+                self.lab.wait_until_ready()
+                self.lab.kvctl("rollout", "status", "--wait", "-p", "shop")
+
+    def deploy_unchanged(self) -> None:
+        self.use_kvctl(self.today)
+        for project in (self.shop.directory, *self.bystanders[:2]):  # `up` would start `idle`.
+            with self.replacing(f"running an unchanged `up` of {project.name}"):
+                before = self.releases(project)
+                self.platform.up(project)
+                require(self.releases(project) == before, f"`up` of {project.name} made a release")
+
+    def change_and_roll_back(self) -> None:
+        with self.replacing("changing the worker", "worker"):
+            self.shop.configure(CARRIER="courier")
+            self.shop.up()
+            self.require_carrier("courier")
+        for flags, carrier in (((), "post"), (("--to", "1"), "pigeon")):
+            with self.replacing(f"rolling back to the release of {RELEASED} with {carrier}", "worker"):
+                self.shop.run("rollout", "undo", *flags)
+                self.require_carrier(carrier)
+
+    def use_released_kvctl(self) -> None:
+        self.use_kvctl(self.released)
+        with self.replacing(f"changing the worker with the kvctl of {RELEASED}", "worker"):
+            self.shop.configure(CARRIER="van")
+            self.shop.up()
+            self.require_carrier("van")
+            require("accepted order" in self.shop.run("logs", "web").stdout, "`logs` shows no order")
+            self.compare_output()
+        self.use_kvctl(self.today)
+        with self.replacing("running today's `up` on the release that the older kvctl stored"):
+            self.shop.up()
+
+    def compare_output(self) -> None:
+        """Covers `plan`, which needs live hosts, and the records that today's agents write."""
+        file = ("--file", str(self.shop.directory / "compose.yaml"))
+        for words in (("ls",), ("node", "ls"), ("volume", "ls"), ("ps", *file), ("plan", *file),
+                      ("why", "web", *file), ("rollout", "status", *file)):
+            old, new = (fields_of(json.loads(self.lab.kvctl(*words, "-o", "json", programs=one).stdout))
+                        for one in (self.released, self.today))
+            require(old and old <= new, f"`kvctl {words[0]} -o json` lacks {sorted(old - new)}")
+
+
+def fields_of(value: Any, path: str = "") -> set[str]:
+    """Returns the path and the type of every field of a JSON value."""
+    if isinstance(value, dict):
+        return {field for name, item in value.items() for field in fields_of(item, f"{path}.{name}")}
+    if isinstance(value, list):
+        return {field for item in value for field in fields_of(item, f"{path}[]")}
+    return {f"{path}: {'float' if type(value) is int else type(value).__name__}"}

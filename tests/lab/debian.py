@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lab.cache import cached
 from lab.commands import run
 
 SOURCE = ("deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] "
@@ -47,3 +48,9 @@ class Archive:
         files = [next(self._scratch.glob(f"{name}_*.deb")) for name in names]
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             list(pool.map(lambda file: run("dpkg", "--extract", file, root, timeout=300), files))
+
+
+def unpacked(name: str, suite: str, packages: Iterable[str]) -> Path:
+    """Returns a directory with the files of the packages, without their dependencies."""
+    return cached(f"{name}-{suite}", f"downloading {name} from Debian {suite}",
+                  lambda scratch, root: Archive(suite, scratch).unpack(packages, root))

@@ -7,11 +7,11 @@ and stop signal. BusyBox provides the shell and the usual tools.
 import hashlib
 import json
 import shutil
-import tempfile
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from lab.commands import REPOSITORY, run, say
+from lab.cache import cached
+from lab.commands import run
 from lab.debian import Archive
 
 SUITE = "bookworm"
@@ -62,20 +62,15 @@ def images() -> Path:
     """Returns a directory with NAME.tar.gz, the only layer, and NAME.json for each recipe."""
     sources = [Path(__file__), *sorted(path for path in FILES.rglob("*") if path.is_file())]
     version = hashlib.sha256(b"".join(path.read_bytes() for path in sources)).hexdigest()[:12]
-    target = REPOSITORY / "build" / "lab" / f"images-{version}"
-    if target.exists():
-        return target
-    say(f"making images of {', '.join(recipe.name for recipe in RECIPES)} in {target}")
-    target.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=target.parent) as name:
-        scratch = Path(name)
-        archive = Archive(SUITE, scratch)
-        (scratch / "images").mkdir()
-        for recipe in RECIPES:
-            make_root(recipe, archive, scratch / recipe.name)
-            pack(recipe, scratch / recipe.name, scratch / "images")
-        (scratch / "images").rename(target)
-    return target
+    names = ", ".join(recipe.name for recipe in RECIPES)
+    return cached(f"images-{version}", f"making images of {names}", make_all)
+
+
+def make_all(scratch: Path, target: Path) -> None:
+    archive = Archive(SUITE, scratch)
+    for recipe in RECIPES:
+        make_root(recipe, archive, scratch / recipe.name)
+        pack(recipe, scratch / recipe.name, target)
 
 
 def with_libraries(archive: Archive, packages: set[str]) -> set[str]:

@@ -17,8 +17,8 @@ from pathlib import Path
 
 from lab.check import scenario
 from lab.cluster import Lab
-from lab.commands import REPOSITORY, Done, say
-from lab.debian import Archive
+from lab.commands import Done
+from lab.debian import unpacked
 from lab.engines import DEBIAN_12
 from lab.host import DockerHost
 from lab.namespaces import Switch
@@ -63,11 +63,11 @@ class Platform(abc.ABC):
         return [f"http://{host.address}:{port}" for host in self.hosts]
 
     def containers(self) -> set[Container]:
-        """Returns all containers. REQUIRES: no container is being removed."""
         found = set()
         for host in self.hosts:
             ids = host.docker("ps", "--all", "--quiet").split()
-            for one in json.loads(host.docker("inspect", *ids)) if ids else []:
+            # `inspect` leaves out a container that was removed meanwhile, and exits with 1.
+            for one in json.loads(host.docker("inspect", *ids, check=False)) if ids else []:
                 labels, state = one["Config"]["Labels"], one["State"]
                 found.add(Container(labels["com.docker.compose.project"],
                                     labels["com.docker.compose.service"], host.name, one["Id"][:12],
@@ -115,14 +115,8 @@ class Compose(Platform):
 
 def compose_program() -> Path:
     """Returns Compose 2 from Debian 13. Debian 12 has only the discontinued Compose 1."""
-    unpacked = REPOSITORY / "build" / "lab" / "compose-trixie"
-    if not unpacked.exists():
-        say(f"downloading Docker Compose to {unpacked}")
-        unpacked.parent.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=unpacked.parent) as name:
-            Archive("trixie", Path(name)).unpack(["docker-compose"], Path(name) / "root")
-            (Path(name) / "root").rename(unpacked)
-    return unpacked / "usr" / "libexec" / "docker" / "cli-plugins" / "docker-compose"
+    root = unpacked("compose", "trixie", ["docker-compose"])
+    return root / "usr" / "libexec" / "docker" / "cli-plugins" / "docker-compose"
 
 
 @contextlib.contextmanager

@@ -1,10 +1,10 @@
 """The programs of the released version, for scenarios that upgrade from it."""
 
 import os
-import tempfile
 from pathlib import Path
 
-from lab.commands import REPOSITORY, require, run, say
+from lab.cache import cached
+from lab.commands import REPOSITORY, require, run
 
 RELEASED = "8a4b631"
 PROGRAMS = ("kvd", "kvagent", "kvctl")
@@ -17,24 +17,15 @@ def released_programs() -> Path:
         missing = [name for name in PROGRAMS if not (Path(named) / name).is_file()]
         require(not missing, f"{PREBUILT} names {named}, which lacks {', '.join(missing)}")
         return Path(named).resolve()
-    target = REPOSITORY / "build" / "lab" / f"released-{RELEASED}"
-    if not target.exists():
-        build(target)
-    return target
+    return cached(f"released-{RELEASED}", f"building the programs of {RELEASED}", build)
 
 
-def build(target: Path) -> None:
+def build(scratch: Path, target: Path) -> None:
     require(run("git", "-C", REPOSITORY, "cat-file", "-e", RELEASED, check=False).returncode == 0,
             f"this clone lacks commit {RELEASED}: run `git fetch --unshallow`, or set {PREBUILT}")
-    say(f"building the programs of {RELEASED} in {target}; this takes some minutes")
-    target.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=target.parent) as name:
-        source = Path(name) / "source"
-        # The build needs a clone, because it derives the version number from the history.
-        run("git", "clone", "--shared", "--no-checkout", REPOSITORY, source)
-        run("git", "-C", source, "checkout", "--detach", RELEASED)
-        run(source / "dev", "build", "release", "--target", *PROGRAMS, timeout=3600)
-        (Path(name) / "bin").mkdir()
-        run("cp", *(source / "build" / "release" / "bin" / program for program in PROGRAMS),
-            Path(name) / "bin")
-        (Path(name) / "bin").rename(target)
+    source = scratch / "source"
+    # The build needs a clone, because it derives the version number from the history.
+    run("git", "clone", "--shared", "--no-checkout", REPOSITORY, source)
+    run("git", "-C", source, "checkout", "--detach", RELEASED)
+    run(source / "dev", "build", "release", "--target", *PROGRAMS, timeout=3600)
+    run("cp", *(source / "build" / "release" / "bin" / program for program in PROGRAMS), target)

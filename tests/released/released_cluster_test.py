@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, "deploy")
-import cluster as deploy  # noqa: E402: the path comes first
+import cluster as deploy  # noqa: E402
 
 BIN = Path(sys.argv.pop(1)).resolve()
 KEPT = Path("tests/released/8a4b631").resolve()

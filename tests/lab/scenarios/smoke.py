@@ -54,11 +54,13 @@ def roll_back_a_failed_release(shop: Shop) -> None:
     before = shop.platform.containers()
     shop.configure(WEB_WORKERS="many")
     failed = shop.up(check=False)
-    print(failed.stderr.splitlines()[-1:], flush=True)
+    print(*failed.stderr.splitlines()[-1:], flush=True)
     require(failed.returncode == 1 and "web" in failed.stderr,
             f"`up` must name web and exit with 1, not {failed.returncode}:\n{failed.stderr}")
     shop.configure()
     if shop.platform.rolls_back:
+        wait_until("the failed containers are removed",
+                   lambda: len(shop.platform.containers()) <= len(before), 60)
         after = shop.platform.containers()
         require(after == before, f"the rollback changed containers: {sorted(after ^ before)}")
         shop.ledger.require_no_errors()
@@ -70,8 +72,10 @@ def roll_back_a_failed_release(shop: Shop) -> None:
 
 def lose_power(shop: Shop) -> float:
     say("cutting the power of all hosts while orders arrive")
+    before = {one for one in shop.platform.containers() if one.running}
     shop.platform.power_cycle()
     seconds = shop.ledger.wait_for_orders()
-    require(shop.ledger.errors(), "no order failed while the hosts were off")
+    survivors = before & shop.platform.containers()
+    require(not survivors, f"these containers ran through the power loss: {survivors}")
     wait_until("all services run again", lambda: running_services(shop) == RUNNING, 120, 0.5)
     return seconds

@@ -8,9 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from lab.check import scenario
-from lab.commands import REPOSITORY, require, say
+from lab.commands import REPOSITORY, require, say, wait_until
 from lab.demo import make_images
-from lab.platforms import Keelson, keelson
+from lab.host import Host
+from lab.machine import INSTALLED
+from lab.platforms import Container, Keelson, keelson
 from lab.released import RELEASED, released_programs
 from lab.shop import Shop
 
@@ -43,20 +45,25 @@ class Upgrade:
         self.today = today
         self.shop = Shop(platform)
         self.bystanders = [platform.directory / name for name in BYSTANDERS]
+        self.containers: set[Container] = set()  # as the last step left them
+        self.ports: set[str] = set()  # as the released version opened them
 
     @contextlib.contextmanager
     def replacing(self, step: str, *services: str) -> Iterator[None]:
         """Requires that the block replaces these services of the shop, and touches nothing else."""
         say(step)
-        containers, ports = self.platform.containers(), self.listening_ports()
         yield
         self.shop.ledger.wait_for_orders()
         self.shop.ledger.require_no_errors()
-        changed = sorted(self.platform.containers() ^ containers)
+        wait_until(f"{step}: replaced containers are removed",
+                   lambda: len(self.platform.containers()) <= len(self.containers), 60)
+        before, self.containers = self.containers, self.platform.containers()
+        changed = sorted(before ^ self.containers)
         require({(one.project, one.service) for one in changed} == {("shop", name) for name in services},
                 f"{step}: expected to replace {list(services)}, but these differ: {changed}")
-        now = self.listening_ports()
-        require(now == ports, f"{step}: opened {sorted(now - ports)}, closed {sorted(ports - now)}")
+        ports = self.listening_ports()
+        require(ports == self.ports,
+                f"{step}: opened {sorted(ports - self.ports)}, closed {sorted(self.ports - ports)}")
 
     def listening_ports(self) -> set[str]:
         return {f"{host.name} {fields[0]} {fields[4]}" for host in self.lab.hosts
@@ -85,6 +92,7 @@ class Upgrade:
             self.platform.up(project)
         self.lab.kvctl("restart", "-p", "stopped", "busy")
         self.lab.kvctl("stop", "-p", "stopped", "idle")
+        self.containers, self.ports = self.platform.containers(), self.listening_ports()
 
     def upgrade_hosts(self) -> None:
         for host in self.lab.hosts:
@@ -92,6 +100,8 @@ class Upgrade:
                 host.programs = self.today
                 host.restart_member()
                 host.restart_agent()
+                wait_until(f"the released network process of {host.name} has handed over",
+                           lambda: not runs_replaced_program(host), 60)
                 self.lab.wait_until_ready()
                 self.lab.kvctl("rollout", "status", "--wait", "-p", "shop")
 
@@ -133,6 +143,10 @@ class Upgrade:
             old, new = (fields_of(json.loads(self.lab.kvctl(*words, "-o", "json", programs=one).stdout))
                         for one in (self.released, self.today))
             require(old and old <= new, f"`kvctl {words[0]} -o json` lacks {sorted(old - new)}")
+
+
+def runs_replaced_program(host: Host) -> bool:
+    return f"{INSTALLED}/kvagent (deleted)" in host.sh("readlink /proc/[0-9]*/exe", check=False).stdout
 
 
 def fields_of(value: Any, path: str = "") -> set[str]:

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import psycopg2  # type: ignore[import-untyped]
-import redis  # type: ignore[import-untyped]
+import psycopg2
+import redis
 
 NEW_ORDERS = "orders:new"
 

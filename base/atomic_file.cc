@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -18,7 +18,7 @@ namespace {
 
 absl::Status FileError(const char* action, const std::string& path) {
   return absl::FailedPreconditionError(
-      absl::StrCat("can't ", action, " ", path, ": ", std::strerror(errno)));
+      absl::StrCat("can't ", action, " ", path, ": ", std::generic_category().message(errno)));
 }
 
 absl::Status SyncDirectoryOf(const std::string& path) {

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
+#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "base/owned_fd.h"
@@ -15,7 +15,8 @@ namespace {
 
 absl::Status ReadError(const std::string& path) {
   const int error = errno;
-  const std::string text = absl::StrCat("can't read ", path, ": ", std::strerror(error));
+  const std::string text =
+      absl::StrCat("can't read ", path, ": ", std::generic_category().message(error));
   return error == ENOENT ? absl::NotFoundError(text) : absl::FailedPreconditionError(text);
 }
 

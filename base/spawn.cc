@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -86,7 +86,8 @@ int Spawner::Start(pid_t* child) const {
 }
 
 absl::Status SpawnError(const std::string& program, int error) {
-  const std::string text = absl::StrCat("can't start ", program, ": ", std::strerror(error));
+  const std::string text =
+      absl::StrCat("can't start ", program, ": ", std::generic_category().message(error));
   return error == ENOENT ? absl::NotFoundError(text) : absl::FailedPreconditionError(text);
 }
 

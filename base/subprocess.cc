@@ -10,8 +10,8 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <limits>
+#include <system_error>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -100,8 +100,8 @@ absl::StatusOr<SubprocessResult> RunSubprocess(const std::vector<std::string>& w
   const OwnedFd errors = MemoryFile("");
   int ends[2] = {-1, -1};
   if (!input.ok() || !errors.ok() || pipe2(ends, O_CLOEXEC) != 0) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("can't open the streams of ", words[0], ": ", std::strerror(errno)));
+    return absl::ResourceExhaustedError(absl::StrCat("can't open the streams of ", words[0], ": ",
+                                                     std::generic_category().message(errno)));
   }
   const OwnedFd output(ends[0]);
   OwnedFd write_end(ends[1]);

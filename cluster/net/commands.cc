@@ -12,7 +12,7 @@ namespace {
 // A service's PATH often lacks the folders in which these programs are.
 std::string FindProgram(const std::string& name) {
   for (const char* const folder : {"/usr/sbin/", "/sbin/", "/usr/bin/", "/bin/"}) {
-    const std::string path = folder + name;
+    std::string path = folder + name;
     if (::access(path.c_str(), X_OK) == 0) return path;
   }
   return "";

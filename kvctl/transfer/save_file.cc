@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
 #include <ostream>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -31,7 +31,7 @@ std::string Followed(std::string name) {
 
 absl::Status DeviceError(const char* action, const std::string& name) {
   return absl::FailedPreconditionError(
-      absl::StrCat("can't ", action, " ", name, ": ", std::strerror(errno)));
+      absl::StrCat("can't ", action, " ", name, ": ", std::generic_category().message(errno)));
 }
 
 absl::Status StateOf(const std::ostream& out) {

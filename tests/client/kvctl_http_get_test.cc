@@ -24,7 +24,8 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// Sets a variable of the environment for a scope.
+// Sets a variable of the environment for a scope. No other thread runs while it does so.
+// NOLINTBEGIN(concurrency-mt-unsafe)
 class ScopedVariable {
  public:
   ScopedVariable(const char* name, const std::string& value) : name_(name) {
@@ -37,6 +38,7 @@ class ScopedVariable {
   const char* name_;
   std::optional<std::string> old_;
 };
+// NOLINTEND(concurrency-mt-unsafe)
 
 // A server on the loopback interface that serves one connection for each call of Get.
 class HttpGetTest : public ::testing::Test {
@@ -59,7 +61,7 @@ class HttpGetTest : public ::testing::Test {
   }
 
   std::string Save(const std::string& name, const std::string& text) const {
-    const std::string path = directory_.path() + "/" + name;
+    std::string path = directory_.path() + "/" + name;
     EXPECT_TRUE(WriteFileAtomically(path, text).ok());
     return path;
   }

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from lab.cluster import Lab
+from lab.engines import Engine
 
 InLab = Callable[[Lab, int], str]
 Alone = Callable[[Path], str]
@@ -42,6 +43,7 @@ class Check:
     calm: bool = False  # The check leaves hosts and agents alone, so others run beside it.
     spoils: bool = False  # The lab cannot be used afterwards.
     known_fault: KnownFault | None = None
+    engines: tuple[Engine, ...] | None = None  # of the three hosts, if the check depends on them
 
 
 _ALL: dict[str, Check] = {}
@@ -53,10 +55,11 @@ def _add(new: Check) -> None:
 
 
 def check(name: str, what: str, full: int = 1, brief: int = 1, unit: str = "", calm: bool = False,
-          spoils: bool = False, known_fault: KnownFault | None = None) -> Callable[[InLab], InLab]:
+          spoils: bool = False, known_fault: KnownFault | None = None,
+          engines: tuple[Engine, ...] | None = None) -> Callable[[InLab], InLab]:
     def add(function: InLab) -> InLab:
         _add(Check(name, what, in_lab=function, full=full, brief=brief, unit=unit, calm=calm,
-                   spoils=spoils, known_fault=known_fault))
+                   spoils=spoils, known_fault=known_fault, engines=engines))
         return function
     return add
 

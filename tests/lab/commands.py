@@ -16,7 +16,7 @@ class Failure(Exception):
 
 
 def say(text: str) -> None:
-    print(f"==> {text}", flush=True)
+    print(f"==> {text}\n", end="", flush=True)  # one write, because checks run in threads
 
 
 def require(holds: object, otherwise: str) -> None:

@@ -15,6 +15,7 @@ class Engine:
     name: str
     from_unstable: bool = False
     containerd_store: bool = False
+    plays_29: bool = False  # The agent reaches the engine through engine_proxy.py.
 
     def programs(self) -> list[Path]:
         """Returns the programs that replace those of the real machine."""
@@ -33,4 +34,5 @@ class Engine:
 DEBIAN_12 = Engine("debian-12")  # Docker 20.10
 UNSTABLE = Engine("unstable", from_unstable=True)
 CONTAINERD_STORE = Engine("containerd-store", from_unstable=True, containerd_store=True)
-ENGINES = {engine.name: engine for engine in (DEBIAN_12, UNSTABLE, CONTAINERD_STORE)}
+DOCKER_29 = Engine("docker-29", from_unstable=True, plays_29=True)
+ENGINES = {engine.name: engine for engine in (DEBIAN_12, UNSTABLE, CONTAINERD_STORE, DOCKER_29)}

@@ -9,11 +9,12 @@ from pathlib import Path
 
 from lab.commands import Word, require, wait_until
 from lab.engines import Engine
-from lab.machine import NETWORK, USER_ADDRESS, Machine
+from lab.machine import NETWORK, USER_ADDRESS, Machine, python_module
 from lab.namespaces import Switch
 
 REGISTRY = f"{USER_ADDRESS}:5050"  # registry.py starts it.
 ENGINE_SOCKET = "/run/docker.sock"
+PROXY_SOCKET = "/run/docker-29.sock"
 MEMBER_DATA = "/var/lib/kvd"
 MEMBER_METRICS = "http://127.0.0.1:2381"
 AGENT_DATA = "/var/lib/kvagent"
@@ -51,6 +52,9 @@ class DockerHost(Machine):
         wait_until(f"the engine of {self.name} responds",
                    lambda: self.engine_answers() or not self.runs("dockerd"), 120)
         require(self.runs("dockerd"), f"the engine of {self.name} exited:\n{self.log_tail('dockerd')}")
+        if self.engine.plays_29 and not self.runs("engine-proxy"):
+            self.start("engine-proxy", *python_module("engine_proxy"), PROXY_SOCKET, ENGINE_SOCKET)
+            wait_until("the stand-in for Docker 29 listens", self.path(PROXY_SOCKET).exists, 60)
 
     def engine_answers(self) -> bool:
         return self.socket.exists() and self.run("docker", "version", check=False).returncode == 0
@@ -76,7 +80,7 @@ class Host(DockerHost):
         super().__init__(switch, directory, number, engine)
         self.programs = programs
         self.members: Sequence[Host] = [self]  # the initial members of the store
-        self.agent_socket = ENGINE_SOCKET  # where the agent looks for the engine
+        self.agent_socket = PROXY_SOCKET if engine.plays_29 else ENGINE_SOCKET
 
     @property
     def client_url(self) -> str:

@@ -17,6 +17,11 @@ USER_ADDRESS = f"{NETWORK}.1"
 INSTALLED = Path("/usr/local/sbin")  # on the machine's own disk, and first on its PATH
 
 
+def python_module(module: str) -> list[str]:
+    """Returns the command that runs a module of this package on a machine."""
+    return ["env", f"PYTHONPATH={REPOSITORY / 'tests'}", "python3", "-B", "-m", f"lab.{module}"]
+
+
 class Machine:
     """A machine is off until power_on(). Its disk and its logs are kept in `directory`."""
 
@@ -143,8 +148,7 @@ class Machine:
     def start_module(self, module: str, *words: str) -> subprocess.Popen[str]:
         """Runs a module of this package on the machine, and waits until it prints "ready"."""
         process = subprocess.Popen(
-            self.inside("python3", "-B", "-m", f"lab.{module}", *words,
-                        PYTHONPATH=str(REPOSITORY / "tests")),
+            self.inside(*python_module(module), *words),
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, start_new_session=True)
         require(process.stdout and process.stdout.readline() == "ready\n",
                 f"{module} did not start on {self.name}")

@@ -70,15 +70,25 @@ class Runner:
             for check in checks:
                 if check.alone:
                     self._run_alone(check)
-            if calm := [check for check in checks if check.calm]:
-                self._run_together(calm)
-            for check in sorted(checks, key=lambda one: one.spoils):
-                if check.in_lab and not check.calm:
-                    self._run_together([check])
+            shared = [check for check in checks if check.in_lab]
+            for engines in dict.fromkeys(self._engines_of(check) for check in shared):
+                self._run_group([check for check in shared if self._engines_of(check) == engines])
         finally:
             self._drop_lab()
         print("", *self._results, sep="\n", flush=True)
         return all(result.outcome != Outcome.FAILED for result in self._results)
+
+    def _engines_of(self, check: Check) -> tuple[Engine, ...]:
+        return check.engines or tuple(self._engines)
+
+    def _run_group(self, checks: Sequence[Check]) -> None:
+        """Runs checks that need the same engines."""
+        if calm := [check for check in checks if check.calm]:
+            self._run_together(calm)
+        for check in sorted(checks, key=lambda one: one.spoils):
+            if not check.calm:
+                self._run_together([check])
+        self._drop_lab()
 
     def _run_alone(self, check: Check) -> None:
         function = check.alone
@@ -87,14 +97,14 @@ class Runner:
         self._report(attempt(check, lambda: function(self._programs)))
 
     def _run_together(self, checks: Sequence[Check]) -> None:
-        lab = self._lab or self._start_lab()
+        lab = self._lab or self._start_lab(self._engines_of(checks[0]))
         if len(checks) == 1:  # in this thread, so that Ctrl-C interrupts it
             results = [self._run_in(lab, checks[0])]
         else:
             with ThreadPoolExecutor(CALM_CHECKS_AT_ONCE) as pool:
                 results = list(pool.map(lambda check: self._run_in(lab, check), checks))
         if any(check.spoils for check in checks) or any(
-                result.outcome != Outcome.PASSED for result in results):
+                result.outcome == Outcome.FAILED for result in results):
             self._drop_lab()
             return
         try:
@@ -115,12 +125,12 @@ class Runner:
     def _report(self, result: Result, lab: Lab | None = None) -> None:
         self._results.append(result)
         if result.outcome == Outcome.FAILED:
-            print(result.detail, lab.last_words() if lab else "", sep="\n")
+            print(result.detail, lab.last_words(8) if lab else "", sep="\n")
         print(result, flush=True)
 
-    def _start_lab(self) -> Lab:
-        say("starting three hosts, each with an engine, a member of the store and an agent")
-        self._lab = Lab(self._programs, self._engines).__enter__()
+    def _start_lab(self, engines: Sequence[Engine]) -> Lab:
+        say(f"starting three hosts with these engines: {', '.join(one.name for one in engines)}")
+        self._lab = Lab(self._programs, engines).__enter__()
         make_images(self._lab)
         return self._lab
 

@@ -1,7 +1,6 @@
-"""Agents that are killed, hosts that are reinstalled or move, clocks that are wrong, newer engines."""
+"""Agents that are killed, hosts that are reinstalled or move, clocks that are wrong."""
 
 import contextlib
-import io
 import re
 import shutil
 import signal
@@ -13,10 +12,9 @@ from pathlib import Path
 from lab.check import check
 from lab.cluster import HOSTS, Lab
 from lab.commands import Failure, require, run, wait_until
-from lab.engine_proxy import newer_engines, read_head
+from lab.engine_proxy import read_head
 from lab.host import AGENT_DATA, AGENT_JOINED, Host
 from lab.project import Project
-from lab.tour import Tour
 
 EVERYWHERE = """
   it:
@@ -37,7 +35,7 @@ class Killer:
         self.events.connect(str(host.socket))
         self.events.sendall(b'GET /events?filters={"event":["create"],"type":["container"]} '
                             b"HTTP/1.1\r\nHost: engine\r\n\r\n")
-        read_head(self.events)
+        read_head(self.events.makefile("rb", buffering=0))
         threading.Thread(target=self.watch, daemon=True).start()
 
     def watch(self) -> None:
@@ -80,7 +78,7 @@ def nothing_is_left_over(lab: Lab, count: int) -> str:
         shop.set(VERSION=str(version))
         shop.up("--detach")
         wait_until("each agent has made a container, and was killed",
-                   lambda all=victims: not any(one.armed.is_set() for one in all), 90)
+                   lambda: not any(one.armed.is_set() for one in victims), 90)
         killed += len(victims)
     for killer in killers.values():
         killer.events.close()
@@ -183,18 +181,3 @@ def clocks_may_be_wrong(lab: Lab, count: int) -> str:
         shutil.rmtree(identity, ignore_errors=True)
         h3.restart_agent()
     return ", ".join(found)
-
-
-@check("docker-29",
-       "engines may be newer: the whole tour with one that refuses versions below 1.44")
-def engines_may_be_newer(lab: Lab, count: int) -> str:
-    said = io.StringIO()
-    with newer_engines(lab) as proxies:
-        try:
-            with contextlib.redirect_stdout(said):
-                Tour(lab).run()
-        except Failure as error:
-            raise Failure(f"{said.getvalue()}{error}") from error
-        refused = sum(proxy.refused for proxy in proxies)
-    require(refused == 0, f"{refused} requests had too old a version")
-    return ""

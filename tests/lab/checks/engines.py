@@ -1,194 +1,120 @@
-"""What a container is made of, and what engines leave on their disks."""
+"""Keelson on the different kinds of Docker engine.
+
+A check with a known fault runs the same function as one that passes on another engine. That shows
+that the engine makes the difference, and not a mistake in the check.
+"""
 
 import contextlib
+import io
 import json
-import os
-import re
-import shutil
-from collections.abc import Iterator
-from typing import Any
+import time
 
-from lab.check import check
+from lab.check import KnownFault, check
 from lab.cluster import Lab
-from lab.commands import require, wait_until
+from lab.commands import Done, Failure, require, run, wait_until
+from lab.engines import CONTAINERD_STORE, DEBIAN_12, DOCKER_29, UNSTABLE
 from lab.host import Host
-from lab.project import Project, on
+from lab.project import Project, ids, on
+from lab.tour import Tour
 
-SERVICES = """
-services:
-  plain:
-    image: demo:1
-    command: sleep 100000
-  rich:
-    image: demo:1
-    command: ["sleep", "100000"]
-    cap_add: [NET_ADMIN]
-    cap_drop: [MKNOD]
-    cpu_shares: 512
-    cpus: 0.5
-    cpuset: "0"
-    devices: ["/dev/null:/dev/nothing:rw"]
-    domainname: example.org
-    environment: {A: "1", B: two words}
-    extra_hosts: ["somewhere:10.9.9.9"]
-    group_add: ["100"]
-    healthcheck: {test: "true", interval: 1s, timeout: 2s, retries: 4, start_period: 3s}
-    hostname: box
-    init: true
-    labels: {com.example.team: blue}
-    logging: {driver: json-file, options: {max-size: 1m}}
-    mem_limit: 64m
-    mem_reservation: 32m
-    oom_score_adj: 100
-    pids_limit: 50
-    read_only: true
-    restart: unless-stopped
-    security_opt: ["no-new-privileges:true"]
-    shm_size: 32m
-    stdin_open: true
-    stop_grace_period: 3s
-    stop_signal: SIGINT
-    sysctls: {net.core.somaxconn: 1024}
-    tmpfs: ["/run:size=1m"]
-    tty: true
-    ulimits: {nofile: {soft: 1000, hard: 2000}, nproc: 100}
-    user: "1000:1000"
-    volumes: ["rows:/data", "/etc/hostname:/etc/name:ro"]
-    working_dir: /tmp
-  entry:
-    image: demo:1
-    entrypoint: ["sleep"]
-    command: ["100000"]
-    pid: host
-    ipc: shareable
-    restart: on-failure
-volumes:
-  rows: {}
-"""
-
-# What has to differ, and why.
-BY_DESIGN = {
-    r"HostConfig\.(Binds|Mounts)": "two ways to ask for the same, which stands in Mounts",
-    r"Mounts\./etc/resolv\.conf": "names of the cluster",
-    r"Config\.(Hostname|Image)": "made up for each, or the same by another name",
-    r"Config\.Labels\.(com\.docker\.compose|keelson)\..*": "each tool has its own",
-    r"HostConfig\.LogConfig\.Config\..*": "logs have an end",
-    r"HostConfig\.NetworkMode": "one network for the cluster",
-}
+MIXED = (DEBIAN_12, UNSTABLE, CONTAINERD_STORE)
+ALL_UNSTABLE = (UNSTABLE,) * 3
+ALL_CONTAINERD = (CONTAINERD_STORE,) * 3
+ALL_29 = (DOCKER_29,) * 3
 
 
-def flat(value: Any, name: str) -> Iterator[tuple[str, Any]]:
-    """Each value with its way there; what is empty is as good as absent."""
-    if isinstance(value, dict):
-        for key, member in value.items():
-            yield from flat(member, f"{name}.{key}")
-    elif value not in (None, "", 0, [], False, "no"):
-        yield name, sorted(value, key=str) if isinstance(value, list) else value
-
-
-def facts(inspected: dict[str, Any], project: str) -> dict[str, Any]:
-    mounts = {one["Destination"]: (one["Type"], one["RW"],
-                                   one.get("Name", one["Source"]).removeprefix(project))
-              for one in inspected["Mounts"]}
-    return dict([*flat(inspected["Config"], "Config"), *flat(inspected["HostConfig"], "HostConfig"),
-                 *flat(mounts, "Mounts")])
-
-
-@check("same-as-compose",
-       "a container is what docker-compose makes of the same service, key by key", calm=True)
-def containers_are_the_same(lab: Lab, count: int) -> str:
-    h1 = lab["h1"]
-    shop = Project(lab, "same", "")
-    shop.write("compose.yaml", SERVICES)
-    h1.write("/srv/classic/compose.yaml", SERVICES)
-    classic = ["docker-compose", "--file", "/srv/classic/compose.yaml"]
-    wrong = []
-    compared = 0
+@check("tour-mixed", "the tour succeeds on hosts with three different engines", engines=MIXED)
+@check("tour-docker-29", "the tour succeeds on Docker 29", engines=ALL_29)
+@check("tour", "an application is deployed, updated, rolled back and survives the loss of a host")
+def tour(lab: Lab, _: int) -> str:
+    output = io.StringIO()
     try:
-        h1.run(*classic, "up", "--detach", timeout=120)
-        shop.up()
-        for service in ("plain", "rich", "entry"):
-            theirs = facts(json.loads(h1.docker("inspect", f"classic_{service}_1"))[0],
-                           "classic")
-            ours = facts(shop.inspect(shop.the(service)), "same")
-            for key in sorted(theirs.keys() | ours.keys()):
-                compared += 1
-                if theirs.get(key) != ours.get(key) and not any(
-                        re.fullmatch(pattern, key) for pattern in BY_DESIGN):
-                    wrong.append(f"{service}: {key}: theirs {theirs.get(key)}, "
-                                 f"ours {ours.get(key)}")
-    finally:
-        h1.run(*classic, "down", "--volumes", "--timeout", "1", check=False, timeout=120)
-    require(not wrong, "\n".join(wrong))
-    return f"{compared} keys"
+        with contextlib.redirect_stdout(output):
+            Tour(lab).run()
+    except Failure as failure:
+        raise Failure(f"{output.getvalue()}{failure}") from failure
+    return ""
 
 
-CHATTY = f"""
-  talk:
-    <<: *base
-    command: >
-      sh -c "yes $$(seq -s , 3000) | head -c 1m > /tmp/part;
-             for part in $$(seq $MEGABYTES); do cat /tmp/part; done; exec sleep 100000"
-    {on("h3")}
-  db:
-    <<: *base
-    volumes: ["rows:/data"]
-    {on("h3")}
-  web:
-    <<: *base
-    image: bulk:$VERSION
-    {on("h3")}
-volumes:
-  rows: {{}}
-"""
+@check("contract-unstable", "the fake engine of the unit tests responds as a current one does",
+       engines=ALL_UNSTABLE)
+@check("contract", "the fake engine of the unit tests responds as a real one does")
+def contract(lab: Lab, _: int) -> str:
+    output = run("env", f"KEELSON_TEST_ENGINE={lab['h1'].socket}", lab.programs / "containers_test",
+                 "--gtest_filter=EngineContractTest.*").stdout
+    require("[       OK ] EngineContractTest." in output, f"no test ran:\n{output}")
+    return ""
 
 
-@contextlib.contextmanager
-def small_disk(host: Host, megabytes: int) -> Iterator[None]:
-    """Puts the engine's data on a disk of its own. The host uses its former data again afterwards."""
-    host.power_off()
-    host.boot()
-    host.sh(f"truncate --size {megabytes}M /srv/disk.img && mkfs.ext4 -q -m 0 /srv/disk.img && "
-            "mount -o loop /srv/disk.img /var/lib/docker && rm /srv/disk.img")
-    host.start_daemons()
-    host.wait_for_agent()
-    yield
-    host.power_off()
-    host.power_on()
+def ask(host: Host, path: str) -> Done:
+    return host.run("curl", "--silent", "--fail-with-body", "--unix-socket", host.agent_socket,
+                    f"http://engine{path}", check=False)
 
 
-def give_bulk(lab: Lab, version: int, megabytes: int) -> None:
-    """An image that is mostly weight."""
-    folder = lab.directory / "image"
-    (folder / "bulk").write_bytes(os.urandom(megabytes << 20))
-    lab.give_image(f"bulk:{version}", folder, "ENV PATH=/bin")
-    (folder / "bulk").unlink()
+@check("lab-docker-29", "the stand-in for Docker 29 refuses old clients, and changes only API 1.52",
+       engines=ALL_29)
+def stand_in(lab: Lab, _: int) -> str:
+    host = lab["h1"]
+    since = time.time()
+    host.docker("create", "--name", "probe", "demo:1", "true")
+    for version, has_old_fields in (("1.51", True), ("1.52", False)):
+        events = ask(host, f"/v{version}/events?since={since}&until={time.time()}").stdout
+        created = next(one for one in map(json.loads, events.splitlines()) if one["Action"] == "create")
+        require(created["Actor"]["ID"] and ("id" in created) == has_old_fields, f"{version}: {created}")
+        network = json.loads(ask(host, f"/v{version}/containers/probe/json").stdout)["NetworkSettings"]
+        require(("IPAddress" in network) == has_old_fields, f"{version}: {network}")
+    for version, reason in (("1.43", "too old"), ("1.53", "too new")):
+        require(reason in ask(host, f"/v{version}/info").stdout, f"API {version} is not refused")
+    host.docker("rm", "probe")
+    return ""
 
 
-@check("disk-stays-free",
-       "a disk does not fill with logs and old images, and no volume is lost for it",
-       full=100, brief=3, unit="updates")
-def disks_stay_free(lab: Lab, count: int) -> str:
-    h3 = lab["h3"]
-    disk, weight, says = (2048, 20, 5000) if count >= 100 else (128, 5, 150)  # MiB
-    with small_disk(h3, disk):
-        lab.wait_until_ready()
-        give_bulk(lab, 0, weight)
-        shop = Project(lab, "disk", CHATTY, VERSION="0", MEGABYTES=str(says))
-        shop.up()
-        shop.kvctl("exec", "db", "sh", "-c", "echo 42 > /data/answer")
-        for version in range(1, count + 1):
-            give_bulk(lab, version, weight)
-            shop.set(VERSION=str(version))
-            shop.up()
-            lab["h1"].docker("rmi", f"bulk:{version - 1}", check=False)
-        talk = shop.the("talk")["state"]["container"]
-        wait_until("all is said", lambda: "sleep" in h3.docker("top", talk, "-o", "pid,comm"),
-                   900, pause=1)
-        rows = shop.kvctl("exec", "db", "cat", "/data/answer").stdout
-        usage = shutil.disk_usage(h3.path("/var/lib/docker"))
-        shop.kvctl("down")
-    require(rows == "42\n", f"the volume has {rows!r}")
-    used = 100 * usage.used / usage.total
-    require(used < 80, f"{used:.0f} % of the disk are used")
-    return f"{used:.0f} % of the disk used"
+@check("events-docker-29", "an agent on Docker 29 notices at once that a container has exited",
+       engines=ALL_29, known_fault=KnownFault(
+           "the agent reads an event's `id`, which API 1.52 omits, and so ignores all events",
+           symptom="not within 4 s: .*exit"))
+@check("events", "an agent notices at once that a container has exited")
+def exits_are_noticed(lab: Lab, _: int) -> str:
+    """The agent also polls every 10 s. One poll could notice one exit in time, but not both."""
+    shop = Project(lab, "events", "".join(
+        f"  {name}:\n    <<: *base\n    restart: 'no'\n    {on('h1')}\n" for name in ("one", "two")))
+    shop.up()
+    for name in ("one", "two"):
+        lab["h1"].docker("kill", *ids(shop.containers(name)))
+        seconds = wait_until("`ps` shows the exit",
+                             lambda: not any(one["ready"] for one in shop.containers(name)), 4)
+    return f"after {seconds:.1f} s"
+
+
+@check("mac-address-docker-29", "a container on Docker 29 has the service's mac_address",
+       engines=ALL_29, known_fault=KnownFault(
+           "the agent sends a container-wide MacAddress, which API 1.52 ignores",
+           symptom="the container has the MAC address"))
+@check("mac-address", "a container has the service's mac_address", calm=True)
+def mac_address_is_set(lab: Lab, _: int) -> str:
+    address = "02:00:00:aa:bb:cc"
+    shop = Project(lab, "mac", f'  web:\n    <<: *base\n    mac_address: "{address}"\n')
+    shop.up()
+    found = shop.kvctl("exec", "web", "cat", "/sys/class/net/eth0/address").stdout.strip()
+    require(found == address, f"the container has the MAC address {found}, not {address}")
+    return ""
+
+
+@check("local-image-containerd", "an image of one host runs on all, with the containerd image store",
+       engines=ALL_CONTAINERD)
+@check("local-image-unstable", "an image of one host runs on all, on a current engine",
+       engines=ALL_UNSTABLE)
+def local_image_spreads(lab: Lab, _: int) -> str:
+    shop = Project(lab, "local", "  web: {<<: *base, deploy: {mode: global}}\n")
+    shop.up()
+    hosts = [one["host"] for one in shop.containers() if one["ready"]]
+    require(len(hosts) == len(lab.hosts), f"the service runs only on {hosts}")
+    return ""
+
+
+@check("lab-engines", "the hosts of a mixed lab have the engines that were asked for", engines=MIXED)
+def engines_differ(lab: Lab, _: int) -> str:
+    infos = [json.loads(host.docker("info", "--format", "{{json .}}")) for host in lab.hosts]
+    found = [(info["ServerVersion"].startswith("20.10."), info["Driver"]) for info in infos]
+    require(found == [(True, "overlay2"), (False, "overlay2"), (False, "overlayfs")], f"{found}")
+    return ", ".join(f"{info['ServerVersion']} {info['Driver']}" for info in infos)

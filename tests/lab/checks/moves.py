@@ -133,8 +133,8 @@ def one_at_most(lab: Lab, count: int) -> str:
         fence = token(shop, old)
         silence(lab[old["host"]], how)
         try:
-            wait_until(f"it runs elsewhere while its host is {how}", lambda home=old["host"]: any(
-                one["ready"] and one["host"] != home for one in shop.containers()), 60)
+            wait_until(f"it runs elsewhere while its host is {how}", lambda: any(
+                one["ready"] and one["host"] != old["host"] for one in shop.containers()), 60)
             new = next(one for one in shop.containers() if one["host"] != old["host"])
             ended, began = shop.time_of(old, "FinishedAt"), shop.time_of(new, "StartedAt")
             require(ended < began, f"{how}: the new one began {ended - began} before the old ended")

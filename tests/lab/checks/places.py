@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from lab.check import check
 from lab.cluster import Lab
 from lab.commands import Failure, require, wait_until
-from lab.engine_proxy import newer_engines
+from lab.host import Host
 from lab.project import Project, ids
 
 PORT = """
@@ -28,8 +28,8 @@ def listening(lab: Lab, hosts: list[str], port: int) -> Iterator[None]:
         lab[name].start("listener", "python3", "-m", "http.server", str(port))
     try:
         for name in hosts:
-            wait_until(f"{name} listens", lambda url=f"http://{lab[name].address}:{port}":
-                       lab.get(url) is not None, 20)
+            wait_until(f"{name} listens",
+                       lambda: lab.get(f"http://{lab[name].address}:{port}") is not None, 20)
         yield
     finally:
         for name in hosts:
@@ -140,15 +140,25 @@ UNSIZED = """
 
 
 @check("memory",
-       "an end for want of memory is called so, and sizes that nobody gave are learnt")
+       "an end for want of memory is called so, and sizes that nobody gave are learnt", spoils=True)
 def memory_is_known(lab: Lab, count: int) -> str:
     eater = Project(lab, "eater", SIZES)
     eater.up("--detach")
     wait_until("`ps` says that it needs more memory",
                lambda: "out of memory at 128M" in eater.kvctl("ps").stdout, 30)
     eater.kvctl("down")
-    with newer_engines(lab, memory=1 << 30):
-        return sizes_are_learnt(lab)
+    lab.on_all_hosts(report_one_gibibyte)
+    lab.wait_until_ready()
+    return sizes_are_learnt(lab)
+
+
+def report_one_gibibyte(host: Host) -> None:
+    """The engine reads the size of the host's memory from /proc/meminfo."""
+    host.sh("sed 's/^MemTotal:.*/MemTotal: 1048576 kB/' /proc/meminfo > /run/meminfo && "
+            "mount --bind /run/meminfo /proc/meminfo")
+    host.restart_agent()
+    require(host.docker("info", "--format", "{{.MemTotal}}") == f"{1 << 30}\n",
+            f"the engine of {host.name} does not report 1 GiB")
 
 
 def sizes_are_learnt(lab: Lab) -> str:

@@ -222,7 +222,7 @@ def secrets_are_sealed(lab: Lab, count: int) -> str:
         others = now
         if former:
             wait_until("the former secret leaves the memory",
-                       lambda gone=former: not files_with(gone, *memories), 30)
+                       lambda: not files_with(former, *memories), 30)
         former = secret
     shop.kvctl("rollout undo")
     there = shop.kvctl("exec", "user", "cat", "/run/secrets/password").stdout

@@ -90,11 +90,11 @@ def programs_run(lab: Lab, count: int) -> str:
     resize(terminal, 30, 100)
     h1 = lab["h1"]
     h1.install(lab.programs / "kvctl")
-    shutil.copytree(lab.user.path("/home/me/.config"), h1.path("/tmp/me"), dirs_exist_ok=True)
+    shutil.copytree(lab.user.path("/home/me/.config"), h1.path("/home/me/.config"), symlinks=True)
     program = subprocess.Popen(
         h1.inside("setsid", "--ctty", "kvctl", "exec", "-p", "exec", "web", "sh", "-c",
                   "while read -r word; do stty size; [ $word != end ] || exit 42; done",
-                  XDG_CONFIG_HOME="/tmp/me", KVCTL_ENDPOINTS=lab.endpoints),
+                  HOME="/home/me", KVCTL_ENDPOINTS=lab.endpoints),
         stdin=end, stdout=end, stderr=end)
     os.close(end)
     said = ""

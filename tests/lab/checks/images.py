@@ -7,9 +7,10 @@ import shutil
 import signal
 from collections.abc import Iterator
 
-from lab.check import check
+from lab.check import KnownFault, check
 from lab.cluster import Lab
 from lab.commands import require, run, wait_until
+from lab.engines import CONTAINERD_STORE
 from lab.project import Project, ids
 
 REGISTRY = "10.99.0.1:5001"  # on the user's machine
@@ -66,9 +67,11 @@ def registry(lab: Lab) -> Iterator[Registry]:
     """Starts the registry, and logs the user in."""
     one = Registry(lab)
     log_in(lab)
-    yield one
-    log_out(lab)
-    lab.user.kill("private-registry")
+    try:
+        yield one
+    finally:
+        log_out(lab)
+        lab.user.kill("private-registry")
 
 
 def images(lab: Lab, host: str) -> set[str]:
@@ -134,6 +137,18 @@ def tags_are_looked_up(lab: Lab, count: int) -> str:
         shop.set(TAG="stable")
         shop.up()
         require(ids(shop.containers()) == second, "the same image by another name was restarted")
+    return ""
+
+
+@check("unpushed-image-containerd", "an image that was never pushed runs, with the containerd store",
+       engines=(CONTAINERD_STORE,) * 3, known_fault=KnownFault(
+           "with the containerd store every tag has a RepoDigests entry, so kvctl takes a local "
+           "image for a pulled one and refuses it", symptom="`--pull never` keeps what runs"))
+@check("unpushed-image", "an image that a host has runs although its registry does not know it")
+def images_need_no_push(lab: Lab, count: int) -> str:
+    lab["h1"].docker("tag", "demo:1", f"{REGISTRY}/unpushed:1")
+    with registry(lab):
+        Project(lab, "unpushed", f"  web: {{<<: *base, image: '{REGISTRY}/unpushed:1'}}\n").up()
     return ""
 
 

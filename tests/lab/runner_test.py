@@ -1,0 +1,56 @@
+"""The verdicts of the runner. These tests use scenarios that start no lab."""
+
+import contextlib
+import io
+import unittest
+from pathlib import Path
+
+from lab.check import Alone, Check, KnownFault
+from lab.commands import Failure, require
+from lab.runner import Runner
+
+FAULT = KnownFault("the agent ignores events", symptom="no event")
+
+
+def verdict(*functions: Alone, fault: KnownFault | None = None) -> tuple[bool, str]:
+    """Returns whether the run succeeds, and its output."""
+    checks = [Check("sample", "a sample", alone=function, known_fault=fault) for function in functions]
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        return Runner(Path(), [], brief=True).run(checks), output.getvalue()
+
+
+def failing(message: str) -> Alone:
+    def function(_: Path) -> str:
+        raise Failure(message)
+    return function
+
+
+class RunnerTest(unittest.TestCase):
+    def test_a_check_that_would_pass_the_second_time_fails(self) -> None:
+        calls = []
+
+        def flaky(programs: Path) -> str:
+            calls.append(programs)
+            require(len(calls) > 1, "not yet")
+            return ""
+
+        self.assertFalse(verdict(flaky)[0])
+        self.assertEqual(len(calls), 1)
+
+    def test_the_next_check_runs_after_an_exception(self) -> None:
+        succeeds, output = verdict(lambda _: str(int("x")), lambda _: "42 requests")
+        self.assertFalse(succeeds)
+        self.assertIn("42 requests", output)
+
+    def test_a_known_fault_is_printed_and_does_not_fail_the_run(self) -> None:
+        succeeds, output = verdict(failing("no event came"), fault=FAULT)
+        self.assertTrue(succeeds)
+        self.assertRegex(output, "known fault .* the agent ignores events")
+
+    def test_a_known_fault_does_not_hide_another_failure(self) -> None:
+        self.assertFalse(verdict(failing("the engine exited"), fault=FAULT)[0])
+
+    def test_a_check_with_a_known_fault_fails_once_it_passes(self) -> None:
+        succeeds, output = verdict(lambda _: "", fault=FAULT)
+        self.assertFalse(succeeds)
+        self.assertIn("remove its known fault", output)

@@ -32,7 +32,7 @@ class Lab:
         self.programs = Path(programs).resolve()
         for engine in (*engines, user_engine):
             engine.programs()  # downloads them once, before the engines start in parallel
-        self._root = Path(tempfile.mkdtemp(prefix="keelson-lab-"))
+        self._root = Path(tempfile.mkdtemp(prefix="keelson-lab-", dir="/tmp"))  # No machine sees /tmp.
         self._switch = Switch()
         self.directory = self._root / "work"
         self.directory.mkdir()
@@ -131,7 +131,7 @@ class Lab:
     def wait_until_ready(self) -> None:
         wait_until("all hosts are ready", lambda: self.ready_hosts() == list(HOSTS), 60)
 
-    def get(self, url: str, timeout: int = 2) -> str | None:
+    def get(self, url: str, timeout: int = 5) -> str | None:
         """Requests a page from the user's machine. Returns None if the request fails."""
         done = self.user.run("curl", "-sf", "--max-time", str(timeout), url, check=False)
         return done.stdout if done.returncode == 0 else None
@@ -141,8 +141,8 @@ class Lab:
         return [f"http://{host.address}:{port}/index.html" for host in self.hosts]
 
     def clean(self) -> None:
-        """Removes all applications and their volumes, and lets all hosts take work again."""
-        self.power_on()
+        """Removes all applications and volumes, and uncordons all hosts. REQUIRES: all hosts are on."""
+        self.on_all_hosts(Host.wait_for_member)
         for one in self.json("ls")["applications"]:
             self.kvctl("down", "-p", one["application"])
         for node in self.json("node", "ls")["nodes"]:

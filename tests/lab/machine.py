@@ -39,6 +39,7 @@ class Machine:
         self._shared = shared
         self._namespaces: Namespaces | None = None
         self._daemons: dict[str, subprocess.Popen[bytes]] = {}
+        self._pids: dict[str, int] = {}  # of the daemons themselves, not of their parents
         self._log_offsets: dict[str, int] = {}
         self._format_disk()
 
@@ -144,6 +145,10 @@ class Machine:
             self._daemons[name] = subprocess.Popen(
                 self.inside(*words, **environment), stdin=subprocess.DEVNULL, stdout=log,
                 stderr=subprocess.STDOUT, start_new_session=True)
+        while self.runs(name):
+            if pid := child_of(self._daemons[name].pid):
+                self._pids[name] = pid
+                return
 
     def start_module(self, module: str, *words: str) -> subprocess.Popen[str]:
         """Runs a module of this package on the machine, and waits until it prints "ready"."""
@@ -159,9 +164,8 @@ class Machine:
 
     def send_signal(self, name: str, how: signal.Signals) -> None:
         if self.runs(name):
-            parent = self._daemons[name].pid
             with contextlib.suppress(ProcessLookupError):
-                os.kill(child_of(parent) or parent, how)
+                os.kill(self._pids[name], how)
 
     def kill(self, name: str, how: signal.Signals = signal.SIGKILL) -> None:
         """Sends a signal to a daemon, if it runs, and waits for its end."""

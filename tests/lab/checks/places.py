@@ -86,7 +86,7 @@ volumes:
 
 # By service, what `ps` has to say of it.
 REASONS = {
-    "memory": "too little memory",
+    "memory": "too little (free )?memory",
     "port": "9109.*holder",
     "label": "node.labels.disk == ssd",
     "arch": "linux/s390x",

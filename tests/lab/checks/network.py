@@ -1,6 +1,7 @@
 """Containers reach each other and are reached, whatever is replaced, small or far away."""
 
 import json
+import re
 import signal
 import socket
 import subprocess
@@ -197,7 +198,8 @@ def ports_are_as_open_as_asked(lab: Lab, count: int) -> str:
     done = shop.kvctl("plan")
     plan = done.stdout + done.stderr
     require("5432/tcp of inner: only from its own host" in plan and
-            "5433/tcp of outer: whoever reaches any of the hosts" in plan, f"the plan says {plan}")
+            re.search("5433/tcp of outer: (open on every host|whoever reaches any of the hosts)", plan),
+            f"the plan says {plan}")
     shop.up()
     home = lab["h1"]
     require(reaches(home.inside(), "127.0.0.1", 5432), "the port is closed on its own host")

@@ -6,6 +6,7 @@ import signal
 import uuid
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 from lab.commands import Word, require, wait_until
 from lab.engines import Engine
@@ -63,6 +64,17 @@ class DockerHost(Machine):
                timeout: float = 60) -> str:
         """Runs Docker's command line on the machine, and returns its output."""
         return self.run("docker", *words, check=check, stdin=stdin, timeout=timeout).stdout
+
+    def containers(self) -> list[dict[str, Any]]:
+        """Returns what `docker inspect` reports for each container, running or not.
+
+        If a rename overlaps a removal, Docker 20.10 lists the removed container until it restarts.
+        `inspect` does not find such a container, so it is not returned.
+        """
+        listed = self.docker("ps", "--all", "--quiet").split()
+        if not listed:
+            return []
+        return list(json.loads(self.docker("container", "inspect", *listed, check=False)))
 
     def power_off(self) -> None:
         super().power_off()

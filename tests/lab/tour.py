@@ -110,6 +110,6 @@ class Tour:
 
     def end(self) -> None:
         show(self.lab, "down", *self.file)
-        left = [host.docker("ps", "-aq").split() for host in self.lab.hosts]
-        if any(left):
+        left = [one["Name"] for host in self.lab.hosts for one in host.containers()]
+        if left:
             raise Failure(f"containers are left: {left}")

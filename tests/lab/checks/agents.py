@@ -50,8 +50,8 @@ class Killer:
 def compare(lab: Lab) -> str:
     """What a host has and should not have, or the other way; "" if there is no such thing."""
     for host in lab.hosts:
-        label = '{{.Label "keelson.allocation"}}'
-        there = sorted(host.docker("ps", "--all", "--format", label).splitlines())
+        there = sorted(one["Config"]["Labels"].get("keelson.allocation", one["Name"])
+                       for one in host.containers())
         prefix = f"/keelson/allocations/{host.name}/"
         keys = lab.kvctl("get", "--prefix", prefix, "--keys-only").stdout.split()
         asked = sorted(key.removeprefix(prefix) for key in keys)

@@ -59,8 +59,9 @@ def far_hosts(host: Host) -> dict[str, str]:
        full=500, brief=6, unit="containers replaced")
 def nothing_is_stale(lab: Lab, count: int) -> str:
     replicas = 12 if count >= 100 else 3
-    shop = Project(lab, "stale", WEB, VERSION="0", REPLICAS=str(replicas),
-                   AT_ONCE=str(replicas // 3))
+    # The watches open hundreds of connections a second, and `serve` would start a shell for each.
+    shop = Project(lab, "stale", WEB.replace("serve", "httpd -f"), VERSION="0",
+                   REPLICAS=str(replicas), AT_ONCE=str(replicas // 3))
     shop.up()
     prefixes = subnets(lab)
     watches = [NameWatch(host, prefixes[host.name] + ".1", "web.stale_default")

@@ -24,7 +24,7 @@ def drain_loses_nothing(lab: Lab, count: int) -> str:
     home = shop.the("web")["host"]
     visitors = Visitors([lab.user], lab.pages(8080))
     lab.kvctl("node", "drain", home, "--wait")
-    left = lab[home].docker("ps", "-aq").split()
+    left = lab[home].containers()
     answered = visitors.leave()
     require(not left, f"drain --wait came back, and {home} has {len(left)} containers yet")
     last = shop.the("web")["host"]

@@ -92,6 +92,9 @@ class Upgrade:
             self.platform.up(project)
         self.lab.kvctl("restart", "-p", "stopped", "busy")
         self.lab.kvctl("stop", "-p", "stopped", "idle")
+        # `up` and `restart` return when the new container is ready, before the old one is removed.
+        wait_until("the replaced containers of worker and busy are removed", lambda: sum(
+            one.service in ("worker", "busy") for one in self.platform.containers()) == 2, 60)
         self.containers, self.ports = self.platform.containers(), self.listening_ports()
 
     def upgrade_hosts(self) -> None:

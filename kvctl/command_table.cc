@@ -38,7 +38,7 @@ const std::vector<Command>& AllCommands() {
           ImageCommands,     ConfigCommands,    ChangeCommands, RolloutCommands, PsCommands,
           RebalanceCommands, WhyCommands,       EventsCommands, LogsCommands,    ExecCommands,
           RunCommands,       CopyCommands,      VolumeCommands, NodeCommands,    MirrorCommands,
-          IdentityCommands,  AuthCommands,      UserCommands,   RoleCommands,    RightCommands,
+          IdentityCommands,  AuthCommands,      UserCommands,   RoleCommands,    AppRoleCommands,
           ProfileCommands,   CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),

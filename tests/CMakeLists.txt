@@ -2,9 +2,9 @@ include(Tests)
 keelson_library(keelson_test_main SRCS main.cc DEPS GTest::gtest GTest::gmock)
 
 # The compiler takes most of a test's time: those that don't compute much are compiled as quickly as can be.
-set(busy cluster hosts mvcc node raft sim snapshot wal watch)
+set(busy cluster hosts mvcc node raft schedule sim snapshot wal watch)
 if(KEELSON_FUZZ)
-  list(REMOVE_ITEM busy cluster)  # under a sanitizer -O1 costs more time than it saves
+  list(REMOVE_ITEM busy cluster schedule)  # under a sanitizer -O1 costs more time than it saves
 endif()
 # The usual linker takes four times as long as lld, gold over twice.
 find_program(KEELSON_LLD ld.lld)

@@ -1,5 +1,5 @@
 // A host that places the containers of all if it is elected, and has none itself: the product's
-// follower and governor.
+// view cache and scheduler leader.
 #pragma once
 
 #include <memory>
@@ -8,10 +8,10 @@
 
 #include "client/keelson/client.h"
 #include "client/keelson/internal/timer_thread.h"
-#include "cluster/agent/follower.h"
-#include "cluster/agent/governor.h"
-#include "cluster/agent/presence.h"
+#include "cluster/agent/heartbeat.h"
 #include "cluster/agent/publisher.h"
+#include "cluster/agent/scheduler_leader.h"
+#include "cluster/agent/view_cache.h"
 
 namespace keelson::bench {
 
@@ -29,9 +29,9 @@ class Candidate {
       std::make_shared<client::internal::TimerThread>();
   const std::unique_ptr<client::Client> client_;
   agent::Publisher publisher_;
-  agent::Follower follower_;
-  agent::Governor governor_;
-  agent::Presence presence_;
+  agent::ViewCache cache_;
+  agent::SchedulerLeader leader_;
+  agent::Heartbeat heartbeat_;
 };
 
 }  // namespace keelson::bench

@@ -10,7 +10,7 @@
 #include "base/json.h"
 #include "bench/hosts/connection.h"
 #include "cluster/model/keys.h"
-#include "cluster/model/records.h"
+#include "cluster/model/task_status.h"
 
 namespace keelson::bench {
 
@@ -18,8 +18,8 @@ Followers::Followers(const std::vector<std::string>& endpoints, size_t count) {
   constexpr double kBeginningPerSecond = 200;
   for (size_t i = 0; i < count; ++i) {
     clients_.push_back(Connect(endpoints, i, loop_));
-    followers_.push_back(std::make_unique<agent::Follower>(
-        *clients_.back(), *loop_, absl::StrCat("follower", i), [this] { ++told_; }));
+    followers_.push_back(std::make_unique<agent::ViewCache>(
+        *clients_.back(), absl::StrCat("follower", i), [this] { ++told_; }));
     loop_->After(absl::Seconds(static_cast<double>(i) / kBeginningPerSecond),
                  [follower = followers_.back().get()] { follower->Start(); });
   }
@@ -51,16 +51,19 @@ Changes::Changes(const std::vector<std::string>& endpoints, size_t count, size_t
 void Changes::Change(size_t number) {
   constexpr size_t kContainers = 1000;
   const std::string name = absl::StrCat("shop-web-", number % kContainers, "-1");
-  const model::State state{.seat = absl::StrCat("shop/web/", number % kContainers),
-                           .phase = model::Phase::kRunning,
-                           .running = true,
-                           .ready = number % 2 == 0,
-                           .address = "10.210.1.2",
-                           .container = std::string(64, 'c'),
-                           .image = absl::StrCat("sha256:", std::string(64, 'a')),
-                           .since = absl::ToUnixMillis(absl::Now())};
+  const model::TaskStatus state{
+      .slot =
+          model::SlotId{{model::AppId("shop"), "web"}, static_cast<int64_t>(number % kContainers)},
+      .phase = model::Phase::kRunning,
+      .running = true,
+      .health = number % 2 == 0 ? model::Health::kReady : model::Health::kNotReady,
+      .address = "10.210.1.2",
+      .container = std::string(64, 'c'),
+      .image = absl::StrCat("sha256:", std::string(64, 'a')),
+      .since = absl::ToUnixMillis(absl::Now())};
   client_->kv()
-      .PutAsync(model::StateKey(absl::StrCat("h", number % 100), name), model::ToJson(state))
+      .PutAsync(model::TaskStatusKey({absl::StrCat("h", number % 100), model::AllocationId(name)}),
+                model::ToJson(state))
       .Then([this](const absl::StatusOr<client::PutResult>& result) {
         KEELSON_CHECK(result.ok(), "the store takes a state");
         ++stored_;

@@ -1,4 +1,4 @@
-// What every agent follows of all other hosts: the product's follower, many times.
+// What every agent follows of all other hosts: the product's view cache, many times.
 #pragma once
 
 #include <memory>
@@ -7,7 +7,7 @@
 
 #include "client/keelson/client.h"
 #include "client/keelson/internal/timer_thread.h"
-#include "cluster/agent/follower.h"
+#include "cluster/agent/view_cache.h"
 
 namespace keelson::bench {
 
@@ -23,7 +23,7 @@ class Followers {
   const std::shared_ptr<client::internal::TimerThread> loop_ =
       std::make_shared<client::internal::TimerThread>();
   std::vector<std::unique_ptr<client::Client>> clients_;
-  std::vector<std::unique_ptr<agent::Follower>> followers_;
+  std::vector<std::unique_ptr<agent::ViewCache>> followers_;
   int64_t told_ = 0;  // how often one had something new for its host
 };
 

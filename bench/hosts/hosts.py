@@ -53,7 +53,7 @@ def place(store: Store, options: argparse.Namespace) -> dict[str, float]:
                 options.start_ms) as agents, \
             Played(options.tool, "candidate", store.endpoints, 1) as scheduler:
         agents.wait(lambda now: now["known"] == now["watching"] == options.hosts, 120)
-        scheduler.wait(lambda now: now["reigns"] > 0 and now["hosts"] > options.hosts, 30)
+        scheduler.wait(lambda now: now["leads"] > 0 and now["hosts"] > options.hosts, 30)
         before = store.cpu_seconds(), scheduler.cpu_seconds(), agents.cpu_seconds()
         entries = store.committed()
         with Played(options.tool, "people", store.endpoints, apps, replicas,
@@ -75,7 +75,7 @@ def commit(store: Store, options: argparse.Namespace) -> dict[str, float]:
     with Played(options.tool, "silent", store.endpoints, options.hosts) as hosts, \
             Played(options.tool, "candidate", store.endpoints, 1) as scheduler:
         hosts.wait(lambda now: now["known"] == options.hosts, 120)
-        scheduler.wait(lambda now: now["reigns"] > 0 and now["hosts"] > options.hosts, 30)
+        scheduler.wait(lambda now: now["leads"] > 0 and now["hosts"] > options.hosts, 30)
         before = store.cpu_seconds(), scheduler.cpu_seconds()
         with Played(options.tool, "people", store.endpoints, apps, replicas,
                     options.rate) as people:
@@ -111,11 +111,11 @@ def lose(store: Store, options: argparse.Namespace) -> dict[str, float]:
         first = time.monotonic() - began
         time.sleep(10)
         early = people.figures()["placed"] - placed
-        reigning = next(one for one in schedulers if one.figures()["reigns"])
-        reigning.kill()
+        leading = next(one for one in schedulers if one.figures()["leads"])
+        leading.kill()
         killed = time.monotonic()
-        schedulers.remove(reigning)
-        while not any(one.figures()["reigns"] for one in schedulers):
+        schedulers.remove(leading)
+        while not any(one.figures()["leads"] for one in schedulers):
             time.sleep(0.05)
         before = people.figures()["placed"]
         people.wait(lambda now: now["placed"] > before, 60)

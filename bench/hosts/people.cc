@@ -8,8 +8,8 @@
 #include "base/check.h"
 #include "base/json.h"
 #include "bench/hosts/connection.h"
+#include "cluster/model/app_records.h"
 #include "cluster/model/keys.h"
-#include "cluster/model/records.h"
 
 namespace keelson::bench {
 namespace {
@@ -23,7 +23,7 @@ constexpr char kServices[] =
         "deploy": {"replicas": %d, "update_config": {"parallelism": 10},
                    "resources": {"reservations": {"cpus": 1, "memory": 2147483648}}}}})";
 
-JsonValue ApplicationOf(const std::string& app, size_t replicas) {
+model::ApplicationSpec ApplicationOf(const std::string& app, size_t replicas) {
   JsonValue application = JsonValue::Object();
   application.Set("services",
                   *ParseJson(absl::StrFormat(kServices, std::string(64, 'a'), replicas)));
@@ -32,7 +32,7 @@ JsonValue ApplicationOf(const std::string& app, size_t replicas) {
   JsonValue networks = JsonValue::Object();
   networks.Set("default", std::move(network));
   application.Set("networks", std::move(networks));
-  return application;
+  return model::ReadApplicationSpec(std::move(application)).value();
 }
 
 }  // namespace
@@ -40,8 +40,8 @@ JsonValue ApplicationOf(const std::string& app, size_t replicas) {
 People::People(const Options& options)
     : options_(options), client_(Connect(options.endpoints, 1, loop_)) {
   loop_->Post([this] {
-    watcher_ = client_->Watch({{.range = client::KeyRange::Prefix(model::kAllocations)},
-                               {.range = client::KeyRange::Prefix(model::kApps)}},
+    watcher_ = client_->Watch({{.range = client::KeyRange::Prefix(cluster_keys::kAllocations)},
+                               {.range = client::KeyRange::Prefix(cluster_keys::kApps)}},
                               {.initial_state = true});
     Next();
     for (size_t i = 0; i < options_.apps; ++i) {
@@ -60,8 +60,9 @@ void People::Bring(size_t number) {
                                .by = "bench",
                                .application = ApplicationOf(app, options_.replicas)};
   client::Txn txn;
-  txn.Then(client::Op::Put(model::ReleaseKey(app, 1), model::ToJson(release)))
-      .Then(client::Op::Put(model::WantedKey(app), model::ToJson(model::Wanted{.release = 1})));
+  txn.Then(client::Op::Put(model::ReleaseKey(model::AppId(app), 1), model::ToJson(release)))
+      .Then(client::Op::Put(model::DesiredStateKey(model::AppId(app)),
+                            model::ToJson(model::DesiredState{.release = 1})));
   brought_[app] = loop_->Now();
   first_ = std::min(first_, loop_->Now());
   client_->kv().CommitAsync(txn).Then([](const absl::StatusOr<client::TxnResult>& result) {
@@ -81,20 +82,21 @@ void People::Take(const client::WatchBatch& batch) {
   const Instant now = loop_->Now();
   for (const client::WatchEvent& event : batch.events) {
     const bool put = event.type == client::WatchEvent::Type::kPut;
-    const auto allocation = model::PartsOf(event.kv.key, model::kAllocations);
-    if (!allocation.empty()) {
+    const auto key = model::ParseKey(event.kv.key);
+    if (key && key->kind == model::RecordKind::kAllocation) {
       if (!put) ++removed_;
       if (!put || !event.is_create()) continue;
-      const auto app = brought_.find(allocation.at(1).substr(0, allocation.at(1).find('-')));
+      const std::string& id = key->allocation.str();
+      const auto app = brought_.find(id.substr(0, id.find('-')));
       if (app == brought_.end()) continue;
       placed_ms_.push_back(absl::ToDoubleMilliseconds(now - app->second));
       last_placed_ = now;
       continue;
     }
-    const auto app = model::PartsOf(event.kv.key, model::kApps);
-    if (app.size() != 2 || app[1] != "status" || !put) continue;
-    if (model::ReadStatus(event.kv.value).step != model::Status::Step::kReady) continue;
-    if (ready_.insert(app[0]).second) last_ready_ = now;
+    if (!key || key->kind != model::RecordKind::kRolloutStatus || !put) continue;
+    const auto step = model::ReadRolloutStatus(event.kv.value).value().step;
+    if (step != model::RolloutStatus::Step::kReady) continue;
+    if (ready_.insert(key->app.str()).second) last_ready_ = now;
   }
 }
 

@@ -10,7 +10,7 @@
 
 namespace keelson::bench {
 
-model::Host InfoOf(const std::string& name) {
+model::HostInfo InfoOf(const std::string& name) {
   return {.address = absl::StrCat(name, ".example"),
           .port = 7600,
           .subnet = 1,
@@ -25,12 +25,12 @@ PlayedAgent::PlayedAgent(std::unique_ptr<client::Client> client, client::interna
     : client_(std::move(client)),
       loop_(loop),
       options_(std::move(options)),
-      publisher_(*client_, loop),
-      presence_(*client_, loop, publisher_, options_.name, [](int64_t) {}) {}
+      publisher_(*client_),
+      heartbeat_(*client_, publisher_, options_.name, [](auto) {}) {}
 
 void PlayedAgent::Start() {
   publisher_.Set(model::InfoKey(options_.name), model::ToJson(InfoOf(options_.name)));
-  presence_.Start();
+  heartbeat_.Start();
   watcher_ =
       client_->Watch({{.range = client::KeyRange::Prefix(model::AllocationsPrefix(options_.name))}},
                      {.initial_state = true});
@@ -48,25 +48,26 @@ void PlayedAgent::Next() {
 void PlayedAgent::Take(const client::WatchBatch& batch) {
   if (batch.kind == client::WatchBatch::Kind::kResyncEnd) watches_ = true;
   for (const client::WatchEvent& event : batch.events) {
-    const auto parts = model::PartsOf(event.kv.key, model::kAllocations);
+    const model::AllocationId id = model::ParseKey(event.kv.key).value().allocation;
     if (event.type == client::WatchEvent::Type::kPut) {
-      Begin(parts.at(1), event.kv.value);
+      Begin(id, event.kv.value);
     } else {
-      End(parts.at(1));
+      End(id);
     }
   }
 }
 
-void PlayedAgent::Begin(const std::string& id, const std::string& allocation) {
+void PlayedAgent::Begin(const model::AllocationId& id, const std::string& allocation) {
   if (states_.contains(id)) return;
-  states_[id].seat = model::SeatOf(model::ReadAllocation(allocation, options_.name, id));
-  const double share = static_cast<double>(std::hash<std::string>()(id) % 1000) / 1000;
+  states_[id].slot = model::ReadAllocation(allocation, {options_.name, id}).value().slot;
+  const double share = static_cast<double>(std::hash<std::string>()(id.str()) % 1000) / 1000;
   loop_.After(options_.start_time * (0.5 + share), [this, id] {
     const auto found = states_.find(id);
     if (found == states_.end()) return;
-    model::State& state = found->second;
+    model::TaskStatus& state = found->second;
     state.phase = model::Phase::kRunning;
-    state.running = state.ready = true;
+    state.running = true;
+    state.health = model::Health::kReady;
     state.address = "10.210.1.2";
     state.container = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";
     state.since = absl::ToUnixMillis(absl::Now());
@@ -75,16 +76,16 @@ void PlayedAgent::Begin(const std::string& id, const std::string& allocation) {
   });
 }
 
-void PlayedAgent::End(const std::string& id) {
+void PlayedAgent::End(const model::AllocationId& id) {
   const auto found = states_.find(id);
   if (found == states_.end()) return;
-  if (found->second.ready) --ready_;
+  if (found->second.ready()) --ready_;
   states_.erase(found);
-  publisher_.Set(model::StateKey(options_.name, id), std::nullopt);
+  publisher_.Set(model::TaskStatusKey({options_.name, id}), std::nullopt);
 }
 
-void PlayedAgent::Say(const std::string& id) {
-  publisher_.Set(model::StateKey(options_.name, id), model::ToJson(states_.at(id)));
+void PlayedAgent::Say(const model::AllocationId& id) {
+  publisher_.Set(model::TaskStatusKey({options_.name, id}), model::ToJson(states_.at(id)));
 }
 
 }  // namespace keelson::bench

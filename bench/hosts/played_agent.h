@@ -1,4 +1,4 @@
-// One host as the store sees it: the product's presence and publisher, a watch on the host's own
+// One host as the store sees it: the product's heartbeat and publisher, a watch on the host's own
 // allocations, and containers that need nothing but time to start.
 #pragma once
 
@@ -9,14 +9,15 @@
 
 #include "client/keelson/client.h"
 #include "client/keelson/internal/scheduler.h"
-#include "cluster/agent/presence.h"
+#include "cluster/agent/heartbeat.h"
 #include "cluster/agent/publisher.h"
-#include "cluster/model/records.h"
+#include "cluster/model/host_records.h"
+#include "cluster/model/task_status.h"
 
 namespace keelson::bench {
 
 // What a played host says of itself.
-model::Host InfoOf(const std::string& name);
+model::HostInfo InfoOf(const std::string& name);
 
 // Loop thread only. It lives as long as the loop runs anything.
 class PlayedAgent {
@@ -32,7 +33,7 @@ class PlayedAgent {
 
   void Start();
 
-  bool is_known() const { return presence_.is_known(); }
+  bool is_known() const { return heartbeat_.has_lease(); }
   bool watches() const { return watches_; }
   size_t containers() const { return states_.size(); }
   size_t ready() const { return ready_; }
@@ -40,17 +41,17 @@ class PlayedAgent {
  private:
   void Next();
   void Take(const client::WatchBatch& batch);
-  void Begin(const std::string& id, const std::string& allocation);
-  void End(const std::string& id);
-  void Say(const std::string& id);
+  void Begin(const model::AllocationId& id, const std::string& allocation);
+  void End(const model::AllocationId& id);
+  void Say(const model::AllocationId& id);
 
   const std::unique_ptr<client::Client> client_;
   client::internal::Scheduler& loop_;
   const Options options_;
   agent::Publisher publisher_;
-  agent::Presence presence_;
+  agent::Heartbeat heartbeat_;
   std::unique_ptr<client::Watcher> watcher_;
-  std::map<std::string, model::State> states_;  // by allocation
+  std::map<model::AllocationId, model::TaskStatus> states_;  // by allocation
   size_t ready_ = 0;
   bool watches_ = false;
 };

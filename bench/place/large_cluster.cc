@@ -2,8 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
-#include "cluster/schedule/service.h"
+#include "cluster/model/spec_hash.h"
 
 namespace keelson::bench {
 namespace {
@@ -37,66 +38,66 @@ LargeCluster::LargeCluster(int hosts, int containers) : apps(containers / kServi
 }
 
 std::string LargeCluster::HostName(int host) { return absl::StrFormat("host-%05d", host); }
-std::string LargeCluster::AppName(int app) { return absl::StrFormat("shop-%05d", app); }
+model::AppId LargeCluster::AppName(int app) {
+  return model::AppId(absl::StrFormat("shop-%05d", app));
+}
 
-JsonValue LargeCluster::ServicesOf(int app) {
-  JsonValue services = JsonValue::Object();
+model::ApplicationSpec LargeCluster::ApplicationOf(int app) {
+  model::ApplicationSpec application;
   for (int service = 0; service < kServices; ++service) {
-    services.Set(absl::StrCat("service-", service), *ParseJson(Spec(app, service)));
+    application.services[absl::StrCat("service-", service)] =
+        *model::DecodeText<model::Shared<model::ServiceSpec>>(Spec(app, service));
   }
-  return services;
+  return application;
 }
 
 void LargeCluster::AddHost(int host) {
   const std::string name = HostName(host);
-  const model::Host info{.address = "10.0.0.1",
-                         .subnet = host,
-                         .cpus = 16,
-                         .memory = int64_t{64} << 30,
-                         .engine = model::EngineFacts{"20.10", "linux", "x86_64"}};
+  const model::HostInfo info{.address = "10.0.0.1",
+                             .subnet = host,
+                             .cpus = 16,
+                             .memory = int64_t{64} << 30,
+                             .engine = model::EngineFacts{"20.10", "linux", "x86_64"}};
   Put(model::InfoKey(name), model::ToJson(info));
   Put(model::LiveKey(name), "{}");
   Put(model::SettingsKey(name),
-      model::ToJson(model::Settings{.labels = {{"zone", absl::StrCat("z", host % kZones)}}}));
+      model::ToJson(model::HostSettings{.labels = {{"zone", absl::StrCat("z", host % kZones)}}}));
 }
 
 void LargeCluster::AddApp(int app, int hosts) {
-  const std::string name = AppName(app);
-  model::Release release{.number = 1, .application = JsonValue::Object()};
-  release.application.Set("services", ServicesOf(app));
+  const model::AppId name = AppName(app);
+  const model::Release release{.number = 1, .application = ApplicationOf(app)};
   Put(model::ReleaseKey(name, 1), model::ToJson(release));
-  Put(model::WantedKey(name), model::ToJson(model::Wanted{.release = 1}));
-  Put(model::StatusKey(name),
-      model::ToJson(
-          model::Status{.step = model::Status::Step::kReady, .release = 1, .good = 1, .since = 1}));
-  int seat = app * kServices * kReplicas;
-  for (const auto& [service, spec] : release.application.MembersOf("services")) {
-    const JsonValue none = JsonValue::Object();
-    for (int slot = 1; slot <= kReplicas; ++slot, ++seat) {
+  Put(model::DesiredStateKey(name), model::ToJson(model::DesiredState{.release = 1}));
+  Put(model::RolloutStatusKey(name),
+      model::ToJson(model::RolloutStatus{
+          .step = model::RolloutStatus::Step::kReady, .release = 1, .good = 1, .since = 1}));
+  int count = app * kServices * kReplicas;
+  for (const auto& [service, spec] : release.application.services) {
+    for (int number = 1; number <= kReplicas; ++number, ++count) {
       // All are in zone 1, where any of them may be; each fifth host takes five times as many.
-      const int host = service == "service-1" ? seat * kZones % hosts + 1 : seat * 7 % hosts;
+      const int host = service == "service-1" ? count * kZones % hosts + 1 : count * 7 % hosts;
       const bool shunned = service == "service-2" && host % kZones == 2;
+      const model::SlotId slot{{name, service}, number};
       const std::string home = HostName(shunned ? host - 1 : host);
-      const model::Allocation allocation{.app = name,
-                                         .service = service,
-                                         .slot = slot,
-                                         .release = 1,
-                                         .hash = schedule::HashOf(spec, none, none),
-                                         .since = 1,
-                                         .reason = "the best of 4711 that fit",
-                                         .spec = spec,
-                                         .networks = none,
-                                         .volumes = none};
-      const std::string id = absl::StrCat(name, "-", service, "-", slot, "-1");
-      const model::State state{.seat = model::SeatOf(allocation),
-                               .phase = model::Phase::kRunning,
-                               .running = true,
-                               .ready = true,
-                               .memory = 100 << 20,
-                               .cpus = 0.1};
-      Put(model::AllocationKey(home, id), model::ToJson(allocation));
-      Put(model::PlaceKey(home, id), "{}");
-      Put(model::StateKey(home, id), model::ToJson(state));
+      const model::TaskId task{home, model::AllocationId::New(slot, home, 1)};
+      const model::Allocation allocation{
+          .slot = slot,
+          .release = 1,
+          .document_hash = DocumentHash(spec, release.application),
+          .container_hash = ContainerHash(*spec, release.application),
+          .since = 1,
+          .reason = "the best of 4711 that fit",
+          .spec = spec};
+      const model::TaskStatus status{.slot = slot,
+                                     .phase = model::Phase::kRunning,
+                                     .running = true,
+                                     .health = model::Health::kReady,
+                                     .memory = 100 << 20,
+                                     .cpus = 0.1};
+      Put(model::AllocationKey(task), model::ToJson(allocation));
+      Put(model::EndpointKey(task), "{}");
+      Put(model::TaskStatusKey(task), model::ToJson(status));
     }
   }
 }

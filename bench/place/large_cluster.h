@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "base/check.h"
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::bench {
@@ -13,13 +14,13 @@ struct LargeCluster {
   LargeCluster(int hosts, int containers);
 
   void Put(const std::string& key, const std::string& value) {
-    view.Apply(key, &value, ++revision);
+    KEELSON_CHECK(view.Apply(key, &value, ++revision).ok(), "the benchmark's records can be read");
   }
 
   static std::string HostName(int host);
-  static std::string AppName(int app);
+  static model::AppId AppName(int app);
   // The services of an application, as its release has them.
-  static JsonValue ServicesOf(int app);
+  static model::ApplicationSpec ApplicationOf(int app);
 
   model::ClusterView view = {};
   int64_t revision = 0;

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "absl/strings/numbers.h"
-#include "tests/cluster/packing_case.h"
+#include "tests/schedule/packing_case.h"
 
 namespace keelson::bench {
 namespace {

@@ -10,7 +10,6 @@
 #include "cluster/model/keys.h"
 #include "cluster/schedule/placement.h"
 #include "cluster/schedule/planner.h"
-#include "cluster/schedule/schedule.h"
 
 namespace keelson::bench {
 namespace {
@@ -27,11 +26,10 @@ LargeCluster& Cluster() {
 // a fourth out of one.
 void BM_Place(benchmark::State& state) {
   constexpr int kApps = 500;
-  std::vector<JsonValue> specs;
-  for (int app = 0; app < kApps; ++app) specs.push_back(LargeCluster::ServicesOf(app));
-  std::vector<std::pair<std::string, schedule::Service>> services;
+  std::vector<std::pair<model::AppId, schedule::Service>> services;
   for (int app = 0; app < kApps; ++app) {
-    for (const auto& [name, spec] : specs[app].members) {
+    const model::ApplicationSpec application = LargeCluster::ApplicationOf(app);
+    for (const auto& [name, spec] : application.services) {
       services.emplace_back("new" + std::to_string(app), schedule::ServiceOf(name, spec));
     }
   }
@@ -42,9 +40,9 @@ void BM_Place(benchmark::State& state) {
   for (auto _ : state) {
     const auto& [app, service] = services[next++ % services.size()];
     for (int64_t i = 0; i < replicas; ++i) {
-      const auto choice = placement.Choose(app, service, {}, "");
-      if (choice.host.empty()) return state.SkipWithError("no room is left");
-      placement.Add(choice.host, app, service);
+      const auto choice = placement.Choose(app, service, {}, {});
+      if (!choice.host) return state.SkipWithError("no room is left");
+      placement.Add(*choice.host, app, service);
       ++placed;
     }
   }
@@ -54,11 +52,12 @@ BENCHMARK(BM_Place)->Arg(1)->Arg(5)->Unit(benchmark::kMicrosecond);
 
 // A container that waits because all hosts are full: it asks again after each change.
 void BM_FitNowhere(benchmark::State& state) {
-  const JsonValue spec = *ParseJson(R"({"deploy":{"resources":{"reservations":{"cpus":17}}}})");
+  model::ServiceSpec spec;
+  spec.deploy.resources.reservations.cpus = 17;
   const schedule::Service service = schedule::ServiceOf("huge", spec);
   schedule::Placement placement(Cluster().view);
   for (auto _ : state) {
-    if (!placement.Choose("huge", service, {}, "").host.empty()) {
+    if (placement.Choose(model::AppId("huge"), service, {}, {}).host) {
       return state.SkipWithError("it fits");
     }
   }
@@ -70,16 +69,19 @@ void BM_DecideAfterOneChange(benchmark::State& state) {
   LargeCluster cluster = Cluster();
   schedule::Planner planner(cluster.view);
   planner.Decide(1);
-  const std::string app = LargeCluster::AppName(7);
+  const model::AppId app = LargeCluster::AppName(7);
   int64_t replicas = 5;
   for (auto _ : state) {
     replicas = 11 - replicas;
-    const model::Wanted wanted{.release = 1, .scale = {{"service-0", replicas}}};
-    cluster.Put(model::WantedKey(app), model::ToJson(wanted));
-    const auto changes = planner.Decide(1);
-    if (changes.empty()) return state.SkipWithError("nothing was decided");
-    for (const auto& change : changes) {
-      cluster.view.Apply(change.key, change.value ? &*change.value : nullptr, ++cluster.revision);
+    const model::DesiredState wanted{.release = 1, .scale = {{"service-0", replicas}}};
+    cluster.Put(model::DesiredStateKey(app), model::ToJson(wanted));
+    const auto decision = planner.Decide(1);
+    if (decision.actions.empty()) return state.SkipWithError("nothing was decided");
+    for (const schedule::Action& action : decision.actions) {
+      for (const schedule::Write& write : WritesOf(action)) {
+        cluster.view.Apply(write.key, write.value ? &*write.value : nullptr, ++cluster.revision)
+            .IgnoreError();
+      }
     }
   }
 }
@@ -88,7 +90,8 @@ BENCHMARK(BM_DecideAfterOneChange)->Unit(benchmark::kMicrosecond);
 // As after an election: nothing is known but the view.
 void BM_DecideAnew(benchmark::State& state) {
   for (auto _ : state) {
-    if (!schedule::Schedule(Cluster().view, 1).empty()) return state.SkipWithError("not at rest");
+    if (!schedule::Schedule(Cluster().view, 1).actions.empty())
+      return state.SkipWithError("not at rest");
   }
 }
 BENCHMARK(BM_DecideAnew)->Unit(benchmark::kMillisecond);

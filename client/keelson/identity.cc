@@ -7,6 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/atomic_file.h"
+#include "base/files.h"
 #include "client/keelson/authority.h"
 #include "client/keelson/client.h"
 #include "client/keelson/internal/ask.h"
@@ -61,8 +63,8 @@ absl::Status With(const absl::Status& status, const std::string& more) {
 
 absl::Status Save(const std::string& directory, const std::string& authorities,
                   const std::string& certificate) {
-  absl::Status status = internal::WritePrivateFile(TrustFile(directory), authorities);
-  if (status.ok()) status = internal::WritePrivateFile(CertFile(directory), certificate);
+  absl::Status status = WriteFileAtomically(TrustFile(directory), authorities);
+  if (status.ok()) status = WriteFileAtomically(CertFile(directory), certificate);
   return Here(status);
 }
 
@@ -76,10 +78,10 @@ absl::StatusOr<Identity> Loaded(const std::string& directory, absl::Time now_the
 // same key is the same.
 absl::StatusOr<std::string> KeyToJoinWith(const std::string& directory) {
   const std::string path = NextKeyFile(directory);
-  auto kept = internal::ReadPrivateFile(path);
+  auto kept = ReadFileContent(path);
   if (kept.ok() && internal::CertificateRequest(*kept).ok()) return kept;
   std::string key = internal::NewPrivateKey();
-  if (const auto status = internal::WritePrivateFile(path, key); !status.ok()) return status;
+  if (const auto status = WriteFileAtomically(path, key); !status.ok()) return status;
   return key;
 }
 
@@ -108,7 +110,7 @@ absl::StatusOr<v1::IdentityResponse> AskToJoinBelieving(const JoinOptions& optio
                                                         const std::string& key,
                                                         const std::string& authority) {
   const std::string joining = options.directory + "/joining.pem";
-  const absl::Status status = internal::WritePrivateFile(joining, authority);
+  const absl::Status status = WriteFileAtomically(joining, authority);
   if (!status.ok()) return Here(status);
   auto issued = AskToJoin(options, key, joining);
   std::remove(joining.c_str());
@@ -118,10 +120,10 @@ absl::StatusOr<v1::IdentityResponse> AskToJoinBelieving(const JoinOptions& optio
 // The authority may have been replaced more often than a handshake tells of, or its secret. Adds
 // those that the ones known so far vouch for; returns whether there are any.
 bool LearnNewAuthorities(const std::string& trust_file, const ClaimedAuthorities& claimed) {
-  const auto known = internal::ReadPrivateFile(trust_file);
+  const auto known = ReadFileContent(trust_file);
   if (!known.ok()) return false;
   const std::string found = internal::NewlyVouchedFor(*known, claimed.certificates);
-  return !found.empty() && internal::WritePrivateFile(trust_file, *known + found).ok();
+  return !found.empty() && WriteFileAtomically(trust_file, *known + found).ok();
 }
 
 absl::StatusOr<IssuedCertificate> AskForNext(const Identity& identity,
@@ -150,14 +152,14 @@ absl::StatusOr<Identity> JoinCluster(const JoinOptions& options) {
   if (!claimed.ok()) return claimed.status();
   const auto pinned = internal::PinnedAuthority(options.token, claimed->certificates);
   if (!pinned.ok()) return Here(pinned.status());
-  absl::Status status = internal::MakePrivateDirectory(options.directory);
+  absl::Status status = CreatePrivateDirectory(options.directory);
   if (!status.ok()) return Here(status);
   const auto key = KeyToJoinWith(options.directory);
   if (!key.ok()) return Here(key.status());
   const auto issued = AskToJoinBelieving(options, *key, *pinned);
   if (!issued.ok()) return With(issued.status(), GapText(GapTo(claimed->now)));
   status = Save(options.directory, issued->authorities(), issued->certificate());
-  if (status.ok()) status = Here(internal::WritePrivateFile(KeyFile(options.directory), *key));
+  if (status.ok()) status = Here(WriteFileAtomically(KeyFile(options.directory), *key));
   if (!status.ok()) return status;
   std::remove(NextKeyFile(options.directory).c_str());
   auto identity = Loaded(options.directory, absl::FromUnixSeconds(issued->now()));
@@ -174,7 +176,7 @@ TlsOptions TlsOfIdentity(const std::string& directory) {
 
 absl::StatusOr<Identity> LoadIdentity(const std::string& directory) {
   const std::string path = CertFile(directory);
-  const auto cert = internal::ReadPrivateFile(path);
+  const auto cert = ReadFileContent(path);
   if (!cert.ok()) return Here(cert.status());
   const auto facts = internal::ReadCertificate(*cert);
   if (!facts.ok()) {
@@ -203,7 +205,7 @@ absl::StatusOr<Identity> RenewIdentity(const std::string& directory,
       renewed.ok() && renewed->expires != identity->expires) {
     return renewed;
   }
-  const auto key = internal::ReadPrivateFile(identity->tls.key_file);
+  const auto key = ReadFileContent(identity->tls.key_file);
   if (!key.ok()) return Here(key.status());
   const auto request = internal::CertificateRequest(*key);
   if (!request.ok()) {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "cluster/model/records.h"
+#include "cluster/model/task_status.h"
 
 namespace keelson::agent {
 

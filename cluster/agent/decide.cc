@@ -1,139 +1,156 @@
 #include "cluster/agent/decide.h"
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "cluster/agent/mutants.h"
 
 namespace keelson::agent {
 namespace {
 
 using engine::Container;
+using model::Health;
 using model::Phase;
 
-// So many restarts, or vain attempts, are no accident.
-constexpr int64_t kMany = 3;
-// What the host refuses may be free a moment later: a port whose last owner is about to end.
-constexpr int64_t kManyRefusals = 5;
+// A container is failing after this many restarts or failed actions.
+constexpr int64_t kFailingAfter = 3;
+// A refusal may be brief: the previous owner of a host port may be about to exit.
+constexpr int64_t kFailingAfterRefusals = 5;
 
-bool Runs(const Container& container) {
-  return container.run == Container::Run::kRunning || container.run == Container::Run::kPaused ||
-         container.run == Container::Run::kRestarting;
-}
-
-// Whether it starts again, as the engine or its agent sees to.
-bool ComesBack(const Container& container) {
+// Whether the engine or the agent starts an exited container again.
+bool Restarts(const Container& container, const Observed& observed) {
+  if (observed.interrupted) return true;
   const bool by_agent = !container.Label(engine::kRestartLabel).empty();
   if (by_agent && container.policy == "on-failure") return container.exit_code != 0;
   return container.policy == "always" || container.policy == "unless-stopped";
 }
 
-std::string Ended(const Container& container) {
+std::string ExitReason(const Container& container) {
   constexpr int64_t kMebibyte = 1 << 20;
   if (!container.error.empty()) return container.error;
-  if (container.out_of_memory) {
-    return container.memory_limit > 0
-               ? absl::StrFormat("out of memory at %dM", container.memory_limit / kMebibyte)
-               : "out of memory: the host has none left";
-  }
-  return absl::StrCat("ended with ", container.exit_code);
+  if (!container.out_of_memory) return absl::StrCat("exited with code ", container.exit_code);
+  if (container.memory_limit <= 0) return "out of memory: the host has none left";
+  return absl::StrCat("out of memory at ", container.memory_limit / kMebibyte, "M");
 }
 
-void DescribeRunning(const Container& container, const Seen& seen, model::State* state) {
+void DescribeFailure(const Failure& failure, int failures, model::TaskStatus& status) {
+  status.message = failure.message;
+  if (failure.kind == Failure::Kind::kRefused) {
+    status.phase = Phase::kFailed;
+    status.health =
+        failures >= kFailingAfterRefusals ? Health::kRefusedRepeatedly : Health::kRefused;
+  } else {
+    status.phase = Phase::kPreparing;
+    if (failures >= kFailingAfter) status.health = Health::kFailing;
+  }
+}
+
+void DescribeRunning(const Container& container, const Observed& observed,
+                     model::TaskStatus& status) {
   const bool checked = container.health != Container::Health::kNone;
-  const bool good = checked ? container.health == Container::Health::kHealthy : seen.answers;
-  const bool flaps = container.restarts >= kMany && !seen.steady;
-  state->phase = flaps || !seen.doing.empty() ? Phase::kStarting : Phase::kRunning;
-  state->ready = good && !flaps && !seen.leaving && seen.doing.empty();
-  state->failing = flaps || container.health == Container::Health::kUnhealthy;
+  const bool crash_loop = container.restarts >= kFailingAfter && !observed.stable;
+  status.phase = crash_loop || observed.activity ? Phase::kStarting : Phase::kRunning;
   if (container.health == Container::Health::kUnhealthy) {
-    state->message = absl::StrCat("its health check fails: ", container.last_check);
-  } else if (flaps) {
-    state->message = absl::StrCat(
-        "ended ", container.restarts, " times, last ",
-        container.out_of_memory ? Ended(container) : absl::StrCat("with ", container.exit_code));
-  } else if (!seen.doing.empty()) {
-    state->message = seen.doing;
-  } else if (!state->ready && !seen.leaving) {
-    state->message = checked ? "its health check has not passed yet" : "does not answer yet";
+    status.health = Health::kFailing;
+    status.message = absl::StrCat("the health check fails: ", container.last_check);
+  } else if (crash_loop) {
+    status.health = Health::kFailing;
+    status.message =
+        absl::StrCat("exited ", container.restarts, " times, last ",
+                     container.out_of_memory ? ExitReason(container)
+                                             : absl::StrCat("with code ", container.exit_code));
+  } else if (observed.activity) {
+    status.message = *observed.activity;
+  } else if (observed.draining) {
+    status.health = Health::kNotReady;
+  } else if (checked ? container.health == Container::Health::kHealthy : observed.probe_passed) {
+    status.health = Health::kReady;
+  } else {
+    status.message = checked ? "waiting for the health check to pass" : "not responding yet";
+  }
+}
+
+void DescribeExited(const Container& container, const Observed& observed,
+                    model::TaskStatus& status) {
+  if (Restarts(container, observed)) {
+    status.phase = Phase::kStarting;
+  } else if (container.exit_code == 0) {
+    status.phase = Phase::kComplete;
+  } else {
+    status.phase = Phase::kFailed;
+    status.message = ExitReason(container);
+  }
+}
+
+void DescribeContainer(const Container& container, const Observed& observed, bool should_run,
+                       model::TaskStatus& status) {
+  switch (container.run) {
+    case Container::Run::kRunning:
+    case Container::Run::kPaused:
+      DescribeRunning(container, observed, status);
+      if (!should_run) status.phase = Phase::kStopping;
+      break;
+    case Container::Run::kRestarting:
+      status.phase = Phase::kStarting;
+      if (container.restarts >= kFailingAfter) status.health = Health::kFailing;
+      status.message = absl::StrCat(ExitReason(container), ", restarting");
+      break;
+    case Container::Run::kExited:
+    case Container::Run::kDead:
+      status.phase = Phase::kStopped;
+      if (should_run) DescribeExited(container, observed, status);
+      break;
+    case Container::Run::kCreated:
+    case Container::Run::kRemoving:
+      status.phase = Phase::kStarting;
   }
 }
 
 }  // namespace
 
-Step Decide(const std::optional<model::Allocation>& wanted,
-            const std::optional<Container>& container, const Seen& seen) {
-  if (!container) return wanted && !wanted->stopped ? Step::kCreate : Step::kNothing;
-  if (container->run == Container::Run::kRemoving) return Step::kNothing;
-  if (!wanted && kMutantLeftoversStay && !Runs(*container)) return Step::kNothing;
-  if (!wanted) return Runs(*container) ? Step::kStop : Step::kRemove;
-  if (wanted->stopped && kMutantStoppedRunsOn) return Step::kNothing;
-  if (wanted->stopped) return Runs(*container) ? Step::kStop : Step::kNothing;
-  switch (container->run) {
+Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {
+  if (!observed.container) return desired && !desired->stopped ? Action::kCreate : Action::kNone;
+  const Container& container = *observed.container;
+  if (container.run == Container::Run::kRemoving) return Action::kNone;
+  if (!desired && kMutantLeftoversStay && !container.is_active()) return Action::kNone;
+  if (!desired) return container.is_active() ? Action::kStop : Action::kRemove;
+  if (desired->stopped && kMutantStoppedRunsOn) return Action::kNone;
+  if (desired->stopped) return container.is_active() ? Action::kStop : Action::kNone;
+  switch (container.run) {
     case Container::Run::kCreated:
-      return Step::kStart;
+      return Action::kStart;
     case Container::Run::kExited:
-      return ComesBack(*container) || seen.interrupted ? Step::kStart : Step::kNothing;
+      return Restarts(container, observed) ? Action::kStart : Action::kNone;
     case Container::Run::kDead:
-      return Step::kRemove;
+      return Action::kRemove;
     default:
-      return Step::kNothing;
+      return Action::kNone;
   }
 }
 
-model::State StateOf(const std::optional<model::Allocation>& wanted,
-                     const std::optional<Container>& container, const Seen& seen) {
-  model::State state;
-  if (wanted) state.seat = model::SeatOf(*wanted);
+model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
+                           const Observed& observed) {
+  const std::optional<Container>& container = observed.container;
+  model::TaskStatus status;
+  if (desired) status.slot = desired->slot;
   if (container) {
-    if (state.seat.empty()) state.seat = container->Label(engine::kSeatLabel);
-    state.running = container->run == Container::Run::kRunning;
-    state.container = container->id;
-    state.image = container->image;
-    state.address = container->address;
-    state.exit_code = container->exit_code;
-    state.restarts = container->restarts;
-    state.memory = seen.use.memory;
-    state.cpus = seen.use.cpus;
+    if (!desired) status.slot = model::SlotId::Parse(container->Label(engine::kSlotLabel));
+    status.running = container->run == Container::Run::kRunning;
+    status.container = container->id;
+    status.image = container->image;
+    status.address = container->address;
+    status.exit_code = container->exit_code;
+    status.restarts = container->restarts;
+    status.memory = observed.usage.memory;
+    status.cpus = observed.usage.cpus;
   }
-  if (!seen.trouble.empty()) {
-    state.phase = seen.hopeless ? Phase::kFailed : Phase::kPreparing;
-    state.refused = seen.hopeless;
-    state.failing = seen.failures >= (seen.hopeless ? kManyRefusals : kMany);
-    state.message = seen.trouble;
-    return state;
+  if (observed.failure) {
+    DescribeFailure(*observed.failure, observed.failures, status);
+  } else if (container) {
+    DescribeContainer(*container, observed, desired && !desired->stopped, status);
+  } else {
+    status.phase = desired && desired->stopped ? Phase::kStopped : Phase::kPreparing;
+    status.message = observed.activity.value_or("");
   }
-  if (!container) {
-    state.phase = wanted && wanted->stopped ? Phase::kStopped : Phase::kPreparing;
-    state.message = seen.doing;
-    return state;
-  }
-  const bool unwanted = !wanted || wanted->stopped;
-  switch (container->run) {
-    case Container::Run::kRunning:
-    case Container::Run::kPaused:
-      DescribeRunning(*container, seen, &state);
-      if (unwanted) state.phase = Phase::kStopping;
-      break;
-    case Container::Run::kRestarting:
-      state.phase = Phase::kStarting;
-      state.failing = container->restarts >= kMany;
-      state.message = absl::StrCat(Ended(*container), ", starts again");
-      break;
-    case Container::Run::kExited:
-    case Container::Run::kDead:
-      if (unwanted) {
-        state.phase = Phase::kStopped;
-      } else if (ComesBack(*container) || seen.interrupted) {
-        state.phase = Phase::kStarting;
-      } else {
-        state.phase = container->exit_code == 0 ? Phase::kComplete : Phase::kFailed;
-        if (container->exit_code != 0) state.message = Ended(*container);
-      }
-      break;
-    default:
-      state.phase = Phase::kStarting;
-  }
-  return state;
+  return status;
 }
 
 }  // namespace keelson::agent

@@ -1,38 +1,47 @@
-// What is to be done about one container, and what is to be said of it: functions of what is wanted
-// and what is there.
+// Pure functions from the desired and the observed state of one container to the next action and
+// to the status that the agent reports.
 //
-//   nothing --kCreate--> created --kStart--> running --kStop--> exited --kRemove--> nothing
+//   absent --kCreate--> created --kStart--> running --kStop--> exited --kRemove--> absent
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "cluster/agent/use_meter.h"
+#include "cluster/agent/usage_meter.h"
 #include "cluster/engine/container.h"
-#include "cluster/model/records.h"
+#include "cluster/model/task_status.h"
 
 namespace keelson::agent {
 
-enum class Step { kNothing, kCreate, kStart, kStop, kRemove };
+enum class Action { kNone, kCreate, kStart, kStop, kRemove };
 
-// What the agent has seen of a container beyond what the engine says.
-struct Seen {
-  bool answers = false;      // to the agent's own check, where it has none of its own
-  bool steady = false;       // has run for a while since its last start
-  bool interrupted = false;  // ran when the engine went away
-  std::string trouble = {};  // why the last step failed; "": it didn't
-  int failures = 0;          // in a row
-  bool hopeless = false;     // and will fail again here
-  std::string doing = {};    // what is under way
-  bool leaving = false;      // nobody is to ask it any more
-  RoughUse use = {};
+// Why the last action failed.
+struct Failure {
+  enum class Kind {
+    kTransient,
+    kRefused,  // the action will fail again on this host, but another host may succeed
+  };
+  Kind kind = Kind::kTransient;
+  std::string message = {};
 };
 
-Step Decide(const std::optional<model::Allocation>& wanted,
-            const std::optional<engine::Container>& container, const Seen& seen);
+// The state of one container: what the engine reports, and what the agent has noted.
+struct Observed {
+  std::optional<engine::Container> container = {};
+  bool probe_passed = false;  // counts only if the container has no health check
+  bool stable = false;        // it has run for a while since its last start
+  bool interrupted = false;   // its last exit was not its own doing, so it is to be started again
+  bool draining = false;      // it must get no new requests
+  std::optional<Failure> failure = {};
+  int failures = 0;                          // consecutive failed actions
+  std::optional<std::string> activity = {};  // the step in progress, for users
+  Usage usage = {};
+};
 
-// Without a time; `since` is set by who keeps it.
-model::State StateOf(const std::optional<model::Allocation>& wanted,
-                     const std::optional<engine::Container>& container, const Seen& seen);
+Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed);
+
+// The caller sets `since` and `host_ports`.
+model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
+                           const Observed& observed);
 
 }  // namespace keelson::agent

@@ -1,4 +1,4 @@
-// What an agent writes to its disk. Each may block.
+// The seam between an agent and its files. Tests put tests/cluster/fake_disk.h behind it.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 
 namespace keelson::agent {
 
@@ -16,18 +16,31 @@ struct Ownership {
   int64_t gid = 0;
 };
 
-// Whole or not at all, with the directories that lead to it.
-absl::Status WriteFile(const std::string& path, std::string_view text, const Ownership& as = {});
-// The same for what may lie in memory alone. FailedPrecondition if `path` is on a disk.
-absl::Status WriteToMemory(const std::string& path, std::string_view text, const Ownership& as);
-absl::Status MakeDirectory(const std::string& path, const Ownership& as = {.mode = 0755});
-absl::Status MakeLink(const std::string& path, const std::string& target);
-// In one step: whoever sees it sees all of it.
-absl::Status MoveIntoPlace(const std::string& from, const std::string& to);
-bool Exists(const std::string& path);
-// The paths in a directory; none if there is no such directory.
-std::vector<std::string> EntriesOf(const std::string& directory);
-// With all that is in it. What can't be removed stays.
-void RemoveAll(const std::string& path);
+// Any thread. Paths are absolute. All that write, except Rename, create missing parents. An error
+// names the path, and is FailedPrecondition unless stated otherwise.
+class Disk {
+ public:
+  virtual ~Disk() = default;
+
+  // NotFound if the file does not exist.
+  virtual absl::StatusOr<std::string> Read(const std::string& path) const = 0;
+  virtual bool Exists(const std::string& path) const = 0;
+  // Returns the names in a directory, or none if the directory does not exist.
+  virtual std::vector<std::string> List(const std::string& directory) const = 0;
+  // Whether the directory is on a file system that lives in memory, such as a tmpfs.
+  virtual absl::StatusOr<bool> IsInMemory(const std::string& directory) const = 0;
+
+  // Replaces the file atomically, and waits for the device. Call it on a worker thread.
+  virtual absl::Status Write(const std::string& path, std::string_view text,
+                             const Ownership& owner) = 0;
+  // Replaces the file atomically for other processes, but a power loss may destroy it.
+  virtual absl::Status WriteUnsynced(const std::string& path, std::string_view text) = 0;
+  virtual absl::Status MakeDirectory(const std::string& path, const Ownership& owner) = 0;
+  virtual absl::Status MakeLink(const std::string& path, const std::string& target) = 0;
+  // Atomic, for files and directories.
+  virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;
+  // Removes a file or a whole directory, as far as that is possible.
+  virtual void RemoveAll(const std::string& path) = 0;
+};
 
 }  // namespace keelson::agent

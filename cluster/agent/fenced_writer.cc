@@ -10,104 +10,85 @@
 namespace keelson::agent {
 namespace {
 
-constexpr size_t kMostAtOnce = 60;  // an allocation takes two operations, and the store 128
-constexpr size_t kMostUnderWay = 48;
-// Hosts come and go meanwhile.
-constexpr absl::Duration kOldAfter = absl::Seconds(1);
+constexpr size_t kMaxPerTxn = 60;
+static_assert(kMaxPerTxn * schedule::kMaxWritesOfAction <= 128, "the store's limit of operations");
+constexpr size_t kMaxInFlight = 48;
+// Hosts may have joined or failed since an older decision.
+constexpr absl::Duration kMaxDecisionAge = absl::Seconds(1);
 
-// Others are told of each container by its place, which comes and goes with its allocation. "" for
-// any other key.
-std::string PlaceKeyOf(const std::string& key) {
-  const auto parts = model::PartsOf(key, model::kAllocations);
-  return parts.size() == 2 ? model::PlaceKey(parts[0], parts[1]) : "";
-}
-
-// Leaves in `change` what is needed to know of it later.
-void AddTo(client::Txn* txn, schedule::Change* change) {
-  const std::string place = PlaceKeyOf(change->key);
-  if (!change->value) {
-    txn->Then(client::Op::Delete(client::KeyRange::Key(change->key)));
-    if (!place.empty()) txn->Then(client::Op::Delete(client::KeyRange::Key(place)));
-    return;
+client::Txn FencedTxn(int64_t fence, const std::vector<schedule::Action>& actions) {
+  client::Txn txn;
+  txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(fence));
+  for (const schedule::Action& action : actions) {
+    for (schedule::Write& write : schedule::WritesOf(action)) {
+      txn.Then(write.value ? client::Op::Put(std::move(write.key), *std::move(write.value))
+                           : client::Op::Delete(client::KeyRange::Key(write.key)));
+    }
   }
-  txn->Then(client::Op::Put(change->key,
-                            change->allocation ? std::move(*change->value) : *change->value));
-  if (!place.empty()) txn->Then(client::Op::Put(place, std::move(change->place)));
+  return txn;
 }
 
 }  // namespace
 
-void FencedWriter::Write(std::vector<schedule::Change> changes, int64_t fence, More more,
-                         std::function<void(End)> done) {
-  KEELSON_CHECK(!changes.empty(), "something is to be written");
-  KEELSON_CHECK(under_way_ == 0, "one decision at a time");
-  left_.assign(std::make_move_iterator(changes.begin()), std::make_move_iterator(changes.end()));
+client::Future<FencedWriter::Outcome> FencedWriter::Write(std::vector<schedule::Action> actions,
+                                                          int64_t fence, More more) {
+  KEELSON_CHECK(!actions.empty(), "a write has at least one action");
+  KEELSON_CHECK(!done_ && in_flight_ == 0, "one decision is written at a time");
+  queued_.assign(std::make_move_iterator(actions.begin()), std::make_move_iterator(actions.end()));
   more_ = std::move(more);
   fence_ = fence;
-  old_at_ = loop_.Now() + kOldAfter;
-  end_ = End::kWritten;
-  done_ = std::move(done);
-  Send();
+  deadline_ = loop_.Now() + kMaxDecisionAge;
+  outcome_ = Outcome::kWritten;
+  auto outcome = done_.emplace(loop_).GetFuture();
+  SendQueued();
+  return outcome;
 }
 
-void FencedWriter::Send() {
-  if (end_ != End::kWritten || loop_.Now() >= old_at_) {
-    left_.clear();
+void FencedWriter::SendQueued() {
+  KEELSON_CHECK(done_.has_value(), "a write is in progress");
+  if (outcome_ != Outcome::kWritten || loop_.Now() >= deadline_) {
+    queued_.clear();
     more_ = nullptr;
   }
-  while (!left_.empty() && under_way_ < kMostUnderWay) SendOne();
-  if (left_.empty() && more_ && !asks_) {
-    asks_ = true;
-    // What has come meanwhile goes first.
-    loop_.Post([this, alive = alive_] {
-      if (*alive) AskForMore();
-    });
+  while (!queued_.empty() && in_flight_ < kMaxInFlight) {
+    const auto end = queued_.begin() + static_cast<ptrdiff_t>(std::min(queued_.size(), kMaxPerTxn));
+    std::vector<schedule::Action> actions(std::make_move_iterator(queued_.begin()),
+                                          std::make_move_iterator(end));
+    queued_.erase(queued_.begin(), end);
+    scope_.Spawn(Commit(std::move(actions)));
   }
-  if (under_way_ == 0 && !asks_) std::exchange(done_, nullptr)(end_);
+  if (queued_.empty() && more_ && !asking_) scope_.Spawn(AskForMore());
+  if (in_flight_ == 0 && !asking_) std::exchange(done_, std::nullopt)->Set(outcome_);
 }
 
-void FencedWriter::AskForMore() {
-  asks_ = false;
+Background FencedWriter::AskForMore() {
+  asking_ = true;
+  // Responses and watch events that have arrived meanwhile are handled first.
+  KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
+  asking_ = false;
   if (more_) {
-    std::vector<schedule::Change> changes = more_();
-    if (changes.empty()) more_ = nullptr;
-    left_.assign(std::make_move_iterator(changes.begin()), std::make_move_iterator(changes.end()));
+    std::vector<schedule::Action> actions = more_();
+    if (actions.empty()) more_ = nullptr;
+    queued_.assign(std::make_move_iterator(actions.begin()),
+                   std::make_move_iterator(actions.end()));
   }
-  Send();
+  SendQueued();
 }
 
-void FencedWriter::SendOne() {
-  const auto end = left_.begin() + static_cast<ptrdiff_t>(std::min(left_.size(), kMostAtOnce));
-  std::vector<schedule::Change> changes(std::make_move_iterator(left_.begin()),
-                                        std::make_move_iterator(end));
-  left_.erase(left_.begin(), end);
-  client::Txn txn;
-  txn.If(client::Compare::CreateRevision(model::kElection).Equals(fence_));
-  for (schedule::Change& change : changes) AddTo(&txn, &change);
-  ++under_way_;
-  client_.kv().CommitAsync(txn).Then([this, alive = alive_, changes = std::move(changes)](
-                                         const absl::StatusOr<client::TxnResult>& result) mutable {
-    if (*alive) OnWritten(std::move(changes), result);
-  });
-}
-
-void FencedWriter::OnWritten(std::vector<schedule::Change> changes,
-                             const absl::StatusOr<client::TxnResult>& result) {
-  --under_way_;
-  // If rights are judged, those of a scheduler end with its reign.
+Background FencedWriter::Commit(std::vector<schedule::Action> actions) {
+  ++in_flight_;
+  KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(FencedTxn(fence_, actions)));
+  --in_flight_;
+  // With authentication on, the scheduler's permissions end with its leadership.
   if (absl::IsPermissionDenied(result.status()) || (result.ok() && !result->succeeded)) {
-    end_ = End::kDeposed;
+    outcome_ = Outcome::kFenced;
   } else if (!result.ok()) {
-    if (end_ == End::kWritten) end_ = End::kUnknown;
+    if (outcome_ == Outcome::kWritten) outcome_ = Outcome::kUnknown;
   } else {
-    const int64_t revision = result->header.revision;
-    for (schedule::Change& change : changes) {
-      const std::string place = change.value ? "" : PlaceKeyOf(change.key);
-      if (!place.empty()) follower_.Apply({place}, revision);
-      follower_.Apply(std::move(change), revision);
-    }
+    for (schedule::Action& action : actions)
+      cache_.ApplyOwn(std::move(action), result->header.revision);
   }
-  Send();
+  SendQueued();
 }
 
 }  // namespace keelson::agent

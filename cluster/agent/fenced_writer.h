@@ -1,65 +1,60 @@
-// Brings a decision of the scheduler into the store.
+// Writes a decision of the scheduler to the store, as long as this agent is the scheduler leader.
 //
-//   Write() --> transactions under way, at most kMostUnderWay --the last one ends--> done(end)
-//                  | all are sent: more() says what else was decided
-//                  | one fails, or the decision grows old: no further one is sent
+//   Write --> transactions in flight, up to a limit --the last one ends--> Outcome
+//                | all are sent: `more` is asked for further actions
+//                | one fails, or the decision is too old: the rest is dropped
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
+#include <optional>
 #include <vector>
 
 #include "client/keelson/client.h"
-#include "client/keelson/internal/scheduler.h"
-#include "cluster/agent/follower.h"
-#include "cluster/schedule/schedule.h"
+#include "cluster/agent/background.h"
+#include "cluster/agent/view_cache.h"
+#include "cluster/schedule/action.h"
 
 namespace keelson::agent {
 
 // Loop thread only.
 class FencedWriter {
  public:
-  enum class End {
-    kWritten,  // all that was sent; the rest, if any, is to be decided anew
-    kDeposed,  // somebody else has the key of the election
-    kUnknown,  // the watch will tell what became of some of it
+  enum class Outcome {
+    kWritten,  // every action that was sent; dropped actions have to be decided again
+    kFenced,   // another agent holds the election key
+    kUnknown,  // the watch will show which actions were applied
   };
+  // Returns further actions, or none to end the write.
+  using More = std::function<std::vector<schedule::Action>()>;
 
-  // All outlive it. `follower` learns at once what was written.
-  FencedWriter(const client::Client& client, client::internal::Scheduler& loop, Follower& follower)
-      : client_(client), loop_(loop), follower_(follower) {}
-  ~FencedWriter() { *alive_ = false; }
-  FencedWriter(const FencedWriter&) = delete;
-  FencedWriter& operator=(const FencedWriter&) = delete;
+  // Both outlive it. Written actions are applied to `cache` at once.
+  FencedWriter(const client::Client& client, ViewCache& cache)
+      : client_(client), loop_(client), cache_(cache) {}
 
-  // Each transaction holds only while the key of the election was created at `fence`. `more` is
-  // asked until it has nothing.
-  // REQUIRES: `changes` is not empty, and nothing is under way.
-  using More = std::function<std::vector<schedule::Change>()>;
-  void Write(std::vector<schedule::Change> changes, int64_t fence, More more,
-             std::function<void(End)> done);
+  // Each transaction succeeds only while the election key has the create revision `fence`. `more`
+  // may be null. The future never fails.
+  // REQUIRES: `actions` is not empty, and no other write is in progress.
+  client::Future<Outcome> Write(std::vector<schedule::Action> actions, int64_t fence, More more);
 
  private:
-  void Send();
-  void AskForMore();
-  void SendOne();
-  void OnWritten(std::vector<schedule::Change> changes,
-                 const absl::StatusOr<client::TxnResult>& result);
+  void SendQueued();
+  Background AskForMore();
+  Background Commit(std::vector<schedule::Action> actions);
 
   const client::Client& client_;
-  client::internal::Scheduler& loop_;
-  Follower& follower_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::deque<schedule::Change> left_;  // not sent yet
-  More more_;                          // null: that is all
-  bool asks_ = false;                  // soon
-  size_t under_way_ = 0;               // transactions
+  const client::EventLoop loop_;
+  ViewCache& cache_;
+  std::deque<schedule::Action> queued_;
+  More more_;  // null once it has returned nothing
+  bool asking_ = false;
+  size_t in_flight_ = 0;  // transactions
   int64_t fence_ = 0;
-  client::internal::Instant old_at_;  // when the decision is too old to go on with
-  End end_ = End::kWritten;
-  std::function<void(End)> done_;
+  client::EventLoop::Instant deadline_;  // nothing is sent afterwards
+  Outcome outcome_ = Outcome::kWritten;
+  std::optional<client::Promise<Outcome>> done_;  // set while a write is in progress
+  Scope scope_;
 };
 
 }  // namespace keelson::agent

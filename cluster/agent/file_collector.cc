@@ -1,118 +1,107 @@
 #include "cluster/agent/file_collector.h"
 
-#include <utility>
-
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/agent/manifest.h"
 #include "cluster/agent/stored_file.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
-namespace {
 
-using engine::Done;
-
-constexpr char kUsed[] = "used";
-
-std::string UsedKey(const std::string& digest) {
-  return absl::StrCat(model::kFiles, digest, "/", kUsed);
-}
-
-}  // namespace
-
-void FileCollector::AddMounts(const JsonValue& spec, Named* named) {
-  for (const JsonValue& mount : spec.ItemsOf("volumes")) {
-    const std::string type = mount.TextOf("type");
-    if (type == "file") named->files.insert(mount.TextOf("source"));
-    if (type == "tree") named->trees.insert(mount.TextOf("source"));
-    if (type == "data") named->trees.insert(mount.TextOf("tree"));
+void FileCollector::References::Add(const model::ServiceSpec& spec) {
+  for (const model::MountSpec& mount : spec.mounts) {
+    if (mount.type == model::MountType::kFile) files.insert(mount.source);
+    if (mount.type == model::MountType::kTree) trees.insert(mount.source);
+    if (mount.type == model::MountType::kData && !mount.tree.empty()) trees.insert(mount.tree);
   }
 }
 
-client::Future<FileCollector::Named> FileCollector::NamedByReleases(
+absl::Status FileCollector::References::AddRecord(const client::KeyValue& record) {
+  const auto key = model::ParseKey(record.key);
+  if (key && key->kind == model::RecordKind::kJob) {
+    const auto job = model::ReadJob(record.value);
+    if (!job.ok()) return job.status();
+    Add(*job->spec);
+  } else if (key && key->kind == model::RecordKind::kRelease) {
+    const auto release = model::ReadRelease(record.value);
+    if (!release.ok()) return release.status();
+    for (const auto& [name, spec] : release->application.services) Add(*spec);
+  }
+  return absl::OkStatus();
+}
+
+client::Future<std::set<std::string>> FileCollector::FilesOfTree(std::string manifest) {
+  std::set<std::string> files;
+  KEELSON_AWAIT_RESULT(text, ReadStoredFile(kv_, manifest));
+  // No host can use the files of an incomplete manifest.
+  if (absl::IsNotFound(text.status())) co_return files;
+  const auto entries = text.ok() ? ReadManifest(*text) : text.status();
+  if (!entries.ok()) co_return entries.status();
+  for (const ManifestEntry& entry : *entries) {
+    if (entry.file) files.insert(*entry.file);
+  }
+  co_return files;
+}
+
+client::Future<std::set<std::string>> FileCollector::ReferencedFiles(
     const model::ClusterView& view) {
-  Named named;
-  // What runs may be of a release that is no longer stored.
-  for (const auto& [name, container] : view.containers()) {
-    if (container.allocation) AddMounts(container.allocation->spec, &named);
+  if (!view.unreadable().empty()) co_return view.unreadable().begin()->second;
+  References references;
+  // A running container may belong to a release that is no longer stored.
+  for (const auto& [id, task] : view.tasks()) {
+    if (task.allocation) references.Add(*task.allocation->spec);
   }
-  auto apps_soon = kv_.GetAsync(client::KeyRange::Prefix(model::kApps));
-  const auto apps = co_await std::move(apps_soon);
-  if (!apps.ok()) co_return apps.status();
-  for (const client::KeyValue& pair : apps->kvs) {
-    const auto parts = model::PartsOf(pair.key, model::kApps);
-    if (parts.size() != 3) continue;
-    if (parts[1] == "runs") AddMounts(model::ReadRun(pair.value).spec, &named);
-    if (parts[1] != "releases") continue;
-    const model::Release release = model::ReadRelease(pair.value);
-    for (const auto& [service, spec] : release.application.MembersOf("services")) {
-      AddMounts(spec, &named);
+  KEELSON_AWAIT_VALUE(apps, kv_.GetAsync(client::KeyRange::Prefix(cluster_keys::kApps)));
+  for (const client::KeyValue& record : apps.kvs) {
+    const absl::Status read = references.AddRecord(record);
+    if (!read.ok()) co_return absl::DataLossError(absl::StrCat(record.key, ": ", read.message()));
+  }
+  std::erase_if(trees_, [&](const auto& tree) { return !references.trees.contains(tree.first); });
+  for (const std::string& tree : references.trees) {
+    if (!trees_.contains(tree)) {
+      KEELSON_AWAIT_VALUE(files, FilesOfTree(tree));
+      trees_[tree] = std::move(files);
     }
+    references.files.insert(trees_[tree].begin(), trees_[tree].end());
+    references.files.insert(tree);
   }
-  named.trees.erase("");
-  std::erase_if(manifests_, [&named](const auto& one) { return !named.trees.contains(one.first); });
-  for (const std::string& tree : named.trees) {
-    if (!manifests_.contains(tree)) {
-      auto text_soon = ReadStoredFile(kv_, tree);
-      const auto text = co_await std::move(text_soon);
-      // Of one that is not whole nobody can use the files.
-      if (!text.ok() && !absl::IsNotFound(text.status())) co_return text.status();
-      const auto manifest = ParseJson(text.ok() ? *text : "[]");
-      std::set<std::string>& files = manifests_[tree];
-      for (const JsonValue& entry : manifest.ok() ? manifest->items : std::vector<JsonValue>()) {
-        files.insert(entry.TextOf("file"));
-      }
-    }
-    named.files.insert(manifests_[tree].begin(), manifests_[tree].end());
-    named.files.insert(tree);
-  }
-  co_return named;
+  co_return references.files;
 }
 
-client::Future<Done> FileCollector::RemoveIfOld(std::string digest, int64_t used) {
-  constexpr int64_t kHour = 3'600'000;
-  const std::string key = UsedKey(digest);
-  auto said_soon = kv_.GetAsync(client::KeyRange::Key(key));
-  const auto said = co_await std::move(said_soon);
-  if (!said.ok()) co_return said.status();
-  int64_t at = 0;
-  const bool known =
-      !said->kvs.empty() && absl::SimpleAtoi(said->kvs.front().value, &at) && at <= options_.now();
-  if (known && options_.now() - at < kHour) co_return Done();
+client::Future<Done> FileCollector::DeleteIfExpired(std::string digest, int64_t used_revision) {
+  constexpr int64_t kRetentionMillis = 3'600'000;
+  const std::string key = model::FileUsedKey(digest);
+  KEELSON_AWAIT_VALUE(used, kv_.GetAsync(client::KeyRange::Key(key)));
+  int64_t used_at = 0;
+  const bool dated = !used.kvs.empty() && absl::SimpleAtoi(used.kvs.front().value, &used_at) &&
+                     used_at <= options_.now();
+  if (dated && options_.now() - used_at < kRetentionMillis) co_return Done();
   client::Txn txn;
-  txn.If(client::Compare::ModRevision(key).Equals(used));
-  // Its hour begins now if nobody has said when it was used.
-  txn.Then(
-      known ? client::Op::Delete(client::KeyRange::Prefix(absl::StrCat(model::kFiles, digest, "/")))
-            : client::Op::Put(key, absl::StrCat(options_.now())));
-  auto done_soon = kv_.CommitAsync(txn);
-  const auto done = co_await std::move(done_soon);
-  if (!done.ok()) co_return done.status();
-  if (known && done->succeeded) options_.removed(1);
+  txn.If(client::Compare::ModRevision(key).Equals(used_revision));
+  // The hour of a file without a valid date begins now.
+  txn.Then(dated ? client::Op::Delete(client::KeyRange::Prefix(model::FilePrefix(digest)))
+                 : client::Op::Put(key, absl::StrCat(options_.now())));
+  KEELSON_AWAIT_VALUE(result, kv_.CommitAsync(txn));
+  if (dated && result.succeeded) options_.removed(1);
   co_return Done();
 }
 
 client::Future<Done> FileCollector::Collect(const model::ClusterView& view) {
-  // Listed before the releases are read: who names a file after that has counted on it after this.
-  auto listed_soon = kv_.GetAsync(client::KeyRange::Prefix(model::kFiles), {.keys_only = true});
-  const auto listed = co_await std::move(listed_soon);
-  if (!listed.ok()) co_return listed.status();
-  std::map<std::string, int64_t> used;
-  for (const client::KeyValue& pair : listed->kvs) {
-    const auto parts = model::PartsOf(pair.key, model::kFiles);
-    if (parts.size() != 2) continue;
-    int64_t& revision = used[parts[0]];
-    if (parts[1] == kUsed) revision = pair.mod_revision;
+  // The files are listed before the releases are read. A deployment that refers to a file after
+  // that read has updated the file's `used` key after this listing, which fails the deletion.
+  KEELSON_AWAIT_VALUE(
+      listed, kv_.GetAsync(client::KeyRange::Prefix(cluster_keys::kFiles), {.keys_only = true}));
+  std::map<std::string, int64_t> used_revisions;
+  for (const client::KeyValue& pair : listed.kvs) {
+    const auto key = model::ParseKey(pair.key);
+    if (!key) continue;
+    int64_t& revision = used_revisions[key->name];
+    if (key->kind == model::RecordKind::kFileUsed) revision = pair.mod_revision;
   }
-  if (used.empty()) co_return Done();
-  auto named_soon = NamedByReleases(view);
-  const auto named = co_await std::move(named_soon);
-  if (!named.ok()) co_return named.status();
-  for (const auto& [digest, revision] : used) {
-    if (named->files.contains(digest)) continue;
-    auto removed_soon = RemoveIfOld(digest, revision);
-    const auto removed = co_await std::move(removed_soon);
-    if (!removed.ok()) co_return removed.status();
+  if (used_revisions.empty()) co_return Done();
+  KEELSON_AWAIT_VALUE(referenced, ReferencedFiles(view));
+  for (const auto& [digest, revision] : used_revisions) {
+    if (!referenced.contains(digest)) KEELSON_AWAIT_OK(DeleteIfExpired(digest, revision));
   }
   co_return Done();
 }

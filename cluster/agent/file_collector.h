@@ -1,4 +1,4 @@
-// Takes files out of the store that no release names any more.
+// Deletes the files from the store that no release, job or allocation refers to.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,12 @@
 #include <utility>
 
 #include "client/keelson/kv.h"
-#include "cluster/engine/workers.h"
+#include "cluster/agent/background.h"
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::agent {
 
-// Loop thread only.
+// Loop thread only. It lives as long as the loop runs anything.
 class FileCollector {
  public:
   struct Options {
@@ -25,24 +25,28 @@ class FileCollector {
   FileCollector(client::Kv kv, Options options)
       : kv_(std::move(kv)), options_(std::move(options)) {}
 
-  // Files go an hour after somebody counted on them last (files/SHA256/used). Whoever counts on one
-  // at this moment keeps it. `view` outlives the call; the releases are read from the store itself.
-  client::Future<engine::Done> Collect(const model::ClusterView& view);
+  // Deletes an unreferenced file an hour after a deployment last relied on it. Deletes nothing if
+  // any record is unreadable, because that record may refer to any file. `view` outlives the
+  // future; releases and jobs are read from the store itself.
+  client::Future<Done> Collect(const model::ClusterView& view);
 
  private:
-  struct Named {
+  struct References {
     std::set<std::string> files = {};
-    std::set<std::string> trees = {};  // by their manifests
+    std::set<std::string> trees = {};  // the digests of their manifests
+
+    void Add(const model::ServiceSpec& spec);
+    absl::Status AddRecord(const client::KeyValue& record);
   };
 
-  static void AddMounts(const JsonValue& spec, Named* named);
-  client::Future<Named> NamedByReleases(const model::ClusterView& view);
-  // `used`: the revision of that key when the files were listed; 0: it was not there.
-  client::Future<engine::Done> RemoveIfOld(std::string digest, int64_t used);
+  client::Future<std::set<std::string>> ReferencedFiles(const model::ClusterView& view);
+  client::Future<std::set<std::string>> FilesOfTree(std::string manifest);
+  // `used_revision` is that of the file's `used` key when the files were listed, or 0.
+  client::Future<Done> DeleteIfExpired(std::string digest, int64_t used_revision);
 
   const client::Kv kv_;
   const Options options_;
-  std::map<std::string, std::set<std::string>> manifests_;  // the files that each names
+  std::map<std::string, std::set<std::string>> trees_;  // a cache of FilesOfTree
 };
 
 }  // namespace keelson::agent

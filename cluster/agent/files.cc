@@ -9,209 +9,215 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "client/keelson/internal/core.h"
 #include "client/keelson/secrets.h"
-#include "cluster/agent/disk.h"
+#include "cluster/agent/manifest.h"
 #include "cluster/agent/stored_file.h"
 
 namespace keelson::agent {
 namespace {
 
-using engine::Done;
+using model::MountType;
 
-constexpr int64_t kFileMode = 0444;
+constexpr Ownership kDirectory{.mode = 0755};
 
-absl::StatusOr<Done> ToResult(const absl::Status& status) {
-  if (!status.ok()) return status;
-  return Done();
+struct TreeEntry {
+  ManifestEntry entry = {};
+  std::string content = {};
+};
+
+Ownership OwnershipOf(const model::MountSpec& mount) {
+  return {mount.mode.value_or(0444), mount.uid, mount.gid};
 }
 
-Ownership OwnershipOf(const JsonValue& entry, int64_t mode) {
-  return {.mode = entry.IntOf("mode", mode), .uid = entry.IntOf("uid"), .gid = entry.IntOf("gid")};
-}
-
-// A manifest comes from the store: it may not lead out of its directory.
-bool IsInside(const std::string& path) {
+bool StaysInside(const std::string& path) {
   return !path.empty() && path[0] != '/' && !absl::StrContains("/" + path + "/", "/../");
 }
 
-// The whole directory comes into being at once.
-absl::Status Fill(const std::string& path,
-                  const std::vector<std::pair<JsonValue, std::string>>& entries) {
-  const std::string part = path + ".part";
-  absl::Status status = MakeDirectory(part);
-  for (const auto& [entry, content] : entries) {
-    const std::string name = entry.TextOf("path");
-    if (!status.ok()) break;
-    if (!IsInside(name)) {
-      return absl::InvalidArgumentError("a manifest leads out of its directory: " + name);
-    }
-    const std::string at = absl::StrCat(part, "/", name);
-    if (entry.Find("link") != nullptr) {
-      status = MakeLink(at, entry.TextOf("link"));
-    } else if (entry.Find("file") != nullptr) {
-      status = WriteFile(at, content, OwnershipOf(entry, 0644));
-    } else {
-      status = MakeDirectory(at, OwnershipOf(entry, 0755));
-    }
+absl::Status WriteEntry(Disk& disk, const std::string& root, const TreeEntry& item) {
+  const ManifestEntry& entry = item.entry;
+  if (!StaysInside(entry.path)) {
+    return absl::InvalidArgumentError("a manifest names a path outside its directory: " +
+                                      entry.path);
   }
-  return status.ok() ? MoveIntoPlace(part, path) : status;
+  const std::string path = absl::StrCat(root, "/", entry.path);
+  if (entry.link) return disk.MakeLink(path, *entry.link);
+  if (!entry.file)
+    return disk.MakeDirectory(path, {entry.mode.value_or(0755), entry.uid, entry.gid});
+  return disk.Write(path, item.content, {entry.mode.value_or(0644), entry.uid, entry.gid});
+}
+
+// The directory appears complete or not at all.
+absl::Status WriteTree(Disk& disk, const std::string& path, const std::vector<TreeEntry>& entries) {
+  const std::string partial = path + ".part";
+  absl::Status status = disk.MakeDirectory(partial, kDirectory);
+  for (const TreeEntry& entry : entries) {
+    if (status.ok()) status = WriteEntry(disk, partial, entry);
+  }
+  return status.ok() ? disk.Rename(partial, path) : status;
+}
+
+absl::Status WriteSecret(Disk& disk, const std::string& path, const std::string& content,
+                         const Ownership& owner) {
+  // Containers open the file by its path; other users of the host cannot list the directory.
+  const std::string directory = path.substr(0, path.rfind('/'));
+  if (absl::Status made = disk.MakeDirectory(directory, {.mode = 0711}); !made.ok()) return made;
+  const auto in_memory = disk.IsInMemory(directory);
+  if (!in_memory.ok()) return in_memory.status();
+  if (*in_memory) return disk.Write(path, content, owner);
+  return absl::FailedPreconditionError(absl::StrCat(
+      directory, ": secrets must not be written to a disk: set kvagent's --run-dir to a tmpfs"));
 }
 
 }  // namespace
 
-Files::Files(client::Kv kv, engine::Workers& workers, std::string directory, std::string secrets)
-    : kv_(std::move(kv)),
+Files::Files(const client::Client& client, engine::Workers& workers, Disk& disk, Options options)
+    : kv_(client.kv()),
+      loop_(client),
       workers_(workers),
-      directory_(std::move(directory)),
-      secrets_(std::move(secrets)) {}
+      disk_(disk),
+      options_(std::move(options)) {}
 
-client::Future<std::string> Files::Read(std::string source, bool sealed) {
-  if (!sealed) {
-    auto plain = ReadStoredFile(kv_, source);
-    co_return co_await std::move(plain);
+std::optional<std::string> Files::PathOf(const model::MountSpec& mount) const {
+  if (mount.type == MountType::kFile) {
+    const Ownership owner = OwnershipOf(mount);
+    return absl::StrFormat("%s/files/%s-%o-%d-%d",
+                           mount.secret ? options_.secrets : options_.directory, mount.source,
+                           owner.mode, owner.uid, owner.gid);
   }
-  auto stored_soon = ReadStoredParts(kv_, source);
-  auto stored = co_await std::move(stored_soon);
-  if (!stored.ok()) co_return stored.status();
-  auto opened_soon = client::Secrets(kv_.core()).OpenAsync({source, *std::move(stored)});
-  auto opened = co_await std::move(opened_soon);
-  if (absl::IsDataLoss(opened.status())) co_return NotWholeInStore(source);
+  if (mount.type != MountType::kTree && mount.type != MountType::kData) return std::nullopt;
+  return absl::StrCat(options_.directory, mount.type == MountType::kTree ? "/trees/" : "/data/",
+                      absl::StrReplaceAll(mount.source, {{"/", "_"}}));
+}
+
+std::string Files::DirectoryOf(const model::AllocationId& id) const {
+  return absl::StrCat(options_.directory, "/containers/", id.str());
+}
+
+std::vector<std::string> Files::DataDirectories() const {
+  return disk_.List(options_.directory + "/data");
+}
+
+client::Future<std::string> Files::ReadOnce(std::string name, Encoding encoding) {
+  if (encoding == Encoding::kPlain) {
+    KEELSON_AWAIT_RESULT(plain, ReadStoredFile(kv_, name));
+    co_return plain;
+  }
+  KEELSON_AWAIT_VALUE(sealed, ReadStoredParts(kv_, name));
+  KEELSON_AWAIT_RESULT(opened, client::Secrets(kv_.core()).OpenAsync({name, std::move(sealed)}));
+  if (absl::IsDataLoss(opened.status())) co_return IncompleteFileError(name);
   co_return opened;
 }
 
-client::Future<Done> Files::Pause() {
-  const auto over = std::make_shared<client::internal::FutureState<Done>>(kv_.core()->executor());
-  kv_.core()->scheduler().After(absl::Seconds(1), [over] { over->Complete(Done()); });
-  return client::Future<Done>(over);
-}
-
-client::Future<std::string> Files::ReadPatiently(std::string source, bool sealed) {
+client::Future<std::string> Files::Read(std::string name, Encoding encoding) {
+  constexpr absl::Duration kRetryDelay = absl::Seconds(1);
   while (true) {
-    auto content_soon = Read(source, sealed);
-    auto content = co_await std::move(content_soon);
-    const bool away =
-        absl::IsUnavailable(content.status()) || absl::IsDeadlineExceeded(content.status());
-    if (!away) co_return content;
-    auto over_soon = Pause();
-    const auto over = co_await std::move(over_soon);
+    KEELSON_AWAIT_RESULT(content, ReadOnce(name, encoding));
+    const absl::Status& status = content.status();
+    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) co_return content;
+    KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
   }
 }
 
-client::Future<Done> Files::FillTree(std::string digest, std::string path) {
-  std::vector<std::pair<JsonValue, std::string>> entries;
-  if (!digest.empty()) {
-    auto text_soon = ReadPatiently(digest);
-    const auto text = co_await std::move(text_soon);
-    if (!text.ok()) co_return text.status();
-    const auto manifest = ParseJson(*text);
-    if (!manifest.ok()) co_return manifest.status();
-    for (const JsonValue& entry : manifest->items) {
-      std::string content;
-      if (entry.Find("file") != nullptr) {
-        auto got_soon = ReadPatiently(entry.TextOf("file"));
-        auto got = co_await std::move(got_soon);
-        if (!got.ok()) co_return got.status();
-        content = *std::move(got);
-      }
-      entries.emplace_back(entry, std::move(content));
+client::Future<Done> Files::FetchFile(model::MountSpec mount, std::string path) {
+  KEELSON_AWAIT_VALUE(content,
+                      Read(mount.source, mount.sealed ? Encoding::kSealed : Encoding::kPlain));
+  auto write = [disk = &disk_, path, text = std::move(content), mount] {
+    return mount.sealed ? WriteSecret(*disk, path, text, OwnershipOf(mount))
+                        : disk->Write(path, text, OwnershipOf(mount));
+  };
+  KEELSON_AWAIT_RESULT(written, workers_.Run(std::move(write)));
+  co_return written;
+}
+
+// A data directory that starts empty has no manifest.
+client::Future<Done> Files::FetchTree(std::string manifest, std::string path) {
+  std::vector<TreeEntry> entries;
+  if (!manifest.empty()) {
+    KEELSON_AWAIT_VALUE(text, Read(manifest, Encoding::kPlain));
+    const auto listed = ReadManifest(text);
+    if (!listed.ok()) co_return listed.status();
+    for (const ManifestEntry& entry : *listed) {
+      entries.push_back({entry});
+      if (!entry.file) continue;
+      KEELSON_AWAIT_VALUE(content, Read(*entry.file, Encoding::kPlain));
+      entries.back().content = std::move(content);
     }
   }
-  const auto fill = [path, entries = std::move(entries)] { return ToResult(Fill(path, entries)); };
-  auto last = workers_.Run(fill);
-  co_return co_await std::move(last);
-}
-
-std::string Files::PathOf(const JsonValue& mount) const {
-  const std::string type = mount.TextOf("type");
-  const std::string source = mount.TextOf("source");
-  if (type == "file") {
-    const Ownership as = OwnershipOf(mount, kFileMode);
-    return absl::StrFormat("%s/files/%s-%o-%d-%d", mount.BoolOf("secret") ? secrets_ : directory_,
-                           source, as.mode, as.uid, as.gid);
-  }
-  if (type != "tree" && type != "data") return "";
-  return absl::StrCat(directory_, type == "tree" ? "/trees/" : "/data/",
-                      absl::StrReplaceAll(source, {{"/", "_"}}));
-}
-
-void Files::Sweep(const std::map<std::string, model::Allocation>& allocations) {
-  std::set<std::string> needed;
-  for (const auto& [id, allocation] : allocations) {
-    needed.insert(absl::StrCat(directory_, "/containers/", id));
-    for (const JsonValue& mount : allocation.spec.ItemsOf("volumes")) needed.insert(PathOf(mount));
-  }
-  needed.erase("");
-  // What is being written has the name that it will get, and more.
-  const auto is_needed = [&needed](const std::string& path) {
-    const auto behind = needed.upper_bound(path);
-    return behind != needed.begin() && absl::StartsWith(path, *std::prev(behind));
+  auto write = [disk = &disk_, path, all = std::move(entries)] {
+    return WriteTree(*disk, path, all);
   };
-  // Each goes at once, and the work is done beside the loop.
-  const std::string old = directory_ + "/old";
-  bool any = false;
-  for (const std::string& folder :
-       {directory_ + "/files", directory_ + "/trees", directory_ + "/containers"}) {
-    for (const std::string& path : EntriesOf(folder)) {
-      if (is_needed(path)) continue;
-      const std::string aside = absl::StrCat(old, "/", ++moved_);
-      any = (MakeDirectory(old).ok() && MoveIntoPlace(path, aside).ok()) || any;
-    }
-  }
-  for (const std::string& path : EntriesOf(secrets_ + "/files")) {
-    if (!is_needed(path)) RemoveAll(path);
-  }
-  if (!any && !std::exchange(first_sweep_, false)) return;
-  const auto remove = [old]() -> absl::StatusOr<Done> {
-    for (const std::string& path : EntriesOf(old)) RemoveAll(path);
-    return Done();
-  };
-  workers_.Run(remove).Then([](const absl::StatusOr<Done>&) {});
+  KEELSON_AWAIT_RESULT(written, workers_.Run(std::move(write)));
+  co_return written;
 }
 
-client::Future<Paths> Files::Fetch(JsonValue spec) {
+client::Future<Paths> Files::Fetch(std::vector<model::MountSpec> mounts) {
   Paths paths;
-  for (const JsonValue& mount : spec.ItemsOf("volumes")) {
-    const std::string path = PathOf(mount);
-    if (path.empty()) continue;
-    paths[mount.TextOf("target")] = path;
-    if (Exists(path)) continue;
-    const std::string type = mount.TextOf("type");
-    const std::string source = mount.TextOf("source");
-    if (type == "file") {
-      const Ownership as = OwnershipOf(mount, kFileMode);
-      const bool sealed = mount.BoolOf("sealed");
-      auto content_soon = ReadPatiently(source, sealed);
-      const auto content = co_await std::move(content_soon);
-      if (!content.ok()) co_return content.status();
-      const auto write = [path, text = *content, as, sealed] {
-        return ToResult(sealed ? WriteToMemory(path, text, as) : WriteFile(path, text, as));
-      };
-      auto written_soon = workers_.Run(write);
-      const auto written = co_await std::move(written_soon);
-      if (!written.ok()) co_return written.status();
+  for (const model::MountSpec& mount : mounts) {
+    const std::optional<std::string> path = PathOf(mount);
+    if (!path) continue;
+    paths[mount.target] = *path;
+    if (disk_.Exists(*path)) continue;
+    if (mount.type == MountType::kFile) {
+      KEELSON_AWAIT_OK(FetchFile(mount, *path));
     } else {
-      auto filled_soon = FillTree(type == "tree" ? source : mount.TextOf("tree"), path);
-      const auto filled = co_await std::move(filled_soon);
-      if (!filled.ok()) co_return filled.status();
+      KEELSON_AWAIT_OK(
+          FetchTree(mount.type == MountType::kTree ? mount.source : mount.tree, *path));
     }
   }
   co_return paths;
 }
 
-client::Future<std::string> Files::Resolver(std::string id, std::string server, JsonValue spec) {
-  std::string text = absl::StrCat("nameserver ", server, "\n");
-  const std::vector<std::string> search = spec.TextsOf("dns_search");
-  if (!search.empty()) absl::StrAppend(&text, "search ", absl::StrJoin(search, " "), "\n");
-  std::vector<std::string> options = spec.TextsOf("dns_opt");
-  options.insert(options.begin(), "ndots:0");
-  absl::StrAppend(&text, "options ", absl::StrJoin(options, " "), "\n");
-  const std::string path = absl::StrCat(directory_, "/containers/", id, "/resolv.conf");
-  const auto write = [path, text] { return ToResult(WriteFile(path, text)); };
-  auto written_soon = workers_.Run(write);
-  const auto written = co_await std::move(written_soon);
-  if (!written.ok()) co_return written.status();
-  co_return path;
+client::Future<std::string> Files::WriteResolvConf(const model::Allocation& allocation,
+                                                   const HostSubnet& subnet) {
+  const model::ResolverSpec& resolver = allocation.spec->resolver;
+  std::string text = absl::StrCat("nameserver ", subnet.Gateway(), "\n");
+  if (!resolver.dns_search.empty()) {
+    absl::StrAppend(&text, "search ", absl::StrJoin(resolver.dns_search, " "), "\n");
+  }
+  text += "options ndots:0";
+  for (const std::string& option : resolver.dns_opt) absl::StrAppend(&text, " ", option);
+  text += "\n";
+  const std::string path = DirectoryOf(allocation.id) + "/resolv.conf";
+  return workers_.Run([disk = &disk_, path, text]() -> absl::StatusOr<std::string> {
+    if (absl::Status status = disk->Write(path, text, {}); !status.ok()) return status;
+    return path;
+  });
+}
+
+void Files::Sweep(const Allocations& allocations) {
+  std::set<std::string> needed;
+  for (const auto& [id, allocation] : allocations) {
+    needed.insert(DirectoryOf(id));
+    for (const model::MountSpec& mount : allocation.spec->mounts) {
+      if (const auto path = PathOf(mount)) needed.insert(*path);
+    }
+  }
+  const auto unneeded_in = [&needed, this](const std::string& directory) {
+    std::vector<std::string> paths;
+    for (const std::string& name : disk_.List(directory)) {
+      std::string path = absl::StrCat(directory, "/", name);
+      // An entry that is being written has its final name and a suffix.
+      const auto next = needed.upper_bound(path);
+      const bool is_needed = next != needed.begin() && absl::StartsWith(path, *std::prev(next));
+      if (!is_needed) paths.push_back(std::move(path));
+    }
+    return paths;
+  };
+  // A rename frees the name at once, and a worker does the slow removal.
+  const std::string old = options_.directory + "/old";
+  bool moved = false;
+  for (const char* folder : {"/files", "/trees", "/containers"}) {
+    for (const std::string& path : unneeded_in(options_.directory + folder)) {
+      const std::string aside = absl::StrCat(old, "/", ++moved_);
+      if (disk_.MakeDirectory(old, kDirectory).ok() && disk_.Rename(path, aside).ok()) moved = true;
+    }
+  }
+  for (const std::string& path : unneeded_in(options_.secrets + "/files")) disk_.RemoveAll(path);
+  if (!moved && !std::exchange(first_sweep_, false)) return;
+  Detach(workers_.Run([disk = &disk_, old] {
+    for (const std::string& name : disk->List(old)) disk->RemoveAll(absl::StrCat(old, "/", name));
+    return absl::OkStatus();
+  }));
 }
 
 }  // namespace keelson::agent

@@ -1,57 +1,73 @@
-// Files that travel with applications, as a host needs them: from the store to its disk.
+// Copies the files that applications ship from the store to this host's disk.
 //
 //   DIRECTORY/files/SHA256-MODE-UID-GID     one file
-//   DIRECTORY/trees/SHA256/                 a read-only directory, by its manifest
-//   DIRECTORY/data/NAME/                    a directory that is data, filled once
+//   DIRECTORY/trees/SHA256/                 a read-only directory, named by its manifest
+//   DIRECTORY/data/NAME/                    a data directory, filled once and never removed here
+//   DIRECTORY/containers/ID/resolv.conf     of one allocation
+//   DIRECTORY/old/                          entries that are being removed
 //   SECRETS/files/NAME-MODE-UID-GID         a secret, in memory
 #pragma once
 
 #include <map>
-#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "base/json_value.h"
-#include "client/keelson/kv.h"
+#include "client/keelson/client.h"
+#include "cluster/agent/background.h"
+#include "cluster/agent/disk.h"
+#include "cluster/agent/host_subnet.h"
+#include "cluster/agent/local_state.h"
 #include "cluster/engine/workers.h"
-#include "cluster/model/records.h"
 
 namespace keelson::agent {
 
-// Where a host has the mounts of a service, by their target.
+// The host's paths of a service's mounts, by target.
 using Paths = std::map<std::string, std::string>;
 
-// Loop thread only.
+// Loop thread only. It lives as long as the loop runs anything.
 class Files {
  public:
-  // `workers` outlives it.
-  Files(client::Kv kv, engine::Workers& workers, std::string directory, std::string secrets);
+  struct Options {
+    std::string directory = {};
+    std::string secrets = {};
+  };
 
-  // All that `spec` mounts and the host doesn't have by itself. The failure names the file. Waits
-  // for a store that doesn't answer.
-  client::Future<Paths> Fetch(JsonValue spec);
+  // `workers` and `disk` outlive it.
+  Files(const client::Client& client, engine::Workers& workers, Disk& disk, Options options);
 
-  // Removes what none of `allocations` needs, but never data. No container but theirs may be left.
-  void Sweep(const std::map<std::string, model::Allocation>& allocations);
+  // Fetches the mounts that come from the store and are not on the disk yet. Waits while the store
+  // is unavailable. An error names the file.
+  client::Future<Paths> Fetch(std::vector<model::MountSpec> mounts);
 
-  // /etc/resolv.conf of a container that asks `server`.
-  client::Future<std::string> Resolver(std::string id, std::string server, JsonValue spec);
+  // Writes the container's /etc/resolv.conf, and yields its path.
+  client::Future<std::string> WriteResolvConf(const model::Allocation& allocation,
+                                              const HostSubnet& subnet);
+
+  // Removes the files that none of `allocations` needs.
+  // REQUIRES: the host has no container of any other allocation.
+  void Sweep(const Allocations& allocations);
+
+  std::vector<std::string> DataDirectories() const;
 
  private:
-  // Where the host has a mount; "" if it has it by itself.
-  std::string PathOf(const JsonValue& mount) const;
-  // A stored file; of an encrypted one what it says.
-  client::Future<std::string> Read(std::string source, bool sealed);
-  client::Future<std::string> ReadPatiently(std::string source, bool sealed = false);
-  client::Future<engine::Done> Pause();
-  client::Future<engine::Done> FillTree(std::string digest, std::string path);
+  enum class Encoding { kPlain, kSealed };
+
+  // Returns nothing for a mount that does not come from the store.
+  std::optional<std::string> PathOf(const model::MountSpec& mount) const;
+  std::string DirectoryOf(const model::AllocationId& id) const;
+  client::Future<std::string> ReadOnce(std::string name, Encoding encoding);
+  client::Future<std::string> Read(std::string name, Encoding encoding);
+  client::Future<Done> FetchFile(model::MountSpec mount, std::string path);
+  client::Future<Done> FetchTree(std::string manifest, std::string path);
 
   const client::Kv kv_;
+  const client::EventLoop loop_;
   engine::Workers& workers_;
-  const std::string directory_;
-  const std::string secrets_;
-  int64_t moved_ = 0;        // aside, to be removed
-  bool first_sweep_ = true;  // an earlier agent may have left some there
+  Disk& disk_;
+  const Options options_;
+  int64_t moved_ = 0;        // names the entries of old/
+  bool first_sweep_ = true;  // the previous agent may have left entries in old/
 };
 
 }  // namespace keelson::agent

@@ -39,15 +39,15 @@ std::optional<std::string> ForeignPorts::HolderOf(int process, const OwnContaine
   return absl::StrCat(net::ProgramOf(process, proc_), " (process ", process, ")");
 }
 
-// The kernel gives ports from here on to whoever asks for any.
-int64_t ForeignPorts::FirstShortLived() const {
+// The kernel assigns the ports from this number on to sockets that request no particular port.
+int64_t ForeignPorts::FirstEphemeralPort() const {
   constexpr int64_t kDefault = 32768;
   std::ifstream file(proc_ + "/sys/net/ipv4/ip_local_port_range");
   int64_t first = 0;
   return file >> first ? first : kDefault;
 }
 
-std::vector<model::HeldPort> ForeignPorts::Look(const OwnContainers& own) {
+std::vector<model::HeldPort> ForeignPorts::Scan(const OwnContainers& own) {
   const std::vector<net::Listener> listeners = net::ListenersOf(proc_);
   std::set<std::string> unknown;
   for (const net::Listener& listener : listeners) {
@@ -55,17 +55,17 @@ std::vector<model::HeldPort> ForeignPorts::Look(const OwnContainers& own) {
   }
   std::map<std::string, int> found;
   if (!unknown.empty()) found = net::ProcessesWith(unknown, proc_);
-  const int64_t short_lived = FirstShortLived();
+  const int64_t ephemeral = FirstEphemeralPort();
   std::map<std::string, int> processes;
   std::map<std::pair<int64_t, std::string>, std::string> held;
   for (const net::Listener& listener : listeners) {
     const auto known = processes_.find(listener.socket);
     const int process = known != processes_.end() ? known->second : found[listener.socket];
     processes[listener.socket] = process;
-    // Most such sockets wait for one answer: only what is there the next time, too, counts.
-    const bool passing =
-        listener.protocol == "udp" && listener.port >= short_lived && known == processes_.end();
-    if (passing) continue;
+    // Most such sockets wait for one response, so a socket counts only from its second scan on.
+    const bool transient =
+        listener.protocol == "udp" && listener.port >= ephemeral && known == processes_.end();
+    if (transient) continue;
     if (process == 0 && listener.port == net::kVxlanPort) continue;
     const auto holder = HolderOf(process, own);
     if (holder) held[{listener.port, listener.protocol}] = *holder;

@@ -8,14 +8,14 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/model/records.h"
+#include "cluster/model/host_records.h"
 
 namespace keelson::agent {
 
-// By what a listener is known to be the cluster's own.
+// Identifies the listeners that belong to the cluster's own containers.
 struct OwnContainers {
   std::set<std::string> ids = {};        // in the engine
-  std::set<std::string> addresses = {};  // to which docker-proxy passes connections on
+  std::set<std::string> addresses = {};  // to which docker-proxy forwards connections
 };
 
 // One thread at a time.
@@ -23,17 +23,17 @@ class ForeignPorts {
  public:
   explicit ForeignPorts(std::string proc = "/proc") : proc_(std::move(proc)) {}
 
-  // In the order of their numbers. Reads /proc: all open files of the machine if somebody new
-  // listens, otherwise little.
-  std::vector<model::HeldPort> Look(const OwnContainers& own);
+  // Returns the ports in ascending order. Reads little of /proc, unless a new listener has
+  // appeared: then it lists the open files of every process.
+  std::vector<model::HeldPort> Scan(const OwnContainers& own);
 
  private:
   // "nginx (process 812)"; none if it is the cluster's own.
   std::optional<std::string> HolderOf(int process, const OwnContainers& own) const;
-  int64_t FirstShortLived() const;
+  int64_t FirstEphemeralPort() const;
 
   const std::string proc_;
-  // Who has each socket that was there at the last look; 0: the kernel, or nobody knows.
+  // The process of each socket of the last scan; 0 stands for the kernel or an unknown process.
   std::map<std::string, int> processes_;
 };
 

@@ -1,17 +1,17 @@
-// Commands of a service that run in its container: `post_start` and `pre_stop`.
+// Runs a service's `post_start` and `pre_stop` commands in its container.
 #pragma once
 
 #include <string>
+#include <vector>
 
-#include "base/json_value.h"
 #include "cluster/engine/link.h"
-#include "cluster/engine/workers.h"
+#include "cluster/model/container_spec.h"
 
 namespace keelson::agent {
 
-// Runs `hooks`, the list that a service has under `name`, one after the other. The first that fails
-// ends it: the error has the end of its output. `link` outlives it.
-client::Future<engine::Done> RunHooks(engine::Link& link, std::string container, std::string name,
-                                      JsonValue hooks);
+// Runs the hooks in order, and stops at the first that fails. The error has `kind`, the command and
+// the end of its output. `link` outlives the future.
+client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
+                                      std::vector<model::Hook> hooks);
 
 }  // namespace keelson::agent

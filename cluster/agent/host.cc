@@ -2,275 +2,203 @@
 
 #include <utility>
 
-#include "cluster/agent/mutants.h"
-#include "cluster/agent/net_state.h"
-#include "cluster/model/keys.h"
-#include "cluster/model/place.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace keelson::agent {
 
 Host::Host(const Parts& parts, Options options, Events events)
-    : parts_(parts),
-      options_(std::move(options)),
+    : options_(std::move(options)),
       events_(std::move(events)),
-      publisher_(parts.client, parts.loop),
-      follower_(parts.client, parts.loop, options_.name, [this] { OnView(); }),
-      kept_(parts.loop, parts.workers,
-            {.path = options_.data_directory + "/plan.json",
-             .boot = options_.boot,
-             .failed =
-                 [this](const absl::Status& why) {
-                   Warn("can't write down what this host is to run",
-                        JsonObject().Text("error", std::string(why.message())));
-                 }}),
-      files_(parts.client.kv(), parts.workers, options_.data_directory,
-             options_.run_directory + "/secrets"),
-      exclusives_(parts.client, parts.loop,
-                  {.host = options_.name,
-                   .file = options_.run_directory + "/exclusive.json",
-                   .is_wanted =
-                       [this](const std::string& id) {
-                         // While this host settles, its containers go by what was wanted before.
-                         return settles() || kept_.plan().allocations.contains(id);
-                       },
-                   .failed =
-                       [this](const absl::Status& why) {
-                         Warn("exclusive containers will end: they can't be guarded",
-                              JsonObject().Text("error", std::string(why.message())));
-                       }}),
-      containers_({parts.loop, parts.link, parts.workers, files_}, ContainerEvents(events_)),
-      governor_(parts.client, parts.loop, follower_,
-                {.host = options_.name,
-                 .at_once = options_.decided_at_once,
-                 .now = events_.now,
-                 .log =
-                     [this](const std::string& what, const std::string& why) {
-                       Info(what, JsonObject().SomeText("reason", why));
-                     }}),
-      presence_(parts.client, parts.loop, publisher_, options_.name,
-                [this](int64_t lease) { OnLease(lease); }) {}
+      loop_(parts.client),
+      publisher_(parts.client),
+      cache_(
+          parts.client, options_.name, [this] { OnViewChanged(); }, events_.log),
+      desired_(loop_, parts.workers, parts.disk,
+               {options_.name, options_.data_directory + "/plan.json", options_.boot, events_.log}),
+      report_(publisher_, desired_.local(), ReportOptions()),
+      subnet_claim_(parts.client, cache_.view(),
+                    {options_.name, desired_.local().subnet,
+                     [this](int64_t number) { OnSubnet(number); }, events_.log}),
+      files_(parts.client, parts.workers, parts.disk,
+             {options_.data_directory, options_.run_directory + "/secrets"}),
+      locks_(parts.client, parts.disk, LockOptions()),
+      containers_({loop_, parts.link, parts.workers, files_}, ContainerEvents()),
+      engine_(
+          {loop_, parts.link, files_, containers_, report_}, [this] { ReleaseLeftovers(); },
+          events_.log),
+      leader_(parts.client, cache_, {options_.name, options_.max_batch, events_.now, events_.log}),
+      heartbeat_(parts.client, publisher_, options_.name,
+                 [this](Heartbeat::Liveness liveness) { OnLiveness(liveness); }) {}
 
-Containers::Events Host::ContainerEvents(const Events& events) {
-  return {
-      .changed = [this](const std::string& id,
-                        const std::optional<model::State>& state) { OnState(id, state); },
-      .left = events.left,
-      .fetch = events.fetch,
-      .now = events.now,
-      .log =
-          [this](const std::string& what, const std::string& id, const std::string& why) {
-            Warn(what, JsonObject().SomeText("container", id).SomeText("error", why));
-          },
-      .take = [this](const model::Allocation& one) { return exclusives_.Take(one); },
-      .guard = [this](const std::string& id,
-                      const std::string& container) { return exclusives_.Guard(id, container); }};
+HostReport::Options Host::ReportOptions() const {
+  return {.host = options_.name,
+          .info = {.address = options_.address,
+                   .port = options_.port,
+                   .subnet = desired_.local().subnet,
+                   .version = options_.version},
+          .now = events_.now,
+          .mtu = events_.mtu};
 }
 
-void Host::Info(std::string_view message, const JsonObject& fields) const {
-  events_.log("info", message, fields);
+ExclusiveLocks::Options Host::LockOptions() {
+  // While the host settles, its containers follow the previous desired state.
+  const auto is_desired = [this](const model::AllocationId& id) {
+    return is_settling() || desired_.local().allocations.contains(id);
+  };
+  return {options_.name, options_.run_directory + "/exclusive.json", is_desired, events_.log};
 }
 
-void Host::Warn(std::string_view message, const JsonObject& fields) const {
-  events_.log("warn", message, fields);
+Containers::Events Host::ContainerEvents() {
+  const StartSteps::Services start{
+      .fetch_image = events_.fetch_image,
+      .acquire_lock = [this](const auto& allocation) { return locks_.Acquire(allocation); },
+      .guard = [this](const auto& id,
+                      const auto& container) { return locks_.Guard(id, container); }};
+  return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
+          .drain = events_.drain,
+          .start = start,
+          .now = events_.now,
+          .log = events_.log};
 }
 
 void Host::Start() {
-  info_.address = options_.address;
-  info_.port = options_.port;
-  info_.version = options_.version;
-  Remember();
-  exclusives_.Start();
-  follower_.Start();
-  presence_.Start();
-  LookLater();
-}
-
-void Host::Remember() {
-  constexpr absl::Duration kPatience = absl::Seconds(5);
-  const HostPlan& plan = kept_.plan();
-  if (plan.subnet == 0) return;
-  info_.subnet = plan.subnet;
-  containers_.SetSubnet(SubnetPrefix(options_.range, plan.subnet));
-  if (kept_.machine_restarted()) {
-    containers_.Resume(plan.running);
-  } else {
-    containers_.Adopt(plan.ready);
+  const LocalState& local = desired_.local();
+  if (local.subnet != 0) {
+    UseSubnet(local.subnet);
+    if (desired_.rebooted()) {
+      containers_.MarkInterrupted(local.running);
+    } else {
+      containers_.MarkReady(local.ready);
+    }
+    scope_.Spawn(RunFromLocalState());
   }
-  parts_.loop.After(kPatience, [this] {
-    if (follower_.is_complete()) return;
-    Warn("the store does not answer: this host runs what it was last told to");
-    containers_.Want(kept_.plan().allocations, Containers::Source::kDisk);
-  });
+  locks_.Start();
+  cache_.Start();
+  heartbeat_.Start();
+  engine_.Start();
 }
 
-void Host::OnLease(int64_t lease) {
-  Info(lease != 0 ? "the store knows that this host is there"
-                  : "lost the lease: others may take this host for lost");
-  if (options_.may_place) governor_.SetLease(lease);
+Background Host::RunFromLocalState() {
+  constexpr absl::Duration kStoreTimeout = absl::Seconds(5);
+  KEELSON_AWAIT(loop_.Sleep(kStoreTimeout));
+  if (cache_.is_complete()) co_return;
+  events_.log.Warn("the store does not respond; running the last known desired state");
+  containers_.SetDesired(desired_.local().allocations, Containers::Source::kLocalState);
 }
 
-void Host::OnEngine(const std::string& container, bool started) {
-  containers_.OnEvent(container);
-  // Who places containers has to know at once where a new volume is.
-  if (started) ListVolumes().Then([](const absl::StatusOr<Done>&) {});
+void Host::OnLiveness(Heartbeat::Liveness liveness) {
+  const bool alive = liveness == Heartbeat::Liveness::kAlive;
+  events_.log.Info(alive ? "the store knows that this host is there"
+                         : "lost the lease; the scheduler may consider this host lost");
+  if (options_.is_manager) leader_.SetEligible(alive);
+}
+
+void Host::UseSubnet(int64_t number) {
+  const HostSubnet subnet(options_.range, number);
+  containers_.SetSubnet(subnet);
+  engine_.SetSubnet(subnet);
+}
+
+void Host::OnSubnet(int64_t number) {
+  desired_.SetSubnet(number);
+  UseSubnet(number);
+  report_.UpdateInfo([number](model::HostInfo& info) { info.subnet = number; });
+}
+
+void Host::OnEngineEvent(const engine::ContainerEvent& event) {
+  containers_.OnEngineEvent(event.container);
+  // The scheduler must learn at once where a new volume is.
+  if (event.action == engine::ContainerEvent::Action::kStarted) Detach(engine_.ReportVolumes());
 }
 
 void Host::SetHeldPorts(const std::vector<model::HeldPort>& held) {
-  if (held == info_.held_ports) return;
-  info_.held_ports = held;
-  Describe();
+  if (held == report_.info().held_ports) return;
+  report_.UpdateInfo([&held](model::HostInfo& info) { info.held_ports = held; });
 }
 
-// The engine is asked now and then besides, for what its events have missed.
-void Host::LookLater() {
-  static constexpr absl::Duration kOften = absl::Seconds(1);
-  static constexpr absl::Duration kSeldom = absl::Seconds(10);
-  Look().Then([this](const absl::StatusOr<Done>& result) {
-    const bool good = result.ok() && containers_.engine_is_there();
-    TakeBackOldStates();
-    GiveBackSeats();
-    parts_.loop.After(good ? kSeldom : kOften, [this] { LookLater(); });
-  });
-}
-
-void Host::Describe() {
-  info_.mtu = events_.mtu();
-  publisher_.Set(model::InfoKey(options_.name), model::ToJson(info_));
-}
-
-void Host::OnState(const std::string& id, const std::optional<model::State>& state) {
-  if (state) {
-    states_[id] = *state;
-  } else {
-    states_.erase(id);
-    GiveBackSeats();
-    Sweep();
+void Host::SetNetworkReport(const net::NetworkReport& report) {
+  const auto result_of = [](const std::vector<std::string>& errors) {
+    return errors.empty() ? absl::OkStatus() : absl::UnknownError(absl::StrJoin(errors, "; "));
+  };
+  std::vector<std::string> port_errors;
+  for (const net::NetworkReport::FailedPort& port : report.failed_ports) {
+    events_.log.Warn("can't open a published port",
+                     JsonObject().Int("port", port.port).Text("error", port.error));
+    port_errors.push_back(absl::StrCat("port ", port.port, ": ", port.error));
   }
-  kept_.SetState(id, state);
+  report_.SetCondition(&model::HostConditions::ports, result_of(port_errors));
+  engine_.SetNetworkProcessResult(result_of(report.problems));
+}
+
+void Host::OnStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status) {
+  report_.SetStatus(id, status);
+  desired_.SetStatus(id, status);
+  if (!status) {
+    ReleaseLocks();
+    SweepFiles();
+  }
   events_.changed();
-  Say(id);
 }
 
-void Host::Say(const std::string& id) {
-  const std::string key = model::StateKey(options_.name, id);
-  const auto found = states_.find(id);
-  if (found == states_.end()) return publisher_.Set(key, std::nullopt);
-  model::State state = found->second;
-  const HostPlan& plan = kept_.plan();
-  if (plan.forgotten.contains(id)) {
-    state.forgotten = model::ToJson(model::ReportOf(plan.allocations.at(id)));
+void Host::OnViewChanged() {
+  subnet_claim_.Reconcile();
+  const LocalState& local = desired_.local();
+  const AllocationIds orphaned = local.orphaned;
+  const bool restored = model::WasRestoredOrReset(local.epoch, cache_.epoch());
+  if (desired_.Update(cache_.view(), cache_.epoch())) desired_changed_ = true;
+  if (restored) scope_.Spawn(Settle());
+  if (orphaned != local.orphaned) report_.PublishAllStatuses();
+  if (local.subnet != 0 && !is_settling() && (desired_changed_ || !has_desired_state_)) {
+    has_desired_state_ = true;
+    desired_changed_ = false;
+    containers_.SetDesired(local.allocations, Containers::Source::kStore, desired_.unreadable());
+    SweepFiles();
   }
-  publisher_.Set(key, model::ToJson(state));
+  ReleaseLeftovers();
+  desired_.SetRevoked(cache_.revoked());
+  events_.changed();
+  leader_.Reconcile();
 }
 
-// Each host has one /24 of the range, for good.
-void Host::TakeSubnet() {
-  constexpr int64_t kLast = 255;
-  const auto& owners = follower_.view().subnets();
-  const auto known = owners.find(info_.subnet);
-  if (known != owners.end() && known->second == options_.name) return;
-  int64_t free = 0;
-  int64_t own = 0;
-  for (int64_t number = kLast; number > 0; --number) {
-    const auto owner = owners.find(number);
-    if (owner == owners.end()) {
-      free = number;
-    } else if (owner->second == options_.name) {
-      own = number;
-    }
-  }
-  if (own != 0) {
-    info_.subnet = own;
-    has_network_ = false;
-    kept_.SetSubnet(own);
-    containers_.SetSubnet(SubnetPrefix(options_.range, own));
-    return Describe();
-  }
-  // The store may have forgotten whose it was.
-  if (known == owners.end() && info_.subnet != 0) free = info_.subnet;
-  if (taking_subnet_) return;
-  if (free == 0) return Warn("all networks of the range are taken: `kvctl node rm` frees some");
-  taking_subnet_ = true;
-  client::Txn txn;
-  txn.If(client::Compare::CreateRevision(model::SubnetKey(free)).Equals(0))
-      .Then(client::Op::Put(model::SubnetKey(free), options_.name));
-  // The view tells who got it, and may have done so before the answer is here.
-  parts_.client.kv().CommitAsync(txn).Then([this](const absl::StatusOr<client::TxnResult>& result) {
-    constexpr absl::Duration kPause = absl::Milliseconds(200);
-    taking_subnet_ = false;
-    if (!result.ok() || !result->succeeded) parts_.loop.After(kPause, [this] { TakeSubnet(); });
-  });
-}
-
-void Host::OnOtherStore() {
-  // By then all hosts have told what they run; and by then the scheduler has gone by it.
-  constexpr absl::Duration kTold = absl::Seconds(5);
-  constexpr absl::Duration kSettled = absl::Seconds(15);
+Background Host::Settle() {
+  constexpr absl::Duration kHostsHaveReported = absl::Seconds(5);
+  constexpr absl::Duration kSchedulerHasAdopted = absl::Seconds(15);
   ++settling_;
-  parts_.loop.After(kSettled, [this] {
-    --settling_;
-    OnView();
-  });
-  governor_.Rest(kTold);
-  publisher_.SayAgain();
-  const size_t forgotten = kept_.plan().forgotten.size();
-  if (forgotten == 0) return Info("the store has begun anew, and knows all that runs here");
-  Warn("the store has begun anew: what it has forgotten goes on",
-       JsonObject().Uint("containers", forgotten));
+  leader_.Pause(kHostsHaveReported);
+  publisher_.Republish();
+  if (const size_t orphans = desired_.local().orphaned.size(); orphans > 0) {
+    events_.log.Warn("the store was restored or reset; containers unknown to it keep running",
+                     JsonObject().Uint("containers", orphans));
+  } else {
+    events_.log.Info("the store was restored or reset; it knows all containers of this host");
+  }
+  KEELSON_AWAIT(loop_.Sleep(kSchedulerHasAdopted));
+  --settling_;
+  OnViewChanged();
 }
 
-void Host::OnView() {
-  TakeSubnet();
-  const std::set<std::string> forgotten = kept_.plan().forgotten;
-  const bool anew = model::BeganAnew(kept_.plan().store, follower_.store());
-  const bool changed = kept_.Take(follower_.view(), options_.name, follower_.store());
-  if (anew) OnOtherStore();
-  if (forgotten != kept_.plan().forgotten) {
-    for (const auto& [id, state] : states_) Say(id);
-  }
-  has_news_ = has_news_ || changed;
-  if (info_.subnet != 0 && !settles() && (has_news_ || !told_containers_)) {
-    told_containers_ = true;
-    has_news_ = false;
-    containers_.Want(kept_.plan().allocations);
-    Sweep();
-  }
-  TakeBackOldStates();
-  GiveBackSeats();
-  if (follower_.revoked() != kept_.plan().revoked) kept_.SetRevoked(follower_.revoked());
-  events_.changed();
-  governor_.Look();
+void Host::ReleaseLeftovers() {
+  if (KnowsAllContainers()) report_.DeleteStaleStatuses(cache_.view());
+  ReleaseLocks();
 }
 
-// What an earlier life of this agent, or an old backup, says of containers that are no more.
-void Host::TakeBackOldStates() {
-  if (!told_containers_ || !containers_.has_looked() || kMutantOldStatesStay) return;
-  const auto& all = follower_.view().containers();
-  for (auto one = all.lower_bound({options_.name, ""}); one != all.end(); ++one) {
-    const auto& [name, container] = *one;
-    if (name.host != options_.name) break;
-    if (container.state && !states_.contains(name.id)) {
-      publisher_.Set(model::StateKey(name.host, name.id), std::nullopt);
-    }
-  }
+void Host::ReleaseLocks() {
+  if (!KnowsAllContainers()) return;
+  AllocationIds in_use = desired_.unreadable();
+  for (const auto& [id, allocation] : desired_.local().allocations) in_use.insert(id);
+  for (const auto& [id, status] : report_.statuses()) in_use.insert(id);
+  locks_.RetainOnly(in_use);
 }
 
-void Host::GiveBackSeats() {
-  if (!told_containers_ || !containers_.has_looked()) return;
-  std::set<std::string> ids;
-  for (const auto& [id, allocation] : kept_.plan().allocations) ids.insert(id);
-  for (const auto& [id, state] : states_) ids.insert(id);
-  exclusives_.KeepOnly(ids);
-}
-
-void Host::Sweep() {
-  // By the store's word alone, and when no container is left that it doesn't want.
-  if (!told_containers_ || !containers_.has_looked()) return;
-  const auto& wanted = kept_.plan().allocations;
-  for (const auto& [id, state] : states_) {
-    if (!wanted.contains(id)) return;
+// Waits until every container belongs to a desired allocation, whose files are known.
+void Host::SweepFiles() {
+  if (!KnowsAllContainers() || !desired_.unreadable().empty()) return;
+  const Allocations& desired = desired_.local().allocations;
+  for (const auto& [id, status] : report_.statuses()) {
+    if (!desired.contains(id)) return;
   }
-  files_.Sweep(wanted);
+  files_.Sweep(desired);
 }
 
 }  // namespace keelson::agent

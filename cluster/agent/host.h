@@ -1,29 +1,24 @@
-// One host as its agent sees it: what runs here, what the store hears of it and, on one host at a
-// time, what runs where. All on seams, so that a simulation runs it whole (tests/hosts).
+// One host's agent, assembled from the parts in this folder. It reaches the store, the engine and
+// the disk only through the seams in Parts, so that tests/hosts can simulate it whole.
 #pragma once
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
-#include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "base/json.h"
 #include "client/keelson/client.h"
-#include "client/keelson/internal/scheduler.h"
 #include "cluster/agent/containers.h"
-#include "cluster/agent/exclusives.h"
-#include "cluster/agent/files.h"
-#include "cluster/agent/follower.h"
-#include "cluster/agent/governor.h"
-#include "cluster/agent/kept_plan.h"
-#include "cluster/agent/presence.h"
-#include "cluster/agent/publisher.h"
-#include "cluster/engine/link.h"
-#include "cluster/engine/workers.h"
+#include "cluster/agent/desired_allocations.h"
+#include "cluster/agent/engine_monitor.h"
+#include "cluster/agent/exclusive_locks.h"
+#include "cluster/agent/heartbeat.h"
+#include "cluster/agent/host_report.h"
+#include "cluster/agent/scheduler_leader.h"
+#include "cluster/agent/subnet_claim.h"
+#include "cluster/agent/view_cache.h"
+#include "cluster/engine/system_api.h"
 
 namespace keelson::agent {
 
@@ -32,105 +27,90 @@ class Host {
  public:
   struct Parts {  // all outlive it
     const client::Client& client;
-    client::internal::Scheduler& loop;
     engine::Link& link;
     engine::Workers& workers;
+    Disk& disk;
   };
   struct Options {
     std::string name = {};
-    std::string address = {};  // at which others reach its agent
+    std::string address = {};  // at which other hosts reach this one
     int64_t port = 0;
     std::string version = {};
-    std::string range = {};  // of the containers' addresses on all hosts
+    std::string range = {};  // of the overlay network
     std::string data_directory = {};
     std::string run_directory = {};
-    std::string boot = {};   // another one after each start of the machine
-    bool may_place = false;  // containers, on all hosts
-    size_t decided_at_once = Governor::kMostAtOnce;
+    std::string boot = {};    // the machine's boot id
+    bool is_manager = false;  // it may become the scheduler leader
+    size_t max_batch = SchedulerLeader::kMaxBatch;
   };
   struct Events {
-    // Both as of Containers.
-    std::function<client::Future<engine::Done>(const std::string& address)> left = {};
-    std::function<client::Future<std::string>(const JsonValue& spec)> fetch = {};
+    Drain drain = {};
+    // Yields the name under which the engine has the service's image.
+    std::function<client::Future<std::string>(const model::ServiceSpec& spec)> fetch_image = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
-    std::function<int64_t()> mtu = {};  // of the way to other hosts
-    // What the store says, or how the containers of this host are.
+    std::function<int64_t()> mtu = {};  // of the route to other hosts
+    // The view, or the status of a local container, has changed.
     std::function<void()> changed = {};
-    std::function<void(std::string_view level, std::string_view message, const JsonObject& fields)>
-        log = {};
+    AgentLog log = {};
   };
 
   Host(const Parts& parts, Options options, Events events);
-  Host(const Host&) = delete;
-  Host& operator=(const Host&) = delete;
 
   void Start();
 
-  // The engine tells that something happened to a container; `started`: that it runs now.
-  void OnEngine(const std::string& container, bool started);
-  // It may have told something that was missed.
-  void LookAgain() { containers_.Look(); }
+  void OnEngineEvent(const engine::ContainerEvent& event);
+  // Call it if events of the engine may have been lost.
+  void Resync() { containers_.Resync(); }
 
   void SetHeldPorts(const std::vector<model::HeldPort>& held);
-  void SetUse(const std::map<std::string, RoughUse>& use) { containers_.SetUse(use); }
+  void SetUsage(const std::map<model::AllocationId, Usage>& usage) { containers_.SetUsage(usage); }
+  void SetNetworkReport(const net::NetworkReport& report);
 
-  const Follower& follower() const { return follower_; }
-  const HostPlan& plan() const { return kept_.plan(); }
+  const ViewCache& cache() const { return cache_; }
+  const LocalState& local_state() const { return desired_.local(); }
   const Containers& containers() const { return containers_; }
-  const Presence& presence() const { return presence_; }
-  bool places() const { return governor_.reigns(); }
-  // The store has just begun anew, and hosts are still telling it what they run: what is there
-  // stays as it is.
-  bool settles() const { return settling_ > 0; }
-  // Of the containers here, as they are now; by allocation.
-  const std::map<std::string, model::State>& states() const { return states_; }
+  const Heartbeat& heartbeat() const { return heartbeat_; }
+  const TaskStatuses& statuses() const { return report_.statuses(); }
+  bool is_scheduler_leader() const { return leader_.is_leader(); }
+  // Whether the store was restored or reset a moment ago. While the hosts report their containers
+  // to it, this host keeps its previous desired state.
+  bool is_settling() const { return settling_ > 0; }
 
  private:
-  using Done = engine::Done;
+  Containers::Events ContainerEvents();
+  HostReport::Options ReportOptions() const;
+  ExclusiveLocks::Options LockOptions();
 
-  Containers::Events ContainerEvents(const Events& events);
-  void Info(std::string_view message, const JsonObject& fields = {}) const;
-  void Warn(std::string_view message, const JsonObject& fields = {}) const;
-  void OnView();
-  // The store has begun anew, and may have forgotten what this host has told it.
-  void OnOtherStore();
-  void OnState(const std::string& id, const std::optional<model::State>& state);
-  // Tells the store how a container is, and what it has to know to take it back.
-  void Say(const std::string& id);
-  void OnLease(int64_t lease);
-  void TakeSubnet();
-  // Begins with what this host was last told, and runs that if the store is silent.
-  void Remember();
-  void TakeBackOldStates();
-  // Of exclusive containers that are no more.
-  void GiveBackSeats();
-  // Removes files that nothing needs any more.
-  void Sweep();
-  void LookLater();
-  client::Future<Done> Look();
-  client::Future<Done> DescribeEngine();
-  client::Future<Done> EnsureNetwork();
-  client::Future<Done> ListVolumes();
-  void Describe();
+  Background RunFromLocalState();
+  void OnLiveness(Heartbeat::Liveness liveness);
+  void UseSubnet(int64_t number);
+  void OnSubnet(int64_t number);
+  void OnViewChanged();
+  Background Settle();
+  void OnStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status);
+  bool KnowsAllContainers() const { return has_desired_state_ && containers_.has_synced(); }
+  void ReleaseLeftovers();
+  void ReleaseLocks();
+  void SweepFiles();
 
-  const Parts parts_;
   const Options options_;
   const Events events_;
+  const client::EventLoop loop_;
   Publisher publisher_;
-  Follower follower_;
-  KeptPlan kept_;
+  ViewCache cache_;
+  DesiredAllocations desired_;
+  HostReport report_;
+  SubnetClaim subnet_claim_;
   Files files_;
-  Exclusives exclusives_;
+  ExclusiveLocks locks_;
   Containers containers_;
-  Governor governor_;
-  Presence presence_;
-  model::Host info_;
-  bool taking_subnet_ = false;
-  bool told_containers_ = false;  // what the store wants of them
-  bool has_news_ = false;         // it wants something else since
-  bool has_network_ = false;
-  int settling_ = 0;  // times that a store has begun anew just now
-  std::map<std::string, model::State> states_;
+  EngineMonitor engine_;
+  SchedulerLeader leader_;
+  Heartbeat heartbeat_;
+  bool has_desired_state_ = false;  // the containers have received one from the store
+  bool desired_changed_ = false;    // since they last did
+  int settling_ = 0;                // restores within the settling time
+  Scope scope_;
 };
 
 }  // namespace keelson::agent

@@ -15,11 +15,10 @@
 namespace keelson::agent {
 namespace {
 
-// What VXLAN puts around a packet.
-constexpr int64_t kEnvelope = 50;
-constexpr int64_t kUsual = 1500;
-// The smallest packet that every host takes.
-constexpr int64_t kLeast = 576;
+constexpr int64_t kVxlanOverhead = 50;
+constexpr int64_t kDefaultMtu = 1500;
+// The smallest packet that every IPv4 host accepts.
+constexpr int64_t kMinMtu = 576;
 
 uint32_t BitsOf(const sockaddr* address) {
   return ntohl(reinterpret_cast<const sockaddr_in*>(address)->sin_addr.s_addr);
@@ -53,17 +52,17 @@ std::vector<HostLink> HostLinks() {
 }
 
 int64_t MtuBetweenHosts(const std::vector<HostLink>& links, const std::string& address,
-                        int64_t most) {
+                        int64_t configured) {
   const auto link = std::find_if(links.begin(), links.end(), [&address](const HostLink& one) {
     return one.address.Text() == address;
   });
-  const int64_t limit = most > 0 ? most + kEnvelope : 0;
+  const int64_t limit = configured > 0 ? configured + kVxlanOverhead : 0;
   if (link == links.end() || link->mtu == 0) return limit;
   return limit > 0 ? std::min(limit, link->mtu) : link->mtu;
 }
 
 int64_t MtuBetweenContainers(int64_t between_hosts) {
-  return std::max((between_hosts > 0 ? between_hosts : kUsual) - kEnvelope, kLeast);
+  return std::max((between_hosts > 0 ? between_hosts : kDefaultMtu) - kVxlanOverhead, kMinMtu);
 }
 
 }  // namespace keelson::agent

@@ -17,15 +17,15 @@ struct HostLink {
   int64_t mtu = 0;
 };
 
-// Without loopback, which leads to nobody else.
+// Omits the loopback interface.
 std::vector<HostLink> HostLinks();
 
-// Bytes in a packet to other hosts, by the link that has `address`; 0 if none has it. `most` bytes
-// between containers are a limit that people gave; 0: they gave none.
+// Returns the MTU of the interface with `address`, or 0 if there is none. `configured` is the
+// operator's limit for the MTU between containers, or 0.
 int64_t MtuBetweenHosts(const std::vector<HostLink>& links, const std::string& address,
-                        int64_t most);
+                        int64_t configured);
 
-// Bytes in a packet between containers, given those between hosts. 0 means the usual 1500.
+// Subtracts the VXLAN overhead. If `between_hosts` is 0, the usual 1500 is assumed.
 int64_t MtuBetweenContainers(int64_t between_hosts);
 
 }  // namespace keelson::agent

@@ -1,271 +1,210 @@
 #include "cluster/agent/images.h"
 
 #include <algorithm>
-#include <fstream>
-#include <sstream>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/agent/disk.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/engine/logins.h"
-#include "cluster/model/cluster_view.h"
 
 namespace keelson::agent {
-namespace {
 
-using client::internal::FutureState;
-using engine::IsImageId;
-using engine::Reply;
-using engine::Request;
-
-bool HasNames(const JsonValue& image) {
-  return !image.ItemsOf("RepoTags").empty() || !image.ItemsOf("RepoDigests").empty();
-}
-
-}  // namespace
-
-std::string ImageOf(const JsonValue& spec) { return spec.TextOf("pinned", spec.TextOf("image")); }
-
-std::set<std::string> NeededImages(const model::ClusterView& view) {
+std::optional<std::set<std::string>> NeededImages(const model::ClusterView& view) {
+  if (!view.unreadable().empty()) return std::nullopt;
   std::set<std::string> names;
-  for (const auto& [app, parts] : view.apps()) {
-    for (const auto& [number, release] : parts.releases) {
-      for (const auto& [service, spec] : release.application.MembersOf("services")) {
-        names.insert(ImageOf(spec));
-      }
+  for (const auto& [id, app] : view.apps()) {
+    for (const auto& [number, release] : app.releases) {
+      for (const auto& [name, spec] : release.application.services) names.insert(ImageOf(*spec));
     }
-    for (const auto& [id, run] : parts.runs) names.insert(ImageOf(run.spec));
+    for (const auto& [name, job] : app.jobs) names.insert(ImageOf(*job.spec));
   }
-  for (const auto& [name, container] : view.containers()) {
-    if (container.allocation) names.insert(ImageOf(container.allocation->spec));
+  for (const auto& [id, task] : view.tasks()) {
+    if (task.allocation) names.insert(ImageOf(*task.allocation->spec));
   }
   return names;
 }
 
-Images::Images(const Parts& parts, Events events, std::string path, std::string logins)
+Images::Images(const Parts& parts, Options options)
     : parts_(parts),
-      events_(std::move(events)),
-      path_(std::move(path)),
-      logins_(std::move(logins)) {
-  Read();
+      options_(std::move(options)),
+      file_(parts.loop, parts.workers, parts.disk,
+            {.path = options_.path,
+             .encode = [this] { return ToJson(records_); },
+             .failed =
+                 [this](const absl::Status& error) {
+                   options_.log.Warn("can't save the image records; unused images may stay", error);
+                 }}) {
+  const auto text = file_.Read();
+  auto records = text.ok() ? ReadImageRecords(*text) : text.status();
+  if (records.ok()) {
+    records_ = *std::move(records);
+  } else if (!absl::IsNotFound(records.status())) {
+    options_.log.Warn("can't read the image records; unused images may stay", records.status());
+  }
 }
 
-client::Future<std::string> Images::Bring(ImageOrder order) {
-  auto state = std::make_shared<FutureState<std::string>>(parts_.loop);
-  const auto key = std::make_pair(order.name, order.pull.login);
-  Waiting& waiting = coming_[key];
-  waiting.push_back(state);
-  if (waiting.size() == 1) {
-    Start(std::move(order)).Then([this, key](const absl::StatusOr<std::string>& result) {
-      const auto done = coming_.extract(key);
-      for (const auto& one : done.mapped()) one->Complete(result);
-    });
-  }
-  return client::Future<std::string>(std::move(state));
+client::Future<std::string> Images::Fetch(ImageRequest request) {
+  auto& waiting = waiting_[{request.name, request.pull.login}];
+  auto result = waiting.emplace_back(parts_.loop).GetFuture();
+  if (waiting.size() == 1) scope_.Spawn(RunTransfer(std::move(request)));
+  return result;
 }
 
-client::Future<std::string> Images::Start(ImageOrder order) {
-  auto here_soon = Inspect(order.name);
-  const auto here = co_await std::move(here_soon);
-  if (here.ok()) {
-    // Somebody else's, unless it is known already.
-    if (known_.contains(order.name))
-      Remember(order, here->TextOf("Id"), known_[order.name].brought);
-    co_return order.name;
+Background Images::RunTransfer(ImageRequest request) {
+  KEELSON_AWAIT_RESULT(result, FindOrDownload(request));
+  const auto waiting = waiting_.extract({request.name, request.pull.login});
+  KEELSON_CHECK(!waiting.empty(), "a transfer has at least one request");
+  for (const client::Promise<std::string>& promise : waiting.mapped()) promise.Set(result);
+}
+
+client::Future<std::optional<std::string>> Images::FindHere(ImageRequest request) {
+  KEELSON_AWAIT_RESULT(named, parts_.link.Run(engine::InspectImage(request.name)));
+  if (named.ok()) {
+    // An image without a record belongs to the operator.
+    if (records_.contains(request.name)) Record(request, named->id, records_[request.name].owned);
+    co_return std::optional(request.name);
   }
-  if (!absl::IsNotFound(here.status())) co_return here.status();
-  if (const std::string id = IdOf(order.name); !id.empty()) {
-    auto copy_soon = Inspect(id);
-    const auto copy = co_await std::move(copy_soon);
-    if (copy.ok()) {
-      Remember(order, id, known_[order.name].brought);
-      co_return id;
-    }
-    if (!absl::IsNotFound(copy.status())) co_return copy.status();
-  }
-  // Before it is there: an agent that ends meanwhile knows it for its own afterwards.
-  Remember(order, "", true);
-  auto pulled_soon = Pull(order);
-  const auto pulled = co_await std::move(pulled_soon);
+  if (!absl::IsNotFound(named.status())) co_return named.status();
+  const std::optional<std::string> id = IdOf(request.name);
+  if (!id) co_return id;
+  const bool owned = records_[request.name].owned;
+  KEELSON_AWAIT_RESULT(copy, parts_.link.Run(engine::InspectImage(*id)));
+  if (absl::IsNotFound(copy.status())) co_return std::optional<std::string>();
+  if (!copy.ok()) co_return copy.status();
+  Record(request, *id, owned);
+  co_return id;
+}
+
+client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
+  KEELSON_AWAIT_VALUE(here, FindHere(request));
+  if (here) co_return *here;
+  // Recorded first, so that the next agent owns the image if this one ends during the pull.
+  Record(request, "", /*owned=*/true);
+  KEELSON_AWAIT_RESULT(pulled, Pull(request));
   if (pulled.ok()) {
-    auto came_soon = Inspect(order.name);
-    const auto came = co_await std::move(came_soon);
-    if (!came.ok()) co_return came.status();
-    Remember(order, came->TextOf("Id"), true);
-    co_return order.name;
+    KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(request.name)));
+    Record(request, image.id, /*owned=*/true);
+    co_return request.name;
   }
   if (absl::IsUnavailable(pulled.status())) co_return pulled.status();
-  auto copied_soon = Copy(order);
-  const auto copied = co_await std::move(copied_soon);
-  if (copied.ok()) co_return *copied;
-  known_.erase(order.name);
-  Save();
-  co_return absl::UnknownError(absl::StrCat("can't get the image ", order.name, ": ",
+  KEELSON_AWAIT_RESULT(copied, CopyFromPeer(request));
+  if (copied.ok()) co_return copied;
+  Forget(request.name);
+  co_return absl::UnknownError(absl::StrCat("can't get the image ", request.name, ": ",
                                             pulled.status().message(), "; ",
                                             copied.status().message()));
 }
 
-client::Future<engine::Done> Images::Pull(ImageOrder order) {
-  if (IsImageId(order.name)) co_return absl::NotFoundError("it is in no registry");
-  if (order.pull.login.empty()) {
-    const auto read = [directory = logins_, name = order.name] {
+client::Future<Done> Images::Pull(ImageRequest request) {
+  if (engine::IsImageId(request.name)) co_return absl::NotFoundError("it is in no registry");
+  if (request.pull.login.empty()) {
+    const auto read = [directory = options_.logins, name = request.name] {
       return engine::LoginFor(directory, name);
     };
-    auto login_soon = parts_.workers.Run(read);
-    const auto login = co_await std::move(login_soon);
-    // Without a login that can't be read: most images need none.
-    order.pull.login = login.ok() ? *login : "";
+    KEELSON_AWAIT_RESULT(login, parts_.workers.Run(read));
+    // Most images need no login, so an unreadable one does not prevent the attempt.
+    request.pull.login = login.value_or("");
   }
-  const auto watch = std::make_shared<engine::PullWatch>(order.progress);
-  Request pull = engine::PullRequest(order.name, order.pull);
-  pull.take = [watch](std::string_view part) { watch->Add(part); };
-  auto pulled_soon = parts_.link.Ask(std::move(pull));
-  const auto pulled = co_await std::move(pulled_soon);
-  if (!pulled.ok()) co_return pulled.status();
-  if (absl::Status status = engine::StatusOf(*pulled); !status.ok()) co_return status;
-  if (!watch->error().empty()) co_return absl::UnknownError(watch->error());
-  co_return Done();
+  KEELSON_AWAIT_RESULT(
+      pulled, parts_.link.Run(engine::PullImage(request.name, request.pull, request.progress)));
+  co_return pulled;
 }
 
-client::Future<std::string> Images::Copy(ImageOrder order) {
-  auto copies_soon = events_.find(order.name);
-  const auto copies = co_await std::move(copies_soon);
-  if (!copies.ok()) co_return copies.status();
-  absl::Status last = absl::NotFoundError("no other host has it");
-  for (const ImageCopy& copy : *copies) {
-    auto here_soon = Inspect(copy.id);
-    const auto here = co_await std::move(here_soon);
-    if (here.ok()) {
-      const bool brought = std::any_of(known_.begin(), known_.end(), [&copy](const auto& one) {
-        return one.second.id == copy.id && one.second.brought;
-      });
-      Remember(order, copy.id, brought);
-      co_return copy.id;
-    }
-  }
-  for (const ImageCopy& copy : *copies) {
-    auto copied_soon = events_.copy(copy, order.progress);
-    const auto copied = co_await std::move(copied_soon);
-    if (copied.ok()) {
-      Remember(order, *copied, true);
-      co_return *copied;
-    }
-    last = copied.status();
-  }
-  co_return last;
-}
-
-client::Future<JsonValue> Images::Inspect(std::string name) {
-  auto reply_soon = parts_.link.Ask({.path = absl::StrCat("/images/", name, "/json")});
-  const auto reply = co_await std::move(reply_soon);
-  if (!reply.ok()) co_return reply.status();
-  if (absl::Status status = engine::StatusOf(*reply); !status.ok()) co_return status;
-  co_return ParseJson(reply->body);
-}
-
-void Images::Take(const std::string& id, bool brought, absl::Duration keep) {
-  if (known_.contains(id)) brought = known_[id].brought;
-  Remember({.name = id, .keep = keep}, id, brought);
-}
-
-std::string Images::IdOf(const std::string& name) const {
-  const auto found = known_.find(name);
-  return found != known_.end() ? found->second.id : "";
-}
-
-client::Future<engine::Done> Images::Sweep(std::set<std::string> needed) {
-  std::vector<std::string> old;
-  for (auto& [name, known] : known_) {
-    if (needed.contains(name)) {
-      // From now on it goes as soon as nobody names it any more.
-      known.kept_until = 0;
-    } else if (known.kept_until <= events_.now()) {
-      old.push_back(name);
-    }
-  }
-  for (const std::string& name : old) {
-    auto removed_soon = Remove(name);
-    const auto removed = co_await std::move(removed_soon);
-    if (!removed.ok()) co_return removed.status();
-  }
-  co_return Done();
-}
-
-client::Future<engine::Done> Images::Remove(std::string name) {
-  const Known known = known_.at(name);
-  std::string target;
-  auto named_soon = Inspect(name);
-  const auto named = co_await std::move(named_soon);
-  if (!named.ok() && !absl::IsNotFound(named.status())) co_return named.status();
-  if (named.ok() && !IsImageId(name)) {
-    // If the name has another meaning by now, somebody else gave it that.
-    const bool same = known.id.empty() || known.id == named->TextOf("Id");
-    if (known.brought && same) target = name;
-  } else if (known.brought && !known.id.empty()) {
-    const bool shared = std::any_of(known_.begin(), known_.end(), [&](const auto& other) {
-      return other.first != name && other.second.id == known.id;
+client::Future<std::string> Images::CopyFromPeer(ImageRequest request) {
+  KEELSON_AWAIT_VALUE(copies, options_.find_copies(request.name));
+  // The engine may have the same image under another name.
+  for (const ImageCopy& copy : copies) {
+    KEELSON_AWAIT_RESULT(here, parts_.link.Run(engine::InspectImage(copy.id)));
+    if (!here.ok()) continue;
+    const bool owned = std::any_of(records_.begin(), records_.end(), [&copy](const auto& entry) {
+      return entry.second.id == copy.id && entry.second.owned;
     });
-    auto image_soon = Inspect(known.id);
-    const auto image = co_await std::move(image_soon);
-    if (image.ok() && !shared && !HasNames(*image)) target = known.id;
+    Record(request, copy.id, owned);
+    co_return copy.id;
   }
-  // Somebody has asked for it meanwhile.
-  if (known_[name].kept_until != known.kept_until) co_return Done();
-  if (!target.empty()) {
-    Request remove{.method = "DELETE", .path = absl::StrCat("/images/", target)};
-    auto removed_soon = parts_.link.Ask(std::move(remove));
-    const auto removed = co_await std::move(removed_soon);
-    if (!removed.ok()) co_return removed.status();
-    // A container uses it: the next sweep tries again.
-    if (removed->status == 409) co_return Done();
+  absl::Status error = absl::NotFoundError("no other host has it");
+  for (const ImageCopy& copy : copies) {
+    KEELSON_AWAIT_RESULT(loaded, options_.load_copy(copy, request.progress));
+    if (loaded.ok()) {
+      Record(request, *loaded, /*owned=*/true);
+      co_return loaded;
+    }
+    error = loaded.status();
   }
-  known_.erase(name);
-  Save();
+  co_return error;
+}
+
+void Images::RecordUpload(const std::string& id, bool owned, absl::Duration keep) {
+  Record({.name = id, .keep = keep}, id, records_.contains(id) ? records_[id].owned : owned);
+}
+
+std::optional<std::string> Images::IdOf(const std::string& name) const {
+  const auto found = records_.find(name);
+  if (found == records_.end() || found->second.id.empty()) return std::nullopt;
+  return found->second.id;
+}
+
+client::Future<Done> Images::Sweep(std::set<std::string> needed) {
+  std::vector<std::string> expired;
+  for (auto& [name, record] : records_) {
+    if (needed.contains(name)) {
+      // From now on the image goes as soon as no application refers to it.
+      record.kept_until = 0;
+    } else if (record.kept_until <= options_.now()) {
+      expired.push_back(name);
+    }
+  }
+  for (const std::string& name : expired) KEELSON_AWAIT_OK(Remove(name));
   co_return Done();
 }
 
-void Images::Remember(const ImageOrder& order, const std::string& id, bool brought) {
-  Known& known = known_[order.name];
-  known.id = id;
-  known.brought = brought;
-  known.kept_until = events_.now() + absl::ToInt64Milliseconds(order.keep);
-  Save();
+// Yields the name or id that the engine is to remove, or nothing if the image must stay.
+client::Future<std::optional<std::string>> Images::RemovalTarget(std::string name,
+                                                                 ImageRecord record) {
+  std::optional<std::string> target;
+  KEELSON_AWAIT_RESULT(named, parts_.link.Run(engine::InspectImage(name)));
+  if (!named.ok() && !absl::IsNotFound(named.status())) co_return named.status();
+  if (named.ok() && !engine::IsImageId(name)) {
+    // If the name now means another image, the operator has tagged that one.
+    if (record.owned && (record.id.empty() || record.id == named->id)) target = name;
+  } else if (record.owned && !record.id.empty()) {
+    const bool shared = std::any_of(records_.begin(), records_.end(), [&](const auto& other) {
+      return other.first != name && other.second.id == record.id;
+    });
+    KEELSON_AWAIT_RESULT(image, parts_.link.Run(engine::InspectImage(record.id)));
+    if (image.ok() && !shared && image->tags.empty() && image->digests.empty()) target = record.id;
+  }
+  co_return target;
 }
 
-void Images::Read() {
-  std::ifstream in(path_);
-  std::ostringstream text;
-  text << in.rdbuf();
-  const auto all = ParseJson(text.str());
-  if (!all.ok()) return;
-  for (const auto& [name, one] : all->members) {
-    known_[name] = {.id = one.TextOf("id"),
-                    .brought = one.BoolOf("brought"),
-                    .kept_until = one.IntOf("kept_until")};
+client::Future<Done> Images::Remove(std::string name) {
+  // A failed transfer may have dropped the record since the sweep began.
+  if (!records_.contains(name)) co_return Done();
+  const ImageRecord record = records_.at(name);
+  KEELSON_AWAIT_VALUE(target, RemovalTarget(name, record));
+  const bool requested_since =
+      !records_.contains(name) || records_.at(name).kept_until != record.kept_until;
+  if (requested_since) co_return Done();
+  if (target) {
+    KEELSON_AWAIT_RESULT(removed, parts_.link.Run(engine::RemoveImage(*target)));
+    // A container uses the image. The next sweep tries again.
+    if (absl::IsAlreadyExists(removed.status())) co_return Done();
+    if (!removed.ok() && !engine::IsEngineError(removed.status())) co_return removed;
   }
+  Forget(name);
+  co_return Done();
 }
 
-void Images::Save() {
-  changed_ = true;
-  if (saving_) return;
-  saving_ = true;
-  changed_ = false;
-  JsonValue all = JsonValue::Object();
-  for (const auto& [name, known] : known_) {
-    all.Set(name, JsonValue::Object({{"id", JsonValue::Text(known.id)},
-                                     {"brought", JsonValue::Bool(known.brought)},
-                                     {"kept_until", JsonValue::Int(known.kept_until)}}));
-  }
-  const auto write = [path = path_, text = ToJson(all)]() -> absl::StatusOr<Done> {
-    const absl::Status status = WriteFile(path, text);
-    if (!status.ok()) return status;
-    return Done();
-  };
-  // If it can't be written, images stay on the disk that could have gone.
-  parts_.workers.Run(write).Then([this](const absl::StatusOr<Done>&) {
-    saving_ = false;
-    if (changed_) Save();
-  });
+void Images::Record(const ImageRequest& request, const std::string& id, bool owned) {
+  ImageRecord& record = records_[request.name];
+  record.id = id;
+  record.owned = owned;
+  record.kept_until = options_.now() + absl::ToInt64Milliseconds(request.keep);
+  file_.MarkChanged();
+}
+
+void Images::Forget(const std::string& name) {
+  records_.erase(name);
+  file_.MarkChanged();
 }
 
 }  // namespace keelson::agent

@@ -1,117 +1,104 @@
-// Images of this host: brings those that containers need, and removes them again.
+// Fetches the images that this host's containers need, and removes them again.
 //
-// An image comes from its registry or, if that gives none, from another host. A copy has lost the
-// name that its registry gave it, so names and ids are remembered in a file. The file also says
-// which images this agent has brought: others are never removed.
+// An image comes from its registry or, failing that, from another host. A copy from a host loses
+// its name, so the agent records names and ids in a file. The file also says which images the agent
+// has fetched; it never removes any other image.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
-#include "base/json_value.h"
-#include "client/keelson/future.h"
-#include "cluster/engine/image_transfer.h"
+#include "cluster/agent/agent_log.h"
+#include "cluster/agent/image_records.h"
+#include "cluster/agent/saved_file.h"
+#include "cluster/engine/image_api.h"
 #include "cluster/engine/link.h"
-#include "cluster/engine/workers.h"
-
-namespace keelson::model {
-class ClusterView;
-}
+#include "cluster/model/cluster_view.h"
 
 namespace keelson::agent {
 
-struct ImageOrder {
-  std::string name = {};          // "nginx@sha256:...", "sha256:...", or as people write it
-  engine::PullOptions pull = {};  // without a login: with the host's own
-  // How long the image stays although no application names it yet.
+struct ImageRequest {
+  std::string name = {};          // "nginx@sha256:...", "sha256:..." or "nginx:1.25"
+  engine::PullOptions pull = {};  // without a login, the host's own is used
+  // How long the image stays although no application refers to it yet.
   absl::Duration keep = absl::ZeroDuration();
   engine::ImageProgress progress = {};
 };
 
-// Where another host has an image: under which id.
+// An image on another host.
 struct ImageCopy {
   std::string host = {};
   std::string id = {};
 };
 
-// Loop thread only.
+// Loop thread only. It lives as long as the loop runs anything.
 class Images {
  public:
-  struct Parts {  // all outlive it
-    std::shared_ptr<client::internal::Executor> loop;
+  struct Parts {  // the references outlive it
+    client::EventLoop loop;
     engine::Link& link;
     engine::Workers& workers;
+    Disk& disk;
   };
-  struct Events {
-    // The other hosts that have the image `name`.
-    std::function<client::Future<std::vector<ImageCopy>>(const std::string& name)> find;
-    // Copies it from there. Returns its id here.
+  struct Options {
+    std::string path = {};    // of the file with the records
+    std::string logins = {};  // the directory of the host's registry logins
+    std::function<client::Future<std::vector<ImageCopy>>(const std::string& name)> find_copies = {};
+    // Loads a copy into this host's engine, and yields its id here.
     std::function<client::Future<std::string>(const ImageCopy& copy,
                                               const engine::ImageProgress& progress)>
-        copy;
-    std::function<int64_t()> now;  // milliseconds since 1970
+        load_copy = {};
+    std::function<int64_t()> now = {};  // milliseconds since 1970
+    AgentLog log = {};
   };
 
-  // Keeps what it remembers in the file `path`; `logins` is the directory of the host's own logins.
-  Images(const Parts& parts, Events events, std::string path, std::string logins);
-  Images(const Images&) = delete;
-  Images& operator=(const Images&) = delete;
+  Images(const Parts& parts, Options options);
 
-  // Returns the name by which the engine has the image from then on. Unavailable: the engine is
-  // away. Other errors say why neither the registry nor a host gives the image.
-  client::Future<std::string> Bring(ImageOrder order);
+  // Yields the name under which the engine has the image. Concurrent requests for one image share
+  // one transfer. Unavailable: the engine is down. Other errors say why neither the registry nor a
+  // host delivered the image.
+  client::Future<std::string> Fetch(ImageRequest request);
 
-  // Somebody has sent an image for an application that is to follow within `keep`. `brought`: the
-  // engine did not have it before.
-  void Take(const std::string& id, bool brought, absl::Duration keep);
+  // Records an image that a client has uploaded for an application that is to follow within `keep`.
+  // `owned` is false if the engine had the image before.
+  void RecordUpload(const std::string& id, bool owned, absl::Duration keep);
 
-  // The id of a copy that has lost this name; "" if there is none.
-  std::string IdOf(const std::string& name) const;
+  // Returns the id that is recorded for the name.
+  std::optional<std::string> IdOf(const std::string& name) const;
 
-  // Removes what was brought here and is not among `needed`. The engine keeps what containers use.
-  client::Future<engine::Done> Sweep(std::set<std::string> needed);
+  // Removes the fetched images that are not in `needed`. The engine keeps those that are in use.
+  client::Future<Done> Sweep(std::set<std::string> needed);
 
  private:
-  using Done = engine::Done;
-  using Waiting = std::vector<std::shared_ptr<client::internal::FutureState<std::string>>>;
+  using Transfer = std::pair<std::string, std::string>;  // the name and the login
 
-  struct Known {
-    std::string id = {};     // "" while it is on its way
-    bool brought = true;     // by this agent
-    int64_t kept_until = 0;  // although no application names it
-  };
-
-  client::Future<std::string> Start(ImageOrder order);
-  client::Future<Done> Pull(ImageOrder order);
-  client::Future<std::string> Copy(ImageOrder order);
-  // NotFound if the engine has no such image.
-  client::Future<JsonValue> Inspect(std::string name);
+  Background RunTransfer(ImageRequest request);
+  client::Future<std::string> FindOrDownload(ImageRequest request);
+  client::Future<std::optional<std::string>> FindHere(ImageRequest request);
+  client::Future<Done> Pull(ImageRequest request);
+  client::Future<std::string> CopyFromPeer(ImageRequest request);
+  client::Future<std::optional<std::string>> RemovalTarget(std::string name, ImageRecord record);
   client::Future<Done> Remove(std::string name);
-  void Remember(const ImageOrder& order, const std::string& id, bool brought);
-  void Read();
-  void Save();
+  void Record(const ImageRequest& request, const std::string& id, bool owned);
+  void Forget(const std::string& name);
 
   const Parts parts_;
-  const Events events_;
-  const std::string path_;
-  const std::string logins_;
-  std::map<std::string, Known> known_;                             // by name
-  std::map<std::pair<std::string, std::string>, Waiting> coming_;  // by name and login
-  bool saving_ = false;
-  bool changed_ = false;  // since the last save began
+  const Options options_;
+  ImageRecords records_;
+  std::map<Transfer, std::vector<client::Promise<std::string>>> waiting_;
+  SavedFile file_;
+  Scope scope_;
 };
 
-// The names of all images that a stored release, a run or an allocation has.
-std::set<std::string> NeededImages(const model::ClusterView& view);
-
-// The name of a service's image: exact if the application says so.
-std::string ImageOf(const JsonValue& spec);
+// Returns the images of all stored releases, jobs and allocations. Returns nothing if a record is
+// unreadable, because that record may need any image.
+std::optional<std::set<std::string>> NeededImages(const model::ClusterView& view);
 
 }  // namespace keelson::agent

@@ -5,28 +5,28 @@
 
 namespace keelson::agent {
 
-// An exclusive container starts like any other, without its seat.
-KEELSON_DEFINE_MUTANT(kMutantSeatNotTaken, "SEAT_NOT_TAKEN");
+// An exclusive container starts like any other, without its lock.
+KEELSON_DEFINE_MUTANT(kMutantLockNotTaken, "LOCK_NOT_TAKEN");
 
-// Exclusive containers end long after their host has lost their seats.
+// Exclusive containers end long after their host has lost their locks.
 KEELSON_DEFINE_MUTANT(kMutantGuardTooLate, "GUARD_TOO_LATE");
 
-// What is to be stopped, and not to go, runs on.
+// The container of a stopped service keeps running.
 KEELSON_DEFINE_MUTANT(kMutantStoppedRunsOn, "STOPPED_RUNS_ON");
 
-// An agent leaves in the store what an earlier one has said of containers that are no more.
+// An agent leaves in the store the states that an earlier agent reported for removed containers.
 KEELSON_DEFINE_MUTANT(kMutantOldStatesStay, "OLD_STATES_STAY");
 
-// What an agent finds is ended before it knows what is wanted.
+// An agent stops the containers that it finds before it knows the desired state.
 KEELSON_DEFINE_MUTANT(kMutantUnknownIsUnwanted, "UNKNOWN_IS_UNWANTED");
 
-// Unwanted containers that have ended are left where they are.
+// Exited containers without an allocation are never removed.
 KEELSON_DEFINE_MUTANT(kMutantLeftoversStay, "LEFTOVERS_STAY");
 
-// What a restored store does not know is ended.
+// Containers that a restored store does not know are stopped.
 KEELSON_DEFINE_MUTANT(kMutantForgottenIsUnwanted, "FORGOTTEN_IS_UNWANTED");
 
-// After its first look an agent trusts in the events of its engine.
+// After its first resync, an agent relies on its engine's events alone.
 KEELSON_DEFINE_MUTANT(kMutantEventsAlone, "EVENTS_ALONE");
 
 }  // namespace keelson::agent

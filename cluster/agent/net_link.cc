@@ -7,21 +7,18 @@
 
 #include <cerrno>
 #include <cstring>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 
 namespace keelson::agent {
-namespace {
-
-constexpr absl::Duration kPauseAfterLoss = absl::Seconds(1);
-
-}  // namespace
 
 absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::string& line) {
-  constexpr timeval kPatience{.tv_sec = 10, .tv_usec = 0};
+  constexpr timeval kTimeout{.tv_sec = 10, .tv_usec = 0};
   const auto failed = [&socket] {
-    return absl::UnavailableError(absl::StrCat(socket, ": ", std::strerror(errno)));
+    return absl::UnavailableError(
+        absl::StrCat(socket, ": ", std::generic_category().message(errno)));
   };
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
@@ -31,8 +28,8 @@ absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::
   std::memcpy(address.sun_path, socket.data(), socket.size());
   const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return failed();
-  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &kPatience, sizeof(kPatience));
-  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &kPatience, sizeof(kPatience));
+  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &kTimeout, sizeof(kTimeout));
+  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &kTimeout, sizeof(kTimeout));
   std::string answer;
   bool good = connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
   for (size_t sent = 0; good && sent < line.size();) {
@@ -52,36 +49,45 @@ absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::
   return answer.substr(0, answer.find('\n'));
 }
 
-NetLink::NetLink(client::internal::Scheduler& loop, engine::Workers& workers, std::string socket,
-                 std::function<void(const JsonValue& answer)> answered)
-    : loop_(loop), workers_(workers), socket_(std::move(socket)), answered_(std::move(answered)) {}
+NetLink::NetLink(client::EventLoop loop, engine::Workers& workers, std::string socket,
+                 std::function<void(const net::NetworkReport& report)> applied)
+    : loop_(std::move(loop)),
+      workers_(workers),
+      socket_(std::move(socket)),
+      applied_(std::move(applied)) {}
 
-void NetLink::Tell(JsonValue state) {
-  if (told_ > 0 && state == state_) return;
-  state_ = std::move(state);
-  ++told_;
-  if (!sending_) Send();
+void NetLink::Update(net::NetworkState state, int64_t store_revision) {
+  store_revision_ = store_revision;
+  state.revision = desired_.revision;
+  if (desired_.revision == 0 || state != desired_) {
+    desired_ = std::move(state);
+    ++desired_.revision;
+    if (!sending_) scope_.Spawn(SendUntilApplied());
+  } else if (!sending_) {
+    applied_store_revision_ = store_revision;
+  }
 }
 
-void NetLink::Send() {
+Background NetLink::SendUntilApplied() {
+  // The network process may be about to start.
+  constexpr absl::Duration kRetryDelay = absl::Seconds(1);
   sending_ = true;
-  JsonValue whole = state_;
-  whole.Set("revision", JsonValue::Int(told_));
-  const auto ask = [socket = socket_, line = ToJson(whole) + "\n"] {
-    return AskOverSocket(socket, line);
-  };
-  workers_.Run(ask).Then([this, revision = told_](const absl::StatusOr<std::string>& line) {
-    const auto answer = line.ok() ? ParseJson(*line) : absl::StatusOr<JsonValue>(line.status());
-    if (!answer.ok()) {
-      // It may be about to start.
-      loop_.After(kPauseAfterLoss, [this] { Send(); });
-      return;
+  while (sending_) {
+    const int64_t revision = desired_.revision;
+    const int64_t store_revision = store_revision_;
+    const auto exchange = [socket = socket_, line = net::ToJson(desired_) + "\n"] {
+      const auto response = AskOverSocket(socket, line);
+      return response.ok() ? net::ParseNetworkReport(*response) : response.status();
+    };
+    KEELSON_AWAIT_RESULT(report, workers_.Run(exchange));
+    if (!report.ok()) {
+      KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
+      continue;
     }
-    applied_ = revision;
-    sending_ = false;
-    answered_(*answer);
-    if (revision != told_) Send();
-  });
+    sending_ = revision != desired_.revision;
+    applied_store_revision_ = sending_ ? store_revision : store_revision_;
+    applied_(*report);
+  }
 }
 
 }  // namespace keelson::agent

@@ -1,44 +1,49 @@
-// Tells the network process of this host what is wanted, and hears what became of it.
+// Sends the desired network state to this host's network process, `kvagent net`.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
 
-#include "base/json_value.h"
-#include "client/keelson/internal/scheduler.h"
+#include "cluster/agent/background.h"
 #include "cluster/engine/workers.h"
+#include "cluster/net/network_state.h"
 
 namespace keelson::agent {
 
-// Loop thread only.
+// Loop thread only, except for HasApplied.
 class NetLink {
  public:
-  // `answered` gets each answer. All outlive it; it lives as long as the loop runs anything.
-  NetLink(client::internal::Scheduler& loop, engine::Workers& workers, std::string socket,
-          std::function<void(const JsonValue& answer)> answered);
+  // `applied` receives each response. `workers` outlives it.
+  NetLink(client::EventLoop loop, engine::Workers& workers, std::string socket,
+          std::function<void(const net::NetworkReport& report)> applied);
 
-  // The whole state, without its revision. What did not arrive before the next one never leaves.
-  void Tell(JsonValue state);
+  // Sets the whole state, as derived from the store at `store_revision`. The link numbers the
+  // states itself, and skips those that are replaced before they could be sent.
+  void Update(net::NetworkState state, int64_t store_revision);
 
-  // Of the last state that was told, and of the last that was applied.
-  int64_t told() const { return told_; }
-  int64_t applied() const { return applied_; }
+  // Whether the network process has applied the store's state at that revision. Any thread.
+  bool HasApplied(int64_t store_revision) const {
+    return applied_store_revision_ >= store_revision;
+  }
 
  private:
-  void Send();
+  Background SendUntilApplied();
 
-  client::internal::Scheduler& loop_;
+  const client::EventLoop loop_;
   engine::Workers& workers_;
   const std::string socket_;
-  const std::function<void(const JsonValue& answer)> answered_;
-  JsonValue state_;
-  int64_t told_ = 0;
-  int64_t applied_ = 0;
+  const std::function<void(const net::NetworkReport& report)> applied_;
+  net::NetworkState desired_;
+  int64_t store_revision_ = 0;  // the newest that yields desired_
+  std::atomic<int64_t> applied_store_revision_ = 0;
   bool sending_ = false;
+  Scope scope_;
 };
 
-// Writes `line`, and gives the one that comes back. Blocks for some seconds at most.
+// Writes `line` to a unix socket and returns the line that comes back. Blocks for some seconds at
+// most.
 absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::string& line);
 
 }  // namespace keelson::agent

@@ -1,30 +1,28 @@
-// What the network process of a host is told: cluster/README.md has the form.
+// Derives the state that this host's network process needs from the cluster's view.
 #pragma once
 
 #include <map>
 #include <string>
 #include <vector>
 
-#include "base/json_value.h"
+#include "absl/status/statusor.h"
 #include "cluster/model/cluster_view.h"
+#include "cluster/net/network_state.h"
 
 namespace keelson::agent {
+
+using TaskStatuses = std::map<model::AllocationId, model::TaskStatus>;
 
 struct NetOptions {
   std::string range = "10.210.0.0/16";
   std::vector<std::string> nameservers = {};
 };
 
-// "10.210.3." for number 3 of 10.210.0.0/16.
-std::string SubnetPrefix(const std::string& range, int64_t number);
-
-// By which others find the container in a network that it is in as `use` says.
-std::vector<std::string> NamesOf(const model::Allocation& allocation, const JsonValue& use);
-
-// `own`: the containers of this host as its agent sees them, which may be newer than the view; by
-// allocation. Null: as the view has them.
-JsonValue NetState(const model::ClusterView& view, const std::string& host,
-                   const NetOptions& options,
-                   const std::map<std::string, model::State>* own = nullptr);
+// `local` are the statuses of this host's containers, which may be newer than those in the view.
+// Other hosts without a subnet or an IPv4 address are left out. NotFound while this host has no
+// subnet in the view; InvalidArgument if its address or the range is not IPv4.
+absl::StatusOr<net::NetworkState> NetworkStateOf(const model::ClusterView& view,
+                                                 const std::string& host, const NetOptions& options,
+                                                 const TaskStatuses& local = {});
 
 }  // namespace keelson::agent

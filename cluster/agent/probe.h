@@ -1,22 +1,18 @@
-// Whether a container answers, where its service has no check of its own.
+// The agent's readiness probe, for containers that have no health check.
 #pragma once
 
-#include <cstdint>
-#include <string>
-
-#include "absl/time/time.h"
-#include "base/json_value.h"
+#include "cluster/agent/task_table.h"
+#include "cluster/engine/workers.h"
 
 namespace keelson::agent {
 
-struct ProbePort {
-  int64_t port = 0;     // 0: there is nothing to ask
-  bool certain = true;  // others are told to use it: it has to answer
-};
-// The first port that `spec` publishes; else the first that it exposes.
-ProbePort PortToProbe(const JsonValue& spec);
+// Whether the task's container runs, has no health check, and has not passed the probe.
+bool NeedsProbe(const Task& task);
 
-// Whether a connection can be made. Blocks for `timeout` at most.
-bool Answers(const std::string& address, int64_t port, absl::Duration timeout);
+// Probes once. The probe passes if the service's first TCP port accepts a connection. A container
+// without such a port passes once it has stayed up for a while.
+// REQUIRES: NeedsProbe(task).
+client::Future<bool> Probe(const Task& task, client::EventLoop::Instant now,
+                           engine::Workers& workers);
 
 }  // namespace keelson::agent

@@ -4,72 +4,72 @@
 
 namespace keelson::agent {
 
-Publisher::~Publisher() {
-  *alive_ = false;
-  loop_.Cancel(retry_);
-}
-
 void Publisher::Set(const std::string& key, std::optional<std::string> value, int64_t lease) {
-  const auto found = said_.find(key);
-  if (found != said_.end() && found->second.value == value && found->second.lease == lease) return;
-  said_[key] = {std::move(value), lease};
-  unwritten_.insert(key);
-  WriteSoon();
+  Entry entry{std::move(value), lease};
+  const auto known = entries_.find(key);
+  if (known != entries_.end() && known->second == entry) return;
+  entries_[key] = std::move(entry);
+  dirty_.insert(key);
+  StartWriting();
 }
 
-void Publisher::SayAgain() {
+void Publisher::Republish() {
   revision_ = 0;
-  for (const auto& [key, entry] : said_) unwritten_.insert(key);
-  WriteSoon();
+  for (const auto& [key, entry] : entries_) dirty_.insert(key);
+  StartWriting();
 }
 
-void Publisher::WriteSoon() {
-  // What else changes in this turn rides along.
-  if (writing_ || retry_ != client::internal::Scheduler::kNoTimer) return;
-  retry_ = loop_.After(absl::ZeroDuration(), [this] { Write(); });
+void Publisher::StartWriting() {
+  if (!std::exchange(writing_, true)) scope_.Spawn(WriteDirtyKeys());
 }
 
-void Publisher::Write() {
-  constexpr size_t kMostAtOnce = 64;
-  retry_ = client::internal::Scheduler::kNoTimer;
+Background Publisher::WriteDirtyKeys() {
+  constexpr absl::Duration kRetryDelay = absl::Seconds(1);
+  // Other changes of this turn join the same transaction.
+  KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
+  while (!dirty_.empty()) {
+    const Batch batch = NextBatch();
+    KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(TxnOf(batch)));
+    if (!result.ok()) {
+      KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
+      continue;
+    }
+    // If a key has changed since the last response, the next attempt has the newer revision.
+    revision_ = result->header.revision;
+    if (result->succeeded) MarkWritten(batch);
+  }
+  writing_ = false;
+}
+
+Publisher::Batch Publisher::NextBatch() const {
+  constexpr size_t kMaxKeys = 64;
+  Batch batch;
+  for (const std::string& key : dirty_) {
+    if (batch.size() == kMaxKeys) break;
+    batch.emplace(key, entries_.at(key));
+  }
+  return batch;
+}
+
+client::Txn Publisher::TxnOf(const Batch& batch) const {
   client::Txn txn;
-  std::map<std::string, Entry> written;
-  for (const std::string& key : unwritten_) {
-    if (written.size() == kMostAtOnce) break;
-    const Entry& entry = said_.at(key);
-    // A write without an answer may be applied late: not after one that came later.
+  for (const auto& [key, entry] : batch) {
+    // A write that got no response may still be applied, but must not overwrite a later one.
     txn.If(client::Compare::ModRevision(key).IsLessThan(revision_ + 1));
     txn.Then(entry.value ? client::Op::Put(key, *entry.value, {.lease = entry.lease})
                          : client::Op::Delete(client::KeyRange::Key(key)));
-    written.emplace(key, entry);
   }
-  if (written.empty()) return;
-  writing_ = true;
-  client_.kv().CommitAsync(txn).Then([this, alive = alive_, written = std::move(written)](
-                                         const absl::StatusOr<client::TxnResult>& result) {
-    if (*alive) OnWritten(written, result);
-  });
+  return txn;
 }
 
-void Publisher::OnWritten(const std::map<std::string, Entry>& written,
-                          const absl::StatusOr<client::TxnResult>& result) {
-  constexpr absl::Duration kPause = absl::Seconds(1);
-  writing_ = false;
-  if (!result.ok()) {
-    retry_ = loop_.After(kPause, [this] { Write(); });
-    return;
+void Publisher::MarkWritten(const Batch& batch) {
+  for (const auto& [key, written] : batch) {
+    const auto current = entries_.find(key);
+    KEELSON_CHECK(current != entries_.end(), "a dirty key keeps its entry");
+    if (current->second != written) continue;
+    dirty_.erase(key);
+    if (!written.value) entries_.erase(current);
   }
-  revision_ = result->header.revision;
-  // Something has changed a key since the last answer: now it is known.
-  if (!result->succeeded) return Write();
-  for (const auto& [key, entry] : written) {
-    const auto now = said_.find(key);
-    // It may have changed meanwhile.
-    if (now->second.value != entry.value || now->second.lease != entry.lease) continue;
-    unwritten_.erase(key);
-    if (!entry.value) said_.erase(now);
-  }
-  Write();
 }
 
 }  // namespace keelson::agent

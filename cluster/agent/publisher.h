@@ -1,54 +1,51 @@
-// Keys of the store that follow what this process says: it says what they should be, and they come
-// to be so, however long the store is away.
+// Keeps keys of the store equal to the values that this process sets, however long the store is
+// unavailable in between.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "client/keelson/client.h"
-#include "client/keelson/internal/scheduler.h"
+#include "cluster/agent/background.h"
 
 namespace keelson::agent {
 
 // Loop thread only.
 class Publisher {
  public:
-  // Both outlive it.
-  Publisher(const client::Client& client, client::internal::Scheduler& loop)
-      : client_(client), loop_(loop) {}
-  ~Publisher();
-  Publisher(const Publisher&) = delete;
-  Publisher& operator=(const Publisher&) = delete;
+  // `client` outlives it.
+  explicit Publisher(const client::Client& client) : client_(client), loop_(client) {}
 
-  // No `value`: the key is to go. With `lease` the key lives as long as that.
+  // Without a `value` the key is deleted. With a `lease` the key ends with that lease.
   void Set(const std::string& key, std::optional<std::string> value, int64_t lease = 0);
 
-  // Writes everything once more, for a store that has begun anew.
-  void SayAgain();
+  // Writes every key again, after the store was restored or reset.
+  void Republish();
 
  private:
   struct Entry {
     std::optional<std::string> value = {};
     int64_t lease = 0;
+    friend bool operator==(const Entry&, const Entry&) = default;
   };
+  using Batch = std::map<std::string, Entry>;
 
-  void WriteSoon();
-  void Write();
-  void OnWritten(const std::map<std::string, Entry>& written,
-                 const absl::StatusOr<client::TxnResult>& result);
+  void StartWriting();
+  Background WriteDirtyKeys();
+  Batch NextBatch() const;
+  client::Txn TxnOf(const Batch& batch) const;
+  void MarkWritten(const Batch& batch);
 
   const client::Client& client_;
-  client::internal::Scheduler& loop_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::map<std::string, Entry> said_;  // keys that are to go stay until they have
-  std::set<std::string> unwritten_;
+  const client::EventLoop loop_;
+  std::map<std::string, Entry> entries_;  // a deletion stays here until it is written
+  std::set<std::string> dirty_;           // a subset of the keys of entries_
   bool writing_ = false;
-  int64_t revision_ = 0;  // of the store, at the last answer
-  client::internal::Scheduler::TimerId retry_ = client::internal::Scheduler::kNoTimer;
+  int64_t revision_ = 0;  // of the store's last response
+  Scope scope_;
 };
 
 }  // namespace keelson::agent

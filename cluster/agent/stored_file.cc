@@ -4,27 +4,27 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/await.h"
 #include "base/sha256.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
 
-absl::Status NotWholeInStore(const std::string& name) {
-  return absl::NotFoundError(absl::StrCat(
-      "the file ", name.substr(0, 12), "... is not whole in the store: `kvctl up` sends it again"));
+absl::Status IncompleteFileError(const std::string& name) {
+  return absl::NotFoundError(
+      absl::StrCat("the file ", name.substr(0, 12),
+                   "... is incomplete in the store: run `kvctl up` to upload it again"));
 }
 
 client::Future<std::string> ReadStoredParts(client::Kv kv, std::string name) {
-  const std::string prefix = absl::StrCat(model::kFiles, name, "/");
-  // What its name confirms can't be too old: any member may answer if no quorum does.
-  auto got_soon = kv.GetAsync(client::KeyRange::Prefix(prefix), {}, {.read = {.stale_ok = true}});
-  const auto got = co_await std::move(got_soon);
-  if (!got.ok()) co_return got.status();
-  // Parts are numbered from 0; ten and more don't sort as numbers do.
+  // The name determines the content, so a stale read is safe if no quorum responds.
+  KEELSON_AWAIT_VALUE(parts, kv.GetAsync(client::KeyRange::Prefix(model::FilePrefix(name)), {},
+                                         {.read = {.stale_ok = true}}));
+  // The keys do not sort numerically.
   std::string content;
-  for (size_t part = 0; part < got->kvs.size(); ++part) {
-    const std::string key = absl::StrCat(prefix, part);
-    for (const client::KeyValue& pair : got->kvs) {
+  for (size_t part = 0; part < parts.kvs.size(); ++part) {
+    const std::string key = model::FilePartKey(name, static_cast<int64_t>(part));
+    for (const client::KeyValue& pair : parts.kvs) {
       if (pair.key == key) content += pair.value;
     }
   }
@@ -32,12 +32,10 @@ client::Future<std::string> ReadStoredParts(client::Kv kv, std::string name) {
 }
 
 client::Future<std::string> ReadStoredFile(client::Kv kv, std::string digest) {
-  auto content_soon = ReadStoredParts(std::move(kv), digest);
-  auto content = co_await std::move(content_soon);
-  if (!content.ok()) co_return content.status();
+  KEELSON_AWAIT_VALUE(content, ReadStoredParts(std::move(kv), digest));
   Sha256 check;
-  check.Add(*content);
-  if (absl::BytesToHexString(check.Finish()) != digest) co_return NotWholeInStore(digest);
+  check.Add(content);
+  if (absl::BytesToHexString(check.Finish()) != digest) co_return IncompleteFileError(digest);
   co_return content;
 }
 

@@ -1,4 +1,4 @@
-// Files that travel with applications, as the store has them: in parts, by their digest.
+// Reads the files that applications ship through the store, where each is kept in numbered parts.
 #pragma once
 
 #include <string>
@@ -7,12 +7,12 @@
 
 namespace keelson::agent {
 
-// NotFound if the store doesn't have all of it.
+// NotFound if the content does not match the digest.
 client::Future<std::string> ReadStoredFile(client::Kv kv, std::string digest);
 
-// What the store has under `name`, whole or not. Any member may answer.
+// Concatenates the parts of `name` without checking that they are complete.
 client::Future<std::string> ReadStoredParts(client::Kv kv, std::string name);
 
-absl::Status NotWholeInStore(const std::string& name);
+absl::Status IncompleteFileError(const std::string& name);
 
 }  // namespace keelson::agent

@@ -7,7 +7,7 @@ if(KEELSON_WITH_GRPC)
   target_include_directories(keelson_agents_proto SYSTEM PUBLIC ${gen})
   target_link_libraries(keelson_agents_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
   keelson_library(keelson_host_api
-    SRCS call_status.cc caller_rights.cc callers.cc exec_session.cc file_calls.cc host_client.cc host_client_files.cc host_server.cc project_calls.cc
+    SRCS authorizer.cc call_status.cc callers.cc exec_session.cc file_calls.cc host_client.cc host_client_files.cc host_server.cc project_calls.cc
          image_calls.cc image_client.cc
     DEPS keelson_agents_proto keelson_client keelson_engine absl::status absl::statusor absl::strings
          absl::time)

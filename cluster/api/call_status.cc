@@ -19,7 +19,7 @@ absl::Status ToStatus(const grpc::Status& status, const HostAddress& host) {
         absl::StrCat("the agent of ", host.name, " can't be reached: ", status.error_message()));
   }
   const absl::Status failed(code, status.error_message());
-  // Who may not do something has done nothing.
+  // A call that was denied has had no effect.
   const bool refused = absl::IsPermissionDenied(failed) || absl::IsUnauthenticated(failed);
   return refused ? client::WithOutcome(failed, client::Outcome::kFailed) : failed;
 }

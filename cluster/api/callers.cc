@@ -13,15 +13,14 @@ absl::Status Callers::Admit(const client::HostCaller& caller) {
   const std::lock_guard lock(mutex_);
   ++count_;
   if (!refused_.contains(caller.key)) return absl::OkStatus();
-  return absl::UnauthenticatedError(
-      absl::StrCat("the certificate of ", caller.name,
-                   " was revoked; `kvctl login` with a new token lets it in"));
+  return absl::UnauthenticatedError(absl::StrCat(
+      "the certificate of ", caller.name, " was revoked; run `kvctl login` with a new token"));
 }
 
 void Callers::Refuse(std::set<std::string> keys) {
   const std::lock_guard lock(mutex_);
   refused_ = std::move(keys);
-  for (const auto& [context, key] : visits_) {
+  for (const auto& [context, key] : active_) {
     if (refused_.contains(key)) context->TryCancel();
   }
 }
@@ -31,18 +30,18 @@ int64_t Callers::count() const {
   return count_;
 }
 
-Callers::Visit::Visit(Callers& callers, grpc::ServerContext& context)
+Callers::ActiveCall::ActiveCall(Callers& callers, grpc::ServerContext& context)
     : callers_(callers), context_(context) {
   const std::string key = client::CallerOf(*context.auth_context()).key;
   const std::lock_guard lock(callers_.mutex_);
-  callers_.visits_.emplace(&context, key);
+  callers_.active_.emplace(&context, key);
   // It may have been revoked since it was admitted.
   if (callers_.refused_.contains(key)) context.TryCancel();
 }
 
-Callers::Visit::~Visit() {
+Callers::ActiveCall::~ActiveCall() {
   const std::lock_guard lock(callers_.mutex_);
-  callers_.visits_.erase(&context_);
+  callers_.active_.erase(&context_);
 }
 
 }  // namespace keelson::api

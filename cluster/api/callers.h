@@ -1,4 +1,4 @@
-// Who calls this host: nobody whose key the cluster has revoked.
+// Counts the calls to this host, and refuses callers whose keys the cluster has revoked.
 #pragma once
 
 #include <cstdint>
@@ -22,23 +22,23 @@ namespace keelson::api {
 // Any thread.
 class Callers {
  public:
-  // Asked for each call before it begins.
+  // Runs before each call.
   absl::Status Admit(const client::HostCaller& caller);
 
-  // `keys`: all that are revoked, as HostCaller::key. Ends the visits of theirs.
+  // Replaces the revoked keys (HostCaller::key), and cancels the active calls of their owners.
   void Refuse(std::set<std::string> keys);
 
-  // So many calls were there.
+  // The number of calls so far.
   int64_t count() const;
 
-  // A call that may last, for as long as it does.
-  class Visit {
+  // Registers a long call for its duration, so that a revocation can cancel it.
+  class ActiveCall {
    public:
     // Both outlive it.
-    Visit(Callers& callers, grpc::ServerContext& context);
-    ~Visit();
-    Visit(const Visit&) = delete;
-    Visit& operator=(const Visit&) = delete;
+    ActiveCall(Callers& callers, grpc::ServerContext& context);
+    ~ActiveCall();
+    ActiveCall(const ActiveCall&) = delete;
+    ActiveCall& operator=(const ActiveCall&) = delete;
 
    private:
     Callers& callers_;
@@ -48,7 +48,7 @@ class Callers {
  private:
   mutable std::mutex mutex_;  // guards what follows
   std::set<std::string> refused_;
-  std::map<grpc::ServerContext*, std::string> visits_;  // with the callers' keys
+  std::map<grpc::ServerContext*, std::string> active_;  // with the callers' keys
   int64_t count_ = 0;
 };
 

@@ -4,11 +4,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "base/json_value.h"
+#include "cluster/engine/container_api.h"
+#include "cluster/engine/exec_api.h"
 #include "cluster/engine/frames.h"
 
 namespace keelson::api {
@@ -16,83 +18,55 @@ namespace {
 
 namespace v1 = agents::v1;
 
-JsonValue BodyOf(const v1::ExecStart& start) {
-  JsonValue body = JsonValue::Object({{"AttachStdin", JsonValue::Bool(start.input())},
-                                      {"AttachStdout", JsonValue::Bool(true)},
-                                      {"AttachStderr", JsonValue::Bool(true)},
-                                      {"Tty", JsonValue::Bool(start.terminal())}});
-  body.Set("Cmd", JsonValue::Texts({start.words().begin(), start.words().end()}));
-  body.Set("Env", JsonValue::Texts({start.environment().begin(), start.environment().end()}));
-  if (!start.user().empty()) body.Set("User", JsonValue::Text(start.user()));
-  if (!start.directory().empty()) body.Set("WorkingDir", JsonValue::Text(start.directory()));
-  return body;
-}
-
-// A program in a container, and where the engine knows it.
+// A connection to a process in a container.
 struct Session {
-  std::string path = {};  // "/exec/ID", or "/containers/ID" for the container's own
+  std::string container = {};
+  std::optional<std::string> exec = {};  // unset for the container's main process
   engine::Docker::Stream stream = {};
 };
 
-absl::StatusOr<Session> Begin(const engine::Docker& docker, const v1::ExecStart& start) {
-  engine::Request create{.method = "POST",
-                         .path = absl::StrCat("/containers/", start.container(), "/exec")};
-  create.body = ToJson(BodyOf(start));
-  const auto created = docker.Call(create);
-  if (!created.ok()) return created.status();
-  if (absl::Status status = engine::StatusOf(*created); !status.ok()) return status;
-  const auto json = ParseJson(created->body);
-  Session session{.path = absl::StrCat("/exec/", json.ok() ? json->TextOf("Id") : "")};
-  engine::Request begin{.method = "POST", .path = session.path + "/start"};
-  begin.body = ToJson(JsonValue::Object(
-      {{"Detach", JsonValue::Bool(false)}, {"Tty", JsonValue::Bool(start.terminal())}}));
-  auto stream = docker.Hijack(begin);
+absl::StatusOr<Session> StartProcess(const engine::Docker& docker, const v1::ExecStart& start) {
+  engine::ExecOptions options{
+      .command = {start.words().begin(), start.words().end()},
+      .environment = {start.environment().begin(), start.environment().end()},
+      .input = start.input(),
+      .terminal = start.terminal()};
+  if (!start.user().empty()) options.user = start.user();
+  if (!start.directory().empty()) options.working_directory = start.directory();
+  const auto exec = docker.Run(engine::CreateExec(start.container(), options));
+  if (!exec.ok()) return exec.status();
+  auto stream = engine::AttachToExec(docker, *exec, options);
   if (!stream.ok()) return stream.status();
-  session.stream = *std::move(stream);
-  return session;
+  return Session{start.container(), *exec, *std::move(stream)};
 }
 
 absl::StatusOr<Session> Attach(const engine::Docker& docker, const v1::ExecStart& start) {
-  Session session{.path = absl::StrCat("/containers/", start.container())};
-  engine::Request attach{.method = "POST", .path = session.path + "/attach"};
-  attach.query = {{"logs", "1"},
-                  {"stream", "1"},
-                  {"stdin", start.input() ? "1" : "0"},
-                  {"stdout", "1"},
-                  {"stderr", "1"}};
-  auto stream = docker.Hijack(attach);
+  auto stream = engine::AttachToContainer(
+      docker, start.container(), start.input() ? engine::Input::kOpen : engine::Input::kClosed);
   if (!stream.ok()) return stream.status();
-  session.stream = *std::move(stream);
-  return session;
+  return Session{start.container(), std::nullopt, *std::move(stream)};
 }
 
-// Whether there is output to read, or its end. The engine does not end the output of a container
-// that had ended before somebody came.
-bool HasOutput(const engine::Docker& docker, const v1::ExecStart& start, const Session& session) {
-  constexpr int kPause = 300;  // milliseconds
+// Returns false if a read would block for ever: the engine never closes the stream of a container
+// that had exited before the attachment.
+bool AwaitOutput(const engine::Docker& docker, const Session& session) {
+  constexpr int kPollMillis = 300;
   pollfd output{.fd = session.stream.descriptor, .events = POLLIN, .revents = 0};
-  while (start.attach() && poll(&output, 1, kPause) == 0) {
-    const auto reply = docker.Call({.path = session.path + "/json"});
-    const auto json = reply.ok() ? ParseJson(reply->body) : reply.status();
-    const JsonValue* const state = json.ok() ? json->Find("State") : nullptr;
-    if (state == nullptr || !state->BoolOf("Running")) return poll(&output, 1, 0) != 0;
+  while (!session.exec && poll(&output, 1, kPollMillis) == 0) {
+    const auto container = docker.Run(engine::InspectContainer(session.container));
+    if (!container.ok() || !container->is_active()) return poll(&output, 1, 0) != 0;
   }
   return true;
 }
 
-// Once its output has ended.
-int64_t ExitCodeOf(const engine::Docker& docker, const v1::ExecStart& start,
-                   const Session& session) {
-  engine::Request ask{.path = session.path + "/json"};
-  if (start.attach()) ask = {.method = "POST", .path = session.path + "/wait"};
-  const auto ended = docker.Call(ask);
-  const auto facts = ended.ok() ? ParseJson(ended->body) : ended.status();
-  if (!facts.ok()) return 0;
-  return facts->IntOf(start.attach() ? "StatusCode" : "ExitCode");
+// REQUIRES: the output has ended.
+int64_t ExitCodeOf(const engine::Docker& docker, const Session& session) {
+  if (!session.exec) return docker.Run(engine::WaitForContainer(session.container)).value_or(0);
+  return docker.Run(engine::InspectExec(*session.exec)).value_or(std::nullopt).value_or(0);
 }
 
-// What the caller says, until it says nothing more.
-void PassInput(const engine::Docker& docker, const Session& session, ExecStream& stream) {
+// Forwards the caller's messages until the caller closes its side.
+void ForwardInput(const engine::Docker& docker, const Session& session, ExecStream& stream) {
   const int descriptor = session.stream.descriptor;
   v1::ExecInput message;
   while (stream.Read(&message)) {
@@ -103,14 +77,13 @@ void PassInput(const engine::Docker& docker, const Session& session, ExecStream&
       rest.remove_prefix(static_cast<size_t>(count));
     }
     if (message.end()) shutdown(descriptor, SHUT_WR);
-    if (message.has_size()) {
-      engine::Request resize{.method = "POST", .path = session.path + "/resize"};
-      resize.query = {{"h", std::to_string(message.size().rows())},
-                      {"w", std::to_string(message.size().columns())}};
-      (void)docker.Call(resize);
-    }
+    if (!message.has_size()) continue;
+    const engine::TerminalSize size{message.size().rows(), message.size().columns()};
+    const auto resize = session.exec ? engine::ResizeExec(*session.exec, size)
+                                     : engine::ResizeContainer(session.container, size);
+    docker.Run(resize).IgnoreError();
   }
-  // The caller is gone: so is what it has said last.
+  // The caller has disconnected, so the output has no reader either.
   shutdown(descriptor, SHUT_RDWR);
 }
 
@@ -118,28 +91,28 @@ void PassInput(const engine::Docker& docker, const Session& session, ExecStream&
 
 absl::Status RunInContainer(const engine::Docker& docker, const v1::ExecStart& start,
                             ExecStream& stream) {
-  const auto session = start.attach() ? Attach(docker, start) : Begin(docker, start);
+  const auto session = start.attach() ? Attach(docker, start) : StartProcess(docker, start);
   if (!session.ok()) return session.status();
   const int descriptor = session->stream.descriptor;
-  std::thread input([&] { PassInput(docker, *session, stream); });
+  std::thread input([&] { ForwardInput(docker, *session, stream); });
   engine::Frames output(!start.terminal(), [&stream](std::string_view text, bool error) {
     v1::ExecOutput message;
     (error ? message.mutable_error() : message.mutable_output())->assign(text);
     return stream.Write(message);
   });
-  bool good = output.Add(session->stream.early);
-  while (good && HasOutput(docker, start, *session)) {
+  bool connected = output.Add(session->stream.early);
+  while (connected && AwaitOutput(docker, *session)) {
     char part[16384];
     const ssize_t count = recv(descriptor, part, sizeof(part), 0);
     if (count <= 0) break;
-    good = output.Add({part, static_cast<size_t>(count)});
+    connected = output.Add({part, static_cast<size_t>(count)});
   }
   v1::ExecOutput last;
   last.set_ended(true);
-  last.set_exit_code(static_cast<int32_t>(ExitCodeOf(docker, start, *session)));
+  last.set_exit_code(static_cast<int32_t>(ExitCodeOf(docker, *session)));
   stream.Write(last);
   shutdown(descriptor, SHUT_RDWR);
-  // The caller ends its side when it has heard the end.
+  // The caller closes its side when it receives the exit code.
   input.join();
   close(descriptor);
   return absl::OkStatus();

@@ -11,7 +11,7 @@
 
 namespace keelson::api {
 
-// Where a host has volumes: in its engine, and directories that are data below `data_directory`.
+// A host's volumes: those of its engine, and the data directories below `data_directory`.
 struct Volumes {
   const engine::Docker& docker;
   std::string data_directory;
@@ -20,9 +20,8 @@ struct Volumes {
 absl::Status SendFiles(const Volumes& volumes, const agents::v1::FilesPlace& place,
                        grpc::ServerWriterInterface<agents::v1::Bytes>& writer);
 
-// `message` is the first one, with the place.
-absl::Status TakeFiles(const Volumes& volumes, agents::v1::PutFilesRequest message,
-                       grpc::ServerReaderInterface<agents::v1::PutFilesRequest>& reader);
+absl::Status ReceiveFiles(const Volumes& volumes, const agents::v1::FilesPlace& place,
+                          grpc::ServerReaderInterface<agents::v1::PutFilesRequest>& reader);
 
 absl::Status RemoveVolume(const Volumes& volumes, const std::string& name);
 

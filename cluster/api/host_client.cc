@@ -72,7 +72,9 @@ class GrpcProgram final : public RemoteProgram {
     }
     const absl::Status status = ToStatus(stream_->Finish(), host_);
     if (ended) return code;
-    return status.ok() ? absl::UnavailableError("the program's end was not heard") : status;
+    return status.ok()
+               ? absl::UnavailableError("the connection closed before the exit code arrived")
+               : status;
   }
 
  private:
@@ -100,10 +102,10 @@ std::shared_ptr<grpc::Channel> HostClient::ChannelTo(const HostAddress& host) {
   return channel;
 }
 
-absl::Status HostClient::Reach(const HostAddress& host, absl::Duration patience) {
-  const auto until = std::chrono::system_clock::now() + absl::ToChronoMilliseconds(patience);
+absl::Status HostClient::Reach(const HostAddress& host, absl::Duration timeout) {
+  const auto until = std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout);
   if (ChannelTo(host)->WaitForConnected(until)) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat("the agent of ", host.name, " doesn't answer"));
+  return absl::UnavailableError(absl::StrCat("the agent of ", host.name, " does not respond"));
 }
 
 absl::Status HostClient::Logs(const HostAddress& host, const std::string& container,

@@ -1,4 +1,4 @@
-// Asks the agent of a host. Blocking calls; any thread.
+// Calls the agent of a host. Blocking calls; any thread.
 #pragma once
 
 #include <cstdint>
@@ -76,7 +76,7 @@ class FileSource {
   virtual absl::StatusOr<std::string> Next() = 0;  // "" at its end
 };
 
-// Where one goes.
+// The destination of a tar archive.
 class FileSink {
  public:
   virtual ~FileSink() = default;
@@ -90,10 +90,10 @@ class HostClient {
   explicit HostClient(const client::TlsOptions& tls);
   ~HostClient();
 
-  // Whether the agent answers within `patience`; what else is asked of it may wait for long.
-  absl::Status Reach(const HostAddress& host, absl::Duration patience);
+  // Checks that the agent accepts a connection within `timeout`. Other calls may wait much longer.
+  absl::Status Reach(const HostAddress& host, absl::Duration timeout);
 
-  // Until `take` says false, or the log has ended.
+  // Reads until the log ends or `take` returns false.
   absl::Status Logs(const HostAddress& host, const std::string& container,
                     const LogOptions& options, const std::function<bool(const LogEntry&)>& take);
 
@@ -106,7 +106,7 @@ class HostClient {
   absl::StatusOr<std::vector<std::string>> ForeignContainers(const HostAddress& host,
                                                              const std::string& project,
                                                              bool remove);
-  // With all that is in it.
+  // Deletes the volume with its data.
   absl::Status RemoveVolume(const HostAddress& host, const std::string& name);
 
   // As `docker save` writes it. NotFound if the host doesn't have it.

@@ -1,4 +1,4 @@
-// The calls of HostClient about files, volumes and what others run.
+// The calls of HostClient about files, volumes and foreign containers.
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 

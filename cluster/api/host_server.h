@@ -1,5 +1,4 @@
-// Serves proto/agents/host.proto: all of it to admins of the cluster, to other agents what they
-// need of each other, and to its users what the roles of each allow.
+// Serves proto/agents/host.proto to kvctl and to other agents. authorizer.h says who may call what.
 #pragma once
 
 #include <cstdint>
@@ -9,9 +8,9 @@
 
 #include "absl/status/status.h"
 #include "client/keelson/options.h"
-#include "cluster/api/caller_rights.h"
+#include "cluster/api/authorizer.h"
 #include "cluster/api/callers.h"
-#include "cluster/api/image_desk.h"
+#include "cluster/api/image_handler.h"
 #include "cluster/engine/docker.h"
 
 namespace keelson::api {
@@ -19,11 +18,11 @@ namespace keelson::api {
 struct HostServerOptions {
   std::string address = {};  // "0.0.0.0:7600"
   client::TlsOptions tls = {};
-  // Whether this host sends to containers as the store said at `revision`. Any thread.
+  // Whether this host's network has applied the store's state at `revision`. Any thread.
   std::function<bool(int64_t revision)> network_has = {};
-  AskForRight may = {};
-  std::string data_directory = {};  // with the directories of applications that are data
-  ImageDesk images = {};
+  PermissionCheck check_permission = {};
+  std::string data_directory = {};  // the parent of the applications' data directories
+  ImageHandler images = {};
 };
 
 class HostServer {
@@ -33,7 +32,7 @@ class HostServer {
                                                            const engine::Docker& docker);
   ~HostServer();
 
-  // Who is refused, and how many calls there were.
+  // The revoked callers, and the number of calls.
   Callers& callers();
 
  private:

@@ -15,10 +15,10 @@ namespace v1 = agents::v1;
 
 absl::StatusOr<FoundImage> Find(HostClient& hosts, const HostAddress& host,
                                 const v1::FindImageRequest& request) {
-  constexpr std::chrono::seconds kPatience(30);
+  constexpr std::chrono::seconds kTimeout(30);
   const auto stub = v1::Host::NewStub(hosts.ChannelTo(host));
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + kPatience);
+  context.set_deadline(std::chrono::system_clock::now() + kTimeout);
   v1::FindImageResponse response;
   const absl::Status status = ToStatus(stub->FindImage(&context, request, &response), host);
   if (!status.ok()) return status;

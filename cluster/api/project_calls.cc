@@ -1,19 +1,16 @@
 #include "cluster/api/project_calls.h"
 
-#include "base/json_value.h"
-#include "cluster/engine/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/engine/container_api.h"
 
 namespace keelson::api {
 namespace {
 
-absl::Status Remove(const engine::Docker& docker, const std::string& id) {
-  // As long as a container may take to end.
-  constexpr absl::Duration kPatience = absl::Minutes(5);
-  const auto stopped =
-      docker.Call({.method = "POST", .path = "/containers/" + id + "/stop", .timeout = kPatience});
-  if (!stopped.ok()) return stopped.status();
-  const auto removed = docker.Call({.method = "DELETE", .path = "/containers/" + id});
-  return removed.ok() ? engine::StatusOf(*removed) : removed.status();
+absl::Status StopAndRemove(const engine::Docker& docker, const std::string& id) {
+  constexpr absl::Duration kStopTimeout = absl::Minutes(5);
+  absl::Status stopped = docker.Run(engine::StopContainer(id, kStopTimeout)).status();
+  if (!stopped.ok() && !engine::IsEngineError(stopped)) return stopped;
+  return docker.Run(engine::RemoveContainer(id, engine::IfRunning::kFail)).status();
 }
 
 }  // namespace
@@ -21,22 +18,15 @@ absl::Status Remove(const engine::Docker& docker, const std::string& id) {
 absl::StatusOr<std::vector<std::string>> ForeignContainers(const engine::Docker& docker,
                                                            const std::string& project,
                                                            bool remove) {
-  const JsonValue filters =
-      JsonValue::Object({{"label", JsonValue::Texts({"com.docker.compose.project=" + project})}});
-  engine::Request list{.path = "/containers/json"};
-  list.query = {{"all", "1"}, {"filters", ToJson(filters)}};
-  const auto reply = docker.Call(list);
-  if (!reply.ok()) return reply.status();
-  const auto containers = ParseJson(reply->body);
+  const auto containers =
+      docker.Run(engine::ListContainers(absl::StrCat(engine::kProjectLabel, "=", project)));
   if (!containers.ok()) return containers.status();
   std::vector<std::string> names;
-  for (const JsonValue& one : containers->items) {
-    const JsonValue* const labels = one.Find("Labels");
-    if (labels != nullptr && labels->Find(engine::kAllocationLabel) != nullptr) continue;
-    const std::vector<std::string> own = one.TextsOf("Names");
-    names.push_back(own.empty() ? one.TextOf("Id") : own.front().substr(1));
+  for (const engine::ContainerSummary& container : *containers) {
+    if (container.labels.contains(engine::kAllocationLabel)) continue;
+    names.push_back(container.name);
     if (!remove) continue;
-    if (absl::Status status = Remove(docker, one.TextOf("Id")); !status.ok()) return status;
+    if (absl::Status status = StopAndRemove(docker, container.id); !status.ok()) return status;
   }
   return names;
 }

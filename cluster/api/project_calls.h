@@ -1,4 +1,4 @@
-// Containers of a project that runs on this host under Docker Compose, not under the cluster.
+// The containers that Docker Compose, not Keelson, runs for a project on this host.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace keelson::api {
 
-// Their names. `remove`: they are stopped and removed; their volumes stay.
+// Returns their names. With `remove` they are also stopped and removed; their volumes stay.
 absl::StatusOr<std::vector<std::string>> ForeignContainers(const engine::Docker& docker,
                                                            const std::string& project, bool remove);
 

@@ -75,11 +75,14 @@ class Packer {
     for (auto& [name, service] : services.members) DropMissing(services, &service);
     for (const auto& [name, service] : services.members) LinkFrom(name, &services);
     if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
-    package_.application = JsonValue::Object({{"name", JsonValue::Text(project_.name)}});
-    package_.application.Set("networks", Used("networks", networks_));
-    package_.application.Set("services", std::move(services));
-    package_.application.Set("volumes", Used("volumes", volumes_));
-    SortMembers(&package_.application);
+    JsonValue document = JsonValue::Object({{"name", JsonValue::Text(project_.name)}});
+    document.Set("networks", Used("networks", networks_));
+    document.Set("services", std::move(services));
+    document.Set("volumes", Used("volumes", volumes_));
+    SortMembers(&document);
+    auto application = model::ReadApplicationSpec(std::move(document));
+    if (!application.ok()) return absl::InvalidArgumentError(application.status().message());
+    package_.application = *std::move(application);
     package_.files = mounts_.TakeFiles();
     return std::move(package_);
   }
@@ -107,12 +110,15 @@ class Packer {
   void TakeBuild(const std::string& name, JsonValue* spec) {
     const JsonValue* const found = spec->Find("build");
     if (found == nullptr) return;
-    Build build{.service = name, .image = spec->TextOf("image"), .options = *found};
-    if (build.image.empty()) build.image = absl::StrCat(project_.name, "-", name);
-    const std::string context = build.options.TextOf("context");
-    if (absl::StartsWith(context, ".")) {
-      build.options.Set("context", JsonValue::Text(PathFrom(project_.directory, context)));
+    auto read = ReadBuildSpec(*found);
+    if (!read.ok()) {
+      problems_.push_back(absl::StrCat("services.", name, ".build.", read.status().message()));
+      return;
     }
+    Build build{.service = name, .image = spec->TextOf("image"), .spec = *std::move(read)};
+    if (build.image.empty()) build.image = absl::StrCat(project_.name, "-", name);
+    std::string& context = build.spec.context;
+    if (absl::StartsWith(context, ".")) context = PathFrom(project_.directory, context);
     spec->Set("image", JsonValue::Text(build.image));
     package_.builds.push_back(std::move(build));
   }

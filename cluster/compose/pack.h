@@ -6,8 +6,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/compose/build_spec.h"
 #include "cluster/compose/files.h"
 #include "cluster/compose/project.h"
+#include "cluster/model/application.h"
 
 namespace keelson::compose {
 
@@ -27,7 +29,7 @@ struct ShippedFile {
 struct Build {
   std::string service = {};
   std::string image = {};  // the name that it gets
-  JsonValue options = {};  // `build` of the service; paths are absolute
+  BuildSpec spec = {};
 };
 
 // What became of a path beside the compose file, for people.
@@ -39,7 +41,7 @@ struct Mount {
 };
 
 struct Package {
-  JsonValue application = {};
+  model::ApplicationSpec application = {};
   std::vector<ShippedFile> files = {};
   std::vector<Build> builds = {};
   std::vector<Mount> mounts = {};

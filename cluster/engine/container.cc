@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "absl/strings/numbers.h"
+#include "cluster/engine/operation.h"
 
 namespace keelson::engine {
 namespace {
@@ -14,10 +15,23 @@ Enum Named(const std::string& name, const char* const (&names)[kSize]) {
   return found == std::end(names) ? Enum{} : static_cast<Enum>(found - std::begin(names));
 }
 
-const JsonValue& Member(const JsonValue& value, std::string_view name) {
-  static const auto* const none = new JsonValue;
-  const JsonValue* const found = value.Find(name);
-  return found != nullptr ? *found : *none;
+void ReadNetworkSettings(const JsonValue& settings, Container& container) {
+  for (const auto& [port, bindings] : settings.MembersOf("Ports")) {
+    for (const JsonValue& one : bindings.items) {
+      int64_t number = 0;
+      if (!absl::SimpleAtoi(one.TextOf("HostPort"), &number)) continue;
+      container.bindings.push_back({port, one.TextOf("HostIp"), number});
+    }
+  }
+  for (const auto& [name, network] : settings.MembersOf("Networks")) {
+    container.networks.insert(name);
+    if (!container.address.empty()) continue;
+    container.address = network.TextOf("IPAddress");
+    // A stopped container keeps the address that it was created with.
+    if (container.address.empty()) {
+      container.address = Field(network, "IPAMConfig").TextOf("IPv4Address");
+    }
+  }
 }
 
 }  // namespace
@@ -31,9 +45,9 @@ Container ReadContainer(const JsonValue& inspected) {
   constexpr const char* kRuns[] = {"created",  "running", "paused", "restarting",
                                    "removing", "exited",  "dead"};
   constexpr const char* kHealths[] = {"none", "starting", "healthy", "unhealthy"};
-  const JsonValue& state = Member(inspected, "State");
-  const JsonValue& host = Member(inspected, "HostConfig");
-  const JsonValue& health = Member(state, "Health");
+  const JsonValue& state = Field(inspected, "State");
+  const JsonValue& host = Field(inspected, "HostConfig");
+  const JsonValue& health = Field(state, "Health");
   Container container{.id = inspected.TextOf("Id"),
                       .name = inspected.TextOf("Name"),
                       .run = Named<Container::Run>(state.TextOf("Status"), kRuns),
@@ -43,37 +57,32 @@ Container ReadContainer(const JsonValue& inspected) {
                       .exit_code = state.IntOf("ExitCode"),
                       .out_of_memory = state.BoolOf("OOMKilled"),
                       .restarts = inspected.IntOf("RestartCount"),
-                      .policy = Member(host, "RestartPolicy").TextOf("Name"),
+                      .policy = Field(host, "RestartPolicy").TextOf("Name"),
                       .started_at = state.TextOf("StartedAt"),
                       .process = state.IntOf("Pid"),
-                      .memory_limit = host.IntOf("Memory")};
-  const int64_t grace = Member(inspected, "Config").IntOf("StopTimeout", -1);
+                      .memory_limit = host.IntOf("Memory"),
+                      .terminal = Field(inspected, "Config").BoolOf("Tty")};
+  const int64_t grace = Field(inspected, "Config").IntOf("StopTimeout", -1);
   if (grace >= 0) container.stop_timeout = absl::Seconds(grace);
   if (container.name.starts_with("/")) container.name.erase(0, 1);
-  for (const auto& [name, value] : Member(inspected, "Config").MembersOf("Labels")) {
-    container.labels[name] = value.text;
-  }
+  container.labels = ReadLabels(Field(Field(inspected, "Config"), "Labels"));
   if (const std::string own = container.Label(kRestartLabel); !own.empty()) container.policy = own;
   const auto& log = health.ItemsOf("Log");
   if (!log.empty()) container.last_check = log.back().TextOf("Output");
-  const JsonValue& settings = Member(inspected, "NetworkSettings");
-  for (const auto& [port, bindings] : settings.MembersOf("Ports")) {
-    for (const JsonValue& one : bindings.items) {
-      int64_t number = 0;
-      if (!absl::SimpleAtoi(one.TextOf("HostPort"), &number)) continue;
-      container.bindings.push_back({port, one.TextOf("HostIp"), number});
-    }
-  }
-  for (const auto& [name, network] : settings.MembersOf("Networks")) {
-    container.networks.insert(name);
-    if (!container.address.empty()) continue;
-    container.address = network.TextOf("IPAddress");
-    // One that doesn't run keeps the address that it was given.
-    if (container.address.empty()) {
-      container.address = Member(network, "IPAMConfig").TextOf("IPv4Address");
-    }
-  }
+  ReadNetworkSettings(Field(inspected, "NetworkSettings"), container);
   return container;
+}
+
+Labels ReadLabels(const JsonValue& object) {
+  Labels labels;
+  for (const auto& [name, value] : object.members) labels[name] = value.text;
+  return labels;
+}
+
+JsonValue LabelsBody(const Labels& labels) {
+  JsonValue body = JsonValue::Object();
+  for (const auto& [name, value] : labels) body.Set(name, JsonValue::Text(value));
+  return body;
 }
 
 }  // namespace keelson::engine

@@ -12,54 +12,71 @@
 
 namespace keelson::engine {
 
-// Labels of ours on what runs: by them a container is found again after anybody's restart.
+// Keelson's labels, by which an agent recognizes its containers after any restart. Containers
+// outlive versions of the agent, so the names and their formats never change.
 inline constexpr char kAllocationLabel[] = "keelson.allocation";
-inline constexpr char kSeatLabel[] = "keelson.seat";
+inline constexpr char kSlotLabel[] = "keelson.seat";
 inline constexpr char kHashLabel[] = "keelson.hash";
-// Of an exclusive container, which only its agent may start again: when, as Docker's policies say
-// it; and the revision at which its host got its seat.
+// Only the agent restarts an exclusive container. These labels hold its restart policy, and the
+// revision at which its host acquired the lock.
 inline constexpr char kRestartLabel[] = "keelson.restart";
 inline constexpr char kFenceLabel[] = "keelson.fence";
-// What is to run in it before it is asked to stop, as its service says it: JSON.
+// The service's `pre_stop` hooks as JSON: the allocation is gone by the time they run.
 inline constexpr char kPreStopLabel[] = "keelson.pre-stop";
+
+// Docker Compose's labels, by which other tools group containers and volumes.
+inline constexpr char kProjectLabel[] = "com.docker.compose.project";
+inline constexpr char kServiceLabel[] = "com.docker.compose.service";
+inline constexpr char kNumberLabel[] = "com.docker.compose.container-number";
+
+using Labels = std::map<std::string, std::string>;
 
 struct Container {
   enum class Run { kCreated, kRunning, kPaused, kRestarting, kRemoving, kExited, kDead };
-  // Of its own check; kNone: it has none.
-  enum class Health { kNone, kStarting, kHealthy, kUnhealthy };
+  enum class Health { kNone, kStarting, kHealthy, kUnhealthy };  // kNone: it has no health check
 
-  // A port of the host that leads to one of the container's.
+  // A host port that the engine forwards to the container.
   struct Binding {
-    std::string port = {};     // "80/tcp": the container's
-    std::string address = {};  // the host's
+    std::string port = {};     // of the container: "80/tcp"
+    std::string address = {};  // of the host
     int64_t host_port = 0;
   };
 
   std::string id = {};
   std::string name = {};
-  std::map<std::string, std::string> labels = {};
+  Labels labels = {};
   Run run = Run::kCreated;
   Health health = Health::kNone;
-  std::string last_check = {};  // what its last check printed
+  std::string last_check = {};  // the output of the last health check
   std::string address = {};
   std::set<std::string> networks = {};
   std::vector<Binding> bindings = {};
-  std::string image = {};  // its id
-  std::string error = {};  // why it could not start
+  std::string image = {};  // the image's id
+  std::string error = {};  // why the container could not start
   int64_t exit_code = 0;
   bool out_of_memory = false;
   int64_t restarts = 0;
-  std::string policy = {};  // "no", "always", ...: when it starts again
+  std::string policy = {};  // the restart policy in Docker's words: "no", "always", ...
   std::string started_at = {};
-  int64_t process = 0;  // its first; 0: it doesn't run
+  int64_t process = 0;  // the id of the main process while the container runs
   int64_t memory_limit = 0;
+  bool terminal = false;
   absl::Duration stop_timeout = absl::Seconds(10);
 
-  // "" if it has no such label.
+  // Returns the label's value, which is empty if the container lacks the label.
   std::string Label(const std::string& name) const;
+
+  // Whether the container has been started and has not exited for good.
+  bool is_active() const {
+    return run == Run::kRunning || run == Run::kPaused || run == Run::kRestarting;
+  }
 };
 
-// Of GET /containers/ID/json.
+// Reads the response to an inspection.
 Container ReadContainer(const JsonValue& inspected);
+
+// Converts between labels and Docker's form of them.
+Labels ReadLabels(const JsonValue& object);
+JsonValue LabelsBody(const Labels& labels);
 
 }  // namespace keelson::engine

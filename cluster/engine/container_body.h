@@ -1,44 +1,43 @@
-// What Docker is asked for to make a container of a service.
+// Translates a service into the request that creates its container.
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
-#include <vector>
 
-#include "base/json_value.h"
+#include "cluster/engine/container.h"
+#include "cluster/engine/network_api.h"
+#include "cluster/engine/operation.h"
+#include "cluster/model/service_spec.h"
 
 namespace keelson::engine {
 
-// A container in one of the engine's networks.
-struct Endpoint {
-  std::string network = {};
-  std::string address = {};               // "": any
-  std::vector<std::string> aliases = {};  // for the engine's own DNS
-  std::string mac = {};                   // "": any
-};
-
-// Where a container is to live: what the service itself doesn't say.
-struct Surroundings {
-  std::map<std::string, std::string> labels = {};
-  Endpoint endpoint = {};
-  std::string resolver = {};    // a file for /etc/resolv.conf; "": the engine's own
-  std::string nameserver = {};  // whom the engine's DNS asks; "": as the service says
-  // An address of the host at which the engine is to answer the ports that the cluster publishes,
-  // each at any port; "": others reach the container itself.
-  std::string door = {};
-  std::string log_driver = {};  // of containers that don't name one
-  std::string neighbour = {};   // the container whose network, processes or memory it shares
-  // For mounts of the kinds "file", "tree" and "data": where the host has them, by target.
+// What the host adds to the service's spec.
+struct ContainerOptions {
+  Labels labels = {};
+  EndpointSettings endpoint = {};
+  std::optional<std::string> resolv_conf = {};  // a host file to mount at /etc/resolv.conf
+  std::optional<std::string> nameserver = {};   // for the engine's DNS, in place of the service's
+  // If set, the engine forwards each published port from a free port at this address of the host.
+  // Otherwise other hosts connect to the container itself.
+  std::optional<std::string> forward_address = {};
+  std::string log_driver = {};  // the engine's default
+  // The container whose network, PID or IPC namespace this container joins.
+  std::string namespace_owner = {};
+  // The host's paths of the mounts that come from the store, by target.
   std::map<std::string, std::string> paths = {};
+  // Set for an exclusive container, which the engine must not restart. The program receives the
+  // token in KEELSON_FENCING_TOKEN.
+  std::optional<int64_t> fencing_token = {};
 };
 
-// As the engine wants it to connect a container.
-JsonValue EndpointBody(const Endpoint& endpoint);
+// Whether the container gets a network stack of its own, in ContainerOptions::endpoint. Otherwise
+// `network_mode` gives it the host's, another container's, or none.
+bool HasOwnNetworkStack(const model::ServiceSpec& spec);
 
-// The body of POST /containers/create. `spec` has the form of cluster/README.md.
-JsonValue ContainerBody(const JsonValue& spec, const Surroundings& surroundings);
-
-// Variables as Docker takes them: "NAME=value" for each member, one without a value is its name.
-JsonValue Assignments(const JsonValue& variables);
+// Yields the id of the new container. `spec.image` is the engine's name of the image.
+Operation<std::string> CreateContainer(const std::string& name, const model::ServiceSpec& spec,
+                                       const ContainerOptions& options);
 
 }  // namespace keelson::engine

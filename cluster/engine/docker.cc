@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -16,7 +17,6 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "base/json_value.h"
 
 namespace keelson::engine {
 namespace {
@@ -94,29 +94,12 @@ struct Docker::Transfer {
   }
 };
 
-absl::Status StatusOf(const Reply& reply) {
-  if (reply.status < 400) return absl::OkStatus();
-  const auto json = ParseJson(reply.body);
-  std::string message = json.ok() ? json->TextOf("message") : "";
-  if (message.empty()) message = absl::StrCat("the engine answers with status ", reply.status);
-  switch (reply.status) {
-    case 400:
-      return absl::InvalidArgumentError(message);
-    case 404:
-      return absl::NotFoundError(message);
-    case 409:
-      return absl::AlreadyExistsError(message);
-    default:
-      return absl::UnknownError(message);
-  }
-}
-
 Docker::Docker(std::string socket) : socket_(std::move(socket)) {
   static const CURLcode once = curl_global_init(CURL_GLOBAL_NOTHING);
   (void)once;
 }
 
-absl::Status Docker::Run(const Request& request, Transfer* transfer) const {
+absl::Status Docker::Perform(const Request& request, Transfer* transfer) const {
   const std::unique_ptr<CURL, FreeHandle> handle(curl_easy_init());
   if (handle == nullptr) return absl::ResourceExhaustedError("no memory for a request");
   CURL* const curl = handle.get();
@@ -153,9 +136,8 @@ absl::Status Docker::Run(const Request& request, Transfer* transfer) const {
   curl_easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
   const CURLcode code = curl_easy_perform(curl);
   if (code == CURLE_OK || code == CURLE_WRITE_ERROR) return absl::OkStatus();
-  static_assert(kBroken == CURL_READFUNC_ABORT);
   if (code == CURLE_ABORTED_BY_CALLBACK) {
-    return absl::CancelledError("what was to be sent to the container engine broke off");
+    return absl::CancelledError("the upload to the container engine was interrupted");
   }
   {
     // Another engine may be there next time.
@@ -163,7 +145,7 @@ absl::Status Docker::Run(const Request& request, Transfer* transfer) const {
     version_.clear();
   }
   if (code == CURLE_OPERATION_TIMEDOUT) {
-    return absl::DeadlineExceededError(absl::StrCat("the container engine did not answer within ",
+    return absl::DeadlineExceededError(absl::StrCat("the container engine did not respond within ",
                                                     absl::FormatDuration(request.timeout)));
   }
   return Unreachable(socket_, curl_easy_strerror(code));
@@ -171,19 +153,19 @@ absl::Status Docker::Run(const Request& request, Transfer* transfer) const {
 
 absl::StatusOr<std::string> Docker::Negotiate() const {
   Transfer transfer;
-  const absl::Status status = Run({.path = "/_ping", .timeout = absl::Seconds(10)}, &transfer);
+  const absl::Status status = Perform({.path = "/_ping", .timeout = absl::Seconds(10)}, &transfer);
   if (!status.ok()) return status;
   int minor = 0;
   absl::string_view version = transfer.api_version;
   if (!absl::ConsumePrefix(&version, "1.") || !absl::SimpleAtoi(version, &minor)) {
-    return Unreachable(socket_, "what answers there is no Docker engine");
+    return Unreachable(socket_, "the server on this socket is not a Docker engine");
   }
-  if (minor < kLeastMinor) {
+  if (minor < kMinMinor) {
     return absl::FailedPreconditionError(absl::StrCat("the engine speaks version 1.", minor,
-                                                      " of Docker's API, and 1.", kLeastMinor,
-                                                      " is the least: update it"));
+                                                      " of Docker's API, and 1.", kMinMinor,
+                                                      " or later is required: update the engine"));
   }
-  return absl::StrCat("/v1.", std::min(minor, kMostMinor));
+  return absl::StrCat("/v1.", std::min(minor, kMaxMinor));
 }
 
 absl::StatusOr<std::string> Docker::Version() const {
@@ -198,11 +180,11 @@ absl::StatusOr<std::string> Docker::Version() const {
   return version;
 }
 
-absl::Status Docker::RunVersioned(Request request, Transfer* transfer) const {
+absl::Status Docker::PerformVersioned(Request request, Transfer* transfer) const {
   const auto version = Version();
   if (!version.ok()) return version.status();
   request.path = absl::StrCat(*version, request.path);
-  return Run(request, transfer);
+  return Perform(request, transfer);
 }
 
 absl::StatusOr<Reply> Docker::Call(const Request& request) const {
@@ -213,22 +195,33 @@ absl::StatusOr<Reply> Docker::Call(const Request& request) const {
       return true;
     };
   }
-  const absl::Status status = RunVersioned(request, &transfer);
+  const absl::Status status = PerformVersioned(request, &transfer);
   if (!status.ok()) return status;
   return std::move(transfer.reply);
 }
 
-absl::Status Docker::Receive(const Request& request,
-                             const std::function<bool(std::string_view part)>& take) const {
-  Transfer transfer{.take = take};
-  const absl::Status status = RunVersioned(request, &transfer);
+absl::Status Docker::Receive(const Request& request, const ByteSink& sink) const {
+  Transfer transfer{.take = sink};
+  const absl::Status status = PerformVersioned(request, &transfer);
   return status.ok() ? StatusOf(transfer.reply) : status;
 }
 
-absl::StatusOr<Reply> Docker::Send(
-    const Request& request, const std::function<size_t(char* space, size_t size)>& give) const {
-  Transfer transfer{.give = give};
-  const absl::Status status = RunVersioned(request, &transfer);
+absl::StatusOr<Reply> Docker::Upload(const Request& request, const ByteSource& source) const {
+  absl::StatusOr<std::string> part = "";
+  size_t sent = 0;
+  Transfer transfer{.give = [&](char* space, size_t size) -> size_t {
+    if (sent == part->size()) {
+      part = source();
+      sent = 0;
+      if (!part.ok()) return CURL_READFUNC_ABORT;
+    }
+    const size_t count = std::min(size, part->size() - sent);
+    std::memcpy(space, part->data() + sent, count);
+    sent += count;
+    return count;
+  }};
+  const absl::Status status = PerformVersioned(request, &transfer);
+  if (!part.ok()) return part.status();
   if (!status.ok()) return status;
   return std::move(transfer.reply);
 }
@@ -238,7 +231,8 @@ absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
   if (!version.ok()) return version.status();
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  if (socket_.size() >= sizeof(address.sun_path)) return Unreachable(socket_, "too long a path");
+  if (socket_.size() >= sizeof(address.sun_path))
+    return Unreachable(socket_, "the path is too long");
   std::memcpy(address.sun_path, socket_.data(), socket_.size());
   Stream stream{.descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   const auto fail = [&](const absl::Status& status) {
@@ -247,7 +241,7 @@ absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
   };
   if (connect(stream.descriptor, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) !=
       0) {
-    return fail(Unreachable(socket_, std::strerror(errno)));
+    return fail(Unreachable(socket_, std::generic_category().message(errno)));
   }
   const std::string head = absl::StrCat(
       request.method, " ", *version, TargetOf(request), " HTTP/1.1\r\nHost: engine\r\n",
@@ -255,7 +249,7 @@ absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
       "\r\nContent-Length: ", request.body.size(), "\r\n\r\n", request.body);
   if (send(stream.descriptor, head.data(), head.size(), MSG_NOSIGNAL) !=
       static_cast<ssize_t>(head.size())) {
-    return fail(Unreachable(socket_, std::strerror(errno)));
+    return fail(Unreachable(socket_, std::generic_category().message(errno)));
   }
   std::string answer;
   size_t end = std::string::npos;
@@ -276,7 +270,7 @@ absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
     return stream;
   }
   const absl::Status refused = StatusOf(reply);
-  return fail(refused.ok() ? Unreachable(socket_, "an unexpected answer") : refused);
+  return fail(refused.ok() ? Unreachable(socket_, "unexpected response") : refused);
 }
 
 }  // namespace keelson::engine

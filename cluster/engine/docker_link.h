@@ -1,4 +1,4 @@
-// The Link of production.
+// The Link to a real engine: each request blocks one worker thread.
 #pragma once
 
 #include <utility>
@@ -13,7 +13,7 @@ class DockerLink final : public Link {
   // Both outlive it.
   DockerLink(const Docker& docker, Workers& workers) : docker_(docker), workers_(workers) {}
 
-  client::Future<Reply> Ask(Request request) override {
+  client::Future<Reply> Send(Request request) override {
     return workers_.Run([this, request = std::move(request)] { return docker_.Call(request); });
   }
 

@@ -23,9 +23,9 @@ std::optional<int64_t> NumberIn(const std::string& path, const std::string& name
 
 // Folders of the groups that `process` is in.
 struct Folders {
-  std::string memory = {};      // of version 1
-  std::string processors = {};  // of version 1
-  std::string both = {};        // of version 2
+  std::string memory = {};  // of version 1
+  std::string cpu = {};     // of version 1
+  std::string both = {};    // of version 2
 };
 
 Folders FoldersOf(int64_t process, const std::string& proc, const std::string& groups) {
@@ -41,7 +41,7 @@ Folders FoldersOf(int64_t process, const std::string& proc, const std::string& g
       return std::find(controllers.begin(), controllers.end(), name) != controllers.end();
     };
     if (has("memory")) folders.memory = absl::StrCat(groups, "/memory", parts[2]);
-    if (has("cpuacct")) folders.processors = absl::StrCat(groups, "/cpuacct", parts[2]);
+    if (has("cpuacct")) folders.cpu = absl::StrCat(groups, "/cpuacct", parts[2]);
   }
   return folders;
 }
@@ -57,10 +57,10 @@ std::optional<GroupUse> UseOf(int64_t process, const std::string& proc, const st
   const auto files =
       NumberIn(memory + "/memory.stat", old ? "total_inactive_file" : "inactive_file");
   GroupUse use{.memory = std::max<int64_t>(*all - files.value_or(0), 0)};
-  if (!folders.processors.empty()) {
-    use.processors = absl::Nanoseconds(NumberIn(folders.processors + "/cpuacct.usage").value_or(0));
+  if (!folders.cpu.empty()) {
+    use.cpu_time = absl::Nanoseconds(NumberIn(folders.cpu + "/cpuacct.usage").value_or(0));
   } else {
-    use.processors =
+    use.cpu_time =
         absl::Microseconds(NumberIn(folders.both + "/cpu.stat", "usage_usec").value_or(0));
   }
   return use;

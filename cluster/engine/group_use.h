@@ -10,8 +10,8 @@
 namespace keelson::engine {
 
 struct GroupUse {
-  int64_t memory = 0;              // bytes, without files that can be read again
-  absl::Duration processors = {};  // since the container's start
+  int64_t memory = 0;            // bytes, without files that can be read again
+  absl::Duration cpu_time = {};  // since the container's start
 };
 
 // `process` is one of the container's. None if it is gone. Both versions of control groups; reads a

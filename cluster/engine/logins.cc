@@ -49,7 +49,7 @@ std::string AsHeader(const Login& login, const std::string& server) {
 }
 
 absl::StatusOr<std::string> AskHelper(const std::string& helper, const std::string& server) {
-  constexpr absl::Duration kPatience = absl::Seconds(30);
+  constexpr absl::Duration kHelperTimeout = absl::Seconds(30);
   const std::string program = "docker-credential-" + helper;
   std::string output;
   const absl::Status status = RunTool({program, "get"}, {.input = server,
@@ -58,7 +58,7 @@ absl::StatusOr<std::string> AskHelper(const std::string& helper, const std::stri
                                                                output.append(part);
                                                                return true;
                                                              },
-                                                         .timeout = kPatience});
+                                                         .timeout = kHelperTimeout});
   // Helpers print why they fail to their standard output.
   if (!status.ok() && absl::StrContains(output, "not found")) return "";
   if (!status.ok()) {

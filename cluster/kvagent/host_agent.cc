@@ -7,22 +7,39 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/version.h"
-#include "client/keelson/internal/core.h"
 #include "cluster/agent/host_links.h"
 #include "cluster/engine/logins.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/kvagent/metrics_port.h"
+#include "cluster/kvagent/permissions.h"
 
 namespace keelson::agent {
 namespace {
 
 int64_t Now() { return absl::ToUnixMillis(absl::Now()); }
 
-// Another one after each start of the machine.
-std::string BootOfMachine() {
+AgentLog ProcessLog() { return AgentLog(Log); }
+
+std::string BootId() {
   std::string boot;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
   return boot;
+}
+
+Host::Options HostOptions(const AgentFlags& flags, const client::Identity& identity) {
+  return {.name = flags.name,
+          .address = flags.address,
+          .port = flags.port,
+          .version = BuildVersion(),
+          .range = flags.range,
+          .data_directory = flags.data_directory,
+          .run_directory = flags.run_directory,
+          .boot = BootId(),
+          .is_manager = identity.role == "manager"};
+}
+
+void LogCollected(int64_t files) {
+  Info("deleted unused files from the store", JsonObject().Int("files", files));
 }
 
 }  // namespace
@@ -31,145 +48,169 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
                      const client::Identity& identity)
     : flags_(flags),
       client_(client),
-      executor_(client.kv().core()->executor()),
-      loop_(client.kv().core()->scheduler()),
+      tls_(identity.tls),
+      loop_(client),
       docker_(flags.engine),
-      others_(identity.tls),
-      workers_(executor_),
+      workers_(loop_),
       link_(docker_, workers_),
-      file_collector_(client.kv(), {.now = Now,
-                                    .removed =
-                                        [](int64_t files) {
-                                          Info("took files out of the store that no release needs",
-                                               JsonObject().Int("files", files));
-                                        }}),
-      images_({executor_, link_, workers_},
-              {.find = [this](const std::string& name) { return FindCopies(name); },
-               .copy =
-                   [this](const ImageCopy& copy, const engine::ImageProgress& progress) {
-                     return CopyImage(copy, progress);
-                   },
-               .now = Now},
-              flags.data_directory + "/images.json", engine::LoginDirectory()),
-      host_({client, loop_, link_, workers_}, HostOptions(flags, identity), HostEvents()),
-      net_(
-          loop_, workers_, flags.run_directory + "/net.sock",
-          [this](const JsonValue& answer) {
-            const auto told = network_told_.find(net_.applied());
-            if (told != network_told_.end()) network_revision_ = told->second;
-            network_told_.erase(network_told_.begin(), told);
-            for (const JsonValue& port : answer.ItemsOf("ports")) {
-              Warn(
-                  "a published port is not answered here",
-                  JsonObject().Int("port", port.IntOf("port")).Text("error", port.TextOf("error")));
-            }
-          }),
-      net_options_{.range = flags.range, .nameservers = flags.nameservers},
-      identity_(identity) {}
+      file_collector_(client.kv(), {.now = Now, .removed = LogCollected}),
+      images_({loop_, link_, workers_, disk_}, ImageOptions()),
+      host_({client, link_, workers_, disk_}, HostOptions(flags, identity), HostEvents()),
+      network_(loop_, workers_, flags.run_directory + "/net.sock",
+               [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
+      peers_({loop_, workers_, docker_, host_.cache().view(), network_}, flags.name, tls_),
+      monitor_(loop_, workers_, host_) {}
 
-Host::Options HostAgent::HostOptions(const AgentFlags& flags, const client::Identity& identity) {
-  return {.name = flags.name,
-          .address = flags.address,
-          .port = flags.port,
-          .version = BuildVersion(),
-          .range = flags.range,
-          .data_directory = flags.data_directory,
-          .run_directory = flags.run_directory,
-          .boot = BootOfMachine(),
-          .may_place = identity.role == "manager"};
+Images::Options HostAgent::ImageOptions() {
+  return {.path = flags_.data_directory + "/images.json",
+          .logins = engine::LoginDirectory(),
+          .find_copies = [this](const std::string& image) { return peers_.FindCopies(image); },
+          .load_copy = [this](const auto& copy,
+                              const auto& progress) { return peers_.LoadCopy(copy, progress); },
+          .now = Now,
+          .log = ProcessLog()};
 }
 
 Host::Events HostAgent::HostEvents() {
-  return {.left = [this](const std::string& address) { return Left(address); },
-          .fetch =
-              [this](const JsonValue& spec) {
-                return images_.Bring(
-                    {.name = ImageOf(spec), .pull = {.platform = spec.TextOf("platform")}});
-              },
+  const auto fetch_image = [this](const model::ServiceSpec& spec) {
+    return images_.Fetch({.name = ImageOf(spec), .pull = {.platform = spec.platform}});
+  };
+  return {.drain = [this](const std::string& address) { return peers_.Drain(address); },
+          .fetch_image = fetch_image,
           .now = Now,
           .mtu = [this] { return MtuBetweenHosts(HostLinks(), flags_.address, flags_.mtu); },
           .changed = [this] { OnChange(); },
-          .log = [](std::string_view level, std::string_view message,
-                    const JsonObject& fields) { Log(level, message, fields); }};
+          .log = ProcessLog()};
+}
+
+// The server calls these functions on gRPC's threads, so each one posts its work to the loop.
+api::ImageHandler HostAgent::ImageHandler() {
+  // The time that a client has to deploy the application of an image.
+  static constexpr absl::Duration kKeep = absl::Hours(1);
+  const auto fetch = [this](const std::string& name, const engine::PullOptions& options,
+                            const engine::ImageProgress& progress) {
+    const client::Promise<std::string> result(loop_);
+    loop_.Post([this, result, request = ImageRequest{name, options, kKeep, progress}] {
+      scope_.Spawn(FetchForClient(request, result));
+    });
+    return result.GetFuture();
+  };
+  const auto uploaded = [this](const std::string& id, api::ImageOrigin origin) {
+    loop_.Post(
+        [this, id, origin] { images_.RecordUpload(id, origin == api::ImageOrigin::kNew, kKeep); });
+  };
+  const auto find_copy = [this](const std::string& name) {
+    const client::Promise<std::optional<std::string>> id(loop_);
+    loop_.Post([this, id, name] { id.Set(images_.IdOf(name)); });
+    return id.GetFuture();
+  };
+  return {fetch, uploaded, find_copy};
+}
+
+Background HostAgent::FetchForClient(ImageRequest request, client::Promise<std::string> result) {
+  KEELSON_AWAIT_RESULT(name, images_.Fetch(std::move(request)));
+  result.Set(std::move(name));
 }
 
 absl::Status HostAgent::Start() {
   auto server = api::HostServer::Start(
       {.address = absl::StrCat("0.0.0.0:", flags_.port),
-       .tls = identity_.tls,
-       .network_has = [this](int64_t revision) { return network_revision_ >= revision; },
-       .may = [this](const std::string& user, const std::string& app,
-                     api::AppRight right) { return MayUse(user, app, right); },
+       .tls = tls_,
+       .network_has = [this](int64_t revision) { return network_.HasApplied(revision); },
+       .check_permission = StorePermissionCheck(client_),
        .data_directory = flags_.data_directory + "/data",
-       .images = Desk()},
+       .images = ImageHandler()},
       docker_);
   if (!server.ok()) return server.status();
   server_ = *std::move(server);
-  refused_ = host_.plan().revoked;
-  server_->callers().Refuse(refused_);
-  // A port that is taken is no reason to run no containers.
+  revoked_ = host_.local_state().revoked;
+  server_->callers().Refuse(revoked_);
+  // The containers must run even if the metrics port is in use.
   const absl::Status metrics =
-      ServeMetrics(flags_.metrics_address, [this] { return FiguresNow(); });
-  if (!metrics.ok()) {
-    Warn("serves no /metrics", JsonObject().Text("error", std::string(metrics.message())));
-  }
+      ServeMetrics(flags_.metrics_address, [this] { return AwaitMetrics(); });
+  if (!metrics.ok()) ProcessLog().Warn("can't serve /metrics", metrics);
   loop_.Post([this] {
     host_.Start();
-    LookAtPorts();
-    loop_.After(absl::Seconds(5), [this] { MeasureUse(); });
-    CollectFiles();
-    SweepLater();
+    monitor_.Start();
+    scope_.Spawn(CollectFiles());
+    scope_.Spawn(SweepImages());
   });
-  std::thread([this] { FollowEngine(); }).detach();
+  std::thread([this] { WatchEngine(); }).detach();
   return absl::OkStatus();
 }
 
-// Tells the network process, once for all changes of this turn.
 void HostAgent::OnChange() {
-  if (refused_ != host_.plan().revoked) {
-    refused_ = host_.plan().revoked;
-    server_->callers().Refuse(refused_);
+  if (revoked_ != host_.local_state().revoked) {
+    revoked_ = host_.local_state().revoked;
+    server_->callers().Refuse(revoked_);
   }
-  if (std::exchange(telling_network_, true)) return;
-  loop_.Post([this] {
-    telling_network_ = false;
-    const model::ClusterView& view = host_.follower().view();
-    const auto self = view.hosts().find(flags_.name);
-    const bool known = self != view.hosts().end() && self->second.info;
-    // Until the store was heard the network process goes by what it was told last.
-    const bool heard = host_.follower().is_complete() && !host_.settles();
-    if (!heard || !known || self->second.info->subnet == 0) return;
-    net_.Tell(NetState(view, flags_.name, net_options_, &host_.states()));
-    network_told_[net_.told()] = view.revision();
-    if (net_.applied() == net_.told()) network_revision_ = view.revision();
-  });
+  if (!std::exchange(updating_network_, true)) scope_.Spawn(UpdateNetwork());
 }
 
-// A thread of its own: reads the engine's events for as long as the process lives.
-void HostAgent::FollowEngine() {
-  const engine::Request events{
-      .path = "/events",
-      .query = {{"filters",
-                 R"({"type":["container"],"event":["start","die","destroy","health_status",)"
-                 R"("pause","unpause"],"label":["keelson.allocation"]})"}},
-      .timeout = absl::InfiniteDuration()};
+// Runs once for all changes of a turn.
+Background HostAgent::UpdateNetwork() {
+  KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
+  updating_network_ = false;
+  // Until the view can be trusted, the network process keeps its last state.
+  if (!host_.cache().is_complete() || host_.is_settling()) co_return;
+  const model::ClusterView& view = host_.cache().view();
+  auto state =
+      NetworkStateOf(view, flags_.name, {flags_.range, flags_.nameservers}, host_.statuses());
+  if (state.ok()) {
+    network_.Update(*std::move(state), view.revision());
+  } else if (!absl::IsNotFound(state.status())) {
+    net::NetworkReport report;
+    report.problems.emplace_back(state.status().message());
+    host_.SetNetworkReport(report);
+  }
+}
+
+Background HostAgent::SweepImages() {
   while (true) {
-    std::string rest;
-    const absl::Status status = docker_.Receive(events, [this, &rest](std::string_view part) {
-      rest.append(part);
-      for (size_t end = rest.find('\n'); end != std::string::npos; end = rest.find('\n')) {
-        const auto event = ParseJson(rest.substr(0, end));
-        rest.erase(0, end + 1);
-        if (!event.ok()) continue;
-        const std::string id = event->TextOf("id");
-        if (id.empty()) continue;
-        const bool started = event->TextOf("Action") == "start";
-        loop_.Post([this, id, started] { host_.OnEngine(id, started); });
-      }
-      return true;
-    });
-    // The regular look finds out what happened meanwhile.
-    loop_.Post([this] { host_.LookAgain(); });
+    KEELSON_AWAIT(loop_.Sleep(absl::Minutes(1)));
+    if (!host_.cache().is_complete()) continue;
+    const auto needed = NeededImages(host_.cache().view());
+    if (needed) KEELSON_AWAIT(images_.Sweep(*needed));
+  }
+}
+
+Background HostAgent::CollectFiles() {
+  while (true) {
+    KEELSON_AWAIT(loop_.Sleep(absl::Minutes(15)));
+    if (!host_.is_scheduler_leader()) continue;
+    KEELSON_AWAIT_RESULT(collected, file_collector_.Collect(host_.cache().view()));
+    if (!collected.ok()) ProcessLog().Warn("can't collect unused files", collected.status());
+  }
+}
+
+AgentFigures HostAgent::Metrics() const {
+  AgentFigures metrics{.engine = host_.containers().engine_is_up(),
+                       .engine_age = loop_.Now() - host_.containers().last_resync(),
+                       .store = host_.heartbeat().has_lease(),
+                       .store_age = loop_.Now() - host_.heartbeat().last_renewal(),
+                       .places = host_.is_scheduler_leader(),
+                       .calls = server_->callers().count()};
+  for (const auto& [id, status] : host_.statuses()) {
+    ++metrics.containers[status.phase];
+    metrics.restarts += status.restarts;
+  }
+  return metrics;
+}
+
+AgentFigures HostAgent::AwaitMetrics() {
+  const client::Promise<AgentFigures> metrics(loop_);
+  loop_.Post([this, metrics] { metrics.Set(Metrics()); });
+  return metrics.GetFuture().Get().value_or(AgentFigures());
+}
+
+void HostAgent::WatchEngine() {
+  const auto forward = [this](const engine::ContainerEvent& event) {
+    loop_.Post([this, event] { host_.OnEngineEvent(event); });
+  };
+  while (true) {
+    // However the stream has ended, a resync finds what happens until the next one is open.
+    engine::WatchContainers(docker_, engine::kAllocationLabel, forward).IgnoreError();
+    loop_.Post([this] { host_.Resync(); });
     absl::SleepFor(absl::Seconds(1));
   }
 }

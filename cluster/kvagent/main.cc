@@ -1,4 +1,4 @@
-// kvagent: one a host. Its --help is its manual.
+// kvagent: the agent of one host. Its --help is its manual.
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -18,8 +18,8 @@
 #include "base/version.h"
 #include "client/keelson/client.h"
 #include "client/keelson/identity.h"
-#include "cluster/engine/container.h"
-#include "cluster/engine/docker.h"
+#include "cluster/engine/container_api.h"
+#include "cluster/engine/network_api.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/host_agent.h"
 #include "cluster/kvagent/log.h"
@@ -55,7 +55,7 @@ std::string AddressTowards(const std::string& endpoint) {
   sockaddr_in own{};
   socklen_t size = sizeof(own);
   std::array<char, INET_ADDRSTRLEN> text{};
-  // Of a datagram socket this sends nothing.
+  // Connecting a datagram socket sends nothing.
   if (connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
       getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) == 0) {
     inet_ntop(AF_INET, &own.sin_addr, text.data(), text.size());
@@ -77,7 +77,7 @@ std::vector<std::string> SystemNameservers() {
   return servers;
 }
 
-absl::StatusOr<client::Identity> KnowOneself(const AgentFlags& flags) {
+absl::StatusOr<client::Identity> ObtainIdentity(const AgentFlags& flags) {
   std::string token = flags.token;
   if (!flags.token_file.empty()) {
     std::ifstream file(flags.token_file);
@@ -89,14 +89,14 @@ absl::StatusOr<client::Identity> KnowOneself(const AgentFlags& flags) {
   const std::string directory = IdentityDirectory(flags);
   const auto known = client::LoadIdentity(directory);
   if (known.ok()) {
-    // Who can do without an answer doesn't wait long: the store may be away.
+    // With a valid certificate the agent waits only briefly, because the store may be down.
     const bool good = known->expires > absl::Now();
-    // With a token it is asked at once whether the key is still good: the token is for who lost it.
+    // A token is for a host whose key was revoked, so the key is checked at once if there is one.
     auto renewed =
         client::RenewIdentity(directory, flags.endpoints,
                               {.timeout = absl::Seconds(good ? 3 : 30), .early = !token.empty()});
     if (renewed.ok()) return renewed;
-    // Without the store the certificate is as good as before.
+    // An unreachable store does not invalidate the certificate.
     if (!absl::IsUnauthenticated(renewed.status())) {
       return good ? known : renewed;
     }
@@ -105,7 +105,7 @@ absl::StatusOr<client::Identity> KnowOneself(const AgentFlags& flags) {
   if (token.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         "this host has not joined yet: run it once with --token; `kvctl token create --role host` "
-        "prints one, and --role manager for a host that may place containers (",
+        "prints one, and --role manager for a host that may run the scheduler (",
         directory, ")"));
   }
   return client::JoinCluster({.endpoints = flags.endpoints,
@@ -115,35 +115,28 @@ absl::StatusOr<client::Identity> KnowOneself(const AgentFlags& flags) {
                               .timeout = absl::Seconds(30)});
 }
 
-// Removes what the engine lists below `kind` with `label`.
-absl::Status RemoveAll(const engine::Docker& docker, const std::string& kind,
-                       const std::string& list, const char* label) {
-  engine::Request all{.path = list};
-  all.query = {{"all", "1"}, {"filters", absl::StrCat(R"({"label":[")", label, "\"]}")}};
-  const auto reply = docker.Call(all);
-  const auto found = reply.ok() ? ParseJson(reply->body) : reply.status();
-  if (!found.ok()) return found.status();
-  for (const JsonValue& one : found->items) {
-    engine::Request remove{.method = "DELETE", .path = absl::StrCat(kind, one.TextOf("Id"))};
-    remove.query = {{"force", "1"}};
-    const auto removed = docker.Call(remove);
-    if (!removed.ok()) return removed.status();
-  }
-  return absl::OkStatus();
-}
-
-// Takes from the host what the cluster has made there, but volumes and data.
+// Removes the cluster's containers and networks from this host. Volumes and data stay.
 absl::Status Leave(const AgentFlags& flags) {
   const engine::Docker docker(flags.engine);
-  absl::Status status =
-      RemoveAll(docker, "/containers/", "/containers/json", engine::kAllocationLabel);
-  if (status.ok()) status = RemoveAll(docker, "/networks/", "/networks", kNetworkLabel);
-  if (!status.ok()) return status;
-  const auto network =
-      docker.Call({.method = "DELETE", .path = absl::StrCat("/networks/", kNetworkName)});
-  if (!network.ok()) return network.status();
-  const absl::Status gone = engine::StatusOf(*network);
-  if (!gone.ok() && !absl::IsNotFound(gone)) return gone;
+  // If the engine refuses a removal here, the removal of the overlay network reports it.
+  const auto try_to = [&docker](const engine::Operation<Done>& removal) {
+    const absl::Status status = docker.Run(removal).status();
+    return engine::IsEngineError(status) ? absl::OkStatus() : status;
+  };
+  const auto containers = docker.Run(engine::ListContainers(engine::kAllocationLabel));
+  if (!containers.ok()) return containers.status();
+  for (const engine::ContainerSummary& container : *containers) {
+    absl::Status removed = try_to(engine::RemoveContainer(container.id, engine::IfRunning::kKill));
+    if (!removed.ok()) return removed;
+  }
+  const auto networks = docker.Run(engine::ListNetworks(kNetworkLabel));
+  if (!networks.ok()) return networks.status();
+  for (const engine::Network& network : *networks) {
+    if (absl::Status removed = try_to(engine::RemoveNetwork(network.id)); !removed.ok())
+      return removed;
+  }
+  absl::Status overlay = docker.Run(engine::RemoveNetwork(kOverlayNetwork)).status();
+  if (!overlay.ok() && !absl::IsNotFound(overlay)) return overlay;
   return net::RemoveNetwork(NetworkOf(flags));
 }
 
@@ -169,12 +162,12 @@ int RunAgent(AgentFlags flags) {
   sigemptyset(&ends);
   sigaddset(&ends, SIGINT);
   sigaddset(&ends, SIGTERM);
-  // Of all threads: this one waits for them.
+  // All threads inherit the mask, and this one waits for the signals.
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
   // Names and ports work without the store.
   const bool known = client::LoadIdentity(IdentityDirectory(flags)).ok();
   if (known) StartNetwork(flags);
-  const auto identity = KnowOneself(flags);
+  const auto identity = ObtainIdentity(flags);
   if (!identity.ok()) return Fail(identity.status());
   flags.name = identity->name;
   if (identity->clock_ahead != absl::ZeroDuration()) {
@@ -193,8 +186,8 @@ int RunAgent(AgentFlags flags) {
   std::thread([flags] { KeepIdentity(flags); }).detach();
   int signal = 0;
   sigwait(&ends, &signal);
-  Info("ends; the containers run on", JsonObject().Int("signal", signal));
-  // Other threads are at work, and have nothing to put in order.
+  Info("exiting; the containers keep running", JsonObject().Int("signal", signal));
+  // Other threads are still running, and none has anything to clean up.
   std::_Exit(EXIT_SUCCESS);
 }
 

@@ -1,5 +1,5 @@
-// The names of what changed lately in a ClusterView, so that a reader with tables of its own need
-// not look through the whole view again.
+// Lists the objects that changed recently in a ClusterView, so that a reader with its own indexes
+// does not have to scan the whole view.
 #pragma once
 
 #include <cstddef>
@@ -8,23 +8,21 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
+
+#include "cluster/model/ids.h"
 
 namespace keelson::model {
 
 class ChangeLog {
  public:
-  enum class What {
-    kHost,
-    kContainer,
-    kApp,  // something of an application, or one of its containers
+  struct HostName {
+    std::string name = {};
   };
-  struct Entry {
-    What what = What::kHost;
-    std::string name = {};  // of the host or the application
-    std::string id = {};    // of the container on that host
-  };
+  // A change of a task also adds an entry for its application.
+  using Entry = std::variant<HostName, TaskId, AppId>;
 
-  // How far a reader has come.
+  // A reader's position.
   class Mark {
     friend class ChangeLog;
     std::shared_ptr<const char> log_ = {};
@@ -32,7 +30,7 @@ class ChangeLog {
   };
 
   ChangeLog() = default;
-  // A copy goes its own way: marks of the one mean nothing to the other.
+  // A copy is a new log: marks of the original are not valid in it.
   ChangeLog(const ChangeLog& /*other*/) : ChangeLog() {}
   ChangeLog& operator=(const ChangeLog& /*other*/) {
     log_ = std::make_shared<const char>();
@@ -40,21 +38,21 @@ class ChangeLog {
     return *this;
   }
 
-  // Entries beyond the newest `most` are dropped.
-  void Add(Entry entry, size_t most) {
+  // Keeps the newest `max` entries.
+  void Add(Entry entry, size_t max) {
     entries_.push_back(std::move(entry));
     ++end_;
-    while (entries_.size() > most) entries_.pop_front();
+    while (entries_.size() > max) entries_.pop_front();
   }
 
-  // Calls `see` with each entry since `mark` and moves the mark to the end. Returns false, and sees
-  // nothing, if some of them are no longer known: the reader has to read everything.
-  template <typename See>
-  bool Read(Mark* mark, See see) const {
+  // Calls `visit` with each entry since `mark`, and moves the mark to the end. If some entries
+  // were dropped, returns false without a call; the reader must then scan the whole view.
+  template <typename Visit>
+  bool Read(Mark* mark, Visit visit) const {
     const uint64_t begin = end_ - entries_.size();
     const bool complete = mark->log_ == log_ && mark->next_ >= begin;
     if (complete) {
-      for (uint64_t at = mark->next_; at < end_; ++at) see(entries_[at - begin]);
+      for (uint64_t at = mark->next_; at < end_; ++at) visit(entries_[at - begin]);
     }
     mark->log_ = log_;
     mark->next_ = end_;

@@ -1,64 +1,121 @@
 #include "cluster/model/cluster_view.h"
 
 #include <algorithm>
+#include <utility>
 
-#include "absl/strings/numbers.h"
-#include "cluster/model/keys.h"
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "cluster/model/endpoint.h"
 
 namespace keelson::model {
 namespace {
 
-template <typename Map, typename Empty>
-void EraseIf(Map& map, const typename Map::key_type& key, Empty is_empty) {
-  const auto found = map.find(key);
-  if (found != map.end() && is_empty(found->second)) map.erase(found);
+bool IsEmpty(const Task& task) {
+  return !task.allocation && !task.status && !task.has_endpoint && !task.unreadable;
 }
 
-bool IsNothing(const ContainerView& one) { return !one.allocation && !one.state && !one.has_place; }
+std::optional<AppId> AppOf(const Task& task) {
+  return task.slot() != nullptr ? std::optional(task.slot()->app()) : std::nullopt;
+}
+
+// Stores the record that `read` makes of `value`. An unreadable value leaves `out` as it is.
+template <typename T, typename Read>
+absl::Status Store(const std::string* value, Read read, std::optional<T>* out) {
+  if (value == nullptr) {
+    out->reset();
+    return absl::OkStatus();
+  }
+  absl::StatusOr<T> record = read(*value);
+  if (!record.ok()) return record.status();
+  *out = *std::move(record);
+  return absl::OkStatus();
+}
+
+template <typename Key, typename T, typename Read>
+absl::Status StoreIn(std::map<Key, T>& map, const Key& key, const std::string* value, Read read) {
+  std::optional<T> record;
+  absl::Status status = Store(value, read, &record);
+  if (record) map.insert_or_assign(key, *std::move(record));
+  if (value == nullptr) map.erase(key);
+  return status;
+}
+
+template <typename T>
+void SetMember(std::set<T>& set, const T& member, bool is_member) {
+  if (is_member) {
+    set.insert(member);
+  } else {
+    set.erase(member);
+  }
+}
 
 }  // namespace
 
-std::string AppOf(const ContainerView& container) {
-  if (container.allocation) return container.allocation->app;
-  return container.state ? container.state->seat.substr(0, container.state->seat.find('/')) : "";
+const SlotId* Task::slot() const {
+  if (allocation) return &allocation->slot;
+  return status && status->slot ? &*status->slot : nullptr;
 }
 
-void ClusterView::Log(ChangeLog::What what, const std::string& name, const std::string& id) {
-  // Whoever missed more than that reads everything with less effort.
-  constexpr size_t kLeast = 10000;
-  if (!name.empty()) changes_.Add({what, name, id}, kLeast + containers_.size() / 4);
+const ApplicationSpec* AppView::application() const {
+  const auto found = desired ? releases.find(desired->release) : releases.end();
+  return found != releases.end() ? &found->second.application : nullptr;
+}
+
+void ClusterView::Log(ChangeLog::Entry entry) {
+  // A reader that misses more entries than this scans the whole view with less effort.
+  constexpr size_t kMinEntries = 10000;
+  changes_.Add(std::move(entry), kMinEntries + tasks_.size() / 4);
 }
 
 template <typename Change>
-void ClusterView::ChangeContainer(const ContainerName& name, Change change) {
-  const auto found = containers_.try_emplace(name).first;
-  const std::string before = AppOf(found->second);
+void ClusterView::ChangeTask(const TaskId& id, Change change) {
+  const auto found = tasks_.try_emplace(id).first;
+  const std::optional<AppId> before = AppOf(found->second);
   change(found->second);
-  const std::string after = AppOf(found->second);
-  if (before != after && !before.empty()) {
-    by_app_[before].erase(name);
-    EraseIf(by_app_, before, [](const std::set<ContainerName>& names) { return names.empty(); });
+  const std::optional<AppId> after = AppOf(found->second);
+  if (before != after && before) {
+    const auto index = by_app_.find(*before);
+    KEELSON_CHECK(index != by_app_.end(), "each task with a slot is in the index");
+    index->second.erase(id);
+    if (index->second.empty()) by_app_.erase(index);
   }
-  if (before != after && !after.empty()) by_app_[after].insert(name);
-  if (IsNothing(found->second)) containers_.erase(found);
-  Log(ChangeLog::What::kContainer, name.host, name.id);
-  Log(ChangeLog::What::kApp, before);
-  if (before != after) Log(ChangeLog::What::kApp, after);
+  if (before != after && after) by_app_[*after].insert(id);
+  if (IsEmpty(found->second)) tasks_.erase(found);
+  Log(id);
+  if (before) Log(*before);
+  if (before != after && after) Log(*after);
 }
 
-std::vector<const ClusterView::Containers::value_type*> ClusterView::ContainersOf(
-    const std::string& app) const {
-  std::vector<const Containers::value_type*> containers;
-  const auto names = by_app_.find(app);
-  if (names == by_app_.end()) return containers;
-  containers.reserve(names->second.size());
-  for (const ContainerName& name : names->second) containers.push_back(&*containers_.find(name));
-  return containers;
+std::vector<const ClusterView::Tasks::value_type*> ClusterView::TasksOf(const AppId& app) const {
+  std::vector<const Tasks::value_type*> tasks;
+  const auto ids = by_app_.find(app);
+  if (ids == by_app_.end()) return tasks;
+  tasks.reserve(ids->second.size());
+  for (const TaskId& id : ids->second) {
+    const auto found = tasks_.find(id);
+    KEELSON_CHECK(found != tasks_.end(), "the index names only existing tasks");
+    tasks.push_back(&*found);
+  }
+  return tasks;
 }
 
-bool ClusterView::IsNews(const std::string& key, bool deleted, int64_t revision, From from) {
+std::vector<const ClusterView::Tasks::value_type*> ClusterView::TasksOn(
+    const std::string& host) const {
+  std::vector<const Tasks::value_type*> tasks;
+  for (auto at = tasks_.lower_bound({host}); at != tasks_.end() && at->first.host == host; ++at) {
+    tasks.push_back(&*at);
+  }
+  return tasks;
+}
+
+bool ClusterView::IsLive(const std::string& host) const {
+  const auto found = hosts_.find(host);
+  return found != hosts_.end() && found->second.live;
+}
+
+bool ClusterView::IsNew(const std::string& key, bool deleted, int64_t revision, From from) {
   int64_t& known = revisions_[key];
-  // The watch brings a change of one's own once more.
+  // The watch delivers the reader's own write a second time.
   if (revision < known || (revision == known && !deleted)) return false;
   known = revision;
   if (deleted && from == From::kWatch) revisions_.erase(key);
@@ -67,119 +124,157 @@ bool ClusterView::IsNews(const std::string& key, bool deleted, int64_t revision,
 }
 
 void ClusterView::ApplyOwn(Allocation allocation, int64_t revision) {
-  const ContainerName name{allocation.host, allocation.id};
-  if (!IsNews(AllocationKey(name.host, name.id), false, revision, From::kSelf)) return;
-  SetAllocation(name, std::move(allocation));
-  containers_.at(name).has_place = true;
+  KEELSON_CHECK(!uses_endpoints_, "a writer of allocations reads all allocations");
+  const TaskId id = allocation.task();
+  const std::string key = AllocationKey(id);
+  if (!IsNew(key, false, revision, From::kSelf)) return;
+  unreadable_.erase(key);
+  ChangeTask(id, [&allocation](Task& task) {
+    task.allocation = std::move(allocation);
+    task.has_endpoint = true;
+    task.unreadable = false;
+  });
 }
 
-void ClusterView::Apply(const std::string& key, const std::string* value, int64_t revision,
-                        From from) {
-  if (!IsNews(key, value == nullptr, revision, from)) return;
-  if (key == kElection) {
-    scheduler_ = value != nullptr ? *value : "";
-    return;
+absl::Status ClusterView::Apply(const std::string& key, const std::string* value, int64_t revision,
+                                From from) {
+  if (!IsNew(key, value == nullptr, revision, from)) return absl::OkStatus();
+  const std::optional<RecordKey> parsed = ParseKey(key);
+  absl::Status status = parsed ? ApplyRecord(key, *parsed, value) : absl::OkStatus();
+  if (status.ok()) {
+    unreadable_.erase(key);
+    return status;
   }
-  if (const auto host = PartsOf(key, kHosts); !host.empty()) return ApplyToHost(host, value);
-  if (const auto app = PartsOf(key, kApps); !app.empty()) return ApplyToApp(app, value);
-  if (const auto parts = PartsOf(key, kAllocations); !parts.empty()) {
-    if (parts.size() != 2) return;
-    return SetAllocation({parts[0], parts[1]}, value != nullptr ? std::optional(ReadAllocation(
-                                                                      *value, parts[0], parts[1]))
-                                                                : std::nullopt);
+  return unreadable_[key] = absl::DataLossError(absl::StrCat(
+             "cannot read the record ", key, ": ", status.message(),
+             "; upgrade this program if a later version wrote it, or else correct the record"));
+}
+
+absl::Status ClusterView::ApplyRecord(const std::string& key, const RecordKey& parsed,
+                                      const std::string* value) {
+  switch (parsed.kind) {
+    case RecordKind::kHostInfo:
+    case RecordKind::kHostLive:
+    case RecordKind::kHostSettings:
+      return ApplyToHost(parsed, value);
+    case RecordKind::kDesiredState:
+    case RecordKind::kRolloutStatus:
+    case RecordKind::kRelease:
+    case RecordKind::kJob:
+      return ApplyToApp(key, parsed, value);
+    case RecordKind::kTaskStatus:
+      return ApplyTaskStatus(parsed.task(), value);
+    case RecordKind::kAllocation:
+      return ApplyAllocation(parsed.task(), value);
+    case RecordKind::kEndpoint:
+      return ApplyEndpoint(parsed.task(), value);
+    case RecordKind::kSubnet:
+      if (value != nullptr) subnets_[parsed.number] = *value;
+      if (value == nullptr) subnets_.erase(parsed.number);
+      break;
+    case RecordKind::kScheduler:
+      scheduler_ = value != nullptr ? std::optional(*value) : std::nullopt;
+      break;
+    case RecordKind::kFileUsed:
+    case RecordKind::kFilePart:
+    case RecordKind::kRevokedKey:
+      break;
   }
-  if (const auto place = PartsOf(key, kPlaces); !place.empty()) return ApplyToPlace(place, value);
-  if (const auto settings = PartsOf(key, kSettings); settings.size() == 1) {
-    Log(ChangeLog::What::kHost, settings[0]);
-    HostView& host = hosts_[settings[0]];
-    host.settings = value != nullptr ? ReadSettings(*value) : Settings();
-    EraseIf(hosts_, settings[0],
-            [value](const HostView& one) { return value == nullptr && !one.info && !one.live; });
-    return;
-  }
-  int64_t number = 0;
-  const auto subnet = PartsOf(key, kSubnets);
-  if (subnet.size() != 1 || !absl::SimpleAtoi(subnet[0], &number)) return;
-  if (value != nullptr) {
-    subnets_[number] = *value;
-  } else {
-    subnets_.erase(number);
-  }
+  return absl::OkStatus();
 }
 
 void ClusterView::SetAwaited(const std::string& host, bool awaited) {
   const auto found = hosts_.find(host);
   if (found == hosts_.end() || found->second.awaited == awaited) return;
   found->second.awaited = awaited;
-  Log(ChangeLog::What::kHost, host);
+  Log(ChangeLog::HostName{host});
 }
 
-void ClusterView::ApplyToHost(const std::vector<std::string>& parts, const std::string* value) {
-  const std::string& name = parts[0];
-  if (parts.size() == 3 && parts[1] == "states") {
-    return ChangeContainer({name, parts[2]}, [value](ContainerView& view) {
-      view.state = value != nullptr ? std::optional(ReadState(*value)) : std::nullopt;
-    });
+absl::Status ClusterView::ApplyToHost(const RecordKey& key, const std::string* value) {
+  Log(ChangeLog::HostName{key.host});
+  HostView& host = hosts_[key.host];
+  absl::Status status;
+  if (key.kind == RecordKind::kHostInfo) status = Store(value, ReadHostInfo, &host.info);
+  if (key.kind == RecordKind::kHostLive) host.live = value != nullptr;
+  if (key.kind == RecordKind::kHostSettings) {
+    std::optional<HostSettings> settings = host.settings;
+    status = Store(value, ReadHostSettings, &settings);
+    host.settings = settings.value_or(HostSettings());
   }
-  if (parts.size() != 2) return;
-  Log(ChangeLog::What::kHost, name);
-  HostView& host = hosts_[name];
-  if (parts[1] == "info") {
-    host.info = value != nullptr ? std::optional(ReadHost(*value)) : std::nullopt;
+  SetMember(host.unreadable, key.kind, !status.ok());
+  if (value == nullptr && !host.info && !host.live && host.settings == HostSettings() &&
+      host.unreadable.empty()) {
+    hosts_.erase(key.host);
   }
-  if (parts[1] == "live") host.live = value != nullptr;
-  EraseIf(hosts_, name,
-          [](const HostView& one) { return !one.info && !one.live && one.settings == Settings(); });
+  return status;
 }
 
-void ClusterView::ApplyToApp(const std::vector<std::string>& parts, const std::string* value) {
-  Log(ChangeLog::What::kApp, parts[0]);
-  AppView& app = apps_[parts[0]];
-  int64_t number = 0;
-  if (parts.size() == 2 && parts[1] == "wanted") {
-    app.wanted = value != nullptr ? std::optional(ReadWanted(*value)) : std::nullopt;
-  } else if (parts.size() == 2 && parts[1] == "status") {
-    app.status = value != nullptr ? std::optional(ReadStatus(*value)) : std::nullopt;
-  } else if (parts.size() == 3 && parts[1] == "runs") {
-    if (value != nullptr) {
-      app.runs[parts[2]] = ReadRun(*value);
-    } else {
-      app.runs.erase(parts[2]);
-    }
-  } else if (parts.size() == 3 && absl::SimpleAtoi(parts[2], &number)) {
-    if (value != nullptr) {
-      app.releases[number] = ReadRelease(*value);
-    } else {
-      app.releases.erase(number);
-    }
+absl::Status ClusterView::ApplyToApp(const std::string& key, const RecordKey& parsed,
+                                     const std::string* value) {
+  Log(parsed.app);
+  AppView& app = apps_[parsed.app];
+  absl::Status status;
+  if (parsed.kind == RecordKind::kDesiredState) {
+    status = Store(value, ReadDesiredState, &app.desired);
+  } else if (parsed.kind == RecordKind::kRolloutStatus) {
+    status = Store(value, ReadRolloutStatus, &app.status);
+  } else if (parsed.kind == RecordKind::kJob) {
+    status = StoreIn(app.jobs, parsed.name, value, ReadJob);
+  } else {
+    status = StoreIn(app.releases, parsed.number, value, ReadRelease);
   }
-  EraseIf(apps_, parts[0], [](const AppView& one) {
-    return !one.wanted && !one.status && one.releases.empty() && one.runs.empty();
+  SetMember(app.unreadable, key, !status.ok());
+  if (!app.desired && !app.status && app.releases.empty() && app.jobs.empty() &&
+      app.unreadable.empty()) {
+    apps_.erase(parsed.app);
+  }
+  return status;
+}
+
+absl::Status ClusterView::ApplyAllocation(const TaskId& id, const std::string* value) {
+  if (uses_endpoints_) SetMember(with_allocation_, id, value != nullptr);
+  absl::Status status;
+  ChangeTask(id, [&](Task& task) {
+    const auto read = [&id](const std::string& json) { return ReadAllocation(json, id); };
+    status = Store(value, read, &task.allocation);
+    task.unreadable = !status.ok();
   });
+  return status;
 }
 
-void ClusterView::SetAllocation(const ContainerName& name, std::optional<Allocation> allocation) {
-  if (by_places_ && allocation) whole_.insert(name);
-  if (by_places_ && !allocation) whole_.erase(name);
-  ChangeContainer(name,
-                  [&allocation](ContainerView& view) { view.allocation = std::move(allocation); });
-}
-
-void ClusterView::ApplyToPlace(const std::vector<std::string>& parts, const std::string* value) {
-  if (parts.size() != 2) return;
-  const ContainerName name{parts[0], parts[1]};
-  if (!by_places_ || whole_.contains(name)) {
-    // Nobody decides anything by it, so that the log need not have it.
-    const auto found = containers_.try_emplace(name).first;
-    found->second.has_place = value != nullptr;
-    if (IsNothing(found->second)) containers_.erase(found);
-    return;
+absl::Status ClusterView::ApplyEndpoint(const TaskId& id, const std::string* value) {
+  absl::Status status;
+  if (!uses_endpoints_ || with_allocation_.contains(id)) {
+    // No decision depends on this flag, so the change log does not need an entry.
+    const auto found = tasks_.try_emplace(id).first;
+    found->second.has_endpoint = value != nullptr;
+    if (IsEmpty(found->second)) tasks_.erase(found);
+    return status;
   }
-  ChangeContainer(name, [&name, value](ContainerView& view) {
-    view.has_place = value != nullptr;
-    view.allocation =
-        value != nullptr ? std::optional(ReadAllocation(*value, name.host, name.id)) : std::nullopt;
+  ChangeTask(id, [&](Task& task) {
+    const auto read = [&id](const std::string& json) -> absl::StatusOr<Allocation> {
+      const auto endpoint = ReadEndpoint(json, id);
+      if (!endpoint.ok()) return endpoint.status();
+      return endpoint->allocation();
+    };
+    status = Store(value, read, &task.allocation);
+    task.has_endpoint = value != nullptr;
+    task.unreadable = !status.ok();
   });
+  return status;
+}
+
+absl::Status ClusterView::ApplyTaskStatus(const TaskId& id, const std::string* value) {
+  absl::Status status;
+  ChangeTask(id, [&](Task& task) {
+    const auto read = [&id](const std::string& json) { return ReadTaskStatus(json, id); };
+    status = Store(value, read, &task.status);
+    // The container still exists, but nothing shows that it is ready.
+    if (!status.ok() && task.status && task.status->ready()) {
+      task.status->health = Health::kNotReady;
+    }
+  });
+  return status;
 }
 
 }  // namespace keelson::model

@@ -1,4 +1,8 @@
-// What the store says of all hosts and applications, kept up to date key by key.
+// The typed content of the store's cluster records, updated key by key.
+//
+// A record that cannot be read is neither treated as deleted nor filled with defaults. The view
+// keeps the last readable value, lists the error in unreadable(), and marks the object that the
+// record belongs to. Controllers do not act on a marked object.
 #pragma once
 
 #include <cstdint>
@@ -8,112 +12,129 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "cluster/model/allocation.h"
+#include "cluster/model/app_records.h"
 #include "cluster/model/change_log.h"
-#include "cluster/model/records.h"
+#include "cluster/model/host_records.h"
+#include "cluster/model/keys.h"
+#include "cluster/model/task_status.h"
 
 namespace keelson::model {
 
 struct HostView {
-  std::optional<Host> info = {};
-  bool live = false;  // its agent keeps its lease
-  // If it is lost: it may come back soon, so that its containers are not replaced yet.
+  std::optional<HostInfo> info = {};
+  bool live = false;  // Its agent renews its lease.
+  // The host is lost but may return soon, so its containers are not replaced yet.
   bool awaited = false;
-  Settings settings = {};
+  HostSettings settings = {};
+  std::set<RecordKind> unreadable = {};  // The host gets no new containers.
+
+  bool drained() const { return settings.availability == Availability::kDrained; }
 };
 
-// A container: wanted, seen, or both.
-struct ContainerView {
+// A container that is allocated, reported, or both.
+struct Task {
   std::optional<Allocation> allocation = {};
-  std::optional<State> state = {};
-  bool has_place = false;  // the store says to others where it is (place.h)
-};
+  std::optional<TaskStatus> status = {};
+  bool has_endpoint = false;
+  // The allocation's key exists but cannot be read. The agent must leave the container alone.
+  bool unreadable = false;
 
-// The application that it belongs to; "" if nothing says it.
-std::string AppOf(const ContainerView& container);
+  // From the allocation, or else from the status. Null if neither names it.
+  const SlotId* slot() const;
+};
 
 struct AppView {
-  std::optional<Wanted> wanted = {};
+  std::optional<DesiredState> desired = {};
   std::map<int64_t, Release> releases = {};
-  std::map<std::string, Run> runs = {};
-  std::optional<Status> status = {};
+  std::map<std::string, Job> jobs = {};
+  std::optional<RolloutStatus> status = {};
+  std::set<std::string> unreadable = {};  // Keys. The scheduler does not change the application.
+
+  // The application of the desired release. Null if there is none.
+  const ApplicationSpec* application() const;
 };
 
-struct ContainerName {
-  std::string host = {};
-  std::string id = {};
-  friend auto operator<=>(const ContainerName&, const ContainerName&) = default;
-};
-
-// One thread at a time.
+// Used by one thread at a time.
 class ClusterView {
  public:
-  using Containers = std::map<ContainerName, ContainerView>;
+  using Tasks = std::map<TaskId, Task>;
 
   enum class From {
-    kWatch,  // in the order of the store
-    kSelf,   // a change of one's own, which the watch will bring again
+    kWatch,  // In the store's order.
+    kSelf,   // The reader's own write, which the watch will deliver again.
   };
 
-  // Takes a change of `revision`: no `value` is a deletion. One that is older than what is known of
-  // the key is left out.
-  void Apply(const std::string& key, const std::string* value, int64_t revision,
-             From from = From::kWatch);
+  // Applies the change of `revision`; a null `value` is a deletion. Ignores a change that is older
+  // than the known one of that key. Returns the error if the value cannot be read.
+  absl::Status Apply(const std::string& key, const std::string* value, int64_t revision,
+                     From from = From::kWatch);
 
-  // The same for an allocation that was written here, with its place, and need not be read again.
+  // Applies an allocation that the reader wrote together with its endpoint, without parsing it.
   void ApplyOwn(Allocation allocation, int64_t revision);
 
-  // Says of a host that is there whether it is awaited: the store knows nothing of that.
+  // The store does not record whether a host is awaited; the scheduler leader decides it.
   void SetAwaited(const std::string& host, bool awaited);
 
-  // Of containers whose allocations are not for the reader the places stand for them.
-  void GoByPlaces() { by_places_ = true; }
+  // For a reader that may not read all allocations: endpoints stand in for the missing ones.
+  void UseEndpoints() { uses_endpoints_ = true; }
 
-  // The store has begun anew, as after a restore: its revisions may be lower than they were.
+  // Call after the store was restored or reset, since its revisions may now be lower.
   void ForgetRevisions() { revisions_.clear(); }
 
   const std::map<std::string, HostView>& hosts() const { return hosts_; }
-  const std::map<std::string, AppView>& apps() const { return apps_; }
-  const Containers& containers() const { return containers_; }
-  // Those of one application, in the same order; also those of which only a state is left.
-  std::vector<const Containers::value_type*> ContainersOf(const std::string& app) const;
-  // The applications that have containers.
-  const std::map<std::string, std::set<ContainerName>>& names_by_app() const { return by_app_; }
-  // By number; the host that has it.
+  const std::map<AppId, AppView>& apps() const { return apps_; }
+  const Tasks& tasks() const { return tasks_; }
+  // The tasks of one application or one host, in the order of tasks().
+  std::vector<const Tasks::value_type*> TasksOf(const AppId& app) const;
+  std::vector<const Tasks::value_type*> TasksOn(const std::string& host) const;
+  // The applications that have tasks.
+  const std::map<AppId, std::set<TaskId>>& tasks_by_app() const { return by_app_; }
+  // The host of each subnet number.
   const std::map<int64_t, std::string>& subnets() const { return subnets_; }
+  // The host whose agent is the scheduler leader.
+  const std::optional<std::string>& scheduler() const { return scheduler_; }
+  bool IsLive(const std::string& host) const;
 
-  // The host whose agent places containers; "": none.
-  const std::string& scheduler() const { return scheduler_; }
+  // By key. Each message names the key and the field.
+  const std::map<std::string, absl::Status>& unreadable() const { return unreadable_; }
 
-  // Of the newest change.
+  // The revision of the newest change.
   int64_t revision() const { return revision_; }
 
-  // Names what changed in hosts(), apps() and containers().
+  // Lists the changes of hosts(), apps() and tasks().
   const ChangeLog& changes() const { return changes_; }
 
  private:
-  // Whether a change is one; remembers it.
-  bool IsNews(const std::string& key, bool deleted, int64_t revision, From from);
-  void ApplyToHost(const std::vector<std::string>& parts, const std::string* value);
-  void ApplyToApp(const std::vector<std::string>& parts, const std::string* value);
-  void SetAllocation(const ContainerName& name, std::optional<Allocation> allocation);
-  void ApplyToPlace(const std::vector<std::string>& parts, const std::string* value);
-  // Calls `change` with the container, and keeps what else knows of it up to date.
+  // Returns whether the change is newer than the known one, and remembers its revision.
+  bool IsNew(const std::string& key, bool deleted, int64_t revision, From from);
+  absl::Status ApplyRecord(const std::string& key, const RecordKey& parsed,
+                           const std::string* value);
+  absl::Status ApplyToHost(const RecordKey& key, const std::string* value);
+  absl::Status ApplyToApp(const std::string& key, const RecordKey& parsed,
+                          const std::string* value);
+  absl::Status ApplyAllocation(const TaskId& id, const std::string* value);
+  absl::Status ApplyEndpoint(const TaskId& id, const std::string* value);
+  absl::Status ApplyTaskStatus(const TaskId& id, const std::string* value);
+  // Calls `change` with the task, and updates the index and the change log.
   template <typename Change>
-  void ChangeContainer(const ContainerName& name, Change change);
-  void Log(ChangeLog::What what, const std::string& name, const std::string& id = "");
+  void ChangeTask(const TaskId& id, Change change);
+  void Log(ChangeLog::Entry entry);
 
   std::map<std::string, HostView> hosts_;
-  std::map<std::string, AppView> apps_;
-  Containers containers_;
-  std::map<std::string, std::set<ContainerName>> by_app_;
+  std::map<AppId, AppView> apps_;
+  Tasks tasks_;
+  std::map<AppId, std::set<TaskId>> by_app_;
   ChangeLog changes_;
   std::map<int64_t, std::string> subnets_;
-  std::string scheduler_;
-  // Of the last change of each key; of one deleted here, until the watch brings that.
+  std::optional<std::string> scheduler_;
+  std::map<std::string, absl::Status> unreadable_;
+  // The last revision of each key. That of a key deleted here stays until the watch confirms it.
   std::map<std::string, int64_t> revisions_;
   int64_t revision_ = 0;
-  bool by_places_ = false;
-  std::set<ContainerName> whole_;  // with allocations of their own, if it goes by places
+  bool uses_endpoints_ = false;
+  std::set<TaskId> with_allocation_;  // Only if uses_endpoints_.
 };
 
 }  // namespace keelson::model

@@ -1,44 +1,71 @@
-// Where the store keeps what: cluster/README.md has the table.
+// Builds and parses the keys of the cluster's records. proto/keelson/cluster_keys.h has the table
+// of prefixes with their readers and writers.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
+
+#include "cluster/model/ids.h"
+#include "proto/keelson/cluster_keys.h"
 
 namespace keelson::model {
 
-inline constexpr char kHosts[] = "/keelson/hosts/";
-inline constexpr char kSettings[] = "/keelson/settings/";
-inline constexpr char kSubnets[] = "/keelson/subnets/";
-inline constexpr char kAllocations[] = "/keelson/allocations/";
-inline constexpr char kPlaces[] = "/keelson/places/";
-inline constexpr char kApps[] = "/keelson/apps/";
-inline constexpr char kFiles[] = "/keelson/files/";
-inline constexpr char kExclusive[] = "/keelson/exclusive/";
-inline constexpr char kElection[] = "/keelson/scheduler";
-
-std::string InfoKey(std::string_view host);
-std::string LiveKey(std::string_view host);
-std::string StateKey(std::string_view host, std::string_view allocation);
-std::string StatesPrefix(std::string_view host);
-std::string SettingsKey(std::string_view host);
+std::string InfoKey(const std::string& host);
+std::string LiveKey(const std::string& host);
+std::string HostPrefix(const std::string& host);
+std::string TaskStatusKey(const TaskId& task);
+std::string TaskStatusPrefix(const std::string& host);
+std::string SettingsKey(const std::string& host);
 std::string SubnetKey(int64_t number);
-std::string AllocationKey(std::string_view host, std::string_view allocation);
-std::string AllocationsPrefix(std::string_view host);
-std::string PlaceKey(std::string_view host, std::string_view allocation);
-// Of a container of which there is one at most: the host that may have it.
-std::string ExclusiveKey(std::string_view seat);
-std::string WantedKey(std::string_view app);
-std::string StatusKey(std::string_view app);
-std::string ReleaseKey(std::string_view app, int64_t release);
-std::string ReleasesPrefix(std::string_view app);
-std::string RunKey(std::string_view app, std::string_view id);
-// When somebody counted on the file last: milliseconds since 1970.
-std::string FileUsedKey(std::string_view digest);
-std::string FilePartKey(std::string_view digest, int64_t part);
+std::string AllocationKey(const TaskId& task);
+std::string AllocationsPrefix(const std::string& host);
+std::string EndpointKey(const TaskId& task);
+// Holds the name of the host that may run the container of an exclusive service.
+std::string ExclusiveKey(const SlotId& slot);
+std::string AppPrefix(const AppId& app);
+std::string DesiredStateKey(const AppId& app);
+std::string RolloutStatusKey(const AppId& app);
+std::string ReleaseKey(const AppId& app, int64_t release);
+std::string JobKey(const ServiceId& job);
+std::string ExecKey(const AppId& app);
+// Holds the time at which a deployment last relied on the file, in milliseconds since 1970.
+std::string FileUsedKey(const std::string& digest);
+std::string FilePartKey(const std::string& digest, int64_t part);
+std::string FilePrefix(const std::string& digest);
 
-// The parts of `key` behind `prefix`, between slashes; empty if it is not below it.
-std::vector<std::string> PartsOf(std::string_view key, std::string_view prefix);
+enum class RecordKind {
+  kHostInfo,       // host
+  kHostLive,       // host
+  kHostSettings,   // host
+  kTaskStatus,     // host, allocation
+  kAllocation,     // host, allocation
+  kEndpoint,       // host, allocation
+  kSubnet,         // number
+  kDesiredState,   // app
+  kRolloutStatus,  // app
+  kRelease,        // app, number
+  kJob,            // app, name
+  kFileUsed,       // name: the digest
+  kFilePart,       // name, number
+  kRevokedKey,     // name
+  kScheduler,
+};
+
+// A parsed key. RecordKind lists the fields that are set.
+struct RecordKey {
+  RecordKind kind = RecordKind::kScheduler;
+  std::string host = {};
+  AllocationId allocation = {};
+  AppId app = {};
+  std::string name = {};
+  int64_t number = 0;
+
+  TaskId task() const { return {host, allocation}; }
+};
+
+// Returns nothing for any other key, such as one that a later version writes.
+std::optional<RecordKey> ParseKey(std::string_view key);
 
 }  // namespace keelson::model

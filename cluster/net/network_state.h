@@ -20,12 +20,16 @@ struct RemoteHost {
   Ipv4 address;  // where its VXLAN packets go
   Subnet subnet;
   int mtu = 0;  // of what its containers take; 0: as this host's
+
+  friend bool operator==(const RemoteHost&, const RemoteHost&) = default;
 };
 
 struct MemberPort {
   std::string name;  // "" for most
   uint16_t port = 0;
   Protocol protocol = Protocol::kTcp;
+
+  friend bool operator==(const MemberPort&, const MemberPort&) = default;
 };
 
 // A container in a compose network.
@@ -36,12 +40,16 @@ struct Member {
   bool ready = false;
   bool runs = true;  // of one that does not, the name leads nowhere
   std::vector<MemberPort> ports = {};
+
+  friend bool operator==(const Member&, const Member&) = default;
 };
 
 struct Network {
   bool internal = false;  // without a way out
   std::vector<Member> members = {};
   std::vector<std::string> names = {};  // those that exist even if no member has them
+
+  friend bool operator==(const Network&, const Network&) = default;
 };
 
 struct TargetAddress {
@@ -57,6 +65,8 @@ struct PublishedPort {
   std::string address;  // "": all of the host
   bool proxy_protocol = false;
   std::vector<TargetAddress> targets = {};
+
+  friend bool operator==(const PublishedPort&, const PublishedPort&) = default;
 };
 
 struct NetworkState {
@@ -71,9 +81,23 @@ struct NetworkState {
   std::vector<Ipv4> local = {};  // this host's containers
   std::vector<PublishedPort> ports = {};
   std::vector<std::string> nameservers = {};  // IP, IP:PORT or [IP]:PORT
+
+  friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };
 
 // InvalidArgument names the key, what it holds and what would be right.
 absl::StatusOr<NetworkState> ParseNetworkState(std::string_view json);
+std::string ToJson(const NetworkState& state);
+
+// The response of the network process to a state.
+struct NetworkReport {
+  struct FailedPort {
+    int64_t port = 0;
+    std::string error = {};
+  };
+  std::vector<FailedPort> failed_ports = {};
+  std::vector<std::string> problems = {};  // commands that failed, or why the state was refused
+};
+absl::StatusOr<NetworkReport> ParseNetworkReport(std::string_view json);
 
 }  // namespace keelson::net

@@ -1,5 +1,5 @@
 // Containers that may run only for as long as their host can prove that no other one has them
-// (cluster/agent/exclusives.h), and which of them has to end.
+// (cluster/agent/exclusive_locks.h), and which of them has to end.
 //
 // The agent writes into a file until when each may run, and puts that off while the store answers.
 // `kvagent net` reads the file, so that it holds also while the agent is stuck, paused or dead.

@@ -89,12 +89,12 @@ bool Board::MayBe(size_t piece, size_t host, int64_t crowd) const {
   if (!kind.open[host]) return false;
   const auto here = kind.here.find(host);
   const int64_t others = here != kind.here.end() ? here->second : 0;
-  return others <= crowd && (kind.most_on_a_host == 0 || others < kind.most_on_a_host);
+  return others <= crowd && (kind.max_per_host == 0 || others < kind.max_per_host);
 }
 
-bool Board::HasRoom(size_t piece, size_t host) const {
-  const Room& size = pieces_[piece].size;
-  const Room& free = hosts_[host].free;
+bool Board::HasCapacity(size_t piece, size_t host) const {
+  const Capacity& size = pieces_[piece].size;
+  const Capacity& free = hosts_[host].free;
   return size.cpus <= free.cpus && size.memory <= free.memory;
 }
 
@@ -108,8 +108,8 @@ size_t Board::BestFor(size_t piece, int64_t crowd) const {
   size_t best = kNowhere;
   double least = std::numeric_limits<double>::infinity();
   for (size_t host = 0; host < hosts_.size(); ++host) {
-    if (!HasRoom(piece, host) || !MayBe(piece, host, crowd)) continue;
-    Room free = hosts_[host].free;
+    if (!HasCapacity(piece, host) || !MayBe(piece, host, crowd)) continue;
+    Capacity free = hosts_[host].free;
     free -= pieces_[piece].size;
     const Level level = LevelOf(host, free);
     const double waste = std::abs(Skew(level)) - kFull * std::max(level.cpus, level.memory);
@@ -120,8 +120,8 @@ size_t Board::BestFor(size_t piece, int64_t crowd) const {
   return best;
 }
 
-Board::Level Board::LevelOf(size_t host, const Room& free) const {
-  const Room& capacity = hosts_[host].capacity;
+Board::Level Board::LevelOf(size_t host, const Capacity& free) const {
+  const Capacity& capacity = hosts_[host].capacity;
   return {1 - Part(free.cpus, capacity.cpus), 1 - Part(free.memory, capacity.memory)};
 }
 
@@ -131,10 +131,10 @@ namespace {
 size_t PieceToSetAside(const Board& board, const Board& after, const std::vector<size_t>& left) {
   for (const size_t blocking : left) {
     const size_t host = board.pieces()[blocking].host;
-    Room free = board.hosts()[host].free;
+    Capacity free = board.hosts()[host].free;
     free += board.pieces()[blocking].size;
     const bool helps = std::any_of(left.begin(), left.end(), [&](size_t other) {
-      const Room& size = board.pieces()[other].size;
+      const Capacity& size = board.pieces()[other].size;
       return after.pieces()[other].host == host && size.cpus <= free.cpus &&
              size.memory <= free.memory;
     });
@@ -159,7 +159,7 @@ std::vector<Board::Step> WayBetween(Board before, const Board& after) {
   };
   for (size_t detours = left.size(); !left.empty();) {
     const auto next = std::find_if(left.begin(), left.end(), [&](size_t piece) {
-      return before.HasRoom(piece, after.pieces()[piece].host);
+      return before.HasCapacity(piece, after.pieces()[piece].host);
     });
     if (next != left.end()) {
       move(*next, after.pieces()[*next].host);

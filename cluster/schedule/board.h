@@ -19,17 +19,17 @@ class Board {
   struct Kind {
     std::vector<bool> open = {};          // hosts that may have one, if there is room
     std::map<size_t, int64_t> here = {};  // how many each host has
-    int64_t most_on_a_host = 0;           // 0: any number
+    int64_t max_per_host = 0;             // 0: any number
     bool has_ports = false;               // of the host itself
   };
   struct Piece {
     size_t kind = 0;
-    Room size = {};
+    Capacity size = {};
     size_t host = kNowhere;
   };
   struct Host {
-    Room capacity = {};
-    Room free = {};
+    Capacity capacity = {};
+    Capacity free = {};
     int64_t containers = 0;
     std::vector<size_t> pieces = {};  // those that may move
   };
@@ -55,7 +55,7 @@ class Board {
   // Whether `host` may have the piece, if there is room. Replicas of a service don't crowd where
   // they move: `crowd` is how many others the host may have at most.
   bool MayBe(size_t piece, size_t host, int64_t crowd) const;
-  bool HasRoom(size_t piece, size_t host) const;
+  bool HasCapacity(size_t piece, size_t host) const;
   // Where it wastes the least, by the rule of host_table.h; kNowhere if it fits on no host.
   size_t BestFor(size_t piece, int64_t crowd) const;
   // How many others of its kind its host has; any number if it has no host.
@@ -68,7 +68,7 @@ class Board {
   struct Level {
     double cpus = 0, memory = 0;
   };
-  Level LevelOf(size_t host, const Room& free) const;
+  Level LevelOf(size_t host, const Capacity& free) const;
   Level LevelOf(size_t host) const { return LevelOf(host, hosts_[host].free); }
   // Positive: processors run out before memory does, compared with the whole cluster.
   double Skew(const Level& level) const {
@@ -81,7 +81,7 @@ class Board {
   std::vector<Piece> pieces_;
   void Weigh();
 
-  Room used_, capacity_;  // of all hosts
+  Capacity used_, capacity_;  // of all hosts
   double cpu_weight_ = 1, memory_weight_ = 1;
 };
 

@@ -58,8 +58,9 @@ std::string IneligibleBecause(const std::string& host, const HostView& view,
                               const Service& service) {
   if (!view.info || !view.live) return "is lost";
   if (!view.info->engine) return "has no container engine";
-  if (view.settings.drained) return "is drained";
-  if (view.settings.cordoned) return "is cordoned";
+  if (!view.unreadable.empty()) return "has a record that cannot be read";
+  if (view.drained()) return "is drained";
+  if (view.settings.availability == model::Availability::kCordoned) return "is cordoned";
   for (const model::Taint& taint : view.settings.taints) {
     const auto& tolerated = service.tolerated;
     if (std::find(tolerated.begin(), tolerated.end(), taint.key) == tolerated.end()) {
@@ -67,10 +68,10 @@ std::string IneligibleBecause(const std::string& host, const HostView& view,
     }
   }
   for (const Constraint& constraint : service.constraints) {
-    if (!Meets(host, view, constraint)) return absl::StrCat("doesn't meet ", constraint.text);
+    if (!Meets(host, view, constraint)) return absl::StrCat("does not meet ", constraint.text);
   }
   if (!RunsPlatform(view, service.platform)) {
-    return absl::StrCat("is no ", service.platform);
+    return absl::StrCat("does not run ", service.platform);
   }
   return "";
 }

@@ -2,70 +2,65 @@
 
 #include <set>
 #include <string>
+#include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "cluster/model/keys.h"
+#include "base/check.h"
 #include "cluster/schedule/planner.h"
-#include "cluster/schedule/service.h"
 
 namespace keelson::schedule {
 namespace {
 
-// Services whose end others wait for: they will have ended.
-std::set<std::string> Jobs(const model::ClusterView& view) {
-  std::set<std::string> jobs;
-  for (const auto& [name, app] : view.apps()) {
+// Services whose completion others wait for. The forecast assumes that they complete.
+std::set<model::ServiceId> CompletingServices(const model::ClusterView& view) {
+  std::set<model::ServiceId> services;
+  for (const auto& [id, app] : view.apps()) {
     for (const auto& [number, release] : app.releases) {
-      for (const auto& [service, spec] : release.application.MembersOf("services")) {
-        for (const Dependency& one : ServiceOf(service, spec).depends_on) {
-          if (one.until == Dependency::Until::kCompleted) {
-            jobs.insert(absl::StrCat(name, "/", one.service));
+      for (const auto& [service, spec] : release.application.services) {
+        for (const auto& [name, dependency] : spec->depends_on) {
+          if (dependency.condition == model::Dependency::Condition::kCompleted) {
+            services.insert({id, name});
           }
         }
       }
     }
   }
-  return jobs;
+  return services;
 }
 
-// Whether an agent had anything to do.
-bool Obey(const std::set<std::string>& jobs, model::ClusterView* view) {
-  bool acted = false;
-  const auto containers = view->containers();
-  for (const auto& [name, container] : containers) {
-    const auto host = view->hosts().find(name.host);
-    const bool live = host != view->hosts().end() && host->second.live;
-    if (!live || (container.allocation && container.state)) continue;
-    acted = true;
-    const std::string key = model::StateKey(name.host, name.id);
-    if (!container.allocation) {
-      view->Apply(key, nullptr, view->revision() + 1);
-      continue;
-    }
-    const model::Allocation& allocation = *container.allocation;
-    const bool job = jobs.contains(absl::StrCat(allocation.app, "/", allocation.service));
-    const std::string state =
-        model::ToJson(model::State{.seat = model::SeatOf(allocation),
-                                   .phase = job ? model::Phase::kComplete : model::Phase::kRunning,
-                                   .ready = !job,
-                                   .container = "coming"});
-    view->Apply(key, &state, view->revision() + 1);
+// Returns whether any agent had something to do.
+bool PlayAgents(const std::set<model::ServiceId>& completing, model::ClusterView* view) {
+  std::vector<Write> reports;
+  for (const auto& [id, task] : view->tasks()) {
+    if (!view->IsLive(id.host) || task.allocation.has_value() == task.status.has_value()) continue;
+    Write& report = reports.emplace_back(Write{TaskStatusKey(id)});
+    if (!task.allocation) continue;
+    const bool completes = completing.contains(task.allocation->slot.service);
+    report.value = ToJson(
+        model::TaskStatus{.slot = task.allocation->slot,
+                          .phase = completes ? model::Phase::kComplete : model::Phase::kRunning,
+                          .health = completes ? model::Health::kNotReady : model::Health::kReady,
+                          .container = "coming"});
   }
-  return acted;
+  for (const Write& report : reports) {
+    const absl::Status status =
+        view->Apply(report.key, report.value ? &*report.value : nullptr, view->revision() + 1);
+    KEELSON_CHECK(status.ok(), "a written task status can be read");
+  }
+  return !reports.empty();
 }
 
 }  // namespace
 
 model::ClusterView Forecast(model::ClusterView view, model::Millis now) {
-  constexpr int kMostSteps = 1000;
-  const std::set<std::string> jobs = Jobs(view);
+  constexpr int kMaxSteps = 1000;
+  const std::set<model::ServiceId> completing = CompletingServices(view);
   Planner planner(view);
-  for (int step = 0; step < kMostSteps; ++step) {
-    const auto changes = planner.Decide(now);
-    for (const Change& change : changes) {
-      view.Apply(change.key, change.value ? &*change.value : nullptr, view.revision() + 1);
+  for (int step = 0; step < kMaxSteps; ++step) {
+    Decision decision = planner.Decide(now);
+    for (Action& action : decision.actions) {
+      ApplyAction(std::move(action), view.revision() + 1, &view);
     }
-    if (!Obey(jobs, &view) && changes.empty()) break;
+    if (!PlayAgents(completing, &view) && decision.actions.empty()) break;
   }
   return view;
 }

@@ -1,11 +1,11 @@
-// What will become of a cluster if nothing fails: for who wants to know before it happens.
+// Predicts the state that the cluster reaches if nothing fails. `kvctl plan` shows it.
 #pragma once
 
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::schedule {
 
-// Decides again and again, while all agents do at once what they are told, until nothing changes.
+// Repeats decisions, with agents that carry out each allocation at once, until nothing changes.
 model::ClusterView Forecast(model::ClusterView view, model::Millis now);
 
 }  // namespace keelson::schedule

@@ -22,12 +22,12 @@ constexpr int64_t kMemoryUnit = 64 << 10;
 constexpr double kCpuUnit = 0.001;
 constexpr int32_t kMarks = 65'000;  // what a whole point counts
 // Sums of what people write must not overflow.
-constexpr double kMostCpus = 1e6;
-constexpr int64_t kMostMemory = int64_t{1} << 46;
+constexpr double kMaxCpus = 1e6;
+constexpr int64_t kMaxMemory = int64_t{1} << 46;
 
 int32_t Clamped(int64_t number) {
-  constexpr int64_t kMost = std::numeric_limits<int32_t>::max() / 2;
-  return static_cast<int32_t>(std::clamp(number, -kMost, kMost));
+  constexpr int64_t kMax = std::numeric_limits<int32_t>::max() / 2;
+  return static_cast<int32_t>(std::clamp(number, -kMax, kMax));
 }
 
 float Share(int64_t used, int64_t all) {
@@ -36,37 +36,37 @@ float Share(int64_t used, int64_t all) {
 
 }  // namespace
 
-Room& Room::operator+=(const Room& other) {
+Capacity& Capacity::operator+=(const Capacity& other) {
   cpus += other.cpus;
   memory += other.memory;
   return *this;
 }
 
-Room& Room::operator-=(const Room& other) {
+Capacity& Capacity::operator-=(const Capacity& other) {
   cpus -= other.cpus;
   memory -= other.memory;
   return *this;
 }
 
-Room Room::Needed(double cpus, int64_t memory) {
+Capacity Capacity::Needed(double cpus, int64_t memory) {
   // 0.1 / 0.001 is a little more than 100.
   constexpr double kRounding = 1e-6;
-  const double units = std::clamp(cpus, 0.0, kMostCpus) / kCpuUnit;
+  const double units = std::clamp(cpus, 0.0, kMaxCpus) / kCpuUnit;
   return {static_cast<int64_t>(std::ceil(units - kRounding)),
-          (std::clamp<int64_t>(memory, 0, kMostMemory) + kMemoryUnit - 1) / kMemoryUnit};
+          (std::clamp<int64_t>(memory, 0, kMaxMemory) + kMemoryUnit - 1) / kMemoryUnit};
 }
 
-Room Room::There(double cpus, int64_t memory) {
+Capacity Capacity::There(double cpus, int64_t memory) {
   constexpr double kRounding = 1e-6;
-  const double units = std::clamp(cpus, 0.0, kMostCpus) / kCpuUnit;
+  const double units = std::clamp(cpus, 0.0, kMaxCpus) / kCpuUnit;
   return {static_cast<int64_t>(std::floor(units + kRounding)),
-          std::clamp<int64_t>(memory, 0, kMostMemory) / kMemoryUnit};
+          std::clamp<int64_t>(memory, 0, kMaxMemory) / kMemoryUnit};
 }
 
 double EmptyUntil(size_t hosts) {
-  constexpr double kMost = 0.5;
+  constexpr double kMax = 0.5;
   constexpr double kHostsWorth = 2;
-  return std::min(kMost, kHostsWorth / static_cast<double>(hosts));
+  return std::min(kMax, kHostsWorth / static_cast<double>(hosts));
 }
 
 HostTable::Total& HostTable::Total::operator+=(const Total& other) {
@@ -108,28 +108,28 @@ void HostTable::Refresh(size_t host) {
   calm_[host] = static_cast<int32_t>(calm * kMarks);
 }
 
-Room HostTable::FreeOn(size_t host) const {
+Capacity HostTable::FreeOn(size_t host) const {
   const HostUse& use = uses_[host];
-  Room free = use.capacity;
+  Capacity free = use.capacity;
   free -= {use.reserved.cpus, use.expected.memory};
   return free;
 }
 
-bool HostTable::HasRoom(size_t host, const Room& need) const {
+bool HostTable::HasCapacity(size_t host, const Capacity& need) const {
   return free_cpus_[host] >= need.cpus && (need.memory == 0 || free_memory_[host] >= need.memory);
 }
 
 struct HostTable::Query {
   int32_t cpus = 0, memory = 0;
-  int32_t least_memory = 0;
+  int32_t min_memory = 0;
   float even_until = 0;
   float cpu_weight = 1, memory_weight = 1;
 };
 
-HostTable::Query HostTable::QueryOf(const Room& need) const {
+HostTable::Query HostTable::QueryOf(const Capacity& need) const {
   Query query{.cpus = Clamped(need.cpus), .memory = Clamped(need.memory)};
-  query.least_memory = need.memory > 0 ? query.memory : std::numeric_limits<int32_t>::min();
-  if (need == Room()) {
+  query.min_memory = need.memory > 0 ? query.memory : std::numeric_limits<int32_t>::min();
+  if (need == Capacity()) {
     query.even_until = std::numeric_limits<float>::infinity();
   } else {
     query.even_until = static_cast<float>(EmptyUntil(uses_.size()));
@@ -148,16 +148,16 @@ HostTable::Query HostTable::QueryOf(const Room& need) const {
 
 // Without branches, so that the compiler makes the loops handle several hosts at a time.
 KEELSON_INLINE HostTable::Marks HostTable::Rate(size_t first, const Query& query,
-                                                const Bars& bars) const {
+                                                const Penalties& penalties) const {
   constexpr float kFull = 0.2F;
   const int32_t* const free_cpus = free_cpus_.data() + first;
   const int32_t* const free_memory = free_memory_.data() + first;
   const int32_t* const calm = calm_.data() + first;
-  const int32_t* const bar = bars.data() + first;
+  const int32_t* const penalty = penalties.data() + first;
   Marks marks;
   if (query.even_until >= 1) {
     for (size_t i = 0; i < kBlock; ++i) {
-      marks[i] = 2 * kMarks + calm[i] - (bar[i] | (free_cpus[i] < 0 ? kNever : 0));
+      marks[i] = 2 * kMarks + calm[i] - (penalty[i] | (free_cpus[i] < 0 ? kNever : 0));
     }
     return marks;
   }
@@ -173,21 +173,22 @@ KEELSON_INLINE HostTable::Marks HostTable::Rate(size_t first, const Query& query
     const int32_t packed = fitting > 0 ? fitting : 0;
     const int32_t even = -static_cast<int32_t>(fuller <= q.even_until);  // all bits, or none
     const int32_t no_cpus = -static_cast<int32_t>(free_cpus[i] < q.cpus);
-    const int32_t no_memory = -static_cast<int32_t>(free_memory[i] < q.least_memory);
+    const int32_t no_memory = -static_cast<int32_t>(free_memory[i] < q.min_memory);
     marks[i] = ((even & (2 * kMarks + calm[i])) | (~even & packed)) -
-               (bar[i] | ((no_cpus | no_memory) & kNever));
+               (penalty[i] | ((no_cpus | no_memory) & kNever));
   }
   return marks;
 }
 
-KEELSON_WIDE HostTable::Best HostTable::Find(const Room& need, const Bars& bars) const {
-  constexpr int32_t kWorst = -kLast - (kMostTwins + 1) * kTwin;
+KEELSON_WIDE HostTable::Best HostTable::Find(const Capacity& need,
+                                             const Penalties& penalties) const {
+  constexpr int32_t kWorst = -kLast - (kMaxReplicas + 1) * kReplica;
   constexpr int32_t kSpread = 2 * kMarks;
   const Query query = QueryOf(need);
   Best best;
   int32_t best_mark = std::numeric_limits<int32_t>::min();
-  for (size_t first = 0; first < bars.size(); first += kBlock) {
-    const Marks marks = Rate(first, query, bars);
+  for (size_t first = 0; first < penalties.size(); first += kBlock) {
+    const Marks marks = Rate(first, query, penalties);
     int32_t highest = marks[0];
     int32_t fit = 0;
     for (const int32_t mark : marks) {
@@ -200,7 +201,7 @@ KEELSON_WIDE HostTable::Best HostTable::Find(const Room& need, const Bars& bars)
     best.host =
         first + static_cast<size_t>(std::find(marks.begin(), marks.end(), highest) - marks.begin());
   }
-  if (best.host != Best::kNone) best.spread = best_mark + bars[best.host] >= kSpread;
+  if (best.host != Best::kNone) best.spread = best_mark + penalties[best.host] >= kSpread;
   return best;
 }
 

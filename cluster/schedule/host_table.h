@@ -2,7 +2,7 @@
 // them, and has to be quick.
 //
 // Which host is best:
-//   1. one with as few containers of the same service as possible (`bars`, below);
+//   1. one with as few containers of the same service as possible (`penalties`, below);
 //   2. for a container that reserves room, a host that stays nearly empty: there, the least busy
 //      one. How empty is a matter of the number of hosts: room that is spread thin is lost for
 //      large containers, and must not be more than two hosts' worth of it;
@@ -21,23 +21,23 @@
 namespace keelson::schedule {
 
 // In whole numbers, so that a sum is the same in whatever order it came about.
-struct Room {
+struct Capacity {
   int64_t cpus = 0;    // thousandths of a processor
   int64_t memory = 0;  // 64 KiB
-  Room& operator+=(const Room& other);
-  Room& operator-=(const Room& other);
-  friend bool operator==(const Room&, const Room&) = default;
+  Capacity& operator+=(const Capacity& other);
+  Capacity& operator-=(const Capacity& other);
+  friend bool operator==(const Capacity&, const Capacity&) = default;
 
   // What is needed is rounded up, what is there down.
-  static Room Needed(double cpus, int64_t memory);
-  static Room There(double cpus, int64_t memory);
+  static Capacity Needed(double cpus, int64_t memory);
+  static Capacity There(double cpus, int64_t memory);
 };
 
 // The sums of one host.
 struct HostUse {
-  Room capacity = {};
-  Room reserved = {};
-  Room expected = {};  // reserved or measured
+  Capacity capacity = {};
+  Capacity reserved = {};
+  Capacity expected = {};  // reserved or measured
   int64_t containers = 0;
 };
 
@@ -47,10 +47,10 @@ double EmptyUntil(size_t hosts);
 class HostTable {
  public:
   // What speaks against each host: the sum of any of these.
-  using Bars = std::vector<int32_t>;
-  static constexpr int32_t kDear = 1 << 14;  // others need what it has, and few hosts have
-  static constexpr int32_t kTwin = 1 << 19;  // for each container of the service that is there
-  static constexpr int32_t kMostTwins = 500;
+  using Penalties = std::vector<int32_t>;
+  static constexpr int32_t kScarce = 1 << 14;   // others need what it has, and few hosts have
+  static constexpr int32_t kReplica = 1 << 19;  // for each container of the service that is there
+  static constexpr int32_t kMaxReplicas = 500;
   static constexpr int32_t kLast = 1 << 29;  // only if there is no other
   static constexpr int32_t kNever = 1 << 30;
 
@@ -74,21 +74,21 @@ class HostTable {
     Refresh(host);
   }
 
-  // A table of bars in which all hosts are open: as long as the columns.
-  Bars Open() const { return Bars(free_cpus_.size(), 0); }
+  // A table of penalties in which all hosts are open: as long as the columns.
+  Penalties Open() const { return Penalties(free_cpus_.size(), 0); }
 
   // What is neither reserved nor, of memory, expected to be used.
-  Room FreeOn(size_t host) const;
+  Capacity FreeOn(size_t host) const;
 
   // Whether `host` has room for it. Only who asks for memory is refused for want of it.
-  bool HasRoom(size_t host, const Room& need) const;
+  bool HasCapacity(size_t host, const Capacity& need) const;
 
-  Best Find(const Room& need, const Bars& bars) const;
+  Best Find(const Capacity& need, const Penalties& penalties) const;
 
  private:
   struct Total {
-    Room used = {};
-    Room capacity = {};
+    Capacity used = {};
+    Capacity capacity = {};
     Total& operator+=(const Total& other);
     Total& operator-=(const Total& other);
   };
@@ -98,9 +98,9 @@ class HostTable {
 
   Total TotalOf(size_t host) const { return {uses_[host].expected, uses_[host].capacity}; }
   void Refresh(size_t host);
-  Query QueryOf(const Room& need) const;
+  Query QueryOf(const Capacity& need) const;
   // How good each host of a block is.
-  Marks Rate(size_t first, const Query& query, const Bars& bars) const;
+  Marks Rate(size_t first, const Query& query, const Penalties& penalties) const;
 
   std::vector<HostUse> uses_;
   Total total_;  // of all hosts

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,10 +13,10 @@
 namespace keelson::schedule {
 
 struct Movable {
-  std::string app = {};
+  model::AppId app = {};
   int64_t slot = 0;
-  std::string host = {};  // "": none yet
-  Service service = {};   // as the application wants it now
+  std::optional<std::string> host = {};
+  Service service = {};  // as the application wants it now
 };
 
 // The services of `app`, by name, whose containers keep nothing on their host, need not be beside

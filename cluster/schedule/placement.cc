@@ -12,230 +12,235 @@
 namespace keelson::schedule {
 namespace {
 
-constexpr char kNoCpus[] = "has too few processors left";
-constexpr char kNoMemory[] = "has too little memory left";
+constexpr char kNoCpus[] = "has too few free CPUs";
+constexpr char kNoMemory[] = "has too little free memory";
 
 // "h1, h2 and 40 more"
 std::string SomeOf(const std::vector<std::string>& names) {
-  constexpr size_t kMost = 8;
-  if (names.size() <= kMost) return absl::StrJoin(names, ", ");
-  return absl::StrCat(absl::StrJoin(names.begin(), names.begin() + kMost, ", "), " and ",
-                      names.size() - kMost, " more");
+  constexpr size_t kMax = 8;
+  if (names.size() <= kMax) return absl::StrJoin(names, ", ");
+  return absl::StrCat(absl::StrJoin(names.begin(), names.begin() + kMax, ", "), " and ",
+                      names.size() - kMax, " more");
 }
 
-Room NeedOf(const Service& service) { return Room::Needed(service.cpus, service.memory); }
+Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, service.memory); }
 
 }  // namespace
 
-Placement::Placement(const model::ClusterView& view) : tally_(view), priorities_(view) {
-  if (ReadWishes()) FindDearHosts();
+Placement::Placement(const model::ClusterView& view) : usage_(view), priorities_(view) {
+  if (ReadLabelDemands()) FindScarceHosts();
 }
 
 void Placement::Refresh() {
-  const Tally::News news = tally_.Refresh();
+  const UsageIndex::News news = usage_.Refresh();
   if (priorities_.Refresh()) ++priority_changes_;
-  if (news.anew) {
+  if (news.rebuilt) {
     eligible_.clear();
-    wishes_.clear();
+    label_demands_.clear();
   }
   for (const size_t host : news.hosts) {
-    const std::string& name = tally_.NameOf(host);
-    const model::HostView& view = tally_.ViewOf(host);
+    const std::string& name = usage_.NameOf(host);
+    const model::HostView& view = usage_.ViewOf(host);
     for (auto& [text, eligible] : eligible_) {
       const bool fits = IneligibleBecause(name, view, eligible.service).empty();
-      eligible.bars[host] = fits ? 0 : HostTable::kNever;
+      eligible.penalties[host] = fits ? 0 : HostTable::kNever;
       eligible.reserving.clear();
     }
-    for (auto& [text, met] : wishes_) met[host] = Meets(name, view, *ConstraintOf(text));
+    for (auto& [text, met] : label_demands_) met[host] = Meets(name, view, *ConstraintOf(text));
   }
-  if (ReadWishes() || news.anew || !news.hosts.empty()) FindDearHosts();
+  if (ReadLabelDemands() || news.rebuilt || !news.hosts.empty()) FindScarceHosts();
 }
 
-bool Placement::ReadWishes() {
-  bool changed = std::erase_if(wishes_, [this](const auto& wish) {
-                   return !tally_.constraints().contains(wish.first);
+bool Placement::ReadLabelDemands() {
+  bool changed = std::erase_if(label_demands_, [this](const auto& demand) {
+                   return !usage_.constraints().contains(demand.first);
                  }) > 0;
-  for (const auto& [text, count] : tally_.constraints()) {
+  for (const auto& [text, count] : usage_.constraints()) {
     if (!absl::StrContains(text, ".labels.") || !absl::StrContains(text, "==")) continue;
-    const auto [wish, is_new] = wishes_.try_emplace(text);
+    const auto [demand, is_new] = label_demands_.try_emplace(text);
     changed = changed || is_new;
-    for (size_t host = 0; is_new && host < tally_.table().size(); ++host) {
-      wish->second.push_back(Meets(tally_.NameOf(host), tally_.ViewOf(host), *ConstraintOf(text)));
+    for (size_t host = 0; is_new && host < usage_.table().size(); ++host) {
+      demand->second.push_back(
+          Meets(usage_.NameOf(host), usage_.ViewOf(host), *ConstraintOf(text)));
     }
   }
   return changed;
 }
 
-void Placement::FindDearHosts() {
+void Placement::FindScarceHosts() {
   for (auto& [text, eligible] : eligible_) eligible.reserving.clear();
-  dear_.clear();
-  for (const auto& [text, met] : wishes_) {
+  scarce_.clear();
+  for (const auto& [text, met] : label_demands_) {
     const auto count = static_cast<size_t>(std::count(met.begin(), met.end(), true));
     if (count == 0 || count * 2 >= met.size()) continue;
-    if (dear_.empty()) dear_ = tally_.table().Open();
+    if (scarce_.empty()) scarce_ = usage_.table().Open();
     for (size_t host = 0; host < met.size(); ++host) {
-      if (met[host]) dear_[host] = HostTable::kDear;
+      if (met[host]) scarce_[host] = HostTable::kScarce;
     }
   }
 }
 
 Placement::Eligible& Placement::EligibleFor(const Service& service) {
-  constexpr size_t kMost = 1000;  // kinds of services
+  constexpr size_t kMax = 1000;  // kinds of services
   const std::string text = EligibilityOf(service);
   const auto found = eligible_.find(text);
   if (found != eligible_.end()) return found->second;
-  if (eligible_.size() >= kMost) eligible_.clear();
+  if (eligible_.size() >= kMax) eligible_.clear();
   Eligible& eligible = eligible_[text];
   eligible.service.platform = service.platform;
   eligible.service.constraints = service.constraints;
   eligible.service.tolerated = service.tolerated;
-  eligible.bars = tally_.table().Open();
-  for (size_t host = 0; host < tally_.table().size(); ++host) {
-    const std::string why = IneligibleBecause(tally_.NameOf(host), tally_.ViewOf(host), service);
-    if (!why.empty()) eligible.bars[host] = HostTable::kNever;
+  eligible.penalties = usage_.table().Open();
+  for (size_t host = 0; host < usage_.table().size(); ++host) {
+    const std::string why = IneligibleBecause(usage_.NameOf(host), usage_.ViewOf(host), service);
+    if (!why.empty()) eligible.penalties[host] = HostTable::kNever;
   }
   return eligible;
 }
 
-Placement::Bars& Placement::BarsFor(const std::string& app, const Service& service,
-                                    const std::set<std::string>& avoid, const Replaced& replaced) {
-  Bars& bars = bars_;
+Placement::Penalties& Placement::PenaltiesFor(const model::AppId& app, const Service& service,
+                                              const std::set<std::string>& avoid,
+                                              const Replaced& replaced) {
+  Penalties& penalties = penalties_;
   Eligible& eligible = EligibleFor(service);
-  const auto forbid = [&bars](size_t host) { bars[host] |= HostTable::kNever; };
+  const auto forbid = [&penalties](size_t host) { penalties[host] |= HostTable::kNever; };
   const bool reserves = service.cpus > 0 || service.memory > 0;
-  if (reserves && !dear_.empty() && eligible.reserving.empty()) {
-    eligible.reserving = eligible.bars;
-    std::transform(dear_.begin(), dear_.end(), eligible.bars.begin(), eligible.reserving.begin(),
-                   std::plus<>());
+  if (reserves && !scarce_.empty() && eligible.reserving.empty()) {
+    eligible.reserving = eligible.penalties;
+    std::transform(scarce_.begin(), scarce_.end(), eligible.penalties.begin(),
+                   eligible.reserving.begin(), std::plus<>());
   }
-  bars = reserves && !dear_.empty() ? eligible.reserving : eligible.bars;
-  if (const Twins* const twins = tally_.TwinsOf(app, service.name)) {
-    for (const auto& [host, here] : twins->hosts) {
-      const auto count = std::min<int64_t>(here.count, HostTable::kMostTwins);
-      bars[host] += static_cast<int32_t>(count) * HostTable::kTwin;
-      if (service.most_on_a_host > 0 && here.count >= service.most_on_a_host) forbid(host);
+  penalties = reserves && !scarce_.empty() ? eligible.reserving : eligible.penalties;
+  if (const Replicas* const replicas = usage_.ReplicasOf(app, service.name)) {
+    for (const auto& [host, here] : replicas->hosts) {
+      const auto count = std::min<int64_t>(here.count, HostTable::kMaxReplicas);
+      penalties[host] += static_cast<int32_t>(count) * HostTable::kReplica;
+      if (service.max_per_host > 0 && here.count >= service.max_per_host) forbid(host);
     }
   }
   for (const std::string& name : avoid) {
-    const size_t host = tally_.NumberOf(name);
-    if (host != Tally::kNoHost) bars[host] += HostTable::kLast;
+    const size_t host = usage_.NumberOf(name);
+    if (host != UsageIndex::kNoHost) penalties[host] += HostTable::kLast;
   }
-  for (const HostPort& port : service.host_ports) {
-    const Tally::Holders* const holders = tally_.HoldersOf(port);
+  for (const model::PortId& port : service.host_ports) {
+    const UsageIndex::Holders* const holders = usage_.HoldersOf(port);
     if (holders == nullptr) continue;
     for (const auto& [host, names] : *holders) {
-      if (tally_.HolderOf(port, host, replaced) != nullptr) forbid(host);
+      if (usage_.HolderOf(port, host, replaced) != nullptr) forbid(host);
     }
   }
-  if (service.global) return bars;
+  if (service.global) return penalties;
   for (const std::string& volume : service.volumes) {
-    const auto* const homes = tally_.HomesOf(volume);
+    const auto* const homes = usage_.HomesOf(volume);
     if (homes == nullptr) continue;
-    for (size_t host = 0; host < tally_.table().size(); ++host) {
-      if (!homes->contains(tally_.NameOf(host))) forbid(host);
+    for (size_t host = 0; host < usage_.table().size(); ++host) {
+      if (!homes->contains(usage_.NameOf(host))) forbid(host);
     }
   }
-  return bars;
+  return penalties;
 }
 
 std::string Placement::PortObjection(size_t host, const Service& service,
                                      const Replaced& replaced) const {
-  for (const HostPort& port : service.host_ports) {
-    if (const std::string* const holder = tally_.HolderOf(port, host, replaced)) {
-      return absl::StrCat("has port ", port.port, " taken by ", *holder);
+  for (const model::PortId& port : service.host_ports) {
+    if (const std::string* const holder = usage_.HolderOf(port, host, replaced)) {
+      return absl::StrCat("has port ", port.number, " taken by ", *holder);
     }
   }
   return "";
 }
 
-// "" if `host` fits, else why not, as part of a sentence. BarsFor() has the same rules.
-std::string Placement::Objection(size_t host, const std::string& app, const Service& service,
+// "" if `host` fits, else why not, as part of a sentence. PenaltiesFor() has the same rules.
+std::string Placement::Objection(size_t host, const model::AppId& app, const Service& service,
                                  const Replaced& replaced) const {
-  std::string why = IneligibleBecause(tally_.NameOf(host), tally_.ViewOf(host), service);
+  std::string why = IneligibleBecause(usage_.NameOf(host), usage_.ViewOf(host), service);
   if (!why.empty()) return why;
   for (const std::string& volume : service.volumes) {
-    const auto* const homes = service.global ? nullptr : tally_.HomesOf(volume);
-    if (homes == nullptr || homes->contains(tally_.NameOf(host))) continue;
+    const auto* const homes = service.global ? nullptr : usage_.HomesOf(volume);
+    if (homes == nullptr || homes->contains(usage_.NameOf(host))) continue;
     std::vector<std::string> names;
     for (const auto& [name, count] : *homes) names.push_back(name);
-    return absl::StrCat("doesn't have the data of ", volume, ", which is on ", SomeOf(names));
+    return absl::StrCat("does not have the data of ", volume, ", which is on ", SomeOf(names));
   }
   if (why = PortObjection(host, service, replaced); !why.empty()) return why;
-  const Twins* const twins = tally_.TwinsOf(app, service.name);
-  if (service.most_on_a_host > 0 && twins != nullptr) {
-    const auto here = twins->hosts.find(host);
-    if (here != twins->hosts.end() && here->second.count >= service.most_on_a_host) {
+  const Replicas* const replicas = usage_.ReplicasOf(app, service.name);
+  if (service.max_per_host > 0 && replicas != nullptr) {
+    const auto here = replicas->hosts.find(host);
+    if (here != replicas->hosts.end() && here->second.count >= service.max_per_host) {
       return absl::StrCat("has ", here->second.count, " of them already");
     }
   }
-  if (tally_.table().HasRoom(host, NeedOf(service))) return "";
-  const bool enough_cpus = tally_.table().HasRoom(host, {.cpus = NeedOf(service).cpus});
+  if (usage_.table().HasCapacity(host, NeedOf(service))) return "";
+  const bool enough_cpus = usage_.table().HasCapacity(host, {.cpus = NeedOf(service).cpus});
   return enough_cpus ? kNoMemory : kNoCpus;
 }
 
-Placement::Choice Placement::Choose(const std::string& app, const Service& service,
-                                    const std::set<std::string>& avoid, const std::string& must,
+Placement::Choice Placement::Choose(const model::AppId& app, const Service& service,
+                                    const std::set<std::string>& avoid,
+                                    const std::optional<std::string>& must,
                                     const Replaced& replaced) {
   ++questions_;
-  Bars& bars = BarsFor(app, service, avoid, replaced);
-  if (!must.empty()) {
-    const size_t only = tally_.NumberOf(must);
-    for (size_t host = 0; host < bars.size(); ++host) {
-      if (host != only) bars[host] |= HostTable::kNever;
+  Penalties& penalties = PenaltiesFor(app, service, avoid, replaced);
+  if (must) {
+    const size_t only = usage_.NumberOf(*must);
+    for (size_t host = 0; host < penalties.size(); ++host) {
+      if (host != only) penalties[host] |= HostTable::kNever;
     }
   }
-  const HostTable::Best best = tally_.table().Find(NeedOf(service), bars);
-  if (best.host == HostTable::Best::kNone) return {"", WhyNone(app, service, must, replaced, bars)};
-  const std::string& name = tally_.NameOf(best.host);
-  if (!must.empty()) {
+  const HostTable::Best best = usage_.table().Find(NeedOf(service), penalties);
+  if (best.host == HostTable::Best::kNone)
+    return {std::nullopt, WhyNone(app, service, must, replaced, penalties)};
+  const std::string& name = usage_.NameOf(best.host);
+  if (must) {
     if (service.global) return {name, "one runs on each host that fits"};
     return {name, service.beside.empty()
                       ? "the whole application has to be there"
                       : absl::StrCat("the host of ", absl::StrJoin(service.beside, ", "))};
   }
   if (avoid.contains(name)) return {name, "no host fits that has not refused it"};
-  return {name, WhyThis(best, app, service, bars)};
+  return {name, WhyThis(best, app, service, penalties)};
 }
 
-std::string Placement::WhyThis(const HostTable::Best& best, const std::string& app,
-                               const Service& service, const Bars& bars) const {
+std::string Placement::WhyThis(const HostTable::Best& best, const model::AppId& app,
+                               const Service& service, const Penalties& penalties) const {
   if (best.fit == 1) return "the only one that fits";
   const std::string among = absl::StrCat("the best of ", best.fit, " that fit: ");
-  if (const Twins* const twins = tally_.TwinsOf(app, service.name)) {
-    const int32_t here = bars[best.host] / HostTable::kTwin;
+  if (const Replicas* const replicas = usage_.ReplicasOf(app, service.name)) {
+    const int32_t here = penalties[best.host] / HostTable::kReplica;
     const bool fewest =
-        std::any_of(twins->hosts.begin(), twins->hosts.end(), [&](const auto& other) {
-          const int32_t bar = bars[other.first];
-          return bar < HostTable::kNever && bar / HostTable::kTwin > here &&
-                 tally_.table().HasRoom(other.first, NeedOf(service));
+        std::any_of(replicas->hosts.begin(), replicas->hosts.end(), [&](const auto& other) {
+          const int32_t penalty = penalties[other.first];
+          return penalty < HostTable::kNever && penalty / HostTable::kReplica > here &&
+                 usage_.table().HasCapacity(other.first, NeedOf(service));
         });
-    if (fewest) return absl::StrCat(among, "fewest of the service there");
+    if (fewest) return absl::StrCat(among, "it has the fewest replicas of the service");
   }
-  return absl::StrCat(among, best.spread ? "the least busy" : "its room is used best");
+  return absl::StrCat(among, best.spread ? "the least busy" : "its capacity is used best");
 }
 
-std::string Placement::WhyNone(const std::string& app, const Service& service,
-                               const std::string& must, const Replaced& replaced,
-                               const Bars& bars) const {
-  if (!service.unreadable.empty()) {
-    return absl::StrCat("the constraint \"", service.unreadable.front(),
+std::string Placement::WhyNone(const model::AppId& app, const Service& service,
+                               const std::optional<std::string>& must, const Replaced& replaced,
+                               const Penalties& penalties) const {
+  if (!service.invalid_constraints.empty()) {
+    return absl::StrCat("the constraint \"", service.invalid_constraints.front(),
                         "\" has neither == nor !=");
   }
   std::map<std::string, std::vector<std::string>> objections;
   // In a full cluster most hosts lack nothing but room, and many services wait.
   std::vector<std::string>& no_cpus = objections[kNoCpus];
   std::vector<std::string>& no_memory = objections[kNoMemory];
-  const Room cpus{.cpus = NeedOf(service).cpus};
-  for (size_t host = 0; host < tally_.table().size(); ++host) {
-    const std::string& name = tally_.NameOf(host);
-    if (bars[host] < HostTable::kNever) {
-      (tally_.table().HasRoom(host, cpus) ? no_memory : no_cpus).push_back(name);
+  const Capacity cpus{.cpus = NeedOf(service).cpus};
+  for (size_t host = 0; host < usage_.table().size(); ++host) {
+    const std::string& name = usage_.NameOf(host);
+    if (penalties[host] < HostTable::kNever) {
+      (usage_.table().HasCapacity(host, cpus) ? no_memory : no_cpus).push_back(name);
       continue;
     }
     std::string objection = Objection(host, app, service, replaced);
     if (objection.empty()) {
       objection = service.beside.empty()
-                      ? absl::StrCat("is not ", must, ", where the whole application has to be")
+                      ? absl::StrCat("is not ", must.value_or(""),
+                                     ", where the whole application has to be")
                       : absl::StrCat("is not the host of ", absl::StrJoin(service.beside, ", "));
     }
     objections[objection].push_back(name);
@@ -248,46 +253,47 @@ std::string Placement::WhyNone(const std::string& app, const Service& service,
                        : absl::StrJoin(parts, "; ");
 }
 
-std::map<std::string, std::string> Placement::Explain(const std::string& app,
+std::map<std::string, std::string> Placement::Explain(const model::AppId& app,
                                                       const Service& service) const {
   std::map<std::string, std::string> objections;
-  for (size_t host = 0; host < tally_.table().size(); ++host) {
-    objections[tally_.NameOf(host)] = Objection(host, app, service, {});
+  for (size_t host = 0; host < usage_.table().size(); ++host) {
+    objections[usage_.NameOf(host)] = Objection(host, app, service, {});
   }
   return objections;
 }
 
-std::vector<std::string> Placement::AllThatFit(const std::string& app, const Service& service) {
+std::vector<std::string> Placement::AllThatFit(const model::AppId& app, const Service& service) {
   ++questions_;
-  const Bars& bars = BarsFor(app, service, {}, {});
-  const Twins* const twins = tally_.TwinsOf(app, service.name);
-  const Room need = NeedOf(service);
+  const Penalties& penalties = PenaltiesFor(app, service, {}, {});
+  const Replicas* const replicas = usage_.ReplicasOf(app, service.name);
+  const Capacity need = NeedOf(service);
   std::vector<std::string> fit;
-  for (size_t host = 0; host < tally_.table().size(); ++host) {
-    const model::HostView& view = tally_.ViewOf(host);
+  for (size_t host = 0; host < usage_.table().size(); ++host) {
+    const model::HostView& view = usage_.ViewOf(host);
     // What it has of the service already takes nothing away from it.
     const bool has =
-        view.live && !view.settings.drained && twins != nullptr && twins->hosts.contains(host);
-    if (has || (bars[host] < HostTable::kNever && tally_.table().HasRoom(host, need))) {
-      fit.push_back(tally_.NameOf(host));
+        view.live && !view.drained() && replicas != nullptr && replicas->hosts.contains(host);
+    if (has || (penalties[host] < HostTable::kNever && usage_.table().HasCapacity(host, need))) {
+      fit.push_back(usage_.NameOf(host));
     }
   }
   return fit;
 }
 
-std::vector<bool> Placement::Open(const std::string& app, const Service& service,
+std::vector<bool> Placement::Open(const model::AppId& app, const Service& service,
                                   const Replaced& replaced) {
-  const Bars& bars = BarsFor(app, service, {}, replaced);
-  std::vector<bool> open(tally_.table().size());
-  for (size_t host = 0; host < open.size(); ++host) open[host] = bars[host] < HostTable::kNever;
-  return open;
+  const Penalties& penalties = PenaltiesFor(app, service, {}, replaced);
+  std::vector<bool> allowed(usage_.table().size());
+  for (size_t host = 0; host < allowed.size(); ++host)
+    allowed[host] = penalties[host] < HostTable::kNever;
+  return allowed;
 }
 
-void Placement::Add(const std::string& host, const std::string& app, const Service& service) {
-  const size_t number = tally_.NumberOf(host);
-  if (number != Tally::kNoHost) tally_.Add(number, app, service);
+void Placement::Add(const std::string& host, const model::AppId& app, const Service& service) {
+  const size_t number = usage_.NumberOf(host);
+  if (number != UsageIndex::kNoHost) usage_.Add(number, app, service);
 }
 
-void Placement::AllowNew(const std::string& volume) { tally_.AllowNew(volume); }
+void Placement::AllowNew(const std::string& volume) { usage_.AllowNew(volume); }
 
 }  // namespace keelson::schedule

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,7 +11,7 @@
 #include "cluster/model/cluster_view.h"
 #include "cluster/schedule/priorities.h"
 #include "cluster/schedule/service.h"
-#include "cluster/schedule/tally.h"
+#include "cluster/schedule/usage_index.h"
 
 namespace keelson::schedule {
 
@@ -21,82 +22,83 @@ class Placement {
   explicit Placement(const model::ClusterView& view);
 
   struct Choice {
-    std::string host = {};    // "": none fits
-    std::string reason = {};  // why this one, or why none
+    std::optional<std::string> host = {};  // Absent if none fits.
+    std::string reason = {};               // why this one, or why none
   };
 
   // The containers that a new one is to replace: they end before it needs their host ports.
-  using Replaced = std::vector<model::ContainerName>;
+  using Replaced = std::vector<model::TaskId>;
 
   // For one container of `service` of `app`. `avoid`: hosts where it failed lately, taken if there
-  // is no other; `must`: if not empty, the only one.
-  Choice Choose(const std::string& app, const Service& service, const std::set<std::string>& avoid,
-                const std::string& must, const Replaced& replaced = {});
+  // is no other; `must`: the only host, if set.
+  Choice Choose(const model::AppId& app, const Service& service, const std::set<std::string>& avoid,
+                const std::optional<std::string>& must, const Replaced& replaced = {});
 
   // For each host what keeps it from having one more container of `service`; "": nothing does.
-  std::map<std::string, std::string> Explain(const std::string& app, const Service& service) const;
+  std::map<std::string, std::string> Explain(const model::AppId& app, const Service& service) const;
 
   // The hosts on which a global service has its containers, in the order of their names.
-  std::vector<std::string> AllThatFit(const std::string& app, const Service& service);
+  std::vector<std::string> AllThatFit(const model::AppId& app, const Service& service);
 
   // By number, the hosts that may have one more container of `service` if there is room.
-  std::vector<bool> Open(const std::string& app, const Service& service,
+  std::vector<bool> Open(const model::AppId& app, const Service& service,
                          const Replaced& replaced = {});
 
   // Counts a container that was placed just now. A service that reserves nothing counts with what
   // its containers were measured to use.
-  void Add(const std::string& host, const std::string& app, const Service& service);
+  void Add(const std::string& host, const model::AppId& app, const Service& service);
 
   // Counts a container as gone that will go.
-  void Remove(const model::ContainerName& name) { tally_.Remove(name); }
+  void Remove(const model::TaskId& name) { usage_.Remove(name); }
 
   // `volume` may begin empty although another host has it: for the application that is asked for
   // until EndOfApp().
   void AllowNew(const std::string& volume);
-  void EndOfApp() { tally_.EndOfApp(); }
+  void EndOfApp() { usage_.EndOfApp(); }
 
   // Learns what changed in the view, and forgets what was added since.
   void Refresh();
 
-  const Tally& tally() const { return tally_; }
+  const UsageIndex& usage() const { return usage_; }
   const Priorities& priorities() const { return priorities_; }
 
   // As long as this is the same, so are all answers.
-  uint64_t version() const { return tally_.version() + priority_changes_; }
+  uint64_t version() const { return usage_.version() + priority_changes_; }
   // Grows with each question whose answer depends on other applications, too.
   uint64_t questions() const { return questions_; }
 
  private:
-  using Bars = HostTable::Bars;
+  using Penalties = HostTable::Penalties;
   struct Eligible {  // which hosts may have services of one kind
     Service service = {};
-    Bars bars = {};
-    Bars reserving = {};  // the same with dear_, for services that reserve room
+    Penalties penalties = {};
+    Penalties reserving = {};  // the same with scarce_, for services that reserve room
   };
 
   // Returns whether there are others than before.
-  bool ReadWishes();
-  void FindDearHosts();
+  bool ReadLabelDemands();
+  void FindScarceHosts();
   Eligible& EligibleFor(const Service& service);
   // All that speaks against hosts but want of room. Valid until the next call.
-  Bars& BarsFor(const std::string& app, const Service& service, const std::set<std::string>& avoid,
-                const Replaced& replaced);
-  std::string Objection(size_t host, const std::string& app, const Service& service,
+  Penalties& PenaltiesFor(const model::AppId& app, const Service& service,
+                          const std::set<std::string>& avoid, const Replaced& replaced);
+  std::string Objection(size_t host, const model::AppId& app, const Service& service,
                         const Replaced& replaced) const;
   std::string PortObjection(size_t host, const Service& service, const Replaced& replaced) const;
-  std::string WhyThis(const HostTable::Best& best, const std::string& app, const Service& service,
-                      const Bars& bars) const;
-  std::string WhyNone(const std::string& app, const Service& service, const std::string& must,
-                      const Replaced& replaced, const Bars& bars) const;
+  std::string WhyThis(const HostTable::Best& best, const model::AppId& app, const Service& service,
+                      const Penalties& penalties) const;
+  std::string WhyNone(const model::AppId& app, const Service& service,
+                      const std::optional<std::string>& must, const Replaced& replaced,
+                      const Penalties& penalties) const;
 
-  Tally tally_;
+  UsageIndex usage_;
   Priorities priorities_;
   std::map<std::string, Eligible> eligible_;  // by EligibilityOf()
   // By constraint: labels that containers ask for, and which hosts have them.
-  std::map<std::string, std::vector<bool>> wishes_;
+  std::map<std::string, std::vector<bool>> label_demands_;
   // Hosts with such a label that most hosts don't have; empty if there are none.
-  Bars dear_;
-  Bars bars_;  // of the last question: its memory is used again
+  Penalties scarce_;
+  Penalties penalties_;  // of the last question: its memory is used again
   uint64_t questions_ = 0;
   uint64_t priority_changes_ = 0;
 };

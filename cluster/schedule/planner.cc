@@ -1,23 +1,23 @@
 #include "cluster/schedule/planner.h"
 
 #include <algorithm>
-#include <iterator>
 #include <tuple>
 #include <utility>
 
-#include "cluster/schedule/roll.h"
+#include "base/check.h"
+#include "cluster/schedule/reconciler.h"
 
 namespace keelson::schedule {
 namespace {
 
-// In processors; 4 GiB of memory count as one.
+// In CPUs; 4 GiB of memory count as one.
 double LargestOf(const model::AppView& app) {
   constexpr double kMemory = 1.0 / (int64_t{4} << 30);
   double largest = 0;
-  const auto release = app.releases.find(app.wanted ? app.wanted->release : 0);
-  if (release == app.releases.end()) return largest;
-  for (const auto& [name, spec] : release->second.application.MembersOf("services")) {
-    const Load load = LoadOf(spec);
+  const model::ApplicationSpec* const application = app.application();
+  if (application == nullptr) return largest;
+  for (const auto& [name, spec] : application->services) {
+    const Load load = LoadOf(*spec);
     largest = std::max(largest, load.cpus + kMemory * static_cast<double>(load.memory));
   }
   return largest;
@@ -25,34 +25,37 @@ double LargestOf(const model::AppView& app) {
 
 }  // namespace
 
-bool Planner::Look() {
+bool Planner::ReadChanges() {
   std::set<std::string> hosts;
   const bool complete = view_.changes().Read(&mark_, [&](const model::ChangeLog::Entry& entry) {
-    if (entry.what == model::ChangeLog::What::kApp) due_.insert(entry.name);
-    if (entry.what == model::ChangeLog::What::kHost) hosts.insert(entry.name);
+    if (const auto* const app = std::get_if<model::AppId>(&entry)) due_.insert(*app);
+    if (const auto* const host = std::get_if<model::ChangeLog::HostName>(&entry)) {
+      hosts.insert(host->name);
+    }
   });
   if (!complete) {
     asked_.clear();
     due_.clear();
-    for (const auto& [name, app] : view_.apps()) due_.insert(name);
-    // Applications of which only containers are left have no view of their own.
-    for (const auto& [name, containers] : view_.names_by_app()) due_.insert(name);
+    for (const auto& [app, records] : view_.apps()) due_.insert(app);
+    // An application may have tasks and no records.
+    for (const auto& [app, tasks] : view_.tasks_by_app()) due_.insert(app);
     return false;
   }
   for (const std::string& host : hosts) {
-    const auto& containers = view_.containers();
-    for (auto at = containers.lower_bound({host, ""});
-         at != containers.end() && at->first.host == host; ++at) {
-      due_.insert(model::AppOf(at->second));
+    for (const auto* const task : view_.TasksOn(host)) {
+      if (const model::SlotId* const slot = task->second.slot()) due_.insert(slot->app());
     }
   }
   return hosts.empty();
 }
 
-std::vector<Change> Planner::Decide(model::Millis now, size_t enough) {
+Decision Planner::Decide(model::Millis now, size_t enough) {
   placement_.Refresh();
-  Look();
-  std::set<std::string> apps = due_;
+  ReadChanges();
+  for (const auto& [app, time] : run_again_at_) {
+    if (time <= now) due_.insert(app);
+  }
+  std::set<model::AppId> apps = due_;
   for (const auto& [app, version] : asked_) apps.insert(app);
   order_ = InOrder(apps);
   std::reverse(order_.begin(), order_.end());
@@ -60,59 +63,64 @@ std::vector<Change> Planner::Decide(model::Millis now, size_t enough) {
   return DecideSome(now, enough);
 }
 
-std::vector<Change> Planner::GoOn(model::Millis now, size_t enough) {
-  if (!Look()) order_.clear();
+Decision Planner::Continue(model::Millis now, size_t enough) {
+  if (!ReadChanges()) order_.clear();
   return DecideSome(now, enough);
 }
 
-std::vector<Change> Planner::DecideSome(model::Millis now, size_t enough) {
-  std::vector<Change> changes;
-  while (!order_.empty() && changes.size() < enough) {
-    const std::string app = std::move(order_.back());
+Decision Planner::DecideSome(model::Millis now, size_t enough) {
+  Decision decision;
+  while (!order_.empty() && decision.actions.size() < enough) {
+    const model::AppId app = std::move(order_.back());
     order_.pop_back();
     const auto asked = asked_.find(app);
-    const bool stands = asked != asked_.end() && asked->second == placement_.version();
-    if (due_.contains(app) || !stands) DecideFor(app, now, &changes);
+    const bool unchanged = asked != asked_.end() && asked->second == placement_.version();
+    if (unchanged && !due_.contains(app)) continue;
+    // A transaction may change a key only once, so the first action wins: a container can be
+    // preempted while its own application changes it.
+    for (Action& action : DecideFor(app, now)) {
+      if (keys_.insert(KeyOf(action)).second) decision.actions.push_back(std::move(action));
+    }
   }
-  // A container may make way that its own application wants to change: the store refuses to do both
-  // at once.
-  std::erase_if(changes, [this](const Change& change) { return !keys_.insert(change.key).second; });
-  return changes;
+  for (const auto& [app, time] : run_again_at_) decision.RunAgainAt(time);
+  return decision;
 }
 
-std::vector<std::string> Planner::InOrder(const std::set<std::string>& apps) {
-  std::vector<std::tuple<int64_t, double, std::string>> order;
-  for (const std::string& name : apps) {
-    if (due_.contains(name)) {
-      const auto app = view_.apps().find(name);
-      sizes_[name] = app != view_.apps().end() ? LargestOf(app->second) : 0;
+std::vector<model::AppId> Planner::InOrder(const std::set<model::AppId>& apps) {
+  std::vector<std::tuple<int64_t, double, model::AppId>> order;
+  for (const model::AppId& app : apps) {
+    if (due_.contains(app)) {
+      const auto found = view_.apps().find(app);
+      sizes_[app] = found != view_.apps().end() ? LargestOf(found->second) : 0;
     }
-    order.emplace_back(-placement_.priorities().Of(name), -sizes_[name], name);
+    order.emplace_back(-placement_.priorities().Of(app), -sizes_[app], app);
   }
   std::sort(order.begin(), order.end());
-  std::vector<std::string> names;
-  for (auto& [priority, size, name] : order) names.push_back(std::move(name));
-  return names;
+  std::vector<model::AppId> sorted;
+  sorted.reserve(order.size());
+  for (auto& [priority, size, app] : order) sorted.push_back(std::move(app));
+  return sorted;
 }
 
-void Planner::DecideFor(const std::string& app, model::Millis now, std::vector<Change>* changes) {
-  static const auto* const nothing = new model::AppView;
+std::vector<Action> Planner::DecideFor(const model::AppId& app, model::Millis now) {
   due_.erase(app);
   asked_.erase(app);
-  const auto found = view_.apps().find(app);
-  if (found == view_.apps().end() && !view_.names_by_app().contains(app)) {
+  run_again_at_.erase(app);
+  if (!view_.apps().contains(app) && !view_.tasks_by_app().contains(app)) {
     sizes_.erase(app);
-    return;
+    plans_.Forget(app);
+    return {};
   }
-  const model::AppView& wanted = found != view_.apps().end() ? found->second : *nothing;
   const uint64_t questions = placement_.questions();
-  std::vector<Change> own = Roll(app, wanted, view_, placement_, now).Run();
-  placement_.EndOfApp();
+  Decision decision = Reconcile(app, view_, placement_, plans_, now);
   if (placement_.questions() != questions) asked_[app] = placement_.version();
-  // Nobody promises that they will be made.
-  if (!own.empty()) due_.insert(app);
-  changes->insert(changes->end(), std::make_move_iterator(own.begin()),
-                  std::make_move_iterator(own.end()));
+  if (decision.run_again_at) {
+    KEELSON_CHECK(*decision.run_again_at > now, "a controller asks to run again in the future");
+    run_again_at_[app] = *decision.run_again_at;
+  }
+  // The actions may never be written.
+  if (!decision.actions.empty()) due_.insert(app);
+  return std::move(decision.actions);
 }
 
 }  // namespace keelson::schedule

@@ -1,10 +1,9 @@
-// Schedule() for whoever asks again after each change of a large cluster. Decides anew only about
-// the applications that a change can concern.
+// Decides what must change so that the cluster reaches its desired state. The scheduler leader asks
+// after each change of the view, and the planner reconciles only the applications concerned.
 //
-// That is safe because all that an application's decision depends on is known here: its own keys,
-// its containers and their hosts; and what other applications take, if it asked Placement for a
-// host. The time says when something was decided, and which of two equal containers goes. No
-// decision comes due by its passing alone.
+// That is safe because the planner knows every input of an application's decision: its own records,
+// its tasks and their hosts, the time that its controllers asked for, and, if it asked Placement
+// for a host, what other applications use.
 #pragma once
 
 #include <cstdint>
@@ -14,43 +13,50 @@
 #include <vector>
 
 #include "cluster/model/cluster_view.h"
+#include "cluster/schedule/action.h"
 #include "cluster/schedule/placement.h"
-#include "cluster/schedule/schedule.h"
+#include "cluster/schedule/release_plan.h"
 
 namespace keelson::schedule {
 
-// One thread at a time.
+// Used by one thread at a time.
 class Planner {
  public:
-  // `view` outlives it, and may become another one altogether.
+  // `view` outlives the planner, and may be assigned a completely different content.
   explicit Planner(const model::ClusterView& view) : view_(view), placement_(view) {}
 
-  // The same as Schedule(view, now), whatever was decided before and whatever became of it. With
-  // `enough` changes it leaves the other applications to GoOn(), or to the next decision.
-  std::vector<Change> Decide(model::Millis now, size_t enough = SIZE_MAX);
+  // Returns the same as a new planner would, whatever became of earlier decisions. Once it has
+  // `enough` actions, it leaves the other applications to Continue() or to the next decision.
+  Decision Decide(model::Millis now, size_t enough = SIZE_MAX);
 
-  // More of the last decision, while what it has said so far is being written: about other
-  // applications. Empty if none is left, or if hosts have changed meanwhile.
-  std::vector<Change> GoOn(model::Millis now, size_t enough);
+  // Continues the last decision with other applications while its first actions are being written.
+  // Has no actions if no application is left, or if a host has changed in the meantime.
+  Decision Continue(model::Millis now, size_t enough);
 
  private:
-  // Takes note of the applications that what changed in the view can concern. Returns whether the
-  // hosts are as they were.
-  bool Look();
-  // The most important first, and large containers before small ones: these find room later, too.
-  std::vector<std::string> InOrder(const std::set<std::string>& apps);
-  std::vector<Change> DecideSome(model::Millis now, size_t enough);
-  void DecideFor(const std::string& app, model::Millis now, std::vector<Change>* changes);
+  // Marks the applications that the view's changes concern. Returns whether no host has changed.
+  bool ReadChanges();
+  // The most important first, and large containers before small ones, which also fit later.
+  std::vector<model::AppId> InOrder(const std::set<model::AppId>& apps);
+  Decision DecideSome(model::Millis now, size_t enough);
+  std::vector<Action> DecideFor(const model::AppId& app, model::Millis now);
 
   const model::ClusterView& view_;
   Placement placement_;
+  PlanCache plans_;
   model::ChangeLog::Mark mark_;
-  std::set<std::string> due_;
-  std::vector<std::string> order_;  // applications that this decision leaves, the next one last
-  std::set<std::string> keys_;      // that it changes
-  // Applications that asked for hosts, with the version of the answers.
-  std::map<std::string, uint64_t> asked_;
-  std::map<std::string, double> sizes_;  // what the largest container of each reserves
+  std::set<model::AppId> due_;
+  std::map<model::AppId, model::Millis> run_again_at_;
+  std::vector<model::AppId> order_;  // Applications left in this decision, the next one last.
+  std::set<std::string> keys_;       // Keys that this decision changes.
+  // Applications that asked for hosts, with Placement's version at that time.
+  std::map<model::AppId, uint64_t> asked_;
+  std::map<model::AppId, double> sizes_;  // The reservation of each one's largest container.
 };
+
+// The decision of a new planner.
+inline Decision Schedule(const model::ClusterView& view, model::Millis now) {
+  return Planner(view).Decide(now);
+}
 
 }  // namespace keelson::schedule

@@ -7,13 +7,13 @@
 namespace keelson::schedule {
 
 bool Priorities::Refresh() {
-  std::set<std::string> apps;
+  std::set<model::AppId> apps;
   const bool complete = view_.changes().Read(&mark_, [&](const model::ChangeLog::Entry& entry) {
-    if (entry.what == model::ChangeLog::What::kApp) apps.insert(entry.name);
+    if (const auto* const app = std::get_if<model::AppId>(&entry)) apps.insert(*app);
   });
   const bool mattered = !unusual_.empty();
   if (complete) {
-    for (const std::string& app : apps) Read(app);
+    for (const model::AppId& app : apps) Read(app);
   } else {
     unusual_.clear();
     for (const auto& [app, view] : view_.apps()) Read(app);
@@ -21,32 +21,31 @@ bool Priorities::Refresh() {
   return (mattered || !unusual_.empty()) && (!complete || !apps.empty());
 }
 
-void Priorities::Read(const std::string& app) {
-  constexpr int64_t kMost = 100;
+void Priorities::Read(const model::AppId& app) {
+  constexpr int64_t kMax = 100;
   unusual_.erase(app);
   const auto found = view_.apps().find(app);
-  if (found == view_.apps().end() || !found->second.wanted) return;
-  const auto release = found->second.releases.find(found->second.wanted->release);
-  if (release == found->second.releases.end()) return;
-  for (const auto& [service, spec] : release->second.application.MembersOf("services")) {
-    const int64_t priority = std::clamp<int64_t>(spec.IntOf("x-priority", kUsual), 0, kMost);
+  if (found == view_.apps().end() || found->second.application() == nullptr) return;
+  for (const auto& [service, spec] : found->second.application()->services) {
+    const int64_t priority = std::clamp<int64_t>(spec->priority.value_or(kUsual), 0, kMax);
     if (priority != kUsual) unusual_[app][service] = priority;
   }
 }
 
-int64_t Priorities::Of(const std::string& app, const std::string& service) const {
+int64_t Priorities::Of(const model::AppId& app, const std::string& service) const {
   const auto found = unusual_.find(app);
   if (found == unusual_.end()) return kUsual;
   const auto priority = found->second.find(service);
   return priority != found->second.end() ? priority->second : kUsual;
 }
 
-int64_t Priorities::Of(const std::string& app) const {
+int64_t Priorities::Of(const model::AppId& app) const {
   int64_t highest = 0;
   const auto found = view_.apps().find(app);
   if (!unusual_.contains(app) || found == view_.apps().end()) return kUsual;
-  const model::Release& release = found->second.releases.at(found->second.wanted->release);
-  for (const auto& [service, spec] : release.application.MembersOf("services")) {
+  const model::ApplicationSpec* const application = found->second.application();
+  if (application == nullptr) return kUsual;
+  for (const auto& [service, spec] : application->services) {
     highest = std::max(highest, Of(app, service));
   }
   return highest;

@@ -16,23 +16,23 @@ class Priorities {
   // `view` outlives it.
   explicit Priorities(const model::ClusterView& view) : view_(view) { Refresh(); }
 
-  // Learns what changed in the view. Returns whether who has to go for whom may differ from before.
+  // Reads the changes of the view. Returns whether preemption may have another result now.
   bool Refresh();
 
-  int64_t Of(const std::string& app, const std::string& service) const;
+  int64_t Of(const model::AppId& app, const std::string& service) const;
   // Of the application's most important service.
-  int64_t Of(const std::string& app) const;
+  int64_t Of(const model::AppId& app) const;
   // Of all services.
   int64_t lowest() const;
 
  private:
   using Unusual = std::map<std::string, int64_t>;  // by service
 
-  void Read(const std::string& app);
+  void Read(const model::AppId& app);
 
   const model::ClusterView& view_;
   model::ChangeLog::Mark mark_;
-  std::map<std::string, Unusual> unusual_;  // by application; most have none
+  std::map<model::AppId, Unusual> unusual_;  // by application; most have none
 };
 
 }  // namespace keelson::schedule

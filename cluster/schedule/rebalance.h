@@ -11,15 +11,14 @@
 namespace keelson::schedule {
 
 struct Move {
-  std::string app, service;
-  int64_t slot = 0;
+  model::SlotId slot;
   std::string from, to, reason;
 };
 
-// At most `most` moves, the most useful first; none that makes things worse. Each is possible once
-// those before it are done. Containers stay that keep data on their host, are one for each host,
-// have to be beside others, are stopped, or are of an application that is not ready. One may move
-// twice: out of the way first, then to where it stays.
-std::vector<Move> Rebalance(const model::ClusterView& view, size_t most);
+// Returns at most `max_moves` moves, the most useful first. Each is possible once those before it
+// are done. A container stays if it has local data, is global, shares a namespace, is stopped, or
+// belongs to an application that is not ready. A container may move twice: first out of the way,
+// then to its final host.
+std::vector<Move> Rebalance(const model::ClusterView& view, size_t max_moves);
 
 }  // namespace keelson::schedule

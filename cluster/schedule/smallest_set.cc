@@ -5,12 +5,12 @@
 namespace keelson::schedule {
 namespace {
 
-bool Covers(const Room& size, const Room& lacking) {
+bool Covers(const Capacity& size, const Capacity& lacking) {
   return size.cpus >= lacking.cpus && size.memory >= lacking.memory;
 }
 
 // How much of what is lacking it frees, as a part of the host.
-double HelpOf(const Room& size, const Room& lacking, const Room& whole) {
+double HelpOf(const Capacity& size, const Capacity& lacking, const Capacity& whole) {
   const auto part = [](int64_t freed, int64_t wanted, int64_t all) {
     if (wanted <= 0 || all <= 0) return 0.0;
     return static_cast<double>(std::min(freed, wanted)) / static_cast<double>(all);
@@ -21,7 +21,7 @@ double HelpOf(const Room& size, const Room& lacking, const Room& whole) {
 
 // The most helpful for its cost first, until there is room; then without those that turned out to
 // be superfluous.
-LeaverSet Together(Room lacking, const Room& whole, const std::vector<Leaver>& leavers) {
+LeaverSet Together(Capacity lacking, const Capacity& whole, const std::vector<Leaver>& leavers) {
   LeaverSet set;
   std::vector<bool> gone(leavers.size());
   while (!Covers({}, lacking)) {
@@ -38,7 +38,7 @@ LeaverSet Together(Room lacking, const Room& whole, const std::vector<Leaver>& l
     lacking -= leavers[best].size;
   }
   for (size_t i = 0; i < leavers.size(); ++i) {
-    Room without = lacking;
+    Capacity without = lacking;
     without += leavers[i].size;
     if (!gone[i]) continue;
     if (Covers({}, without)) {
@@ -53,7 +53,8 @@ LeaverSet Together(Room lacking, const Room& whole, const std::vector<Leaver>& l
 
 }  // namespace
 
-LeaverSet SmallestSet(const Room& lacking, const Room& whole, const std::vector<Leaver>& leavers) {
+LeaverSet SmallestSet(const Capacity& lacking, const Capacity& whole,
+                      const std::vector<Leaver>& leavers) {
   LeaverSet best = Together(lacking, whole, leavers);
   for (size_t i = 0; i < leavers.size() && !best.chosen.empty(); ++i) {
     if (leavers[i].cost < best.cost && Covers(leavers[i].size, lacking)) {

@@ -9,7 +9,7 @@
 namespace keelson::schedule {
 
 struct Leaver {
-  Room size = {};
+  Capacity size = {};
   double cost = 0;  // of its going
 };
 
@@ -21,6 +21,7 @@ struct LeaverSet {
 // The cheapest of `leavers` that free `lacking` together, as far as looking at each alone and at
 // the most helpful ones together finds it; none is superfluous. None are chosen if not even all are
 // enough. `whole` is the capacity of the host.
-LeaverSet SmallestSet(const Room& lacking, const Room& whole, const std::vector<Leaver>& leavers);
+LeaverSet SmallestSet(const Capacity& lacking, const Capacity& whole,
+                      const std::vector<Leaver>& leavers);
 
 }  // namespace keelson::schedule

@@ -13,26 +13,21 @@ void Append(List from, List* to) {
 
 }  // namespace
 
-std::string NetworkOfItsOwn(const JsonValue& application) {
-  for (const auto& [name, network] : application.MembersOf("networks")) {
-    const JsonValue* const ipam = network.Find("ipam");
-    if (ipam == nullptr) continue;
-    for (const JsonValue& part : ipam->ItemsOf("config")) {
-      if (!part.TextOf("subnet").empty()) return name;
+std::optional<std::string> SingleHostNetworkOf(const model::ApplicationSpec& application) {
+  for (const auto& [name, network] : application.networks) {
+    if (HasSubnet(network)) return name;
+  }
+  for (const auto& [service, spec] : application.services) {
+    for (const auto& [name, attachment] : spec->networks) {
+      if (!attachment.ipv4_address.empty()) return name;
     }
   }
-  for (const auto& [service, spec] : application.MembersOf("services")) {
-    for (const auto& [name, use] : spec.MembersOf("networks")) {
-      if (!use.TextOf("ipv4_address").empty()) return name;
-    }
-  }
-  return "";
+  return std::nullopt;
 }
 
-Service WholeOf(const JsonValue& application) {
-  static const auto* const nothing = new JsonValue(JsonValue::Object());
-  Service whole{.name = "all services", .spec = nothing};
-  for (const auto& [name, spec] : application.MembersOf("services")) {
+Service WholeOf(const model::ApplicationSpec& application) {
+  Service whole{.name = "all services"};
+  for (const auto& [name, spec] : application.services) {
     Service one = ServiceOf(name, spec);
     const auto count = static_cast<double>(one.replicas);
     whole.cpus += one.cpus * count;

@@ -1,20 +1,19 @@
-// Applications of which all containers have to be on one host.
+// Applications whose containers must all run on one host.
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "base/json_value.h"
+#include "cluster/model/application.h"
 #include "cluster/schedule/service.h"
 
 namespace keelson::schedule {
 
-// A network of `application` that has addresses of its own, as its file says: it is on one host,
-// and so is who uses it. "": none has.
-std::string NetworkOfItsOwn(const JsonValue& application);
+// Returns a network of `application` that has a subnet or a fixed address. Such a network exists on
+// one host, and the whole application runs there.
+std::optional<std::string> SingleHostNetworkOf(const model::ApplicationSpec& application);
 
-// All services of `application` as one, to find a host that has room for them together.
-// `application` outlives it.
-Service WholeOf(const JsonValue& application);
+// All services of `application` as one, to find a host with capacity for them together.
+Service WholeOf(const model::ApplicationSpec& application);
 
 }  // namespace keelson::schedule

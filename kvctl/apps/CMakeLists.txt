@@ -1,44 +1,31 @@
 keelson_library(kvctl_apps
   SRCS
-    app_rights.cc
-    application_store.cc
     change_commands.cc
-    cluster_reader.cc
     config_command.cc
     copy_command.cc
     copy_files.cc
+    display.cc
     down_command.cc
     events_command.cc
     exec_command.cc
-    files_upload.cc
-    forecast_view.cc
-    image_build.cc
-    image_choice.cc
     image_commands.cc
-    image_delivery.cc
-    image_preparation.cc
-    image_releases.cc
-    image_scout.cc
     local_archive.cc
-    log_follower.cc
+    log_output.cc
     logs_command.cc
     node_commands.cc
     plan_command.cc
+    progress_printer.cc
     project_flags.cc
-    project_package.cc
     ps_command.cc
     rebalance_command.cc
     remote_terminal.cc
-    right_commands.cc
+    role_commands.cc
     rollout_commands.cc
-    rollout_watch.cc
+    rollout_output.cc
     run_command.cc
     scales.cc
-    seats.cc
-    secret_sealing.cc
-    take_over.cc
+    session.cc
     up_command.cc
     volume_commands.cc
-    volumes.cc
     why_command.cc
-  DEPS kvctl_store keelson_compose keelson_host_api keelson_model keelson_schedule PkgConfig::ARCHIVE)
+  DEPS kvctl_store keelson_control_adapters PkgConfig::ARCHIVE)

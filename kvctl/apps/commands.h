@@ -1,4 +1,4 @@
-// The families of commands about applications and the hosts that run them.
+// The commands for applications and hosts, one function for each file.
 #pragma once
 
 #include <vector>
@@ -23,6 +23,6 @@ std::vector<Command> RunCommands();
 std::vector<Command> CopyCommands();
 std::vector<Command> VolumeCommands();
 std::vector<Command> NodeCommands();
-std::vector<Command> RightCommands();
+std::vector<Command> AppRoleCommands();
 
 }  // namespace keelson::kvctl

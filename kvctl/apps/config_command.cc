@@ -1,4 +1,4 @@
-// config: the project that compose files make, as one file.
+// config: print the merged compose project.
 #include <filesystem>
 #include <ostream>
 
@@ -52,12 +52,12 @@ std::vector<Command> ConfigCommands() {
   return {
       {.name = "config",
        .arguments = "",
-       .summary = "Check compose files, and print the project that they make",
+       .summary = "Check compose files, and print the merged project",
        .details =
-           R"(All files together, with variables, profiles, `extends` and `include` resolved, in long forms.
-What is printed is a compose file again, for this directory. No member is asked.
+           R"(Merges all files, resolves variables, profiles, `extends` and `include`, and uses the long forms.
+The output is a valid compose file for this directory. The cluster is not contacted.
 
-stderr has a line for each key that is not applied here, and says why. A profile of clusters goes
+For each key that Keelson does not apply, a line on stderr gives the reason. A cluster profile goes
 before the command: kvctl --profile prod config
 )",
        .examples = R"(  kvctl config                                  compose.yaml of this directory
@@ -75,7 +75,7 @@ before the command: kvctl --profile prod config
              .help = "yaml or json",
              .choices = {"yaml", "json"}},
             {.name = "quiet",
-             .help = "print nothing but what is wrong",
+             .help = "print only problems",
              .fallback = "false",
              .short_name = "q"}}),
        .run = RunConfig,

@@ -13,7 +13,7 @@
 namespace keelson::kvctl {
 namespace {
 
-// "/a/b/" and "/a/b" are "/a" and "b".
+// Splits both "/a/b/" and "/a/b" into "/a" and "b".
 std::pair<std::string, std::string> Split(std::string path) {
   while (path.size() > 1 && path.back() == '/') path.pop_back();
   const size_t slash = path.rfind('/');
@@ -21,7 +21,7 @@ std::pair<std::string, std::string> Split(std::string path) {
   return {slash == 0 ? "/" : path.substr(0, slash), path.substr(slash + 1)};
 }
 
-// "DIRECTORY/." is what the directory has in it.
+// "DIRECTORY/." means the contents of the directory.
 bool MeansContents(const std::string& path) { return path == "." || absl::EndsWith(path, "/."); }
 
 bool IsDirectory(api::HostClient& hosts, const api::HostAddress& host, api::FilesPlace place) {
@@ -55,7 +55,7 @@ absl::Status ToHost(Invocation& invocation, api::HostClient& hosts, const Copy& 
   const auto sink = hosts.PutFiles(copy.host, to);
   const absl::Status packed =
       PackFiles(copy.local, name, [&sink](std::string_view bytes) { return sink->Write(bytes); });
-  // Where the host refused, that is the reason, not that we could not write.
+  // If the host refused the archive, its error explains the failed write.
   absl::Status status = packed.ok() ? sink->Finish() : packed;
   if (!packed.ok()) {
     const absl::Status refused = sink->Finish();

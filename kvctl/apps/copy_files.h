@@ -9,9 +9,9 @@
 
 namespace keelson::kvctl {
 
-// One end of a copy as it was typed: "web:/etc/app.conf", "./app.conf" or "-".
+// One argument of a copy: "web:/etc/app.conf", "./app.conf" or "-".
 struct CopyEnd {
-  std::string owner = {};  // a service or a volume; "": this machine
+  std::string owner = {};  // a service or a volume; empty for this machine
   std::string path = {};
 };
 CopyEnd ParseCopyEnd(const std::string& word);

@@ -45,7 +45,7 @@ absl::Status CopyData(archive* from, archive* to) {
   }
 }
 
-// What comes of "PATH/rest" where PATH is to be called `name`.
+// Replaces the prefix `path` of `entry` by `name`.
 std::string Renamed(const std::string& path, const std::string& entry, const std::string& name) {
   std::string rest = entry.substr(std::min(path.size(), entry.size()));
   while (absl::StartsWith(rest, "/")) rest.erase(0, 1);
@@ -72,21 +72,21 @@ struct Reader {
   }
 };
 
-// The process works in `path` while this lives: libarchive checks each part of the names in an
-// archive, and those of the directory itself are the user's affair.
-class Inside {
+// Changes the working directory while it exists. libarchive refuses symbolic links in the paths
+// that it writes, but the path of the target directory may have some.
+class WorkingDirectory {
  public:
-  explicit Inside(const std::string& path)
-      : before_(std::filesystem::current_path(error_)), there_(chdir(path.c_str()) == 0) {}
-  ~Inside() { std::filesystem::current_path(before_, error_); }
-  Inside(const Inside&) = delete;
-  Inside& operator=(const Inside&) = delete;
-  bool there() const { return there_; }
+  explicit WorkingDirectory(const std::string& path)
+      : before_(std::filesystem::current_path(error_)), entered_(chdir(path.c_str()) == 0) {}
+  ~WorkingDirectory() { std::filesystem::current_path(before_, error_); }
+  WorkingDirectory(const WorkingDirectory&) = delete;
+  WorkingDirectory& operator=(const WorkingDirectory&) = delete;
+  bool entered() const { return entered_; }
 
  private:
   std::error_code error_;
   const std::filesystem::path before_;
-  const bool there_;
+  const bool entered_;
 };
 
 }  // namespace
@@ -126,8 +126,8 @@ absl::Status UnpackFiles(const std::function<absl::StatusOr<std::string>()>& nex
   constexpr int kHow = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM |
                        ARCHIVE_EXTRACT_SECURE_SYMLINKS | ARCHIVE_EXTRACT_SECURE_NODOTDOT |
                        ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS;
-  const Inside inside(directory);
-  if (!inside.there()) return absl::NotFoundError(absl::StrCat(directory, " is no directory"));
+  const WorkingDirectory inside(directory);
+  if (!inside.entered()) return absl::NotFoundError(absl::StrCat(directory, " is not a directory"));
   Reader reader{next};
   const ArchivePtr in(archive_read_new());
   const ArchivePtr disk(archive_write_disk_new());

@@ -1,4 +1,4 @@
-// Files of this machine as a tar archive, and back.
+// Packs local files into a tar archive, and unpacks one.
 #pragma once
 
 #include <functional>
@@ -10,13 +10,13 @@
 
 namespace keelson::kvctl {
 
-// Gives `path`, with all below it, to `take` as an archive in which it is called `name`; "" stands
-// for what the directory has in it. `take` says false when it wants no more.
+// Passes an archive of `path` to `take`, until that returns false. The archive has `path` under
+// `name`; with an empty name, it has only the contents of the directory.
 absl::Status PackFiles(const std::string& path, const std::string& name,
                        const std::function<bool(std::string_view)>& take);
 
-// Unpacks what `next` gives, until that is "", into `directory`. What comes first is called `name`,
-// unless that is empty. Nothing is written outside of `directory`, whatever the archive says.
+// Unpacks an archive into `directory`, and never writes outside of it. `next` returns the pieces,
+// and then an empty one. The first entry is renamed to `name`, unless that is empty.
 absl::Status UnpackFiles(const std::function<absl::StatusOr<std::string>()>& next,
                          const std::string& directory, const std::string& name);
 

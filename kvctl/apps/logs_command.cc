@@ -1,8 +1,7 @@
-// logs: what the containers of an application have printed, from all hosts together.
+// logs: print the logs of an application's containers, from all hosts.
 #include "absl/time/clock.h"
-#include "kvctl/apps/cluster_reader.h"
 #include "kvctl/apps/commands.h"
-#include "kvctl/apps/log_follower.h"
+#include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {
@@ -12,17 +11,19 @@ using Kind = FlagSpec::Kind;
 
 ExitCode RunLogs(Invocation& invocation) {
   const auto app = ProjectName(invocation);
-  if (!app.ok()) return invocation.Misused(std::string(app.status().message()));
+  if (!app.ok()) return Misused(invocation, app.status());
   const ParsedFlags& flags = invocation.flags();
   api::LogOptions options{.follow = flags.Bool("follow"), .tail = flags.Int("tail")};
   if (flags.Given("since")) {
     options.since = absl::ToUnixSeconds(absl::Now() - flags.Duration("since"));
   }
-  const LogStyle style{flags.Bool("timestamps"), flags.Bool("no-log-prefix")};
-  return ShowLogs(invocation, *app, invocation.arguments(), options, style);
+  const LogStyle style{.timestamps = flags.Bool("timestamps"),
+                       .prefix = !flags.Bool("no-log-prefix")};
+  Session session(invocation);
+  return ShowLogs(session, *app, invocation.arguments(), options, style);
 }
 
-// As everybody types it: `logs -f` follows, and --file has no short form here.
+// `logs -f` follows, as in Docker, so --file has no short form here.
 std::vector<FlagSpec> LogFlags(std::vector<FlagSpec> own) {
   std::vector<FlagSpec> flags = WithProjectFlags(std::move(own));
   for (FlagSpec& flag : flags) {
@@ -36,31 +37,33 @@ std::vector<FlagSpec> LogFlags(std::vector<FlagSpec> own) {
 std::vector<Command> LogsCommands() {
   return {{.name = "logs",
            .arguments = "[SERVICE...]",
-           .summary = "Print what the containers of an application say",
-           .details = "From all hosts, by time. A host that is lost costs one line on stderr.\n"
-                      "With -f it goes on, also over an update, until Ctrl-C.\n",
+           .summary = "Print the logs of an application's containers",
+           .details =
+               "Merges the logs of all hosts by time. Logs on a lost host are reported on stderr.\n"
+               "With -f it continues until Ctrl-C, also across updates.\n",
            .examples = "  kvctl logs\n  kvctl logs -f --tail 20 web\n",
-           .flags = LogFlags(
-               {{.name = "follow",
-                 .help = "go on with what comes",
-                 .fallback = "false",
-                 .short_name = "f"},
-                {.name = "tail",
-                 .kind = Kind::kInt,
-                 .value_name = "LINES",
-                 .help = "only the last ones of each container; 0: all",
-                 .fallback = "0",
-                 .short_name = "n"},
-                {.name = "since",
-                 .kind = Kind::kDuration,
-                 .value_name = "TIME",
-                 .help = "only of the last minutes, say",
-                 .fallback = "0"},
-                {.name = "timestamps",
-                 .help = "with the time of each line",
-                 .fallback = "false",
-                 .short_name = "t"},
-                {.name = "no-log-prefix", .help = "the lines alone", .fallback = "false"}}),
+           .flags = LogFlags({{.name = "follow",
+                               .help = "print new lines as they arrive",
+                               .fallback = "false",
+                               .short_name = "f"},
+                              {.name = "tail",
+                               .kind = Kind::kInt,
+                               .value_name = "LINES",
+                               .help = "print only the last lines of each container; 0 prints all",
+                               .fallback = "0",
+                               .short_name = "n"},
+                              {.name = "since",
+                               .kind = Kind::kDuration,
+                               .value_name = "TIME",
+                               .help = "print only lines younger than this: 10m",
+                               .fallback = "0"},
+                              {.name = "timestamps",
+                               .help = "print the time of each line",
+                               .fallback = "false",
+                               .short_name = "t"},
+                              {.name = "no-log-prefix",
+                               .help = "omit the name of the container",
+                               .fallback = "false"}}),
            .max_arguments = -1,
            .run = RunLogs}};
 }

@@ -1,38 +1,28 @@
 // node ls, inspect, label, taint, cordon, uncordon, drain, rm: the hosts that run containers.
-#include <functional>
+#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
-#include "cluster/model/keys.h"
-#include "kvctl/apps/cluster_reader.h"
+#include "cluster/control/drain.h"
+#include "cluster/control/hosts.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/session.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
 namespace {
 
-std::string StatusOf(const model::HostView& host) {
-  std::vector<std::string> parts = {host.live ? "ready" : "lost"};
-  if (host.live && host.info && !host.info->engine) parts = {"no engine"};
-  if (host.settings.drained) {
-    parts.emplace_back("drained");
-  } else if (host.settings.cordoned) {
-    parts.emplace_back("cordoned");
-  }
-  return absl::StrJoin(parts, ", ");
+std::string HostStatusText(const model::HostView& host) {
+  std::string text = host.live ? "ready" : "lost";
+  if (host.live && host.info && !host.info->engine) text = "no engine";
+  if (host.settings.availability == model::Availability::kDrained) text += ", drained";
+  if (host.settings.availability == model::Availability::kCordoned) text += ", cordoned";
+  return text;
 }
 
-std::map<std::string, int64_t> CountContainers(const model::ClusterView& view) {
-  std::map<std::string, int64_t> counts;
-  for (const auto& [name, container] : view.containers()) {
-    if (container.allocation) ++counts[name.host];
-  }
-  return counts;
-}
-
-std::string LabelsText(const model::Settings& settings) {
+std::string LabelsText(const model::HostSettings& settings) {
   std::vector<std::string> labels;
   for (const auto& [name, value] : settings.labels) {
     labels.push_back(value.empty() ? name : absl::StrCat(name, "=", value));
@@ -41,232 +31,144 @@ std::string LabelsText(const model::Settings& settings) {
   return absl::StrJoin(labels, " ");
 }
 
-std::string JsonOf(const std::string& name, const model::HostView& host, int64_t containers) {
+std::string HostJson(const control::HostSummary& summary) {
+  const model::HostView& host = summary.host;
   JsonObject object;
-  object.Text("name", name)
+  object.Text("name", summary.name)
       .Bool("live", host.live)
-      .Text("status", StatusOf(host))
-      .Int("containers", containers)
+      .Text("status", HostStatusText(host))
+      .Int("containers", summary.containers)
       .Raw("settings", model::ToJson(host.settings));
   if (host.info) object.Raw("info", model::ToJson(*host.info));
   return object.Done();
 }
 
 ExitCode RunNodeLs(Invocation& invocation) {
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return invocation.Report(view.status());
-  auto counts = CountContainers(*view);
+  const Session session(invocation);
+  const auto list = control::ListHosts(session.context()).Get();
+  if (!list.ok()) return invocation.Report(list.status());
   Answer answer{
       .columns = {"NAME", "STATUS", "ADDRESS", "ENGINE", "CPUS", "MEMORY", "CONTAINERS", "LABELS"}};
   JsonArray array;
-  for (const auto& [name, host] : view->hosts()) {
-    const model::Host info = host.info.value_or(model::Host());
-    answer.rows.push_back({name + (view->scheduler() == name ? " *" : ""), StatusOf(host),
-                           info.address, info.engine ? info.engine->version : "-",
-                           absl::StrCat(info.cpus), HumanBytes(info.memory),
-                           absl::StrCat(counts[name]), LabelsText(host.settings)});
+  for (const control::HostSummary& summary : list->hosts) {
+    const auto& [name, host, containers] = summary;
+    const model::HostInfo info = host.info.value_or(model::HostInfo());
+    answer.rows.push_back(
+        {name + (list->scheduler_leader == name ? " *" : ""), HostStatusText(host), info.address,
+         info.engine ? info.engine->version : "-", absl::StrCat(info.cpus), HumanBytes(info.memory),
+         absl::StrCat(containers), LabelsText(host.settings)});
     absl::StrAppend(&answer.plain, name, "\n");
-    array.Raw(JsonOf(name, host, counts[name]));
+    array.Raw(HostJson(summary));
   }
-  answer.json = JsonObject().Raw("nodes", array.Done()).Text("scheduler", view->scheduler()).Done();
+  answer.json = JsonObject()
+                    .Raw("nodes", array.Done())
+                    .Text("scheduler", list->scheduler_leader.value_or(""))
+                    .Done();
   invocation.writer().Show(answer);
-  TellAge(invocation);
-  if (view->hosts().empty()) {
-    invocation.err() << "No host has joined: `kvctl token create --role manager`, then there "
-                        "`kvagent --join ENDPOINTS --token TOKEN`.\n";
+  session.WarnIfStale();
+  if (list->hosts.empty()) {
+    invocation.err() << "No host has joined. Run `kvctl token create --role manager`, and then "
+                        "`kvagent --join ENDPOINTS --token TOKEN` on the host.\n";
   }
-  return kOk;
-}
-
-absl::Status NoSuchNode(const std::string& name) {
-  return client::WithOutcome(
-      absl::NotFoundError(absl::StrCat("there is no host ", name, "; `kvctl node ls` lists them")),
-      client::Outcome::kFailed);
+  return session.ListingExitCode();
 }
 
 ExitCode RunNodeInspect(Invocation& invocation) {
-  const std::string& name = invocation.arguments()[0];
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto found = view->hosts().find(name);
-  if (found == view->hosts().end()) return invocation.Report(NoSuchNode(name));
-  auto counts = CountContainers(*view);
-  invocation.writer().Show({.json = JsonOf(name, found->second, counts[name])});
-  return kOk;
+  const Session session(invocation);
+  const auto host = control::InspectHost(session.context(), invocation.arguments()[0]).Get();
+  if (!host.ok()) return invocation.Report(host.status());
+  invocation.writer().Show({.json = HostJson(*host)});
+  return session.ListingExitCode();
 }
 
-// Changes the settings of a host, whatever others change at the same time.
-ExitCode Change(Invocation& invocation, const std::string& name,
-                const std::function<void(model::Settings&)>& change) {
-  const client::Kv kv = invocation.client().kv();
-  const auto info = kv.Get(client::KeyRange::Key(model::InfoKey(name)), {.count_only = true});
-  if (!info.ok()) return invocation.Report(info.status());
-  if (info->count == 0) return invocation.Report(NoSuchNode(name));
-  while (true) {
-    const std::string key = model::SettingsKey(name);
-    const auto stored = kv.Get(client::KeyRange::Key(key));
-    if (!stored.ok()) return invocation.Report(stored.status());
-    model::Settings settings;
-    int64_t revision = 0;
-    if (!stored->kvs.empty()) {
-      settings = model::ReadSettings(stored->kvs[0].value);
-      revision = stored->kvs[0].mod_revision;
-    }
-    change(settings);
-    client::Txn txn;
-    txn.If(client::Compare::ModRevision(key).Equals(revision))
-        .Then(client::Op::Put(key, model::ToJson(settings)));
-    const auto done = kv.Commit(txn);
-    if (!done.ok()) return invocation.Report(done.status());
-    if (done->succeeded) return kOk;
+// Parses KEY=VALUE, KEY and KEY- after the host's name. A key ends at the first of `separators`.
+std::vector<control::KeyChange> KeyChanges(const Invocation& invocation, const char* separators) {
+  std::vector<control::KeyChange> changes;
+  for (size_t i = 1; i < invocation.arguments().size(); ++i) {
+    const std::string& word = invocation.arguments()[i];
+    const bool removes = word.ends_with("-");
+    const size_t equals = word.find('=');
+    const size_t end = std::min(word.find_first_of(separators), word.size() - (removes ? 1 : 0));
+    changes.push_back({.key = word.substr(0, end)});
+    if (!removes) changes.back().value = equals == std::string::npos ? "" : word.substr(equals + 1);
   }
+  return changes;
+}
+
+// Runs a use case whose arguments are the host's name and `arguments`.
+template <typename Change, typename... Arguments>
+ExitCode ChangeHost(Invocation& invocation, Change change, const Arguments&... arguments) {
+  const Session session(invocation);
+  const auto changed = change(session.context(), invocation.arguments()[0], arguments...).Get();
+  return changed.ok() ? kOk : invocation.Report(changed.status());
 }
 
 ExitCode RunNodeLabel(Invocation& invocation) {
-  const std::vector<std::string> words(invocation.arguments().begin() + 1,
-                                       invocation.arguments().end());
-  return Change(invocation, invocation.arguments()[0], [&words](model::Settings& settings) {
-    for (const std::string& word : words) {
-      if (word.ends_with("-")) {
-        settings.labels.erase(word.substr(0, word.size() - 1));
-        continue;
-      }
-      const size_t equals = word.find('=');
-      settings.labels[word.substr(0, equals)] =
-          equals == std::string::npos ? "" : word.substr(equals + 1);
-    }
-  });
+  return ChangeHost(invocation, control::LabelHost, KeyChanges(invocation, "="));
 }
 
 ExitCode RunNodeTaint(Invocation& invocation) {
-  const std::vector<std::string> words(invocation.arguments().begin() + 1,
-                                       invocation.arguments().end());
-  return Change(invocation, invocation.arguments()[0], [&words](model::Settings& settings) {
-    for (const std::string& word : words) {
-      const std::string key = word.substr(0, word.find_first_of("=-"));
-      std::erase_if(settings.taints, [&key](const model::Taint& one) { return one.key == key; });
-      if (word.ends_with("-")) continue;
-      const size_t equals = word.find('=');
-      settings.taints.push_back({key, equals == std::string::npos ? "" : word.substr(equals + 1)});
-    }
-  });
+  return ChangeHost(invocation, control::TaintHost, KeyChanges(invocation, "=-"));
 }
 
 ExitCode RunNodeCordon(Invocation& invocation) {
-  return Change(invocation, invocation.arguments()[0],
-                [](model::Settings& settings) { settings.cordoned = true; });
+  return ChangeHost(invocation, control::CordonHost);
 }
 
 ExitCode RunNodeUncordon(Invocation& invocation) {
-  return Change(invocation, invocation.arguments()[0], [](model::Settings& settings) {
-    settings.cordoned = false;
-    settings.drained = false;
-  });
+  return ChangeHost(invocation, control::UncordonHost);
 }
 
-// Until nothing is left there; what can't leave is told with its reason.
-ExitCode FollowDrain(Invocation& invocation, const std::string& name) {
-  constexpr absl::Duration kPause = absl::Milliseconds(300);
-  constexpr int kPatience = 50;  // looks without a change
-  Event interrupted;
-  const Stop::Listener listener(invocation.stop(), [&interrupted] { interrupted.Set(); });
-  std::string told;
-  int unchanged = 0;
-  while (true) {
-    const auto view = ReadCluster(invocation.client());
-    if (!view.ok()) return invocation.Report(view.status());
-    std::vector<std::string> left;
-    for (const auto& [container, one] : view->containers()) {
-      if (container.host != name) continue;
-      // A program that has done its work need not go.
-      if (one.state && one.state->phase == model::Phase::kComplete) continue;
-      left.push_back(one.allocation
-                         ? absl::StrCat(one.allocation->app, "/", one.allocation->service)
-                         : one.state->seat);
-    }
-    if (left.empty()) return kOk;
-    std::string text = absl::StrCat("still there: ", absl::StrJoin(left, ", "));
-    for (const auto& [app, one] : view->apps()) {
-      for (const model::Waiting& waiting : one.status.value_or(model::Status()).waiting) {
-        absl::StrAppend(&text, "\n  ", app, "/", waiting.service, ": ", waiting.reason);
-      }
-    }
-    unchanged = text == told ? unchanged + 1 : 0;
-    if (unchanged == 0) invocation.err() << text << "\n" << std::flush;
-    told = text;
-    if (unchanged == kPatience) {
-      invocation.err() << "Nothing moves any more: what is left there stays until it can.\n";
-      return kFailed;
-    }
-    if (interrupted.Wait(kPause)) {
-      invocation.err() << "\nIt goes on without you: `kvctl node ls` shows how far it is.\n";
-      return kOk;
-    }
-  }
+control::Force ForceOf(const Invocation& invocation) {
+  return invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
 }
 
 ExitCode RunNodeDrain(Invocation& invocation) {
-  const std::string& name = invocation.arguments()[0];
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return invocation.Report(view.status());
-  const bool others =
-      std::any_of(view->hosts().begin(), view->hosts().end(), [&name](const auto& host) {
-        return host.first != name && host.second.live && !host.second.settings.drained &&
-               !host.second.settings.cordoned;
-      });
-  if (!others && !invocation.flags().Bool("force")) {
-    return invocation.Misused(absl::StrCat("no other host could take what runs on ", name,
-                                           "; --force drains it all the same"));
+  const std::string& host = invocation.arguments()[0];
+  Session session(invocation);
+  const auto start = control::DrainHost(session.context(), host, ForceOf(invocation)).Get();
+  if (!start.ok()) return invocation.Report(start.status());
+  if (*start == control::DrainStart::kRefusedLastHost) {
+    return invocation.Misused(absl::StrCat("no other host can run the containers of ", host,
+                                           "; --force drains it anyway"));
   }
-  const ExitCode code = Change(invocation, name, [](model::Settings& settings) {
-    settings.cordoned = true;
-    settings.drained = true;
-  });
-  if (code != kOk || !invocation.flags().Bool("wait")) return code;
-  return FollowDrain(invocation, name);
+  if (!invocation.flags().Bool("wait")) return kOk;
+  const auto waited = session.WaitInterruptibly(control::WaitForDrain(session.context(), host));
+  if (!waited) {
+    invocation.err() << "\nThe drain continues in the background; `kvctl node ls` shows it.\n";
+    return kOk;
+  }
+  if (!waited->ok()) return invocation.Report(waited->status());
+  if (**waited == control::DrainResult::kEmpty) return kOk;
+  invocation.err() << "The drain has stalled. The remaining containers stay until they can move.\n";
+  return kFailed;
 }
 
 ExitCode RunNodeRm(Invocation& invocation) {
-  const std::string& name = invocation.arguments()[0];
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto found = view->hosts().find(name);
-  if (found == view->hosts().end()) return invocation.Report(NoSuchNode(name));
-  if (found->second.live && !invocation.flags().Bool("force")) {
-    return invocation.Misused(absl::StrCat(name, " is there: `kvctl node drain ", name,
-                                           " --wait`, end its kvagent, then remove it"));
+  const std::string& host = invocation.arguments()[0];
+  const Session session(invocation);
+  const auto removal = control::RemoveHost(session.context(), host, ForceOf(invocation)).Get();
+  if (!removal.ok()) return invocation.Report(removal.status());
+  if (*removal == control::HostRemoval::kRefusedLive) {
+    return invocation.Misused(absl::StrCat(host, " is live; run `kvctl node drain ", host,
+                                           " --wait`, stop its kvagent, and then remove it"));
   }
-  client::Txn txn;
-  for (const std::string& prefix :
-       {absl::StrCat(model::kHosts, name, "/"), model::AllocationsPrefix(name)}) {
-    txn.Then(client::Op::Delete(client::KeyRange::Prefix(prefix)));
-  }
-  txn.Then(client::Op::Delete(client::KeyRange::Key(model::SettingsKey(name))));
-  for (const auto& [number, owner] : view->subnets()) {
-    if (owner != name) continue;
-    txn.Then(client::Op::Delete(client::KeyRange::Key(model::SubnetKey(number))));
-  }
-  const auto done = invocation.client().kv().Commit(txn);
-  if (!done.ok()) return invocation.Report(done.status());
-  // It may come back only with a new token.
-  const absl::Status revoked = invocation.client().authority().Revoke(name);
-  if (!revoked.ok() && !absl::IsNotFound(revoked)) return invocation.Report(revoked);
-  invocation.out() << name << " is removed\n";
+  invocation.out() << host << " is removed\n";
   return kOk;
 }
 
-std::vector<Command> LookCommands() {
+std::vector<Command> HostInfoCommands() {
   return {{.name = "node ls",
            .arguments = "",
            .summary = "List the hosts that run containers",
-           .details = "The one with a star places the containers of all.\n",
+           .details = "A star marks the scheduler leader.\n",
            .examples = "  kvctl node ls\n",
            .default_output = OutputFormat::kTable,
            .run = RunNodeLs},
           {.name = "node inspect",
            .arguments = "NAME",
-           .summary = "Print all that is known of a host",
-           .details = "As JSON.\n",
+           .summary = "Print the details of a host",
+           .details = "The output is JSON.\n",
            .examples = "  kvctl node inspect h1\n",
            .min_arguments = 1,
            .max_arguments = 1,
@@ -275,27 +177,27 @@ std::vector<Command> LookCommands() {
           {.name = "node label",
            .arguments = "NAME KEY=VALUE...",
            .summary = "Label a host, for constraints like node.labels.disk == ssd",
-           .details = "KEY- takes a label away.\n",
+           .details = "KEY- removes a label.\n",
            .examples = "  kvctl node label h1 disk=ssd zone=a\n  kvctl node label h1 disk-\n",
            .min_arguments = 2,
            .max_arguments = -1,
            .run = RunNodeLabel},
           {.name = "node taint",
            .arguments = "NAME KEY...",
-           .summary = "Keep containers off a host, but those that tolerate it (x-tolerations)",
-           .details = "KEY- takes a taint away. What runs there stays.\n",
+           .summary = "Keep containers off a host, unless they tolerate it (x-tolerations)",
+           .details = "KEY- removes a taint. Running containers stay.\n",
            .examples = "  kvctl node taint h1 gpu\n",
            .min_arguments = 2,
            .max_arguments = -1,
            .run = RunNodeTaint}};
 }
 
-std::vector<Command> MoveCommands() {
+std::vector<Command> HostLifecycleCommands() {
   return {
       {.name = "node cordon",
        .arguments = "NAME",
-       .summary = "Give a host nothing new",
-       .details = "What runs there stays.\n",
+       .summary = "Place no new containers on a host",
+       .details = "Running containers stay.\n",
        .examples = "  kvctl node cordon h1\n",
        .min_arguments = 1,
        .max_arguments = 1,
@@ -303,29 +205,31 @@ std::vector<Command> MoveCommands() {
       {.name = "node uncordon",
        .arguments = "NAME",
        .summary = "Let a host have containers again, after cordon or drain",
-       .details = "Nothing moves there by itself.\n",
+       .details = "Running containers do not move to it; see `kvctl rebalance`.\n",
        .examples = "  kvctl node uncordon h1\n",
        .min_arguments = 1,
        .max_arguments = 1,
        .run = RunNodeUncordon},
       {.name = "node drain",
        .arguments = "NAME",
-       .summary = "Move what runs on a host to others",
-       .details =
-           "Each container goes once its successor is ready. What has its data there stays, with "
-           "the reason; then --wait exits with 1.\n",
+       .summary = "Move a host's containers to other hosts",
+       .details = "Each container stops once its replacement is ready. Containers with local data "
+                  "stay; --wait then\n"
+                  "prints the reason and exits with 1.\n",
        .examples = "  kvctl node drain h1 --wait\n",
-       .flags = {{.name = "wait", .help = "until nothing is left there", .fallback = "false"},
-                 {.name = "force", .help = "although no other host is left", .fallback = "false"}},
+       .flags = {{.name = "wait", .help = "wait until the host is empty", .fallback = "false"},
+                 {.name = "force",
+                  .help = "drain it even if no other host is left",
+                  .fallback = "false"}},
        .min_arguments = 1,
        .max_arguments = 1,
        .run = RunNodeDrain},
       {.name = "node rm",
        .arguments = "NAME",
-       .summary = "Forget a host that is gone, and refuse its certificate",
-       .details = "With a new token it may join again.\n",
+       .summary = "Remove a host, and revoke its certificate",
+       .details = "The host needs a new token to join again.\n",
        .examples = "  kvctl node rm h1\n",
-       .flags = {{.name = "force", .help = "although it is there", .fallback = "false"}},
+       .flags = {{.name = "force", .help = "remove it even if it is live", .fallback = "false"}},
        .min_arguments = 1,
        .max_arguments = 1,
        .run = RunNodeRm}};
@@ -334,8 +238,8 @@ std::vector<Command> MoveCommands() {
 }  // namespace
 
 std::vector<Command> NodeCommands() {
-  std::vector<Command> all = LookCommands();
-  for (Command& command : MoveCommands()) all.push_back(std::move(command));
+  std::vector<Command> all = HostInfoCommands();
+  for (Command& command : HostLifecycleCommands()) all.push_back(std::move(command));
   return all;
 }
 

@@ -1,172 +1,121 @@
-// plan: what `up` would do, before it does it.
-#include <future>
-#include <map>
+// plan: show what `up` would do.
 #include <ostream>
-#include <set>
+#include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
-#include "cluster/schedule/forecast.h"
-#include "cluster/schedule/together.h"
-#include "kvctl/apps/cluster_reader.h"
+#include "cluster/control/plan.h"
 #include "kvctl/apps/commands.h"
-#include "kvctl/apps/forecast_view.h"
-#include "kvctl/apps/image_preparation.h"
 #include "kvctl/apps/project_flags.h"
-#include "kvctl/apps/project_package.h"
-#include "kvctl/apps/secret_sealing.h"
-#include "kvctl/apps/take_over.h"
+#include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {
 namespace {
 
-// "nginx:1.25 (8f1d2c3b4a59)": what the name means now.
-std::string ImageText(const JsonValue& spec) {
+using control::PlanStep;
+
+// Returns "nginx:1.25 (8f1d2c3b4a59)" for a pinned image.
+std::string ImageText(const model::ServiceSpec& spec) {
   constexpr size_t kDigits = 12;
-  const std::string image = spec.TextOf("image");
-  const std::string pinned = spec.TextOf("pinned");
-  const size_t colon = pinned.rfind(':');
-  if (colon == std::string::npos) return image;
-  return absl::StrCat(image, " (", pinned.substr(colon + 1, kDigits), ")");
+  const size_t colon = spec.pinned ? spec.pinned->rfind(':') : std::string::npos;
+  if (colon == std::string::npos) return spec.image;
+  return absl::StrCat(spec.image, " (", spec.pinned->substr(colon + 1, kDigits), ")");
 }
 
-struct Plan {
-  Answer answer = {.columns = {"SERVICE", "NO", "HOST", "WHAT", "IMAGE", "WHY"}};
-  JsonArray steps = {};
-  std::map<std::string, std::set<std::string>> data = {};  // by service: hosts that alone have it
+const char* ActionName(PlanStep::Action action) {
+  switch (action) {
+    case PlanStep::Action::kKeep:
+      return "keep";
+    case PlanStep::Action::kCreate:
+      return "new";
+    case PlanStep::Action::kReplace:
+      return "replace";
+    case PlanStep::Action::kRemove:
+      break;
+  }
+  return "remove";
+}
 
-  void Add(const model::Allocation& one, const std::string& what, const std::string& why) {
-    const std::string image = one.spec.TextOf("image");
-    answer.rows.push_back(
-        {one.service, std::to_string(one.slot), one.host, what, ImageText(one.spec), why});
+Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
+  Answer answer{.columns = {"SERVICE", "NO", "HOST", "WHAT", "IMAGE", "WHY"}};
+  JsonArray steps;
+  for (const auto& [action, allocation] : plan.steps) {
+    const bool placed = action == PlanStep::Action::kCreate || action == PlanStep::Action::kReplace;
+    const std::string why = placed ? allocation.reason : "";
+    answer.rows.push_back({allocation.service(), std::to_string(allocation.slot.number),
+                           allocation.host, ActionName(action), ImageText(*allocation.spec), why});
     steps.Raw(JsonObject()
-                  .Text("service", one.service)
-                  .Int("slot", one.slot)
-                  .Text("host", one.host)
-                  .Text("what", what)
-                  .Text("image", image)
-                  .SomeText("pinned", one.spec.TextOf("pinned"))
+                  .Text("service", allocation.service())
+                  .Int("slot", allocation.slot.number)
+                  .Text("host", allocation.host)
+                  .Text("what", ActionName(action))
+                  .Text("image", allocation.spec->image)
+                  .SomeText("pinned", allocation.spec->pinned.value_or(""))
                   .SomeText("why", why)
                   .Done());
-    if (what == "remove") return;
-    for (const JsonValue& mount : one.spec.ItemsOf("volumes")) {
-      const std::string type = mount.TextOf("type");
-      if (type == "volume" || type == "data") data[one.service].insert(one.host);
-    }
   }
-};
-
-void Compare(const model::ClusterView& now, const model::ClusterView& then, const std::string& app,
-             Plan* plan) {
-  std::set<std::string> seats;  // that are taken now
-  for (const auto& [name, container] : now.containers()) {
-    if (container.allocation && container.allocation->app == app) {
-      seats.insert(model::SeatOf(*container.allocation));
-    }
+  JsonArray waiting;
+  for (const model::Waiting& slot : plan.unplaceable) {
+    answer.rows.push_back(
+        {slot.service, std::to_string(slot.slot), "-", "can't run", "", slot.reason});
+    waiting.Raw(JsonObject().Text("service", slot.service).Text("reason", slot.reason).Done());
   }
-  std::set<std::string> kept;
-  for (const auto& [name, container] : then.containers()) {
-    if (!container.allocation || container.allocation->app != app) continue;
-    const model::Allocation& one = *container.allocation;
-    const std::string seat = model::SeatOf(one);
-    kept.insert(seat);
-    const auto before = now.containers().find(name);
-    const bool stays = before != now.containers().end() && before->second.allocation;
-    plan->Add(one,
-              stays                  ? "keep"
-              : seats.contains(seat) ? "replace"
-                                     : "new",
-              stays ? "" : one.reason);
-  }
-  for (const auto& [name, container] : now.containers()) {
-    if (!container.allocation || container.allocation->app != app) continue;
-    if (!kept.contains(model::SeatOf(*container.allocation))) {
-      plan->Add(*container.allocation, "remove", "");
-    }
-  }
+  answer.json = JsonObject()
+                    .Text("application", app.str())
+                    .Raw("steps", steps.Done())
+                    .Raw("waiting", waiting.Done())
+                    .Done();
+  return answer;
 }
 
-void TellPorts(const JsonValue& application, std::ostream& out) {
-  for (const auto& [service, spec] : application.MembersOf("services")) {
-    for (const JsonValue& port : spec.ItemsOf("ports")) {
-      const JsonValue* const published = port.Find("published");
-      if (published == nullptr) continue;
-      const std::string address = port.TextOf("host_ip");
-      const bool local = absl::StartsWith(address, "127.") || address == "::1";
-      out << "port " << published->text << "/" << port.TextOf("protocol", "tcp") << " of "
-          << service << ": "
-          << (local                           ? "only from its own host"
-              : port.TextOf("mode") == "host" ? "whoever reaches its host"
-                                              : "whoever reaches any of the hosts")
-          << "\n";
-    }
+const char* ScopeText(model::PortScope scope) {
+  switch (scope) {
+    case model::PortScope::kLoopback:
+      return "only from its own host";
+    case model::PortScope::kHost:
+      return "open on its own host";
+    case model::PortScope::kCluster:
+      break;
   }
+  return "open on every host";
 }
 
-const JsonValue* StoredIn(const model::ClusterView& view, const std::string& app) {
-  const auto found = view.apps().find(app);
-  if (found == view.apps().end() || !found->second.wanted) return nullptr;
-  const auto release = found->second.releases.find(found->second.wanted->release);
-  return release != found->second.releases.end() ? &release->second.application : nullptr;
+void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>& mounts,
+                    std::ostream& out) {
+  for (const model::Port& port : plan.ports) {
+    out << "port " << port.published.ToString() << "/" << port.protocol << " of " << port.owner.name
+        << ": " << ScopeText(port.scope) << "\n";
+  }
+  if (plan.single_host_network) {
+    out << "the application runs on one host, because the network " << *plan.single_host_network
+        << " has a subnet of its own\n";
+  }
+  for (const compose::Mount& mount : mounts) {
+    out << mount.path << " of " << mount.service
+        << (mount.type == "data" ? ": data, copied once; it stays on its host\n"
+                                 : ": copied to the hosts with each release\n");
+  }
+  for (const auto& [service, hosts] : plan.data_hosts) {
+    out << "data of " << service << ": only on " << absl::StrJoin(hosts, ", ")
+        << "; it is lost if that host's disk fails\n";
+  }
 }
 
 ExitCode RunPlan(Invocation& invocation) {
-  auto named = LoadPackage(invocation);
-  if (!named.ok()) return invocation.Misused(std::string(named.status().message()));
-  const std::string& app = named->name;
-  compose::Package& package = named->package;
-  const auto now = ReadCluster(invocation.client(), app);
-  if (!now.ok()) return invocation.Report(now.status());
-  const absl::Status secrets = SealSecrets(invocation, &package);
-  if (!secrets.ok()) invocation.err() << secrets.message() << "\n";
-  package.application = OnlyNamed(package.application, invocation.arguments(), StoredIn(*now, app));
-  // Beside the next question: both may wait for a host that has just died.
-  std::future<absl::Status> foreign = std::async(std::launch::async, [&] {
-    return now->apps().contains(app) ? absl::OkStatus() : TakeOver(invocation, *now, app, false);
-  });
-  const absl::Status images = PrepareImages(invocation, *now, Preparation::kLook, &package);
-  if (!images.ok()) invocation.err() << images.message() << "\n";
-  if (const absl::Status status = foreign.get(); !status.ok()) {
-    invocation.err() << status.message() << "\n";
+  const auto package = LoadPackage(invocation);
+  if (!package.ok()) return Misused(invocation, package.status());
+  const Session session(invocation);
+  const auto plan =
+      control::PlanDeployment(session.context(), {*package, invocation.arguments()}).Get();
+  if (!plan.ok()) return invocation.Report(plan.status());
+  for (const absl::Status& problem : {plan->secrets, plan->images, plan->compose_containers}) {
+    if (!problem.ok()) invocation.err() << problem.message() << "\n";
   }
-  const JsonValue& application = package.application;
-  const model::ClusterView then =
-      schedule::Forecast(WithApplication(*now, app, application), MillisNow());
-  Plan plan;
-  Compare(*now, then, app, &plan);
-  JsonArray waiting;
-  const auto found = then.apps().find(app);
-  const model::Status status =
-      found != then.apps().end() ? found->second.status.value_or(model::Status()) : model::Status();
-  for (const model::Waiting& one : status.waiting) {
-    plan.answer.rows.push_back(
-        {one.service, std::to_string(one.slot), "-", "can't run", "", one.reason});
-    waiting.Raw(JsonObject().Text("service", one.service).Text("reason", one.reason).Done());
-  }
-  plan.answer.json = JsonObject()
-                         .Text("application", app)
-                         .Raw("steps", plan.steps.Done())
-                         .Raw("waiting", waiting.Done())
-                         .Done();
-  invocation.writer().Show(plan.answer);
-  TellPorts(application, invocation.err());
-  if (const std::string network = schedule::NetworkOfItsOwn(application); !network.empty()) {
-    invocation.err() << "all of it runs on one host: the network " << network
-                     << " has addresses of its own\n";
-  }
-  for (const compose::Mount& mount : package.mounts) {
-    invocation.err() << mount.path << " of " << mount.service
-                     << (mount.type == "data" ? ": data, copied once; it stays on its host\n"
-                                              : ": travels along\n");
-  }
-  for (const auto& [service, hosts] : plan.data) {
-    invocation.err() << "data of " << service << ": on " << absl::StrJoin(hosts, ", ")
-                     << " alone; lost if that host's disk is\n";
-  }
-  TellAge(invocation);
-  return status.waiting.empty() && images.ok() && secrets.ok() ? kOk : kFailed;
+  invocation.writer().Show(PlanTable(package->application.name, *plan));
+  PrintPlanNotes(*plan, package->mounts, invocation.err());
+  session.WarnIfStale();
+  return plan->CanRun() ? kOk : kFailed;
 }
 
 }  // namespace
@@ -177,8 +126,9 @@ std::vector<Command> PlanCommands() {
        .arguments = "[SERVICE...]",
        .summary = "Show what `kvctl up` would do",
        .details =
-           R"(Changes nothing. Each container with its host and why it goes there, what can't run and why, who can
-reach each port, and which data is on one host alone. Exits with 1 if something can't run.
+           R"(Changes nothing. Lists each container with its host and the reason for that host, the containers
+that cannot run, where each port is open, and the data that only one host has. Exits with 1 if a
+container cannot run.
 )",
        .examples = "  kvctl plan\n  kvctl plan -f compose.yaml -f prod.yaml -o json\n",
        .flags = WithProjectFlags({}),

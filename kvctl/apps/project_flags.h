@@ -1,26 +1,42 @@
-// The flags that say which compose files a command is about: the same for all that have a project.
+// Reads the flags that select a compose project, and loads that project.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "cluster/compose/load.h"
+#include "cluster/compose/pack.h"
+#include "cluster/model/ids.h"
 #include "kvctl/cli/command.h"
 
 namespace keelson::kvctl {
 
-// -f, -p, --profile, --env-file and --project-directory, and behind them those of the command.
+// Returns -f, -p, --profile, --env-file and --project-directory, followed by `own`.
 std::vector<FlagSpec> WithProjectFlags(std::vector<FlagSpec> own);
 
-// What they say, with the process's environment and directory.
-compose::Options ProjectOptions(const Invocation& invocation);
+// Returns --index, which selects one replica of a service.
+FlagSpec IndexFlag();
+std::optional<int64_t> SlotOfIndex(const ParsedFlags& flags);
 
-// The project. `services` were asked for by name, and run whatever their profiles.
+// Loads the project. `services` are enabled whatever their profiles are.
 absl::StatusOr<compose::Project> LoadProject(const Invocation& invocation,
                                              std::vector<std::string> services = {});
 
-// Tells on stderr what its user has to know, a line each.
+// Prints the loader's notices on stderr, one on each line.
 void PrintNotices(const Invocation& invocation, const compose::Project& project);
+
+// Loads and packs the project for the services in the arguments, and prints its notices.
+absl::StatusOr<compose::Package> LoadPackage(const Invocation& invocation);
+
+// Returns the application that -p names, or else the one of the compose file.
+absl::StatusOr<model::AppId> ProjectName(const Invocation& invocation);
+
+// Reports `error` as a mistake in the command line or in its input.
+inline ExitCode Misused(const Invocation& invocation, const absl::Status& error) {
+  return invocation.Misused(std::string(error.message()));
+}
 
 }  // namespace keelson::kvctl

@@ -1,159 +1,116 @@
-// ps, ls: what runs where.
+// ps, ls: list the tasks of an application, and the applications.
 #include <ostream>
-#include <set>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "base/json.h"
-#include "kvctl/apps/cluster_reader.h"
+#include "cluster/control/listing.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"
+#include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {
 namespace {
 
-using model::Phase;
-using model::State;
-
-// After a restore from an older backup, or into an empty store.
-constexpr char kForgotten[] =
+// `-o json` prints this text and those of TaskStatusText, so scripts may depend on them.
+constexpr char kOrphanedMessage[] =
     "the store does not know this application: `kvctl up` makes it known again, without a restart "
     "of what is unchanged, and `kvctl down` ends it";
 
-std::string StatusText(const model::ContainerView& container, bool host_is_live) {
-  if (!host_is_live) return "lost with its host";
-  if (!container.state) return "is asked for";
-  const State& state = *container.state;
-  if (!container.allocation && state.forgotten.empty()) return "is being removed";
-  std::string text = model::PhaseName(state.phase);
-  if (state.phase == Phase::kRunning) text = state.ready ? "ready" : "running";
-  if (state.phase == Phase::kFailed || state.phase == Phase::kComplete) {
-    absl::StrAppend(&text, " (", state.exit_code, ")");
+std::string TaskStatusText(const control::TaskSummary& task) {
+  using model::Phase;
+  if (!task.host_is_live) return "lost with its host";
+  if (!task.status) return "is asked for";
+  const model::TaskStatus& status = *task.status;
+  if (!task.spec && !status.orphan) return "is being removed";
+  std::string text = ReadinessName(status.phase, status.phase == Phase::kRunning && status.ready());
+  if (status.phase == Phase::kFailed || status.phase == Phase::kComplete) {
+    absl::StrAppend(&text, " (", status.exit_code, ")");
   }
-  const std::string age = AgeOf(state.since);
+  const std::string age = AgeOf(status.since);
   if (!age.empty()) absl::StrAppend(&text, ", ", age);
-  if (!state.message.empty()) absl::StrAppend(&text, ": ", state.message);
+  if (!status.message.empty()) absl::StrAppend(&text, ": ", status.message);
   return text;
 }
 
-std::string PortsText(const JsonValue& spec) {
+std::string PortsText(const model::ServiceSpec& spec) {
   std::vector<std::string> ports;
-  for (const JsonValue& port : spec.ItemsOf("ports")) {
-    const std::string address = port.TextOf("host_ip");
-    const int64_t published = port.IntOf("published");
-    if (published == 0) continue;
-    ports.push_back(absl::StrCat(address, address.empty() ? "" : ":", published, "->",
-                                 port.IntOf("target"), "/", port.TextOf("protocol", "tcp")));
+  for (const model::PortSpec& port : spec.ports) {
+    const auto published = model::PublishedOf(port);
+    if (!published) continue;
+    ports.push_back(absl::StrCat(port.host_ip, port.host_ip.empty() ? "" : ":", published->number,
+                                 "->", model::TargetOf(port).ToString()));
   }
   return absl::StrJoin(ports, ", ");
 }
 
-bool IsLive(const model::ClusterView& view, const std::string& host) {
-  const auto found = view.hosts().find(host);
-  return found != view.hosts().end() && found->second.live;
-}
-
-void AddRow(const model::ContainerName& name, const model::ContainerView& container, bool live,
-            Answer* answer, JsonArray* array) {
-  model::Allocation allocation;
-  if (container.allocation) {
-    allocation = *container.allocation;
-  } else {
-    // All that is left of it is "APP/SERVICE/SLOT".
-    const std::vector<std::string> seat = absl::StrSplit(container.state->seat, '/');
-    if (seat.size() == 3) allocation.service = seat[1];
-    if (seat.size() == 3 && !absl::SimpleAtoi(seat[2], &allocation.slot)) allocation.slot = 0;
-  }
-  const std::string status = StatusText(container, live);
-  answer->rows.push_back({allocation.service, std::to_string(allocation.slot), name.host, status,
-                          PortsText(allocation.spec), allocation.spec.TextOf("image")});
+void AddTaskRow(const control::TaskSummary& task, Answer* answer, JsonArray* array) {
+  const auto spec = task.spec.value_or(model::Shared<model::ServiceSpec>());
+  const std::string status = TaskStatusText(task);
+  answer->rows.push_back({task.slot.service.name, std::to_string(task.slot.number), task.id.host,
+                          status, PortsText(*spec), spec->image});
   JsonObject object;
-  object.Text("id", name.id)
-      .Text("service", allocation.service)
-      .Int("slot", allocation.slot)
-      .Text("host", name.host)
+  object.Text("id", task.id.allocation.str())
+      .Text("service", task.slot.service.name)
+      .Int("slot", task.slot.number)
+      .Text("host", task.id.host)
       .Text("status", status)
-      .Bool("ready", live && container.state && container.state->ready)
-      .Text("image", allocation.spec.TextOf("image"));
-  if (container.state) object.Raw("state", model::ToJson(*container.state));
+      .Bool("ready", task.IsReady())
+      .Text("image", spec->image);
+  if (task.status) object.Raw("state", model::ToJson(*task.status));
   array->Raw(object.Done());
 }
 
 ExitCode RunPs(Invocation& invocation) {
   const auto app = ProjectName(invocation);
-  if (!app.ok()) return invocation.Misused(std::string(app.status().message()));
-  const auto view = ReadCluster(invocation.client(), *app);
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto found = view->apps().find(*app);
-  const bool forgotten = found == view->apps().end() && view->names_by_app().contains(*app);
-  if (found == view->apps().end() && !forgotten) {
-    return invocation.Report(
-        client::WithOutcome(absl::NotFoundError(absl::StrCat("there is no application ", *app,
-                                                             "; `kvctl ls` lists those there are")),
-                            client::Outcome::kFailed));
-  }
+  if (!app.ok()) return Misused(invocation, app.status());
+  const Session session(invocation);
+  const auto list = control::ListTasks(session.context(), *app).Get();
+  if (!list.ok()) return invocation.Report(list.status());
   Answer answer{.columns = {"SERVICE", "NO", "HOST", "STATUS", "PORTS", "IMAGE"}};
   JsonArray containers;
-  for (const auto& [name, container] : view->containers()) {
-    const bool ours = container.allocation ? container.allocation->app == *app
-                                           : container.state->seat.starts_with(*app + "/");
-    if (ours) AddRow(name, container, IsLive(*view, name.host), &answer, &containers);
-  }
-  model::Status status{.message = kForgotten};
-  if (!forgotten) status = found->second.status.value_or(model::Status());
+  for (const control::TaskSummary& task : list->tasks) AddTaskRow(task, &answer, &containers);
+  const auto status = list->status.value_or(model::RolloutStatus{.message = kOrphanedMessage});
   for (const model::Waiting& waiting : status.waiting) {
     answer.rows.push_back(
         {waiting.service, std::to_string(waiting.slot), "-", "waits: " + waiting.reason, "", ""});
   }
   answer.json = JsonObject()
-                    .Text("application", *app)
+                    .Text("application", app->str())
                     .Raw("rollout", model::ToJson(status))
                     .Raw("containers", containers.Done())
                     .Done();
   invocation.writer().Show(answer);
-  TellAge(invocation);
-  if (!status.message.empty()) invocation.err() << *app << ": " << status.message << "\n";
-  return kOk;
+  session.WarnIfStale();
+  if (!status.message.empty()) invocation.err() << app->str() << ": " << status.message << "\n";
+  return session.ListingExitCode();
 }
 
 ExitCode RunLs(Invocation& invocation) {
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return invocation.Report(view.status());
+  const Session session(invocation);
+  const auto apps = control::ListApplications(session.context()).Get();
+  if (!apps.ok()) return invocation.Report(apps.status());
   Answer answer{.columns = {"APPLICATION", "STATUS", "RELEASE", "CONTAINERS"}};
   JsonArray array;
-  std::set<std::string> names;
-  for (const auto& [name, app] : view->apps()) names.insert(name);
-  for (const auto& [name, containers] : view->names_by_app()) names.insert(name);
-  for (const std::string& name : names) {
-    const auto app = view->apps().find(name);
-    const bool forgotten = app == view->apps().end();
-    const model::Status status =
-        forgotten ? model::Status() : app->second.status.value_or(model::Status());
-    const std::string step = forgotten ? "forgotten" : model::StepName(status.step);
-    size_t all = 0, ready = 0;
-    for (const auto* const one : view->ContainersOf(name)) {
-      if (!one->second.allocation) continue;
-      ++all;
-      if (one->second.state && one->second.state->ready && IsLive(*view, one->first.host)) ++ready;
-    }
-    if (forgotten && all == 0) continue;
+  for (const auto& [app, status, tasks, ready] : *apps) {
+    const std::string step = status ? model::StepName(status->step) : "forgotten";
+    const int64_t release = status ? status->release : 0;
     answer.rows.push_back(
-        {name, step, std::to_string(status.release), absl::StrCat(ready, " of ", all, " ready")});
-    absl::StrAppend(&answer.plain, name, "\n");
+        {app.str(), step, std::to_string(release), absl::StrCat(ready, " of ", tasks, " ready")});
+    absl::StrAppend(&answer.plain, app.str(), "\n");
     array.Raw(JsonObject()
-                  .Text("application", name)
+                  .Text("application", app.str())
                   .Text("status", step)
-                  .Int("release", status.release)
-                  .Uint("containers", all)
+                  .Int("release", release)
+                  .Uint("containers", tasks)
                   .Uint("ready", ready)
                   .Done());
   }
   answer.json = JsonObject().Raw("applications", array.Done()).Done();
   invocation.writer().Show(answer);
-  TellAge(invocation);
-  return kOk;
+  session.WarnIfStale();
+  return session.ListingExitCode();
 }
 
 }  // namespace
@@ -162,10 +119,9 @@ std::vector<Command> PsCommands() {
   return {
       {.name = "ps",
        .arguments = "",
-       .summary = "List the containers of an application, and what keeps others from running",
-       .details =
-           "Of the compose file in this directory, or of -p NAME. Each line that waits says for "
-           "what.\n",
+       .summary = "List the containers of an application, including those that wait",
+       .details = "Uses the compose file in this directory, or -p NAME. A replica that waits shows "
+                  "the reason.\n",
        .examples = "  kvctl ps\n  kvctl ps -p shop -o json\n",
        .flags = WithProjectFlags({}),
        .default_output = OutputFormat::kTable,
@@ -174,8 +130,9 @@ std::vector<Command> PsCommands() {
        .arguments = "",
        .summary = "List the applications of the cluster",
        .details =
-           "With how far their last roll-out has come. One that is forgotten runs although the\n"
-           "store does not know it: `kvctl ps -p NAME` says what to do.\n",
+           "Shows the status of each last rollout. The status `forgotten` marks an orphaned "
+           "application, which\n"
+           "runs although the store does not know it; `kvctl ps -p NAME` explains what to do.\n",
        .examples = "  kvctl ls\n",
        .default_output = OutputFormat::kTable,
        .run = RunLs}};

@@ -14,7 +14,7 @@ namespace {
 
 using Kind = FlagSpec::Kind;
 
-// Hands every key to the program, Ctrl-C too, for as long as it lives.
+// While it exists, every key goes to the program, including Ctrl-C.
 class RawTerminal {
  public:
   explicit RawTerminal(bool wanted) : active_(wanted && tcgetattr(STDIN_FILENO, &before_) == 0) {
@@ -34,30 +34,30 @@ class RawTerminal {
   const bool active_;
 };
 
-// Tells the program of each new size of the window.
+// Sends each new size of the window to the program.
 class WindowSize {
  public:
-  void Tell(api::RemoteProgram& program) {
+  void Send(api::RemoteProgram& program) {
     winsize size{};
     if (ioctl(STDIN_FILENO, TIOCGWINSZ, &size) != 0) return;
-    if (size.ws_row == told_.ws_row && size.ws_col == told_.ws_col) return;
-    told_ = size;
+    if (size.ws_row == sent_.ws_row && size.ws_col == sent_.ws_col) return;
+    sent_ = size;
     program.Resize(size.ws_row, size.ws_col);
   }
 
  private:
-  winsize told_{};
+  winsize sent_{};
 };
 
 void PassInput(api::RemoteProgram& program, bool terminal) {
-  constexpr int kLookEvery = 300;  // milliseconds, for the window's size
+  constexpr int kResizePollMillis = 300;
   WindowSize window;
   std::array<char, 16384> part;
   while (true) {
     if (terminal) {
-      window.Tell(program);
+      window.Send(program);
       pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-      if (poll(&input, 1, kLookEvery) == 0) continue;
+      if (poll(&input, 1, kResizePollMillis) == 0) continue;
     }
     const ssize_t count = read(STDIN_FILENO, part.data(), part.size());
     if (count <= 0) return program.EndInput();
@@ -68,26 +68,29 @@ void PassInput(api::RemoteProgram& program, bool terminal) {
 }  // namespace
 
 std::vector<FlagSpec> ProgramFlags() {
-  return {{.name = "no-tty", .help = "without a terminal", .fallback = "false", .short_name = "T"},
+  return {{.name = "no-tty",
+           .help = "do not allocate a terminal",
+           .fallback = "false",
+           .short_name = "T"},
           {.name = "user",
            .kind = Kind::kString,
            .value_name = "USER",
-           .help = "whom to run it as",
+           .help = "user that runs the program",
            .short_name = "u"},
           {.name = "workdir",
            .kind = Kind::kString,
            .value_name = "DIRECTORY",
-           .help = "where to run it",
+           .help = "working directory of the program",
            .short_name = "w"},
           {.name = "env",
            .kind = Kind::kWords,
            .value_name = "NAME=VALUE",
-           .help = "add to its environment",
+           .help = "set an environment variable",
            .short_name = "e"}};
 }
 
-absl::StatusOr<int> Converse(const Invocation& invocation, api::RemoteProgram& program,
-                             bool terminal) {
+absl::StatusOr<int> AttachStreams(const Invocation& invocation, api::RemoteProgram& program,
+                                  bool terminal) {
   const RawTerminal raw(terminal);
   std::thread([&program, terminal] { PassInput(program, terminal); }).detach();
   return program.Run([&invocation](std::string_view text, bool error) {

@@ -1,4 +1,4 @@
-// Lends this process's terminal, or its input and outputs, to a program on a host.
+// Connects this process's terminal, or its standard streams, to a program in a container.
 #pragma once
 
 #include <vector>
@@ -12,11 +12,12 @@ namespace keelson::kvctl {
 // --no-tty, --user, --workdir and --env, for commands that run a program in a container.
 std::vector<FlagSpec> ProgramFlags();
 
-// Until the program has ended: its exit code. A thread may wait for input afterwards, for ever: the
-// process has to end by EndProcess. `terminal`: the program has one.
-absl::StatusOr<int> Converse(const Invocation& invocation, api::RemoteProgram& program,
-                             bool terminal);
+// Passes input and output until the program ends, and returns its exit code. A thread may remain
+// blocked on the input, so the caller must end the process with EndProcess.
+absl::StatusOr<int> AttachStreams(const Invocation& invocation, api::RemoteProgram& program,
+                                  bool terminal);
 
+// Exits at once with `code`, or reports its error and exits with the code for that.
 [[noreturn]] void EndProcess(const Invocation& invocation, const absl::StatusOr<int>& code);
 
 }  // namespace keelson::kvctl

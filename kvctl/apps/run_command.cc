@@ -1,210 +1,102 @@
-// run: a program in a container of its own, made as a service says.
-#include <sys/random.h>
-
+// run, rm: run a program once, in a container like those of a service.
+#include <algorithm>
 #include <ostream>
 #include <utility>
 
-#include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "cluster/model/keys.h"
-#include "cluster/schedule/service.h"
-#include "kvctl/apps/application_store.h"
-#include "kvctl/apps/cluster_reader.h"
+#include "cluster/control/jobs.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/remote_terminal.h"
-#include "kvctl/apps/seats.h"
+#include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {
 namespace {
 
-// What belongs to the service as such: its names, its ports, how many there are.
-constexpr const char* kOfTheService[] = {"container_name", "depends_on", "deploy", "expose",
-                                         "healthcheck",    "hostname",   "links",  "ports",
-                                         "post_start",     "pre_stop",   "restart"};
+using JobMode = control::JobRequest::Mode;
 
-std::string NewId(const std::string& service) {
-  unsigned char random[4] = {};
-  // Without luck the number is 0: then the store refuses a second one.
-  (void)!getrandom(random, sizeof(random), 0);
-  const absl::string_view bytes(reinterpret_cast<const char*>(random), sizeof(random));
-  return absl::StrCat(service, "-run-", absl::BytesToHexString(bytes));
+std::optional<std::string> IfGiven(const ParsedFlags& flags, const std::string& name) {
+  return flags.Given(name) ? std::optional(flags.String(name)) : std::nullopt;
 }
 
-JsonValue SpecOf(const Invocation& invocation, JsonValue spec,
-                 const std::vector<std::string>& words, bool terminal) {
+control::JobRequest JobRequestOf(const Invocation& invocation, const model::AppId& app,
+                                 std::vector<std::string> command) {
   const ParsedFlags& flags = invocation.flags();
-  for (const char* key : kOfTheService) spec.Remove(key);
-  if (JsonValue* const networks = spec.Find("networks")) {
-    for (auto& [name, use] : networks->members) use = JsonValue::Object();
+  control::JobRequest request{.service = {app, invocation.arguments()[0]},
+                              .command = std::move(command),
+                              .entrypoint = IfGiven(flags, "entrypoint"),
+                              .user = IfGiven(flags, "user"),
+                              .working_dir = IfGiven(flags, "workdir")};
+  if (!flags.Bool("detach")) {
+    const bool terminal =
+        invocation.in_is_terminal() && invocation.out_is_terminal() && !flags.Bool("no-tty");
+    request.mode = terminal ? JobMode::kTerminal : JobMode::kAttached;
   }
-  if (!words.empty()) spec.Set("command", JsonValue::Texts(words));
-  if (flags.Given("entrypoint")) {
-    spec.Set("entrypoint", JsonValue::Texts({flags.String("entrypoint")}));
+  for (const std::string& variable : flags.List("env")) {
+    const size_t equals = std::min(variable.find('='), variable.size());
+    request.environment.emplace_back(variable.substr(0, equals),
+                                     variable.substr(std::min(equals + 1, variable.size())));
   }
-  if (flags.Given("user")) spec.Set("user", JsonValue::Text(flags.String("user")));
-  if (flags.Given("workdir")) spec.Set("working_dir", JsonValue::Text(flags.String("workdir")));
-  JsonValue environment = JsonValue::Object();
-  if (const JsonValue* const known = spec.Find("environment")) environment = *known;
-  for (const std::string& one : flags.List("env")) {
-    const size_t equals = std::min(one.find('='), one.size());
-    environment.Set(one.substr(0, equals),
-                    JsonValue::Text(one.substr(std::min(equals + 1, one.size()))));
-  }
-  spec.Set("environment", std::move(environment));
-  const bool attached = !flags.Bool("detach");
-  spec.Set("tty", JsonValue::Bool(terminal));
-  spec.Set("stdin_open", JsonValue::Bool(attached));
-  // Its input ends with ours.
-  spec.Set("stdin_once", JsonValue::Bool(attached));
-  return spec;
+  return request;
 }
 
-absl::StatusOr<model::Run> RunOf(const Invocation& invocation, const std::string& app,
-                                 const std::vector<std::string>& words, bool terminal) {
-  const std::string& service = invocation.arguments()[0];
-  const auto stored = ReadApplication(invocation.client().kv(), app);
-  if (!stored.ok()) return stored.status();
-  const JsonValue* const application = stored->application();
-  if (application == nullptr) {
-    return client::WithOutcome(
-        absl::NotFoundError(absl::StrCat("there is no application ", app, " yet: `kvctl up`")),
-        client::Outcome::kFailed);
-  }
-  std::vector<std::string> names;
-  for (const auto& [name, spec] : application->MembersOf("services")) {
-    names.push_back(name);
-    if (name != service) continue;
-    const JsonValue none = JsonValue::Object();
-    const JsonValue* const networks = application->Find("networks");
-    const JsonValue* const volumes = application->Find("volumes");
-    return model::Run{
-        .spec = SpecOf(invocation, spec, words, terminal),
-        .networks = schedule::NetworksOf(spec, networks != nullptr ? *networks : none),
-        .volumes = schedule::VolumesOf(spec, volumes != nullptr ? *volumes : none)};
-  }
-  return client::WithOutcome(
-      absl::NotFoundError(
-          absl::StrCat(app, " has no service ", service, "; it has ", absl::StrJoin(names, ", "))),
-      client::Outcome::kFailed);
-}
-
-// Until its container is there, or can't be made.
-absl::StatusOr<RunningSeat> AwaitContainer(Invocation& invocation, const std::string& app,
-                                           const std::string& id) {
-  Event interrupted;
-  const Stop::Listener listener(invocation.stop(), [&interrupted] { interrupted.Set(); });
-  std::string told;
-  ClusterReader cluster(invocation.client(), app);
-  while (!interrupted.Wait(absl::Milliseconds(100))) {
-    const auto view = cluster.Read();
-    if (!view.ok()) return view.status();
-    std::string now;
-    for (const auto& [name, container] : view->containers()) {
-      if (!container.allocation || container.allocation->service != id || !container.state)
-        continue;
-      const model::State& state = *container.state;
-      const bool begun = state.phase == model::Phase::kRunning ||
-                         state.phase == model::Phase::kComplete ||
-                         (state.phase == model::Phase::kFailed && !state.container.empty());
-      if (begun) return SeatsOf(*view, app, {id}).front();
-      if (state.failing) return absl::FailedPreconditionError(state.message);
-      now = state.message;
-    }
-    const auto found = view->apps().find(app);
-    if (found != view->apps().end() && found->second.status) {
-      for (const model::Waiting& one : found->second.status->waiting) {
-        if (one.service == id) now = one.reason;
-      }
-    }
-    if (now != told && !now.empty()) invocation.err() << now << "\n" << std::flush;
-    told = now;
-  }
-  return client::WithOutcome(absl::CancelledError("interrupted"), client::Outcome::kFailed);
-}
-
-// The container lives as long as its key, and that as long as this process.
-absl::StatusOr<int> RunAttached(Invocation& invocation, const std::string& app,
-                                const std::string& id, const model::Run& run, bool terminal) {
-  constexpr int64_t kTtlSeconds = 20;
-  const auto tls = TlsToHosts(invocation);
-  if (!tls.ok()) return tls.status();
-  const client::Leases leases = invocation.client().leases();
-  const auto lease = leases.Grant(kTtlSeconds);
-  if (!lease.ok()) return lease.status();
-  const auto keeper = leases.KeepAlive(*lease);
-  const auto put = invocation.client().kv().Put(model::RunKey(app, id), model::ToJson(run),
-                                                {.lease = lease->id});
-  if (!put.ok()) return put.status();
-  absl::StatusOr<int> code = 0;
-  const auto seat = AwaitContainer(invocation, app, id);
-  if (seat.ok()) {
-    api::HostClient hosts(*tls);
-    // Not destroyed: a thread may yet wait for input on its behalf.
-    auto* const program =
-        hosts
-            .Exec(
-                seat->host,
-                {.container = seat->container, .terminal = terminal, .input = true, .attach = true})
-            .release();
-    code = Converse(invocation, *program, terminal);
-  } else {
-    code = seat.status();
-  }
-  (void)leases.Revoke(lease->id);
-  return code;
+// Returns the exit code of the job's program.
+absl::StatusOr<int> AttachToJob(Session& session, const control::StartedJob& job, bool terminal) {
+  const auto hosts = session.Hosts();
+  if (!hosts.ok()) return hosts.status();
+  const auto waited = session.WaitInterruptibly(control::WaitForJobStart(session.context(), job));
+  if (!waited) return control::Refused(absl::CancelledError("interrupted"));
+  if (!waited->ok()) return waited->status();
+  const control::TaskLocation& task = **waited;
+  const api::ProgramOptions options{
+      .container = task.container, .terminal = terminal, .input = true, .attach = true};
+  // It is never destroyed, because a thread may still wait for input on its behalf.
+  api::RemoteProgram* const program = (*hosts)->Exec(task.host, options).release();
+  return AttachStreams(session.invocation(), *program, terminal);
 }
 
 ExitCode RunRun(Invocation& invocation) {
-  const auto words = invocation.TakeProgram();
-  if (!words.ok()) return invocation.Misused(std::string(words.status().message()));
+  const auto command = invocation.TakeProgram();
+  if (!command.ok()) return Misused(invocation, command.status());
   const auto app = ProjectName(invocation);
-  if (!app.ok()) return invocation.Misused(std::string(app.status().message()));
-  const ParsedFlags& flags = invocation.flags();
-  const bool detach = flags.Bool("detach");
-  const bool terminal = !detach && invocation.in_is_terminal() && invocation.out_is_terminal() &&
-                        !flags.Bool("no-tty");
-  const auto run = RunOf(invocation, *app, *words, terminal);
-  if (!run.ok()) return invocation.Report(run.status());
-  const std::string id = NewId(invocation.arguments()[0]);
-  if (!detach) EndProcess(invocation, RunAttached(invocation, *app, id, *run, terminal));
-  const auto put = invocation.client().kv().Put(model::RunKey(*app, id), model::ToJson(*run));
-  if (!put.ok()) return invocation.Report(put.status());
-  invocation.out() << id << "\n";
-  invocation.err() << "`kvctl logs " << id << "` shows what it says; `kvctl rm " << id
+  if (!app.ok()) return Misused(invocation, app.status());
+  const control::JobRequest request = JobRequestOf(invocation, *app, *command);
+  Session session(invocation);
+  const auto job = control::StartJob(session.context(), request).Get();
+  if (!job.ok()) return invocation.Report(job.status());
+  if (request.mode != JobMode::kDetached) {
+    const auto code = AttachToJob(session, *job, request.mode == JobMode::kTerminal);
+    // If this fails, the job ends when its lease expires.
+    control::EndAttachedJob(session.context(), *job).Get().IgnoreError();
+    EndProcess(invocation, code);
+  }
+  const std::string& name = job->id.name;
+  invocation.out() << name << "\n";
+  invocation.err() << "`kvctl logs " << name << "` shows its output; `kvctl rm " << name
                    << "` removes it\n";
   return kOk;
 }
 
 ExitCode RunRemove(Invocation& invocation) {
   const auto app = ProjectName(invocation);
-  if (!app.ok()) return invocation.Misused(std::string(app.status().message()));
-  for (const std::string& id : invocation.arguments()) {
-    const auto gone =
-        invocation.client().kv().Delete(client::KeyRange::Key(model::RunKey(*app, id)));
-    if (!gone.ok()) return invocation.Report(gone.status());
-    if (gone->deleted == 0) {
-      return invocation.Report(client::WithOutcome(
-          absl::NotFoundError(absl::StrCat("there is no run ", id, " in ", *app,
-                                           " (`kvctl del KEY` deletes a key of the store)")),
-          client::Outcome::kFailed));
-    }
+  if (!app.ok()) return Misused(invocation, app.status());
+  const Session session(invocation);
+  for (const std::string& name : invocation.arguments()) {
+    const auto removed = control::RemoveJob(session.context(), {*app, name}).Get();
+    if (!removed.ok()) return invocation.Report(removed.status());
   }
   return kOk;
 }
 
 std::vector<FlagSpec> RunFlags() {
   std::vector<FlagSpec> flags = ProgramFlags();
-  flags.insert(flags.begin(),
-               {.name = "detach",
-                .help = "don't wait for its end; the container stays until it is removed",
-                .fallback = "false",
-                .short_name = "d"});
+  flags.insert(flags.begin(), {.name = "detach",
+                               .help = "do not wait; the container stays until it is removed",
+                               .fallback = "false",
+                               .short_name = "d"});
   flags.push_back({.name = "entrypoint",
                    .kind = FlagSpec::Kind::kString,
                    .value_name = "PROGRAM",
-                   .help = "in place of the image's"});
+                   .help = "overrides the entrypoint of the image"});
   flags.push_back(TakenFlag("rm", FlagSpec::Kind::kBool, "true"));
   flags.push_back(TakenFlag("no-deps", FlagSpec::Kind::kBool, "true"));
   return WithProjectFlags(std::move(flags));
@@ -216,10 +108,10 @@ std::vector<Command> RunCommands() {
   return {
       {.name = "run",
        .arguments = "SERVICE [PROGRAM ARGUMENT...]",
-       .summary = "Run a program once, in a container of its own like that of a service",
+       .summary = "Run a program once, in a container like those of a service",
        .details =
-           R"(With the image, files, volumes, networks and environment of the service, on a host that fits. It gets
-no ports and none of the service's names. Its exit code is kvctl's, and the container goes with it.
+           R"(The container has the image, files, volumes, networks and environment of the service, but neither its
+ports nor its names. kvctl exits with the program's code, and the container is then removed.
 )",
        .examples = "  kvctl run web ./manage.py migrate\n"
                    "  kvctl run -T db pg_dump -h db -U postgres > dump.sql\n",
@@ -230,7 +122,7 @@ no ports and none of the service's names. Its exit code is kvctl's, and the cont
       {.name = "rm",
        .arguments = "RUN...",
        .summary = "Remove the container of `kvctl run -d`",
-       .details = "With what it said.\n",
+       .details = "Its log is removed with it.\n",
        .examples = "  kvctl rm web-run-5f3a9c01\n",
        .flags = WithProjectFlags({}),
        .min_arguments = 1,

@@ -13,7 +13,7 @@ absl::StatusOr<std::map<std::string, int64_t>> ParseScales(const std::vector<std
     if (equals == std::string::npos || !absl::SimpleAtoi(word.substr(equals + 1), &number) ||
         number < 0) {
       return absl::InvalidArgumentError(
-          absl::StrCat("\"", word, "\" doesn't say how many: SERVICE=NUMBER"));
+          absl::StrCat("\"", word, "\" is not of the form SERVICE=NUMBER"));
     }
     scale[word.substr(0, equals)] = number;
   }

@@ -1,4 +1,4 @@
-// How many containers services are to have, as people type it.
+// Parses the numbers of replicas on a command line.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace keelson::kvctl {
 
-// "web=3" for each. InvalidArgument names the word.
+// Each word has the form "web=3". InvalidArgument names the first word that does not.
 absl::StatusOr<std::map<std::string, int64_t>> ParseScales(const std::vector<std::string>& words);
 
 }  // namespace keelson::kvctl

@@ -1,95 +1,95 @@
-// up: the compose files of a project become what the cluster runs.
-#include <iterator>
+// up: deploy a compose project.
 #include <ostream>
+#include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "kvctl/apps/application_store.h"
-#include "kvctl/apps/cluster_reader.h"
+#include "cluster/control/deploy.h"
 #include "kvctl/apps/commands.h"
-#include "kvctl/apps/files_upload.h"
-#include "kvctl/apps/image_preparation.h"
-#include "kvctl/apps/log_follower.h"
+#include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
-#include "kvctl/apps/project_package.h"
-#include "kvctl/apps/rollout_watch.h"
+#include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/scales.h"
-#include "kvctl/apps/secret_sealing.h"
-#include "kvctl/apps/take_over.h"
 
 namespace keelson::kvctl {
 namespace {
 
 using Kind = FlagSpec::Kind;
 
-// Stores the application and what it needs; nothing of it before all is there.
-absl::StatusOr<model::Wanted> Store(Invocation& invocation, NamedPackage* named,
-                                    const std::map<std::string, int64_t>& scale) {
-  const auto stored = ReadApplication(invocation.client().kv(), named->name);
-  if (!stored.ok()) return stored.status();
-  compose::Package& package = named->package;
-  if (const absl::Status sealed = SealSecrets(invocation, &package); !sealed.ok()) return sealed;
-  package.application =
-      OnlyNamed(package.application, invocation.arguments(), stored->application());
-  const auto view = ReadCluster(invocation.client(), named->name);
-  if (!view.ok()) return view.status();
-  absl::Status ready = PrepareImages(invocation, *view, Preparation::kBuildAndPull, &package);
-  if (ready.ok()) ready = UploadFiles(invocation, package.files);
-  // What the cluster has run already it has taken over.
-  if (ready.ok() && stored->releases.empty()) {
-    ready = TakeOver(invocation, *view, named->name, invocation.flags().Bool("take-over"));
-  }
-  if (!ready.ok()) return ready;
-  return ChangeApplication(invocation, named->name, &package.application,
-                           [&](model::Wanted& wanted, const StoredApplication&) {
-                             wanted.stopped = false;
-                             wanted.stopped_services.clear();
-                             wanted.paused = false;
-                             wanted.scale = scale;
-                             wanted.new_volumes = invocation.flags().List("new-volume");
-                           });
+absl::StatusOr<control::ImageOptions> ImageOptionsOf(const ParsedFlags& flags) {
+  control::ImageOptions options{.rebuild = flags.Bool("build"),
+                                .may_build = !flags.Bool("no-build")};
+  if (flags.String("pull").empty()) return options;
+  const auto policy = control::ParsePullPolicy(flags.String("pull"));
+  if (!policy.ok()) return policy.status();
+  options.pull_policy = *policy;
+  return options;
+}
+
+absl::StatusOr<control::DeployRequest> DeployRequestOf(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  auto package = LoadPackage(invocation);
+  if (!package.ok()) return package.status();
+  const auto scale = ParseScales(flags.List("scale"));
+  if (!scale.ok()) return scale.status();
+  const auto images = ImageOptionsOf(flags);
+  if (!images.ok()) return images.status();
+  return control::DeployRequest{.package = *std::move(package),
+                                .services = invocation.arguments(),
+                                .scale = *scale,
+                                .new_volumes = flags.List("new-volume"),
+                                .images = *images,
+                                .compose_containers = flags.Bool("take-over")
+                                                          ? control::ComposePolicy::kTakeOver
+                                                          : control::ComposePolicy::kRefuse};
 }
 
 ExitCode RunUp(Invocation& invocation) {
-  auto named = LoadPackage(invocation);
-  if (!named.ok()) return invocation.Misused(std::string(named.status().message()));
-  const auto scale = ParseScales(invocation.flags().List("scale"));
-  if (!scale.ok()) return invocation.Misused(std::string(scale.status().message()));
-  const auto wanted = Store(invocation, &*named, *scale);
-  if (!wanted.ok()) return ReportStore(invocation, wanted.status());
-  const std::string& app = named->name;
+  auto request = DeployRequestOf(invocation);
+  if (!request.ok()) return Misused(invocation, request.status());
+  Session session(invocation);
+  const auto rollout = control::Deploy(session.context(), *std::move(request)).Get();
+  if (!rollout.ok()) return session.ReportFailedChange(rollout.status());
+  const model::AppId& app = rollout->app;
   if (invocation.flags().Bool("detach")) {
-    invocation.out() << app << ": release " << wanted->release << " is on its way\n";
+    invocation.out() << app.str() << ": release " << rollout->release << " is on its way\n";
     return kOk;
   }
-  const ExitCode code = FollowRollout(invocation, app, *wanted);
+  const ExitCode code = FollowRollout(session, *rollout);
   if (code != kOk) return code;
-  invocation.out() << app << ": release " << wanted->release << " runs\n";
-  return invocation.flags().Bool("attach") ? ShowLogs(invocation, app, {}, {.follow = true}) : kOk;
+  invocation.out() << app.str() << ": release " << rollout->release << " runs\n";
+  return invocation.flags().Bool("attach") ? ShowLogs(session, app, {}, {.follow = true}) : kOk;
 }
 
 std::vector<FlagSpec> UpFlags() {
-  std::vector<FlagSpec> flags = WithProjectFlags(
-      {{.name = "detach", .help = "don't wait", .fallback = "false", .short_name = "d"},
+  return WithProjectFlags(
+      {{.name = "detach",
+        .help = "do not wait for the rollout",
+        .fallback = "false",
+        .short_name = "d"},
        {.name = "attach",
-        .help = "afterwards print what the containers say, until Ctrl-C, which leaves them running",
+        .help = "follow the logs afterwards; Ctrl-C leaves the containers running",
         .fallback = "false"},
        {.name = "scale",
         .kind = Kind::kWords,
         .value_name = "SERVICE=NUMBER",
-        .help = "run so many of a service, whatever the file says"},
+        .help = "number of replicas of a service; overrides the compose file"},
        {.name = "new-volume",
         .kind = Kind::kWords,
         .value_name = "VOLUME",
-        .help = "let this volume begin empty on another host than the one that has it"},
+        .help = "let this volume start empty on another host than the one that has its data"},
        {.name = "take-over",
-        .help = "replace the containers that Docker Compose runs of this project on the hosts",
+        .help = "replace the containers that Docker Compose runs for this project on the hosts",
         .fallback = "false"},
        TakenFlag("remove-orphans", Kind::kBool, "true"),
-       TakenFlag("wait", Kind::kBool, "true")});
-  std::vector<FlagSpec> of_images = ImageFlags();
-  flags.insert(flags.end(), std::make_move_iterator(of_images.begin()),
-               std::make_move_iterator(of_images.end()));
-  return flags;
+       TakenFlag("wait", Kind::kBool, "true"),
+       {.name = "build",
+        .help = "rebuild the images of services with a `build`",
+        .fallback = "false"},
+       {.name = "no-build", .help = "build no image, even if no host has it", .fallback = "false"},
+       {.name = "pull",
+        .kind = Kind::kString,
+        .value_name = "POLICY",
+        .help = "when to ask the registry: always, missing (if no host has the image) or never",
+        .choices = {"always", "missing", "never"}}});
 }
 
 }  // namespace
@@ -98,15 +98,16 @@ std::vector<Command> UpCommands() {
   return {
       {.name = "up",
        .arguments = "[SERVICE...]",
-       .summary = "Run what a compose file says, on the hosts of the cluster",
+       .summary = "Deploy a compose project on the hosts of the cluster",
        .details =
-           R"(Takes the compose file of this directory as it is. The services go to the hosts with the most room,
-reach each other by name, and are replaced when a host is lost. Files beside the compose file
-travel along. With names only those services and what they depend on change.
+           R"(Uses the compose file of this directory unchanged. Services are placed on the hosts with the most
+free capacity, reach each other by name, and are replaced when a host is lost. Files beside the
+compose file are copied to the hosts. Naming services limits the change to them and their
+dependencies.
 
-Waits until all services are ready and exits with 0; if one fails, what ran before comes back, and
-it exits with 1. Ctrl-C leaves everything running. Run it again after a change: only what differs
-is replaced, without an interruption where two containers of a service may run side by side.
+Waits until all services are ready, and exits with 0. If a service fails, the application is rolled
+back and the exit code is 1. Ctrl-C leaves everything running. After a change, only the containers
+that differ are replaced. Clients see no downtime if old and new containers can run together.
 )",
        .examples = R"(  kvctl up
   kvctl up -f compose.yaml -f prod.yaml -p shop

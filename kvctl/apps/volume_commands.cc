@@ -1,101 +1,88 @@
-// volume ls, rm, cp: data of applications, on the hosts that have it.
-#include <ostream>
+// volume ls, rm, cp: the volumes of applications, on all hosts.
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
-#include "kvctl/apps/cluster_reader.h"
+#include "base/json_value.h"
+#include "cluster/control/volumes.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copy_files.h"
-#include "kvctl/apps/seats.h"
-#include "kvctl/apps/volumes.h"
+#include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {
 namespace {
 
-using Kind = FlagSpec::Kind;
-
 FlagSpec HostFlag() {
   return {.name = "host",
-          .kind = Kind::kString,
+          .kind = FlagSpec::Kind::kString,
           .value_name = "HOST",
-          .help = "the one on this host; needed where several have it"};
+          .help = "host of the volume; required if several hosts have it"};
+}
+
+std::optional<std::string> SelectedHost(const Invocation& invocation) {
+  const std::string& host = invocation.flags().String("host");
+  return host.empty() ? std::nullopt : std::optional(host);
+}
+
+std::vector<std::string> UserNames(const control::VolumeCopy& volume) {
+  std::vector<std::string> names;
+  names.reserve(volume.users.size());
+  for (const model::ServiceId& user : volume.users) names.push_back(user.ToString());
+  return names;
 }
 
 ExitCode RunVolumeLs(Invocation& invocation) {
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return invocation.Report(view.status());
+  const Session session(invocation);
+  const auto volumes = control::ListVolumes(session.context()).Get();
+  if (!volumes.ok()) return invocation.Report(volumes.status());
   Answer answer{.columns = {"VOLUME", "HOST", "USED BY"}};
   JsonArray array;
-  for (const VolumeHome& home : VolumesOn(*view)) {
-    const std::string host = home.host.name + (home.host_is_lost ? " (lost)" : "");
-    answer.rows.push_back({home.name, host, absl::StrJoin(home.users, ", ")});
-    absl::StrAppend(&answer.plain, home.name, "\n");
+  for (const control::VolumeCopy& volume : *volumes) {
+    const std::string host = volume.host.name + (volume.host_is_lost ? " (lost)" : "");
+    answer.rows.push_back({volume.name, host, absl::StrJoin(UserNames(volume), ", ")});
+    absl::StrAppend(&answer.plain, volume.name, "\n");
     array.Raw(JsonObject()
-                  .Text("volume", home.name)
-                  .Text("host", home.host.name)
-                  .Bool("host_is_live", !home.host_is_lost)
-                  .Raw("used_by", ToJson(JsonValue::Texts(home.users)))
+                  .Text("volume", volume.name)
+                  .Text("host", volume.host.name)
+                  .Bool("host_is_live", !volume.host_is_lost)
+                  .Raw("used_by", ToJson(JsonValue::Texts(UserNames(volume))))
                   .Done());
   }
   answer.json = JsonObject().Raw("volumes", array.Done()).Done();
   invocation.writer().Show(answer);
-  return kOk;
+  return session.ListingExitCode();
 }
 
-// The one that is meant; the failure says which there are.
-absl::StatusOr<VolumeHome> FindVolume(const Invocation& invocation, const std::string& name) {
-  const auto view = ReadCluster(invocation.client());
-  if (!view.ok()) return view.status();
-  const std::string& host = invocation.flags().String("host");
-  std::vector<VolumeHome> found;
-  std::vector<std::string> hosts;
-  for (VolumeHome& home : VolumesOn(*view)) {
-    if (home.name != name || (!host.empty() && home.host.name != host)) continue;
-    hosts.push_back(home.host.name);
-    found.push_back(std::move(home));
-  }
-  if (found.size() == 1) return found[0];
-  return client::WithOutcome(
-      found.empty() ? absl::NotFoundError(absl::StrCat("there is no volume ", name,
-                                                       "; `kvctl volume ls` lists them"))
-                    : absl::FailedPreconditionError(absl::StrCat(
-                          name, " is on ", absl::StrJoin(hosts, ", "), ": say which with --host")),
-      client::Outcome::kFailed);
+ExitCode RunVolumeRm(Invocation& invocation) {
+  const Session session(invocation);
+  const auto result =
+      control::RemoveVolumes(session.context(), invocation.arguments(), SelectedHost(invocation))
+          .Get();
+  if (!result.ok()) return invocation.Report(result.status());
+  if (!result->in_use) return kOk;
+  return invocation.Misused(absl::StrCat(result->in_use->name, " is used by ",
+                                         absl::StrJoin(UserNames(*result->in_use), ", "),
+                                         "; run `kvctl down` first"));
 }
 
-ExitCode RunRm(Invocation& invocation) {
-  std::vector<VolumeHome> volumes;
-  for (const std::string& name : invocation.arguments()) {
-    const auto home = FindVolume(invocation, name);
-    if (!home.ok()) return invocation.Report(home.status());
-    if (!home->users.empty()) {
-      return invocation.Misused(absl::StrCat(name, " is used by ", absl::StrJoin(home->users, ", "),
-                                             ": `kvctl down` first"));
-    }
-    volumes.push_back(*home);
-  }
-  const absl::Status status = RemoveVolumes(invocation, volumes);
-  return status.ok() ? kOk : invocation.Report(status);
-}
-
-ExitCode RunCp(Invocation& invocation) {
+ExitCode RunVolumeCp(Invocation& invocation) {
   const CopyEnd from = ParseCopyEnd(invocation.arguments()[0]);
   const CopyEnd to = ParseCopyEnd(invocation.arguments()[1]);
   if (from.owner.empty() == to.owner.empty()) {
-    return invocation.Misused(
-        "one of the two has to be VOLUME:PATH, and the other a path of this machine");
+    return invocation.Misused("one argument must be VOLUME:PATH, and the other a local path");
   }
   const bool to_host = !to.owner.empty();
-  const CopyEnd& there = to_host ? to : from;
-  const auto home = FindVolume(invocation, there.owner);
-  if (!home.ok()) return invocation.Report(home.status());
-  const auto tls = TlsToHosts(invocation);
-  if (!tls.ok()) return invocation.Report(tls.status());
-  api::HostClient hosts(*tls);
-  const absl::Status status = CopyFiles(invocation, hosts,
-                                        {.host = home->host,
-                                         .place = {.volume = home->name, .path = there.path},
+  const CopyEnd& remote = to_host ? to : from;
+  Session session(invocation);
+  const auto volume =
+      control::FindVolume(session.context(), remote.owner, SelectedHost(invocation)).Get();
+  if (!volume.ok()) return invocation.Report(volume.status());
+  const auto hosts = session.Hosts();
+  if (!hosts.ok()) return invocation.Report(hosts.status());
+  const absl::Status status = CopyFiles(invocation, **hosts,
+                                        {.host = volume->host,
+                                         .place = {.volume = volume->name, .path = remote.path},
                                          .local = to_host ? from.path : to.path,
                                          .to_host = to_host});
   return status.ok() ? kOk : invocation.Report(status);
@@ -107,29 +94,29 @@ std::vector<Command> VolumeCommands() {
   return {{.name = "volume ls",
            .arguments = "",
            .summary = "List the volumes of applications, and which host has each",
-           .details = "Also directories that are data.\n",
+           .details = "The list includes the data directories of projects.\n",
            .examples = "  kvctl volume ls\n",
            .default_output = OutputFormat::kTable,
            .run = RunVolumeLs},
           {.name = "volume rm",
            .arguments = "VOLUME...",
-           .summary = "Remove volumes with all that is in them",
-           .details = "Only such as no service uses.\n",
+           .summary = "Remove volumes with all their data",
+           .details = "Refuses volumes that a service uses.\n",
            .examples = "  kvctl volume rm shop_rows\n",
            .flags = {HostFlag()},
            .min_arguments = 1,
            .max_arguments = -1,
-           .run = RunRm},
+           .run = RunVolumeRm},
           {.name = "volume cp",
            .arguments = "FROM TO",
            .summary = "Copy files from or to a volume",
-           .details = "One of the two is VOLUME:PATH. It goes as with `kvctl cp`.\n",
+           .details = "One argument is VOLUME:PATH. The rules of `kvctl cp` apply.\n",
            .examples = "  kvctl volume cp shop_rows:. backup/\n"
                        "  kvctl volume cp backup/. shop_rows:.\n",
            .flags = {HostFlag()},
            .min_arguments = 2,
            .max_arguments = 2,
-           .run = RunCp}};
+           .run = RunVolumeCp}};
 }
 
 }  // namespace keelson::kvctl

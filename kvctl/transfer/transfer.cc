@@ -10,6 +10,7 @@
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
+#include "proto/keelson/cluster_keys.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -157,7 +158,8 @@ absl::Status Putter::Delete(const std::string& key) {
 }
 
 absl::Status Putter::Add(const std::string& key, size_t bytes, client::Op op) {
-  for (const char* own : {"/keelson/authority", "/keelson/identities/", "/keelson/revoked/"}) {
+  for (const char* own :
+       {cluster_keys::kAuthority, cluster_keys::kIdentities, cluster_keys::kRevoked}) {
     if (!absl::StartsWith(key, own)) continue;
     ++left_out_;
     return absl::OkStatus();

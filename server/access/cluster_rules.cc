@@ -5,23 +5,12 @@
 namespace keelson::server {
 namespace {
 
+using cluster_keys::HostReaders;
+using cluster_keys::HostWriters;
 using storage::KeyRange;
 
 constexpr std::string_view kManager = "manager";
-constexpr std::string_view kOfCluster = "/keelson/";
-constexpr std::string_view kSubnets = "/keelson/subnets/";
-constexpr std::string_view kExclusive = "/keelson/exclusive/";
-constexpr std::string_view kFiles = "/keelson/files/";
-
-// What each host has to know of the others.
-constexpr std::string_view kKnownToAll[] = {
-    "/keelson/authority",   kExclusive,           "/keelson/hosts/",
-    "/keelson/identities/", "/keelson/places/",   "/keelson/revoked/",
-    kSchedulerKey,          "/keelson/settings/", kSubnets,
-};
-
-constexpr std::string_view kWrittenToPlace[] = {"/keelson/allocations/", "/keelson/apps/", kFiles,
-                                                "/keelson/places/"};
+constexpr std::string_view kFiles = cluster_keys::kFiles;
 
 bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); }
 
@@ -29,31 +18,35 @@ bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'
 
 HostKeys KeysOfHost(const std::string& name, const std::string& role, bool places) {
   HostKeys keys;
-  if (role == kManager) {
-    keys.reads.Add(KeyRange::Prefix(kOfCluster));
-  } else {
-    for (const std::string_view prefix : kKnownToAll) keys.reads.Add(KeyRange::Prefix(prefix));
-    keys.reads.Add(KeyRange::Prefix("/keelson/allocations/" + name + "/"));
-  }
-  keys.writes.Add(KeyRange::Prefix("/keelson/hosts/" + name + "/"));
-  if (places) {
-    for (const std::string_view prefix : kWrittenToPlace) {
-      keys.writes.Add(KeyRange::Prefix(prefix));
+  if (role == kManager) keys.reads.Add(KeyRange::Prefix(cluster_keys::kRoot));
+  for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    const auto own = [&] { return KeyRange::Prefix(std::string(row.prefix) + name + "/"); };
+    if (role != kManager) {
+      if (row.readers == HostReaders::kAllHosts) keys.reads.Add(KeyRange::Prefix(row.prefix));
+      if (row.readers == HostReaders::kOwnHost) keys.reads.Add(own());
+    }
+    if (row.writers == HostWriters::kOwnHost) keys.writes.Add(own());
+    if (row.writers == HostWriters::kSchedulerLeader && places) {
+      keys.writes.Add(KeyRange::Prefix(row.prefix));
     }
   }
   return keys;
 }
 
 bool IsClaimOfHosts(std::string_view key, std::string_view role) {
-  return key.starts_with(kSubnets) || key.starts_with(kExclusive) ||
-         (key == kSchedulerKey && role == kManager);
+  for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.writers == HostWriters::kHostClaim && key.starts_with(row.prefix)) return true;
+    if (row.writers == HostWriters::kManagerClaim && key == row.prefix) return role == kManager;
+  }
+  return false;
 }
 
 KeySet ClaimsOfHosts() {
   KeySet claims;
-  claims.Add(KeyRange::Prefix(kSubnets));
-  claims.Add(KeyRange::Prefix(kExclusive));
-  claims.Add(KeyRange::Single(kSchedulerKey));
+  for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.writers == HostWriters::kHostClaim) claims.Add(KeyRange::Prefix(row.prefix));
+    if (row.writers == HostWriters::kManagerClaim) claims.Add(KeyRange::Single(row.prefix));
+  }
   return claims;
 }
 

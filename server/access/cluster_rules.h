@@ -1,5 +1,5 @@
 // What the hosts of a cluster may do with the keys that their agents live by, once authentication
-// is on. cluster/README.md says what these keys hold.
+// is on. proto/keelson/cluster_keys.h has the table.
 //
 // An agent writes what is its own. Who places containers may write what that takes, as long as the
 // store says that it is the one.
@@ -8,11 +8,12 @@
 #include <string>
 #include <string_view>
 
+#include "proto/keelson/cluster_keys.h"
 #include "server/access/key_set.h"
 
 namespace keelson::server {
 
-inline constexpr std::string_view kSchedulerKey = "/keelson/scheduler";
+inline constexpr std::string_view kSchedulerKey = cluster_keys::kScheduler;
 
 struct HostKeys {
   KeySet reads;

@@ -9,6 +9,7 @@
 #include "base/json_value.h"
 #include "base/sha256.h"
 #include "proto/etcd/rpc.pb.h"
+#include "proto/keelson/cluster_keys.h"
 #include "server/api/methods.h"
 #include "server/api/permit.h"
 #include "server/api/stored_json.h"
@@ -19,13 +20,6 @@
 namespace keelson::server {
 namespace {
 
-// Clients can't write there: authority_keys.h.
-constexpr char kStoredKeys[] = "/keelson/authority/secrets";
-
-// Written by kvctl and the agents: cluster/README.md, "Keys".
-constexpr char kFiles[] = "/keelson/files/";
-constexpr char kAllocations[] = "/keelson/allocations/";
-
 // Who may bring applications into the cluster: its admins, and users who may store files. Where
 // nobody is asked for a certificate, there is no TLS either.
 absl::Status CheckMayDeploy(Node& node, const CallContext& context) {
@@ -33,7 +27,7 @@ absl::Status CheckMayDeploy(Node& node, const CallContext& context) {
   if (certificate != nullptr && certificate->role == kAdminRole) return absl::OkStatus();
   if (certificate != nullptr && node.access().enabled()) {
     return CheckCaller(node, context, [](const Judge& judge) {
-      return judge.MayWrite(storage::KeyRange::Prefix(kFiles));
+      return judge.MayWrite(storage::KeyRange::Prefix(cluster_keys::kFiles));
     });
   }
   return absl::PermissionDeniedError(
@@ -55,7 +49,8 @@ bool Mounts(std::string_view allocation, const std::string& secret) {
 
 // Whether a container that uses `secret` is to run on `host`.
 bool IsUsedBy(const std::string& host, const std::string& secret, const storage::ReadView& view) {
-  const auto cursor = view.Range(storage::KeyRange::Prefix(absl::StrCat(kAllocations, host, "/")));
+  const auto cursor =
+      view.Range(storage::KeyRange::Prefix(absl::StrCat(cluster_keys::kAllocations, host, "/")));
   bool found = false;
   while (cursor.ok() && !found && !(*cursor)->done()) {
     const absl::Status status = (*cursor)->Visit(
@@ -85,7 +80,7 @@ void SecretsService::AddTo(Methods& methods) {
 
 SecretKeys SecretsService::KeysIn(const storage::ReadView& view) const {
   v1::StoredSecretKeys stored;
-  const auto pair = view.Get(kStoredKeys);
+  const auto pair = view.Get(cluster_keys::kSecretKeys);
   if (pair.ok() && *pair != nullptr) ReadStored(codec_, (*pair)->value, &stored);
   return SecretKeys(secret_, std::move(stored));
 }
@@ -144,14 +139,14 @@ void SecretsService::KeepFormerKeys() {
   next_try_ = node_.loop().After(std::chrono::seconds(1), [this] {
     const storage::ReadViewPtr view = node_.View();
     const auto next = KeysIn(*view).Completed([&view](const std::string& id) {
-      return view->Count(storage::KeyRange::Prefix(kFiles + id)).value_or(0) > 0;
+      return view->Count(storage::KeyRange::Prefix(cluster_keys::kFiles + id)).value_or(0) > 0;
     });
     if (!next) return;
-    const auto former = view->Get(kStoredKeys);
+    const auto former = view->Get(cluster_keys::kSecretKeys);
     const bool there = former.ok() && *former != nullptr;
     etcdserverpb::TxnRequest transaction;
-    ExpectStored(kStoredKeys, there ? (*former)->mod_revision : 0, &transaction);
-    PutStored(codec_, kStoredKeys, *next, &transaction);
+    ExpectStored(cluster_keys::kSecretKeys, there ? (*former)->mod_revision : 0, &transaction);
+    PutStored(codec_, cluster_keys::kSecretKeys, *next, &transaction);
     // The next look tells what became of it.
     node_.Write(WriteKind::kTxn, transaction.SerializeAsString(), [](const ApplyResult&) {});
     KeepFormerKeys();

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "proto/keelson/cluster_keys.h"
 
 namespace etcdserverpb {
 class PutRequest;
@@ -15,9 +16,9 @@ class TxnRequest;
 namespace keelson::server {
 
 // All below these prefixes; server/api/authority_state.h says what it is.
-inline constexpr std::string_view kAuthorityKey = "/keelson/authority";
-inline constexpr std::string_view kIdentityKeys = "/keelson/identities/";
-inline constexpr std::string_view kRevokedKeys = "/keelson/revoked/";
+inline constexpr std::string_view kAuthorityKey = cluster_keys::kAuthority;
+inline constexpr std::string_view kIdentityKeys = cluster_keys::kIdentities;
+inline constexpr std::string_view kRevokedKeys = cluster_keys::kRevoked;
 
 // PermissionDenied where a request could change a key there, in any branch and at any depth.
 absl::Status CheckAuthorityKeys(const etcdserverpb::PutRequest& request);

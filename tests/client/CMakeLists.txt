@@ -23,7 +23,6 @@ keelson_test(client_core_test
 if(KEELSON_WITH_GRPC)
   keelson_test(kvctl_test
     SRCS
-      kvctl_app_rights_test.cc
       kvctl_apps_test.cc
       kvctl_completion_test.cc
       kvctl_doctor_test.cc
@@ -31,7 +30,6 @@ if(KEELSON_WITH_GRPC)
       kvctl_flags_test.cc
       kvctl_golden_test.cc
       kvctl_http_get_test.cc
-      kvctl_image_choice_test.cc
       kvctl_password_test.cc
       kvctl_profile_edit_test.cc
       kvctl_program_test.cc

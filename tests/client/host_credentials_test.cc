@@ -9,6 +9,8 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/atomic_file.h"
+#include "base/files.h"
 #include "client/keelson/identity.h"
 #include "client/keelson/internal/identity_files.h"
 #include "proto/etcd/rpc.grpc.pb.h"
@@ -44,11 +46,11 @@ class HostCredentialsTest : public ::testing::Test {
     const std::string directory = absl::StrCat(directory_.path(), "/", name);
     const std::string key = NewPrivateKey();
     const TlsOptions tls = TlsOfIdentity(directory);
-    EXPECT_TRUE(MakePrivateDirectory(directory).ok());
-    EXPECT_TRUE(WritePrivateFile(tls.key_file, key).ok());
-    EXPECT_TRUE(WritePrivateFile(tls.ca_file, authority.Trusted()).ok());
+    EXPECT_TRUE(CreatePrivateDirectory(directory).ok());
+    EXPECT_TRUE(WriteFileAtomically(tls.key_file, key).ok());
+    EXPECT_TRUE(WriteFileAtomically(tls.ca_file, authority.Trusted()).ok());
     const auto owner = server::KeyOf(key);
-    EXPECT_TRUE(WritePrivateFile(tls.cert_file, authority.Issue(name, role, owner->get())).ok());
+    EXPECT_TRUE(WriteFileAtomically(tls.cert_file, authority.Issue(name, role, owner->get())).ok());
     return tls;
   }
 
@@ -93,7 +95,7 @@ TEST_F(HostCredentialsTest, EachKnowsWhoTheOtherIs) {
 
 TEST_F(HostCredentialsTest, AKeyThatWasRevokedIsRefused) {
   const TlsOptions anna = Join("anna", "admin");
-  const auto key = server::KeyOf(*ReadPrivateFile(anna.key_file));
+  const auto key = server::KeyOf(*ReadFileContent(anna.key_file));
   const std::string revoked = absl::BytesToHexString(server::DigestOf(key->get()));
   Serve(Join("h1", "host"), [revoked](const HostCaller& caller) {
     return caller.key == revoked ? absl::UnauthenticatedError("anna has left") : absl::OkStatus();

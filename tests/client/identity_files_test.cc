@@ -8,6 +8,8 @@
 #include <thread>
 #include <vector>
 
+#include "base/atomic_file.h"
+#include "base/files.h"
 #include "client/keelson/internal/tls_credentials.h"
 #include "server/tls/authority.h"
 #include "tests/harness/temp_dir.h"
@@ -28,11 +30,11 @@ TEST_F(IdentityFilesTest, SeveralMayWriteOneFileAndItIsWholeAlways) {
   std::vector<std::thread> writers;
   for (char letter = 'a'; letter < 'e'; ++letter) {
     writers.emplace_back([&path, text = std::string(5000, letter)] {
-      for (int i = 0; i < 20; ++i) EXPECT_EQ(WritePrivateFile(path, text), absl::OkStatus());
+      for (int i = 0; i < 20; ++i) EXPECT_EQ(WriteFileAtomically(path, text), absl::OkStatus());
     });
   }
   for (std::thread& writer : writers) writer.join();
-  const std::string text = *ReadPrivateFile(path);
+  const std::string text = *ReadFileContent(path);
   EXPECT_EQ(text, std::string(5000, text[0]));
   const std::filesystem::directory_iterator files(directory_.path());
   EXPECT_EQ(std::distance(begin(files), end(files)), 1) << "nothing else is left there";
@@ -50,9 +52,9 @@ TEST_F(IdentityFilesTest, OneProcessAtATimeRenews) {
 TEST_F(IdentityFilesTest, ACertificateAndAKeyThatDoNotFitAreToldOfBeforeAnybodyIsDialled) {
   const auto one = server::MakeSelfSigned({.common_name = "a", .now = 1'800'000'000});
   const auto other = server::MakeSelfSigned({.common_name = "b", .now = 1'800'000'000});
-  ASSERT_TRUE(WritePrivateFile(Path("cert"), one->cert).ok());
-  ASSERT_TRUE(WritePrivateFile(Path("key"), one->key).ok());
-  ASSERT_TRUE(WritePrivateFile(Path("other"), other->key).ok());
+  ASSERT_TRUE(WriteFileAtomically(Path("cert"), one->cert).ok());
+  ASSERT_TRUE(WriteFileAtomically(Path("key"), one->key).ok());
+  ASSERT_TRUE(WriteFileAtomically(Path("other"), other->key).ok());
   const auto trouble = [this](const std::string& cert, const std::string& key) {
     return std::string(CheckTls({.cert_file = Path(cert), .key_file = Path(key)}).message());
   };

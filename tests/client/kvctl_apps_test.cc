@@ -3,18 +3,17 @@
 #include <fstream>
 #include <sstream>
 
+#include "absl/strings/str_join.h"
+#include "cluster/control/adapters/local_workstation.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "kvctl/apps/commands.h"
 #include "kvctl/apps/copy_files.h"
 #include "kvctl/apps/local_archive.h"
-#include "kvctl/apps/project_package.h"
-#include "kvctl/apps/secret_sealing.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::kvctl {
 namespace {
-
-using ::testing::ElementsAre;
 
 class ArchiveTest : public ::testing::Test {
  protected:
@@ -100,34 +99,41 @@ TEST(CopyEndTest, APathOfAServiceHasItsNameAndAColonInFront) {
   }
 }
 
-std::vector<std::string> ServicesOf(const JsonValue& application) {
-  std::vector<std::string> names;
-  for (const auto& [name, spec] : application.MembersOf("services")) {
-    names.push_back(name + " " + spec.TextOf("image"));
-  }
-  return names;
+compose::BuildSpec BuildSpecOf(const std::string& json) {
+  return compose::ReadBuildSpec(ParseJson(json).value()).value();
 }
 
-TEST(OnlyNamedTest, ServicesThatAreNotNamedStayAsTheyAre) {
-  const JsonValue next = *ParseJson(
-      R"({"services":{"db":{"image":"2"},"web":{"image":"2","depends_on":{"db":{}}},
-                      "mail":{"image":"2"},"new":{"image":"2"}}})");
-  const JsonValue stored = *ParseJson(R"({"services":{"db":{"image":"1"},"mail":{"image":"1"}}})");
-  EXPECT_THAT(ServicesOf(OnlyNamed(next, {"web"}, &stored)),
-              ElementsAre("db 2", "web 2", "mail 1"));
-  EXPECT_THAT(ServicesOf(OnlyNamed(next, {"mail"}, nullptr)), ElementsAre("mail 2"));
-  EXPECT_EQ(OnlyNamed(next, {}, &stored), next);
+TEST(ImageBuildTest, AllThatTheFileSaysReachesDockersCommandLine) {
+  const compose::Build build{
+      .service = "web",
+      .image = "shop-web",
+      .spec = BuildSpecOf(
+          R"({"context":"/src/web","dockerfile":"prod.Dockerfile","args":{"A":"two words"},)"
+          R"("labels":{"team":"blue"},"cache_from":["old"],"network":"host","target":"run",)"
+          R"("shm_size":64,"extra_hosts":{"h":"10.0.0.1,10.0.0.2"},"tags":["x:1"],)"
+          R"("ulimits":{"nofile":{"soft":1,"hard":2}},"no_cache":true,"pull":true})")};
+  EXPECT_EQ(
+      absl::StrJoin(control::BuildCommand(build, {.arguments = {"B=1"}, .platform = "linux/arm64"}),
+                    "|"),
+      "docker|build|--tag|shop-web|--tag|x:1|--file|/src/web/prod.Dockerfile|--build-arg|"
+      "A=two words|--build-arg|B=1|--label|team=blue|--cache-from|old|--add-host|h:10.0.0.1|"
+      "--add-host|h:10.0.0.2|--ulimit|nofile=1:2|--network|host|--target|run|--shm-size|64|"
+      "--platform|linux/arm64|--no-cache|--pull|/src/web");
 }
 
-TEST(MountSealedTest, OnlyTheMountsOfSecretsGetTheNamesOfWhatIsEncrypted) {
-  JsonValue application = *ParseJson(
-      R"({"services":{"db":{},"web":{"volumes":[{"type":"file","source":"aa"},)"
-      R"({"type":"file","source":"aa","secret":true},{"type":"file","source":"bb","secret":true}]}}})");
-  MountSealed({{"aa", "name"}}, &application);
-  EXPECT_EQ(ToJson(application),
-            R"({"services":{"db":{},"web":{"volumes":[{"type":"file","source":"aa"},)"
-            R"({"type":"file","source":"name","secret":true,"sealed":true},)"
-            R"({"type":"file","source":"bb","secret":true}]}}})");
+TEST(ImageBuildTest, AFileInTheComposeFileIsReadFromTheInput) {
+  const compose::Build build{
+      .image = "i", .spec = BuildSpecOf(R"({"context":"/s","dockerfile_inline":"FROM a"})")};
+  EXPECT_EQ(absl::StrJoin(control::BuildCommand(build, {}), " "),
+            "docker build --tag i --file - /s");
+}
+
+TEST(UpFlagsTest, AnUnknownPullPolicyIsRefused) {
+  const std::vector<FlagSpec> flags = UpCommands().at(0).flags;
+  const auto parsed = ParseFlags(flags, {"--pull", "never", "--build"});
+  ASSERT_TRUE(parsed.ok()) << parsed.status();
+  EXPECT_TRUE(parsed->Bool("build"));
+  EXPECT_FALSE(ParseFlags(flags, {"--pull", "hourly"}).ok());
 }
 
 }  // namespace

@@ -8,33 +8,38 @@
 #include <vector>
 
 #include "cluster/model/cluster_view.h"
+#include "cluster/model/endpoint.h"
 #include "cluster/model/keys.h"
-#include "cluster/model/place.h"
-#include "cluster/schedule/schedule.h"
+#include "cluster/schedule/planner.h"
 #include "gtest/gtest.h"
+#include "tests/model/specs.h"
 
 namespace keelson::testing {
+
+inline model::Shared<model::ServiceSpec> SpecOf(const std::string& json) {
+  return Parsed<model::Shared<model::ServiceSpec>>(json);
+}
 
 class ClusterMaker {
  public:
   const model::ClusterView& view() const { return view_; }
 
   void Host(const std::string& name, std::vector<std::string> volumes = {}) {
-    const model::Host host{.address = "10.0.0.1",
-                           .subnet = 1,
-                           .cpus = 2,
-                           .memory = int64_t{4} << 30,
-                           .engine = model::EngineFacts{"20.10", "linux", "x86_64"},
-                           .volumes = std::move(volumes)};
+    const model::HostInfo host{.address = "10.0.0.1",
+                               .subnet = 1,
+                               .cpus = 2,
+                               .memory = int64_t{4} << 30,
+                               .engine = model::EngineFacts{"20.10", "linux", "x86_64"},
+                               .volumes = std::move(volumes)};
     Put(model::InfoKey(name), model::ToJson(host));
     Put(model::LiveKey(name), "{}");
   }
   void HoldPort(const std::string& name, int64_t port, const std::string& holder) {
-    model::Host host = *view_.hosts().at(name).info;
+    model::HostInfo host = *view_.hosts().at(name).info;
     host.held_ports.push_back({port, "tcp", holder});
     Put(model::InfoKey(name), model::ToJson(host));
   }
-  void Settings(const std::string& name, const model::Settings& settings) {
+  void Settings(const std::string& name, const model::HostSettings& settings) {
     Put(model::SettingsKey(name), model::ToJson(settings));
   }
   void Lose(const std::string& name) { Delete(model::LiveKey(name)); }
@@ -43,81 +48,94 @@ class ClusterMaker {
 
   // `services` is the JSON of that member of an application.
   void Up(const std::string& app, const std::string& services) {
-    model::Release release{.number = ++releases_, .application = JsonValue::Object()};
-    release.application.Set("services", *ParseJson(services));
-    Put(model::ReleaseKey(app, release.number), model::ToJson(release));
-    Put(model::WantedKey(app), model::ToJson(model::Wanted{.release = release.number}));
+    const model::Release release{
+        .number = ++releases_,
+        .application = Parsed<model::ApplicationSpec>(R"({"services":)" + services + "}")};
+    Put(model::ReleaseKey(model::AppId(app), release.number), model::ToJson(release));
+    Want(app, {.release = release.number});
   }
-  void Want(const std::string& app, const model::Wanted& wanted) {
-    Put(model::WantedKey(app), model::ToJson(wanted));
+  void Want(const std::string& app, const model::DesiredState& desired) {
+    Put(model::DesiredStateKey(model::AppId(app)), model::ToJson(desired));
   }
-  void Down(const std::string& app) { Delete(model::WantedKey(app)); }
-  void ForgetApp(const std::string& app) {
+  void Down(const std::string& app) { Delete(model::DesiredStateKey(model::AppId(app))); }
+  void ForgetApp(const std::string& name) {
+    const model::AppId app(name);
     const model::AppView known = view_.apps().at(app);
     for (const auto& [number, release] : known.releases) Delete(model::ReleaseKey(app, number));
-    Delete(model::WantedKey(app));
-    Delete(model::StatusKey(app));
+    Delete(model::DesiredStateKey(app));
+    Delete(model::RolloutStatusKey(app));
   }
-  void Run(const std::string& app, const std::string& id, const std::string& spec) {
-    Put(model::RunKey(app, id), model::ToJson(model::Run{.spec = *ParseJson(spec)}));
+  void Run(const std::string& app, const std::string& job, const std::string& spec) {
+    Put(model::JobKey({model::AppId(app), job}), model::ToJson(model::Job{.spec = SpecOf(spec)}));
   }
-  void EndRun(const std::string& app, const std::string& id) { Delete(model::RunKey(app, id)); }
+  void EndRun(const std::string& app, const std::string& job) {
+    Delete(model::JobKey({model::AppId(app), job}));
+  }
   int64_t last_release() const { return releases_; }
 
-  // What an agent says of a container; `ready` where it is not told otherwise.
-  void Say(const model::ContainerName& name, model::State state) {
-    state.seat = model::SeatOf(*view_.containers().at(name).allocation);
-    Put(model::StateKey(name.host, name.id), model::ToJson(state));
+  // The status that an agent reports of a container.
+  void Say(const model::TaskId& name, model::TaskStatus status) {
+    status.slot = view_.tasks().at(name).allocation->slot;
+    Put(model::TaskStatusKey(name), model::ToJson(status));
   }
 
-  // The store has forgotten a container, and its host tells of it.
-  void Forget(const model::ContainerName& name) {
-    const model::ContainerView container = view_.containers().at(name);
-    Delete(model::AllocationKey(name.host, name.id));
-    model::State state = *container.state;
-    state.forgotten = model::ToJson(model::ReportOf(*container.allocation));
-    Put(model::StateKey(name.host, name.id), model::ToJson(state));
+  // The store has lost an allocation, and the host reports the container as an orphan.
+  void Forget(const model::TaskId& name) {
+    const model::Task task = view_.tasks().at(name);
+    Delete(model::AllocationKey(name));
+    Delete(model::EndpointKey(name));
+    model::TaskStatus status = *task.status;
+    status.orphan = model::OrphanReportOf(*task.allocation);
+    Put(model::TaskStatusKey(name), model::ToJson(status));
   }
 
-  // One decision of the scheduler; how many changes it made.
+  // Makes one decision of the scheduler, and returns its number of actions.
   size_t Step() {
-    const auto changes = schedule::Schedule(view_, ++now_);
-    Make(changes, changes.size());
+    const schedule::Decision decision = Decide();
+    Make(decision, decision.actions.size());
     CheckInvariants();
-    return changes.size();
+    return decision.actions.size();
   }
+  schedule::Decision Decide() { return schedule::Schedule(view_, ++now_); }
+  model::Millis now() const { return now_; }
 
-  // Writes the first `most` of `changes`.
-  void Make(const std::vector<schedule::Change>& changes, size_t most) {
-    for (size_t i = 0; i < std::min(most, changes.size()); ++i) {
-      view_.Apply(changes[i].key, changes[i].value ? &*changes[i].value : nullptr, ++revision_);
+  // Writes the first `max` actions, each in a transaction of its own.
+  void Make(const schedule::Decision& decision, size_t max) {
+    for (size_t i = 0; i < std::min(max, decision.actions.size()); ++i) {
+      ++revision_;
+      for (const schedule::Write& write : WritesOf(decision.actions[i])) {
+        EXPECT_EQ(view_.Apply(write.key, write.value ? &*write.value : nullptr, revision_),
+                  absl::OkStatus());
+      }
     }
   }
 
-  // A container that is wanted on `host`, whoever decided it.
+  // Allocates a container on `host` without the scheduler.
   void Allocate(const std::string& app, const std::string& service, const std::string& host,
-                const JsonValue& spec) {
+                const model::Shared<model::ServiceSpec>& spec) {
     const model::Allocation allocation{
-        .app = app, .service = service, .slot = revision_, .release = 1, .spec = spec};
-    Put(model::AllocationKey(host, service + "-" + std::to_string(revision_)),
+        .slot = {{model::AppId(app), service}, revision_}, .release = 1, .spec = spec};
+    Put(model::AllocationKey(
+            {host, model::AllocationId(service + "-" + std::to_string(revision_))}),
         model::ToJson(allocation));
   }
 
   // Agents of live hosts do what they are told: containers are ready, or gone. A service in `fails`
   // ends at once with 1, one in `ends` with 0.
   void Obey() {
-    const auto containers = view_.containers();
+    const auto containers = view_.tasks();
     for (const auto& [name, container] : containers) {
       if (!view_.hosts().at(name.host).live) continue;
       if (!container.allocation) {
-        Delete(model::StateKey(name.host, name.id));
+        Delete(model::TaskStatusKey(name));
         continue;
       }
-      if (container.state) continue;
-      const std::string& service = container.allocation->service;
+      if (container.status) continue;
+      const std::string& service = container.allocation->service();
       const bool failed =
           fails.contains(service) && fails.at(service) == container.allocation->release;
-      model::State state{.phase = model::Phase::kRunning, .ready = true, .container = "c"};
+      model::TaskStatus state{
+          .phase = model::Phase::kRunning, .health = model::Health::kReady, .container = "c"};
       if (failed) state = {.phase = model::Phase::kFailed, .container = "c", .exit_code = 1};
       if (ends.contains(service)) state = {.phase = model::Phase::kComplete, .container = "c"};
       Say(name, state);
@@ -140,8 +158,8 @@ class ClusterMaker {
   // The hosts of a service's containers, one for each.
   std::vector<std::string> HostsOf(const std::string& service) const {
     std::vector<std::string> hosts;
-    for (const auto& [name, container] : view_.containers()) {
-      if (container.allocation && container.allocation->service == service) {
+    for (const auto& [name, container] : view_.tasks()) {
+      if (container.allocation && container.allocation->service() == service) {
         hosts.push_back(name.host);
       }
     }
@@ -149,40 +167,43 @@ class ClusterMaker {
   }
   std::vector<std::string> ImagesOf(const std::string& service) const {
     std::vector<std::string> images;
-    for (const auto& [name, container] : view_.containers()) {
-      if (!container.allocation || container.allocation->service != service) continue;
-      images.push_back(container.allocation->spec.TextOf("image"));
+    for (const auto& [name, container] : view_.tasks()) {
+      if (!container.allocation || container.allocation->service() != service) continue;
+      images.push_back(container.allocation->spec->image);
     }
     return images;
   }
   std::vector<std::string> IdsOf(const std::string& service) const {
     std::vector<std::string> ids;
-    for (const auto& [name, container] : view_.containers()) {
-      if (container.allocation && container.allocation->service == service) ids.push_back(name.id);
+    for (const auto& [name, container] : view_.tasks()) {
+      if (container.allocation && container.allocation->service() == service)
+        ids.push_back(name.allocation.str());
     }
     return ids;
   }
-  const model::Status& StatusOf(const std::string& app) const {
-    return *view_.apps().at(app).status;
+  const model::RolloutStatus& StatusOf(const std::string& app) const {
+    return *view_.apps().at(model::AppId(app)).status;
   }
 
   std::map<std::string, int64_t> fails = {};  // service: the release with which it does
   std::map<std::string, bool> ends = {};
 
- protected:
   void Put(const std::string& key, const std::string& value) {
-    view_.Apply(key, &value, ++revision_);
+    EXPECT_EQ(view_.Apply(key, &value, ++revision_), absl::OkStatus());
   }
-  void Delete(const std::string& key) { view_.Apply(key, nullptr, ++revision_); }
+  void PutUnreadable(const std::string& key, const std::string& value) {
+    EXPECT_FALSE(view_.Apply(key, &value, ++revision_).ok());
+  }
+  void Delete(const std::string& key) { view_.Apply(key, nullptr, ++revision_).IgnoreError(); }
 
  private:
   // At most one container more than slots while one is replaced.
   void CheckInvariants() const {
-    std::map<std::string, int> of_seat;
-    for (const auto& [name, container] : view_.containers()) {
-      if (!container.allocation || container.allocation->slot == 0) continue;
+    std::map<model::SlotId, int> of_slot;
+    for (const auto& [name, container] : view_.tasks()) {
+      if (!container.allocation || container.allocation->slot.is_global()) continue;
       if (!view_.hosts().at(name.host).live) continue;
-      EXPECT_LE(++of_seat[model::SeatOf(*container.allocation)], 2) << name.id;
+      EXPECT_LE(++of_slot[container.allocation->slot], 2) << name.allocation.str();
     }
   }
 

@@ -1,22 +1,23 @@
 #include "cluster/engine/container_body.h"
 
 #include "gtest/gtest.h"
+#include "tests/model/specs.h"
 
 namespace keelson {
 namespace {
 
-// What Docker is asked for, for a service that has only `spec`.
-std::string Body(const std::string& spec, const engine::Surroundings& around = {}) {
-  return ToJson(engine::ContainerBody(*ParseJson(spec), around));
+// The body of the request for a service with only `spec`.
+JsonValue BodyOf(const std::string& spec, const engine::ContainerOptions& options = {}) {
+  return *ParseJson(
+      engine::CreateContainer("web", testing::Parsed<model::ServiceSpec>(spec), options)
+          .request.body);
 }
 
-std::string HostPart(const std::string& spec) {
-  return ToJson(*engine::ContainerBody(*ParseJson(spec), {}).Find("HostConfig"));
-}
+std::string HostPart(const std::string& spec) { return ToJson(*BodyOf(spec).Find("HostConfig")); }
 
 TEST(ContainerBodyTest, APortOfTheClusterIsExposedAndNotTakenOnTheHost) {
   EXPECT_EQ(
-      Body(R"({"ports":[{"target":80,"published":8080,"protocol":"tcp"}]})"),
+      ToJson(BodyOf(R"({"ports":[{"target":80,"published":8080,"protocol":"tcp"}]})")),
       R"({"Labels":{},"ExposedPorts":{"80/tcp":{}},"NetworkingConfig":{"EndpointsConfig":{"":{}}},)"
       R"("HostConfig":{"NetworkMode":"","RestartPolicy":{"Name":"no"}}})");
 }
@@ -32,15 +33,15 @@ TEST(ContainerBodyTest, APortOfTheHostAloneIsTheEngines) {
 TEST(ContainerBodyTest, LimitsHaveDockersUnits) {
   EXPECT_EQ(HostPart(R"({"network_mode":"none","deploy":{"resources":{"limits":)"
                      R"({"cpus":0.5,"memory":134217728,"pids":100}}},)"
-                     R"("ulimits":{"nofile":{"soft":10,"hard":20},"nproc":5}})"),
+                     R"("ulimits":{"nofile":{"soft":10,"hard":20},"nproc":{"soft":5,"hard":5}}})"),
             R"({"Memory":134217728,"PidsLimit":100,"NanoCpus":500000000,"Ulimits":[)"
             R"({"Name":"nofile","Soft":10,"Hard":20},{"Name":"nproc","Soft":5,"Hard":5}],)"
             R"("NetworkMode":"none","RestartPolicy":{"Name":"no"}})");
 }
 
-TEST(ContainerBodyTest, LogsHaveAnEndWhereNobodyHasSaidOtherwise) {
+TEST(ContainerBodyTest, LogsHaveAnEndUnlessTheServiceConfiguresThem) {
   const auto log = [](const std::string& spec, const std::string& driver) {
-    const JsonValue body = engine::ContainerBody(*ParseJson(spec), {.log_driver = driver});
+    const JsonValue body = BodyOf(spec, {.log_driver = driver});
     const JsonValue* const config = body.Find("HostConfig")->Find("LogConfig");
     return config != nullptr ? ToJson(*config) : "";
   };
@@ -53,7 +54,7 @@ TEST(ContainerBodyTest, LogsHaveAnEndWhereNobodyHasSaidOtherwise) {
 
 TEST(ContainerBodyTest, TheEngineRestartsWhatTheFileSays) {
   const auto policy = [](const std::string& spec) {
-    const JsonValue body = engine::ContainerBody(*ParseJson(spec), {});
+    const JsonValue body = BodyOf(spec);
     return ToJson(*body.Find("HostConfig")->Find("RestartPolicy"));
   };
   EXPECT_EQ(policy(R"({"restart":"on-failure:3"})"),
@@ -65,21 +66,20 @@ TEST(ContainerBodyTest, TheEngineRestartsWhatTheFileSays) {
 }
 
 TEST(ContainerBodyTest, ShippedFilesAreReadOnlyAndWhereTheHostHasThem) {
-  EXPECT_EQ(ToJson(*engine::ContainerBody(
-                        *ParseJson(R"({"network_mode":"none","volumes":[)"
-                                   R"({"type":"file","source":"abc","target":"/etc/x"},)"
-                                   R"({"type":"bind","source":"/srv","target":"/srv"},)"
-                                   R"({"type":"tmpfs","target":"/run","options":"size=1m"}]})"),
-                        {.paths = {{"/etc/x", "/var/lib/files/abc"}}})
+  EXPECT_EQ(ToJson(*BodyOf(R"({"network_mode":"none","volumes":[)"
+                           R"({"type":"file","source":"abc","target":"/etc/x"},)"
+                           R"({"type":"bind","source":"/srv","target":"/srv"},)"
+                           R"({"type":"tmpfs","target":"/run","options":"size=1m"}]})",
+                           {.paths = {{"/etc/x", "/var/lib/files/abc"}}})
                         .Find("HostConfig")
                         ->Find("Mounts")),
             R"([{"Type":"bind","Source":"/var/lib/files/abc","Target":"/etc/x","ReadOnly":true},)"
             R"({"Type":"bind","Source":"/srv","Target":"/srv"}])");
 }
 
-TEST(ContainerBodyTest, WhoSharesANetworkJoinsThatContainer) {
-  const JsonValue body = engine::ContainerBody(
-      *ParseJson(R"({"network_mode":"service:vpn","pid":"service:vpn"})"), {.neighbour = "c1"});
+TEST(ContainerBodyTest, AServiceThatSharesNamespacesJoinsTheirOwner) {
+  const JsonValue body =
+      BodyOf(R"({"network_mode":"service:vpn","pid":"service:vpn"})", {.namespace_owner = "c1"});
   EXPECT_EQ(body.Find("HostConfig")->TextOf("NetworkMode"), "container:c1");
   EXPECT_EQ(body.Find("HostConfig")->TextOf("PidMode"), "container:c1");
 }

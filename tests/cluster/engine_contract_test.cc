@@ -86,11 +86,11 @@ class Conversation {
 
 std::string AskTheFake() {
   const auto loop = std::make_shared<testing::FakeScheduler>();
-  testing::FakeEngine fake(loop);
-  fake.AddImage("demo:1");
+  testing::FakeEngine fake{client::EventLoop(loop)};
+  fake.images().Add("demo:1");
   return Conversation([&](const Request& request) {
            Reply answer;
-           fake.Ask(request).Then([&](const absl::StatusOr<Reply>& reply) { answer = *reply; });
+           fake.Send(request).Then([&](const absl::StatusOr<Reply>& reply) { answer = *reply; });
            loop->RunReady();
            return answer;
          })

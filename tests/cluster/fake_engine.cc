@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
+#include "tests/cluster/fake_replies.h"
 
 namespace keelson::testing {
 namespace {
@@ -15,98 +14,20 @@ namespace {
 using engine::Reply;
 using engine::Request;
 
-Reply Json(int status, const JsonValue& value) { return {status, ToJson(value)}; }
-
-Reply Error(int status, const std::string& message) {
-  return Json(status, JsonValue::Object({{"message", JsonValue::Text(message)}}));
-}
-
-std::string QueryOf(const Request& request, const std::string& name) {
-  for (const auto& [key, value] : request.query) {
-    if (key == name) return value;
-  }
-  return "";
-}
-
 bool Runs(const FakeEngine::Container& container) { return container.status == "running"; }
 
 }  // namespace
 
-client::Future<Reply> FakeEngine::Ask(Request request) {
-  auto state = std::make_shared<client::internal::FutureState<Reply>>(loop_);
+client::Future<Reply> FakeEngine::Send(Request request) {
+  const client::Promise<Reply> promise(loop_);
   asked_.push_back(request.method + " " + request.path);
   absl::StatusOr<Reply> reply = absl::UnavailableError("the engine is away");
   if (!away_) reply = Answer(request);
   if (request.take && reply.ok() && reply->status < 300) {
     request.take(std::exchange(reply->body, ""));
   }
-  loop_->Post([state, reply = std::move(reply)] { state->Complete(reply); });
-  return client::Future<Reply>(std::move(state));
-}
-
-void FakeEngine::AddImage(const std::string& name, JsonValue config) {
-  images_[name] =
-      JsonValue::Object({{"Id", JsonValue::Text("sha256:" + name)}, {"Config", std::move(config)}});
-}
-
-void FakeEngine::LoadImage(const std::string& id) {
-  images_[id] = JsonValue::Object({{"Id", JsonValue::Text(id)}, {"Config", JsonValue::Object()}});
-}
-
-const JsonValue* FakeEngine::ImageOf(const std::string& name) const {
-  for (const auto& [known, image] : images_) {
-    if (known == name || known == name + ":latest" || image.TextOf("Id") == name) return &image;
-  }
-  return nullptr;
-}
-
-std::string FakeEngine::IdOf(const std::string& image) const {
-  const JsonValue* const found = ImageOf(image);
-  return found != nullptr ? found->TextOf("Id") : "sha256:" + image;
-}
-
-Reply FakeEngine::Pull(const Request& request) {
-  const std::string tag = QueryOf(request, "tag");
-  const char* const between = absl::StartsWith(tag, "sha256:") ? "@" : ":";
-  const std::string name = absl::StrCat(QueryOf(request, "fromImage"), between, tag);
-  login_ = request.headers.empty() ? "" : request.headers[0];
-  const auto found = registry_.find(name);
-  if (found == registry_.end()) {
-    return {200, R"({"errorDetail":{"message":"not found"},"error":"not found"})"};
-  }
-  LoadImage(found->second);
-  images_[name] = images_.extract(found->second).mapped();
-  return {
-      200,
-      "{\"status\":\"Downloading\",\"progressDetail\":{\"current\":5,\"total\":9},\"id\":\"a\"}\n"
-      "{\"status\":\"Status: Downloaded newer image\"}\n"};
-}
-
-// Inspects and removes them.
-Reply FakeEngine::OnImages(const Request& request) {
-  if (request.path == "/images/create") return Pull(request);
-  const std::string name(absl::StripSuffix(absl::StripPrefix(request.path, "/images/"), "/json"));
-  const JsonValue* const found = ImageOf(name);
-  if (found == nullptr) return Error(404, "No such image: " + name);
-  const std::string id = found->TextOf("Id");
-  JsonValue names = JsonValue::Array();
-  for (const auto& [known, image] : images_) {
-    if (known != id && image.TextOf("Id") == id) names.items.push_back(JsonValue::Text(known));
-  }
-  if (request.method != "DELETE") {
-    JsonValue image = *found;
-    image.Set("RepoTags", std::move(names));
-    return Json(200, image);
-  }
-  for (const auto& [key, container] : containers_) {
-    if (names.items.size() < 2 && IdOf(container.body.TextOf("Image")) == id) {
-      return Error(409, "conflict: unable to remove " + name + ": a container uses it");
-    }
-  }
-  std::erase_if(images_, [&](const auto& one) {
-    return one.first == name || (name == id && one.second.TextOf("Id") == id);
-  });
-  return Json(200, JsonValue::Array());
+  promise.Set(std::move(reply));
+  return promise.GetFuture();
 }
 
 const FakeEngine::Container* FakeEngine::Find(const std::string& name) const {
@@ -153,29 +74,35 @@ Reply FakeEngine::Answer(const Request& request) {
     return {200, program_output_.empty() ? "" : head + program_output_};
   }
   if (path[0] == "exec") {
-    return Json(200, JsonValue::Object({{"ExitCode", JsonValue::Int(program_end_)}}));
+    return JsonReply(200, JsonValue::Object({{"ExitCode", JsonValue::Int(program_end_)}}));
   }
   if (path[0] == "info") {
-    return Json(200, JsonValue::Object({{"ServerVersion", JsonValue::Text("20.10.24")},
-                                        {"OSType", JsonValue::Text("linux")},
-                                        {"Architecture", JsonValue::Text("x86_64")},
-                                        {"NCPU", JsonValue::Int(2)},
-                                        {"MemTotal", JsonValue::Int(int64_t{4} << 30)}}));
+    return JsonReply(200, JsonValue::Object({{"ServerVersion", JsonValue::Text("20.10.24")},
+                                             {"OSType", JsonValue::Text("linux")},
+                                             {"Architecture", JsonValue::Text("x86_64")},
+                                             {"NCPU", JsonValue::Int(2)},
+                                             {"MemTotal", JsonValue::Int(int64_t{4} << 30)}}));
   }
-  if (path[0] == "images") return OnImages(request);
+  if (path[0] == "images") {
+    return images_.Answer(request, [this](const std::string& image) {
+      return std::any_of(containers_.begin(), containers_.end(), [&](const auto& entry) {
+        return images_.IdOf(entry.second.body.TextOf("Image")) == image;
+      });
+    });
+  }
   if (path[0] == "networks") return OnNetworks(request, path);
   if (path.size() == 1) {
     JsonValue list = JsonValue::Array();
     for (const auto& [name, value] : volumes_) list.items.push_back(value);
-    return Json(200, JsonValue::Object({{"Volumes", std::move(list)}}));
+    return JsonReply(200, JsonValue::Object({{"Volumes", std::move(list)}}));
   }
   if (path[1] == "create") {
     const JsonValue body = *ParseJson(request.body);
     volumes_[body.TextOf("Name")] = body;
-    return Json(201, body);
+    return JsonReply(201, body);
   }
   const auto found = volumes_.find(path[1]);
-  return found != volumes_.end() ? Json(200, found->second) : Error(404, "not found");
+  return found != volumes_.end() ? JsonReply(200, found->second) : ErrorReply(404, "not found");
 }
 
 // A network's id is its name.
@@ -186,16 +113,16 @@ Reply FakeEngine::OnNetworks(const Request& request, const std::vector<std::stri
     for (const auto& [name, value] : networks_) {
       if (!ours || value.Find("Labels") != nullptr) list.items.push_back(value);
     }
-    return Json(200, list);
+    return JsonReply(200, list);
   }
   if (path[1] == "create") {
     JsonValue body = *ParseJson(request.body);
     body.Set("Id", JsonValue::Text(body.TextOf("Name")));
     networks_[body.TextOf("Name")] = body;
-    return Json(201, body);
+    return JsonReply(201, body);
   }
   const auto found = networks_.find(path[1]);
-  if (found == networks_.end()) return Error(404, "network " + path[1] + " not found");
+  if (found == networks_.end()) return ErrorReply(404, "network " + path[1] + " not found");
   if (request.method == "DELETE") {
     networks_.erase(found);
     return {204, ""};
@@ -207,24 +134,25 @@ Reply FakeEngine::OnNetworks(const Request& request, const std::vector<std::stri
         ->Find("EndpointsConfig")
         ->Set(path[1], *body.Find("EndpointConfig"));
   }
-  return Json(200, found->second);
+  return JsonReply(200, found->second);
 }
 
 Reply FakeEngine::Create(const Request& request) {
   const std::string name = QueryOf(request, "name");
   const JsonValue body = *ParseJson(request.body);
   if (const Container* const other = Find(name)) {
-    return Error(409, absl::StrFormat("Conflict. The container name \"/%s\" is already in use by "
+    return ErrorReply(409,
+                      absl::StrFormat("Conflict. The container name \"/%s\" is already in use by "
                                       "container \"%s\".",
                                       name, other->id));
   }
-  if (!HasImage(body.TextOf("Image"))) {
-    return Error(404, "No such image: " + body.TextOf("Image"));
+  if (!images_.Has(body.TextOf("Image"))) {
+    return ErrorReply(404, "No such image: " + body.TextOf("Image"));
   }
   const std::string id = absl::StrFormat("%064x", ++last_id_);
   containers_[id] = {.id = id, .name = name, .body = body};
   if (body.Find("Healthcheck") != nullptr) containers_[id].health = "starting";
-  return Json(201, JsonValue::Object({{"Id", JsonValue::Text(id)}}));
+  return JsonReply(201, JsonValue::Object({{"Id", JsonValue::Text(id)}}));
 }
 
 Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::string>& path) {
@@ -234,25 +162,25 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
     for (const auto& [id, container] : containers_) {
       list.items.push_back(JsonValue::Object({{"Id", JsonValue::Text(id)}}));
     }
-    return Json(200, list);
+    return JsonReply(200, list);
   }
   const Container* const found = Find(path[1]);
-  if (found == nullptr) return Error(404, "No such container: " + path[1]);
+  if (found == nullptr) return ErrorReply(404, "No such container: " + path[1]);
   Container& container = containers_.at(found->id);
   if (request.method == "DELETE") {
     containers_.erase(container.id);
     return {204, ""};
   }
   const std::string& verb = path[2];
-  if (verb == "json") return Json(200, Inspect(container));
+  if (verb == "json") return JsonReply(200, Inspect(container));
   if (verb == "start") {
     if (Runs(container)) return {304, ""};
     container.status = "running";
     ++container.starts;
   } else if (verb == "exec") {
-    if (!Runs(container)) return Error(409, "Container " + container.id + " is not running");
+    if (!Runs(container)) return ErrorReply(409, "Container " + container.id + " is not running");
     happened_.push_back(request.body);
-    return Json(201, JsonValue::Object({{"Id", JsonValue::Text("program")}}));
+    return JsonReply(201, JsonValue::Object({{"Id", JsonValue::Text("program")}}));
   } else if (verb == "stop") {
     if (!Runs(container)) return {304, ""};
     happened_.push_back("stop " + container.name);
@@ -297,7 +225,7 @@ JsonValue FakeEngine::Inspect(const Container& container) const {
   return JsonValue::Object(
       {{"Id", JsonValue::Text(container.id)},
        {"Name", JsonValue::Text("/" + container.name)},
-       {"Image", JsonValue::Text(IdOf(container.body.TextOf("Image")))},
+       {"Image", JsonValue::Text(images_.IdOf(container.body.TextOf("Image")))},
        {"RestartCount", JsonValue::Int(std::max<int64_t>(container.starts - 1, 0))},
        {"State", std::move(state)},
        {"Config", container.body},

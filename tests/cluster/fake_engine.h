@@ -9,28 +9,22 @@
 #include <vector>
 
 #include "base/json_value.h"
-#include "client/keelson/internal/scheduler.h"
+#include "client/keelson/event_loop.h"
 #include "cluster/engine/link.h"
+#include "tests/cluster/fake_images.h"
 
 namespace keelson::testing {
 
 // One thread. Answers come in the next turn of the loop.
 class FakeEngine final : public engine::Link {
  public:
-  explicit FakeEngine(std::shared_ptr<client::internal::Scheduler> loop) : loop_(std::move(loop)) {}
+  explicit FakeEngine(client::EventLoop loop) : loop_(std::move(loop)) {}
 
-  client::Future<engine::Reply> Ask(engine::Request request) override;
+  client::Future<engine::Reply> Send(engine::Request request) override;
 
-  void AddImage(const std::string& name, JsonValue config = JsonValue::Object());
-  // An image that came without a name.
-  void LoadImage(const std::string& id);
-  // What pulls find: the image `name` with that id.
-  void Publish(const std::string& name, const std::string& id) { registry_[name] = id; }
-  // Of the last pull; "": it had none.
-  const std::string& login() const { return login_; }
-  bool HasImage(const std::string& name) const { return ImageOf(name) != nullptr; }
+  FakeImages& images() { return images_; }
 
-  // The machine starts anew. What is to run always runs again, everything else has ended.
+  // The machine reboots. Only containers with a matching restart policy run again.
   void Reboot();
 
   // What happens by itself in containers.
@@ -72,17 +66,11 @@ class FakeEngine final : public engine::Link {
   engine::Reply OnContainers(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply OnNetworks(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply Create(const engine::Request& request);
-  engine::Reply OnImages(const engine::Request& request);
-  engine::Reply Pull(const engine::Request& request);
-  const JsonValue* ImageOf(const std::string& name) const;
-  std::string IdOf(const std::string& image) const;
   JsonValue Inspect(const Container& container) const;
 
-  const std::shared_ptr<client::internal::Scheduler> loop_;
+  const client::EventLoop loop_;
   std::map<std::string, Container> containers_;  // by id
-  std::map<std::string, JsonValue> images_;      // by name, or by id where there is no name
-  std::map<std::string, std::string> registry_;
-  std::string login_;
+  FakeImages images_;
   std::map<std::string, JsonValue> networks_;
   std::map<std::string, JsonValue> volumes_;
   std::map<std::string, engine::Reply> failures_;

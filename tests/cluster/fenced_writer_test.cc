@@ -10,24 +10,29 @@
 namespace keelson {
 namespace {
 
-using End = agent::FencedWriter::End;
+using Outcome = agent::FencedWriter::Outcome;
 
 constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
 
 class FencedWriterTest : public ::testing::Test {
  protected:
-  void Write(int changes) {
-    std::vector<schedule::Change> all;
-    for (int i = 0; i < changes; ++i) {
-      all.push_back({model::AllocationKey("h1", absl::StrCat("shop-web-", i)), "{}"});
-    }
-    writer_.Write(std::move(all), 5, nullptr, [this](End end) { end_ = end; });
+  static schedule::Action Put(int slot) {
+    const model::Allocation allocation{.id = model::AllocationId(absl::StrCat("shop-web-", slot)),
+                                       .host = "h1",
+                                       .slot = {{model::AppId("shop"), "web"}, slot}};
+    return {schedule::PutAllocation{allocation}, schedule::Cause::kEmptySlot};
+  }
+
+  void Write(int actions, agent::FencedWriter::More more = nullptr) {
+    std::vector<schedule::Action> all;
+    for (int slot = 1; slot <= actions; ++slot) all.push_back(Put(slot));
+    writer_.Write(std::move(all), 5, std::move(more)).Then([this](auto end) { end_ = *end; });
   }
 
   testing::PlayedStore store_;
-  agent::Follower follower_{store_.client, store_.loop(), "h1", [] {}};
-  agent::FencedWriter writer_{store_.client, store_.loop(), follower_};
-  std::optional<End> end_;
+  agent::ViewCache cache_{store_.client, "h1", [] {}};
+  agent::FencedWriter writer_{store_.client, cache_};
+  std::optional<Outcome> end_;
 };
 
 TEST_F(FencedWriterTest, TransactionsDoNotWaitForEachOtherAndEachHasTheFence) {
@@ -37,14 +42,14 @@ TEST_F(FencedWriterTest, TransactionsDoNotWaitForEachOtherAndEachHasTheFence) {
     EXPECT_FALSE(end_);
     const auto txn = store_.AnswerTxn(true, 10 + i);
     ASSERT_EQ(txn.compare_size(), 1);
-    EXPECT_EQ(txn.compare(0).key(), model::kElection);
+    EXPECT_EQ(txn.compare(0).key(), cluster_keys::kScheduler);
     EXPECT_EQ(txn.compare(0).create_revision(), 5);
   }
-  EXPECT_EQ(end_, End::kWritten);
-  EXPECT_EQ(follower_.view().containers().size(), 150);
+  EXPECT_EQ(end_, Outcome::kWritten);
+  EXPECT_EQ(cache_.view().tasks().size(), 150);
 }
 
-TEST_F(FencedWriterTest, WhoIsDeposedSendsNothingMoreAndHearsItOnceAllIsAnswered) {
+TEST_F(FencedWriterTest, AFencedWriterSendsNothingMoreAndEndsWithTheLastResponse) {
   Write(10'000);
   const size_t sent = store_.Waiting(kTxn);
   store_.AnswerTxn(false, 10);
@@ -52,25 +57,20 @@ TEST_F(FencedWriterTest, WhoIsDeposedSendsNothingMoreAndHearsItOnceAllIsAnswered
     EXPECT_FALSE(end_);
     store_.AnswerTxn(false, 10);
   }
-  EXPECT_EQ(end_, End::kDeposed);
+  EXPECT_EQ(end_, Outcome::kFenced);
   EXPECT_EQ(store_.Waiting(kTxn), 0);
 }
 
 TEST_F(FencedWriterTest, WhatIsDecidedMeanwhileIsSentBeforeTheFirstIsAnswered) {
-  const auto change = [](const std::string& id) {
-    return schedule::Change{model::AllocationKey("h1", id), "{}"};
-  };
-  std::vector<schedule::Change> later = {change("shop-web-2")};
-  writer_.Write(
-      {change("shop-web-1")}, 5, [&later] { return std::exchange(later, {}); },
-      [this](End end) { end_ = end; });
+  std::vector<schedule::Action> later = {Put(2)};
+  Write(1, [&later] { return std::exchange(later, {}); });
   store_.loop().Advance(absl::ZeroDuration());
   EXPECT_EQ(store_.Waiting(kTxn), 2);
   store_.AnswerTxn(true, 10);
   EXPECT_FALSE(end_);
   store_.AnswerTxn(true, 11);
-  EXPECT_EQ(end_, End::kWritten);
-  EXPECT_EQ(follower_.view().containers().size(), 2);
+  EXPECT_EQ(end_, Outcome::kWritten);
+  EXPECT_EQ(cache_.view().tasks().size(), 2);
 }
 
 TEST_F(FencedWriterTest, OldDecisionIsNotWrittenToItsEnd) {
@@ -78,9 +78,9 @@ TEST_F(FencedWriterTest, OldDecisionIsNotWrittenToItsEnd) {
   const size_t sent = store_.Waiting(kTxn);
   store_.loop().Advance(absl::Seconds(2));
   for (size_t i = 0; i < sent; ++i) store_.AnswerTxn(true, 10);
-  EXPECT_EQ(end_, End::kWritten);
+  EXPECT_EQ(end_, Outcome::kWritten);
   EXPECT_EQ(store_.Waiting(kTxn), 0);
-  EXPECT_LT(follower_.view().containers().size(), 10'000);
+  EXPECT_LT(cache_.view().tasks().size(), 10'000);
 }
 
 }  // namespace

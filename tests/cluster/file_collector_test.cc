@@ -6,6 +6,7 @@
 #include "gtest/gtest.h"
 #include "proto/etcd/rpc.pb.h"
 #include "tests/client/fake_core.h"
+#include "tests/model/specs.h"
 
 namespace keelson {
 namespace {
@@ -24,15 +25,17 @@ class FileCollectorTest : public ::testing::Test {
   }
   void Use(const std::string& file) { Put(Used(file), std::to_string(now_)); }
   void Release(const std::string& volumes) {
-    const auto application = ParseJson(R"({"services":{"web":{"volumes":)" + volumes + "}}}");
-    Put(model::ReleaseKey("shop", 1), model::ToJson({.number = 1, .application = *application}));
+    const auto application = testing::Parsed<model::ApplicationSpec>(
+        R"({"services":{"web":{"volumes":)" + volumes + "}}}");
+    Put(model::ReleaseKey(model::AppId("shop"), 1),
+        model::ToJson(model::Release{.number = 1, .application = application}));
   }
   bool Has(const std::string& file) { return pairs_.contains(model::FilePartKey(file, 0)); }
 
-  void Collect() {
+  void Collect(absl::StatusCode expected = absl::StatusCode::kOk) {
     bool done = false;
-    collector_.Collect(view_).Then([&done](const absl::StatusOr<engine::Done>& result) {
-      EXPECT_TRUE(result.ok()) << result.status();
+    collector_.Collect(view_).Then([&](const absl::StatusOr<client::Done>& result) {
+      EXPECT_EQ(result.status().code(), expected) << result.status();
       done = true;
     });
     for (core_.scheduler->RunReady(); answered_ < core_.transport->attempts.size();
@@ -47,9 +50,7 @@ class FileCollectorTest : public ::testing::Test {
   }
 
   void Put(const std::string& key, const std::string& value) { pairs_[key] = {value, ++revision_}; }
-  static std::string Used(const std::string& file) {
-    return std::string(model::kFiles) + file + "/used";
-  }
+  static std::string Used(const std::string& file) { return model::FileUsedKey(file); }
 
   std::string Range(const std::string& bytes) {
     etcdserverpb::RangeRequest request;
@@ -104,7 +105,7 @@ TEST_F(FileCollectorTest, AFileGoesAnHourAfterItsLastUseUnlessAReleaseNamesIt) {
   const std::string named = Store("named");
   const std::string old = Store("old");
   for (const std::string& file : {named, old}) Use(file);
-  Release(R"([{"type":"file","source":")" + named + R"("}])");
+  Release(R"([{"type":"file","source":")" + named + R"(","target":"/a"}])");
   now_ += 59 * kMinute;
   Collect();
   EXPECT_TRUE(Has(old));
@@ -119,7 +120,7 @@ TEST_F(FileCollectorTest, FilesOfADirectoryStayWithIt) {
   const std::string inside = Store("inside");
   const std::string manifest = Store(R"([{"path":"a","file":")" + inside + R"("}])");
   for (const std::string& file : {inside, manifest}) Use(file);
-  Release(R"([{"type":"data","source":"rows","tree":")" + manifest + R"("}])");
+  Release(R"([{"type":"data","source":"rows","target":"/a","tree":")" + manifest + R"("}])");
   now_ += 100 * kMinute;
   Collect();
   EXPECT_TRUE(Has(inside));
@@ -142,6 +143,15 @@ TEST_F(FileCollectorTest, TheHourOfAFileWithoutAUseBeginsNow) {
   now_ += 61 * kMinute;
   Collect();
   EXPECT_FALSE(Has(file));
+}
+
+TEST_F(FileCollectorTest, NoFileIsDeletedWhileAReleaseIsUnreadable) {
+  const std::string file = Store("text");
+  Use(file);
+  now_ += 100 * kMinute;
+  Put(model::ReleaseKey(model::AppId("shop"), 1), "[]");
+  Collect(absl::StatusCode::kDataLoss);
+  EXPECT_TRUE(Has(file));
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ class ForeignPortsTest : public ::testing::Test {
                                     absl::StrCat(directory_.path(), "/", folder, "/fd/", socket));
   }
 
-  std::vector<HeldPort> Look() { return ports_.Look(own_); }
+  std::vector<HeldPort> Scan() { return ports_.Scan(own_); }
 
   const testing::TempDir directory_;
   int last_socket_ = 100;
@@ -61,7 +61,7 @@ TEST_F(ForeignPortsTest, AListenerIsNamedWithItsProcess) {
   Listen(812, "nginx -g daemon", "tcp", 8080);
   Listen(812, "nginx -g daemon", "tcp6", 8080);
   Listen(0, "", "udp", 111);
-  EXPECT_THAT(Look(),
+  EXPECT_THAT(Scan(),
               ElementsAre(HeldPort{111, "udp", ""}, HeldPort{8080, "tcp", "nginx (process 812)"}));
 }
 
@@ -69,13 +69,13 @@ TEST_F(ForeignPortsTest, AConnectionHoldsNoPort) {
   Write("net/tcp",
         "  1: 0100007F:1F90 0100007F:9C40 01 00000000:00000000 00:00000000 00000000 "
         "    0        0 4711 1 0000000000000000\n");
-  EXPECT_THAT(Look(), IsEmpty());
+  EXPECT_THAT(Scan(), IsEmpty());
 }
 
 TEST_F(ForeignPortsTest, TheClustersOwnProgramsAreLeftOut) {
   Listen(1, "kvagent net", "tcp", 8080);
   Listen(2, "/usr/bin/kvd --name m1", "tcp", 2379);
-  EXPECT_THAT(Look(), IsEmpty());
+  EXPECT_THAT(Scan(), IsEmpty());
 }
 
 TEST_F(ForeignPortsTest, APortOfAContainerIsForeignUnlessTheClusterHasMadeIt) {
@@ -84,13 +84,13 @@ TEST_F(ForeignPortsTest, APortOfAContainerIsForeignUnlessTheClusterHasMadeIt) {
   Listen(7, "httpd", "tcp", 82);
   Write("7/cgroup", "1:name=systemd:/docker/c0ffee\n");
   own_ = {.ids = {"c0ffee"}, .addresses = {"10.210.1.2"}};
-  EXPECT_THAT(Look(), ElementsAre(HeldPort{80, "tcp", "docker-proxy (process 5)"}));
+  EXPECT_THAT(Scan(), ElementsAre(HeldPort{80, "tcp", "docker-proxy (process 5)"}));
 }
 
 TEST_F(ForeignPortsTest, AQuestionThatWaitsForItsAnswerHoldsNoPort) {
   Listen(9, "resolver", "udp", 40000);
-  EXPECT_THAT(Look(), IsEmpty());
-  EXPECT_THAT(Look(), ElementsAre(HeldPort{40000, "udp", "resolver (process 9)"}));
+  EXPECT_THAT(Scan(), IsEmpty());
+  EXPECT_THAT(Scan(), ElementsAre(HeldPort{40000, "udp", "resolver (process 9)"}));
 }
 
 }  // namespace

@@ -6,9 +6,8 @@
 #include "cluster/model/cluster_view.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/client/fake_scheduler.h"
 #include "tests/cluster/cluster_maker.h"
-#include "tests/cluster/fake_engine.h"
+#include "tests/cluster/fake_host.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson {
@@ -22,47 +21,35 @@ constexpr char kWebImage[] = "shop/web@sha256:12";
 
 class ImagesTest : public ::testing::Test {
  protected:
-  template <typename T>
-  client::Future<T> Soon(absl::StatusOr<T> result) {
-    auto state = std::make_shared<client::internal::FutureState<T>>(loop_);
-    state->Complete(std::move(result));
-    return client::Future<T>(std::move(state));
-  }
-
   std::unique_ptr<Images> Make() {
+    const auto load_copy = [this](const ImageCopy& copy, const engine::ImageProgress&) {
+      ++copied_;
+      engine_.images().Load(copy.id);
+      return host_.Ready(copy.id);
+    };
     return std::make_unique<Images>(
-        Images::Parts{loop_, engine_, workers_},
-        Images::Events{.find = [this](const std::string&) { return Soon<Copies>(others_); },
-                       .copy =
-                           [this](const ImageCopy& copy, const engine::ImageProgress&) {
-                             ++copied_;
-                             engine_.LoadImage(copy.id);
-                             return Soon<std::string>(copy.id);
-                           },
-                       .now = [this] { return now_; }},
-        directory_.path() + "/images.json", directory_.path());
+        Images::Parts{host_.loop, engine_, host_.workers, host_.disk},
+        Images::Options{.path = "/data/images.json",
+                        .logins = directory_.path(),
+                        .find_copies = [this](const std::string&) { return host_.Ready(others_); },
+                        .load_copy = load_copy,
+                        .now = [this] { return now_; }});
   }
 
-  std::string Bring(const std::string& name, absl::Duration keep = absl::ZeroDuration()) {
-    std::string result = "nothing yet";
-    images_->Bring({.name = name, .keep = keep}).Then([&](const absl::StatusOr<std::string>& got) {
-      result = got.ok() ? *got : std::string(got.status().message());
-    });
-    loop_->RunReady();
-    return result;
+  // Returns the engine's name of the image, or the error.
+  std::string Fetch(const std::string& name, absl::Duration keep = absl::ZeroDuration()) {
+    const auto fetched = host_.Finish(images_->Fetch({.name = name, .keep = keep}));
+    return fetched.value_or(std::string(fetched.status().message()));
   }
 
   void Sweep(std::set<std::string> needed = {}) {
-    images_->Sweep(std::move(needed)).Then([](const absl::StatusOr<engine::Done>&) {});
-    loop_->RunReady();
+    EXPECT_TRUE(host_.Finish(images_->Sweep(std::move(needed))).ok());
   }
 
-  using Copies = std::vector<ImageCopy>;
-  const std::shared_ptr<testing::FakeScheduler> loop_ = std::make_shared<testing::FakeScheduler>();
+  testing::FakeHost host_;
+  testing::FakeEngine& engine_ = host_.engine;
   const testing::TempDir directory_;
-  testing::FakeEngine engine_{loop_};
-  engine::Workers workers_{loop_, 0};
-  Copies others_;
+  std::vector<ImageCopy> others_;
   int copied_ = 0;
   int64_t now_ = 1'000'000;
   std::unique_ptr<Images> images_ = Make();
@@ -70,78 +57,99 @@ class ImagesTest : public ::testing::Test {
 
 TEST_F(ImagesTest, AnImageComesFromItsRegistryWithTheHostsLogin) {
   std::ofstream(directory_.path() + "/config.json") << R"({"auths":{"docker.io":{"auth":"YTpi"}}})";
-  engine_.Publish(kWebImage, "sha256:a");
-  EXPECT_EQ(Bring(kWebImage), kWebImage);
-  EXPECT_THAT(engine_.login(), HasSubstr("X-Registry-Auth: "));
+  engine_.images().Publish(kWebImage, "sha256:a");
+  EXPECT_EQ(Fetch(kWebImage), kWebImage);
+  EXPECT_THAT(engine_.images().login(), HasSubstr("X-Registry-Auth: "));
 }
 
 TEST_F(ImagesTest, AnImageThatItsRegistryRefusesIsCopiedFromAHostThatHasIt) {
   others_ = {{"h2", "sha256:a"}};
-  EXPECT_EQ(Bring(kWebImage), "sha256:a");
-  EXPECT_EQ(Bring(kWebImage), "sha256:a");
+  EXPECT_EQ(Fetch(kWebImage), "sha256:a");
+  EXPECT_EQ(Fetch(kWebImage), "sha256:a");
   EXPECT_EQ(images_->IdOf(kWebImage), "sha256:a");
   EXPECT_EQ(copied_, 1);
 }
 
 TEST_F(ImagesTest, WhatIsThereUnderTheSameIdIsNotCopied) {
-  engine_.AddImage("a");
+  engine_.images().Add("a");
   others_ = {{"h2", "sha256:a"}};
-  EXPECT_EQ(Bring(kWebImage), "sha256:a");
+  EXPECT_EQ(Fetch(kWebImage), "sha256:a");
   EXPECT_EQ(copied_, 0);
 }
 
-TEST_F(ImagesTest, AnImageThatNobodyHasIsToldWithTheReasonOfItsRegistry) {
-  EXPECT_EQ(Bring(kWebImage),
+TEST_F(ImagesTest, AnImageThatNoHostHasIsReportedWithTheReasonOfItsRegistry) {
+  EXPECT_EQ(Fetch(kWebImage),
             absl::StrCat("can't get the image ", kWebImage, ": not found; no other host has it"));
 }
 
 TEST_F(ImagesTest, WhatWasBroughtGoesWhenNoApplicationNamesItAnyMore) {
-  engine_.Publish(kWebImage, "sha256:a");
-  Bring(kWebImage, absl::Hours(1));
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Fetch(kWebImage, absl::Hours(1));
   Sweep();
-  EXPECT_TRUE(engine_.HasImage(kWebImage)) << "its application may follow";
+  EXPECT_TRUE(engine_.images().Has(kWebImage)) << "its application may follow";
   Sweep({kWebImage});
-  images_ = Make();  // the agent begins anew
+  images_ = Make();  // the agent restarts
   Sweep({kWebImage});
-  EXPECT_TRUE(engine_.HasImage(kWebImage));
+  EXPECT_TRUE(engine_.images().Has(kWebImage));
   Sweep();
-  EXPECT_FALSE(engine_.HasImage(kWebImage));
+  EXPECT_FALSE(engine_.images().Has(kWebImage));
 }
 
 TEST_F(ImagesTest, ACopyGoesToo) {
   others_ = {{"h2", "sha256:a"}};
-  Bring(kWebImage);
+  Fetch(kWebImage);
   Sweep({kWebImage});
   Sweep();
-  EXPECT_FALSE(engine_.HasImage("sha256:a"));
+  EXPECT_FALSE(engine_.images().Has("sha256:a"));
 }
 
 TEST_F(ImagesTest, ImagesOfOthersStay) {
-  engine_.AddImage("mine:1");
-  Bring("mine:1");
+  engine_.images().Add("mine:1");
+  Fetch("mine:1");
   others_ = {{"h2", "sha256:mine:1"}};
-  Bring(kWebImage);
+  Fetch(kWebImage);
   now_ += 1'000'000'000;
   Sweep();
-  EXPECT_TRUE(engine_.HasImage("mine:1"));
+  EXPECT_TRUE(engine_.images().Has("mine:1"));
 }
 
 TEST_F(ImagesTest, AnImageThatAContainerUsesStaysUntilThatIsGone) {
-  engine_.Publish(kWebImage, "sha256:a");
-  Bring(kWebImage);
+  engine_.images().Publish(kWebImage, "sha256:a");
+  Fetch(kWebImage);
   Sweep({kWebImage});
   engine_.FailNext(absl::StrCat("DELETE /images/", kWebImage), {409, "{}"});
   Sweep();
-  EXPECT_TRUE(engine_.HasImage(kWebImage));
+  EXPECT_TRUE(engine_.images().Has(kWebImage));
   Sweep();
-  EXPECT_FALSE(engine_.HasImage(kWebImage));
+  EXPECT_FALSE(engine_.images().Has(kWebImage));
+}
+
+TEST_F(ImagesTest, ASweepSurvivesARecordThatAFailedTransferDropsMeanwhile) {
+  engine_.images().Publish("a:1", "sha256:a");
+  Fetch("a:1");
+  others_ = {{"h2", "sha256:b"}};
+  Fetch("z:1");
+  ASSERT_TRUE(host_.Finish(engine_.Run(engine::RemoveImage("sha256:b"))).ok());
+  others_ = {};
+  for (const char* name : {"b:1", "c:1", "d:1"}) images_->RecordUpload(name, true, {});
+  auto fetched = images_->Fetch({.name = "z:1"});
+  Sweep();
+  EXPECT_FALSE(host_.Finish(std::move(fetched)).ok());
+  EXPECT_FALSE(engine_.images().Has("a:1"));
 }
 
 TEST(NeededImagesTest, EveryReleaseThatIsStoredCounts) {
   testing::ClusterMaker maker;
   maker.Up("shop", R"({"web":{"image":"web:1","pinned":"web@sha256:1"}})");
   maker.Up("shop", R"({"web":{"image":"web:2"}})");
-  EXPECT_THAT(agent::NeededImages(maker.view()), ::testing::ElementsAre("web:2", "web@sha256:1"));
+  EXPECT_THAT(agent::NeededImages(maker.view()),
+              ::testing::Optional(::testing::ElementsAre("web:2", "web@sha256:1")));
+}
+
+TEST(NeededImagesTest, AnUnreadableReleaseMayNeedAnyImage) {
+  testing::ClusterMaker maker;
+  maker.PutUnreadable(model::ReleaseKey(model::AppId("shop"), 1), "[]");
+  EXPECT_EQ(agent::NeededImages(maker.view()), std::nullopt);
 }
 
 }  // namespace

@@ -18,16 +18,20 @@ class NetStateTest : public ::testing::Test {
     cluster_.Up("shop", services);
     cluster_.Settle();
     int last = 1;
-    const auto containers = cluster_.view().containers();
+    const auto containers = cluster_.view().tasks();
     for (const auto& [name, container] : containers) {
       cluster_.Say(name, {.phase = model::Phase::kRunning,
-                          .ready = true,
+                          .health = model::Health::kReady,
                           .address = "10.210.1." + std::to_string(++last)});
     }
   }
-  JsonValue StateOf(const std::string& host) { return agent::NetState(cluster_.view(), host, {}); }
+  JsonValue StateOf(const std::string& host) {
+    return *ParseJson(
+        net::ToJson(agent::NetworkStateOf(cluster_.view(), host, {}, local_).value()));
+  }
 
   testing::ClusterMaker cluster_;
+  agent::TaskStatuses local_;
 };
 
 TEST_F(NetStateTest, AHostHearsOfTheNetworksThatItHasAContainerIn) {
@@ -52,8 +56,8 @@ TEST_F(NetStateTest, APublishedPortIsAnsweredOnHostsWithoutTheService) {
 
 TEST_F(NetStateTest, WhatIsNotReadyKeepsThePortAndGetsNothing) {
   Up(R"({"web":{"image":"a","ports":[{"target":80,"published":8080,"protocol":"tcp"}]}})");
-  const model::ContainerName name = cluster_.view().containers().begin()->first;
-  cluster_.Say(name, {.phase = model::Phase::kStopping, .ready = false, .address = "10.210.1.2"});
+  const model::TaskId name = cluster_.view().tasks().begin()->first;
+  cluster_.Say(name, {.phase = model::Phase::kStopping, .address = "10.210.1.2"});
   const JsonValue state = StateOf("h2");
   ASSERT_EQ(state.ItemsOf("ports").size(), 1u);
   EXPECT_TRUE(state.ItemsOf("ports")[0].ItemsOf("targets").empty());
@@ -63,10 +67,10 @@ TEST_F(NetStateTest, APortOfAContainerWithAnAddressOfItsOwnIsReachedByItsHost) {
   Up(R"({"web":{"image":"a","networks":{"shop_lan":{}},)"
      R"("ports":[{"target":80,"published":8080,"protocol":"tcp"}],)"
      R"("deploy":{"placement":{"constraints":["node.hostname==h1"]}}}})");
-  cluster_.Say(cluster_.view().containers().begin()->first, {.phase = model::Phase::kRunning,
-                                                             .ready = true,
-                                                             .address = "172.28.0.5",
-                                                             .doors = {{"80/tcp", 49153}}});
+  cluster_.Say(cluster_.view().tasks().begin()->first, {.phase = model::Phase::kRunning,
+                                                        .health = model::Health::kReady,
+                                                        .address = "172.28.0.5",
+                                                        .host_ports = {{{80, "tcp"}, 49153}}});
   const JsonValue state = StateOf("h1");
   EXPECT_EQ(ToJson(*state.ItemsOf("ports").at(0).Find("targets")),
             R"([{"address":"10.210.1.1","port":49153}])");
@@ -77,11 +81,11 @@ TEST_F(NetStateTest, APortOfAContainerWithAnAddressOfItsOwnIsReachedByItsHost) {
 TEST_F(NetStateTest, TheNameOfAServiceThatIsNotThereIsKnown) {
   Up(R"({"web":{"image":"a","networks":{"shop_default":{}}},)"
      R"("db":{"image":"a","networks":{"shop_default":{}}}})");
-  const auto containers = cluster_.view().containers();
+  const auto containers = cluster_.view().tasks();
   std::string host;
   for (const auto& [name, container] : containers) {
-    if (container.allocation->service == "db") cluster_.Say(name, {});
-    if (container.allocation->service == "web") host = name.host;
+    if (container.allocation->service() == "db") cluster_.Say(name, {});
+    if (container.allocation->service() == "web") host = name.host;
   }
   const JsonValue state = StateOf(host);
   const JsonValue& network = *state.Find("networks")->Find("shop_default");
@@ -100,12 +104,20 @@ TEST_F(NetStateTest, ItsOwnContainersAreAsTheAgentSeesThemWhileTheStoreIsAway) {
   Up(R"({"web":{"image":"a","ports":[{"target":80,"published":8080,"protocol":"tcp"}],)"
      R"("deploy":{"placement":{"constraints":["node.hostname==h1"]}}}})");
   cluster_.Lose("h1");
-  const std::string id = cluster_.view().containers().begin()->first.id;
-  const std::map<std::string, model::State> own = {
-      {id, {.phase = model::Phase::kRunning, .ready = true, .address = "10.210.1.77"}}};
-  const JsonValue state = agent::NetState(cluster_.view(), "h1", {}, &own);
+  const model::AllocationId id = cluster_.view().tasks().begin()->first.allocation;
+  local_ = {{id,
+             {.phase = model::Phase::kRunning,
+              .health = model::Health::kReady,
+              .address = "10.210.1.77"}}};
+  const JsonValue state = StateOf("h1");
   EXPECT_EQ(ToJson(*state.ItemsOf("ports").at(0).Find("targets")),
             R"([{"address":"10.210.1.77","port":80}])");
+}
+
+TEST_F(NetStateTest, AHostWithAnInvalidAddressDoesNotAffectTheOthers) {
+  cluster_.Put(model::InfoKey("h3"), model::ToJson(model::HostInfo{.address = "::1", .subnet = 3}));
+  EXPECT_EQ(StateOf("h1").ItemsOf("hosts").size(), 1u);
+  EXPECT_TRUE(absl::IsInvalidArgument(agent::NetworkStateOf(cluster_.view(), "h3", {}).status()));
 }
 
 }  // namespace

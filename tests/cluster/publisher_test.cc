@@ -9,7 +9,7 @@ namespace {
 class PublisherTest : public ::testing::Test {
  protected:
   testing::PlayedStore store_;
-  agent::Publisher publisher_{store_.client, store_.loop()};
+  agent::Publisher publisher_{store_.client};
 };
 
 // One without an answer may still be on its way when the next one is applied.

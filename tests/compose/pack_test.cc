@@ -33,6 +33,9 @@ std::string ContentOf(const Package& package, const std::string& sha256) {
   return "not shipped";
 }
 
+// The application as it is stored.
+JsonValue DocumentOf(const Package& package) { return *ParseJson(ToJson(package.application)); }
+
 TEST(PackTest, UnitsAndNamesHaveOneForm) {
   const Package package = PackShop(
       {{"compose.yaml",
@@ -43,7 +46,7 @@ TEST(PackTest, UnitsAndNamesHaveOneForm) {
         "    networks: [back]\n    volumes: ['data:/data', '/cache']\n    ulimits: {nofile: 9}\n"
         "    cpu_rt_period: 5\n    develop: {watch: []}\n"
         "networks: {back: , unused: }\nvolumes: {data: , unused: }\n"}});
-  const JsonValue web = At(package.application, "services.web");
+  const JsonValue web = At(DocumentOf(package), "services.web");
   EXPECT_EQ(ToJson(web),
             R"({"deploy":{"replicas":2,"resources":{"limits":{"memory":1073741824}}},)"
             R"("environment":{"A":"1"},"extra_hosts":{"h":"10.0.0.1,10.0.0.2"},)"
@@ -54,11 +57,11 @@ TEST(PackTest, UnitsAndNamesHaveOneForm) {
             R"("ulimits":{"nofile":{"hard":9,"soft":9}},)"
             R"("volumes":[{"source":"shop_data","target":"/data","type":"volume"},)"
             R"({"target":"/cache","type":"volume"}]})");
-  EXPECT_EQ(ToJson(At(package.application, "networks")), R"({"shop_back":{}})");
-  EXPECT_EQ(ToJson(At(package.application, "volumes")), R"({"shop_data":{}})");
+  EXPECT_EQ(ToJson(At(DocumentOf(package), "networks")), R"({"shop_back":{}})");
+  EXPECT_EQ(ToJson(At(DocumentOf(package), "volumes")), R"({"shop_data":{}})");
   ASSERT_EQ(package.builds.size(), 1u);
   EXPECT_EQ(package.builds[0].image, "shop-web");
-  EXPECT_EQ(package.builds[0].options.TextOf("context"), "/shop/web");
+  EXPECT_EQ(package.builds[0].spec.context, "/shop/web");
 }
 
 TEST(PackTest, APathBesideTheFileIsAFileATreeOrData) {
@@ -70,32 +73,32 @@ TEST(PackTest, APathBesideTheFileIsAFileATreeOrData) {
        {"a.conf", "conf"},
        {"tree/x/y.txt", "y"},
        {"data/seed.sql", "seed"}});
-  const JsonValue file = At(package.application, "services.a.volumes.0");
+  const JsonValue file = At(DocumentOf(package), "services.a.volumes.0");
   EXPECT_EQ(file.TextOf("type"), "file");
   EXPECT_EQ(file.IntOf("mode"), 0644);
   EXPECT_EQ(ContentOf(package, file.TextOf("source")), "at /shop/a.conf");
-  const JsonValue tree = At(package.application, "services.a.volumes.1");
+  const JsonValue tree = At(DocumentOf(package), "services.a.volumes.1");
   EXPECT_EQ(tree.TextOf("type"), "tree");
   const std::string manifest = ContentOf(package, tree.TextOf("source"));
   EXPECT_EQ(manifest.substr(0, 47), R"([{"path":"x","mode":493},{"path":"x/y.txt","mod)")
       << manifest;
-  const JsonValue data = At(package.application, "services.a.volumes.2");
+  const JsonValue data = At(DocumentOf(package), "services.a.volumes.2");
   EXPECT_EQ(data.TextOf("type"), "data");
   EXPECT_EQ(data.TextOf("source").substr(0, 10), "shop_data-");
   EXPECT_NE(ContentOf(package, data.TextOf("tree")), "not shipped");
-  EXPECT_EQ(At(package.application, "services.b.volumes.1.source").text, data.TextOf("source"));
-  EXPECT_EQ(At(package.application, "services.b.volumes.2.type").text, "data");
-  EXPECT_EQ(At(package.application, "services.b.volumes.3.type").text, "bind");
+  EXPECT_EQ(At(DocumentOf(package), "services.b.volumes.1.source").text, data.TextOf("source"));
+  EXPECT_EQ(At(DocumentOf(package), "services.b.volumes.2.type").text, "data");
+  EXPECT_EQ(At(DocumentOf(package), "services.b.volumes.3.type").text, "bind");
   EXPECT_EQ(package.mounts.size(), 6u);
 }
 
 TEST(PackTest, ADirectoryThatIsNotThereIsEmpty) {
   const Package package = PackShop(
       {{"compose.yaml", "services: {a: {image: a, volumes: ['./music:/m:ro', './db:/db']}}\n"}});
-  const JsonValue music = At(package.application, "services.a.volumes.0");
+  const JsonValue music = At(DocumentOf(package), "services.a.volumes.0");
   EXPECT_EQ(music.TextOf("type"), "tree");
   EXPECT_EQ(ContentOf(package, music.TextOf("source")), "[]");
-  EXPECT_EQ(At(package.application, "services.a.volumes.1.type").text, "data");
+  EXPECT_EQ(At(DocumentOf(package), "services.a.volumes.1.type").text, "data");
   EXPECT_EQ(absl::StrJoin(package.remarks, "\n"),
             "there is no ./music: an empty directory is mounted in its place");
 }
@@ -110,7 +113,7 @@ TEST(PackTest, ConfigsAndSecretsAreMountedFiles) {
                  "secrets: {key: {file: key.txt}, token: {environment: TOKEN}}\n"},
                 {"key.txt", "k"}},
                {.variables = {{"TOKEN", "t0"}}});
-  const JsonValue mounts = At(package.application, "services.web.volumes");
+  const JsonValue mounts = At(DocumentOf(package), "services.web.volumes");
   ASSERT_EQ(mounts.items.size(), 4u);
   EXPECT_EQ(ToJson(mounts.items[0]), R"({"options":"size=1m","target":"/run","type":"tmpfs"})");
   EXPECT_EQ(mounts.items[1].TextOf("target"), "/conf");
@@ -137,9 +140,9 @@ TEST(PackTest, ALinkIsAnotherNameOfTheService) {
   const Package package =
       PackShop({{"compose.yaml",
                  "services:\n  web: {image: a, links: ['db:database', db]}\n  db: {image: b}\n"}});
-  EXPECT_EQ(ToJson(At(package.application, "services.db.networks")),
+  EXPECT_EQ(ToJson(At(DocumentOf(package), "services.db.networks")),
             R"({"shop_default":{"aliases":["database"]}})");
-  EXPECT_EQ(ToJson(At(package.application, "services.web.depends_on.db.condition")),
+  EXPECT_EQ(ToJson(At(DocumentOf(package), "services.web.depends_on.db.condition")),
             "\"service_started\"");
 }
 

@@ -1,9 +1,12 @@
+# Simulated hosts without faults; tests/control uses them, too.
+keelson_library(keelson_sim_hosts SRCS member_link.cc rules.cc sim_host.cc
+  DEPS keelson_agent keelson_client_core keelson_fake_engine keelson_harness keelson_schedule keelson_sim_cluster)
+target_compile_options(keelson_sim_hosts PRIVATE $<$<CONFIG:Release>:-O2>)
+
 keelson_batches(batches keelson_hosts_sim
-  host_faults.cc main.cc member_link.cc old_backup.cc one_at_most.cc person.cc quiet.cc rules.cc
-  run_hosts.cc sim_host.cc)
+  host_faults.cc main.cc old_backup.cc one_at_most.cc person.cc quiet.cc run_hosts.cc)
 add_executable(keelson_hosts_sim ${batches})
-target_link_libraries(keelson_hosts_sim PRIVATE
-  keelson_agent keelson_client_core keelson_fake_engine keelson_harness keelson_schedule keelson_sim_cluster)
+target_link_libraries(keelson_hosts_sim PRIVATE keelson_control keelson_sim_hosts)
 # A campaign runs for hours.
 keelson_jemalloc(keelson_hosts_sim)
 set_target_properties(keelson_hosts_sim PROPERTIES KEELSON_STATIC_ROCKSDB ON)

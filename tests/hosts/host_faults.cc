@@ -38,6 +38,10 @@ void HostFaults::AddOfHosts() {
                       host.HangEngine(
                           cluster_.dice().Between(milliseconds(500), milliseconds(12000)));
                     }});
+  kinds_.push_back({"disk full", [this](SimHost& host, SimMember&) {
+                      host.SetDiskFull(true);
+                      Later(500, 20000, [&host] { host.SetDiskFull(false); });
+                    }});
   kinds_.push_back({"container ends", [](SimHost& host, SimMember&) { host.EndSomeContainer(); }});
 }
 
@@ -89,6 +93,7 @@ void HostFaults::HealEverything() {
   stopped_ = true;
   cluster_.HealEverything();
   for (auto& host : hosts_) {
+    host->SetDiskFull(false);
     host->Resume();
     host->Boot();
     host->StartAgent();

@@ -20,8 +20,8 @@ class OneAtMost {
             const std::vector<std::unique_ptr<SimHost>>& hosts);
 
  private:
-  void Look();
-  void LookAt(const SimHost& host, std::map<std::string, std::string>* owners);
+  void Check();
+  void CheckHost(const SimHost& host, std::map<std::string, std::string>* owners);
 
   SimCluster& cluster_;
   const Rules& rules_;

@@ -1,13 +1,26 @@
 #include "tests/hosts/person.h"
 
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/model/keys.h"
+#include "client/keelson/internal/core.h"
+#include "cluster/control/deploy.h"
+#include "cluster/control/releases.h"
+#include "cluster/control/removal.h"
+#include "tests/hosts/member_link.h"
 
 namespace keelson::sim {
+namespace {
 
-using std::chrono::milliseconds;
+model::ServiceSpec SmallService(std::string image) {
+  model::ServiceSpec spec{.image = std::move(image)};
+  spec.restart = model::Restart{.mode = model::Restart::Mode::kAlways};
+  spec.deploy.resources.reservations = {.cpus = 0.1, .memory = 100'000'000};
+  return spec;
+}
+
+}  // namespace
 
 Person::Person(SimCluster& cluster, const Rules& rules, std::string app, bool together)
     : cluster_(cluster),
@@ -17,92 +30,91 @@ Person::Person(SimCluster& cluster, const Rules& rules, std::string app, bool to
       client_(std::make_shared<client::internal::Core>(
           client::ClientOptions{}, std::vector<std::string>{"m1:1", "m2:1", "m3:1"}, loop_,
           std::make_shared<MemberLink>(cluster, loop_, std::make_shared<Way>()))),
+      context_{
+          .client = client_,
+          .now = [this] { return 1'800'000'000'000 + cluster_.world().now().nanos / 1'000'000; },
+          .random = [this] { return static_cast<uint32_t>(cluster_.dice().Next()); },
+          .agents = absl::UnimplementedError("the agents' API is not simulated")},
       together_(together) {}
 
-void Person::NextSoon() {
+void Person::ScheduleNext() {
+  using std::chrono::milliseconds;
   const Duration pause = cluster_.dice().Between(milliseconds(500), milliseconds(15000));
   cluster_.world().After(pause, [this] {
     if (!stopped_) Next();
   });
 }
 
-void Person::Next() {
+const model::DesiredState* Person::Desired() const {
   const auto found = rules_.truth().apps().find(app_);
-  const bool there = found != rules_.truth().apps().end() && found->second.wanted;
-  if (!there || cluster_.dice().OneIn(2)) return Up();
-  model::Wanted wanted = *found->second.wanted;
-  client::Txn txn;
-  if (cluster_.dice().OneIn(3)) {
-    txn.Then(client::Op::Delete(client::KeyRange::Key(model::WantedKey(app_))));
-    return Write(std::move(txn), "down");
-  }
-  const bool scales = cluster_.dice().OneIn(2);
-  if (scales) {
-    wanted.scale["web"] = static_cast<int64_t>(cluster_.dice().Below(5));
-  } else {
-    wanted.stopped = !wanted.stopped;
-  }
-  ++wanted.attempt;
-  txn.Then(client::Op::Put(model::WantedKey(app_), model::ToJson(wanted)));
-  Write(std::move(txn), scales ? "scale" : "stop or start");
+  if (found == rules_.truth().apps().end() || !found->second.desired) return nullptr;
+  return &*found->second.desired;
 }
 
-void Person::Up() {
-  Dice& dice = cluster_.dice();
-  const std::string image = dice.OneIn(6) ? "broken:1" : absl::StrCat("good:", 1 + dice.Below(3));
-  const auto service = [](const std::string& what, const std::string& deploy) {
-    return absl::StrCat("{", what, R"(,"restart":"always","deploy":{)", deploy,
-                        R"(,"resources":{"reservations":{"cpus":0.1,"memory":100000000}}}})");
-  };
-  JsonValue services = JsonValue::Object();
-  const auto add = [&services](const std::string& name, const std::string& spec) {
-    services.Set(name, *ParseJson(spec));
-  };
-  model::Release release{.number = ++releases_, .application = JsonValue::Object()};
-  add("web", service(absl::StrCat(
-                         R"("image":")", image, "\"",
-                         together_ ? absl::StrCat(R"(,"networks":{")", app_, R"(_lan":{}})") : ""),
-                     absl::StrCat(R"("replicas":)", 1 + dice.Below(4))));
-  if (together_) {
-    add("other", service(R"("image":"good:1","networks":{"default":{}})", R"("replicas":1)"));
-    release.application.Set(
-        "networks",
-        *ParseJson(absl::StrCat(R"({"default":{},")", app_,
-                                R"(_lan":{"ipam":{"config":[{"subnet":"172.31.5.0/24"}]}}})")));
-  } else if (dice.OneIn(3)) {
-    add("every", service(R"("image":"good:1")", R"("mode":"global")"));
-  }
-  if (!together_) {
-    const std::string version = absl::StrCat("good:", 1 + dice.Below(2));
-    add("one", service(absl::StrCat(R"("image":")", version, R"(","x-exclusive":true)"),
-                       R"("replicas":1)"));
-  }
-  release.application.Set("services", std::move(services));
-  client::Txn txn;
-  txn.Then(client::Op::Put(model::ReleaseKey(app_, release.number), model::ToJson(release)))
-      .Then(client::Op::Put(model::WantedKey(app_),
-                            model::ToJson(model::Wanted{.release = release.number})));
-  Write(std::move(txn), "up");
-}
-
-void Person::Confirm() {
-  const auto found = rules_.truth().apps().find(app_);
-  if (found == rules_.truth().apps().end() || !found->second.wanted) return;
-  model::Wanted wanted = *found->second.wanted;
-  ++wanted.attempt;
-  client::Txn txn;
-  txn.Then(client::Op::Put(model::WantedKey(app_), model::ToJson(wanted)));
-  client_.kv().CommitAsync(txn).Then([this](const absl::StatusOr<client::TxnResult>& result) {
-    if (!result.ok()) Confirm();
+template <typename Result>
+void Person::Track(const std::string& what, client::Future<Result> request) {
+  ++orders_;
+  cluster_.Count("orders: " + what);
+  std::move(request).Then([this, what](const absl::StatusOr<Result>& result) {
+    cluster_.Count(result.ok() ? "orders stored: " + what
+                               : "orders that failed, or of unknown outcome");
+    ScheduleNext();
   });
 }
 
-void Person::Write(client::Txn txn, const std::string& what) {
-  ++orders_;
-  cluster_.Count("orders: " + what);
-  client_.kv().CommitAsync(txn).Then([this](const absl::StatusOr<client::TxnResult>& result) {
-    if (!result.ok()) cluster_.Count("orders that failed, or of unknown outcome");
-    NextSoon();
+void Person::Next() {
+  Dice& dice = cluster_.dice();
+  const model::DesiredState* const desired = Desired();
+  if (desired == nullptr || dice.OneIn(2)) {
+    return Track("up", control::Deploy(context_, {.package = {.application = RandomSpec()}}));
+  }
+  if (dice.OneIn(3)) {
+    return Track("down", control::RemoveApplication(context_, app_, control::VolumePolicy::kKeep));
+  }
+  if (desired->release > 1 && dice.OneIn(3)) {
+    return Track("roll back", control::RollBack(context_, app_));
+  }
+  if (dice.OneIn(2)) {
+    const auto replicas = static_cast<int64_t>(dice.Below(5));
+    return Track("scale", control::Scale(context_, app_, {{"web", replicas}}));
+  }
+  if (desired->stopped) return Track("start", control::StartServices(context_, app_, {}));
+  Track("stop", control::StopServices(context_, app_, {}));
+}
+
+model::ApplicationSpec Person::RandomSpec() {
+  Dice& dice = cluster_.dice();
+  model::ApplicationSpec spec{.name = app_};
+  model::ServiceSpec web =
+      SmallService(dice.OneIn(6) ? "broken:1" : absl::StrCat("good:", 1 + dice.Below(3)));
+  web.deploy.replicas = static_cast<int64_t>(1 + dice.Below(4));
+  if (together_) {
+    const std::string lan = app_.str() + "_lan";
+    spec.networks["default"] = {};
+    spec.networks[lan].ipam.config = {{.subnet = "172.31.5.0/24"}};
+    web.networks[lan] = {};
+    model::ServiceSpec other = SmallService("good:1");
+    other.networks["default"] = {};
+    spec.services["other"] = other;
+  } else {
+    if (dice.OneIn(3)) {
+      model::ServiceSpec every = SmallService("good:1");
+      every.deploy.mode = model::DeploySpec::Mode::kGlobal;
+      spec.services["every"] = every;
+    }
+    model::ServiceSpec one = SmallService(absl::StrCat("good:", 1 + dice.Below(2)));
+    one.exclusive = true;
+    spec.services["one"] = one;
+  }
+  spec.services["web"] = web;
+  return spec;
+}
+
+// A person never pauses a rollout, so resuming it changes nothing but the attempt.
+void Person::Confirm() {
+  if (Desired() == nullptr) return;
+  control::ResumeRollout(context_, app_).Then([this](const absl::StatusOr<control::Rollout>& done) {
+    if (!done.ok()) Confirm();
   });
 }
 

@@ -1,5 +1,5 @@
-// Somebody who has an application: brings releases of it, good and broken, scales it, stops it,
-// takes it away and brings it back.
+// The user of one application. Through cluster/control, it deploys good and broken releases,
+// scales, stops, starts, rolls back and removes the application, and deploys it again.
 #pragma once
 
 #include <cstdint>
@@ -7,37 +7,40 @@
 #include <string>
 
 #include "client/keelson/client.h"
-#include "client/keelson/internal/core.h"
+#include "cluster/control/context.h"
 #include "tests/hosts/agent_loop.h"
-#include "tests/hosts/member_link.h"
 #include "tests/hosts/rules.h"
 
 namespace keelson::sim {
 
 class Person {
  public:
-  // `together`: the application has a network with a subnet of its own, of which a host can have
-  // one, so that all of its containers have to be there.
+  // `together`: the application has a network with a subnet of its own. A host can have only one
+  // such network, and all containers of the application must run there.
   Person(SimCluster& cluster, const Rules& rules, std::string app, bool together);
-  void Start() { NextSoon(); }
+  void Start() { ScheduleNext(); }
   void Stop() { stopped_ = true; }
-  // Of a store that was restored: what it says is wanted is.
+  // After a restore of the store: confirms the desired state that the backup had.
   void Confirm();
   uint64_t orders() const { return orders_; }
 
  private:
-  void NextSoon();
+  void ScheduleNext();
   void Next();
-  void Up();
-  void Write(client::Txn txn, const std::string& what);
+  model::ApplicationSpec RandomSpec();
+  // Counts the request, and schedules the next one when it has ended.
+  template <typename Result>
+  void Track(const std::string& what, client::Future<Result> request);
+  // Null if the application is not deployed.
+  const model::DesiredState* Desired() const;
 
   SimCluster& cluster_;
   const Rules& rules_;
-  const std::string app_;
+  const model::AppId app_;
   const std::shared_ptr<AgentLoop> loop_;
   const client::Client client_;
+  const control::Context context_;
   const bool together_;
-  int64_t releases_ = 0;
   uint64_t orders_ = 0;
   bool stopped_ = false;
 };

@@ -8,7 +8,7 @@
 
 namespace keelson::sim {
 
-using model::Status;
+using Status = model::RolloutStatus;
 
 std::string Quiet::Trouble() const {
   for (const auto& host : hosts_) {
@@ -22,14 +22,14 @@ std::string Quiet::Trouble() const {
 
 // Each container there is one that the store wants there, and each that is to run is there, once.
 std::string Quiet::TroubleOf(const SimHost& host) const {
-  const auto& containers = rules_.truth().containers();
+  const auto& containers = rules_.truth().tasks();
   std::set<std::string> there;
   for (const auto& [id, container] : host.engine().containers()) {
     const std::string allocation = container.body.Find("Labels")->TextOf("keelson.allocation");
-    const auto found = containers.find({host.name(), allocation});
+    const auto found = containers.find({host.name(), model::AllocationId(allocation)});
     if (found == containers.end() || !found->second.allocation) {
       return absl::StrCat(host.name(), " has container ", container.name, " (", container.status,
-                          "), which nobody wants");
+                          "), which has no allocation");
     }
     if (!there.insert(allocation).second) {
       return absl::StrCat(host.name(), " has two containers for ", allocation);
@@ -39,52 +39,55 @@ std::string Quiet::TroubleOf(const SimHost& host) const {
     const bool wanted =
         name.host == host.name() && container.allocation && !container.allocation->stopped;
     // What a host can't have is a failure of its application, which says so.
-    const bool refused = container.state && container.state->refused;
-    if (!wanted || refused || there.contains(name.id)) continue;
-    return absl::StrCat(host.name(), " has no container ", name.id);
+    const bool refused = container.status && container.status->refused();
+    if (!wanted || refused || there.contains(name.allocation.str())) continue;
+    return absl::StrCat(host.name(), " has no container ", name.allocation.str());
   }
   return "";
 }
 
-std::string Quiet::TroubleOf(const std::string& app, const model::AppView& view) const {
-  if (!view.wanted) {
+std::string Quiet::TroubleOf(const model::AppId& id, const model::AppView& view) const {
+  const std::string& app = id.str();
+  if (!view.desired) {
     // What a restored store had forgotten goes on, whatever the backup has of its application.
-    const auto containers = rules_.truth().ContainersOf(app);
+    const auto containers = rules_.truth().TasksOf(id);
     const bool goes_on = std::any_of(containers.begin(), containers.end(), [](const auto* one) {
-      return one->second.allocation && !one->second.allocation->adopted.empty();
+      return one->second.allocation && one->second.allocation->adopted;
     });
     return goes_on ? "" : app + " was taken away, and some of it is left in the store";
   }
   if (!view.status) return app + " has no status";
   const Status& status = *view.status;
-  std::string is = absl::StrCat(app, " is ", model::StepName(status.step), " at release ",
-                                status.release, " of ", view.wanted->release, ": ", status.message);
+  std::string is =
+      absl::StrCat(app, " is ", model::StepName(status.step), " at release ", status.release,
+                   " of ", view.desired->release, ": ", status.message);
   for (const model::Waiting& one : status.waiting) {
     absl::StrAppend(&is, "\n  ", one.service, " ", one.slot, " waits: ", one.reason);
   }
-  for (const auto& [name, container] : rules_.truth().containers()) {
-    if (!container.allocation || container.allocation->app != app) continue;
-    const std::string state = container.state ? model::ToJson(*container.state) : "nothing known";
-    absl::StrAppend(&is, "\n  ", name.id, " on ", name.host, ": ", state);
+  for (const auto& [name, container] : rules_.truth().tasks()) {
+    if (!container.allocation || container.allocation->app() != id) continue;
+    const std::string state = container.status ? model::ToJson(*container.status) : "nothing known";
+    absl::StrAppend(&is, "\n  ", name.allocation.str(), " on ", name.host, ": ", state);
   }
-  if (status.release != view.wanted->release) return is;
+  if (status.release != view.desired->release) return is;
   const bool stopped = status.step == Status::Step::kStopped;
   if (status.step == Status::Step::kFailed) return "";
   // What ran before may not come back where every host refuses it, or was only lucky.
-  if (status.step == Status::Step::kUndoing && !status.stuck.empty()) return "";
-  if (!stopped && status.step != Status::Step::kReady && status.step != Status::Step::kUndone) {
+  if (status.step == Status::Step::kRollingBack && !status.stuck.empty()) return "";
+  if (!stopped && status.step != Status::Step::kReady && status.step != Status::Step::kRolledBack) {
     return is;
   }
-  const int64_t number = status.step == Status::Step::kUndone ? status.good : status.release;
+  const int64_t number =
+      status.step == Status::Step::kRolledBack ? status.good.value_or(0) : status.release;
   const auto release = view.releases.find(number);
   if (release == view.releases.end()) return is + "; that release is gone";
-  for (const auto& [name, spec] : release->second.application.MembersOf("services")) {
+  for (const auto& [name, spec] : release->second.application.services) {
     const schedule::Service service = schedule::ServiceOf(name, spec);
-    const auto scaled = view.wanted->scale.find(name);
+    const auto scaled = view.desired->scale.find(name);
     int64_t count = service.global ? static_cast<int64_t>(hosts_.size()) : service.replicas;
-    if (scaled != view.wanted->scale.end()) count = scaled->second;
+    if (scaled != view.desired->scale.end()) count = scaled->second;
     if (stopped) count = 0;
-    const int64_t running = Running(app, name, spec.TextOf("image"));
+    const int64_t running = Running(app, name, spec->image);
     if (running == count) continue;
     return absl::StrCat(is, "; of ", name, " run ", running, " containers, not ", count);
   }

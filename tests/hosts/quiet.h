@@ -17,7 +17,7 @@ class Quiet {
   std::string Trouble() const;
 
  private:
-  std::string TroubleOf(const std::string& app, const model::AppView& view) const;
+  std::string TroubleOf(const model::AppId& id, const model::AppView& view) const;
   std::string TroubleOf(const SimHost& host) const;
   // Containers of a service that run, of that image.
   int64_t Running(const std::string& app, const std::string& service,

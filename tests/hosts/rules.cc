@@ -8,10 +8,10 @@
 
 namespace keelson::sim {
 
-using model::ContainerName;
+using model::TaskId;
 
 void Rules::OnApplied(std::span<const storage::Change> changes) {
-  std::set<ContainerName> changed;
+  std::set<TaskId> changed;
   int64_t revision = 0;
   for (const storage::Change& change : changes) {
     if (change.rev.main <= revision_) continue;
@@ -21,47 +21,49 @@ void Rules::OnApplied(std::span<const storage::Change> changes) {
     }
     revision = change.rev.main;
     const std::string& key = change.now->key;
-    truth_.Apply(key, change.deleted ? nullptr : &change.now->value, revision);
-    Count(key, change.deleted);
+    const absl::Status read =
+        truth_.Apply(key, change.deleted ? nullptr : &change.now->value, revision);
+    if (!read.ok()) Broken(absl::StrCat("a written record is unreadable: ", read.message()));
     if (change.deleted || change.now->lease != 0) {
       pairs_.erase(key);
     } else {
       pairs_[key] = change.now->value;
     }
-    const auto allocation = model::PartsOf(key, model::kAllocations);
-    if (allocation.size() == 2) changed.insert({allocation[0], allocation[1]});
+    const auto parsed = model::ParseKey(key);
+    if (parsed) Count(*parsed, change.deleted);
+    if (parsed && parsed->kind == model::RecordKind::kAllocation) changed.insert(parsed->task());
   }
   if (revision == 0) return;
   CheckRevision(changed);
   revision_ = revision;
 }
 
-void Rules::Count(const std::string& key, bool deleted) {
-  if (key == model::kElection && !deleted) cluster_.Count("schedulers elected");
-  const auto host = model::PartsOf(key, model::kHosts);
-  if (host.size() == 2 && host[1] == "live" && deleted) cluster_.Count("hosts taken for lost");
-  const auto app = model::PartsOf(key, model::kApps);
-  if (app.size() != 2 || app[1] != "status" || deleted) return;
-  const auto& status = truth_.apps().at(app[0]).status;
+void Rules::Count(const model::RecordKey& key, bool deleted) {
+  using model::RecordKind;
+  if (key.kind == RecordKind::kScheduler && !deleted) cluster_.Count("schedulers elected");
+  if (key.kind == RecordKind::kHostLive && deleted) cluster_.Count("hosts taken for lost");
+  if (key.kind != RecordKind::kRolloutStatus || deleted) return;
+  const auto& status = truth_.apps().at(key.app).status;
   cluster_.Count(absl::StrCat("applications that came to be ", model::StepName(status->step)));
 }
 
-void Rules::CheckRevision(const std::set<ContainerName>& changed) {
-  for (const ContainerName& name : changed) {
-    const auto found = truth_.containers().find(name);
-    const auto* const allocation = found != truth_.containers().end() && found->second.allocation
+void Rules::CheckRevision(const std::set<TaskId>& changed) {
+  for (const TaskId& name : changed) {
+    const auto found = truth_.tasks().find(name);
+    const auto* const allocation = found != truth_.tasks().end() && found->second.allocation
                                        ? &*found->second.allocation
                                        : nullptr;
     const bool is_order = allocation == nullptr || allocation->stopped;
     if (is_order && !restoring_) unwanted_.insert(name);
     if (allocation == nullptr) continue;
-    if (!allocation->adopted.empty()) cluster_.Count("containers that a store had forgotten");
+    if (allocation->adopted) cluster_.Count("containers that a store had forgotten");
     cluster_.Count("allocations written");
-    const std::string made_of = absl::StrCat(model::SeatOf(*allocation), " ", allocation->hash);
+    const std::string made_of =
+        absl::StrCat(allocation->slot.ToString(), " ", allocation->document_hash);
     const auto [known, is_new] = made_of_.emplace(name, made_of);
     if (known->second != made_of) {
-      Broken(absl::StrCat("allocation ", name.id, " on ", name.host, " was ", known->second,
-                          " and is ", made_of));
+      Broken(absl::StrCat("allocation ", name.allocation.str(), " on ", name.host, " was ",
+                          known->second, " and is ", made_of));
     }
     if (is_new) CheckCapacity(name.host);
   }
@@ -77,10 +79,10 @@ void Rules::CheckCapacity(const std::string& host) const {
   if (!found->second.info->engine) return;
   double cpus = 0;
   int64_t memory = 0;
-  for (const auto& [name, container] : truth_.containers()) {
+  for (const auto& [name, container] : truth_.tasks()) {
     if (name.host != host || !container.allocation) continue;
     const auto& allocation = *container.allocation;
-    const schedule::Service service = schedule::ServiceOf(allocation.service, allocation.spec);
+    const schedule::Service service = schedule::ServiceOf(allocation.service(), allocation.spec);
     cpus += service.cpus;
     memory += service.memory;
   }
@@ -93,7 +95,7 @@ void Rules::CheckCapacity(const std::string& host) const {
 }
 
 void Rules::CheckMayEnd(const std::string& host, const std::string& allocation) const {
-  if (unwanted_.contains({host, allocation})) return;
+  if (unwanted_.contains({host, model::AllocationId(allocation)})) return;
   Broken(absl::StrCat("the agent of ", host, " ends container ", allocation,
                       ", which the store has always wanted to run"));
 }

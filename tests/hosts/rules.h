@@ -33,8 +33,8 @@ class Rules {
   [[noreturn]] void Broken(const std::string& what) const { cluster_.truth().Violated(what); }
 
  private:
-  void Count(const std::string& key, bool deleted);
-  void CheckRevision(const std::set<model::ContainerName>& changed);
+  void Count(const model::RecordKey& key, bool deleted);
+  void CheckRevision(const std::set<model::TaskId>& changed);
   void CheckCapacity(const std::string& host) const;
 
   SimCluster& cluster_;
@@ -43,8 +43,8 @@ class Rules {
   int64_t revision_ = 0;
   bool restoring_ = false;
   // Of each allocation what never changes; and those that were once not to run.
-  std::map<model::ContainerName, std::string> made_of_;
-  std::set<model::ContainerName> unwanted_;
+  std::map<model::TaskId, std::string> made_of_;
+  std::set<model::TaskId> unwanted_;
 };
 
 }  // namespace keelson::sim

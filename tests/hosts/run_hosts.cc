@@ -1,6 +1,5 @@
 #include "tests/hosts/run_hosts.h"
 
-#include <filesystem>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,7 +8,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/random_id.h"
-#include "tests/harness/temp_dir.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/hosts/one_at_most.h"
 #include "tests/hosts/person.h"
@@ -23,7 +21,7 @@ namespace {
 constexpr int kHosts = 4;
 constexpr std::chrono::seconds kLeastTrouble{25};
 constexpr std::chrono::seconds kMostTrouble{75};
-constexpr std::chrono::seconds kPatience{240};
+constexpr std::chrono::seconds kTimeout{240};
 
 }  // namespace
 
@@ -31,7 +29,6 @@ SeedResult RunHosts(uint64_t seed) {
   SetSeedForReports(seed, "./dev sim --hosts");
   client::internal::UseRandomSource(
       [dice = std::make_shared<Dice>(~seed)] { return dice->Next(); });
-  const keelson::testing::TempDir directory;
   SimCluster cluster(seed, 3, SimCluster::Stores::kCalm);
   cluster.truth().LetValuesRepeat();
   Rules rules(cluster);
@@ -42,7 +39,7 @@ SeedResult RunHosts(uint64_t seed) {
   const bool together = cluster.dice().OneIn(4);
   HostFaults::Hosts hosts;
   for (int i = 1; i <= (together ? 2 : kHosts); ++i) {
-    hosts.push_back(std::make_unique<SimHost>(cluster, rules, directory.path(), i));
+    hosts.push_back(std::make_unique<SimHost>(cluster, rules, i));
     hosts.back()->StartAgent();
   }
   std::vector<std::unique_ptr<Person>> people;
@@ -62,7 +59,7 @@ SeedResult RunHosts(uint64_t seed) {
   for (auto& person : people) person->Stop();
   faults.HealEverything();
   if (backup.began()) {
-    world.RunUntil(world.now() + kPatience, [&backup] { return !backup.is_under_way(); });
+    world.RunUntil(world.now() + kTimeout, [&backup] { return !backup.is_under_way(); });
     // Hosts tell what they run, and nothing ends until somebody wants something.
     world.RunUntil(world.now() + std::chrono::seconds(50));
     for (auto& person : people) person->Confirm();
@@ -70,8 +67,11 @@ SeedResult RunHosts(uint64_t seed) {
   const Quiet quiet(rules, hosts);
   // Ways may still be cut, and orders on their way.
   world.RunUntil(world.now() + std::chrono::seconds(35));
-  world.RunUntil(world.now() + kPatience, [&quiet] { return quiet.Trouble().empty(); });
+  world.RunUntil(world.now() + kTimeout, [&quiet] { return quiet.Trouble().empty(); });
   if (const std::string trouble = quiet.Trouble(); !trouble.empty()) rules.Broken(trouble);
+  for (const auto& host : hosts) {
+    if (host->disk().failed_writes() > 0) cluster.Count("hosts whose full disk refused a write");
+  }
   SeedResult result;
   result.trace = world.trace();
   result.faults = faults.faults();

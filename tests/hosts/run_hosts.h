@@ -25,6 +25,7 @@ inline constexpr const char* kHostsMustMeet[] = {
     "fault: agent killed",
     "fault: agent paused",
     "fault: container ends",
+    "fault: disk full",
     "fault: engine hangs",
     "fault: host cut off from the store",
     "fault: host without power",
@@ -34,6 +35,10 @@ inline constexpr const char* kHostsMustMeet[] = {
     "fault: no majority",
     "fault: store restored from a backup",
     "hosts taken for lost",
+    "hosts whose full disk refused a write",
+    "orders stored: down",
+    "orders stored: roll back",
+    "orders stored: scale",
     "schedulers elected",
 };
 

@@ -1,8 +1,5 @@
 #include "tests/hosts/sim_host.h"
 
-#include <filesystem>
-#include <fstream>
-#include <sstream>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -34,7 +31,7 @@ class SimHost::EngineLink final : public engine::Link {
  public:
   EngineLink(SimHost& host, std::shared_ptr<AgentLoop> loop)
       : host_(host), loop_(std::move(loop)) {}
-  client::Future<engine::Reply> Ask(engine::Request request) override {
+  client::Future<engine::Reply> Send(engine::Request request) override {
     return host_.AskEngine(loop_, std::move(request));
   }
 
@@ -50,31 +47,33 @@ struct SimHost::Agent {
             client::ClientOptions{}, std::vector<std::string>{"m1:1", "m2:1", "m3:1"}, loop,
             std::make_shared<MemberLink>(self.cluster_, loop, self.way_))),
         client(core),
-        workers(loop, 0),
+        workers(client::EventLoop(loop), 0),
         link(self, loop),
-        host({client, *loop, link, workers},
+        host({client, link, workers, self.disk_},
              {.name = self.name_,
               .address = "10.0.0.1",
               .port = 7600,
               .range = "10.210.0.0/16",
-              .data_directory = self.directory_,
-              .run_directory = self.directory_ + "/run",
+              .data_directory = "/var/lib/kvagent",
+              .run_directory = testing::FakeDisk::kMemory,
               .boot = std::to_string(self.boots_),
-              .may_place = true,
+              .is_manager = true,
               // Many applications, or one after the other.
-              .decided_at_once = self.cluster_.dice().OneIn(2) ? 1 : agent::Governor::kMostAtOnce},
+              .max_batch = self.cluster_.dice().OneIn(2) ? 1 : agent::SchedulerLeader::kMaxBatch},
              EventsOf(self)) {}
 
   agent::Host::Events EventsOf(SimHost& self) {
     const auto after = [this, &self](auto value) {
-      using Value = decltype(value);
-      auto state = std::make_shared<client::internal::FutureState<Value>>(loop);
+      const client::Promise<decltype(value)> promise{client::EventLoop(loop)};
       const Duration takes = self.cluster_.dice().Between(milliseconds(1), milliseconds(200));
-      loop->After(absl::FromChrono(takes), [state, value] { state->Complete(value); });
-      return client::Future<Value>(state);
+      loop->After(absl::FromChrono(takes), [promise, value] { promise.Set(value); });
+      return promise.GetFuture();
     };
-    return {.left = [after](const std::string&) { return after(engine::Done()); },
-            .fetch = [after](const JsonValue& spec) { return after(spec.TextOf("image")); },
+    const auto log = [&self](std::string_view, std::string_view message, const JsonObject& fields) {
+      if (WantsLog()) self.Print(absl::StrCat(ToAbsl(message), " ", fields.Done()));
+    };
+    return {.drain = [after](const std::string&) { return after(client::Done()); },
+            .fetch_image = [after](const model::ServiceSpec& spec) { return after(spec.image); },
             .now =
                 [&self] {
                   return int64_t{1'800'000'000'000} + self.clock_ahead_ +
@@ -82,10 +81,7 @@ struct SimHost::Agent {
                 },
             .mtu = [] { return int64_t{1500}; },
             .changed = [] {},
-            .log =
-                [&self](std::string_view, std::string_view message, const JsonObject& fields) {
-                  if (WantsLog()) self.Print(absl::StrCat(ToAbsl(message), " ", fields.Done()));
-                }};
+            .log = agent::AgentLog(log)};
   }
 
   const std::shared_ptr<AgentLoop> loop;
@@ -96,17 +92,15 @@ struct SimHost::Agent {
   agent::Host host;
 };
 
-SimHost::SimHost(SimCluster& cluster, Rules& rules, const std::string& directory, int number)
+SimHost::SimHost(SimCluster& cluster, Rules& rules, int number)
     : cluster_(cluster),
       rules_(rules),
       name_(absl::StrCat("h", number)),
-      directory_(directory + "/" + name_),
       clock_ppm_(Draw(cluster.dice(), SimMember::kClockPpm)),
       clock_ahead_(Draw(cluster.dice(), 5000)),
       machine_(std::make_shared<AgentLoop>(cluster.world(), clock_ppm_)),
-      engine_(std::make_unique<testing::FakeEngine>(machine_)) {
-  for (const char* image : {"good:1", "good:2", "good:3", "broken:1"}) engine_->AddImage(image);
-  std::filesystem::create_directories(directory_);
+      engine_(std::make_unique<testing::FakeEngine>(client::EventLoop(machine_))) {
+  for (const char* image : {"good:1", "good:2", "good:3", "broken:1"}) engine_->images().Add(image);
   EndOverdue();
 }
 
@@ -138,8 +132,7 @@ void SimHost::LosePower() {
   if (!has_power_) return;
   KillAgent();
   has_power_ = false;
-  // It was in memory.
-  std::filesystem::remove(GuardFile());
+  disk_.LosePower();
 }
 
 void SimHost::Boot() {
@@ -165,24 +158,22 @@ const agent::Host* SimHost::agent() const { return agent_ ? &agent_->host : null
 
 client::Future<engine::Reply> SimHost::AskEngine(const std::shared_ptr<AgentLoop>& loop,
                                                  engine::Request request) {
-  auto state = std::make_shared<client::internal::FutureState<engine::Reply>>(loop);
+  const client::Promise<engine::Reply> response{client::EventLoop(loop)};
   Dice& dice = cluster_.dice();
   Instant when = std::max(cluster_.world().now(), hangs_until_) +
                  dice.Between(microseconds(100), milliseconds(40));
   if (absl::EndsWith(request.path, "/stop"))
     when = when + dice.Between(milliseconds(0), std::chrono::seconds(3));
-  cluster_.world().At(when, [this, loop, state, request = std::move(request)] {
+  cluster_.world().At(when, [this, response, request = std::move(request)] {
     // The engine finishes what it was asked for, also by an agent that is no more.
     if (!has_power_) return;
     if (WantsLog()) Print(absl::StrCat(request.method, " ", request.path));
     CheckRequest(request);
     const bool starts = absl::EndsWith(request.path, "/start");
-    engine_->Ask(request).Then([loop, state](const absl::StatusOr<engine::Reply>& reply) {
-      loop->Post([state, reply] { state->Complete(reply); });
-    });
+    engine_->Send(request).Then([response](const auto& reply) { response.Set(reply); });
     if (starts) EndIfBroken(std::vector<std::string>(absl::StrSplit(request.path, '/')).at(2));
   });
-  return client::Future<engine::Reply>(std::move(state));
+  return response.GetFuture();
 }
 
 void SimHost::CheckRequest(const engine::Request& request) const {
@@ -197,8 +188,9 @@ void SimHost::CheckRequest(const engine::Request& request) const {
 void SimHost::TellAgent(const std::string& container, bool started) {
   if (agent_ == nullptr) return;
   if (cluster_.dice().OneIn(8)) return cluster_.Count("events of engines that were lost");
-  agent_->loop->Post(
-      [agent = agent_.get(), container, started] { agent->host.OnEngine(container, started); });
+  using Action = engine::ContainerEvent::Action;
+  const engine::ContainerEvent event{container, started ? Action::kStarted : Action::kOther};
+  agent_->loop->Post([agent = agent_.get(), event] { agent->host.OnEngineEvent(event); });
 }
 
 void SimHost::EndIfBroken(const std::string& container) {
@@ -235,11 +227,9 @@ void SimHost::End(const std::string& container, int64_t code) {
 }
 
 std::set<std::string> SimHost::Overdue() const {
-  std::ifstream file(GuardFile());
-  std::ostringstream text;
-  text << file.rdbuf();
+  const std::string text = disk_.Read("/run/exclusive.json").value_or("");
   const auto overdue =
-      net::Overdue(net::ReadGuardFile(text.str()), absl::ToInt64Milliseconds(machine_->Now()));
+      net::Overdue(net::ReadGuardFile(text), absl::ToInt64Milliseconds(machine_->Now()));
   return {overdue.begin(), overdue.end()};
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "cluster/agent/host.h"
+#include "tests/cluster/fake_disk.h"
 #include "tests/cluster/fake_engine.h"
 #include "tests/hosts/agent_loop.h"
 #include "tests/hosts/member_link.h"
@@ -17,8 +18,7 @@ namespace keelson::sim {
 
 class SimHost {
  public:
-  // Its data lie below `directory`.
-  SimHost(SimCluster& cluster, Rules& rules, const std::string& directory, int number);
+  SimHost(SimCluster& cluster, Rules& rules, int number);
   ~SimHost();
 
   void StartAgent();
@@ -36,15 +36,18 @@ class SimHost {
   void Restore() { --way_->cuts; }
   // From now on the members call themselves another cluster.
   void MeetAnotherStore() { ++way_->store; }
-  // The engine answers nobody until then, and does nothing.
+  // The engine neither responds nor acts for this time.
   void HangEngine(Duration time) { hangs_until_ = cluster_.world().now() + time; }
+  // While the disk is full, the agent can write only to its run directory.
+  void SetDiskFull(bool full) { disk_.SetFull(full); }
   // A container that runs ends by itself. Its agent may not hear of it.
   void EndSomeContainer();
-  // Containers that may not run any more, since another host may have their seats.
+  // Containers that may not run any more, since another host may hold their locks.
   std::set<std::string> Overdue() const;
 
   const std::string& name() const { return name_; }
   const testing::FakeEngine& engine() const { return *engine_; }
+  const testing::FakeDisk& disk() const { return disk_; }
   const agent::Host* agent() const;
 
  private:
@@ -61,16 +64,15 @@ class SimHost {
   void End(const std::string& container, int64_t code);
   // As `kvagent net` does, a process of its own.
   void EndOverdue();
-  std::string GuardFile() const { return directory_ + "/run/exclusive.json"; }
 
   SimCluster& cluster_;
   Rules& rules_;
   const std::string name_;
-  const std::string directory_;
   const int64_t clock_ppm_;
   const int64_t clock_ahead_;  // ms
   const std::shared_ptr<AgentLoop> machine_;
   const std::unique_ptr<testing::FakeEngine> engine_;
+  testing::FakeDisk disk_;
   const std::shared_ptr<Way> way_ = std::make_shared<Way>();
   std::shared_ptr<Agent> agent_;
   int boots_ = 1;

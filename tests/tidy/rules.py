@@ -10,6 +10,7 @@ WAIVERS = 1
 # Folder -> what of ours it may include, by prefix; itself always.
 OURS = {
     "base": [],
+    "proto": [],
     "raft": ["base/"],
     "storage": ["base/", "proto/keelson/",
                 # Raft's value types, not its machine.
@@ -33,9 +34,15 @@ LAYERS = {
                ["etcd", "lease", "watch"], ["node"], ["api"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["locks", "members"], ["keys"], ["access", "transfer"],
               ["apps"], ["."]],
+    "cluster": [["model", "net"], ["compose", "engine", "schedule"], ["agent", "api"], ["control"],
+                ["kvagent"]],
 }
 
 TESTING = ["bench", "tests"]
+
+# The parts of cluster/ that may reach the operating system. The model, the controllers and the use cases may not.
+CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/control/adapters",
+                 "cluster/engine", "cluster/kvagent", "cluster/net"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]
@@ -68,32 +75,35 @@ LIBRARIES = {
 # there are none.
 SYSTEM_FOLDERS = ("sys/", "netinet/", "arpa/", "net/", "linux/")
 SYSTEM = ["base", "storage/fs", "server/log", "server/loop", "server/peer", "server/rpc",
-          "server/kvd", "client/keelson/internal", "kvctl", "cluster", *TESTING]
+          "server/kvd", "client/keelson/internal", "kvctl", *CLUSTER_EDGES, *TESTING]
 
 # Standard headers that reach the outside world, or other threads.
 EFFECTS = {
     ("thread", "future", "condition_variable"):
         ["base", "server/log", "server/loop", "client/keelson", "kvctl", "client/examples",
-         "cluster", *TESTING],
+         *CLUSTER_EDGES, *TESTING],
     ("mutex", "shared_mutex", "atomic", "semaphore", "latch", "barrier"):
         ["base", "storage/fs", "storage/mvcc", "server/api", "server/log", "server/loop", "server/tls",
-         "client", "cluster", "kvctl", *TESTING],
+         "client", *CLUSTER_EDGES, "cluster/control", "kvctl", *TESTING],
     ("fstream", "iostream", "filesystem"):
-        ["base", "storage/fs", "client/keelson/internal", "kvctl", "cluster", *TESTING],
-    ("random",): ["server/loop", "client/keelson/internal", "cluster", *TESTING],
-    ("ctime", "csignal"): ["base", "server/log", "server/kvd", "cluster", *TESTING],
+        ["base", "storage/fs", "client/keelson/internal", "kvctl", *CLUSTER_EDGES, *TESTING],
+    ("random",): ["server/loop", "client/keelson/internal", *CLUSTER_EDGES, *TESTING],
+    ("ctime", "csignal"): ["base", "server/log", "server/kvd", *CLUSTER_EDGES, *TESTING],
 }
 
 # The library's public headers: nothing that they include, at any depth, is one of these.
 PUBLIC = "client/keelson"
 NOT_IN_PUBLIC = ["grpc", "google/protobuf/", "proto/"]
 
+# These folders use the library as a program outside of this tree does.
+ONLY_PUBLIC = ["cluster", "kvctl"]
+
 # Names of a drawer for what has no home.
 DRAWERS = {"util", "utils", "common", "misc", "helpers", "lib", "shared"}
 
 # Where nothing may reach the outside world but through a seam.
 PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", "server/node",
-        "storage/mvcc", "storage/wal", "storage/snapshot"]
+        "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
 IMPURE_HEADERS = ["base/atomic_file.h", "base/files.h", "base/owned_fd.h", "base/spawn.h",
                   "base/subprocess.h", "base/worker_pool.h"]
@@ -116,6 +126,13 @@ BANNED_EVERYWHERE = {
 }
 # GCC 12 destroys some temporaries of the awaited expression twice.
 BANNED_IN_CLUSTER = {r"\bco_await (?!std::move\()": "await a future that has a name"}
+# Folders -> what their code may not contain, for the sake of their layering.
+BANNED_IN_FOLDERS = {
+    ("cluster", "kvctl"): {r"\bclient::internal\b": "use the public headers of libkeelson"},
+    ("cluster/agent", "cluster/api", "cluster/kvagent", "cluster/control", "kvctl"): {
+        r"\bengine::(Request|Reply|Query|Command)\b": "add an operation to cluster/engine"},
+    ("cluster/agent", "cluster/kvagent"): {r"\.Then\(\s*(\[|$)": "await the future"},
+}
 BANNED_IN_TESTS = {
     r"\bsleep_(for|until)\(": "wait for the event instead",
     r"\b(EXPECT|ASSERT)_TRUE\(true\)|\b(EXPECT|ASSERT)_FALSE\(false\)": "it asserts nothing",

@@ -117,6 +117,10 @@ def reach(tree, name, seen):
 
 
 def check_public_headers(tree):
+    for name, includes in tree.includes.items():
+        for line, header in includes if under(name, rules.ONLY_PUBLIC) else []:
+            if header.startswith(rules.PUBLIC + "/") and "internal" in Path(header).parts:
+                tree.report(name, line, "public", f"{header} is not a public header")
     for name in tree.sources:
         inside = Path(name).is_relative_to(rules.PUBLIC) and "internal" not in Path(name).parts
         if not (name.endswith(".h") and inside):
@@ -152,6 +156,9 @@ def check_calls(tree):
             banned.update(rules.BANNED_IN_PURE)
         if under(name, ["cluster"]):
             banned.update(rules.BANNED_IN_CLUSTER)
+        for folders, patterns in rules.BANNED_IN_FOLDERS.items():
+            if under(name, folders):
+                banned.update(patterns)
         if under(name, ["tests"]):
             banned.update(rules.BANNED_IN_TESTS)
         for number, line in enumerate(code_of(text).splitlines(), 1):

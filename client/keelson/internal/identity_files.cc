@@ -10,12 +10,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
 #include <memory>
 #include <set>
-#include <sstream>
 #include <utility>
 #include <vector>
 
@@ -99,12 +95,6 @@ bool IsVouchedFor(X509* certificate, const std::vector<CertificatePtr>& authorit
                        });
   ERR_clear_error();
   return vouched;
-}
-
-absl::Status System(const std::string& path) {
-  const int error = errno;
-  const std::string text = absl::StrCat(path, ": ", std::strerror(error));
-  return error == ENOENT ? absl::NotFoundError(text) : absl::FailedPreconditionError(text);
 }
 
 }  // namespace
@@ -222,40 +212,6 @@ RenewalTurn::RenewalTurn(const std::string& directory, bool waits)
 
 RenewalTurn::~RenewalTurn() {
   if (fd_ >= 0) close(fd_);
-}
-
-absl::StatusOr<std::string> ReadPrivateFile(const std::string& path) {
-  std::ifstream file(path);
-  if (!file) return System(path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
-}
-
-absl::Status WritePrivateFile(const std::string& path, std::string_view text) {
-  // A name of its own: others may write the same file now. It is the owner's alone.
-  std::string part = path + ".XXXXXX";
-  const int fd = mkostemp(part.data(), O_CLOEXEC);
-  if (fd < 0) return System(path);
-  const bool written =
-      write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(fd) == 0;
-  const absl::Status trouble = written ? absl::OkStatus() : System(part);
-  close(fd);
-  if (written && std::rename(part.c_str(), path.c_str()) == 0) return absl::OkStatus();
-  const absl::Status failed = written ? System(path) : trouble;
-  std::remove(part.c_str());
-  return failed;
-}
-
-absl::Status MakePrivateDirectory(const std::string& path) {
-  std::error_code error;
-  if (std::filesystem::exists(path, error)) return absl::OkStatus();
-  std::filesystem::create_directories(path, error);
-  if (!error) {
-    std::filesystem::permissions(path, std::filesystem::perms::owner_all, error);
-  }
-  if (!error) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(path, ": ", error.message()));
 }
 
 absl::Time WrittenAt(const std::string& path) {

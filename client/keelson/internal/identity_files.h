@@ -54,10 +54,6 @@ class RenewalTurn {
   bool taken_ = true;
 };
 
-// Errors name the file. What is written is for the owner alone, whole or as before.
-absl::StatusOr<std::string> ReadPrivateFile(const std::string& path);
-absl::Status WritePrivateFile(const std::string& path, std::string_view text);
-absl::Status MakePrivateDirectory(const std::string& path);
 // When it was written.
 absl::Time WrittenAt(const std::string& path);
 

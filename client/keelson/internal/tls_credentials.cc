@@ -11,6 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/files.h"
 #include "client/keelson/internal/identity_files.h"
 
 namespace keelson::client::internal {
@@ -31,7 +32,7 @@ absl::Status CheckTls(const TlsOptions& options) {
        {std::pair("ca_file", options.ca_file), std::pair("cert_file", options.cert_file),
         std::pair("key_file", options.key_file)}) {
     if (path.empty()) continue;
-    const auto text = ReadPrivateFile(path);
+    const auto text = ReadFileContent(path);
     // gRPC would only say that no member can be reached.
     if (!text.ok()) {
       return absl::InvalidArgumentError(

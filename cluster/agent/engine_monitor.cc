@@ -1,0 +1,109 @@
+#include "cluster/agent/engine_monitor.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "cluster/agent/host_links.h"
+#include "cluster/agent/mutants.h"
+#include "cluster/engine/network_api.h"
+#include "cluster/engine/system_api.h"
+#include "cluster/engine/volume_api.h"
+
+namespace keelson::agent {
+
+EngineMonitor::EngineMonitor(const Parts& parts, std::function<void()> polled, AgentLog log)
+    : parts_(parts), polled_(std::move(polled)), log_(std::move(log)) {}
+
+void EngineMonitor::SetSubnet(const HostSubnet& subnet) {
+  subnet_ = subnet;
+  overlay_.reset();
+}
+
+Background EngineMonitor::PollForever() {
+  constexpr absl::Duration kInterval = absl::Seconds(10);
+  constexpr absl::Duration kRetryDelay = absl::Seconds(1);
+  while (true) {
+    KEELSON_AWAIT_RESULT(polled, Poll());
+    const bool healthy = polled.ok() && parts_.containers.engine_is_up();
+    polled_();
+    KEELSON_AWAIT(parts_.loop.Sleep(healthy ? kInterval : kRetryDelay));
+  }
+}
+
+client::Future<Done> EngineMonitor::Poll() {
+  if (!parts_.report.info().engine) KEELSON_AWAIT_OK(DescribeEngine());
+  if (!subnet_) co_return absl::UnavailableError("this host has no subnet yet");
+  if (!overlay_ || !overlay_->ok()) {
+    KEELSON_AWAIT_RESULT(ensured, EnsureOverlayNetwork(*subnet_));
+    overlay_ = ensured.status();
+    ReportNetworkCondition();
+    if (!ensured.ok()) {
+      log_.Warn("can't create the overlay network", ensured.status());
+      co_return ensured;
+    }
+  }
+  if (!kMutantEventsAlone || !parts_.containers.has_synced()) parts_.containers.Resync();
+  KEELSON_AWAIT_RESULT(listed, ReportVolumes());
+  parts_.report.SetCondition(&model::HostConditions::engine, listed.status());
+  co_return listed;
+}
+
+client::Future<Done> EngineMonitor::DescribeEngine() {
+  KEELSON_AWAIT_RESULT(system, parts_.link.Run(engine::InspectSystem()));
+  parts_.report.SetCondition(&model::HostConditions::engine, system.status());
+  if (!system.ok()) co_return system.status();
+  parts_.containers.SetLogDriver(system->log_driver);
+  log_.Info("found the container engine", JsonObject().Text("version", system->version));
+  parts_.report.UpdateInfo([&system](model::HostInfo& info) {
+    info.engine = model::EngineFacts{system->version, system->os, system->architecture};
+    info.cpus = system->cpus;
+    info.memory = system->memory;
+  });
+  co_return Done();
+}
+
+client::Future<Done> EngineMonitor::EnsureOverlayNetwork(HostSubnet subnet) {
+  KEELSON_AWAIT_RESULT(known, parts_.link.Run(engine::InspectNetwork(kOverlayNetwork)));
+  if (known.ok()) {
+    const std::vector<std::string>& subnets = known->subnets;
+    if (std::count(subnets.begin(), subnets.end(), subnet.Cidr()) > 0) co_return Done();
+    // The host had another subnet before. The engine refuses while a container is attached.
+    KEELSON_AWAIT_OK(parts_.link.Run(engine::RemoveNetwork(kOverlayNetwork)));
+  } else if (!engine::IsEngineError(known.status())) {
+    co_return known.status();
+  }
+  engine::BridgeNetwork network{.name = kOverlayNetwork};
+  network.pools.push_back({.subnet = subnet.Cidr()});
+  network.routed = engine::RoutedBridge{.interface = "keelson0",
+                                        .mtu = MtuBetweenContainers(parts_.report.info().mtu),
+                                        .trusted_interface = "keelson-vx"};
+  KEELSON_AWAIT_RESULT(created, parts_.link.Run(engine::CreateNetwork(network)));
+  co_return created;
+}
+
+void EngineMonitor::SetNetworkProcessResult(const absl::Status& result) {
+  network_process_ = result;
+  ReportNetworkCondition();
+}
+
+// The condition is reported as soon as one part has failed, or both have succeeded.
+void EngineMonitor::ReportNetworkCondition() {
+  absl::Status result = overlay_.value_or(absl::OkStatus());
+  result.Update(network_process_.value_or(absl::OkStatus()));
+  if (!result.ok() || (overlay_ && network_process_)) {
+    parts_.report.SetCondition(&model::HostConditions::network, result);
+  }
+}
+
+client::Future<Done> EngineMonitor::ReportVolumes() {
+  KEELSON_AWAIT_VALUE(volumes, parts_.link.Run(engine::ListVolumes(engine::kProjectLabel)));
+  std::set<std::string> names;
+  for (const engine::Volume& volume : volumes) names.insert(volume.name);
+  for (const std::string& name : parts_.files.DataDirectories()) names.insert(name);
+  parts_.report.UpdateInfo(
+      [&names](model::HostInfo& info) { info.volumes.assign(names.begin(), names.end()); });
+  co_return Done();
+}
+
+}  // namespace keelson::agent

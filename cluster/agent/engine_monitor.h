@@ -1,0 +1,54 @@
+// Polls the engine: describes it to the store, creates the overlay network in it, and resyncs the
+// containers in case an event was lost.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "cluster/agent/containers.h"
+#include "cluster/agent/host_report.h"
+
+namespace keelson::agent {
+
+// Loop thread only. It lives as long as the loop runs anything.
+class EngineMonitor {
+ public:
+  struct Parts {  // the references outlive it
+    client::EventLoop loop;
+    engine::Link& link;
+    Files& files;
+    Containers& containers;
+    HostReport& report;
+  };
+
+  // `polled` runs after each poll.
+  EngineMonitor(const Parts& parts, std::function<void()> polled, AgentLog log);
+
+  void Start() { scope_.Spawn(PollForever()); }
+
+  // Containers are resynced only once the overlay network exists with this subnet.
+  void SetSubnet(const HostSubnet& subnet);
+
+  // The host's network condition is good if the overlay network exists and this result is OK.
+  void SetNetworkProcessResult(const absl::Status& result);
+
+  // Publishes the names of the host's volumes and data directories.
+  client::Future<Done> ReportVolumes();
+
+ private:
+  Background PollForever();
+  client::Future<Done> Poll();
+  client::Future<Done> DescribeEngine();
+  client::Future<Done> EnsureOverlayNetwork(HostSubnet subnet);
+  void ReportNetworkCondition();
+
+  const Parts parts_;
+  const std::function<void()> polled_;
+  const AgentLog log_;
+  std::optional<HostSubnet> subnet_;
+  std::optional<absl::Status> overlay_;  // the last attempt to create it with subnet_
+  std::optional<absl::Status> network_process_;
+  Scope scope_;
+};
+
+}  // namespace keelson::agent

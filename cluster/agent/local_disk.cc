@@ -1,0 +1,99 @@
+#include "cluster/agent/local_disk.h"
+
+#include <linux/magic.h>
+#include <sys/stat.h>
+#include <sys/statfs.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "base/atomic_file.h"
+#include "base/files.h"
+
+namespace keelson::agent {
+namespace {
+
+absl::Status DiskStatus(const std::string& path, const std::error_code& error) {
+  if (!error) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(path, ": ", error.message()));
+}
+
+absl::Status ErrnoStatus(const std::string& path) {
+  return DiskStatus(path, std::error_code(errno, std::generic_category()));
+}
+
+absl::Status MakeParents(const std::string& path) {
+  std::error_code error;
+  std::filesystem::create_directories(std::filesystem::path(path).parent_path(), error);
+  return DiskStatus(path, error);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> LocalDisk::Read(const std::string& path) const {
+  return ReadFileContent(path);
+}
+
+bool LocalDisk::Exists(const std::string& path) const {
+  struct stat facts {};
+  return lstat(path.c_str(), &facts) == 0;
+}
+
+std::vector<std::string> LocalDisk::List(const std::string& directory) const {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+    names.push_back(entry.path().filename().string());
+  }
+  return names;
+}
+
+absl::StatusOr<bool> LocalDisk::IsInMemory(const std::string& directory) const {
+  struct statfs facts {};
+  if (statfs(directory.c_str(), &facts) != 0) return ErrnoStatus(directory);
+  return facts.f_type == TMPFS_MAGIC || facts.f_type == RAMFS_MAGIC;
+}
+
+absl::Status LocalDisk::Write(const std::string& path, std::string_view text,
+                              const Ownership& owner) {
+  if (absl::Status status = MakeParents(path); !status.ok()) return status;
+  const AtomicFileOptions::Owner ids{static_cast<uid_t>(owner.uid), static_cast<gid_t>(owner.gid)};
+  return WriteFileAtomically(path, text, {.mode = static_cast<mode_t>(owner.mode), .owner = ids});
+}
+
+absl::Status LocalDisk::WriteUnsynced(const std::string& path, std::string_view text) {
+  if (absl::Status status = MakeParents(path); !status.ok()) return status;
+  return WriteFileAtomically(path, text,
+                             {.mode = 0644, .temporary_suffix = ".next", .durable = false});
+}
+
+absl::Status LocalDisk::MakeDirectory(const std::string& path, const Ownership& owner) {
+  std::error_code error;
+  std::filesystem::create_directories(path, error);
+  if (error) return DiskStatus(path, error);
+  const bool owned =
+      lchown(path.c_str(), static_cast<uid_t>(owner.uid), static_cast<gid_t>(owner.gid)) == 0 &&
+      chmod(path.c_str(), static_cast<mode_t>(owner.mode)) == 0;
+  return owned ? absl::OkStatus() : ErrnoStatus(path);
+}
+
+absl::Status LocalDisk::MakeLink(const std::string& path, const std::string& target) {
+  if (absl::Status status = MakeParents(path); !status.ok()) return status;
+  return symlink(target.c_str(), path.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(path);
+}
+
+absl::Status LocalDisk::Rename(const std::string& from, const std::string& to) {
+  std::error_code error;
+  std::filesystem::rename(from, to, error);
+  return DiskStatus(to, error);
+}
+
+void LocalDisk::RemoveAll(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+}
+
+}  // namespace keelson::agent

@@ -1,0 +1,45 @@
+// A file that mirrors some state in memory. Writes happen on a worker thread, one at a time.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "cluster/agent/background.h"
+#include "cluster/agent/disk.h"
+#include "cluster/engine/workers.h"
+
+namespace keelson::agent {
+
+// Loop thread only.
+class SavedFile {
+ public:
+  struct Options {
+    std::string path = {};
+    Ownership owner = {};
+    absl::Duration delay = {};                 // changes within this time share one write
+    std::function<std::string()> encode = {};  // returns the current content
+    // Reports a failed write. The next change causes the next attempt.
+    std::function<void(const absl::Status&)> failed = {};
+  };
+
+  // `workers` and `disk` outlive it.
+  SavedFile(client::EventLoop loop, engine::Workers& workers, Disk& disk, Options options);
+
+  absl::StatusOr<std::string> Read() const { return disk_.Read(options_.path); }
+
+  // Schedules a write.
+  void MarkChanged();
+
+ private:
+  Background Save();
+
+  const client::EventLoop loop_;
+  engine::Workers& workers_;
+  Disk& disk_;
+  const Options options_;
+  bool changed_ = false;  // since the last write began
+  bool saving_ = false;
+  Scope scope_;
+};
+
+}  // namespace keelson::agent

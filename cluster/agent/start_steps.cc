@@ -1,0 +1,225 @@
+#include "cluster/agent/start_steps.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/agent/exclusive_locks.h"
+#include "cluster/agent/hooks.h"
+#include "cluster/agent/names.h"
+#include "cluster/agent/stop_steps.h"
+#include "cluster/engine/container_api.h"
+#include "cluster/engine/image_api.h"
+#include "cluster/engine/volume_api.h"
+
+namespace keelson::agent {
+namespace {
+
+bool JoinsOverlay(const model::Allocation& allocation) {
+  return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
+}
+
+}  // namespace
+
+StartSteps::StartSteps(const Parts& parts, Services services)
+    : parts_(parts), services_(std::move(services)) {}
+
+client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
+  static constexpr Step kSteps[] = {
+      &StartSteps::FetchFiles,       //
+      &StartSteps::FetchImage,       //
+      &StartSteps::CreateVolumes,    //
+      &StartSteps::CreateNetworks,   //
+      &StartSteps::WriteResolvConf,  //
+      &StartSteps::ClaimName,        //
+      &StartSteps::AcquireLock,      //
+      &StartSteps::CreateContainer,
+  };
+  const Task& task = parts_.tasks.Acting(id);
+  KEELSON_CHECK(task.desired && !task.observed.container, "an allocation has one container");
+  return Run(kSteps, {.allocation = *task.desired,
+                      .spec = *task.desired->spec,
+                      .options = {.labels = LabelsOf(*task.desired), .log_driver = log_driver_}});
+}
+
+client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
+  static constexpr Step kSteps[] = {
+      &StartSteps::FetchFiles,       // again, because secrets do not survive a reboot
+      &StartSteps::ConnectNetworks,  //
+      &StartSteps::AcquireLock,      //
+      &StartSteps::GuardLock,        //
+      &StartSteps::StartContainer,   //
+      &StartSteps::RunPostStartHooks,
+  };
+  const Task& task = parts_.tasks.Acting(id);
+  KEELSON_CHECK(task.desired && task.observed.container, "only a desired container is started");
+  return Run(kSteps, {.allocation = *task.desired, .container = task.observed.container});
+}
+
+client::Future<Done> StartSteps::Run(std::span<const Step> steps, Attempt attempt) {
+  for (const Step step : steps) {
+    KEELSON_AWAIT_VALUE(next, (this->*step)(attempt));
+    if (next == Next::kSkipTheRest) break;
+  }
+  co_return Done();
+}
+
+StartSteps::Result StartSteps::FetchFiles(Attempt& attempt) {
+  if (!attempt.container) parts_.tasks.SetActivity(attempt.allocation.id, "fetching files");
+  KEELSON_AWAIT_VALUE(paths, parts_.files.Fetch(attempt.allocation.spec->mounts));
+  attempt.options.paths = std::move(paths);
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
+  parts_.tasks.SetActivity(attempt.allocation.id, "fetching the image " + attempt.spec.image);
+  KEELSON_AWAIT_VALUE(name, services_.fetch_image(*attempt.allocation.spec));
+  KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(name)));
+  attempt.spec.image = name;
+  attempt.spec.mounts = MountsOf(attempt.allocation, image.volumes);
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
+  for (const auto& [name, volume] : attempt.allocation.volumes) {
+    engine::VolumeOptions options{name, std::nullopt, volume.driver_opts, volume.labels};
+    if (!volume.driver.empty()) options.driver = volume.driver;
+    options.labels[engine::kProjectLabel] = attempt.allocation.app().str();
+    KEELSON_AWAIT_OK(parts_.link.Run(engine::CreateVolume(options)));
+  }
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::CreateNetworks(Attempt& attempt) {
+  const std::string gateway = parts_.tasks.subnet().Gateway();
+  KEELSON_AWAIT_OK(parts_.networks.CreateMissing(attempt.allocation, gateway));
+  SetNetworkOptions(AttachmentsOf(attempt.allocation), gateway, attempt.options);
+  attempt.options.namespace_owner = NamespaceOwnerOf(attempt.allocation);
+  co_return Next::kContinue;
+}
+
+std::string StartSteps::NamespaceOwnerOf(const model::Allocation& allocation) const {
+  const model::ServiceSpec& spec = *allocation.spec;
+  for (const auto* const mode : {&spec.network_mode, &spec.security.pid, &spec.security.ipc}) {
+    if (mode->kind != model::NamespaceMode::Kind::kService) continue;
+    const model::ServiceId owner{allocation.app(), mode->name};
+    for (const auto& [id, task] : parts_.tasks.tasks()) {
+      if (task.desired && task.observed.container && task.desired->slot.service == owner) {
+        return task.observed.container->id;
+      }
+    }
+  }
+  return "";
+}
+
+// A container in a local network uses the engine's DNS server instead.
+StartSteps::Result StartSteps::WriteResolvConf(Attempt& attempt) {
+  const model::Allocation& allocation = attempt.allocation;
+  if (JoinsOverlay(allocation) && AttachmentsOf(allocation).local.empty()) {
+    KEELSON_AWAIT_VALUE(path, parts_.files.WriteResolvConf(allocation, parts_.tasks.subnet()));
+    attempt.options.resolv_conf = path;
+  }
+  co_return Next::kContinue;
+}
+
+// The slot's previous container may still have the name, and is renamed.
+StartSteps::Result StartSteps::ClaimName(Attempt& attempt) {
+  parts_.tasks.SetActivity(attempt.allocation.id, "creating the container");
+  const std::string name = ContainerNameOf(attempt.allocation);
+  KEELSON_AWAIT_RESULT(holder, parts_.link.Run(engine::InspectContainer(name)));
+  if (!holder.ok() && engine::IsEngineError(holder.status())) co_return Next::kContinue;
+  if (!holder.ok()) co_return holder.status();
+  const std::string owner = holder->Label(engine::kAllocationLabel);
+  if (owner == attempt.allocation.id.str()) {
+    // The previous agent had requested this container just before it ended.
+    KEELSON_AWAIT_OK(parts_.tasks.Refresh(holder->id));
+    co_return Next::kSkipTheRest;
+  }
+  if (owner.empty()) {
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("the host has a container named ", name,
+                     " that Keelson does not manage: remove or rename it there"));
+  }
+  const std::string aside = absl::StrCat(name, "-", holder->id.substr(0, 12));
+  KEELSON_AWAIT_OK(parts_.link.Run(engine::RenameContainer(holder->id, aside)));
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::AcquireLock(Attempt& attempt) {
+  if (!IsExclusive(attempt.allocation)) co_return Next::kContinue;
+  parts_.tasks.SetActivity(attempt.allocation.id, "waiting for the exclusive lock");
+  KEELSON_AWAIT_VALUE(token, services_.acquire_lock(attempt.allocation));
+  attempt.options.fencing_token = token;
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::CreateContainer(Attempt& attempt) {
+  KEELSON_CHECK(attempt.options.fencing_token.has_value() == IsExclusive(attempt.allocation),
+                "an exclusive container is created under its lock");
+  std::optional<std::string> reserved;
+  if (JoinsOverlay(attempt.allocation)) {
+    auto address = addresses_.Reserve(parts_.tasks.subnet(), parts_.tasks.UsedAddresses());
+    if (!address.ok()) co_return address.status();
+    reserved = attempt.options.endpoint.address = *std::move(address);
+  }
+  const std::string name = ContainerNameOf(attempt.allocation);
+  KEELSON_AWAIT_RESULT(
+      created, parts_.link.Run(engine::CreateContainer(name, attempt.spec, attempt.options)));
+  if (reserved) addresses_.Release(*reserved);
+  if (!created.ok()) co_return created.status();
+  KEELSON_AWAIT_OK(parts_.tasks.Refresh(*created));
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::ConnectNetworks(Attempt& attempt) {
+  KEELSON_AWAIT_OK(parts_.networks.Connect(attempt.allocation, *attempt.container));
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::GuardLock(Attempt& attempt) {
+  if (!IsExclusive(attempt.allocation)) co_return Next::kContinue;
+  const std::optional<int64_t>& token = attempt.options.fencing_token;
+  KEELSON_CHECK(token.has_value(), "an exclusive container starts under its lock");
+  if (attempt.container->Label(engine::kFenceLabel) != absl::StrCat(*token)) {
+    // The host has lost the lock since it created the container, whose token is now stale.
+    KEELSON_AWAIT_OK(RemoveContainer(parts_.link, parts_.tasks, attempt.allocation.id));
+    co_return Next::kSkipTheRest;
+  }
+  const absl::Status guarded = services_.guard(attempt.allocation.id, attempt.container->id);
+  if (!guarded.ok()) co_return guarded;
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
+  KEELSON_AWAIT_RESULT(started, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+  KEELSON_AWAIT_OK(parts_.tasks.Refresh(attempt.container->id));
+  if (started.ok()) co_return Next::kContinue;
+  const engine::StartFailure failure = engine::ClassifyStartFailure(started.status());
+  if (failure == engine::StartFailure::kHostPortInUse) {
+    co_return absl::FailedPreconditionError(started.status().message());
+  }
+  if (failure == engine::StartFailure::kAddressInUse) {
+    // An operator has attached a container by hand. The replacement gets another address.
+    KEELSON_AWAIT_OK(RemoveContainer(parts_.link, parts_.tasks, attempt.allocation.id));
+  }
+  co_return started.status();
+}
+
+// If a hook fails, the start has failed: the container is stopped and later started again.
+StartSteps::Result StartSteps::RunPostStartHooks(Attempt& attempt) {
+  const std::vector<model::Hook>& hooks = attempt.allocation.spec->post_start;
+  Task& task = parts_.tasks.Acting(attempt.allocation.id);
+  if (hooks.empty() || !task.desired || !task.observed.container) co_return Next::kContinue;
+  const std::string container = task.observed.container->id;
+  parts_.tasks.SetActivity(attempt.allocation.id, "running the post_start hooks");
+  KEELSON_AWAIT_RESULT(ran, RunHooks(parts_.link, container, "post_start", hooks));
+  if (ran.ok()) co_return Next::kContinue;
+  if (absl::IsUnavailable(ran.status())) co_return ran.status();
+  // Noted before the stop, so that the exit is never reported as the container's own.
+  task.observed.failure = Failure{.message = std::string(ran.status().message())};
+  task.observed.interrupted = true;
+  KEELSON_AWAIT(parts_.link.Run(engine::StopContainer(container)));
+  KEELSON_AWAIT_OK(parts_.tasks.Refresh(container));
+  co_return ran.status();
+}
+
+}  // namespace keelson::agent

@@ -1,0 +1,47 @@
+#include "cluster/agent/stop_steps.h"
+
+#include "cluster/agent/hooks.h"
+#include "cluster/agent/names.h"
+#include "cluster/engine/container_api.h"
+
+namespace keelson::agent {
+
+client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::AllocationId id,
+                                   const Drain& drain, const AgentLog& log) {
+  // The time that the engine may take beyond the container's grace period.
+  constexpr absl::Duration kStopSlack = absl::Seconds(20);
+  Task& task = tasks.Acting(id);
+  KEELSON_CHECK(task.observed.container.has_value(), "only an existing container is stopped");
+  const engine::Container container = *task.observed.container;
+  const JsonObject fields = JsonObject().Text("container", id.str());
+  const bool had_traffic = task.reported && task.reported->ready();
+  task.observed.draining = true;
+  tasks.Report(id);
+  if (had_traffic) {
+    KEELSON_AWAIT_RESULT(drained, drain(container.address));
+    if (!drained.ok())
+      log.Warn("stopping a container that is not drained", drained.status(), fields);
+  }
+  if (container.run == engine::Container::Run::kRunning) {
+    KEELSON_AWAIT_RESULT(ran, RunHooks(link, container.id, "pre_stop", PreStopHooksOf(container)));
+    if (!ran.ok())
+      log.Warn("stopping a container whose pre_stop hook failed", ran.status(), fields);
+  }
+  KEELSON_AWAIT_RESULT(
+      stopped, link.Run(engine::StopContainer(container.id, container.stop_timeout + kStopSlack)));
+  if (!stopped.ok() && !absl::IsNotFound(stopped.status())) co_return stopped.status();
+  KEELSON_AWAIT_OK(tasks.Refresh(container.id));
+  co_return Done();
+}
+
+client::Future<Done> RemoveContainer(engine::Link& link, TaskTable& tasks, model::AllocationId id) {
+  const std::optional<engine::Container> container = tasks.Acting(id).observed.container;
+  if (!container) co_return Done();
+  KEELSON_AWAIT_RESULT(removed,
+                       link.Run(engine::RemoveContainer(container->id, engine::IfRunning::kKill)));
+  if (!removed.ok() && !absl::IsNotFound(removed.status())) co_return removed.status();
+  KEELSON_AWAIT_OK(tasks.Refresh(container->id));
+  co_return Done();
+}
+
+}  // namespace keelson::agent

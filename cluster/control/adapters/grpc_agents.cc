@@ -1,0 +1,94 @@
+#include "cluster/control/adapters/grpc_agents.h"
+
+#include "absl/strings/str_cat.h"
+#include "cluster/api/image_client.h"
+#include "cluster/control/adapters/offload.h"
+#include "cluster/engine/logins.h"
+#include "cluster/engine/tool.h"
+
+namespace keelson::control {
+
+api::HostClient& GrpcAgents::hosts() {
+  std::call_once(created_, [this] { hosts_.emplace(tls_); });
+  return *hosts_;
+}
+
+Future<Done> GrpcAgents::Ping(Address host, absl::Duration timeout) {
+  return Offload(client_, [=, this] { return DoneIfOk(hosts().Reach(host, timeout)); });
+}
+
+Future<api::FoundImage> GrpcAgents::InspectImage(Address host, std::string name) {
+  return Offload(client_, [=, this] { return api::FindImageOn(hosts(), host, name); });
+}
+
+Future<api::FoundImage> GrpcAgents::ResolveImage(Address host, std::string name) {
+  return Offload(client_, [=, this] {
+    // Most images need no login, so an unreadable login matters only if the registry refuses.
+    const auto login = engine::LoginFor(engine::LoginDirectory(), name);
+    auto found = api::FindImageBy(hosts(), host, name, login.value_or(""));
+    if (!login.ok() && found.ok() && found->registry == api::FoundImage::Registry::kRefuses) {
+      absl::StrAppend(&found->registry_error, " (", login.status().message(), ")");
+    }
+    return found;
+  });
+}
+
+Future<Done> GrpcAgents::PullImage(Address host, std::string reference, std::string platform,
+                                   TransferCallback progress) {
+  return Offload(client_, [=, this] {
+    const auto login = engine::LoginFor(engine::LoginDirectory(), reference);
+    const api::ImagePull pull{.name = reference, .platform = platform, .login = login.value_or("")};
+    return DoneIfOk(api::PullImageOn(hosts(), host, pull, [&](int64_t done, int64_t total) {
+      if (!progress) return false;
+      const std::lock_guard lock(callback_mutex_);
+      progress(done, total);
+      return true;
+    }));
+  });
+}
+
+Future<std::string> GrpcAgents::UploadImage(Address host, std::string id,
+                                            TransferCallback progress) {
+  return Offload(client_, [=, this] {
+    int64_t sent = 0;
+    return api::PutImageOn(hosts(), host, [&](const std::function<bool(std::string_view)>& send) {
+      const auto count_and_send = [&](std::string_view part) {
+        sent += static_cast<int64_t>(part.size());
+        {
+          const std::lock_guard lock(callback_mutex_);
+          progress(sent, 0);
+        }
+        return send(part);
+      };
+      return engine::RunTool({"docker", "save", id}, {.take = count_and_send});
+    });
+  });
+}
+
+Future<std::vector<std::string>> GrpcAgents::ListComposeContainers(Address host,
+                                                                   std::string project) {
+  return Offload(client_,
+                 [=, this] { return hosts().ForeignContainers(host, project, /*remove=*/false); });
+}
+
+Future<std::vector<std::string>> GrpcAgents::RemoveComposeContainers(Address host,
+                                                                     std::string project) {
+  return Offload(client_,
+                 [=, this] { return hosts().ForeignContainers(host, project, /*remove=*/true); });
+}
+
+Future<Done> GrpcAgents::RemoveVolume(Address host, std::string name) {
+  return Offload(client_, [=, this] { return DoneIfOk(hosts().RemoveVolume(host, name)); });
+}
+
+Future<Done> GrpcAgents::ReadLog(Address host, std::string container, api::LogOptions options,
+                                 std::function<bool(const api::LogEntry&)> on_line) {
+  return Offload(client_, [=, this] {
+    return DoneIfOk(hosts().Logs(host, container, options, [&](const api::LogEntry& entry) {
+      const std::lock_guard lock(callback_mutex_);
+      return on_line(entry);
+    }));
+  });
+}
+
+}  // namespace keelson::control

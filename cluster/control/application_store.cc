@@ -1,0 +1,103 @@
+#include "cluster/control/application_store.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "client/keelson/range_reader.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/keys.h"
+
+namespace keelson::control {
+namespace {
+
+// Commits `txn` together with `desired`, unless the desired state has changed since `stored`.
+Future<Rollout> CommitDesiredState(const Context& context, const StoredApplication& stored,
+                                   model::DesiredState desired, client::Txn txn) {
+  KEELSON_CHECK(stored.desired.has_value() == (stored.desired_revision != 0),
+                "only a stored desired state has a revision");
+  const std::string key = model::DesiredStateKey(stored.app);
+  txn.If(client::Compare::ModRevision(key).Equals(stored.desired_revision))
+      .Then(client::Op::Put(key, model::ToJson(desired)));
+  KEELSON_AWAIT_VALUE(committed, context.client.kv().CommitAsync(txn));
+  if (!committed.succeeded) {
+    co_return Refused(
+        absl::AbortedError(absl::StrCat("another user changed ", stored.app.str(),
+                                        " at the same time; check its state and try again")));
+  }
+  co_return Rollout{.app = stored.app, .release = desired.release, .attempt = desired.attempt};
+}
+
+}  // namespace
+
+const model::Release* StoredApplication::DesiredRelease() const {
+  if (!desired) return nullptr;
+  const auto found = releases.find(desired->release);
+  return found != releases.end() ? &found->second : nullptr;
+}
+
+absl::Status NoSuchApplication(const AppId& app) {
+  return Refused(absl::NotFoundError(
+      absl::StrCat("there is no application ", app.str(), "; `kvctl ls` lists the applications")));
+}
+
+Future<StoredApplication> ReadApplication(const Context& context, AppId app) {
+  constexpr absl::Duration kTimeout = absl::Seconds(3);
+  client::RangeReader reader(context.client.kv(), client::KeyRange::Prefix(model::AppPrefix(app)),
+                             {}, {.timeout = kTimeout});
+  StoredApplication stored{.app = app};
+  model::ClusterView view;
+  while (!reader.done()) {
+    KEELSON_AWAIT_VALUE(page, reader.NextAsync());
+    for (const client::KeyValue& pair : page) {
+      const absl::Status applied = view.Apply(pair.key, &pair.value, pair.mod_revision);
+      if (!applied.ok()) co_return UnreadableApplication(app, applied);
+      if (pair.key == model::DesiredStateKey(app)) stored.desired_revision = pair.mod_revision;
+    }
+  }
+  if (const auto found = view.apps().find(app); found != view.apps().end()) {
+    stored.desired = found->second.desired;
+    stored.status = found->second.status.value_or(model::RolloutStatus());
+    stored.releases = found->second.releases;
+  }
+  co_return std::move(stored);
+}
+
+Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredStateEdit edit) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  if (!stored.desired) co_return NoSuchApplication(app);
+  model::DesiredState desired = *stored.desired;
+  edit(desired, stored);
+  KEELSON_CHECK(desired.release == stored.desired->release, "only StoreRelease picks a release");
+  KEELSON_CHECK(desired.attempt >= stored.desired->attempt, "attempts never decrease");
+  KEELSON_AWAIT_RESULT(rollout, CommitDesiredState(context, stored, std::move(desired), {}));
+  co_return rollout;
+}
+
+Future<Rollout> StoreRelease(const Context& context, AppId app, model::ApplicationSpec spec,
+                             DesiredStateEdit edit) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  model::DesiredState desired = stored.desired.value_or(model::DesiredState());
+  client::Txn txn;
+  const model::Release* const current = stored.DesiredRelease();
+  if (current != nullptr && model::IsSameDocument(current->application, spec)) {
+    // The release may have failed, or have lost tasks since, so the scheduler tries it again.
+    ++desired.attempt;
+  } else {
+    desired.release = stored.releases.empty() ? 1 : stored.releases.rbegin()->first + 1;
+    const model::Release release{.number = desired.release,
+                                 .at = context.now(),
+                                 .by = context.user,
+                                 .application = std::move(spec)};
+    txn.Then(client::Op::Put(model::ReleaseKey(app, release.number), model::ToJson(release)));
+  }
+  const int64_t number = desired.release;
+  edit(desired, stored);
+  KEELSON_CHECK(desired.release == number, "the desired state names the release that is stored");
+  KEELSON_AWAIT_RESULT(rollout,
+                       CommitDesiredState(context, stored, std::move(desired), std::move(txn)));
+  co_return rollout;
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,125 @@
+#include "cluster/control/cluster_reader.h"
+
+#include <set>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "client/keelson/range_reader.h"
+#include "cluster/model/keys.h"
+
+namespace keelson::control {
+
+using client::KeyRange;
+
+Future<Done> ClusterReader::ReadRange(KeyRange range) {
+  client::RangeReader reader(context_.client.kv(), range, {.revision = revision_},
+                             {.read = {.stale_ok = true}});
+  while (!reader.done()) {
+    KEELSON_AWAIT_VALUE(page, reader.NextAsync());
+    for (const client::KeyValue& pair : page) {
+      const absl::Status applied = view_.Apply(pair.key, &pair.value, pair.mod_revision);
+      if (applied.ok()) continue;
+      const bool is_of_other_app = app_ && pair.key.starts_with(cluster_keys::kApps) &&
+                                   !pair.key.starts_with(model::AppPrefix(*app_));
+      if (!is_of_other_app && reported_.insert(pair.key).second) {
+        context_.Report(UnreadableRecord{applied});
+      }
+    }
+  }
+  KEELSON_CHECK(revision_ == 0 || revision_ == reader.revision(), "a view has one revision");
+  revision_ = reader.revision();
+  co_return Done();
+}
+
+Future<Done> ClusterReader::ReadAllocations() {
+  if (!restricted_) {
+    KEELSON_AWAIT_RESULT(all, ReadRange(KeyRange::Prefix(cluster_keys::kAllocations)));
+    if (!absl::IsPermissionDenied(all.status())) co_return all;
+    restricted_ = true;
+  }
+  view_.UseEndpoints();
+  KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kPlaces)));
+  co_return Done();
+}
+
+Future<Done> ClusterReader::ReadApplications() {
+  if (!restricted_) {
+    KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kApps)));
+    co_return Done();
+  }
+  std::set<AppId> apps;
+  if (app_) apps.insert(*app_);
+  for (const auto& [id, task] : view_.tasks()) {
+    if (task.allocation) apps.insert(task.allocation->app());
+  }
+  for (const AppId& app : apps) {
+    KEELSON_AWAIT_RESULT(read, ReadRange(KeyRange::Prefix(model::AppPrefix(app))));
+    if (!read.ok() && (app == app_ || !absl::IsPermissionDenied(read.status()))) co_return read;
+  }
+  co_return Done();
+}
+
+Future<model::ClusterView> ClusterReader::Read() {
+  KEELSON_CHECK(!reading_, "a reader runs one read at a time");
+  reading_ = true;
+  view_ = model::ClusterView();
+  revision_ = 0;
+  KEELSON_AWAIT_RESULT(read, ReadAll());
+  reading_ = false;
+  if (!read.ok()) co_return read.status();
+  co_return std::move(view_);
+}
+
+Future<model::ClusterView> ClusterReader::ReadIntact() {
+  KEELSON_CHECK(app_.has_value(), "only the records of an application must be intact");
+  KEELSON_AWAIT_VALUE(view, Read());
+  const auto found = view.apps().find(*app_);
+  if (found == view.apps().end() || found->second.unreadable.empty()) co_return std::move(view);
+  co_return UnreadableApplication(*app_, view.unreadable().at(*found->second.unreadable.begin()));
+}
+
+// AppPermissions() grants access to the same ranges.
+Future<Done> ClusterReader::ReadAll() {
+  KEELSON_AWAIT_OK(ReadRange(KeyRange::Key(cluster_keys::kScheduler)));
+  KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kHosts)));
+  KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kSettings)));
+  KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kSubnets)));
+  KEELSON_AWAIT_OK(ReadAllocations());
+  KEELSON_AWAIT_OK(ReadApplications());
+  co_return Done();
+}
+
+Future<model::ClusterView> ReadCluster(const Context& context, std::optional<AppId> app) {
+  ClusterReader reader(context, std::move(app));
+  KEELSON_AWAIT_RESULT(view, reader.Read());
+  co_return std::move(view);
+}
+
+Future<client::Freshness> ReadFreshness(const Context& context) {
+  KEELSON_AWAIT_VALUE(
+      read, context.client.kv().GetAsync(KeyRange::Key(cluster_keys::kScheduler),
+                                         {.count_only = true}, {.read = {.stale_ok = true}}));
+  co_return read.freshness;
+}
+
+const model::Release* DesiredRelease(const model::ClusterView& view, const AppId& app) {
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired) return nullptr;
+  const auto release = found->second.releases.find(found->second.desired->release);
+  return release != found->second.releases.end() ? &release->second : nullptr;
+}
+
+const model::RolloutStatus* FindRolloutStatus(const model::ClusterView& view, const AppId& app) {
+  const auto found = view.apps().find(app);
+  return found != view.apps().end() && found->second.status ? &*found->second.status : nullptr;
+}
+
+absl::Status UnreadableApplication(const AppId& app, const absl::Status& cause) {
+  return Refused(absl::DataLossError(
+      absl::StrCat("a record of ", app.str(), " cannot be read: ", cause.message(),
+                   "; upgrade kvctl, or delete the record with `kvctl del KEY`")));
+}
+
+}  // namespace keelson::control

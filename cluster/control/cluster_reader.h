@@ -1,0 +1,62 @@
+// Reads hosts, applications and tasks from the store, all at one revision.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "cluster/control/context.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::control {
+
+// For repeated reads. It remembers whether the user may read the whole cluster.
+class ClusterReader {
+ public:
+  // A user with permissions for some applications only sees `app` and the permitted applications
+  // that have tasks. The read fails if that user may not see `app`.
+  explicit ClusterReader(const Context& context, std::optional<AppId> app = std::nullopt)
+      : context_(context), app_(std::move(app)) {}
+
+  // Without a quorum, the view is that of one member. Reports each UnreadableRecord once,
+  // unless it belongs to another application than `app`.
+  // REQUIRES: the reader outlives the future, and no other read is in progress.
+  Future<model::ClusterView> Read();
+
+  // The same, but DataLoss if a record of `app` cannot be read. The scheduler does not act on such
+  // an application, so a wait for it would never end.
+  Future<model::ClusterView> ReadIntact();
+
+ private:
+  Future<Done> ReadAll();
+  Future<Done> ReadRange(client::KeyRange range);
+  Future<Done> ReadAllocations();
+  Future<Done> ReadApplications();
+
+  const Context& context_;
+  const std::optional<AppId> app_;
+  bool restricted_ = false;         // the user may not read allocations
+  std::set<std::string> reported_;  // keys of unreadable records
+  bool reading_ = false;
+  model::ClusterView view_;  // of the read in progress
+  int64_t revision_ = 0;     // of the read in progress; 0 before its first response
+};
+
+Future<model::ClusterView> ReadCluster(const Context& context,
+                                       std::optional<AppId> app = std::nullopt);
+
+// Returns how current the store's responses are. They are not linearizable without a quorum.
+Future<client::Freshness> ReadFreshness(const Context& context);
+
+// Returns the release that `app` should run, or null if there is none.
+const model::Release* DesiredRelease(const model::ClusterView& view, const AppId& app);
+
+// Returns the rollout status of `app`, or null if the scheduler has not written one.
+const model::RolloutStatus* FindRolloutStatus(const model::ClusterView& view, const AppId& app);
+
+// Returns the error for a record of an application that cannot be read. `cause` names its key.
+absl::Status UnreadableApplication(const AppId& app, const absl::Status& cause);
+
+}  // namespace keelson::control

@@ -1,0 +1,30 @@
+// Makes a compose project the desired release of an application.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/compose/pack.h"
+#include "cluster/control/image_pinning.h"
+#include "cluster/control/lifecycle.h"
+#include "cluster/control/take_over.h"
+
+namespace keelson::control {
+
+struct DeployRequest {
+  compose::Package package = {};
+  // If not empty, only these services and their dependencies change.
+  std::vector<std::string> services = {};
+  Replicas scale = {};  // overrides the compose file
+  // Volumes that may start empty on another host than the one that has their data.
+  std::vector<std::string> new_volumes = {};
+  ImageOptions images = {};
+  ComposePolicy compose_containers = ComposePolicy::kRefuse;
+};
+
+// Seals the secrets, pins and delivers the images, uploads the files, and then stores the release.
+// The desired state does not change if an earlier step fails. Returns without waiting for the
+// containers; see WaitForRollout.
+Future<Rollout> Deploy(const Context& context, DeployRequest request);
+
+}  // namespace keelson::control

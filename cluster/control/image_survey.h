@@ -1,0 +1,43 @@
+// Collects what the hosts, the registries and the stored releases know of image names.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/control/seams.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::control {
+
+struct HostImages {
+  std::vector<api::HostAddress> responding = {};  // never empty
+  // For each name that some host has, the image that got this name last.
+  std::map<std::string, KnownImage> newest = {};
+};
+
+// Asks all `hosts` in parallel. Fails if none responds.
+Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hosts,
+                               std::set<std::string> names);
+
+using RegistryImages = std::map<std::string, api::FoundImage>;
+
+// Asks the registries in parallel, through `host`. A failed call counts as an unreachable registry.
+Future<RegistryImages> SurveyRegistries(Agents& agents, api::HostAddress host,
+                                        std::set<std::string> names);
+
+struct ReleasedImage {
+  KnownImage image = {};
+  model::Millis first_released = 0;  // all releases since then have had this image
+};
+
+// Returns the image that the desired release of `app` has pinned for `name`.
+std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, const AppId& app,
+                                               const std::string& name);
+
+// Returns "linux/amd64", for example, if all live hosts have the same platform.
+std::optional<std::string> CommonPlatform(const model::ClusterView& view);
+
+}  // namespace keelson::control

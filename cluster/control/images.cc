@@ -1,0 +1,65 @@
+#include "cluster/control/images.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/image_pinning.h"
+
+namespace keelson::control {
+namespace {
+
+bool IsSelected(const std::vector<std::string>& selection, const std::string& service) {
+  return selection.empty() || absl::c_linear_search(selection, service);
+}
+
+Future<Done> BuildOneImage(const Context& context, const compose::Build& build,
+                           const BuildRequest& request) {
+  Workstation& workstation = *context.workstation;
+  KEELSON_AWAIT_OK(workstation.BuildImage(build, request.options, ReportBuildOutput(context)));
+  if (request.push)
+    KEELSON_AWAIT_OK(workstation.PushImage(build.image, ReportBuildOutput(context)));
+  co_return Done();
+}
+
+}  // namespace
+
+Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest request) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  const model::ApplicationSpec& application = request.package.application;
+  PinRequest pin{.options = {.pull_policy = request.policy, .may_build = false}};
+  for (const auto& [name, spec] : application.services) {
+    const bool is_only_built =
+        spec->image == DefaultImageName(application.name, name) || spec->pull_policy == "build";
+    if (IsSelected(request.services, name) && !is_only_built) pin.services.push_back(name);
+  }
+  std::vector<PulledImage> pulled;
+  if (pin.services.empty()) co_return pulled;
+  KEELSON_AWAIT_OK(PinImages(context, view, pin, &request.package));
+  for (const std::string& name : pin.services) {
+    pulled.push_back({name, model::ImageOf(*application.services.at(name))});
+  }
+  co_return pulled;
+}
+
+Future<int> BuildImages(const Context& context, BuildRequest request) {
+  KEELSON_CHECK(context.workstation != nullptr, "images are built on a workstation");
+  int count = 0;
+  for (const compose::Build& build : request.builds) {
+    if (!IsSelected(request.services, build.service)) continue;
+    KEELSON_AWAIT_OK(context.workstation->EnginePlatform());
+    KEELSON_AWAIT_RESULT(built, BuildOneImage(context, build, request));
+    if (!built.ok()) {
+      co_return Refused(absl::FailedPreconditionError(
+          absl::StrCat(build.service, ": ", built.status().message())));
+    }
+    context.Report(ImageBuilt{build.service, build.image});
+    ++count;
+  }
+  co_return count;
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,40 @@
+// Pulls and builds the images of a project ahead of its deployment.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/compose/pack.h"
+#include "cluster/control/context.h"
+#include "cluster/control/image_choice.h"
+
+namespace keelson::control {
+
+struct PullRequest {
+  compose::Package package = {};
+  std::vector<std::string> services = {};  // empty for all
+  std::optional<PullPolicy> policy = {};   // overrides the policy of each service
+};
+
+struct PulledImage {
+  std::string service = {};
+  std::string reference = {};  // the plain name if the image could not be pinned
+};
+
+// Delivers images from registries to the hosts that would run them, and changes no application.
+// Skips the services whose image exists only as a build. Reports and fails as PinImages does.
+Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest request);
+
+struct BuildRequest {
+  std::vector<compose::Build> builds = {};
+  std::vector<std::string> services = {};  // empty for all
+  BuildOptions options = {};
+  bool push = false;
+};
+
+// Builds the images on the workstation, one after another, and stops at the first failure. Reports
+// BuildOutput and ImageBuilt. Returns the number of images. Does not use the store.
+Future<int> BuildImages(const Context& context, BuildRequest request);
+
+}  // namespace keelson::control

@@ -1,0 +1,142 @@
+#include "cluster/control/jobs.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/application_store.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/keys.h"
+
+namespace keelson::control {
+namespace {
+
+// Drops the settings that belong to the service as a whole: names, ports, replicas and supervision.
+model::ServiceSpec WithoutServiceSettings(model::ServiceSpec spec) {
+  spec.container_name.clear();
+  spec.hostname.clear();
+  spec.ports.clear();
+  spec.expose.clear();
+  for (auto& [name, attachment] : spec.networks) attachment = {};
+  spec.depends_on.clear();
+  spec.deploy = {};
+  spec.healthcheck.reset();
+  spec.restart.reset();
+  spec.post_start.clear();
+  spec.pre_stop.clear();
+  return spec;
+}
+
+void ApplyOverrides(const JobRequest& request, model::ProcessSpec* process) {
+  if (!request.command.empty()) process->command = request.command;
+  if (request.entrypoint) process->entrypoint = model::StringList{*request.entrypoint};
+  if (request.user) process->user = *request.user;
+  if (request.working_dir) process->working_dir = *request.working_dir;
+  for (const auto& [name, value] : request.environment) process->environment[name] = value;
+  process->tty = request.mode == JobRequest::Mode::kTerminal;
+  process->stdin_open = request.mode != JobRequest::Mode::kDetached;
+  process->stdin_once = process->stdin_open;  // its input ends with the caller's
+}
+
+absl::StatusOr<model::Job> JobRecord(const StoredApplication& stored, const JobRequest& request) {
+  const std::string& app = stored.app.str();
+  const model::Release* const release = stored.DesiredRelease();
+  if (release == nullptr) {
+    return Refused(absl::NotFoundError(
+        absl::StrCat("there is no application ", app, "; deploy it with `kvctl up`")));
+  }
+  const model::ApplicationSpec& application = release->application;
+  const auto service = application.services.find(request.service.name);
+  if (service == application.services.end()) {
+    const auto name = [](std::string* out, const auto& entry) { out->append(entry.first); };
+    return Refused(
+        absl::NotFoundError(absl::StrCat(app, " has no service ", request.service.name, "; it has ",
+                                         absl::StrJoin(application.services, ", ", name))));
+  }
+  model::ServiceSpec spec = WithoutServiceSettings(*service->second);
+  ApplyOverrides(request, &spec.process);
+  return model::Job{.spec = spec,
+                    .networks = model::NetworksOf(spec, application),
+                    .volumes = model::VolumesOf(spec, application)};
+}
+
+// Returns the job's task once it has started. Until then, sets `reason` if one is known.
+absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& view,
+                                                    const StartedJob& job, std::string* reason) {
+  for (const auto* const entry : view.TasksOf(job.id.app)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || task.allocation->slot.service != job.id || !task.status) continue;
+    const model::TaskStatus& state = *task.status;
+    const bool started = state.phase == model::Phase::kRunning ||
+                         state.phase == model::Phase::kComplete ||
+                         state.phase == model::Phase::kFailed;
+    if (started && !state.container.empty()) {
+      const std::vector<TaskLocation> tasks = LocateTasks(view, job.id.app, {job.id.name});
+      KEELSON_CHECK(!tasks.empty(), "a task with a container has a location");
+      return tasks.front();
+    }
+    if (state.failing()) return absl::FailedPreconditionError(state.message);
+    *reason = state.message;
+  }
+  if (const model::RolloutStatus* const status = FindRolloutStatus(view, job.id.app)) {
+    for (const model::Waiting& waiting : status->waiting) {
+      if (waiting.service == job.id.name) *reason = waiting.reason;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Future<StartedJob> StartJob(const Context& context, JobRequest request) {
+  constexpr int64_t kLeaseSeconds = 20;
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, request.service.app));
+  const auto record = JobRecord(stored, request);
+  if (!record.ok()) co_return record.status();
+  StartedJob job{.id = request.service};
+  absl::StrAppend(&job.id.name, "-run-", absl::Hex(context.random(), absl::kZeroPad8));
+  client::PutOptions options;
+  if (request.mode != JobRequest::Mode::kDetached) {
+    if (!context.agents.ok()) co_return context.agents.status();
+    const client::Leases leases = context.client.leases();
+    KEELSON_AWAIT_VALUE(lease, leases.GrantAsync(kLeaseSeconds));
+    job.lease = {.id = lease.id, .keeper = leases.KeepAlive(lease)};
+    options.lease = lease.id;
+  }
+  KEELSON_AWAIT_OK(
+      context.client.kv().PutAsync(model::JobKey(job.id), model::ToJson(*record), options));
+  co_return std::move(job);
+}
+
+Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job) {
+  constexpr absl::Duration kInterval = absl::Milliseconds(100);
+  ClusterReader reader(context, job.id.app);
+  std::string reported;
+  while (true) {
+    KEELSON_AWAIT_OK(context.Sleep(kInterval));
+    KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+    std::string reason;
+    const auto task = PollJob(view, job, &reason);
+    if (!task.ok()) co_return task.status();
+    if (task->has_value()) co_return **task;
+    if (reason != reported && !reason.empty()) context.Report(JobWaiting{reason});
+    reported = reason;
+  }
+}
+
+Future<Done> EndAttachedJob(const Context& context, StartedJob job) {
+  KEELSON_CHECK(job.lease.has_value(), "an attached job has a lease");
+  KEELSON_AWAIT_OK(context.client.leases().RevokeAsync(job.lease->id));
+  co_return Done();
+}
+
+Future<Done> RemoveJob(const Context& context, ServiceId job) {
+  KEELSON_AWAIT_VALUE(deletion,
+                      context.client.kv().DeleteAsync(client::KeyRange::Key(model::JobKey(job))));
+  if (deletion.deleted > 0) co_return Done();
+  co_return Refused(
+      absl::NotFoundError(absl::StrCat("there is no job ", job.name, " in ", job.app.str(),
+                                       " (`kvctl del KEY` deletes a key of the store)")));
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,74 @@
+#include "cluster/control/lifecycle.h"
+
+#include <utility>
+
+namespace keelson::control {
+namespace {
+
+// Begins a new attempt, so that the scheduler reports whether this change succeeds.
+Future<Rollout> BeginAttempt(const Context& context, AppId app, DesiredStateEdit edit) {
+  return EditDesiredState(
+      context, std::move(app),
+      [edit = std::move(edit)](model::DesiredState& desired, const StoredApplication& stored) {
+        ++desired.attempt;
+        edit(desired, stored);
+      });
+}
+
+}  // namespace
+
+Future<Rollout> Scale(const Context& context, AppId app, Replicas replicas) {
+  auto edit = [replicas = std::move(replicas)](model::DesiredState& desired,
+                                               const StoredApplication&) {
+    for (const auto& [service, count] : replicas) desired.scale[service] = count;
+  };
+  return BeginAttempt(context, std::move(app), std::move(edit));
+}
+
+Future<Rollout> StopServices(const Context& context, AppId app, std::vector<std::string> services) {
+  auto edit = [services = std::move(services)](model::DesiredState& desired,
+                                               const StoredApplication&) {
+    if (services.empty()) desired.stopped = true;
+    for (const auto& service : services) desired.stopped_services.push_back(service);
+  };
+  return BeginAttempt(context, std::move(app), std::move(edit));
+}
+
+Future<Rollout> StartServices(const Context& context, AppId app,
+                              std::vector<std::string> services) {
+  auto edit = [services = std::move(services)](model::DesiredState& desired,
+                                               const StoredApplication&) {
+    desired.stopped = false;
+    if (services.empty()) desired.stopped_services.clear();
+    for (const auto& service : services) std::erase(desired.stopped_services, service);
+  };
+  return BeginAttempt(context, std::move(app), std::move(edit));
+}
+
+Future<Rollout> RestartServices(const Context& context, AppId app,
+                                std::vector<std::string> services) {
+  auto edit = [services = std::move(services)](model::DesiredState& desired,
+                                               const StoredApplication& stored) {
+    for (const auto& service : services) ++desired.renewed[service];
+    const model::Release* const release = stored.DesiredRelease();
+    if (!services.empty() || release == nullptr) return;
+    for (const auto& [name, spec] : release->application.services) {
+      ++desired.renewed[name];
+    }
+  };
+  return BeginAttempt(context, std::move(app), std::move(edit));
+}
+
+Future<Rollout> PauseRollout(const Context& context, AppId app) {
+  return BeginAttempt(
+      context, std::move(app),
+      [](model::DesiredState& desired, const StoredApplication&) { desired.paused = true; });
+}
+
+Future<Rollout> ResumeRollout(const Context& context, AppId app) {
+  return BeginAttempt(
+      context, std::move(app),
+      [](model::DesiredState& desired, const StoredApplication&) { desired.paused = false; });
+}
+
+}  // namespace keelson::control

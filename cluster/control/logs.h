@@ -1,0 +1,44 @@
+// Reads the logs of an application's containers from all hosts.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "cluster/control/tasks.h"
+
+namespace keelson::control {
+
+struct LogLine {
+  size_t task = 0;  // an index into the tasks that were passed
+  api::LogEntry entry = {};
+};
+
+struct MergedLogs {
+  struct Missing {
+    size_t task = 0;
+    absl::Status cause = {};
+  };
+  std::vector<LogLine> lines = {};  // sorted by time
+  std::vector<Missing> missing = {};
+};
+
+// Returns the tasks whose logs can be requested; see LocateTasks. Fails without access to agents.
+Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId app,
+                                                 std::vector<std::string> services);
+
+// Reads the logs in parallel. A host that does not respond delays the result by kPingTimeout.
+// REQUIRES: `options.follow` is false.
+Future<MergedLogs> ReadLogs(const Context& context, std::vector<TaskLocation> tasks,
+                            api::LogOptions options);
+
+using LogCallback = std::function<void(const TaskLocation& task, const api::LogEntry& entry)>;
+
+// Passes each line to `on_line`, also from containers that start later, until the future is
+// cancelled. `on_line` runs on any thread, one call at a time, and never after the future is ready.
+// The streams from the agents stay open until their next line arrives, so `context.agents` must
+// live at least that long.
+Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::string> services,
+                        api::LogOptions options, LogCallback on_line);
+
+}  // namespace keelson::control

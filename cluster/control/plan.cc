@@ -1,0 +1,92 @@
+#include "cluster/control/plan.h"
+
+#include <utility>
+
+#include "base/await.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/forecast.h"
+#include "cluster/control/image_pinning.h"
+#include "cluster/control/service_selection.h"
+#include "cluster/control/shipped_files.h"
+#include "cluster/control/take_over.h"
+#include "cluster/schedule/together.h"
+
+namespace keelson::control {
+namespace {
+
+std::vector<const model::Allocation*> AllocationsOf(const model::ClusterView& view,
+                                                    const AppId& app) {
+  std::vector<const model::Allocation*> allocations;
+  for (const auto* const entry : view.TasksOf(app)) {
+    if (entry->second.allocation) allocations.push_back(&*entry->second.allocation);
+  }
+  return allocations;
+}
+
+std::vector<PlanStep> StepsBetween(const model::ClusterView& before,
+                                   const model::ClusterView& after, const AppId& app) {
+  using Step = PlanStep::Action;
+  const std::vector<const model::Allocation*> current = AllocationsOf(before, app);
+  std::set<SlotId> slots_before;
+  for (const auto* const allocation : current) slots_before.insert(allocation->slot);
+  std::set<SlotId> slots_after;
+  std::vector<PlanStep> steps;
+  for (const auto* const allocation : AllocationsOf(after, app)) {
+    const SlotId& slot = allocation->slot;
+    slots_after.insert(slot);
+    const auto same = before.tasks().find(allocation->task());
+    Step action = slots_before.contains(slot) ? Step::kReplace : Step::kCreate;
+    if (same != before.tasks().end() && same->second.allocation) action = Step::kKeep;
+    steps.push_back({action, *allocation});
+  }
+  for (const auto* const allocation : current) {
+    if (!slots_after.contains(allocation->slot)) {
+      steps.push_back({Step::kRemove, *allocation});
+    }
+  }
+  return steps;
+}
+
+Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::ApplicationSpec& spec,
+              model::Millis now) {
+  const model::ClusterView after = ForecastDeployment(view, app, spec, now);
+  Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
+  if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
+  plan.single_host_network = schedule::SingleHostNetworkOf(spec);
+  for (const auto* const allocation : AllocationsOf(after, app)) {
+    for (const model::MountSpec& mount : allocation->spec->mounts) {
+      const std::optional<model::DataKind> data = model::LocalDataOf(mount);
+      if (!data || data == model::DataKind::kHostPath) continue;
+      plan.data_hosts[allocation->service()].insert(allocation->host);
+    }
+  }
+  return plan;
+}
+
+}  // namespace
+
+Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
+  compose::Package& package = request.package;
+  const AppId app = package.application.name;
+  ClusterReader reader(context, app);
+  KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+  KEELSON_AWAIT_RESULT(sealed, SealSecrets(context, &package));
+  package.application =
+      SelectServices(package.application, request.services, DesiredRelease(view, app));
+  // The two checks run in parallel, because each may wait for a host that has just died.
+  auto pinning = PinImages(context, view, {.dry_run = true}, &package);
+  absl::Status compose_containers;
+  if (!view.apps().contains(app)) {
+    KEELSON_AWAIT_RESULT(checked,
+                         CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
+    compose_containers = checked.status();
+  }
+  const auto pinned = co_await std::move(pinning);
+  Plan plan = MakePlan(view, app, package.application, context.now());
+  plan.secrets = sealed.status();
+  plan.images = pinned.status();
+  plan.compose_containers = compose_containers;
+  co_return std::move(plan);
+}
+
+}  // namespace keelson::control

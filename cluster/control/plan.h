@@ -1,0 +1,50 @@
+// Shows what a deployment would do, and changes nothing.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/compose/pack.h"
+#include "cluster/control/context.h"
+#include "cluster/model/allocation.h"
+#include "cluster/model/app_records.h"
+#include "cluster/model/inventory.h"
+
+namespace keelson::control {
+
+struct PlanRequest {
+  compose::Package package = {};
+  std::vector<std::string> services = {};  // as in DeployRequest
+};
+
+struct PlanStep {
+  enum class Action { kKeep, kCreate, kReplace, kRemove };
+  Action action = Action::kKeep;
+  // For kRemove, the current allocation; otherwise the future one.
+  model::Allocation allocation = {};
+};
+
+struct Plan {
+  std::vector<PlanStep> steps = {};
+  std::vector<model::Waiting> unplaceable = {};
+  std::vector<model::Port> ports = {};
+  // A network with a subnet of its own, which keeps the whole application on one host.
+  std::optional<std::string> single_host_network = {};
+  // For each service with local data, the hosts that would have it.
+  std::map<std::string, std::set<std::string>> data_hosts = {};
+  // The failures that a deployment would meet.
+  absl::Status secrets = {};
+  absl::Status images = {};
+  absl::Status compose_containers = {};  // ComposePolicy::kTakeOver would resolve it
+
+  bool CanRun() const { return unplaceable.empty() && secrets.ok() && images.ok(); }
+};
+
+// Reports ImageNotice, ImageChanged and ImagesNotPinned. Fails only if the store cannot be read.
+Future<Plan> PlanDeployment(const Context& context, PlanRequest request);
+
+}  // namespace keelson::control

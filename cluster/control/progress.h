@@ -1,0 +1,121 @@
+// The events that a use case reports while it runs (Context::on_progress).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "cluster/model/task_status.h"
+#include "cluster/schedule/rebalance.h"
+
+namespace keelson::control {
+
+// The store holds a record that this version cannot read, so the result may be incomplete.
+struct UnreadableRecord {
+  absl::Status error = {};  // names the key and the field
+};
+
+// A service's image needs the user's attention.
+struct ImageNotice {
+  enum class Kind {
+    kWarning,      // `detail` is the warning
+    kWouldBuild,   // only in a plan
+    kWouldUpload,  // only in a plan
+  };
+  Kind kind = Kind::kWarning;
+  std::string service = {};
+  std::string image = {};
+  std::string detail = {};
+};
+
+// The name of a service's image now refers to another image than in the current release.
+struct ImageChanged {
+  std::string service = {};
+  std::string image = {};
+  std::string from = {};
+  std::string to = {};
+};
+
+// No agent could be asked, so each host will resolve the image names itself.
+struct ImagesNotPinned {
+  std::string cause = {};
+};
+
+// A piece of the output of `docker build` or `docker push`.
+struct BuildOutput {
+  std::string text = {};
+};
+
+struct ImageBuilt {
+  std::string service = {};
+  std::string image = {};
+};
+
+// Files or images are being transferred. TransferEnded follows, also after a failure.
+struct TransferProgress {
+  uint64_t done = 0;
+  uint64_t total = 0;  // 0 if unknown
+};
+struct TransferEnded {};
+
+// Containers that Docker Compose runs on one host.
+struct ComposeContainers {
+  std::string host = {};
+  std::vector<std::string> names = {};
+};
+struct TakenOver {
+  std::vector<ComposeContainers> containers = {};
+};
+
+// A task of the awaited application has a new status.
+struct TaskChanged {
+  model::SlotId slot = {};
+  std::string host = {};
+  model::Phase phase = model::Phase::kPreparing;
+  bool ready = false;
+  std::string message = {};
+};
+
+// The scheduler cannot place or start a task yet.
+struct ServiceWaiting {
+  model::ServiceId service = {};
+  std::string reason = {};
+  friend bool operator==(const ServiceWaiting&, const ServiceWaiting&) = default;
+};
+
+// One of the last log lines of a task that failed during the awaited rollout.
+struct FailedTaskOutput {
+  model::SlotId slot = {};
+  std::string host = {};
+  std::string line = {};
+};
+
+struct JobWaiting {
+  std::string reason = {};
+};
+
+// The tasks that remain on a draining host, and the reasons that hold tasks back.
+struct DrainProgress {
+  std::vector<model::ServiceId> remaining = {};  // one entry for each task
+  std::vector<ServiceWaiting> waiting = {};
+  friend bool operator==(const DrainProgress&, const DrainProgress&) = default;
+};
+
+struct TaskMoved {
+  schedule::Move move = {};
+};
+
+struct VolumeRemoval {
+  std::string volume = {};
+  std::string host = {};
+  absl::Status status = {};
+};
+
+using Progress = std::variant<UnreadableRecord, ImageNotice, ImageChanged, ImagesNotPinned,
+                              BuildOutput, ImageBuilt, TransferProgress, TransferEnded, TakenOver,
+                              TaskChanged, ServiceWaiting, FailedTaskOutput, JobWaiting,
+                              DrainProgress, TaskMoved, VolumeRemoval>;
+
+}  // namespace keelson::control

@@ -1,0 +1,57 @@
+#include "cluster/control/releases.h"
+
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+
+namespace keelson::control {
+namespace {
+
+absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::optional<int64_t> to) {
+  if (to) {
+    if (stored.releases.contains(*to)) return *to;
+    return Refused(absl::NotFoundError(absl::StrCat(
+        "release ", *to, " is not kept; `kvctl rollout status` lists the releases that are")));
+  }
+  const int64_t desired = stored.desired ? stored.desired->release : 0;
+  const std::optional<int64_t>& good = stored.status.good;
+  if (good && *good != desired && stored.releases.contains(*good)) return *good;
+  const auto current = stored.releases.find(desired);
+  if (current != stored.releases.end() && current != stored.releases.begin()) {
+    return std::prev(current)->first;
+  }
+  return Refused(absl::NotFoundError("there is no release before this one"));
+}
+
+}  // namespace
+
+Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  if (stored.releases.empty()) co_return NoSuchApplication(app);
+  const model::DesiredState desired = stored.desired.value_or(model::DesiredState());
+  ReleaseHistory history{.status = stored.status,
+                         .latest = {app, desired.release, desired.attempt}};
+  for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
+    const model::Release& release = entry->second;
+    history.releases.push_back({release.number, release.at, release.by});
+  }
+  co_return std::move(history);
+}
+
+Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64_t> to) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  const auto target = RollbackTarget(stored, to);
+  if (!target.ok()) co_return target.status();
+  const auto release = stored.releases.find(*target);
+  KEELSON_CHECK(release != stored.releases.end(), "a rollback restores a stored release");
+  const auto resume = [](model::DesiredState& desired, const StoredApplication&) {
+    desired.paused = false;
+  };
+  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, app, release->second.application, resume));
+  co_return Rollback{.restored = *target, .rollout = std::move(rollout)};
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,38 @@
+// Lists the releases of an application, and rolls back to one of them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/control/application_store.h"
+
+namespace keelson::control {
+
+struct ReleaseSummary {
+  int64_t number = 0;
+  model::Millis created = 0;
+  std::string author = {};
+};
+
+struct ReleaseHistory {
+  std::vector<ReleaseSummary> releases = {};  // the newest first
+  model::RolloutStatus status = {};
+  Rollout latest = {};
+};
+
+// NotFound if the store has no release of `app`.
+Future<ReleaseHistory> ListReleases(const Context& context, AppId app);
+
+struct Rollback {
+  int64_t restored = 0;  // the earlier release
+  Rollout rollout = {};  // of its copy, which has a new number
+};
+
+// Deploys release `to` again. The default is the last release that was ready or, if that is the
+// desired one, its predecessor. NotFound if the store does not have such a release.
+Future<Rollback> RollBack(const Context& context, AppId app,
+                          std::optional<int64_t> to = std::nullopt);
+
+}  // namespace keelson::control

@@ -1,0 +1,79 @@
+#include "cluster/control/removal.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/rollout_wait.h"
+#include "cluster/control/task_reporter.h"
+#include "cluster/model/keys.h"
+
+namespace keelson::control {
+namespace {
+
+// An orphaned task has no desired state whose deletion would end it, so its allocation is deleted.
+Future<Done> RemoveOrphans(const Context& context, AppId app) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  const auto tasks = view.TasksOf(app);
+  for (const auto* const entry : tasks) {
+    const model::TaskId& id = entry->first;
+    if (!entry->second.allocation || !entry->second.allocation->adopted) continue;
+    client::Txn txn;
+    txn.Then(client::Op::Delete(client::KeyRange::Key(model::AllocationKey(id))))
+        .Then(client::Op::Delete(client::KeyRange::Key(model::EndpointKey(id))));
+    KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
+  }
+  co_return Done();
+}
+
+bool IsRemoved(const model::ClusterView& view, const AppId& app) {
+  return !view.apps().contains(app) &&
+         absl::c_none_of(view.TasksOf(app), [&view](const auto* entry) {
+           return entry->second.status && view.IsLive(entry->first.host);
+         });
+}
+
+}  // namespace
+
+Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolicy policy) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  Removal removal{.app = app};
+  const model::Release* const release = stored.DesiredRelease();
+  if (policy == VolumePolicy::kRemove && release != nullptr) {
+    KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+    removal.volumes = {release->application, VolumesOwnedBy(view, app, release->application)};
+  }
+  KEELSON_AWAIT_VALUE(deletion, context.client.kv().DeleteAsync(
+                                    client::KeyRange::Key(model::DesiredStateKey(app))));
+  if (deletion.deleted == 0) KEELSON_AWAIT_OK(RemoveOrphans(context, app));
+  co_return std::move(removal);
+}
+
+Future<Done> WaitForRemoval(const Context& context, AppId app) {
+  ClusterReader reader(context, app);
+  TaskReporter reporter(context, app);
+  while (true) {
+    KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+    reporter.Report(view);
+    if (IsRemoved(view, app)) co_return Done();
+    KEELSON_AWAIT_OK(context.Sleep(kPollInterval));
+  }
+}
+
+Future<Done> RemoveVolumesOf(const Context& context, Removal removal) {
+  KEELSON_CHECK(removal.volumes.has_value(), "volumes are removed only on request");
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, removal.app));
+  std::vector<VolumeCopy>& copies = removal.volumes->known;
+  for (const VolumeCopy& copy : VolumesOwnedBy(view, removal.app, removal.volumes->spec)) {
+    const bool is_known = absl::c_any_of(copies, [&copy](const VolumeCopy& other) {
+      return other.name == copy.name && other.host.name == copy.host.name;
+    });
+    if (!is_known) copies.push_back(copy);
+  }
+  KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopies(context, std::move(copies)));
+  co_return removed;
+}
+
+}  // namespace keelson::control

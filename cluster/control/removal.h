@@ -1,0 +1,37 @@
+// Removes an application: RemoveApplication, WaitForRemoval and, if requested, RemoveVolumesOf.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/control/volumes.h"
+
+namespace keelson::control {
+
+enum class VolumePolicy { kKeep, kRemove };
+
+struct Removal {
+  // The volumes to remove once the containers are gone.
+  struct Volumes {
+    model::ApplicationSpec spec = {};  // the last desired release
+    // Found while the containers still ran; the hosts may not have reported these volumes yet.
+    std::vector<VolumeCopy> known = {};
+  };
+  AppId app = {};
+  std::optional<Volumes> volumes = {};  // absent with kKeep, or if the application was not deployed
+};
+
+// Deletes the desired state, after which the scheduler removes the containers. Also removes the
+// orphaned containers of an application that a restored store does not know. An unknown application
+// is no error.
+Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolicy policy);
+
+// Waits until no live host has a container of `app`. Reports TaskChanged and ServiceWaiting.
+// Future::Cancel ends the wait with Cancelled; the removal continues.
+Future<Done> WaitForRemoval(const Context& context, AppId app);
+
+// Reports and fails as RemoveVolumeCopies does. REQUIRES: `removal.volumes` is set.
+Future<Done> RemoveVolumesOf(const Context& context, Removal removal);
+
+}  // namespace keelson::control

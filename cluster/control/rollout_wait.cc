@@ -1,0 +1,111 @@
+#include "cluster/control/rollout_wait.h"
+
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/algorithm/container.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/logs.h"
+#include "cluster/control/task_reporter.h"
+#include "cluster/model/keys.h"
+#include "cluster/schedule/planner.h"
+
+namespace keelson::control {
+namespace {
+
+using ContainerSet = std::set<std::pair<std::string, std::string>>;  // hosts and containers
+
+// Whether the scheduler still has to act on `app`, so that its stored status is out of date.
+bool HasPendingActions(const model::ClusterView& view, const AppId& app, model::Millis now) {
+  const schedule::Decision decision = schedule::Schedule(view, now);
+  return absl::c_any_of(decision.actions, [&](const schedule::Action& action) {
+    if (const auto* const put = std::get_if<schedule::PutAllocation>(&action.change)) {
+      return put->allocation.app() == app;
+    }
+    if (const auto* const deletion = std::get_if<schedule::DeleteAllocation>(&action.change)) {
+      const auto tasks = view.tasks_by_app().find(app);
+      return tasks != view.tasks_by_app().end() && tasks->second.contains(deletion->task);
+    }
+    return schedule::KeyOf(action) == model::RolloutStatusKey(app);
+  });
+}
+
+// Returns nothing while the rollout is in progress.
+std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView& view,
+                                                       const Rollout& rollout, model::Millis now) {
+  using Outcome = RolloutResult::Outcome;
+  using Step = model::RolloutStatus::Step;
+  const model::RolloutStatus* const status = FindRolloutStatus(view, rollout.app);
+  if (status == nullptr) return std::nullopt;
+  if (status->release > rollout.release || status->attempt > rollout.attempt) {
+    return Outcome::kSuperseded;
+  }
+  if (status->release != rollout.release || status->attempt != rollout.attempt) return std::nullopt;
+  if (HasPendingActions(view, rollout.app, now)) return std::nullopt;
+  switch (status->step) {
+    case Step::kReady:
+    case Step::kStopped:
+    case Step::kPaused:
+      return Outcome::kSucceeded;
+    case Step::kFailed:
+      return Outcome::kFailed;
+    case Step::kRolledBack:
+      return Outcome::kRolledBack;
+    case Step::kRollingBack:
+      if (!status->stuck.empty()) return Outcome::kRollbackStuck;
+      break;
+    case Step::kRolling:
+      break;
+  }
+  return std::nullopt;
+}
+
+// Returns the failed tasks of the rollout's release that are not in `seen`, and adds them to it.
+std::vector<TaskLocation> NewlyFailedTasks(const model::ClusterView& view, const Rollout& rollout,
+                                           ContainerSet* seen) {
+  std::vector<TaskLocation> tasks;
+  for (const TaskLocation& task : LocateTasks(view, rollout.app)) {
+    const model::Task& records = view.tasks().at({task.host.name, task.allocation});
+    KEELSON_CHECK(records.allocation && records.status, "a located task has both records");
+    const bool failed = records.status->failing() || records.status->phase == model::Phase::kFailed;
+    if (!failed || task.host_is_lost || records.allocation->release != rollout.release) continue;
+    if (seen->emplace(task.host.name, task.container).second) tasks.push_back(task);
+  }
+  return tasks;
+}
+
+// The scheduler may remove a failed container soon, and its log with it.
+Future<Done> ReportLastLines(const Context& context, TaskLocation task) {
+  constexpr api::LogOptions kLastLines{.tail = 10};
+  KEELSON_AWAIT_VALUE(logs, ReadLogs(context, {task}, kLastLines));
+  for (const LogLine& line : logs.lines) {
+    context.Report(FailedTaskOutput{task.slot, task.host.name, line.entry.text});
+  }
+  co_return Done();
+}
+
+}  // namespace
+
+Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
+  ClusterReader reader(context, rollout.app);
+  TaskReporter reporter(context, rollout.app);
+  ContainerSet failed_containers;
+  while (true) {
+    KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+    reporter.Report(view);
+    const std::vector<TaskLocation> failed = NewlyFailedTasks(view, rollout, &failed_containers);
+    // A log that cannot be read is no error: the task's status gives the cause as well.
+    for (const TaskLocation& task : failed) KEELSON_AWAIT(ReportLastLines(context, task));
+    if (const auto outcome = OutcomeOfRollout(view, rollout, context.now())) {
+      co_return RolloutResult{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
+    }
+    KEELSON_AWAIT_OK(context.Sleep(kPollInterval));
+  }
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,27 @@
+// Waits until a rollout has ended.
+#pragma once
+
+#include "cluster/control/application_store.h"
+
+namespace keelson::control {
+
+inline constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
+
+struct RolloutResult {
+  enum class Outcome {
+    kSucceeded,      // the application is ready, stopped or paused, as requested
+    kSuperseded,     // a later change replaced this rollout
+    kFailed,         // there was no release to roll back to
+    kRolledBack,     // release `status.good` is running again
+    kRollbackStuck,  // release `status.good` does not run either; `status.stuck` says why
+  };
+  Outcome outcome = Outcome::kSucceeded;
+  model::RolloutStatus status = {};
+};
+
+// Containers that the rollout has replaced or stopped may still be shutting down when it ends.
+// Reports TaskChanged, ServiceWaiting and FailedTaskOutput. Future::Cancel ends the wait with
+// Cancelled; the rollout continues.
+Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout);
+
+}  // namespace keelson::control

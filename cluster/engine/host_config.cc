@@ -1,0 +1,206 @@
+#include "cluster/engine/host_config.h"
+
+#include <cmath>
+
+#include "absl/strings/str_cat.h"
+
+namespace keelson::engine {
+namespace {
+
+using model::MountType;
+using model::ServiceSpec;
+using Objects = std::vector<BodyWriter>;
+
+std::string NamespaceOf(const model::NamespaceMode& mode, const ContainerOptions& options) {
+  if (mode.kind != model::NamespaceMode::Kind::kService) return mode.ToString();
+  return "container:" + options.namespace_owner;
+}
+
+void AddSecurity(const model::SecuritySpec& security, const ContainerOptions& options,
+                 BodyWriter& host) {
+  Objects devices;
+  for (const model::Device& device : security.devices) {
+    devices.push_back(BodyWriter()
+                          .Set("PathOnHost", device.source)
+                          .Set("PathInContainer", device.target.value_or(device.source))
+                          .Set("CgroupPermissions", device.permissions));
+  }
+  host.Add("CapAdd", security.cap_add)
+      .Add("CapDrop", security.cap_drop)
+      .Add("CgroupParent", security.cgroup_parent)
+      .Add("CgroupnsMode", security.cgroup)
+      .Add("DeviceCgroupRules", security.device_cgroup_rules)
+      .Add("Devices", devices)
+      .Add("GroupAdd", security.group_add)
+      .Add("IpcMode", NamespaceOf(security.ipc, options))
+      .Add("PidMode", NamespaceOf(security.pid, options))
+      .Add("Privileged", security.privileged)
+      .Add("ReadonlyRootfs", security.read_only)
+      .Add("Runtime", security.runtime)
+      .Add("SecurityOpt", security.security_opt)
+      .Add("Sysctls", security.sysctls)
+      .Add("UsernsMode", security.userns_mode)
+      .Add("UTSMode", security.uts);
+}
+
+// A positive value below `deploy.resources` takes precedence over the key beside `image`.
+std::optional<int64_t> Prefer(std::optional<int64_t> deploy, std::optional<int64_t> plain) {
+  return deploy.value_or(0) > 0 ? deploy : plain;
+}
+
+void AddLimits(const ServiceSpec& spec, BodyWriter& host) {
+  const model::LimitSpec& limits = spec.limits;
+  const model::ResourceSpec& deploy = spec.deploy.resources;
+  const double cpus = deploy.limits.cpus.value_or(limits.cpus.value_or(0));
+  Objects ulimits;
+  for (const auto& [name, limit] : limits.ulimits) {
+    ulimits.push_back(
+        BodyWriter().Set("Name", name).Set("Soft", limit.soft).Set("Hard", limit.hard));
+  }
+  host.Add("CpuPeriod", limits.cpu_period)
+      .Add("CpuQuota", limits.cpu_quota)
+      .Add("CpuShares", limits.cpu_shares)
+      .Add("CpusetCpus", limits.cpuset)
+      .Add("Memory", Prefer(deploy.limits.memory, limits.mem_limit))
+      .Add("MemoryReservation", Prefer(deploy.reservations.memory, limits.mem_reservation))
+      .Add("MemorySwap", limits.memswap_limit)
+      .Add("MemorySwappiness", limits.mem_swappiness)
+      .Add("OomKillDisable", limits.oom_kill_disable)
+      .Add("OomScoreAdj", limits.oom_score_adj)
+      .Add("PidsLimit", Prefer(deploy.limits.pids, limits.pids_limit))
+      .Add("ShmSize", limits.shm_size)
+      .Add("NanoCpus", cpus > 0 ? static_cast<int64_t>(std::llround(cpus * 1e9)) : 0)
+      .Add("Ulimits", ulimits);
+}
+
+Objects BlockDevices(const std::vector<model::BlockDevice>& devices, const char* field,
+                     int64_t model::BlockDevice::*value) {
+  Objects objects;
+  for (const model::BlockDevice& device : devices) {
+    objects.push_back(BodyWriter().Set("Path", device.path).Set(field, device.*value));
+  }
+  return objects;
+}
+
+void AddBlockIo(const model::BlockIoSpec& blkio, BodyWriter& host) {
+  const auto rates = [](const std::vector<model::BlockDevice>& devices) {
+    return BlockDevices(devices, "Rate", &model::BlockDevice::rate);
+  };
+  if (blkio.weight > 0) host.Set("BlkioWeight", blkio.weight);
+  host.Add("BlkioWeightDevice",
+           BlockDevices(blkio.weight_device, "Weight", &model::BlockDevice::weight))
+      .Add("BlkioDeviceReadBps", rates(blkio.device_read_bps))
+      .Add("BlkioDeviceWriteBps", rates(blkio.device_write_bps))
+      .Add("BlkioDeviceReadIOps", rates(blkio.device_read_iops))
+      .Add("BlkioDeviceWriteIOps", rates(blkio.device_write_iops));
+}
+
+// The port proxy serves the cluster's ports, so the engine binds only host ports and forwards.
+std::map<std::string, Objects> PortBindings(const ServiceSpec& spec,
+                                            const ContainerOptions& options) {
+  std::map<std::string, Objects> bindings;
+  for (const model::PortSpec& port : spec.ports) {
+    BodyWriter binding;
+    if (model::IsHostPort(port)) {
+      binding.Set("HostIp", port.host_ip)
+          .Set("HostPort", port.published ? port.published->ToString() : "");
+    } else if (options.forward_address && model::PublishedOf(port)) {
+      binding.Set("HostIp", *options.forward_address).Set("HostPort", "");
+    } else {
+      continue;
+    }
+    bindings[model::TargetOf(port).ToString()].push_back(binding);
+  }
+  return bindings;
+}
+
+BodyWriter MountOf(const model::MountSpec& mount, const ContainerOptions& options) {
+  BodyWriter body;
+  if (mount.type == MountType::kVolume) {
+    return body.Set("Type", "volume")
+        .Set("Source", mount.source)
+        .Set("Target", mount.target)
+        .Add("ReadOnly", mount.read_only)
+        .Add("VolumeOptions", BodyWriter().Add("NoCopy", mount.volume.nocopy));
+  }
+  const auto path = options.paths.find(mount.target);
+  const bool shipped = mount.type == MountType::kFile || mount.type == MountType::kTree;
+  return body.Set("Type", "bind")
+      .Set("Source", path != options.paths.end() ? path->second : mount.source)
+      .Set("Target", mount.target)
+      .Add("ReadOnly", shipped || mount.read_only)
+      .Add("BindOptions", BodyWriter().Add("Propagation", mount.bind.propagation));
+}
+
+void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWriter& host) {
+  Objects mounts;
+  model::StringMap tmpfs;
+  for (const model::MountSpec& mount : spec.mounts) {
+    if (mount.type == MountType::kTmpfs) {
+      tmpfs[mount.target] = mount.options;
+    } else {
+      mounts.push_back(MountOf(mount, options));
+    }
+  }
+  if (options.resolv_conf) {
+    const model::MountSpec resolv_conf{.type = MountType::kBind,
+                                       .source = *options.resolv_conf,
+                                       .target = "/etc/resolv.conf",
+                                       .read_only = true};
+    mounts.push_back(MountOf(resolv_conf, ContainerOptions()));
+  }
+  host.Add("Mounts", mounts).Add("Tmpfs", tmpfs).Add("VolumesFrom", spec.volumes_from);
+}
+
+void AddNetwork(const ServiceSpec& spec, const ContainerOptions& options, BodyWriter& host) {
+  const model::ResolverSpec& resolver = spec.resolver;
+  const bool own_stack = HasOwnNetworkStack(spec);
+  model::StringList extra_hosts;
+  for (const auto& [name, list] : resolver.extra_hosts) {
+    for (const std::string& address : list.addresses) {
+      extra_hosts.push_back(absl::StrCat(name, ":", address));
+    }
+  }
+  host.Set("NetworkMode",
+           own_stack ? options.endpoint.network : NamespaceOf(spec.network_mode, options))
+      .Add("Dns",
+           own_stack && options.nameserver ? model::StringList{*options.nameserver} : resolver.dns)
+      .Add("DnsOptions", resolver.dns_opt)
+      .Add("DnsSearch", resolver.dns_search)
+      .Add("ExtraHosts", extra_hosts);
+}
+
+// The engine restarts a container that exits; the scheduler replaces one whose host is lost.
+BodyWriter RestartPolicyOf(const ServiceSpec& spec, const ContainerOptions& options) {
+  const model::Restart restart = options.fencing_token ? model::Restart() : model::RestartOf(spec);
+  BodyWriter policy;
+  policy.Set("Name", std::string(restart.mode_name()));
+  if (restart.max_retries > 0) policy.Set("MaximumRetryCount", restart.max_retries);
+  return policy;
+}
+
+// Docker's default lets the files of json-file grow without a limit.
+BodyWriter LogConfigOf(const ServiceSpec& spec, const ContainerOptions& options) {
+  BodyWriter log;
+  if (spec.logging)
+    return log.Set("Type", spec.logging->driver).Add("Config", spec.logging->options);
+  if (options.log_driver != "json-file") return log;
+  return log.Set("Type", "json-file")
+      .Set("Config", BodyWriter().Set("max-size", "10m").Set("max-file", "3"));
+}
+
+}  // namespace
+
+BodyWriter HostConfigOf(const ServiceSpec& spec, const ContainerOptions& options) {
+  BodyWriter host;
+  host.Add("Init", spec.process.init).Add("PortBindings", PortBindings(spec, options));
+  AddSecurity(spec.security, options, host);
+  AddMounts(spec, options, host);
+  AddLimits(spec, host);
+  AddBlockIo(spec.limits.blkio_config, host);
+  AddNetwork(spec, options, host);
+  return host.Set("RestartPolicy", RestartPolicyOf(spec, options))
+      .Add("LogConfig", LogConfigOf(spec, options));
+}
+
+}  // namespace keelson::engine

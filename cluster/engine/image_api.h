@@ -1,0 +1,60 @@
+// Operations on images. The parameter `image` is a name or an id, and must pass IsImageName.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "cluster/engine/docker.h"
+#include "cluster/engine/operation.h"
+
+namespace keelson::engine {
+
+struct Image {
+  std::string id = {};
+  std::vector<std::string> tags = {};     // "nginx:1.25"
+  std::vector<std::string> digests = {};  // "nginx@sha256:..."
+  std::vector<std::string> volumes = {};  // the paths of its VOLUME instructions
+  // When the image was last tagged or, failing that, built. The epoch if neither is known.
+  absl::Time named_at = absl::UnixEpoch();
+};
+
+Operation<Image> InspectImage(const std::string& image);
+
+enum class ImageSet { kTopLevel, kWithIntermediate };
+Operation<std::vector<std::string>> ListImageIds(ImageSet set);
+
+// AlreadyExists: a container uses the image.
+Operation<client::Done> RemoveImage(const std::string& image);
+
+// Reports the bytes transferred so far; `total` is 0 while it is unknown. Runs on any thread.
+using ImageProgress = std::function<void(int64_t done, int64_t total)>;
+
+struct PullOptions {
+  std::string platform = {};  // "linux/arm64"; empty for the engine's own
+  std::string login = {};     // from LoginFor; empty for an anonymous pull
+};
+
+// The operation may be run only once. `progress` may be null.
+Operation<client::Done> PullImage(const std::string& image, const PullOptions& options,
+                                  ImageProgress progress);
+
+// What the registry of an image says about it.
+struct RegistryLookup {
+  enum class Outcome { kFound, kRefused, kUnreachable };
+  Outcome outcome = Outcome::kUnreachable;
+  std::string digest = {};  // "sha256:...", if it was found
+  std::string error = {};   // otherwise
+};
+Operation<RegistryLookup> LookUpInRegistry(const std::string& image, const std::string& login);
+
+// Writes the image as `docker save` does. Blocks.
+absl::Status SaveImage(const Docker& docker, const std::string& image, const ByteSink& sink);
+
+// Reads an image as `docker load` does, and returns its id. If `source` fails, the engine keeps
+// nothing. Blocks.
+absl::StatusOr<std::string> LoadImage(const Docker& docker, const ByteSource& source);
+
+}  // namespace keelson::engine

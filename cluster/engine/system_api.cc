@@ -1,0 +1,43 @@
+#include "cluster/engine/system_api.h"
+
+#include "cluster/engine/frames.h"
+
+namespace keelson::engine {
+
+Operation<SystemInfo> InspectSystem() {
+  return Query({.path = "/info"}, [](const JsonValue& info) {
+    return SystemInfo{.version = info.TextOf("ServerVersion"),
+                      .os = info.TextOf("OSType"),
+                      .architecture = info.TextOf("Architecture"),
+                      .cpus = info.NumberOf("NCPU"),
+                      .memory = info.IntOf("MemTotal"),
+                      .log_driver = info.TextOf("LoggingDriver")};
+  });
+}
+
+std::optional<ContainerEvent> ReadContainerEvent(std::string_view line) {
+  using Action = ContainerEvent::Action;
+  const auto json = ParseJson(line);
+  if (!json.ok() || json->TextOf("id").empty()) return std::nullopt;
+  return ContainerEvent{json->TextOf("id"),
+                        json->TextOf("Action") == "start" ? Action::kStarted : Action::kOther};
+}
+
+absl::Status WatchContainers(const Docker& docker, const std::string& label,
+                             const std::function<void(const ContainerEvent&)>& report) {
+  const JsonValue filters = JsonValue::Object(
+      {{"type", JsonValue::Texts({"container"})},
+       {"event",
+        JsonValue::Texts({"start", "die", "destroy", "health_status", "pause", "unpause"})},
+       {"label", JsonValue::Texts({label})}});
+  Lines lines([&report](std::string_view line, bool) {
+    if (const auto event = ReadContainerEvent(line)) report(*event);
+    return true;
+  });
+  return docker.Receive({.path = "/events",
+                         .query = {{"filters", ToJson(filters)}},
+                         .timeout = absl::InfiniteDuration()},
+                        [&lines](std::string_view part) { return lines.Add(part, false); });
+}
+
+}  // namespace keelson::engine

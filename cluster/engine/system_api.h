@@ -1,0 +1,40 @@
+// Operations on the engine as a whole: its description, and its stream of events.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cluster/engine/docker.h"
+#include "cluster/engine/operation.h"
+
+namespace keelson::engine {
+
+struct SystemInfo {
+  std::string version = {};
+  std::string os = {};
+  std::string architecture = {};
+  double cpus = 0;
+  int64_t memory = 0;           // in bytes
+  std::string log_driver = {};  // the default for containers that name none
+};
+
+Operation<SystemInfo> InspectSystem();
+
+struct ContainerEvent {
+  enum class Action { kStarted, kOther };
+  std::string container = {};  // its id
+  Action action = Action::kOther;
+};
+
+// Reads one line of the event stream. Returns nothing if the line names no container.
+std::optional<ContainerEvent> ReadContainerEvent(std::string_view line);
+
+// Reports changes in the run state or health of containers with `label`. Blocks until the
+// connection to the engine ends.
+absl::Status WatchContainers(const Docker& docker, const std::string& label,
+                             const std::function<void(const ContainerEvent&)>& report);
+
+}  // namespace keelson::engine

@@ -1,0 +1,94 @@
+#include "cluster/kvagent/peer_agents.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/api/image_client.h"
+#include "cluster/kvagent/log.h"
+
+namespace keelson::agent {
+
+PeerAgents::PeerAgents(const Parts& parts, std::string host, const client::TlsOptions& tls)
+    : parts_(parts), host_(std::move(host)), client_(tls) {}
+
+std::vector<api::HostAddress> PeerAgents::LivePeers() const {
+  std::vector<api::HostAddress> peers;
+  for (const auto& [name, host] : parts_.view.hosts()) {
+    if (name == host_ || !host.live || !host.info) continue;
+    peers.push_back({name, absl::StrCat(host.info->address, ":", host.info->port)});
+  }
+  return peers;
+}
+
+bool PeerAgents::IsReadyInStore(const std::string& address) const {
+  const model::ClusterView::Tasks& tasks = parts_.view.tasks();
+  return std::any_of(tasks.begin(), tasks.end(), [&address](const auto& entry) {
+    const std::optional<model::TaskStatus>& status = entry.second.status;
+    return status && status->address == address && status->ready();
+  });
+}
+
+// Waits until the store has the container as not ready, and then until the network of every host
+// has applied that revision.
+client::Future<Done> PeerAgents::Drain(std::string address) {
+  static constexpr absl::Duration kTimeout = absl::Seconds(3);
+  constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
+  const client::EventLoop& loop = parts_.loop;
+  const client::EventLoop::Instant deadline = loop.Now() + kTimeout;
+  while (IsReadyInStore(address) && loop.Now() < deadline) KEELSON_AWAIT(loop.Sleep(kPollInterval));
+  const int64_t revision = parts_.view.revision();
+  std::vector<client::Future<Done>> calls;
+  for (const api::HostAddress& peer : LivePeers()) {
+    calls.push_back(parts_.workers.Run(
+        [this, peer, revision] { return client_.AwaitNetwork(peer, revision, kTimeout); }));
+  }
+  absl::Status first_error;
+  for (client::Future<Done>& call : calls) {
+    KEELSON_AWAIT_RESULT(applied, std::move(call));
+    first_error.Update(applied.status());
+  }
+  while (!parts_.network.HasApplied(revision) && loop.Now() < deadline) {
+    KEELSON_AWAIT(loop.Sleep(kPollInterval));
+  }
+  if (!first_error.ok()) co_return first_error;
+  co_return Done();
+}
+
+client::Future<std::vector<ImageCopy>> PeerAgents::FindCopies(const std::string& image) {
+  return parts_.workers.Run([this, peers = LivePeers(), image] {
+    std::vector<ImageCopy> copies;
+    for (const api::HostAddress& peer : peers) {
+      const auto found = api::FindImageOn(client_, peer, image);
+      if (found.ok() && !found->id.empty()) copies.push_back({peer.name, found->id});
+      // An agent of an earlier version can only send the image.
+      if (absl::IsUnimplemented(found.status())) copies.push_back({peer.name, image});
+    }
+    return absl::StatusOr<std::vector<ImageCopy>>(std::move(copies));
+  });
+}
+
+client::Future<std::string> PeerAgents::LoadCopy(const ImageCopy& copy,
+                                                 const engine::ImageProgress& progress) {
+  api::HostAddress from;
+  for (const api::HostAddress& peer : LivePeers()) {
+    if (peer.name == copy.host) from = peer;
+  }
+  return parts_.workers.Run([this, from, copy, progress] {
+    const auto source = client_.GetImage(from, copy.id);
+    int64_t received = 0;
+    auto id = engine::LoadImage(parts_.docker, [&] {
+      auto part = source->Next();
+      if (part.ok()) received += static_cast<int64_t>(part->size());
+      if (progress) progress(received, 0);
+      return part;
+    });
+    if (id.ok()) {
+      Info("copied an image from another host",
+           JsonObject().Text("image", copy.id).Text("host", from.name));
+    }
+    return id;
+  });
+}
+
+}  // namespace keelson::agent

@@ -1,0 +1,44 @@
+// The calls that this agent makes to the agents of other hosts.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/agent/images.h"
+#include "cluster/agent/net_link.h"
+#include "cluster/api/host_client.h"
+#include "cluster/engine/docker.h"
+
+namespace keelson::agent {
+
+// Loop thread only. It lives as long as the process.
+class PeerAgents {
+ public:
+  struct Parts {  // the references outlive it
+    client::EventLoop loop;
+    engine::Workers& workers;
+    const engine::Docker& docker;
+    const model::ClusterView& view;
+    const NetLink& network;
+  };
+
+  PeerAgents(const Parts& parts, std::string host, const client::TlsOptions& tls);
+
+  // Becomes ready once no live host sends new connections to `address`, or after a timeout.
+  client::Future<Done> Drain(std::string address);
+
+  // As Images::Options describes them.
+  client::Future<std::vector<ImageCopy>> FindCopies(const std::string& image);
+  client::Future<std::string> LoadCopy(const ImageCopy& copy,
+                                       const engine::ImageProgress& progress);
+
+ private:
+  std::vector<api::HostAddress> LivePeers() const;
+  bool IsReadyInStore(const std::string& address) const;
+
+  const Parts parts_;
+  const std::string host_;
+  api::HostClient client_;
+};
+
+}  // namespace keelson::agent

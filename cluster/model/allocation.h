@@ -1,0 +1,62 @@
+// The scheduler's decision that one container runs on one host.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "cluster/model/application.h"
+#include "cluster/model/ids.h"
+
+namespace keelson::model {
+
+// Marks a container that the store did not know after it was restored or reset. The container keeps
+// running until the desired state of its application differs from the one at the adoption.
+struct Adoption {
+  enum class Kind {
+    kWithoutDesiredState,  // The store had no desired state for the application.
+    kAtDesiredState,       // It had the one with `release` and `attempt`.
+    kSettled,              // The desired state has changed since.
+  };
+  Kind kind = Kind::kWithoutDesiredState;
+  int64_t release = 0;
+  int64_t attempt = 0;
+
+  std::string ToString() const;
+  static std::optional<Adoption> Parse(std::string_view text);
+  friend bool operator==(const Adoption&, const Adoption&) = default;
+};
+
+// allocations/HOST/ID, written by the scheduler. The agent removes the container when the key goes.
+struct Allocation {
+  AllocationId id = {};   // From the key.
+  std::string host = {};  // From the key.
+  SlotId slot = {};
+  int64_t release = 0;
+  // See spec_hash.h. Allocations that 8a4b631 wrote have only the document hash, stored as "hash".
+  std::string document_hash = {};
+  std::optional<std::string> container_hash = {};
+  bool stopped = false;  // The container is kept, but does not run.
+  Millis since = 0;
+  std::string reason = {};  // Why the scheduler chose this host.
+  // If set, `spec` holds only the public part. The agent has the whole spec in its local state.
+  std::optional<Adoption> adopted = {};
+  Shared<ServiceSpec> spec = {};
+  NetworkSpecs networks = {};  // Those that the service uses.
+  VolumeSpecs volumes = {};
+  Origin origin = {};
+
+  const AppId& app() const { return slot.app(); }
+  const std::string& service() const { return slot.service.name; }
+  TaskId task() const { return {host, id}; }
+  friend bool operator==(const Allocation&, const Allocation&) = default;
+};
+// Leaves out `id` and `host`.
+void Describe(Fields<Allocation>& field);
+
+std::string ToJson(const Allocation& allocation);
+absl::StatusOr<Allocation> ReadAllocation(std::string_view json, const TaskId& task);
+
+}  // namespace keelson::model

@@ -1,0 +1,101 @@
+#include "cluster/model/app_records.h"
+
+#include <algorithm>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "base/view.h"
+#include "cluster/model/codec.h"
+
+namespace keelson::model {
+
+std::string Replica::ToString() const { return absl::StrCat(service, "/", number); }
+
+std::optional<Replica> Replica::Parse(std::string_view text) {
+  const size_t slash = text.rfind('/');
+  Replica replica{.service = std::string(text.substr(0, slash))};
+  const bool good = slash != std::string_view::npos &&
+                    absl::SimpleAtoi(ToAbsl(text.substr(slash + 1)), &replica.number);
+  return good ? std::optional(replica) : std::nullopt;
+}
+
+bool DesiredState::IsStopped(const std::string& service) const {
+  return stopped || std::find(stopped_services.begin(), stopped_services.end(), service) !=
+                        stopped_services.end();
+}
+
+std::span<const std::string_view> NamesOf(RolloutStatus::Step) {
+  static constexpr std::string_view kNames[] = {"rolling", "ready",  "failed", "undoing",
+                                                "undone",  "paused", "stopped"};
+  return kNames;
+}
+
+const char* StepName(RolloutStatus::Step step) {
+  return NamesOf(step)[static_cast<size_t>(step)].data();
+}
+
+void Describe(Fields<MoveRequest>& field) {
+  field("to", &MoveRequest::to, kRequired);
+  field("revision", &MoveRequest::revision, kAlways);
+}
+
+void Describe(Fields<DesiredState>& field) {
+  field("release", &DesiredState::release, kRequired);
+  field("stopped", &DesiredState::stopped);
+  field("stopped_services", &DesiredState::stopped_services);
+  field("scale", &DesiredState::scale);
+  field("new_volumes", &DesiredState::new_volumes);
+  field("paused", &DesiredState::paused);
+  field("attempt", &DesiredState::attempt);
+  field("renewed", &DesiredState::renewed);
+  field("moves", &DesiredState::moves);
+}
+
+void Describe(Fields<Release>& field) {
+  field("number", &Release::number, kRequired);
+  field("at", &Release::at, kAlways);
+  field("by", &Release::by);
+  field("application", &Release::application, kRequired);
+}
+
+void Describe(Fields<Job>& field) {
+  field("spec", &Job::spec, kRequired);
+  field("networks", &Job::networks, kAlways);
+  field("volumes", &Job::volumes, kAlways);
+}
+
+void Describe(Fields<Waiting>& field) {
+  field("service", &Waiting::service, kAlways);
+  field("slot", &Waiting::slot);
+  field("reason", &Waiting::reason, kAlways);
+}
+
+void Describe(Fields<RolloutStatus>& field) {
+  field("step", &RolloutStatus::step, kRequired);
+  field("release", &RolloutStatus::release, kAlways);
+  field("good", &RolloutStatus::good);
+  field("attempt", &RolloutStatus::attempt);
+  field("message", &RolloutStatus::message);
+  field("stuck", &RolloutStatus::stuck);
+  field("since", &RolloutStatus::since, kAlways);
+  field("waiting", &RolloutStatus::waiting);
+  field("refused", &RolloutStatus::refused);
+}
+
+std::string ToJson(const DesiredState& desired) { return EncodeText(desired); }
+std::string ToJson(const Release& release) { return EncodeText(release); }
+std::string ToJson(const Job& job) { return EncodeText(job); }
+std::string ToJson(const RolloutStatus& status) { return EncodeText(status); }
+
+absl::StatusOr<DesiredState> ReadDesiredState(std::string_view json) {
+  return DecodeText<DesiredState>(json, KeepOrigin::kIfUnknown);
+}
+
+absl::StatusOr<Release> ReadRelease(std::string_view json) { return DecodeText<Release>(json); }
+absl::StatusOr<Job> ReadJob(std::string_view json) { return DecodeText<Job>(json); }
+
+absl::StatusOr<RolloutStatus> ReadRolloutStatus(std::string_view json) {
+  return DecodeText<RolloutStatus>(json, KeepOrigin::kIfUnknown);
+}
+
+}  // namespace keelson::model

@@ -1,0 +1,45 @@
+#include "cluster/model/endpoint.h"
+
+namespace keelson::model {
+namespace {
+
+ServiceSpec PublicSpec(const ServiceSpec& spec) {
+  return {.image = spec.image,
+          .pinned = spec.pinned,
+          .container_name = spec.container_name,
+          .hostname = spec.hostname,
+          .networks = spec.networks,
+          .ports = spec.ports,
+          .proxy_protocol = spec.proxy_protocol};
+}
+
+// Unknown fields of the allocation are dropped, since they may be private.
+Allocation WithOnlySpec(Allocation allocation, ServiceSpec spec) {
+  allocation.spec = std::move(spec);
+  allocation.volumes.clear();
+  allocation.origin = {};
+  return allocation;
+}
+
+}  // namespace
+
+Endpoint::Endpoint(const Allocation& allocation)
+    : public_(WithOnlySpec(allocation, PublicSpec(*allocation.spec))) {}
+
+std::string ToJson(const Endpoint& endpoint) { return ToJson(endpoint.allocation()); }
+
+absl::StatusOr<Endpoint> ReadEndpoint(std::string_view json, const TaskId& task) {
+  const auto allocation = ReadAllocation(json, task);
+  if (!allocation.ok()) return allocation.status();
+  return Endpoint(*allocation);
+}
+
+Allocation OrphanReportOf(const Allocation& allocation) {
+  ServiceSpec spec = PublicSpec(*allocation.spec);
+  spec.deploy = allocation.spec->deploy;
+  spec.limits.mem_reservation = allocation.spec->limits.mem_reservation;
+  spec.exclusive = allocation.spec->exclusive;
+  return WithOnlySpec(allocation, std::move(spec));
+}
+
+}  // namespace keelson::model

@@ -1,0 +1,91 @@
+#include "cluster/model/host_records.h"
+
+#include "cluster/model/codec.h"
+
+namespace keelson::model {
+namespace {
+
+struct StoredAvailability {
+  bool cordoned = false;
+  bool drained = false;
+};
+
+void Describe(Fields<StoredAvailability>& field) {
+  field("cordoned", &StoredAvailability::cordoned);
+  field("drained", &StoredAvailability::drained);
+}
+
+StoredAvailability StoreAvailability(const HostSettings& settings) {
+  return {settings.availability != Availability::kActive,
+          settings.availability == Availability::kDrained};
+}
+
+void LoadAvailability(StoredAvailability stored, HostSettings* settings) {
+  if (stored.cordoned) settings->availability = Availability::kCordoned;
+  if (stored.drained) settings->availability = Availability::kDrained;
+}
+
+}  // namespace
+
+void Describe(Fields<EngineFacts>& field) {
+  field("version", &EngineFacts::version, kAlways);
+  field("os", &EngineFacts::os, kAlways);
+  field("architecture", &EngineFacts::architecture, kAlways);
+}
+
+void Describe(Fields<HeldPort>& field) {
+  field("port", &HeldPort::port, kRequired);
+  field("protocol", &HeldPort::protocol, kAlways);
+  field("holder", &HeldPort::holder);
+}
+
+void Describe(Fields<Condition>& field) {
+  field("ok", &Condition::ok, kRequired);
+  field("message", &Condition::message);
+  field("since", &Condition::since, kAlways);
+}
+
+void Describe(Fields<HostConditions>& field) {
+  field("engine", &HostConditions::engine);
+  field("network", &HostConditions::network);
+  field("ports", &HostConditions::ports);
+}
+
+void Describe(Fields<HostInfo>& field) {
+  field("address", &HostInfo::address, kRequired);
+  field("port", &HostInfo::port, kAlways);
+  field("subnet", &HostInfo::subnet, kAlways);
+  field("cpus", &HostInfo::cpus, kAlways);
+  field("memory", &HostInfo::memory, kAlways);
+  field("version", &HostInfo::version);
+  field("clock_ahead_ms", &HostInfo::clock_ahead);
+  field("engine", &HostInfo::engine);
+  field("held_ports", &HostInfo::held_ports);
+  field("volumes", &HostInfo::volumes);
+  field("mtu", &HostInfo::mtu);
+  field("conditions", &HostInfo::conditions);
+}
+
+void Describe(Fields<Taint>& field) {
+  field("key", &Taint::key, kRequired);
+  field("value", &Taint::value);
+}
+
+void Describe(Fields<HostSettings>& field) {
+  field("labels", &HostSettings::labels, kAlways);
+  field("taints", &HostSettings::taints);
+  field.Inline(StoreAvailability, LoadAvailability);
+}
+
+std::string ToJson(const HostInfo& info) { return EncodeText(info); }
+std::string ToJson(const HostSettings& settings) { return EncodeText(settings); }
+
+absl::StatusOr<HostInfo> ReadHostInfo(std::string_view json) {
+  return DecodeText<HostInfo>(json, KeepOrigin::kIfUnknown);
+}
+
+absl::StatusOr<HostSettings> ReadHostSettings(std::string_view json) {
+  return DecodeText<HostSettings>(json, KeepOrigin::kIfUnknown);
+}
+
+}  // namespace keelson::model

@@ -1,0 +1,97 @@
+// The records of a host: what its agent reports, and what operators set.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cluster/model/ids.h"
+#include "cluster/model/origin.h"
+
+namespace keelson::model {
+
+struct EngineFacts {
+  std::string version = {};
+  std::string os = {};
+  std::string architecture = {};
+  Origin origin = {};
+  friend bool operator==(const EngineFacts&, const EngineFacts&) = default;
+};
+
+// A port of the host on which a program outside the cluster listens.
+struct HeldPort {
+  int64_t port = 0;
+  std::string protocol = {};
+  std::string holder = {};
+  Origin origin = {};
+  friend bool operator==(const HeldPort&, const HeldPort&) = default;
+};
+
+// The result of one probe that a host runs on itself.
+struct Condition {
+  bool ok = true;
+  std::string message = {};  // The cause, if the probe fails.
+  Millis since = 0;
+  Origin origin = {};
+  friend bool operator==(const Condition&, const Condition&) = default;
+};
+
+// A condition that is absent has not been probed.
+struct HostConditions {
+  std::optional<Condition> engine = {};   // The container engine responds.
+  std::optional<Condition> network = {};  // The overlay network and the firewall are set up.
+  std::optional<Condition> ports = {};    // All published ports are open.
+  Origin origin = {};
+  friend bool operator==(const HostConditions&, const HostConditions&) = default;
+};
+
+// hosts/HOST/info, written by the host's agent.
+struct HostInfo {
+  std::string address = {};  // The address at which other hosts reach this one.
+  int64_t port = 0;          // The agent's port.
+  int64_t subnet = 0;
+  double cpus = 0;
+  int64_t memory = 0;  // bytes
+  std::optional<EngineFacts> engine = {};
+  std::string version = {};
+  Millis clock_ahead = 0;  // Compared with the store's members.
+  std::vector<HeldPort> held_ports = {};
+  std::vector<std::string> volumes = {};  // The real names of the volumes on its disk.
+  int64_t mtu = 0;                        // Of its route to other hosts; 0 until it is known.
+  HostConditions conditions = {};
+  Origin origin = {};
+  friend bool operator==(const HostInfo&, const HostInfo&) = default;
+};
+
+struct Taint {
+  std::string key = {};
+  std::string value = {};
+  Origin origin = {};
+  friend bool operator==(const Taint&, const Taint&) = default;
+};
+
+enum class Availability {
+  kActive,
+  kCordoned,  // The host gets no new containers.
+  kDrained,   // In addition, its containers move to other hosts.
+};
+
+// settings/HOST, written by operators.
+struct HostSettings {
+  std::map<std::string, std::string> labels = {};
+  std::vector<Taint> taints = {};
+  Availability availability = Availability::kActive;
+  Origin origin = {};
+  friend bool operator==(const HostSettings&, const HostSettings&) = default;
+};
+
+std::string ToJson(const HostInfo& info);
+std::string ToJson(const HostSettings& settings);
+absl::StatusOr<HostInfo> ReadHostInfo(std::string_view json);
+absl::StatusOr<HostSettings> ReadHostSettings(std::string_view json);
+
+}  // namespace keelson::model

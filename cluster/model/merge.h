@@ -1,0 +1,12 @@
+// Combines two versions of an application.
+#pragma once
+
+#include "cluster/model/application.h"
+
+namespace keelson::model {
+
+// Returns `application` followed by the services, networks and volumes that only `other` has. Each
+// keeps its stored bytes and its relative position.
+ApplicationSpec AppendMissing(const ApplicationSpec& application, const ApplicationSpec& other);
+
+}  // namespace keelson::model

@@ -1,0 +1,81 @@
+// One service of an application, as the compose loader leaves it: README.md, "An application".
+// It has a field for each compose key that takes effect. Other keys stay in `origin`.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/model/container_spec.h"
+#include "cluster/model/deploy_spec.h"
+#include "cluster/model/mount_spec.h"
+#include "cluster/model/origin.h"
+#include "cluster/model/port_spec.h"
+
+namespace keelson::model {
+
+struct ServiceSpec {
+  std::string image = {};
+  // The image that the name meant at the deployment: "nginx@sha256:...", or the id "sha256:..." of
+  // an image that no registry has.
+  std::optional<std::string> pinned = {};
+  std::string platform = {};
+  std::string pull_policy = {};
+
+  std::string container_name = {};
+  std::string hostname = {};
+  std::string domainname = {};
+  StringMap labels = {};
+  ProcessSpec process = {};
+  SecuritySpec security = {};
+  LimitSpec limits = {};
+  std::optional<Restart> restart = {};
+  std::optional<HealthcheckSpec> healthcheck = {};
+  std::optional<LoggingSpec> logging = {};
+  std::vector<Hook> post_start = {};
+  std::vector<Hook> pre_stop = {};
+
+  std::vector<MountSpec> mounts = {};  // Stored as "volumes".
+  StringList volumes_from = {};
+
+  NamespaceMode network_mode = {};
+  std::map<std::string, NetworkAttachment> networks = {};
+  std::string mac_address = {};
+  ResolverSpec resolver = {};
+  std::vector<PortSpec> ports = {};
+  StringList expose = {};
+
+  std::map<std::string, Dependency> depends_on = {};
+  DeploySpec deploy = {};
+
+  // Keelson's extensions, stored as "x-exclusive" and so on.
+  bool exclusive = false;
+  bool proxy_protocol = false;
+  std::optional<int64_t> priority = {};
+  StringList tolerations = {};
+
+  Origin origin = {};
+  friend bool operator==(const ServiceSpec&, const ServiceSpec&) = default;
+};
+void Describe(Fields<ServiceSpec>& field);
+
+// The reference by which a host gets the image.
+inline const std::string& ImageOf(const ServiceSpec& spec) {
+  return spec.pinned ? *spec.pinned : spec.image;
+}
+
+inline bool IsGlobal(const ServiceSpec& spec) {
+  return spec.deploy.mode == DeploySpec::Mode::kGlobal;
+}
+
+inline int64_t ReplicasOf(const ServiceSpec& spec) { return spec.deploy.replicas.value_or(1); }
+
+// The engine's restart policy: `restart`, or else `deploy.restart_policy`.
+Restart RestartOf(const ServiceSpec& spec);
+
+// The services whose namespaces or volumes this service uses. It runs on their host.
+std::vector<std::string> NamespaceOwnersOf(const ServiceSpec& spec);
+
+}  // namespace keelson::model

@@ -1,0 +1,86 @@
+#include "cluster/model/spec_hash.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "absl/strings/escaping.h"
+#include "base/sha256.h"
+#include "cluster/model/codec.h"
+
+namespace keelson::model {
+namespace {
+
+std::string HashOfLines(std::initializer_list<const JsonValue*> parts) {
+  constexpr size_t kHashBytes = 8;
+  Sha256 digest;
+  for (const JsonValue* part : parts) {
+    digest.Add(keelson::ToJson(*part));
+    digest.Add("\n");
+  }
+  return absl::BytesToHexString(digest.Finish().substr(0, kHashBytes));
+}
+
+// An image is the same under every name and from every registry.
+std::string DigestOf(const std::string& pinned) { return pinned.substr(pinned.find('@') + 1); }
+
+// Keeps the hash independent of the order in Describe() functions.
+void SortFields(JsonValue* json) {
+  std::sort(json->members.begin(), json->members.end(),
+            [](const auto& a, const auto& b) { return a.first < b.first; });
+  for (auto& [name, member] : json->members) SortFields(&member);
+  for (JsonValue& item : json->items) SortFields(&item);
+}
+
+}  // namespace
+
+std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& application) {
+  ServiceSpec container = spec;
+  if (spec.pinned) {
+    container.image.clear();
+    container.pinned = DigestOf(*spec.pinned);
+  }
+  container.restart = RestartOf(spec);
+  container.deploy = {.resources = spec.deploy.resources};
+  container.depends_on.clear();
+  container.pull_policy.clear();
+  container.proxy_protocol = false;
+  container.priority.reset();
+  container.tolerations.clear();
+  JsonValue parts = JsonValue::Array();
+  parts.items.push_back(Encode(container, Style::kKnownOnly));
+  JsonValue& networks = parts.items.emplace_back(JsonValue::Object());
+  for (const auto& [name, network] : NetworksOf(spec, application)) {
+    // The engine's name for a network with a subnet depends on all of its fields.
+    networks.Set(name,
+                 Encode(network, HasSubnet(network) ? Style::kWithUnknown : Style::kKnownOnly));
+  }
+  parts.items.push_back(Encode(VolumesOf(spec, application), Style::kKnownOnly));
+  SortFields(&parts);
+  return HashOfLines({&parts});
+}
+
+std::string DocumentHash(const Shared<ServiceSpec>& spec, const ApplicationSpec& application) {
+  JsonValue service = Encode(spec);
+  const JsonValue* const deploy = service.Find("deploy");
+  const JsonValue* const found = deploy != nullptr ? deploy->Find("resources") : nullptr;
+  const JsonValue resources = found != nullptr ? *found : JsonValue();
+  for (const char* key : {"scale", "depends_on", "profiles", "deploy", "x-priority"}) {
+    service.Remove(key);
+  }
+  if (spec->pinned && !spec->pinned->empty()) {
+    service.Remove("image");
+    service.Remove("pull_policy");
+    service.Set("pinned", JsonValue::Text(DigestOf(*spec->pinned)));
+  }
+  const JsonValue networks = Encode(NetworksOf(*spec, application));
+  // Volumes stand in the order of the mounts.
+  JsonValue volumes = JsonValue::Object();
+  for (const MountSpec& mount : spec->mounts) {
+    const auto volume = application.volumes.find(mount.source);
+    if (mount.type != MountType::kVolume || volume == application.volumes.end()) continue;
+    volumes.Set(mount.source, Encode(volume->second));
+  }
+  return HashOfLines({&service, &resources, &networks, &volumes});
+}
+
+}  // namespace keelson::model

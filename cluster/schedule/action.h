@@ -1,0 +1,107 @@
+// What controllers return: typed changes of the store, each with its cause.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::schedule {
+
+// Writes the allocation and its endpoint.
+struct PutAllocation {
+  model::Allocation allocation = {};
+  friend bool operator==(const PutAllocation&, const PutAllocation&) = default;
+};
+// Deletes both.
+struct DeleteAllocation {
+  model::TaskId task = {};
+  friend bool operator==(const DeleteAllocation&, const DeleteAllocation&) = default;
+};
+// Writes only the endpoint of the allocation.
+struct PutEndpoint {
+  model::Allocation allocation = {};
+  friend bool operator==(const PutEndpoint&, const PutEndpoint&) = default;
+};
+struct DeleteEndpoint {
+  model::TaskId task = {};
+  friend bool operator==(const DeleteEndpoint&, const DeleteEndpoint&) = default;
+};
+struct PutRolloutStatus {
+  model::AppId app = {};
+  model::RolloutStatus status = {};
+  friend bool operator==(const PutRolloutStatus&, const PutRolloutStatus&) = default;
+};
+struct DeleteRolloutStatus {
+  model::AppId app = {};
+  friend bool operator==(const DeleteRolloutStatus&, const DeleteRolloutStatus&) = default;
+};
+struct DeleteRelease {
+  model::AppId app = {};
+  int64_t number = 0;
+  friend bool operator==(const DeleteRelease&, const DeleteRelease&) = default;
+};
+struct DeleteJob {
+  model::ServiceId job = {};
+  friend bool operator==(const DeleteJob&, const DeleteJob&) = default;
+};
+
+enum class Cause {
+  kEmptySlot,
+  kSpecChanged,
+  kHostLost,
+  kHostDrained,
+  kHostRefused,
+  kTaskFailed,
+  kMoved,
+  kReplaced,  // Another container of the slot is ready.
+  kScaledDown,
+  kServiceRemoved,
+  kAppRemoved,
+  kStopRequested,
+  kStartRequested,
+  kPreempted,
+  kAdopted,
+  kJobSubmitted,
+  kRolloutProgress,
+  kRetention,
+  kRecordOutdated,
+};
+const char* CauseName(Cause cause);
+
+struct Action {
+  std::variant<PutAllocation, DeleteAllocation, PutEndpoint, DeleteEndpoint, PutRolloutStatus,
+               DeleteRolloutStatus, DeleteRelease, DeleteJob>
+      change;
+  Cause cause;
+  friend bool operator==(const Action&, const Action&) = default;
+};
+
+struct Decision {
+  std::vector<Action> actions = {};
+  // The time at which the result may differ although no record has changed.
+  std::optional<model::Millis> run_again_at = {};
+
+  void RunAgainAt(model::Millis time);
+  void Append(Decision other);
+};
+
+// The key of the record that the action changes. One transaction may change a key only once.
+std::string KeyOf(const Action& action);
+
+struct Write {
+  std::string key = {};
+  std::optional<std::string> value = {};  // Absent for a deletion.
+};
+inline constexpr size_t kMaxWritesOfAction = 2;
+
+// The operations that carry out the action. They belong in one transaction.
+std::vector<Write> WritesOf(const Action& action);
+
+// Applies an action that was committed at `revision`, ahead of the watch.
+void ApplyAction(Action action, int64_t revision, model::ClusterView* view);
+
+}  // namespace keelson::schedule

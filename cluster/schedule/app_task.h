@@ -1,0 +1,32 @@
+// A task with an allocation, as the controllers of one application see it.
+#pragma once
+
+#include "cluster/model/cluster_view.h"
+#include "cluster/schedule/action.h"
+
+namespace keelson::schedule {
+
+struct AppTask {
+  const model::TaskId* id = nullptr;
+  const model::Allocation* allocation = nullptr;
+  const model::TaskStatus* status = nullptr;  // Null until the agent reports.
+  bool live = false;                          // Its host is up.
+  bool stays = false;                         // Its host is up or awaited, and is not drained.
+  // It was adopted, and the desired state has not changed since: it counts as current.
+  bool held = false;
+  bool removable = true;  // False for a held task, unless it duplicates an exclusive one.
+
+  bool ready() const { return status != nullptr && status->ready(); }
+  bool refused() const { return status != nullptr && status->refused(); }
+  bool complete() const { return status != nullptr && status->phase == model::Phase::kComplete; }
+  bool failed() const {
+    return status != nullptr && (status->phase == model::Phase::kFailed || status->failing());
+  }
+};
+
+// Adds the deletion of the task's allocation, if the task is removable.
+inline void Remove(const AppTask& task, Cause cause, Decision* decision) {
+  if (task.removable) decision->actions.push_back({DeleteAllocation{*task.id}, cause});
+}
+
+}  // namespace keelson::schedule

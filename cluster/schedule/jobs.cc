@@ -1,0 +1,32 @@
+#include "cluster/schedule/jobs.h"
+
+#include <set>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+
+namespace keelson::schedule {
+
+JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>& tasks,
+                         Placer& placer) {
+  JobsResult result;
+  if (view.jobs.empty()) return result;
+  std::set<std::string_view> placed;
+  for (const AppTask& task : tasks) placed.insert(task.allocation->service());
+  for (const auto& [name, job] : view.jobs) {
+    if (placed.contains(name)) continue;
+    const ServicePlan plan{ServiceOf(name, job.spec), job.networks, job.volumes};
+    const Slot slot{.number = 1};
+    const Placement::Choice choice = placer.Choose(plan.service, slot, {}, placer.shared_host());
+    if (choice.host) {
+      result.decision.actions.push_back(
+          {placer.Place(plan, {.document = "run"}, slot, choice), Cause::kJobSubmitted});
+    }
+    result.waiting.push_back(
+        {name, slot.number,
+         choice.host ? absl::StrCat("starting on ", *choice.host) : choice.reason});
+  }
+  return result;
+}
+
+}  // namespace keelson::schedule

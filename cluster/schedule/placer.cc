@@ -1,0 +1,131 @@
+#include "cluster/schedule/placer.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "cluster/schedule/preemption.h"
+
+namespace keelson::schedule {
+namespace {
+
+Placement::Replaced IdsIn(const Slot& slot) {
+  Placement::Replaced ids;
+  for (const SlotTask& task : slot.tasks) ids.push_back(*task.id);
+  return ids;
+}
+
+std::optional<std::string> HostOfNamespaceOwner(const SlotTable& table, const Service& service,
+                                                size_t index) {
+  for (const std::string& name : service.beside) {
+    const auto owner = table.services.find(name);
+    if (owner == table.services.end() || owner->second.slots.empty()) continue;
+    const std::vector<Slot>& slots = owner->second.slots;
+    for (const SlotTask& task : slots[std::min(index, slots.size() - 1)].tasks) {
+      if (task.current && task.stays) return task.id->host;
+    }
+  }
+  return std::nullopt;
+}
+
+// The host of the youngest task that `counts`.
+template <typename Predicate>
+std::optional<std::string> HostOfYoungest(const std::vector<AppTask>& tasks, Predicate counts) {
+  const AppTask* youngest = nullptr;
+  for (const AppTask& task : tasks) {
+    if (!task.stays || !counts(task)) continue;
+    if (youngest == nullptr ||
+        task.id->allocation.revision() >= youngest->id->allocation.revision()) {
+      youngest = &task;
+    }
+  }
+  return youngest != nullptr ? std::optional(youngest->id->host) : std::nullopt;
+}
+
+}  // namespace
+
+// The youngest container decides for all, since those on a former host are still moving. A host
+// that has refused a container does not count.
+void Placer::ChooseSharedHost(const std::vector<AppTask>& tasks,
+                              const model::RolloutStatus& rollout) {
+  if (!plan_.whole) return;
+  std::set<std::string> avoid;
+  for (const auto& [service, hosts] : rollout.refused) avoid.insert(hosts.begin(), hosts.end());
+  shared_host_ =
+      HostOfYoungest(tasks, [&](const AppTask& task) { return !avoid.contains(task.id->host); });
+  if (shared_host_) return;
+  const Placement::Choice choice = placement_.Choose(app_, *plan_.whole, avoid, std::nullopt);
+  shared_host_ = choice.host;
+  if (!choice.host) no_shared_host_ = choice.reason;
+  // If every host refuses the application, it stays where it is.
+  if (choice.host && avoid.contains(*choice.host)) {
+    shared_host_ =
+        HostOfYoungest(tasks, [](const AppTask&) { return true; }).value_or(*choice.host);
+  }
+}
+
+std::optional<std::string> Placer::RequiredHost(const SlotTable& table, const ServiceSlots& service,
+                                                size_t index, const model::DesiredState& desired) {
+  if (shared_host_) return shared_host_;
+  if (auto host = HostOfNamespaceOwner(table, service.service(), index)) return host;
+  return MoveTarget(service.service(), service.slots[index], desired);
+}
+
+// A move is requested once. After the container has been on the target, it may go anywhere.
+std::optional<std::string> Placer::MoveTarget(const Service& service, const Slot& slot,
+                                              const model::DesiredState& desired) {
+  const auto found = desired.moves.find({service.name, slot.number});
+  if (found == desired.moves.end() || service.global) return std::nullopt;
+  const model::MoveRequest& move = found->second;
+  for (const SlotTask& task : slot.tasks) {
+    if (task.id->allocation.revision() <= static_cast<uint64_t>(move.revision)) continue;
+    const bool moving = task.id->host == move.to && task.stays && !task.refused() && task.current;
+    return moving ? std::optional(move.to) : std::nullopt;
+  }
+  return Choose(service, slot, {}, move.to).host;
+}
+
+Placement::Choice Placer::Choose(const Service& service, const Slot& slot,
+                                 const std::set<std::string>& avoid,
+                                 const std::optional<std::string>& required) {
+  Placement::Choice choice =
+      placement_.Choose(app_, service, avoid, slot.host ? slot.host : required, IdsIn(slot));
+  const bool moved = required && !shared_host_ && service.beside.empty();
+  if (moved && choice.host) choice.reason = "a user moved it there";
+  return choice;
+}
+
+std::optional<std::string> Placer::Preempt(const Service& service, const Slot& slot,
+                                           const std::optional<std::string>& required,
+                                           Decision* decision) {
+  const std::optional<Preemption> preemption = FindPreemption(
+      cluster_, placement_, app_, service, slot.host ? slot.host : required, IdsIn(slot));
+  if (!preemption) return std::nullopt;
+  for (const model::TaskId& victim : preemption->victims) {
+    KEELSON_CHECK(victim.host == preemption->host, "victims free capacity on the chosen host");
+    decision->actions.push_back({DeleteAllocation{victim}, Cause::kPreempted});
+    placement_.Remove(victim);
+  }
+  placement_.Add(preemption->host, app_, service);
+  return preemption->host;
+}
+
+PutAllocation Placer::Place(const ServicePlan& plan, const Hashes& hashes, const Slot& slot,
+                            const Placement::Choice& choice) {
+  KEELSON_CHECK(choice.host, "a container is placed on a chosen host");
+  KEELSON_CHECK(cluster_.IsLive(*choice.host), "no container is placed on a lost host");
+  const model::SlotId slot_id{{app_, plan.service.name}, slot.number};
+  placement_.Add(*choice.host, app_, plan.service);
+  return {{.id = model::AllocationId::New(slot_id, *choice.host, cluster_.revision()),
+           .host = *choice.host,
+           .slot = slot_id,
+           .release = plan_.number,
+           .document_hash = hashes.document,
+           .container_hash = hashes.container,
+           .since = now_,
+           .reason = choice.reason,
+           .spec = plan.service.spec,
+           .networks = plan.networks,
+           .volumes = plan.volumes}};
+}
+
+}  // namespace keelson::schedule

@@ -1,0 +1,45 @@
+#include "cluster/schedule/release_plan.h"
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "cluster/model/spec_hash.h"
+#include "cluster/schedule/together.h"
+
+namespace keelson::schedule {
+namespace {
+
+ReleasePlan MakePlan(const model::Release& release) {
+  constexpr size_t kOwnerDigits = 8;
+  const model::ApplicationSpec& application = release.application;
+  ReleasePlan plan{.number = release.number};
+  for (const auto& [name, spec] : application.services) {
+    plan.services[name] = {.service = ServiceOf(name, spec),
+                           .networks = NetworksOf(*spec, application),
+                           .volumes = VolumesOf(*spec, application),
+                           .document_hash = DocumentHash(spec, application),
+                           .container_hash = ContainerHash(*spec, application)};
+  }
+  for (auto& [name, user] : plan.services) {
+    for (const std::string& other : user.service.beside) {
+      const auto owner = plan.services.find(other);
+      if (owner == plan.services.end()) continue;
+      absl::StrAppend(&user.owners_suffix, "+",
+                      owner->second.document_hash.substr(0, kOwnerDigits));
+      user.container_hash.reset();
+      owner->second.container_hash.reset();
+    }
+  }
+  if (SingleHostNetworkOf(application)) plan.whole = WholeOf(application);
+  return plan;
+}
+
+}  // namespace
+
+const ReleasePlan& PlanCache::PlanOf(const model::AppId& app, const model::Release& release) {
+  KEELSON_CHECK(release.origin.object != nullptr, "a view's release was read from its record");
+  Entry& entry = entries_[app];
+  if (entry.source.object != release.origin.object) entry = {release.origin, MakePlan(release)};
+  return entry.plan;
+}
+
+}  // namespace keelson::schedule

@@ -1,0 +1,188 @@
+#include "cluster/schedule/rollout.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+
+namespace keelson::schedule {
+namespace {
+
+using Step = model::RolloutStatus::Step;
+
+constexpr size_t kReleasesKept = 11;  // The running one, and ten to roll back to.
+
+bool IsServing(const Slot& slot) {
+  return std::any_of(slot.tasks.begin(), slot.tasks.end(),
+                     [](const SlotTask& task) { return task.live && task.ready(); });
+}
+
+// Whether the slot has its new container, which is not ready yet.
+bool IsUpdating(const Slot& slot, bool stop_first, Step step) {
+  return std::any_of(slot.tasks.begin(), slot.tasks.end(), [&](const SlotTask& task) {
+    if (!task.current || !task.stays || task.ready()) return false;
+    if (!stop_first) return slot.tasks.size() > 1 && !task.refused();
+    // A failed container blocks the other slots only during a rollout, which is then rolled back.
+    return !task.complete() && (!task.failed() || step == Step::kRolling);
+  });
+}
+
+}  // namespace
+
+Rollout::Rollout(const model::AppId& app, const model::AppView& view, model::Millis now)
+    : app_(app), view_(view), now_(now), status_(view.status.value_or(model::RolloutStatus())) {
+  KEELSON_CHECK(view.desired, "only a desired application has a rollout");
+  status_.waiting.clear();
+  status_.stuck.clear();
+  const model::DesiredState& desired = *view.desired;
+  if (view.status && status_.release == desired.release && status_.attempt == desired.attempt) {
+    return;
+  }
+  status_.release = desired.release;
+  status_.attempt = desired.attempt;
+  status_.refused.clear();
+  SetStep(Step::kRolling, "");
+}
+
+const model::Release* Rollout::active_release() const {
+  const bool back = status_.step == Step::kRollingBack || status_.step == Step::kRolledBack;
+  const std::optional<int64_t> number = back ? status_.good : status_.release;
+  const auto found = number ? view_.releases.find(*number) : view_.releases.end();
+  return found != view_.releases.end() ? &found->second : nullptr;
+}
+
+void Rollout::SetStep(Step step, const std::string& message) {
+  if (status_.step != step || status_.since == 0) {
+    status_.since = now_;
+    status_.refused.clear();
+  }
+  status_.step = step;
+  status_.message = message;
+}
+
+void Rollout::Observe(const SlotTable& table) {
+  for (const auto& [name, service] : table.services) {
+    // If a host has both a refused and a ready container, the last one by id counts.
+    std::map<model::TaskId, bool> refusals;
+    for (const Slot& slot : service.slots) {
+      for (const SlotTask& task : slot.tasks) {
+        if (task.current && (task.refused() || task.ready())) refusals[*task.id] = task.refused();
+      }
+    }
+    std::set<std::string>& hosts = status_.refused[name];
+    for (const auto& [task, refused] : refusals) {
+      if (refused) hosts.insert(task.host);
+      if (!refused) hosts.erase(task.host);
+    }
+    if (hosts.empty()) status_.refused.erase(name);
+  }
+}
+
+const std::set<std::string>& Rollout::HostsThatRefused(const std::string& service) const {
+  static const auto* const none = new std::set<std::string>;
+  const auto found = status_.refused.find(service);
+  return found != status_.refused.end() ? found->second : *none;
+}
+
+void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::string>& failures,
+                      std::vector<model::Waiting> waiting) {
+  status_.waiting = std::move(waiting);
+  if (view_.desired->stopped) return SetStep(Step::kStopped, "");
+  const bool all = std::all_of(table.services.begin(), table.services.end(), [](const auto& entry) {
+    const ServiceSlots& service = entry.second;
+    return service.stopped || service.ready + service.complete >= service.slots.size();
+  });
+  const Step step = status_.step;
+  if (step == Step::kRollingBack && !all && !failures.empty()) {
+    status_.stuck = failures.begin()->second;
+  }
+  const bool forward =
+      step != Step::kReady && step != Step::kRollingBack && step != Step::kRolledBack;
+  if (all && status_.waiting.empty()) {
+    // A host that refused a container may accept the next one.
+    status_.refused.clear();
+    if (step == Step::kRollingBack) return SetStep(Step::kRolledBack, status_.message);
+    if (!forward) return;
+    status_.good = status_.release;
+    return SetStep(Step::kReady, "");
+  }
+  if (view_.desired->paused && forward) return SetStep(Step::kPaused, "");
+  if (step == Step::kStopped || step == Step::kPaused) return SetStep(Step::kRolling, "");
+  if (failures.empty() || !forward) return;
+  const bool can_roll_back =
+      status_.good && status_.good != status_.release && view_.releases.contains(*status_.good);
+  SetStep(can_roll_back ? Step::kRollingBack : Step::kFailed, failures.begin()->second);
+}
+
+Decision Rollout::FailWithoutRelease() {
+  SetStep(Step::kFailed, absl::StrCat("release ", status_.release, " is not stored"));
+  return Publish({});
+}
+
+Decision Rollout::Publish(const std::vector<model::Waiting>& waiting_jobs) {
+  KEELSON_CHECK(status_.release == view_.desired->release, "the status is of the desired release");
+  status_.waiting.insert(status_.waiting.end(), waiting_jobs.begin(), waiting_jobs.end());
+  Decision decision;
+  if (view_.status != status_) {
+    decision.actions.push_back({PutRolloutStatus{app_, status_}, Cause::kRolloutProgress});
+  }
+  if (view_.releases.size() <= kReleasesKept) return decision;
+  const int64_t oldest = view_.releases.begin()->first;
+  if (oldest != status_.good && oldest != status_.release) {
+    decision.actions.push_back({DeleteRelease{app_, oldest}, Cause::kRetention});
+  }
+  return decision;
+}
+
+UpdateGate::UpdateGate(const ServiceSlots& service, const model::DesiredState& desired,
+                       const model::RolloutStatus& rollout)
+    : service_(service), paused_(desired.paused) {
+  for (const Slot& slot : service.slots) {
+    if (IsUpdating(slot, service.service().stop_first, rollout.step)) updating_.push_back(&slot);
+  }
+}
+
+std::optional<std::string> UpdateGate::Objection(const Slot& slot) const {
+  if (!IsServing(slot)) return std::nullopt;
+  if (paused_) return "the rollout is paused";
+  const int64_t parallelism = service_.service().spec->deploy.update_config.parallelism;
+  if (parallelism <= 0 || updating_.size() < static_cast<size_t>(parallelism)) return std::nullopt;
+  const Slot& other = *updating_.front();
+  if (other.host)
+    return absl::StrCat("waiting for the replica on ", *other.host, " to become ready");
+  return absl::StrCat("waiting for replica ", other.number, " to become ready");
+}
+
+void UpdateGate::Admit(const Slot& slot) {
+  KEELSON_CHECK(!Objection(slot), "no more slots are updated than `parallelism` allows");
+  if (IsServing(slot) || service_.service().stop_first) updating_.push_back(&slot);
+}
+
+std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,
+                                           const std::map<std::string, std::string>& failures) {
+  using Until = model::Dependency::Condition;
+  for (const auto& [name, dependency] : service.spec->depends_on) {
+    const auto found = table.services.find(name);
+    if (found == table.services.end()) {
+      if (!dependency.required) continue;
+      return absl::StrCat("depends on ", name, ", which is not part of the application");
+    }
+    const ServiceSlots& other = found->second;
+    const Until until = dependency.condition;
+    size_t met = other.complete;
+    if (until != Until::kCompleted) met += until == Until::kHealthy ? other.ready : other.running;
+    if (met >= other.slots.size()) continue;
+    if (const auto failure = failures.find(name); failure != failures.end()) {
+      if (!dependency.required) continue;
+      return absl::StrCat("depends on ", name, ", which failed: ", failure->second);
+    }
+    return absl::StrCat("waiting for ", name,
+                        until == Until::kCompleted ? " to complete"
+                        : until == Until::kHealthy ? " to become ready"
+                                                   : " to start");
+  }
+  return std::nullopt;
+}
+
+}  // namespace keelson::schedule

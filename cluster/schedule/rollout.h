@@ -1,0 +1,74 @@
+// The rollout controller. It decides which release is active, when a slot may get its new
+// container, and whether the release has succeeded.
+//
+//   kRolling --all slots are ready--> kReady
+//      | a user pauses it: kPaused
+//      | a container fails, and an earlier release was ready: kRollingBack --ready--> kRolledBack
+//      | a container fails, and none was: kFailed
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/schedule/action.h"
+#include "cluster/schedule/slots.h"
+
+namespace keelson::schedule {
+
+// One decision's changes to the rollout status: Observe(), Advance() and Publish(), in this order.
+class Rollout {
+ public:
+  // Starts a new rollout if the desired release or attempt has changed.
+  // REQUIRES: `view` has a desired state, and outlives this object.
+  Rollout(const model::AppId& app, const model::AppView& view, model::Millis now);
+
+  const model::RolloutStatus& status() const { return status_; }
+  // The desired release, or the last good one after a failure. Null if it is not stored.
+  const model::Release* active_release() const;
+
+  // Records which hosts have refused or accepted current containers.
+  void Observe(const SlotTable& table);
+  const std::set<std::string>& HostsThatRefused(const std::string& service) const;
+
+  // Moves to the next step. `failures` has the first failure of each service that has one.
+  void Advance(const SlotTable& table, const std::map<std::string, std::string>& failures,
+               std::vector<model::Waiting> waiting);
+
+  // Writes the status if it differs from the stored one, and deletes a release that is too old.
+  Decision Publish(const std::vector<model::Waiting>& waiting_jobs);
+  Decision FailWithoutRelease();
+
+ private:
+  void SetStep(model::RolloutStatus::Step step, const std::string& message);
+
+  const model::AppId& app_;
+  const model::AppView& view_;
+  const model::Millis now_;
+  model::RolloutStatus status_;
+};
+
+// Limits how many slots of one service are updated at a time.
+class UpdateGate {
+ public:
+  UpdateGate(const ServiceSlots& service, const model::DesiredState& desired,
+             const model::RolloutStatus& rollout);
+
+  // Returns why `slot` must keep its present container for now.
+  std::optional<std::string> Objection(const Slot& slot) const;
+  // Counts a slot whose replacement begins.
+  void Admit(const Slot& slot);
+
+ private:
+  const ServiceSlots& service_;
+  const bool paused_;
+  std::vector<const Slot*> updating_;
+};
+
+// Returns the first `depends_on` entry of `service` that is not met, as the reason for waiting.
+// `failures` has the failure of each service that has one.
+std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,
+                                           const std::map<std::string, std::string>& failures);
+
+}  // namespace keelson::schedule

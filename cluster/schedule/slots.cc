@@ -1,0 +1,112 @@
+#include "cluster/schedule/slots.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "cluster/schedule/mutants.h"
+
+namespace keelson::schedule {
+namespace {
+
+Hashes HashesOf(const ServicePlan& plan, const model::DesiredState& desired) {
+  const auto renewed = desired.renewed.find(plan.service.name);
+  const std::string suffix =
+      renewed != desired.renewed.end() ? absl::StrCat("~", renewed->second) : "";
+  Hashes hashes{.document = absl::StrCat(plan.document_hash, suffix, plan.owners_suffix)};
+  if (plan.container_hash) hashes.container = *plan.container_hash + suffix;
+  return hashes;
+}
+
+std::vector<Slot> EmptySlots(const model::AppId& app, const Service& service,
+                             const model::DesiredState& desired, Placement& placement) {
+  std::vector<Slot> slots;
+  if (service.global) {
+    for (std::string& host : placement.AllThatFit(app, service)) {
+      slots.push_back({.host = std::move(host)});
+    }
+    return slots;
+  }
+  const auto scale = desired.scale.find(service.name);
+  const int64_t replicas = scale != desired.scale.end() ? scale->second : service.replicas;
+  for (int64_t number = 1; number <= replicas; ++number) slots.push_back({.number = number});
+  return slots;
+}
+
+// Null if the task's slot no longer exists.
+Slot* SlotOf(const AppTask& task, ServiceSlots& service) {
+  std::vector<Slot>& slots = service.slots;
+  if (!service.service().global) {
+    const auto index = static_cast<size_t>(task.allocation->slot.number) - 1;
+    return index < slots.size() ? &slots[index] : nullptr;
+  }
+  const auto found =
+      std::lower_bound(slots.begin(), slots.end(), task.id->host,
+                       [](const Slot& slot, const std::string& host) { return *slot.host < host; });
+  return found != slots.end() && found->host == task.id->host ? &*found : nullptr;
+}
+
+bool IsCurrent(const AppTask& task, const Hashes& hashes, const model::RolloutStatus& rollout) {
+  // A container that failed before this rollout began gets a successor.
+  const bool given_up = rollout.step == model::RolloutStatus::Step::kRolling &&
+                        task.allocation->since < rollout.since && task.failed();
+  const bool same = hashes.Match(*task.allocation) || kMutantOldReleaseCounts;
+  return task.held || (same && !given_up);
+}
+
+void Count(const AppTask& task, ServiceSlots& service) {
+  if (task.complete()) ++service.complete;
+  if (!task.live || task.status == nullptr) return;
+  if (task.status->phase == model::Phase::kRunning) ++service.running;
+  if (task.ready()) ++service.ready;
+  // A refusal is no failure yet: another host may run the container.
+  if (task.failed() && !task.refused() && !service.failure) service.failure = FailureOf(task);
+}
+
+}  // namespace
+
+bool Hashes::Match(const model::Allocation& allocation) const {
+  if (container && allocation.container_hash) return container == allocation.container_hash;
+  return document == allocation.document_hash;
+}
+
+std::string FailureOf(const AppTask& task) {
+  KEELSON_CHECK(task.failed(), "only a failed task has a failure");
+  const std::string& why = task.status->message;
+  return absl::StrCat(task.allocation->service(), " on ", task.id->host, ": ",
+                      why.empty() ? "failed" : why);
+}
+
+SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
+                        const ReleasePlan& plan, const model::RolloutStatus& rollout,
+                        const std::vector<AppTask>& tasks, Placement& placement) {
+  KEELSON_CHECK(view.desired, "only a desired application has slots");
+  SlotTable table;
+  for (const auto& [name, service] : plan.services) {
+    table.services[name] = {.plan = &service,
+                            .hashes = HashesOf(service, *view.desired),
+                            .stopped = view.desired->IsStopped(name),
+                            .slots = EmptySlots(app, service.service, *view.desired, placement)};
+  }
+  for (const AppTask& task : tasks) {
+    const auto found = table.services.find(task.allocation->service());
+    if (found == table.services.end()) {
+      if (!view.jobs.contains(task.allocation->service())) table.unlisted.push_back(&task);
+      continue;
+    }
+    ServiceSlots& service = found->second;
+    // The container of a global service waits for its lost host.
+    if (service.service().global && !task.live) continue;
+    Slot* const slot = SlotOf(task, service);
+    if (slot == nullptr) {
+      table.surplus.push_back(&task);
+      continue;
+    }
+    slot->tasks.push_back({task, IsCurrent(task, service.hashes, rollout)});
+    if (slot->tasks.back().current) Count(task, service);
+  }
+  return table;
+}
+
+}  // namespace keelson::schedule

@@ -1,0 +1,65 @@
+// Sorts the tasks of an application into the slots that its release and desired state ask for. The
+// controllers read this table and do not change it.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/schedule/app_task.h"
+#include "cluster/schedule/placement.h"
+#include "cluster/schedule/release_plan.h"
+
+namespace keelson::schedule {
+
+struct SlotTask : AppTask {
+  // The container is what the release asks for. Any other one is to be replaced.
+  bool current = false;
+};
+
+struct Slot {
+  int64_t number = model::SlotId::kGlobal;
+  std::optional<std::string> host = {};  // Of a global service.
+  std::vector<SlotTask> tasks = {};
+};
+
+// The hashes of a service's current containers, with the count of forced recreations.
+struct Hashes {
+  std::string document = {};
+  std::optional<std::string> container = {};
+
+  // An allocation without a container hash is compared as release 8a4b631 did.
+  bool Match(const model::Allocation& allocation) const;
+};
+
+struct ServiceSlots {
+  const ServicePlan* plan = nullptr;
+  Hashes hashes = {};
+  bool stopped = false;
+  std::vector<Slot> slots = {};
+  // Counts of current tasks. Only completed ones count on a lost host.
+  size_t running = 0;
+  size_t ready = 0;
+  size_t complete = 0;
+  std::optional<std::string> failure = {};  // The first one: "web on h1: ended with 1".
+
+  const Service& service() const { return plan->service; }
+};
+
+struct SlotTable {
+  std::map<std::string, ServiceSlots> services = {};
+  std::vector<const AppTask*> surplus = {};   // Of slots that no longer exist.
+  std::vector<const AppTask*> unlisted = {};  // Of neither a service nor a job.
+};
+
+// `plan` and `tasks` outlive the result. `placement` chooses the hosts of global services.
+// REQUIRES: `view` has a desired state.
+SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
+                        const ReleasePlan& plan, const model::RolloutStatus& rollout,
+                        const std::vector<AppTask>& tasks, Placement& placement);
+
+// "web on h1: ended with 1"
+std::string FailureOf(const AppTask& task);
+
+}  // namespace keelson::schedule

@@ -1,0 +1,93 @@
+#include "kvctl/apps/progress_printer.h"
+
+#include <ostream>
+#include <variant>
+
+#include "absl/strings/str_join.h"
+#include "cluster/control/image_choice.h"
+#include "cluster/control/take_over.h"
+#include "kvctl/apps/display.h"
+
+namespace keelson::kvctl {
+namespace {
+
+struct ProgressVisitor {
+  const Invocation& invocation;
+  std::ostream& err;
+  std::optional<ProgressLine>& transfer;
+
+  void operator()(const control::UnreadableRecord& event) const {
+    err << "kvctl: a record cannot be read: " << event.error.message() << "\n";
+  }
+  void operator()(const control::ImageNotice& event) const {
+    using Notice = control::ImageNotice::Kind;
+    err << event.service << ": " << event.image << " ";
+    if (event.kind == Notice::kWouldBuild) err << "will be built";
+    if (event.kind == Notice::kWouldUpload) err << "will be sent from here";
+    err << event.detail << "\n";
+  }
+  void operator()(const control::ImageChanged& event) const {
+    err << event.service << ": " << event.image << " changes from "
+        << control::ShortDigest(event.from) << " to " << control::ShortDigest(event.to) << "\n";
+  }
+  void operator()(const control::ImagesNotPinned& event) const {
+    err << "Images are not pinned, so each host resolves their names itself: " << event.cause
+        << "\n";
+  }
+  void operator()(const control::BuildOutput& event) const { err << event.text; }
+  void operator()(const control::ImageBuilt& event) const {
+    invocation.out() << event.service << ": " << event.image << " is built\n";
+  }
+  void operator()(const control::TransferProgress& event) const {
+    if (!transfer) transfer.emplace(invocation, ProgressLine::Unit::kBytes);
+    transfer->Show(event.done, event.total);
+  }
+  void operator()(const control::TransferEnded&) const { transfer.reset(); }
+  void operator()(const control::TakenOver& event) const {
+    err << "taken over from Docker Compose: "
+        << control::DescribeComposeContainers(event.containers) << "\n";
+  }
+  void operator()(const control::TaskChanged& event) const {
+    err << "  " << event.slot.service.name;
+    if (!event.slot.is_global()) err << " " << event.slot.number;
+    err << " on " << event.host << "  " << ReadinessName(event.phase, event.ready)
+        << (event.message.empty() ? "" : ": ") << event.message << "\n";
+  }
+  void operator()(const control::ServiceWaiting& event) const {
+    err << "  " << event.service.name << ": " << event.reason << "\n";
+  }
+  void operator()(const control::FailedTaskOutput& event) const {
+    err << "    " << TaskName(event.slot, event.host) << " | " << event.line << "\n";
+  }
+  void operator()(const control::JobWaiting& event) const { err << event.reason << "\n"; }
+  void operator()(const control::DrainProgress& event) const {
+    const auto name = [](std::string* out, const model::ServiceId& service) {
+      out->append(service.ToString());
+    };
+    err << "remaining: " << absl::StrJoin(event.remaining, ", ", name) << "\n";
+    for (const control::ServiceWaiting& waiting : event.waiting) {
+      err << "  " << waiting.service.ToString() << ": " << waiting.reason << "\n";
+    }
+  }
+  void operator()(const control::TaskMoved& event) const {
+    err << event.move.slot.ToString() << " runs on " << event.move.to << "\n";
+  }
+  void operator()(const control::VolumeRemoval& event) const {
+    if (event.status.ok()) {
+      invocation.out() << event.volume << " on " << event.host << " is removed\n";
+    } else {
+      err << event.volume << " on " << event.host << " was not removed: " << event.status.message()
+          << "\n";
+    }
+  }
+};
+
+}  // namespace
+
+void ProgressPrinter::Print(const control::Progress& event) {
+  if (std::holds_alternative<control::UnreadableRecord>(event)) saw_unreadable_record_ = true;
+  std::visit(ProgressVisitor{invocation_, invocation_.err(), transfer_}, event);
+  invocation_.err().flush();
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,47 @@
+#include "kvctl/apps/rollout_output.h"
+
+#include <ostream>
+
+#include "cluster/control/rollout_wait.h"
+#include "kvctl/apps/project_flags.h"
+
+namespace keelson::kvctl {
+
+ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app) {
+  invocation.err() << "\nThe change continues in the background; `kvctl ps -p " << app.str()
+                   << "` shows its progress.\n";
+  return kOk;
+}
+
+ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
+  using Ending = control::RolloutResult::Outcome;
+  const Invocation& invocation = session.invocation();
+  const auto waited =
+      session.WaitInterruptibly(control::WaitForRollout(session.context(), rollout));
+  if (!waited) return ReportDetached(invocation, rollout.app);
+  if (!waited->ok()) return invocation.Report(waited->status());
+  const auto& [outcome, status] = **waited;
+  if (outcome == Ending::kSucceeded || outcome == Ending::kSuperseded) return kOk;
+  std::ostream& err = invocation.err();
+  err << rollout.app.str() << " failed";
+  if (outcome == Ending::kRolledBack) {
+    err << ", and release " << status.good.value_or(0) << " runs again";
+  }
+  err << ": " << status.message << "\n";
+  if (outcome == Ending::kRollbackStuck) {
+    err << "Release " << status.good.value_or(0)
+        << ", which ran before, does not run either: " << status.stuck << "\n";
+  }
+  return kFailed;
+}
+
+ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start) {
+  const auto app = ProjectName(invocation);
+  if (!app.ok()) return Misused(invocation, app.status());
+  Session session(invocation);
+  const auto rollout = start(session.context(), *app).Get();
+  if (!rollout.ok()) return session.ReportFailedChange(rollout.status());
+  return FollowRollout(session, *rollout);
+}
+
+}  // namespace keelson::kvctl

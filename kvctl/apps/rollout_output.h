@@ -1,0 +1,23 @@
+// Waits for a rollout, and turns its result into messages and an exit code.
+#pragma once
+
+#include <functional>
+
+#include "cluster/control/application_store.h"
+#include "kvctl/apps/session.h"
+
+namespace keelson::kvctl {
+
+// Returns kFailed if the rollout fails. Ctrl-C ends only the wait, with kOk.
+ExitCode FollowRollout(Session& session, const control::Rollout& rollout);
+
+using StartChange =
+    std::function<client::Future<control::Rollout>(const control::Context&, const model::AppId&)>;
+
+// Starts a change of the application that the flags select, and follows its rollout.
+ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start);
+
+// Says that the change of `app` continues after Ctrl-C. Returns kOk.
+ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app);
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,73 @@
+// The one table of the keys below /keelson/, with their readers and writers. kvd derives the
+// permissions of hosts from it, and kvctl those of an application's users. cluster/README.md
+// describes the values.
+#pragma once
+
+#include <string_view>
+
+namespace keelson::cluster_keys {
+
+inline constexpr char kRoot[] = "/keelson/";
+
+// The cluster's certificate authority. Only the members write these keys.
+inline constexpr char kAuthority[] = "/keelson/authority";
+inline constexpr char kSecretKeys[] = "/keelson/authority/secrets";
+inline constexpr char kIdentities[] = "/keelson/identities/";
+inline constexpr char kRevoked[] = "/keelson/revoked/";
+
+inline constexpr char kHosts[] = "/keelson/hosts/";
+inline constexpr char kSettings[] = "/keelson/settings/";
+inline constexpr char kSubnets[] = "/keelson/subnets/";
+inline constexpr char kAllocations[] = "/keelson/allocations/";
+inline constexpr char kPlaces[] = "/keelson/places/";
+inline constexpr char kApps[] = "/keelson/apps/";
+inline constexpr char kFiles[] = "/keelson/files/";
+inline constexpr char kExclusive[] = "/keelson/exclusive/";
+inline constexpr char kScheduler[] = "/keelson/scheduler";
+// Nothing is stored here. The permission to write exec/APP allows commands in APP's containers.
+inline constexpr char kExec[] = "/keelson/exec/";
+
+// Which hosts may read the keys. A manager reads all keys below kRoot.
+enum class HostReaders {
+  kManagers,
+  kOwnHost,  // Each host, below its own name.
+  kAllHosts,
+};
+
+// Which hosts may write the keys.
+enum class HostWriters {
+  kNone,
+  kOwnHost,          // Each host, below its own name.
+  kSchedulerLeader,  // The manager that holds kScheduler.
+  kHostClaim,        // Any host may take a free key under its own name, and release it.
+  kManagerClaim,     // The same for one key, and for managers only.
+};
+
+// Whether every user with a permission for some application may read the keys.
+enum class AppUsers { kNo, kRead };
+
+struct Row {
+  std::string_view prefix;
+  HostReaders readers;
+  HostWriters writers;
+  AppUsers users;
+};
+
+inline constexpr Row kTable[] = {
+    {kAuthority, HostReaders::kAllHosts, HostWriters::kNone, AppUsers::kNo},
+    {kIdentities, HostReaders::kAllHosts, HostWriters::kNone, AppUsers::kNo},
+    {kRevoked, HostReaders::kAllHosts, HostWriters::kNone, AppUsers::kNo},
+    {kScheduler, HostReaders::kAllHosts, HostWriters::kManagerClaim, AppUsers::kRead},
+    {kHosts, HostReaders::kAllHosts, HostWriters::kOwnHost, AppUsers::kRead},
+    {kSettings, HostReaders::kAllHosts, HostWriters::kNone, AppUsers::kRead},
+    {kSubnets, HostReaders::kAllHosts, HostWriters::kHostClaim, AppUsers::kRead},
+    {kPlaces, HostReaders::kAllHosts, HostWriters::kSchedulerLeader, AppUsers::kRead},
+    {kExclusive, HostReaders::kAllHosts, HostWriters::kHostClaim, AppUsers::kNo},
+    {kAllocations, HostReaders::kOwnHost, HostWriters::kSchedulerLeader, AppUsers::kNo},
+    {kApps, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
+    // Any host may also read one file whose digest it knows.
+    {kFiles, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
+    {kExec, HostReaders::kManagers, HostWriters::kNone, AppUsers::kNo},
+};
+
+}  // namespace keelson::cluster_keys

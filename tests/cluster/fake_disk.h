@@ -1,0 +1,54 @@
+// A Disk in memory that can fill up and lose power. disk_test.cc holds it against LocalDisk.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/agent/disk.h"
+
+namespace keelson::testing {
+
+// One thread.
+class FakeDisk final : public agent::Disk {
+ public:
+  // Everything in and below this directory is on a file system in memory.
+  static constexpr char kMemory[] = "/run";
+
+  absl::StatusOr<std::string> Read(const std::string& path) const override;
+  bool Exists(const std::string& path) const override { return entries_.contains(path); }
+  std::vector<std::string> List(const std::string& directory) const override;
+  absl::StatusOr<bool> IsInMemory(const std::string& directory) const override;
+  absl::Status Write(const std::string& path, std::string_view text,
+                     const agent::Ownership& owner) override;
+  absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;
+  absl::Status MakeDirectory(const std::string& path, const agent::Ownership& owner) override;
+  absl::Status MakeLink(const std::string& path, const std::string& target) override;
+  absl::Status Rename(const std::string& from, const std::string& to) override;
+  void RemoveAll(const std::string& path) override;
+
+  // While the disk is full, nothing can be created or written outside kMemory.
+  void SetFull(bool full) { full_ = full; }
+  // Drops everything in kMemory, and the files that were not synced.
+  void LosePower();
+
+  // REQUIRES: the path exists.
+  const agent::Ownership& OwnerOf(const std::string& path) const { return entries_.at(path).owner; }
+  int failed_writes() const { return failed_writes_; }
+
+ private:
+  struct Entry {
+    enum class Kind { kDirectory, kFile, kUnsyncedFile, kLink };
+    Kind kind = Kind::kDirectory;
+    std::string content = {};  // of a link: its target
+    agent::Ownership owner = {.mode = 0755};
+  };
+
+  absl::Status Create(const std::string& path, Entry entry);
+
+  std::map<std::string, Entry> entries_;  // by path; every parent is there, too
+  bool full_ = false;
+  int failed_writes_ = 0;
+};
+
+}  // namespace keelson::testing

@@ -1,0 +1,53 @@
+#include "cluster/agent/host_report.h"
+
+#include "gtest/gtest.h"
+#include "tests/cluster/played_store.h"
+
+namespace keelson {
+namespace {
+
+class HostReportTest : public ::testing::Test {
+ protected:
+  // Acknowledges the pending write, and returns the description in it.
+  model::HostInfo Published() {
+    const auto txn = store_.AnswerTxn(true, ++revision_);
+    return model::ReadHostInfo(txn.success(0).request_put().value()).value();
+  }
+  size_t PendingWrites() { return store_.Waiting("/etcdserverpb.KV/Txn"); }
+  void SetEngine(const absl::Status& result) {
+    ++now_;
+    report_.SetCondition(&model::HostConditions::engine, result);
+  }
+
+  testing::PlayedStore store_;
+  int64_t now_ = 0;
+  int64_t revision_ = 0;
+  agent::Publisher publisher_{store_.client};
+  const agent::LocalState local_ = {};
+  agent::HostReport report_{
+      publisher_,
+      local_,
+      {.host = "h1", .now = [this] { return now_; }, .mtu = [] { return 1500; }}};
+};
+
+TEST_F(HostReportTest, AConditionAloneDoesNotReplaceTheStoredDescription) {
+  SetEngine(absl::UnavailableError("down"));
+  EXPECT_EQ(PendingWrites(), 0);
+  report_.UpdateInfo([](model::HostInfo& info) { info.subnet = 3; });
+  EXPECT_EQ(Published().conditions.engine, (model::Condition{false, "down", 1}));
+}
+
+TEST_F(HostReportTest, AConditionIsWrittenWhenItChangesAndKeepsTheTimeOfItsOutcome) {
+  report_.UpdateInfo([](model::HostInfo&) {});
+  SetEngine(absl::OkStatus());
+  EXPECT_EQ(Published().conditions.engine, (model::Condition{true, "", 1}));
+  SetEngine(absl::OkStatus());
+  EXPECT_EQ(PendingWrites(), 0);
+  SetEngine(absl::UnavailableError("down"));
+  EXPECT_EQ(Published().conditions.engine, (model::Condition{false, "down", 3}));
+  SetEngine(absl::DeadlineExceededError("hangs"));
+  EXPECT_EQ(Published().conditions.engine, (model::Condition{false, "hangs", 3}));
+}
+
+}  // namespace
+}  // namespace keelson

@@ -1,0 +1,128 @@
+// In-memory agents, workstation and authority, which record what the use cases ask of them.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/control/seams.h"
+
+namespace keelson::control {
+
+class FakeSeam {
+ public:
+  explicit FakeSeam(client::EventLoop loop) : loop_(std::move(loop)) {}
+
+  // The calls that transfer or change something, in their order.
+  std::vector<std::string> calls;
+
+ protected:
+  template <typename T>
+  Future<T> Reply(absl::StatusOr<T> result) const {
+    const client::Promise<T> promise(loop_);
+    promise.Set(std::move(result));
+    return promise.GetFuture();
+  }
+
+ private:
+  const client::EventLoop loop_;
+};
+
+class FakeAgents final : public Agents, public FakeSeam {
+ public:
+  using FakeSeam::FakeSeam;
+  using Names = std::vector<std::string>;
+
+  std::set<std::string> unreachable;                  // hosts
+  std::map<std::string, std::string> registry;        // references by name; other names are refused
+  std::map<std::string, absl::Status> pull_failures;  // by host
+  std::map<std::string, Names> compose_containers;    // by host
+  std::map<std::string, std::vector<api::LogEntry>> logs;  // by host
+
+  Future<Done> Ping(Address host, absl::Duration) override {
+    if (!unreachable.contains(host.name)) return Reply<Done>(Done());
+    return Reply<Done>(absl::UnavailableError(host.name + " does not respond"));
+  }
+  Future<api::FoundImage> InspectImage(Address, std::string) override {
+    return Reply<api::FoundImage>(api::FoundImage());
+  }
+  Future<api::FoundImage> ResolveImage(Address, std::string name) override {
+    using Registry = api::FoundImage::Registry;
+    api::FoundImage found{.registry = Registry::kRefuses, .registry_error = "denied"};
+    if (registry.contains(name))
+      found = {.reference = registry[name], .registry = Registry::kKnows};
+    return Reply<api::FoundImage>(found);
+  }
+  Future<Done> PullImage(Address host, std::string reference, std::string,
+                         TransferCallback progress) override {
+    calls.push_back(absl::StrCat(progress ? "pull " : "prefetch ", reference, " on ", host.name));
+    if (pull_failures.contains(host.name)) return Reply<Done>(pull_failures[host.name]);
+    return Reply<Done>(Done());
+  }
+  Future<std::string> UploadImage(Address, std::string id, TransferCallback) override {
+    calls.push_back("upload " + id);
+    return Reply<std::string>(id);
+  }
+  Future<Names> ListComposeContainers(Address host, std::string) override {
+    return Reply<Names>(compose_containers[host.name]);
+  }
+  Future<Names> RemoveComposeContainers(Address host, std::string) override {
+    return Reply<Names>(std::exchange(compose_containers[host.name], {}));
+  }
+  Future<Done> RemoveVolume(Address, std::string name) override {
+    calls.push_back("remove " + name);
+    return Reply<Done>(Done());
+  }
+  Future<Done> ReadLog(Address host, std::string, api::LogOptions,
+                       std::function<bool(const api::LogEntry&)> on_line) override {
+    for (const api::LogEntry& entry : logs[host.name]) on_line(entry);
+    return Reply<Done>(Done());
+  }
+};
+
+class FakeWorkstation final : public Workstation, public FakeSeam {
+ public:
+  using FakeSeam::FakeSeam;
+
+  std::map<std::string, std::string> files;
+
+  Future<std::string> ReadFile(std::string path) override {
+    calls.push_back("read " + path);
+    return Reply<std::string>(files.at(path));
+  }
+  Future<std::string> EnginePlatform() override { return Reply<std::string>("linux/amd64"); }
+  Future<KnownImage> InspectImage(std::string name) override {
+    if (!built_.contains(name)) return Reply<KnownImage>(absl::NotFoundError("no such image"));
+    return Reply<KnownImage>(KnownImage{.reference = "sha256:built"});
+  }
+  Future<Done> BuildImage(compose::Build build, BuildOptions, OutputCallback) override {
+    calls.push_back("build " + build.image);
+    built_.insert(build.image);
+    return Reply<Done>(Done());
+  }
+  Future<Done> PushImage(std::string name, OutputCallback) override {
+    calls.push_back("push " + name);
+    return Reply<Done>(Done());
+  }
+
+ private:
+  std::set<std::string> built_;
+};
+
+class FakeAuthority final : public Authority, public FakeSeam {
+ public:
+  using FakeSeam::FakeSeam;
+
+  Future<client::SealedSecret> SealSecret(std::string) override {
+    return Reply<client::SealedSecret>(client::SealedSecret{"sealed-name", "ciphertext"});
+  }
+  Future<Done> RevokeCertificate(std::string name) override {
+    calls.push_back("revoke " + name);
+    return Reply<Done>(Done());
+  }
+};
+
+}  // namespace keelson::control

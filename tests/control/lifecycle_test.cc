@@ -1,0 +1,181 @@
+// Changes of a deployed application, its jobs, and its removal.
+#include "cluster/control/lifecycle.h"
+
+#include "cluster/control/jobs.h"
+#include "cluster/control/listing.h"
+#include "cluster/control/releases.h"
+#include "cluster/control/removal.h"
+#include "tests/control/control_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+using LifecycleTest = ControlTest;
+
+TEST_F(LifecycleTest, AScaleLastsUntilTheNextDeployment) {
+  Up(Web("good:1"));
+  EXPECT_EQ(Finish(Scale(context_, shop_, {{"web", 3}})), RolloutOutcome::kSucceeded);
+  EXPECT_EQ(Running().size(), 3U);
+  Up(Web("good:1"));
+  EXPECT_EQ(Running().size(), 1U);
+}
+
+TEST_F(LifecycleTest, AStoppedServiceLeavesTheOthersRunningAndStartsAgain) {
+  Up(Shop(R"("db":{"image":"good:1"},"web":{"image":"good:2"})"));
+  Finish(StopServices(context_, shop_, {"web"}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1"));
+  Finish(StartServices(context_, shop_, {}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1", "web good:2"));
+}
+
+TEST_F(LifecycleTest, ARestartReplacesTheContainerWithoutANewRelease) {
+  Up(Web("good:1"));
+  const model::TaskId before = Value(ListTasks(context_, shop_)).tasks.at(0).id;
+  Finish(RestartServices(context_, shop_, {}));
+  const TaskList after = Value(ListTasks(context_, shop_));
+  ASSERT_EQ(after.tasks.size(), 1U);
+  EXPECT_NE(after.tasks[0].id, before);
+  EXPECT_EQ(after.status->release, 1);
+}
+
+TEST_F(LifecycleTest, APausedRolloutKeepsOldContainersUntilItIsResumed) {
+  Up(Web("good:1", 4));
+  Value(Deploy(context_, {.package = Web("good:2", 4)}));
+  Finish(PauseRollout(context_, shop_));
+  Value(context_.Sleep(absl::Minutes(1)));
+  EXPECT_THAT(Running(), ::testing::Contains("web good:1"));
+  Finish(ResumeRollout(context_, shop_));
+  EXPECT_EQ(Running(), std::vector<std::string>(4, "web good:2"));
+}
+
+TEST_F(LifecycleTest, AChangeOfAnUnknownApplicationIsNotFound) {
+  const absl::Status status = Await(Scale(context_, shop_, {{"web", 1}})).status();
+  EXPECT_TRUE(absl::IsNotFound(status));
+  EXPECT_EQ(client::OutcomeOf(status), client::Outcome::kFailed);
+}
+
+TEST_F(LifecycleTest, AConcurrentChangeIsEitherKeptOrAborted) {
+  constexpr size_t kChanges = 8;
+  Up(Web("good:1"));
+  std::vector<Future<Rollout>> changes;
+  changes.reserve(kChanges);
+  for (size_t i = 0; i < kChanges; ++i) {
+    changes.push_back(Scale(context_, shop_, {{std::to_string(i), 1}}));
+  }
+  Replicas kept;
+  for (size_t i = 0; i < kChanges; ++i) {
+    const absl::Status status = Await(std::move(changes[i])).status();
+    EXPECT_TRUE(status.ok() || absl::IsAborted(status)) << status;
+    if (status.ok()) kept[std::to_string(i)] = 1;
+  }
+  EXPECT_LT(kept.size(), kChanges);
+  EXPECT_EQ(Value(ReadApplication(context_, shop_)).desired->scale, kept);
+}
+
+TEST_F(LifecycleTest, AnUnreadableDesiredStateIsReportedAndNotOverwritten) {
+  const std::string key = "/keelson/apps/shop/wanted";
+  cluster_.on_applied_too = nullptr;  // the simulator's rules forbid such a record
+  Value(client_.kv().PutAsync(key, R"({"release":"one"})"));
+  const absl::Status status = Await(Deploy(context_, {.package = Web("good:1")})).status();
+  EXPECT_TRUE(absl::IsDataLoss(status));
+  EXPECT_THAT(std::string(status.message()), HasSubstr(key));
+  EXPECT_EQ(Stored(key), R"({"release":"one"})");
+  Value(ListApplications(context_));
+  EXPECT_EQ(Reported<UnreadableRecord>().size(), 1U);
+  EXPECT_TRUE(absl::IsDataLoss(Await(WaitForRollout(context_, {shop_, 1, 0})).status()));
+}
+
+TEST_F(LifecycleTest, ARollbackDeploysThePreviousReleaseUnderANewNumber) {
+  Up(Web("good:1"));
+  Up(Web("good:2"));
+  const Rollback rollback = Value(RollBack(context_, shop_));
+  EXPECT_EQ(rollback.restored, 1);
+  EXPECT_EQ(Finish(rollback.rollout), RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("web good:1"));
+  const ReleaseHistory history = Value(ListReleases(context_, shop_));
+  EXPECT_EQ(history.releases.at(0).number, 3);
+  EXPECT_EQ(history.releases.at(0).author, "eve");
+}
+
+TEST_F(LifecycleTest, ARollbackNeedsAReleaseThatIsKept) {
+  Up(Web("good:1"));
+  EXPECT_TRUE(absl::IsNotFound(Await(RollBack(context_, shop_)).status()));
+  EXPECT_TRUE(absl::IsNotFound(Await(RollBack(context_, shop_, 7)).status()));
+}
+
+TEST_F(LifecycleTest, ARemovalEndsWhenNoContainerIsLeft) {
+  Up(Web("good:1", 2));
+  EXPECT_FALSE(Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep)).volumes.has_value());
+  Value(WaitForRemoval(context_, shop_));
+  EXPECT_THAT(Running(), IsEmpty());
+  EXPECT_THAT(Value(ListApplications(context_)), IsEmpty());
+}
+
+class VolumeTest : public ControlTest {
+ protected:
+  VolumeTest() {
+    Up(Shop(R"("db":{"image":"good:1","volumes":[)"
+            R"({"source":"shop_rows","target":"/a","type":"volume"},)"
+            R"({"source":"shop_more","target":"/b","type":"volume"}]})",
+            R"(,"volumes":{"shop_more":{"external":true},"shop_rows":{}})"));
+    agents_.calls.clear();
+  }
+};
+
+TEST_F(VolumeTest, ARemovalWithVolumesSparesExternalOnes) {
+  const Removal removal = Value(RemoveApplication(context_, shop_, VolumePolicy::kRemove));
+  Value(WaitForRemoval(context_, shop_));
+  Value(RemoveVolumesOf(context_, removal));
+  EXPECT_THAT(agents_.calls, ElementsAre("remove shop_rows"));
+}
+
+TEST_F(VolumeTest, AVolumeThatAServiceUsesIsNotRemoved) {
+  const RemoveVolumesResult result = Value(RemoveVolumes(context_, {"shop_rows"}, std::nullopt));
+  ASSERT_TRUE(result.in_use.has_value());
+  EXPECT_THAT(result.in_use->users, ElementsAre(ServiceId{shop_, "db"}));
+  EXPECT_THAT(agents_.calls, IsEmpty());
+}
+
+TEST_F(VolumeTest, AVolumeOnAnUnreachableHostIsReportedAndFailsTheRemoval) {
+  agents_.unreachable = {HostOf("db")};
+  const auto removed = Await(RemoveVolumeCopies(context_, Value(ListVolumes(context_))));
+  EXPECT_TRUE(absl::IsUnavailable(removed.status()));
+  EXPECT_EQ(Reported<VolumeRemoval>().size(), 2U);
+}
+
+TEST_F(LifecycleTest, AJobHasTheServicesSettingsWithItsOverridesButNoPorts) {
+  Up(Shop(R"("web":{"environment":{"A":"1","B":"1"},"image":"good:1",)"
+          R"("ports":[{"protocol":"udp","published":80,"target":80}],"restart":"always"})"));
+  const StartedJob job = Value(StartJob(
+      context_, {.service = {shop_, "web"}, .command = {"migrate"}, .environment = {{"B", "2"}}}));
+  EXPECT_EQ(job.id.name, "web-run-00000abc");
+  EXPECT_EQ(Value(WaitForJobStart(context_, job)).slot.service, job.id);
+  const model::ServiceSpec spec = *model::ReadJob(Stored(model::JobKey(job.id))).value().spec;
+  EXPECT_EQ(spec.process.command, model::StringList{"migrate"});
+  EXPECT_EQ(spec.process.environment, (model::StringMap{{"A", "1"}, {"B", "2"}}));
+  EXPECT_THAT(spec.ports, IsEmpty());
+  EXPECT_FALSE(spec.restart.has_value());
+  Value(RemoveJob(context_, job.id));
+  EXPECT_TRUE(absl::IsNotFound(Await(RemoveJob(context_, job.id)).status()));
+}
+
+TEST_F(LifecycleTest, AnAttachedJobEndsWhenItsCallerNoLongerRenewsTheLease) {
+  Up(Web("good:1"));
+  StartedJob job =
+      Value(StartJob(context_, {.service = {shop_, "web"}, .mode = JobRequest::Mode::kAttached}));
+  Value(context_.Sleep(absl::Minutes(1)));
+  EXPECT_NE(Stored(model::JobKey(job.id)), "none");
+  job.lease.reset();
+  Value(context_.Sleep(absl::Minutes(1)));
+  EXPECT_EQ(Stored(model::JobKey(job.id)), "none");
+}
+
+TEST_F(LifecycleTest, AJobOfAnUnknownServiceNamesTheKnownOnes) {
+  Up(Web("good:1"));
+  EXPECT_EQ(Await(StartJob(context_, {.service = {shop_, "db"}})).status().message(),
+            "shop has no service db; it has web");
+}
+
+}  // namespace
+
+}  // namespace keelson::control

@@ -33,8 +33,9 @@ EpochField EncodeEpoch(const LocalState& state) {
 }
 
 void DecodeEpoch(EpochField stored, LocalState* state) {
-  if (!absl::SimpleHexAtoi(stored.store.cluster, &state->epoch.cluster)) state->epoch.cluster = 0;
-  state->epoch.revision = stored.store.revision;
+  const StoredEpoch epoch = std::move(stored.store);
+  if (!absl::SimpleHexAtoi(epoch.cluster, &state->epoch.cluster)) state->epoch.cluster = 0;
+  state->epoch.revision = epoch.revision;
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ class HostServer::Impl final : public v1::Host::Service {
 
   grpc::Status Logs(grpc::ServerContext* context, const v1::LogsRequest* request,
                     grpc::ServerWriter<v1::LogLine>* writer) override {
-    const grpc::Status refused =
+    grpc::Status refused =
         authorizer_.ForContainer(*context, request->container(), AppPermission::kLook);
     if (!refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
@@ -73,7 +73,7 @@ class HostServer::Impl final : public v1::Host::Service {
       return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
                           "the first message must name the command");
     }
-    const grpc::Status refused =
+    grpc::Status refused =
         authorizer_.ForContainer(*context, first.start().container(), AppPermission::kExec);
     if (!refused.ok()) return refused;
     return ToGrpc(RunInContainer(docker_, first.start(), *stream));
@@ -81,7 +81,7 @@ class HostServer::Impl final : public v1::Host::Service {
 
   grpc::Status GetImage(grpc::ServerContext* context, const v1::GetImageRequest* request,
                         grpc::ServerWriter<v1::Bytes>* writer) override {
-    if (const auto refused = Authorizer::ForPeers(*context); !refused.ok()) return refused;
+    if (auto refused = Authorizer::ForPeers(*context); !refused.ok()) return refused;
     return ToGrpc(SendImage(docker_, request->name(), [&](std::string_view part) {
       v1::Bytes bytes;
       bytes.set_data(std::string(part));
@@ -92,14 +92,14 @@ class HostServer::Impl final : public v1::Host::Service {
   grpc::Status FindImage(grpc::ServerContext* context, const v1::FindImageRequest* request,
                          v1::FindImageResponse* response) override {
     const bool is_host = Authorizer::ForPeers(*context).ok();
-    const auto refused = is_host ? grpc::Status::OK : authorizer_.ForImages(*context);
+    auto refused = is_host ? grpc::Status::OK : authorizer_.ForImages(*context);
     if (!refused.ok()) return refused;
     return ToGrpc(api::FindImage(docker_, options_.images, *request, response));
   }
 
   grpc::Status GetFiles(grpc::ServerContext* context, const v1::FilesPlace* place,
                         grpc::ServerWriter<v1::Bytes>* writer) override {
-    if (const auto refused = AuthorizeFiles(*context, *place); !refused.ok()) return refused;
+    if (auto refused = AuthorizeFiles(*context, *place); !refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
     return ToGrpc(SendFiles(HostVolumes(), *place, *writer));
   }
@@ -113,13 +113,13 @@ class HostServer::Impl final : public v1::Host::Service {
       return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT,
                           "the first message must name the destination");
     }
-    if (const auto refused = AuthorizeFiles(*context, first.place()); !refused.ok()) return refused;
+    if (auto refused = AuthorizeFiles(*context, first.place()); !refused.ok()) return refused;
     return ToGrpc(ReceiveFiles(HostVolumes(), first.place(), *reader));
   }
 
   grpc::Status RemoveVolume(grpc::ServerContext* context, const v1::RemoveVolumeRequest* request,
                             v1::RemoveVolumeResponse*) override {
-    const auto refused = authorizer_.ForVolume(*context, request->name(), AppPermission::kDeploy);
+    auto refused = authorizer_.ForVolume(*context, request->name(), AppPermission::kDeploy);
     if (!refused.ok()) return refused;
     return ToGrpc(api::RemoveVolume(HostVolumes(), request->name()));
   }
@@ -127,8 +127,7 @@ class HostServer::Impl final : public v1::Host::Service {
   grpc::Status ForeignContainers(grpc::ServerContext* context,
                                  const v1::ForeignContainersRequest* request,
                                  v1::ForeignContainersResponse* response) override {
-    const auto refused =
-        authorizer_.ForApplication(*context, request->project(), AppPermission::kDeploy);
+    auto refused = authorizer_.ForApplication(*context, request->project(), AppPermission::kDeploy);
     if (!refused.ok()) return refused;
     const auto names = api::ForeignContainers(docker_, request->project(), request->remove());
     if (!names.ok()) return ToGrpc(names.status());
@@ -138,14 +137,14 @@ class HostServer::Impl final : public v1::Host::Service {
 
   grpc::Status PullImage(grpc::ServerContext* context, const v1::PullImageRequest* request,
                          grpc::ServerWriter<v1::PullProgress>* writer) override {
-    if (const auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
+    if (auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
     return ToGrpc(api::PullImage(options_.images, *request, *writer));
   }
 
   grpc::Status PutImage(grpc::ServerContext* context, grpc::ServerReader<v1::Bytes>* reader,
                         v1::PutImageResponse* response) override {
-    if (const auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
+    if (auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
     const auto id = ReceiveImage(docker_, options_.images, *reader,
                                  [context] { return context->IsCancelled(); });

@@ -215,8 +215,7 @@ absl::StatusOr<Reply> Docker::Upload(const Request& request, const ByteSource& s
       sent = 0;
       if (!part.ok()) return CURL_READFUNC_ABORT;
     }
-    const size_t count = std::min(size, part->size() - sent);
-    std::memcpy(space, part->data() + sent, count);
+    const size_t count = part->copy(space, size, sent);
     sent += count;
     return count;
   }};

@@ -124,11 +124,11 @@ bool ClusterView::IsNew(const std::string& key, bool deleted, int64_t revision, 
 }
 
 void ClusterView::ApplyOwn(Allocation allocation, int64_t revision) {
-  KEELSON_CHECK(!uses_endpoints_, "a writer of allocations reads all allocations");
   const TaskId id = allocation.task();
   const std::string key = AllocationKey(id);
   if (!IsNew(key, false, revision, From::kSelf)) return;
   unreadable_.erase(key);
+  if (uses_endpoints_) with_allocation_.insert(id);
   ChangeTask(id, [&allocation](Task& task) {
     task.allocation = std::move(allocation);
     task.has_endpoint = true;

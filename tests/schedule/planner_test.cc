@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "cluster/schedule/forecast.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/schedule/random_cluster.h"
@@ -84,6 +85,17 @@ TEST(PlannerTest, ADecisionDoesNotGoOnOnceAHostHasChanged) {
   cluster.Host("h2");
   EXPECT_TRUE(planner.Continue(1, 1).actions.empty());
   EXPECT_EQ(planner.Decide(1).actions, schedule::Schedule(cluster.view(), 1).actions);
+}
+
+TEST(PlannerTest, AUserWhoMayReadOnlyEndpointsGetsAForecast) {
+  testing::ClusterMaker cluster;
+  cluster.Host("h1");
+  cluster.Up("shop", R"({"web":{"image":"a"}})");
+  model::ClusterView view = cluster.view();
+  view.UseEndpoints();
+  const model::ClusterView future = schedule::Forecast(view, 1);
+  EXPECT_EQ(future.apps().at(model::AppId("shop")).status->step,
+            model::RolloutStatus::Step::kReady);
 }
 
 TEST(PlannerTest, AViewThatWasReplacedIsReadFromTheStart) {

@@ -122,7 +122,8 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
         std::string& address = overlay->Find("IPAMConfig")->Find("IPv4Address")->text;
         address.erase(address.rfind('.'));
         // The fake engine adds the networks that are connected later.
-        networking->Find("EndpointsConfig")->members.resize(1);
+        std::erase_if(networking->Find("EndpointsConfig")->members,
+                      [](const auto& network) { return network.first != "keelson"; });
       }
     }
     // Docker reads these values like missing fields.

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from lab.check import scenario
+from lab.check import KnownFault, scenario
 from lab.cluster import Lab
 from lab.commands import Done
 from lab.debian import unpacked
@@ -150,10 +150,14 @@ def compose() -> Iterator[Compose]:
 Story = Callable[[Platform], str]
 
 
-def on_both_platforms(name: str, what: str) -> Callable[[Story], Story]:
-    """Declares the scenarios NAME, on Keelson, and NAME-compose, under Docker Compose."""
+def on_both_platforms(name: str, what: str,
+                      known_fault: KnownFault | None = None) -> Callable[[Story], Story]:
+    """Declares the scenarios NAME, on Keelson, and NAME-compose, under Docker Compose.
+
+    A known fault is one of Keelson: the run under Compose must pass.
+    """
     def add(story: Story) -> Story:
-        @scenario(name, what)
+        @scenario(name, what, known_fault)
         def on_keelson(programs: Path) -> str:
             with keelson(programs) as platform:
                 return story(platform)

@@ -2,7 +2,7 @@
 
 import shutil
 
-from lab.commands import REPOSITORY, Done, wait_until
+from lab.commands import REPOSITORY, Done, Failure, wait_until
 from lab.host import REGISTRY
 from lab.ledger import Ledger, Order
 from lab.platforms import Platform
@@ -45,7 +45,14 @@ class Shop:
         """
         rows = self.query("SELECT id, item, quantity FROM orders")
         self.ledger.require_whole({key: Order(key, item, int(count)) for key, item, count in rows})
-        acknowledged = {order.id for order in self.ledger.acknowledged()}
-        wait_until("the worker ships every acknowledged order", lambda: acknowledged.isdisjoint(
-            key for key, in self.query("SELECT id FROM orders WHERE shipped_by IS NULL")), 120, 0.5)
-        return len(acknowledged)
+        try:
+            wait_until("the worker ships every acknowledged order", lambda: not self.unshipped(), 120, 0.5)
+        except Failure as late:
+            queued = self.run("exec", "-T", "queue", "redis-cli", "llen", "orders:new").stdout.strip()
+            raise Failure(f"{self.run('logs', '--timestamps', '--tail', '20', 'worker').stdout}"
+                          f"{late}; {len(self.unshipped())} remain, {queued} are queued") from late
+        return len(self.ledger.acknowledged())
+
+    def unshipped(self) -> set[str]:
+        rows = self.query("SELECT id FROM orders WHERE shipped_by IS NULL")
+        return {key for key, in rows} & {order.id for order in self.ledger.acknowledged()}

@@ -16,7 +16,9 @@ NEW_ORDERS = "orders:new"
 def transaction() -> Iterator[Any]:
     """Yields a cursor, and commits if the block raises no exception."""
     password = Path(os.environ["DATABASE_PASSWORD_FILE"]).read_text().strip()
-    connection = psycopg2.connect(os.environ["DATABASE_URL"], password=password, connect_timeout=10)
+    # Without the second timeout, a client that vanishes in a transaction holds its locks for hours.
+    connection = psycopg2.connect(os.environ["DATABASE_URL"], password=password, connect_timeout=10,
+                                  options="-c idle_in_transaction_session_timeout=10s")
     with contextlib.closing(connection), connection, connection.cursor() as cursor:
         yield cursor
 

@@ -72,7 +72,7 @@ TEST(KvctlRunTest, FlagsOfEtcdctlAreTakenOrRefusedBeforeAndBehindTheCommand) {
             kOk);
   EXPECT_EQ(RunWith({"version", "--keepalive-timeout", "6s", "--cacert="}).code, kOk);
   EXPECT_EQ(Misuse({"--cacert", "ca.pem", "get", "a"}),
-            "kvctl: ca.pem: No such file or directory (--cacert)");
+            "kvctl: can't read ca.pem: No such file or directory (--cacert)");
   EXPECT_EQ(Misuse({"--cert", "me.pem", "get", "a"}),
             "kvctl: --cert and --key need each other: a certificate and its key");
   EXPECT_EQ(Misuse({"make-mirror", "h:1", "--dest-insecure-transport=false"}),

@@ -81,7 +81,8 @@ TEST_F(ProfileTest, CertificatesThatAreNamedGoBeforeTheIdentityOfTheProfile) {
     return Kvctl(words).err;
   };
   EXPECT_NE(asked({}).find("/me/"), std::string::npos);
-  EXPECT_NE(asked({"--cacert=/other"}).find("kvctl: /other: No such file"), std::string::npos);
+  EXPECT_NE(asked({"--cacert=/other"}).find("kvctl: can't read /other: No such file"),
+            std::string::npos);
   EXPECT_NE(asked({"--cacert=/other", "--identity=/you"}).find("/you/"), std::string::npos);
 }
 

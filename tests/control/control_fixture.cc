@@ -48,6 +48,13 @@ ControlTest::ControlTest()
   AddHost();
 }
 
+// Open calls release their callbacks once they notice that their process has ended.
+ControlTest::~ControlTest() {
+  loop_->End();
+  for (const auto& host : hosts_) host->KillAgent();
+  cluster_.world().RunUntil(cluster_.world().now() + std::chrono::seconds(1), [] { return false; });
+}
+
 void ControlTest::AddHost() {
   const int number = static_cast<int>(hosts_.size()) + 1;
   hosts_.push_back(std::make_unique<sim::SimHost>(cluster_, rules_, number));

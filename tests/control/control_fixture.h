@@ -26,6 +26,7 @@ using RolloutOutcome = RolloutResult::Outcome;
 class ControlTest : public ::testing::Test {
  protected:
   ControlTest();
+  ~ControlTest() override;
 
   template <typename T>
   absl::StatusOr<T> Await(Future<T> future) {

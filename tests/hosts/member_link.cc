@@ -102,16 +102,21 @@ class Exchange final : public client::internal::Stream,
     });
     member_ = found->get();
     starts_ = member_->starts();
-    const auto self = shared_from_this();
+    // The exchange owns the call. Guard() keeps the exchange alive for as long as it is open.
+    const std::weak_ptr<Exchange> weak = weak_from_this();
     call_ = member_->Call(
         start_.method, request,
-        [self](const std::string& bytes) {
+        [weak](const std::string& bytes) {
+          const auto self = weak.lock();
+          if (self == nullptr) return;
           self->Return([self, bytes] {
             self->arrived_.push_back(bytes + OtherCluster(self->way_->store));
             self->Deliver();
           });
         },
-        [self](const absl::Status& status) {
+        [weak](const absl::Status& status) {
+          const auto self = weak.lock();
+          if (self == nullptr) return;
           self->Return([self, status] {
             CallEnd end{.status = status, .reach = Reach::kAnswered};
             for (const auto& pair : self->call_->answer_metadata()) end.metadata.push_back(pair);
@@ -158,8 +163,12 @@ class Exchange final : public client::internal::Stream,
   void Guard() {
     constexpr auto kPause = std::chrono::milliseconds(250);
     constexpr int kPatience = 36;  // pauses without an answer to a ping
-    if (over_) return;
-    if (loop_->ended()) return LetGo();
+    if (over_ || loop_->ended()) {
+      if (!over_) LetGo();
+      // The callbacks own the client's session, which owns this stream.
+      events_ = {};
+      return;
+    }
     const bool died = member_ != nullptr && member_->starts() != starts_;
     const bool down = member_ != nullptr && !member_->up();
     silent_ = way_->open() ? 0 : silent_ + 1;
@@ -177,7 +186,7 @@ class Exchange final : public client::internal::Stream,
   const std::shared_ptr<AgentLoop> loop_;
   const std::shared_ptr<const Way> way_;
   const CallStart start_;
-  const StreamEvents events_;
+  StreamEvents events_;
   SimMember* member_ = nullptr;
   uint64_t starts_ = 0;
   std::shared_ptr<FakeCall> call_;

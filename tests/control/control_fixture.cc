@@ -48,11 +48,16 @@ ControlTest::ControlTest()
   AddHost();
 }
 
-// Open calls release their callbacks once they notice that their process has ended.
+// A killed process never resumes its coroutines, so operations in progress get time to finish. Open
+// calls release their callbacks once they notice that their process has ended.
 ControlTest::~ControlTest() {
+  const auto run_for = [this](std::chrono::seconds time) {
+    cluster_.world().RunUntil(cluster_.world().now() + time, [] { return false; });
+  };
+  run_for(std::chrono::seconds(5));
   loop_->End();
   for (const auto& host : hosts_) host->KillAgent();
-  cluster_.world().RunUntil(cluster_.world().now() + std::chrono::seconds(1), [] { return false; });
+  run_for(std::chrono::seconds(1));
 }
 
 void ControlTest::AddHost() {

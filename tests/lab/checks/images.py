@@ -143,7 +143,7 @@ def tags_are_looked_up(lab: Lab, count: int) -> str:
 @check("unpushed-image-containerd", "an image that was never pushed runs, with the containerd store",
        engines=(CONTAINERD_STORE,) * 3, known_fault=KnownFault(
            "with the containerd store every tag has a RepoDigests entry, so kvctl takes a local "
-           "image for a pulled one and refuses it", symptom="`--pull never` keeps what runs"))
+           "image for a pulled one and refuses it", symptom="`--pull never` keeps the current image"))
 @check("unpushed-image", "an image that a host has runs although its registry does not know it")
 def images_need_no_push(lab: Lab, count: int) -> str:
     lab["h1"].docker("tag", "demo:1", f"{REGISTRY}/unpushed:1")

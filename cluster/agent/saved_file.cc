@@ -13,13 +13,21 @@ void SavedFile::MarkChanged() {
 }
 
 Background SavedFile::Save() {
+  constexpr absl::Duration kRetryDelay = absl::Seconds(1);
+  bool failing = false;
   while (changed_) {
     if (options_.delay > absl::ZeroDuration()) KEELSON_AWAIT(loop_.Sleep(options_.delay));
     changed_ = false;
     const auto write = [disk = &disk_, path = options_.path, owner = options_.owner,
                         text = options_.encode()] { return disk->Write(path, text, owner); };
     KEELSON_AWAIT_RESULT(written, workers_.Run(write));
-    if (!written.ok()) options_.failed(written.status());
+    if (!written.ok() && !failing) options_.failed(written.status());
+    failing = !written.ok();
+    if (failing) {
+      // The next change may be far away, and a restarted agent would read the outdated file.
+      changed_ = true;
+      KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
+    }
   }
   saving_ = false;
 }

@@ -18,7 +18,7 @@ class SavedFile {
     Ownership owner = {};
     absl::Duration delay = {};                 // changes within this time share one write
     std::function<std::string()> encode = {};  // returns the current content
-    // Reports a failed write. The next change causes the next attempt.
+    // Reports the first of consecutive failed writes. A failed write is retried every second.
     std::function<void(const absl::Status&)> failed = {};
   };
 

@@ -141,6 +141,17 @@ TEST_F(DesiredAllocationsTest, AFullDiskIsReportedAndKeepsThePreviousFile) {
   EXPECT_EQ(Start("boot 1").local().subnet, 3);
 }
 
+TEST_F(DesiredAllocationsTest, TheStateIsSavedOnceAFullDiskHasSpaceAgain) {
+  agent::DesiredAllocations desired = Start("boot 1");
+  host_.disk.SetFull(true);
+  desired.SetSubnet(4);
+  Pass();
+  host_.disk.SetFull(false);
+  Pass();
+  Pass();
+  EXPECT_EQ(Start("boot 1").local().subnet, 4);
+}
+
 TEST_F(DesiredAllocationsTest, AnAllocationThatBecomesUnreadableKeepsItsLocalCopy) {
   agent::DesiredAllocations desired = Start("boot 1");
   DesireOne(desired);

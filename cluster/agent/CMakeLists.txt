@@ -1,7 +1,7 @@
 keelson_sanitize_quickly()
 keelson_compile_quickly()
 keelson_library(keelson_agent
-  SRCS agent_figures.cc containers.cc decide.cc desired_allocations.cc engine_monitor.cc
+  SRCS agent_metrics.cc containers.cc decide.cc desired_allocations.cc engine_monitor.cc
        exclusive_locks.cc external_networks.cc failover_limiter.cc fenced_writer.cc
        file_collector.cc files.cc foreign_ports.cc heartbeat.cc hooks.cc host.cc host_links.cc
        host_report.cc host_subnet.cc image_records.cc images.cc local_disk.cc local_networks.cc

@@ -47,6 +47,9 @@ class DesiredAllocations {
   // Takes the allocations from a complete view. Returns whether the desired state has changed.
   bool Update(const model::ClusterView& view, const model::StoreEpoch& epoch);
 
+  // Yields once the file has the current state, or the error of the write.
+  client::Future<Done> Flush() { return file_.Flush(); }
+
  private:
   using Listed = std::map<model::AllocationId, const model::Allocation*>;
 

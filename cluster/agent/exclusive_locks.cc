@@ -61,7 +61,7 @@ void ExclusiveLocks::OnLeaseLost() {
 
 bool ExclusiveLocks::IsHeldByAnother(const model::Allocation& allocation) const {
   return std::any_of(guarded_.all.begin(), guarded_.all.end(), [&](const auto& entry) {
-    return entry.second.seat == allocation.slot.ToString() && entry.first != allocation.id.str();
+    return entry.second.slot == allocation.slot.ToString() && entry.first != allocation.id.str();
   });
 }
 
@@ -76,7 +76,7 @@ client::Future<int64_t> ExclusiveLocks::Acquire(model::Allocation allocation) {
     } else if (!IsHeldByAnother(allocation)) {
       // The file comes first: the next agent must know every lock that the lease may hold.
       net::Guarded& lock = guarded_.all[allocation.id.str()];
-      if (lock.until == 0) lock = {.seat = allocation.slot.ToString(), .until = safe_until_};
+      if (lock.until == 0) lock = {.slot = allocation.slot.ToString(), .until = safe_until_};
       if (absl::Status written = WriteGuardFile(); !written.ok()) co_return written;
       KEELSON_AWAIT_RESULT(token, TryLock(allocation.slot));
       if (token.ok() && lease == guarded_.lease) co_return *token;
@@ -119,7 +119,7 @@ void ExclusiveLocks::RetainOnly(const std::set<model::AllocationId>& ids) {
     const auto current = entry++;
     const auto& [id, lock] = *current;
     if (ids.contains(model::AllocationId(id))) continue;
-    const auto slot = model::SlotId::Parse(lock.seat);
+    const auto slot = model::SlotId::Parse(lock.slot);
     if (lock.until == 0 || !slot) {
       guarded_.all.erase(current);
       erased = true;

@@ -51,6 +51,7 @@ ExclusiveLocks::Options Host::LockOptions() {
 
 Containers::Events Host::ContainerEvents() {
   const StartSteps::Services start{
+      .save_desired_state = [this] { return desired_.Flush(); },
       .fetch_image = events_.fetch_image,
       .acquire_lock = [this](const auto& allocation) { return locks_.Acquire(allocation); },
       .guard = [this](const auto& id,

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "cluster/agent/background.h"
 #include "cluster/agent/disk.h"
@@ -29,8 +30,12 @@ class SavedFile {
 
   // Schedules a write.
   void MarkChanged();
+  // Writes the changes so far without delay. Yields once they are durable, or the write's error.
+  client::Future<Done> Flush();
 
  private:
+  void Schedule(absl::Duration delay);
+  Background SaveAfter(absl::Duration delay);
   Background Save();
 
   const client::EventLoop loop_;
@@ -38,7 +43,10 @@ class SavedFile {
   Disk& disk_;
   const Options options_;
   bool changed_ = false;  // since the last write began
+  bool scheduled_ = false;
   bool saving_ = false;
+  absl::Status last_write_;
+  std::vector<client::Promise<Done>> flushes_;  // those that wait for the next write
   Scope scope_;
 };
 

@@ -25,6 +25,7 @@ StartSteps::StartSteps(const Parts& parts, Services services)
 
 client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
+      &StartSteps::SaveAllocation,   //
       &StartSteps::FetchFiles,       //
       &StartSteps::FetchImage,       //
       &StartSteps::CreateVolumes,    //
@@ -61,6 +62,15 @@ client::Future<Done> StartSteps::Run(std::span<const Step> steps, Attempt attemp
     if (next == Next::kSkipTheRest) break;
   }
   co_return Done();
+}
+
+// After a restart of the agent, only the saved allocation distinguishes a container that a restored
+// store has never heard of from one that is no longer desired.
+StartSteps::Result StartSteps::SaveAllocation(Attempt& /*attempt*/) {
+  KEELSON_AWAIT_RESULT(saved, services_.save_desired_state());
+  if (saved.ok()) co_return Next::kContinue;
+  co_return absl::FailedPreconditionError(
+      absl::StrCat("the agent can't write to its data directory: ", saved.status().message()));
 }
 
 StartSteps::Result StartSteps::FetchFiles(Attempt& attempt) {

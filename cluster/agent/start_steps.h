@@ -26,6 +26,8 @@ class StartSteps {
     LocalNetworks& networks;
   };
   struct Services {
+    // Yields once the desired state is on the host's disk.
+    std::function<client::Future<Done>()> save_desired_state = {};
     // Yields the name under which the engine has the service's image.
     std::function<client::Future<std::string>(const model::ServiceSpec& spec)> fetch_image = {};
     // ExclusiveLocks::Acquire and Guard. Only exclusive containers use them.
@@ -57,6 +59,7 @@ class StartSteps {
 
   client::Future<Done> Run(std::span<const Step> steps, Attempt attempt);
 
+  Result SaveAllocation(Attempt& attempt);
   Result FetchFiles(Attempt& attempt);
   Result FetchImage(Attempt& attempt);
   Result CreateVolumes(Attempt& attempt);

@@ -75,7 +75,7 @@ const Flag kFlags[] = {
      .number = &AgentFlags::dns_port},
     {.name = "metrics-address",
      .value = "IP:PORT",
-     .help = "where http://IP:PORT/metrics has figures for Prometheus",
+     .help = "where http://IP:PORT/metrics has metrics for Prometheus",
      .text = &AgentFlags::metrics_address}};
 
 absl::Status Set(const Flag& flag, const std::string& value, AgentFlags* flags) {

@@ -183,8 +183,8 @@ Background HostAgent::CollectFiles() {
   }
 }
 
-AgentFigures HostAgent::Metrics() const {
-  AgentFigures metrics{.engine = host_.containers().engine_is_up(),
+AgentMetrics HostAgent::Metrics() const {
+  AgentMetrics metrics{.engine = host_.containers().engine_is_up(),
                        .engine_age = loop_.Now() - host_.containers().last_resync(),
                        .store = host_.heartbeat().has_lease(),
                        .store_age = loop_.Now() - host_.heartbeat().last_renewal(),
@@ -197,10 +197,10 @@ AgentFigures HostAgent::Metrics() const {
   return metrics;
 }
 
-AgentFigures HostAgent::AwaitMetrics() {
-  const client::Promise<AgentFigures> metrics(loop_);
+AgentMetrics HostAgent::AwaitMetrics() {
+  const client::Promise<AgentMetrics> metrics(loop_);
   loop_.Post([this, metrics] { metrics.Set(Metrics()); });
-  return metrics.GetFuture().Get().value_or(AgentFigures());
+  return metrics.GetFuture().Get().value_or(AgentMetrics());
 }
 
 void HostAgent::WatchEngine() {

@@ -7,7 +7,7 @@
 
 #include "client/keelson/client.h"
 #include "client/keelson/identity.h"
-#include "cluster/agent/agent_figures.h"
+#include "cluster/agent/agent_metrics.h"
 #include "cluster/agent/file_collector.h"
 #include "cluster/agent/host.h"
 #include "cluster/agent/images.h"
@@ -42,10 +42,10 @@ class HostAgent {
   Background FetchForClient(ImageRequest request, client::Promise<std::string> result);
   Background SweepImages();
   Background CollectFiles();
-  AgentFigures Metrics() const;
+  AgentMetrics Metrics() const;
 
   // On threads of their own.
-  AgentFigures AwaitMetrics();
+  AgentMetrics AwaitMetrics();
   void WatchEngine();
 
   const AgentFlags flags_;

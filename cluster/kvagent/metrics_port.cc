@@ -33,7 +33,7 @@ std::string ReadHead(int connection) {
   return head;
 }
 
-void Serve(int listener, const std::function<AgentFigures()>& figures) {
+void Serve(int listener, const std::function<AgentMetrics()>& metrics) {
   constexpr timeval kPatience{.tv_sec = 2, .tv_usec = 0};
   while (true) {
     const OwnedFd connection(accept4(listener, nullptr, nullptr, SOCK_CLOEXEC));
@@ -43,7 +43,7 @@ void Serve(int listener, const std::function<AgentFigures()>& figures) {
       continue;
     }
     setsockopt(connection.get(), SOL_SOCKET, SO_SNDTIMEO, &kPatience, sizeof(kPatience));
-    const std::string answer = AnswerHttp(ReadHead(connection.get()), figures);
+    const std::string answer = AnswerHttp(ReadHead(connection.get()), metrics);
     // Less than a socket takes at once.
     (void)send(connection.get(), answer.data(), answer.size(), MSG_NOSIGNAL);
   }
@@ -51,7 +51,7 @@ void Serve(int listener, const std::function<AgentFigures()>& figures) {
 
 }  // namespace
 
-absl::Status ServeMetrics(const std::string& address, std::function<AgentFigures()> figures) {
+absl::Status ServeMetrics(const std::string& address, std::function<AgentMetrics()> metrics) {
   constexpr int kWaiting = 16;
   constexpr int kYes = 1;
   const auto at = net::SocketAddress::WithPort(address, 7601);
@@ -65,8 +65,8 @@ absl::Status ServeMetrics(const std::string& address, std::function<AgentFigures
     return absl::UnavailableError(
         absl::StrCat("--metrics-address: can't listen at ", address, ": ", std::strerror(errno)));
   }
-  std::thread([descriptor = listener.Release(), figures = std::move(figures)] {
-    Serve(descriptor, figures);
+  std::thread([descriptor = listener.Release(), metrics = std::move(metrics)] {
+    Serve(descriptor, metrics);
   }).detach();
   return absl::OkStatus();
 }

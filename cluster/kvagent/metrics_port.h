@@ -5,12 +5,12 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "cluster/agent/agent_figures.h"
+#include "cluster/agent/agent_metrics.h"
 
 namespace keelson::agent {
 
-// Serves at `address` ("127.0.0.1:7601") for as long as the process lives. `figures` is called on a
+// Serves at `address` ("127.0.0.1:7601") for as long as the process lives. `metrics` is called on a
 // thread of this port. The error names the flag.
-absl::Status ServeMetrics(const std::string& address, std::function<AgentFigures()> figures);
+absl::Status ServeMetrics(const std::string& address, std::function<AgentMetrics()> metrics);
 
 }  // namespace keelson::agent

@@ -9,7 +9,7 @@ namespace keelson::net {
 std::string ToText(const GuardFile& file) {
   JsonValue all = JsonValue::Object();
   for (const auto& [allocation, one] : file.all) {
-    all.Set(allocation, JsonValue::Object({{"seat", JsonValue::Text(one.seat)},
+    all.Set(allocation, JsonValue::Object({{"seat", JsonValue::Text(one.slot)},
                                            {"container", JsonValue::Text(one.container)},
                                            {"until", JsonValue::Int(one.until)}}));
   }
@@ -23,7 +23,7 @@ GuardFile ReadGuardFile(std::string_view text) {
   if (!json.ok()) return file;
   file.lease = json->IntOf("lease");
   for (const auto& [allocation, one] : json->MembersOf("guarded")) {
-    file.all[allocation] = {.seat = one.TextOf("seat"),
+    file.all[allocation] = {.slot = one.TextOf("seat"),
                             .container = one.TextOf("container"),
                             .until = one.IntOf("until")};
   }

@@ -14,9 +14,9 @@
 namespace keelson::net {
 
 struct Guarded {
-  std::string seat = {};       // what no other host may have meanwhile
+  std::string slot = {};       // whose lock the host holds; stored as "seat"
   std::string container = {};  // its id in the engine; "": not made yet
-  int64_t until = 0;           // milliseconds on the machine's monotonic clock; 0: the seat is lost
+  int64_t until = 0;           // milliseconds on the machine's monotonic clock; 0: the lock is lost
 };
 
 struct GuardFile {

@@ -1,7 +1,7 @@
 keelson_library(keelson_fake_engine SRCS fake_disk.cc fake_engine.cc fake_images.cc DEPS keelson_engine)
 keelson_test(containers_test
   SRCS container_body_test.cc containers_test.cc engine_contract_test.cc
-       agent_figures_test.cc
+       agent_metrics_test.cc
        agent_restart_test.cc
        background_test.cc
        disk_test.cc

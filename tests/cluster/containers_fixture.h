@@ -48,6 +48,7 @@ class ContainersFixture : public ::testing::Test {
       if (status) phases_.insert((statuses[id.str()] = *status).phase);
     };
     const agent::StartSteps::Services start{
+        .save_desired_state = [this] { return plan_.Flush(); },
         .fetch_image = [this](const auto& spec) { return images_.Fetch({model::ImageOf(spec)}); },
         .acquire_lock = [this](const auto&) { return host_.Ready(fencing_token_); },
         .guard =
@@ -66,6 +67,7 @@ class ContainersFixture : public ::testing::Test {
   }
 
   void Want(const std::vector<model::Allocation>& allocations) {
+    plan_.MarkChanged();
     containers_->SetDesired(ById(allocations), Source::kStore);
     Run();
   }
@@ -84,6 +86,11 @@ class ContainersFixture : public ::testing::Test {
 
   FakeHost host_;
   FakeEngine& engine_ = host_.engine;
+  agent::SavedFile plan_{
+      host_.loop,
+      host_.workers,
+      host_.disk,
+      {.path = "/data/plan.json", .encode = [] { return "{}"; }, .failed = [](const auto&) {}}};
   agent::Files files_{host_.client, host_.workers, host_.disk, {"/data", "/run/secrets"}};
   agent::Images images_{
       {host_.loop, engine_, host_.workers, host_.disk},

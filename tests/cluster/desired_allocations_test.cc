@@ -152,6 +152,15 @@ TEST_F(DesiredAllocationsTest, TheStateIsSavedOnceAFullDiskHasSpaceAgain) {
   EXPECT_EQ(Start("boot 1").local().subnet, 4);
 }
 
+TEST_F(DesiredAllocationsTest, AFlushIncludesAChangeThatCameDuringAnEarlierWrite) {
+  agent::DesiredAllocations desired = Start("boot 1");
+  desired.SetSubnet(3);
+  agent::Detach(desired.Flush());
+  desired.SetSubnet(4);
+  ASSERT_TRUE(host_.Finish(desired.Flush()).ok());
+  EXPECT_EQ(Start("boot 1").local().subnet, 4);
+}
+
 TEST_F(DesiredAllocationsTest, AnAllocationThatBecomesUnreadableKeepsItsLocalCopy) {
   agent::DesiredAllocations desired = Start("boot 1");
   DesireOne(desired);

@@ -96,7 +96,8 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
     };
     return {.report = [](const auto&, const auto&) {},
             .drain = [this](const std::string&) { return host_.Ready(client::Done()); },
-            .start = {fetch_image, acquire_lock, [](auto&, auto&) { return absl::OkStatus(); }},
+            .start = {[this] { return host_.Ready(client::Done()); }, fetch_image, acquire_lock,
+                      [](auto&, auto&) { return absl::OkStatus(); }},
             .now = [] { return int64_t{1}; }};
   }
 

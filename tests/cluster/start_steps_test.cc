@@ -139,5 +139,15 @@ TEST_F(StartStepsTest, AFullDiskRefusesTheContainerUntilThereIsSpaceAgain) {
   EXPECT_TRUE(states_["a"].ready());
 }
 
+TEST_F(StartStepsTest, NoContainerIsCreatedBeforeItsAllocationIsSaved) {
+  host_.disk.SetFull(true);
+  Want({Web("a", R"({"image":"nginx","network_mode":"host"})")});  // It needs no other file.
+  EXPECT_EQ(engine_.size(), 0u);
+  EXPECT_THAT(states_["a"].message, HasSubstr("can't write to its data directory"));
+  host_.disk.SetFull(false);
+  Run(absl::Seconds(5));
+  EXPECT_EQ(engine_.size(), 1u);
+}
+
 }  // namespace
 }  // namespace keelson

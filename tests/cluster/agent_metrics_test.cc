@@ -1,4 +1,4 @@
-#include "cluster/agent/agent_figures.h"
+#include "cluster/agent/agent_metrics.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -12,14 +12,14 @@ using ::testing::StartsWith;
 
 std::string Ask(const std::string& head) {
   return agent::AnswerHttp(head, [] {
-    return agent::AgentFigures{.containers = {{model::Phase::kRunning, 3}},
+    return agent::AgentMetrics{.containers = {{model::Phase::kRunning, 3}},
                                .engine = true,
                                .store_age = absl::Milliseconds(1500),
                                .calls = 7};
   });
 }
 
-TEST(AgentFiguresTest, PrometheusReadsThem) {
+TEST(AgentMetricsTest, PrometheusReadsThem) {
   const std::string page = Ask("GET /metrics HTTP/1.1\r\nHost: h1\r\n\r\n");
   EXPECT_THAT(page, StartsWith("HTTP/1.1 200 OK\r\n"));
   EXPECT_THAT(page, HasSubstr("\nkeelson_agent_containers{phase=\"running\"} 3\n"));
@@ -29,7 +29,7 @@ TEST(AgentFiguresTest, PrometheusReadsThem) {
                              "keelson_agent_calls_total 7\n"));
 }
 
-TEST(AgentFiguresTest, OtherRequestsAreRefused) {
+TEST(AgentMetricsTest, OtherRequestsAreRefused) {
   EXPECT_THAT(Ask("GET / HTTP/1.1\r\n\r\n"), StartsWith("HTTP/1.1 404 "));
   EXPECT_THAT(Ask("POST /metrics HTTP/1.1\r\n\r\n"), StartsWith("HTTP/1.1 405 "));
   EXPECT_THAT(Ask(""), StartsWith("HTTP/1.1 400 "));

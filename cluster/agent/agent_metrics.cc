@@ -1,4 +1,4 @@
-#include "cluster/agent/agent_figures.h"
+#include "cluster/agent/agent_metrics.h"
 
 #include "absl/strings/str_cat.h"
 #include "base/metrics_text.h"
@@ -12,25 +12,25 @@ double Seconds(absl::Duration duration) {
 
 }  // namespace
 
-std::string ToText(const AgentFigures& figures) {
+std::string ToText(const AgentMetrics& metrics) {
   MetricsPage page;
   for (int number = 0; number <= static_cast<int>(model::Phase::kFailed); ++number) {
     const auto phase = static_cast<model::Phase>(number);
-    const auto found = figures.containers.find(phase);
-    page.Gauge("keelson_agent_containers", found != figures.containers.end() ? found->second : 0,
+    const auto found = metrics.containers.find(phase);
+    page.Gauge("keelson_agent_containers", found != metrics.containers.end() ? found->second : 0,
                MetricLabel("phase", model::PhaseName(phase)));
   }
-  page.Gauge("keelson_agent_container_restarts", figures.restarts);
-  page.Gauge("keelson_agent_engine_up", figures.engine ? 1 : 0);
-  page.Gauge("keelson_agent_engine_last_answer_seconds", Seconds(figures.engine_age));
-  page.Gauge("keelson_agent_store_up", figures.store ? 1 : 0);
-  page.Gauge("keelson_agent_store_last_answer_seconds", Seconds(figures.store_age));
-  page.Gauge("keelson_agent_is_scheduler", figures.places ? 1 : 0);
-  page.Counter("keelson_agent_calls_total", figures.calls);
+  page.Gauge("keelson_agent_container_restarts", metrics.restarts);
+  page.Gauge("keelson_agent_engine_up", metrics.engine ? 1 : 0);
+  page.Gauge("keelson_agent_engine_last_answer_seconds", Seconds(metrics.engine_age));
+  page.Gauge("keelson_agent_store_up", metrics.store ? 1 : 0);
+  page.Gauge("keelson_agent_store_last_answer_seconds", Seconds(metrics.store_age));
+  page.Gauge("keelson_agent_is_scheduler", metrics.places ? 1 : 0);
+  page.Counter("keelson_agent_calls_total", metrics.calls);
   return page.Take();
 }
 
-std::string AnswerHttp(std::string_view head, const std::function<AgentFigures()>& figures) {
+std::string AnswerHttp(std::string_view head, const std::function<AgentMetrics()>& metrics) {
   const auto answer = [](const char* status, const std::string& body) {
     return absl::StrCat("HTTP/1.1 ", status,
                         "\r\nContent-Type: text/plain; version=0.0.4\r\nContent-Length: ",
@@ -45,7 +45,7 @@ std::string AnswerHttp(std::string_view head, const std::function<AgentFigures()
   if (target.substr(0, target.find('?')) != "/metrics") {
     return answer("404 Not Found", "there is only /metrics\n");
   }
-  return answer("200 OK", ToText(figures()));
+  return answer("200 OK", ToText(metrics()));
 }
 
 }  // namespace keelson::agent

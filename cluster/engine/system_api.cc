@@ -18,8 +18,10 @@ Operation<SystemInfo> InspectSystem() {
 std::optional<ContainerEvent> ReadContainerEvent(std::string_view line) {
   using Action = ContainerEvent::Action;
   const auto json = ParseJson(line);
-  if (!json.ok() || json->TextOf("id").empty()) return std::nullopt;
-  return ContainerEvent{json->TextOf("id"),
+  // API 1.52 has dropped the field "id".
+  const std::string container = json.ok() ? Field(*json, "Actor").TextOf("ID") : "";
+  if (container.empty()) return std::nullopt;
+  return ContainerEvent{container,
                         json->TextOf("Action") == "start" ? Action::kStarted : Action::kOther};
 }
 

@@ -126,7 +126,10 @@ TEST_F(DockerTest, LogLinesHaveTheirTimeAndTheirStream) {
 }
 
 TEST_F(DockerTest, EventsNameTheirContainerAndWhetherItStarted) {
-  Play({{200, "{\"id\":\"a\",\"Action\":\"start\"}\nnoise\n{\"id\":\"b\",\"Action\":\"die\"}\n"}});
+  Play({{200, R"({"Actor":{"ID":"a"},"Action":"start"})"
+              "\nnoise\n"
+              R"({"Actor":{"ID":"b"},"Action":"die"})"
+              "\n"}});
   std::vector<std::string> events;
   const auto report = [&events](const engine::ContainerEvent& event) {
     const bool started = event.action == engine::ContainerEvent::Action::kStarted;

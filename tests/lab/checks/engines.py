@@ -70,9 +70,7 @@ def stand_in(lab: Lab, _: int) -> str:
 
 
 @check("events-docker-29", "an agent on Docker 29 notices at once that a container has exited",
-       engines=ALL_29, known_fault=KnownFault(
-           "the agent reads an event's `id`, which API 1.52 omits, and so ignores all events",
-           symptom="not within 4 s: .*exit"))
+       engines=ALL_29)
 @check("events", "an agent notices at once that a container has exited")
 def exits_are_noticed(lab: Lab, _: int) -> str:
     """The agent also polls every 10 s. One poll could notice one exit in time, but not both."""

@@ -81,14 +81,14 @@ ExitCode RunNodeInspect(Invocation& invocation) {
   return session.ListingExitCode();
 }
 
-// Parses KEY=VALUE, KEY and KEY- after the host's name. A key ends at the first of `separators`.
-std::vector<control::KeyChange> KeyChanges(const Invocation& invocation, const char* separators) {
+// Parses KEY=VALUE, KEY and KEY- after the host's name.
+std::vector<control::KeyChange> KeyChanges(const Invocation& invocation) {
   std::vector<control::KeyChange> changes;
   for (size_t i = 1; i < invocation.arguments().size(); ++i) {
     const std::string& word = invocation.arguments()[i];
     const bool removes = word.ends_with("-");
     const size_t equals = word.find('=');
-    const size_t end = std::min(word.find_first_of(separators), word.size() - (removes ? 1 : 0));
+    const size_t end = std::min(equals, word.size() - (removes ? 1 : 0));
     changes.push_back({.key = word.substr(0, end)});
     if (!removes) changes.back().value = equals == std::string::npos ? "" : word.substr(equals + 1);
   }
@@ -104,11 +104,11 @@ ExitCode ChangeHost(Invocation& invocation, Change change, const Arguments&... a
 }
 
 ExitCode RunNodeLabel(Invocation& invocation) {
-  return ChangeHost(invocation, control::LabelHost, KeyChanges(invocation, "="));
+  return ChangeHost(invocation, control::LabelHost, KeyChanges(invocation));
 }
 
 ExitCode RunNodeTaint(Invocation& invocation) {
-  return ChangeHost(invocation, control::TaintHost, KeyChanges(invocation, "=-"));
+  return ChangeHost(invocation, control::TaintHost, KeyChanges(invocation));
 }
 
 ExitCode RunNodeCordon(Invocation& invocation) {

@@ -215,3 +215,12 @@ def data_is_waited_for(lab: Lab, count: int) -> str:
     rows = first.kvctl("exec", "db", "cat", "/data/answer").stdout
     require(rows == "42\n", f"after its host came back the database has {rows!r}")
     return f"said so after {seconds:.1f} s"
+
+
+@check("taint-key", "the key of a taint may contain a hyphen")
+def taints_keep_their_keys(lab: Lab, _: int) -> str:
+    for word, listed in (("no-gpu", True), ("no-gpu-", False)):
+        lab.kvctl("node", "taint", "h1", word)
+        hosts = lab.kvctl("node", "ls").stdout
+        require(("taint:no-gpu" in hosts) == listed, f"after {word}, the hosts are:\n{hosts}")
+    return ""

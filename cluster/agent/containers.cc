@@ -5,6 +5,7 @@
 
 #include "cluster/agent/mutants.h"
 #include "cluster/agent/probe.h"
+#include "cluster/engine/container_api.h"
 
 namespace keelson::agent {
 
@@ -16,11 +17,15 @@ Containers::Containers(const Parts& parts, Events events)
               .report = events_.report,
               .now = events_.now}),
       networks_(parts.loop, parts.link),
-      start_({parts.link, tasks_, parts.files, networks_}, events_.start),
+      start_({parts.loop, parts.link, tasks_, parts.files, parts.volumes, networks_},
+             events_.start),
       last_resync_(parts.loop.Now()) {}
 
 void Containers::MarkInterrupted(const AllocationIds& ids) {
-  for (const Id& id : ids) tasks_.FindOrAdd(id).observed.interrupted = true;
+  for (const Id& id : ids) {
+    Task& task = tasks_.FindOrAdd(id);
+    task.observed.interrupted = task.rebooted = true;
+  }
 }
 
 void Containers::MarkReady(const AllocationIds& ids) {
@@ -66,6 +71,11 @@ void Containers::Reconcile(const Id& id) {
   if (!task->desired && !task->observed.container && task->progress != Task::Progress::kActing) {
     tasks_.Erase(id);
     return RemoveUnusedNetworks();
+  }
+  if (task->desired && task->observed.container && !task->adopted_volumes) {
+    task->adopted_volumes = true;
+    parts_.volumes.Adopt(*task->desired, *task->observed.container);
+    if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
   // Only the store can say that a container is no longer desired.
   if (task->desired || source_ == Source::kStore) tasks_.Report(id);
@@ -125,7 +135,15 @@ void Containers::RecordFailure(const Id& id, Action action, const absl::Status& 
 Background Containers::ProbeOnce(Id id, Task& task) {
   constexpr absl::Duration kProbeInterval = absl::Milliseconds(250);
   task.probing = true;
+  const std::string container = task.observed.container->id;
+  const std::string started_at = task.observed.container->started_at;
   KEELSON_AWAIT_RESULT(passed, Probe(task, parts_.loop.Now(), parts_.workers));
+  if (passed.value_or(false)) {
+    // The event of an exit may be late, or lost.
+    KEELSON_AWAIT_RESULT(refreshed, tasks_.Refresh(container));
+    passed =
+        refreshed.ok() && NeedsProbe(task) && task.observed.container->started_at == started_at;
+  }
   if (passed.value_or(false)) {
     task.observed.probe_passed = true;
   } else {
@@ -133,6 +151,24 @@ Background Containers::ProbeOnce(Id id, Task& task) {
   }
   task.probing = false;
   Reconcile(id);
+}
+
+// After a reboot the engine starts containers by itself, even if their disk is not mounted. Once
+// stopped, such a container goes through the start steps, which report the cause.
+Background Containers::StopIfDataIsGone(model::Allocation allocation, engine::Container container) {
+  const Volumes::Data data = DataOf(allocation, container);
+  KEELSON_AWAIT_RESULT(checked, parts_.volumes.Check(allocation, data, Volumes::Purpose::kStart));
+  Task* const task = tasks_.Find(allocation.id);
+  if (!absl::IsFailedPrecondition(checked.status()) || task == nullptr || !container.is_active())
+    co_return;
+  events_.log.Warn("stopping a container that the engine has started without its data",
+                   checked.status(), JsonObject().Text("container", allocation.id.str()));
+  task->observed.failure =
+      Failure{Failure::Kind::kRefused, std::string(checked.status().message())};
+  task->observed.interrupted = true;
+  tasks_.Report(allocation.id);
+  KEELSON_AWAIT(parts_.link.Run(engine::StopContainer(container.id)));
+  KEELSON_AWAIT(tasks_.Refresh(container.id));
 }
 
 void Containers::Resync() {

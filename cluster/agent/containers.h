@@ -25,6 +25,7 @@ class Containers {
     engine::Link& link;
     engine::Workers& workers;
     Files& files;
+    Volumes& volumes;
   };
   struct Events {
     // A status has changed. There is no status once the container is gone.
@@ -39,7 +40,7 @@ class Containers {
 
   // Call it before SetDesired.
   void SetSubnet(const HostSubnet& subnet) { tasks_.SetSubnet(subnet); }
-  void SetLogDriver(const std::string& driver) { start_.SetLogDriver(driver); }
+  void SetEngine(const engine::SystemInfo& system) { start_.SetEngine(system); }
 
   enum class Source {
     kStore,
@@ -77,6 +78,7 @@ class Containers {
   client::Future<Done> Begin(const Id& id, Action action);
   void RecordFailure(const Id& id, Action action, const absl::Status& error);
   Background ProbeOnce(Id id, Task& task);
+  Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);
   Background RunResync();
   void OnEngineLost(const absl::Status& error);
   void RemoveUnusedNetworks();

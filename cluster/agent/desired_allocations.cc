@@ -96,15 +96,17 @@ void DesiredAllocations::AddOrphans(Listed& listed) {
   const size_t adopted = std::erase_if(
       state_.orphaned, [&listed](const model::AllocationId& id) { return listed.contains(id); });
   if (adopted > 0) file_.MarkChanged();
-  std::set<model::SlotId> slots;
-  for (const model::AllocationId& id : state_.orphaned) {
+  const auto clashes = [this](const model::Allocation& listed_one, const model::AllocationId& id) {
     KEELSON_CHECK(state_.allocations.contains(id), "an orphan keeps its allocation");
-    slots.insert(state_.allocations.at(id).slot);
-  }
-  // An allocation from an old backup must not start beside the orphan of its slot, on the same
-  // volumes. If both run already, a rollout had put them side by side.
-  std::erase_if(listed, [&slots, this](const auto& entry) {
-    return slots.contains(entry.second->slot) && !state_.allocations.contains(entry.first);
+    const model::Allocation& orphan = state_.allocations.at(id);
+    return orphan.slot == listed_one.slot || WriteToSameData(*orphan.spec, *listed_one.spec);
+  };
+  // An allocation from an old backup must not start beside an orphan of its slot or on its volumes,
+  // until the scheduler has seen both. If both run already, a rollout had put them side by side.
+  std::erase_if(listed, [&](const auto& entry) {
+    return !state_.allocations.contains(entry.first) &&
+           std::any_of(state_.orphaned.begin(), state_.orphaned.end(),
+                       [&](const model::AllocationId& id) { return clashes(*entry.second, id); });
   });
   for (const model::AllocationId& id : state_.orphaned) listed[id] = &state_.allocations.at(id);
 }

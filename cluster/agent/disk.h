@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,8 @@ class Disk {
   virtual std::vector<std::string> List(const std::string& directory) const = 0;
   // Whether the directory is on a file system that lives in memory, such as a tmpfs.
   virtual absl::StatusOr<bool> IsInMemory(const std::string& directory) const = 0;
+  // Returns the directory at which the file system of `path` is mounted, if `path` exists.
+  virtual std::optional<std::string> MountPointOf(const std::string& path) const = 0;
 
   // Replaces the file atomically, and waits for the device. Call it on a worker thread.
   virtual absl::Status Write(const std::string& path, std::string_view text,

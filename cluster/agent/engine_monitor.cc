@@ -1,14 +1,12 @@
 #include "cluster/agent/engine_monitor.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "cluster/agent/host_links.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/engine/network_api.h"
 #include "cluster/engine/system_api.h"
-#include "cluster/engine/volume_api.h"
 
 namespace keelson::agent {
 
@@ -44,7 +42,8 @@ client::Future<Done> EngineMonitor::Poll() {
     }
   }
   if (!kMutantEventsAlone || !parts_.containers.has_synced()) parts_.containers.Resync();
-  KEELSON_AWAIT_RESULT(listed, ReportVolumes());
+  KEELSON_AWAIT_RESULT(listed, parts_.volumes.List());
+  if (listed.ok()) parts_.report.UpdateInfo([](model::HostInfo&) {});  // The MTU may have changed.
   parts_.report.SetCondition(&model::HostConditions::engine, listed.status());
   co_return listed;
 }
@@ -53,7 +52,9 @@ client::Future<Done> EngineMonitor::DescribeEngine() {
   KEELSON_AWAIT_RESULT(system, parts_.link.Run(engine::InspectSystem()));
   parts_.report.SetCondition(&model::HostConditions::engine, system.status());
   if (!system.ok()) co_return system.status();
-  parts_.containers.SetLogDriver(system->log_driver);
+  // The scheduler may place containers once it knows the engine, and must know the data first.
+  KEELSON_AWAIT_OK(parts_.volumes.List());
+  parts_.containers.SetEngine(*system);
   log_.Info("found the container engine", JsonObject().Text("version", system->version));
   parts_.report.UpdateInfo([&system](model::HostInfo& info) {
     info.engine = model::EngineFacts{system->version, system->os, system->architecture};
@@ -94,16 +95,6 @@ void EngineMonitor::ReportNetworkCondition() {
   if (!result.ok() || (overlay_ && network_process_)) {
     parts_.report.SetCondition(&model::HostConditions::network, result);
   }
-}
-
-client::Future<Done> EngineMonitor::ReportVolumes() {
-  KEELSON_AWAIT_VALUE(volumes, parts_.link.Run(engine::ListVolumes(engine::kProjectLabel)));
-  std::set<std::string> names;
-  for (const engine::Volume& volume : volumes) names.insert(volume.name);
-  for (const std::string& name : parts_.files.DataDirectories()) names.insert(name);
-  parts_.report.UpdateInfo(
-      [&names](model::HostInfo& info) { info.volumes.assign(names.begin(), names.end()); });
-  co_return Done();
 }
 
 }  // namespace keelson::agent

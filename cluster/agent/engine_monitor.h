@@ -16,7 +16,7 @@ class EngineMonitor {
   struct Parts {  // the references outlive it
     client::EventLoop loop;
     engine::Link& link;
-    Files& files;
+    Volumes& volumes;
     Containers& containers;
     HostReport& report;
   };
@@ -31,9 +31,6 @@ class EngineMonitor {
 
   // The host's network condition is good if the overlay network exists and this result is OK.
   void SetNetworkProcessResult(const absl::Status& result);
-
-  // Publishes the names of the host's volumes and data directories.
-  client::Future<Done> ReportVolumes();
 
  private:
   Background PollForever();

@@ -93,6 +93,10 @@ std::string Files::DirectoryOf(const model::AllocationId& id) const {
   return absl::StrCat(options_.directory, "/containers/", id.str());
 }
 
+std::string Files::DataDirectoryOf(const std::string& name) const {
+  return *PathOf({.type = MountType::kData, .source = name});
+}
+
 std::vector<std::string> Files::DataDirectories() const {
   return disk_.List(options_.directory + "/data");
 }

@@ -49,6 +49,7 @@ class Files {
   void Sweep(const Allocations& allocations);
 
   std::vector<std::string> DataDirectories() const;
+  std::string DataDirectoryOf(const std::string& name) const;
 
  private:
   enum class Encoding { kPlain, kSealed };

@@ -22,10 +22,13 @@ Host::Host(const Parts& parts, Options options, Events events)
                      [this](int64_t number) { OnSubnet(number); }, events_.log}),
       files_(parts.client, parts.workers, parts.disk,
              {options_.data_directory, options_.run_directory + "/secrets"}),
+      ledger_({loop_, parts.workers, parts.disk, cache_.view(), report_},
+              {options_.name, options_.data_directory + "/volumes.json", events_.now, events_.log}),
+      volumes_({parts.link, parts.workers, parts.disk, files_, ledger_}),
       locks_(parts.client, parts.disk, LockOptions()),
-      containers_({loop_, parts.link, parts.workers, files_}, ContainerEvents()),
+      containers_({loop_, parts.link, parts.workers, files_, volumes_}, ContainerEvents()),
       engine_(
-          {loop_, parts.link, files_, containers_, report_}, [this] { ReleaseLeftovers(); },
+          {loop_, parts.link, volumes_, containers_, report_}, [this] { ReleaseLeftovers(); },
           events_.log),
       leader_(parts.client, cache_, {options_.name, options_.max_batch, events_.now, events_.log}),
       heartbeat_(parts.client, publisher_, options_.name,
@@ -109,8 +112,8 @@ void Host::OnSubnet(int64_t number) {
 
 void Host::OnEngineEvent(const engine::ContainerEvent& event) {
   containers_.OnEngineEvent(event.container);
-  // The scheduler must learn at once where a new volume is.
-  if (event.action == engine::ContainerEvent::Action::kStarted) Detach(engine_.ReportVolumes());
+  // The ledger learns of some new volumes, such as shared storage, only by a listing.
+  if (event.action == engine::ContainerEvent::Action::kStarted) Detach(volumes_.List());
 }
 
 void Host::SetHeldPorts(const std::vector<model::HeldPort>& held) {
@@ -148,6 +151,7 @@ void Host::OnViewChanged() {
   const AllocationIds orphaned = local.orphaned;
   const bool restored = model::WasRestoredOrReset(local.epoch, cache_.epoch());
   if (desired_.Update(cache_.view(), cache_.epoch())) desired_changed_ = true;
+  ledger_.OnViewChanged(restored);
   if (restored) scope_.Spawn(Settle());
   if (orphaned != local.orphaned) report_.PublishAllStatuses();
   if (local.subnet != 0 && !is_settling() && (desired_changed_ || !has_desired_state_)) {

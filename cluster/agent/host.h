@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/keelson/client.h"
@@ -62,6 +63,9 @@ class Host {
   // Call it if events of the engine may have been lost.
   void Resync() { containers_.Resync(); }
 
+  // Call it after a user has removed the volume. Yields once the store knows that.
+  client::Future<Done> ForgetVolume(std::string name) { return volumes_.Forget(std::move(name)); }
+
   void SetHeldPorts(const std::vector<model::HeldPort>& held);
   void SetUsage(const std::map<model::AllocationId, Usage>& usage) { containers_.SetUsage(usage); }
   void SetNetworkReport(const net::NetworkReport& report);
@@ -102,6 +106,8 @@ class Host {
   HostReport report_;
   SubnetClaim subnet_claim_;
   Files files_;
+  VolumeLedger ledger_;
+  Volumes volumes_;
   ExclusiveLocks locks_;
   Containers containers_;
   EngineMonitor engine_;

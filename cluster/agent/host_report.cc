@@ -18,14 +18,18 @@ void HostReport::UpdateInfo(const std::function<void(model::HostInfo& info)>& ch
   publisher_.Set(model::InfoKey(options_.host), model::ToJson(info_));
 }
 
+void HostReport::AmendInfo(const std::function<void(model::HostInfo& info)>& change) {
+  change(info_);
+  if (published_) publisher_.Set(model::InfoKey(options_.host), model::ToJson(info_));
+}
+
 void HostReport::SetCondition(ConditionField field, const absl::Status& result) {
   const std::optional<model::Condition>& last = info_.conditions.*field;
   const bool same_outcome = last && last->ok == result.ok();
   if (same_outcome && last->message == result.message()) return;
   const model::Condition condition{result.ok(), std::string(result.message()),
                                    same_outcome ? last->since : options_.now()};
-  info_.conditions.*field = condition;
-  if (published_) publisher_.Set(model::InfoKey(options_.host), model::ToJson(info_));
+  AmendInfo([&](model::HostInfo& info) { info.conditions.*field = condition; });
 }
 
 void HostReport::SetStatus(const model::AllocationId& id,

@@ -30,8 +30,10 @@ class HostReport {
   const model::HostInfo& info() const { return info_; }
   // Applies `change` to the description, measures the MTU again, and publishes the result.
   void UpdateInfo(const std::function<void(model::HostInfo& info)>& change);
-  // Records the result of a probe. It is published with or after the first UpdateInfo, so that a
-  // restarted agent does not replace its stored description by one without engine and volumes.
+  // The change is published with or after the first UpdateInfo, so that a restarted agent does not
+  // replace its stored description by one without its engine.
+  void AmendInfo(const std::function<void(model::HostInfo& info)>& change);
+  // Records the result of a probe, as AmendInfo does.
   void SetCondition(ConditionField field, const absl::Status& result);
 
   const TaskStatuses& statuses() const { return statuses_; }

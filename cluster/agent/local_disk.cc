@@ -1,5 +1,6 @@
 #include "cluster/agent/local_disk.h"
 
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -55,6 +56,24 @@ absl::StatusOr<bool> LocalDisk::IsInMemory(const std::string& directory) const {
   struct statfs facts {};
   if (statfs(directory.c_str(), &facts) != 0) return ErrnoStatus(directory);
   return facts.f_type == TMPFS_MAGIC || facts.f_type == RAMFS_MAGIC;
+}
+
+std::optional<std::string> LocalDisk::MountPointOf(const std::string& path) const {
+  std::error_code error;
+  std::filesystem::path at = std::filesystem::canonical(path, error);
+  if (error) return std::nullopt;
+  for (; at != at.root_path(); at = at.parent_path()) {
+    struct statx own {};
+    struct statx parent {};
+    if (statx(AT_FDCWD, at.c_str(), 0, 0, &own) != 0 ||
+        statx(AT_FDCWD, at.parent_path().c_str(), 0, 0, &parent) != 0)
+      return std::nullopt;
+    // The attribute also marks a bind mount, but needs Linux 5.8.
+    if ((own.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) break;
+    if (own.stx_dev_major != parent.stx_dev_major || own.stx_dev_minor != parent.stx_dev_minor)
+      break;
+  }
+  return at.string();
 }
 
 absl::Status LocalDisk::Write(const std::string& path, std::string_view text,

@@ -11,6 +11,7 @@ class LocalDisk final : public Disk {
   bool Exists(const std::string& path) const override;
   std::vector<std::string> List(const std::string& directory) const override;
   absl::StatusOr<bool> IsInMemory(const std::string& directory) const override;
+  std::optional<std::string> MountPointOf(const std::string& path) const override;
   absl::Status Write(const std::string& path, std::string_view text,
                      const Ownership& owner) override;
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;

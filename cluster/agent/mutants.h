@@ -29,4 +29,13 @@ KEELSON_DEFINE_MUTANT(kMutantForgottenIsUnwanted, "FORGOTTEN_IS_UNWANTED");
 // After its first resync, an agent relies on its engine's events alone.
 KEELSON_DEFINE_MUTANT(kMutantEventsAlone, "EVENTS_ALONE");
 
+// A volume that the host has lost is created again, empty.
+KEELSON_DEFINE_MUTANT(kMutantLostVolumeStartsEmpty, "LOST_VOLUME_STARTS_EMPTY");
+
+// A container starts on a volume to which one that is stopping still writes.
+KEELSON_DEFINE_MUTANT(kMutantRemovedWriterIgnored, "REMOVED_WRITER_IGNORED");
+
+// A volume starts empty although hosts have not reported to a restored store yet.
+KEELSON_DEFINE_MUTANT(kMutantRestoreAwaitsNoHost, "RESTORE_AWAITS_NO_HOST");
+
 }  // namespace keelson::agent

@@ -1,10 +1,8 @@
 #include "cluster/agent/names.h"
 
-#include <algorithm>
-
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/volume.h"
 
 namespace keelson::agent {
 namespace {
@@ -58,14 +56,12 @@ std::vector<model::MountSpec> MountsOf(const model::Allocation& allocation,
                                        const std::vector<std::string>& image_volumes) {
   std::vector<model::MountSpec> mounts = allocation.spec->mounts;
   for (const std::string& path : image_volumes) {
-    const auto covers = [&path](const model::MountSpec& mount) { return mount.target == path; };
-    if (std::none_of(mounts.begin(), mounts.end(), covers)) mounts.push_back({.target = path});
+    if (model::ImageVolumeOf(allocation.slot, *allocation.spec, path))
+      mounts.push_back({.target = path});
   }
   for (model::MountSpec& mount : mounts) {
     if (model::LocalDataOf(mount) != model::DataKind::kAnonymousVolume) continue;
-    mount.source = absl::StrCat(allocation.app().str(), "_", allocation.service(), "_",
-                                allocation.slot.number, mount.target);
-    for (char& c : mount.source) c = absl::ascii_isalnum(static_cast<unsigned char>(c)) ? c : '_';
+    mount.source = model::AnonymousVolumeName(allocation.slot, mount.target);
   }
   return mounts;
 }

@@ -40,10 +40,14 @@ class TaskCollector {
     for (const auto* const entry : view_.TasksOn(state_.host))
       AddLocal(entry->first, entry->second);
     for (const auto& [id, task] : view_.tasks()) {
-      if (!task.allocation) continue;
+      if (!task.allocation && !task.former) continue;
       // This host's containers count even if the store considers the host lost.
       const bool reachable = id.host == state_.host || view_.IsLive(id.host);
       const TaskStatus* const status = reachable ? StatusFor(id, task) : nullptr;
+      if (!task.allocation) {
+        AddStopping(*task.former, status);
+        continue;
+      }
       AddToNetworks(*task.allocation, status);
       if (status != nullptr && !status->address.empty()) AddPorts(id, *task.allocation, *status);
     }
@@ -65,9 +69,10 @@ class TaskCollector {
   // A host needs only the networks in which it has a container.
   void AddLocal(const model::TaskId& id, const model::Task& task) {
     const auto address = OverlayAddressOf(StatusFor(id, task));
-    if (!task.allocation || !address) return;
+    const Allocation* const allocation = task.allocation ? &*task.allocation : task.former.get();
+    if (allocation == nullptr || !address) return;
     state_.local.push_back(*address);
-    for (const auto& [name, attachment] : task.allocation->spec->networks) needed_.insert(name);
+    for (const auto& [name, attachment] : allocation->spec->networks) needed_.insert(name);
   }
 
   net::Network& NetworkOf(const std::string& name, const Allocation& allocation) {
@@ -96,6 +101,17 @@ class TaskCollector {
         if (protocol) member.ports.push_back({"", static_cast<uint16_t>(port.target), *protocol});
       }
       network.members.push_back(std::move(member));
+    }
+  }
+
+  // A container whose allocation is gone has no name any longer, but needs other services to finish
+  // its work.
+  void AddStopping(const Allocation& allocation, const TaskStatus* status) {
+    const auto address = OverlayAddressOf(status);
+    if (!address || !status->running) return;
+    for (const auto& [name, attachment] : allocation.spec->networks) {
+      if (needed_.contains(name))
+        NetworkOf(name, allocation).members.push_back({.address = *address});
     }
   }
 

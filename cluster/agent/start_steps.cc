@@ -5,17 +5,44 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/exclusive_locks.h"
 #include "cluster/agent/hooks.h"
+#include "cluster/agent/mutants.h"
 #include "cluster/agent/names.h"
 #include "cluster/agent/stop_steps.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
-#include "cluster/engine/volume_api.h"
 
 namespace keelson::agent {
 namespace {
 
 bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
+}
+
+bool WriteToSameData(const engine::Container& one, const engine::Container& other) {
+  for (const std::string& a : one.written) {
+    for (const std::string& b : other.written) {
+      if (!model::IsSystemPath(a) && !model::IsSystemPath(b) && model::PathsOverlap(a, b))
+        return true;
+    }
+  }
+  return false;
+}
+
+// Returns the name of a container that is on its way out and may still write to the data of
+// `container`. Other replicas of the same service share their data on purpose.
+std::optional<std::string> FormerWriterOf(const model::Allocation& allocation,
+                                          const engine::Container& container,
+                                          const TaskTable& tasks) {
+  if (kMutantRemovedWriterIgnored) return std::nullopt;
+  for (const auto& [id, task] : tasks.tasks()) {
+    const std::optional<engine::Container>& other = task.observed.container;
+    if (task.desired || !other || id == allocation.id) continue;
+    if (!other->is_active() && task.progress != Task::Progress::kActing) continue;
+    const auto slot = model::SlotId::Parse(other->Label(engine::kSlotLabel));
+    if (slot && slot->service == allocation.slot.service && *slot != allocation.slot) continue;
+    if (WriteToSameData(container, *other)) return other->name;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -25,35 +52,45 @@ StartSteps::StartSteps(const Parts& parts, Services services)
 
 client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
-      &StartSteps::SaveAllocation,   //
-      &StartSteps::FetchFiles,       //
-      &StartSteps::FetchImage,       //
-      &StartSteps::CreateVolumes,    //
-      &StartSteps::CreateNetworks,   //
-      &StartSteps::WriteResolvConf,  //
-      &StartSteps::ClaimName,        //
-      &StartSteps::AcquireLock,      //
+      &StartSteps::SaveAllocation,    //
+      &StartSteps::CheckEngine,       //
+      &StartSteps::CheckVolumes,      //
+      &StartSteps::PrepareHostPaths,  //
+      &StartSteps::FetchImage,        //
+      &StartSteps::CheckVolumes,      // again, with those that the image declares
+      &StartSteps::FetchFiles,        //
+      &StartSteps::CreateVolumes,     //
+      &StartSteps::CreateNetworks,    //
+      &StartSteps::WriteResolvConf,   //
+      &StartSteps::ClaimName,         //
+      &StartSteps::AcquireLock,       //
       &StartSteps::CreateContainer,
   };
   const Task& task = parts_.tasks.Acting(id);
   KEELSON_CHECK(task.desired && !task.observed.container, "an allocation has one container");
-  return Run(kSteps, {.allocation = *task.desired,
-                      .spec = *task.desired->spec,
-                      .options = {.labels = LabelsOf(*task.desired), .log_driver = log_driver_}});
+  return Run(kSteps,
+             {.allocation = *task.desired,
+              .spec = *task.desired->spec,
+              .options = {.labels = LabelsOf(*task.desired), .log_driver = engine_.log_driver},
+              .data = DataOf(*task.desired, std::vector<std::string>())});
 }
 
 client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
-      &StartSteps::FetchFiles,       // again, because secrets do not survive a reboot
-      &StartSteps::ConnectNetworks,  //
-      &StartSteps::AcquireLock,      //
-      &StartSteps::GuardLock,        //
-      &StartSteps::StartContainer,   //
+      &StartSteps::CheckVolumes,        //
+      &StartSteps::FetchFiles,          // again, because secrets do not survive a reboot
+      &StartSteps::ConnectNetworks,     //
+      &StartSteps::AwaitFormerWriters,  //
+      &StartSteps::AcquireLock,         //
+      &StartSteps::GuardLock,           //
+      &StartSteps::StartContainer,      //
       &StartSteps::RunPostStartHooks,
   };
   const Task& task = parts_.tasks.Acting(id);
   KEELSON_CHECK(task.desired && task.observed.container, "only a desired container is started");
-  return Run(kSteps, {.allocation = *task.desired, .container = task.observed.container});
+  return Run(kSteps, {.allocation = *task.desired,
+                      .container = task.observed.container,
+                      .data = DataOf(*task.desired, *task.observed.container)});
 }
 
 client::Future<Done> StartSteps::Run(std::span<const Step> steps, Attempt attempt) {
@@ -73,6 +110,23 @@ StartSteps::Result StartSteps::SaveAllocation(Attempt& /*attempt*/) {
       absl::StrCat("the agent can't write to its data directory: ", saved.status().message()));
 }
 
+StartSteps::Result StartSteps::CheckEngine(Attempt& attempt) {
+  const absl::Status supported = engine::CheckSupport(attempt.spec, engine_.version);
+  if (!supported.ok()) co_return supported;
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::CheckVolumes(Attempt& attempt) {
+  const auto purpose = attempt.container ? Volumes::Purpose::kStart : Volumes::Purpose::kCreate;
+  KEELSON_AWAIT_OK(parts_.volumes.Check(attempt.allocation, attempt.data, purpose));
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::PrepareHostPaths(Attempt& attempt) {
+  KEELSON_AWAIT_OK(parts_.volumes.PrepareHostPaths(attempt.allocation));
+  co_return Next::kContinue;
+}
+
 StartSteps::Result StartSteps::FetchFiles(Attempt& attempt) {
   if (!attempt.container) parts_.tasks.SetActivity(attempt.allocation.id, "fetching files");
   KEELSON_AWAIT_VALUE(paths, parts_.files.Fetch(attempt.allocation.spec->mounts));
@@ -86,16 +140,12 @@ StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
   KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(name)));
   attempt.spec.image = name;
   attempt.spec.mounts = MountsOf(attempt.allocation, image.volumes);
+  attempt.data = DataOf(attempt.allocation, image.volumes);
   co_return Next::kContinue;
 }
 
 StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
-  for (const auto& [name, volume] : attempt.allocation.volumes) {
-    engine::VolumeOptions options{name, std::nullopt, volume.driver_opts, volume.labels};
-    if (!volume.driver.empty()) options.driver = volume.driver;
-    options.labels[engine::kProjectLabel] = attempt.allocation.app().str();
-    KEELSON_AWAIT_OK(parts_.link.Run(engine::CreateVolume(options)));
-  }
+  KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
   co_return Next::kContinue;
 }
 
@@ -182,6 +232,21 @@ StartSteps::Result StartSteps::CreateContainer(Attempt& attempt) {
 
 StartSteps::Result StartSteps::ConnectNetworks(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.networks.Connect(attempt.allocation, *attempt.container));
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::AwaitFormerWriters(Attempt& attempt) {
+  constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
+  const model::AllocationId& id = attempt.allocation.id;
+  while (const auto writer = FormerWriterOf(attempt.allocation, *attempt.container, parts_.tasks)) {
+    parts_.tasks.SetActivity(
+        id, absl::StrCat("waiting for ", *writer, " to stop, which writes to the same data"));
+    KEELSON_AWAIT(parts_.loop.Sleep(kPollInterval));
+    if (!parts_.tasks.Acting(id).desired) break;
+  }
+  const std::optional<model::Allocation>& desired = parts_.tasks.Acting(id).desired;
+  if (!desired || desired->stopped)
+    co_return absl::CancelledError("the container is no longer to run");
   co_return Next::kContinue;
 }
 

@@ -12,17 +12,21 @@
 #include "cluster/agent/files.h"
 #include "cluster/agent/local_networks.h"
 #include "cluster/agent/task_table.h"
+#include "cluster/agent/volumes.h"
 #include "cluster/engine/container_body.h"
+#include "cluster/engine/system_api.h"
 
 namespace keelson::agent {
 
 // Loop thread only. It lives as long as the loop runs anything.
 class StartSteps {
  public:
-  struct Parts {  // all outlive it
+  struct Parts {  // the references outlive it
+    client::EventLoop loop;
     engine::Link& link;
     TaskTable& tasks;
     Files& files;
+    Volumes& volumes;
     LocalNetworks& networks;
   };
   struct Services {
@@ -38,8 +42,7 @@ class StartSteps {
 
   StartSteps(const Parts& parts, Services services);
 
-  // The engine's default, for services that name no log driver.
-  void SetLogDriver(const std::string& driver) { log_driver_ = driver; }
+  void SetEngine(const engine::SystemInfo& system) { engine_ = system; }
 
   // REQUIRES: the task is acting and desired. For Start it has a container, for Create it has none.
   client::Future<Done> Create(const model::AllocationId& id);
@@ -52,6 +55,7 @@ class StartSteps {
     model::ServiceSpec spec = {};  // with the engine's name of the image, and all volumes named
     engine::ContainerOptions options = {};
     std::optional<engine::Container> container = {};
+    Volumes::Data data = {};
   };
   enum class Next { kContinue, kSkipTheRest };
   using Result = client::Future<Next>;
@@ -60,8 +64,11 @@ class StartSteps {
   client::Future<Done> Run(std::span<const Step> steps, Attempt attempt);
 
   Result SaveAllocation(Attempt& attempt);
-  Result FetchFiles(Attempt& attempt);
+  Result CheckEngine(Attempt& attempt);
+  Result CheckVolumes(Attempt& attempt);
+  Result PrepareHostPaths(Attempt& attempt);
   Result FetchImage(Attempt& attempt);
+  Result FetchFiles(Attempt& attempt);
   Result CreateVolumes(Attempt& attempt);
   Result CreateNetworks(Attempt& attempt);
   Result WriteResolvConf(Attempt& attempt);
@@ -70,6 +77,7 @@ class StartSteps {
   Result CreateContainer(Attempt& attempt);
 
   Result ConnectNetworks(Attempt& attempt);
+  Result AwaitFormerWriters(Attempt& attempt);
   Result GuardLock(Attempt& attempt);
   Result StartContainer(Attempt& attempt);
   Result RunPostStartHooks(Attempt& attempt);
@@ -79,7 +87,7 @@ class StartSteps {
   const Parts parts_;
   const Services services_;
   AddressPool addresses_;
-  std::string log_driver_;
+  engine::SystemInfo engine_;
 };
 
 }  // namespace keelson::agent

@@ -3,8 +3,24 @@
 #include "cluster/agent/hooks.h"
 #include "cluster/agent/names.h"
 #include "cluster/engine/container_api.h"
+#include "cluster/engine/volume_api.h"
+#include "cluster/model/volume.h"
 
 namespace keelson::agent {
+namespace {
+
+// No later container has a job's slot, so these go with the container, as with `docker run --rm`.
+std::vector<std::string> AnonymousVolumesOfJob(const engine::Container& container) {
+  std::vector<std::string> names;
+  const auto slot = model::SlotId::Parse(container.Label(engine::kSlotLabel));
+  if (!slot || container.Label(engine::kHashLabel) != model::kJobHash) return names;
+  for (const auto& [target, name] : container.volumes) {
+    if (name == model::AnonymousVolumeName(*slot, target)) names.push_back(name);
+  }
+  return names;
+}
+
+}  // namespace
 
 client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::AllocationId id,
                                    const Drain& drain, const AgentLog& log) {
@@ -40,6 +56,8 @@ client::Future<Done> RemoveContainer(engine::Link& link, TaskTable& tasks, model
   KEELSON_AWAIT_RESULT(removed,
                        link.Run(engine::RemoveContainer(container->id, engine::IfRunning::kKill)));
   if (!removed.ok() && !absl::IsNotFound(removed.status())) co_return removed.status();
+  for (const std::string& name : AnonymousVolumesOfJob(*container))
+    KEELSON_AWAIT(link.Run(engine::RemoveVolume(name)));
   KEELSON_AWAIT_OK(tasks.Refresh(container->id));
   co_return Done();
 }

@@ -31,8 +31,10 @@ struct Task {
   std::optional<model::TaskStatus> reported = {};
   Progress progress = Progress::kIdle;
   bool probing = false;
-  bool was_ready = false;  // when the previous agent ended; spares the first probe
-  int64_t exits = 0;       // of an exclusive container, whose restarts the engine does not count
+  bool rebooted = false;         // it ran when the machine went down
+  bool adopted_volumes = false;  // the ledger has seen the container
+  bool was_ready = false;        // when the previous agent ended; spares the first probe
+  int64_t exits = 0;  // of an exclusive container, whose restarts the engine does not count
   client::EventLoop::Instant started_at = {};  // when the agent saw its last start
   Scope timers;
 };

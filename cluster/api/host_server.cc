@@ -119,9 +119,19 @@ class HostServer::Impl final : public v1::Host::Service {
 
   grpc::Status RemoveVolume(grpc::ServerContext* context, const v1::RemoveVolumeRequest* request,
                             v1::RemoveVolumeResponse*) override {
-    auto refused = authorizer_.ForVolume(*context, request->name(), AppPermission::kDeploy);
+    const std::string& name = request->name();
+    // A host path is named "APP/SERVICE/NUMBER:PATH". It is forgotten, and never deleted.
+    const size_t slash = name.find('/');
+    auto refused =
+        slash != std::string::npos
+            ? authorizer_.ForApplication(*context, name.substr(0, slash), AppPermission::kDeploy)
+            : authorizer_.ForVolume(*context, name, AppPermission::kDeploy);
     if (!refused.ok()) return refused;
-    return ToGrpc(api::RemoveVolume(HostVolumes(), request->name()));
+    const absl::Status removed =
+        slash == std::string::npos ? api::RemoveVolume(HostVolumes(), name) : absl::OkStatus();
+    if (!removed.ok() && !absl::IsNotFound(removed)) return ToGrpc(removed);
+    const absl::Status forgotten = options_.forget_volume(name);
+    return ToGrpc(forgotten.ok() ? removed : forgotten);
   }
 
   grpc::Status ForeignContainers(grpc::ServerContext* context,

@@ -23,6 +23,8 @@ struct HostServerOptions {
   PermissionCheck check_permission = {};
   std::string data_directory = {};  // the parent of the applications' data directories
   ImageHandler images = {};
+  // Records that a user has removed the volume, and blocks until the store knows it. Any thread.
+  std::function<absl::Status(const std::string& name)> forget_volume = {};
 };
 
 class HostServer {

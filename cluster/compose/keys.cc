@@ -36,6 +36,7 @@ constexpr Key kVolumeKeys[] = {
     {"driver_opts", kPairs},
     {"external", kSwitch},
     {"labels", kPairs},
+    {"x-ephemeral", kSwitch},
 };
 
 constexpr char kNoDriver[] = "the content is shipped as it is";

@@ -170,6 +170,7 @@ inline constexpr Key kServiceKeys[] = {
         .SameBy(TargetIdentity)
         .ArrangedBy(ArrangeMount),
     {"volumes_from", kTexts},
+    {"x-ephemeral", kSwitch},
     {"x-exclusive", kSwitch},
     {"x-priority", kInteger},
     {"working_dir"},

@@ -36,6 +36,7 @@ Future<Done> ClusterReader::ReadRange(KeyRange range) {
 Future<Done> ClusterReader::ReadAllocations() {
   if (!restricted_) {
     KEELSON_AWAIT_RESULT(all, ReadRange(KeyRange::Prefix(cluster_keys::kAllocations)));
+    if (all.ok()) KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kResources)));
     if (!absl::IsPermissionDenied(all.status())) co_return all;
     restricted_ = true;
   }

@@ -16,7 +16,7 @@ struct DeployRequest {
   // If not empty, only these services and their dependencies change.
   std::vector<std::string> services = {};
   Replicas scale = {};  // overrides the compose file
-  // Volumes that may start empty on another host than the one that has their data.
+  // Volumes that may start empty, once, if no container can run on their valid copy.
   std::vector<std::string> new_volumes = {};
   ImageOptions images = {};
   ComposePolicy compose_containers = ComposePolicy::kRefuse;

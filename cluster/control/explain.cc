@@ -5,13 +5,13 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/schedule/placement.h"
+#include "cluster/schedule/data_placement.h"
 
 namespace keelson::control {
 namespace {
 
 Explanation Explain(const model::ClusterView& view, const AppId& app, const std::string& service,
-                    const model::Shared<model::ServiceSpec>& spec) {
+                    const model::Release& release) {
   Explanation explanation;
   for (const auto* const entry : view.TasksOf(app)) {
     const auto& [id, task] = *entry;
@@ -28,7 +28,12 @@ Explanation Explain(const model::ClusterView& view, const AppId& app, const std:
     }
   }
   const schedule::Placement placement(view);
-  for (const auto& [host, objection] : placement.Explain(app, schedule::ServiceOf(service, spec))) {
+  const schedule::ReleasePlan plan = schedule::MakePlan(release);
+  const std::map<std::string, int64_t> no_requests;
+  const schedule::DataPlacement data(app, view, placement.volumes(), plan, no_requests);
+  const int64_t slot = explanation.waiting.empty() ? 1 : explanation.waiting.front().slot;
+  for (const auto& [host, objection] :
+       placement.Explain(app, data.Tied(plan.services.at(service), slot))) {
     explanation.hosts.push_back({.host = host});
     if (!objection.empty()) explanation.hosts.back().objection = objection;
   }
@@ -40,9 +45,8 @@ Explanation Explain(const model::ClusterView& view, const AppId& app, const std:
 Future<Explanation> ExplainService(const Context& context, ServiceId service) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, service.app));
   if (const model::Release* const release = DesiredRelease(view, service.app)) {
-    const auto& services = release->application.services;
-    const auto found = services.find(service.name);
-    if (found != services.end()) co_return Explain(view, service.app, service.name, found->second);
+    const bool has_service = release->application.services.contains(service.name);
+    if (has_service) co_return Explain(view, service.app, service.name, *release);
   }
   const std::string& app = service.app.str();
   co_return Refused(

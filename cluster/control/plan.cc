@@ -1,5 +1,6 @@
 #include "cluster/control/plan.h"
 
+#include <set>
 #include <utility>
 
 #include "base/await.h"
@@ -54,10 +55,10 @@ Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::App
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
   plan.single_host_network = schedule::SingleHostNetworkOf(spec);
   for (const auto* const allocation : AllocationsOf(after, app)) {
-    for (const model::MountSpec& mount : allocation->spec->mounts) {
-      const std::optional<model::DataKind> data = model::LocalDataOf(mount);
-      if (!data || data == model::DataKind::kHostPath) continue;
-      plan.data_hosts[allocation->service()].insert(allocation->host);
+    if (allocation->slot.is_global() || allocation->is_job()) continue;
+    for (const model::DataMount& mount : model::AllDataOf(after, *allocation)) {
+      if (!mount.ephemeral)
+        plan.volumes.push_back({allocation->service(), allocation->host, mount});
     }
   }
   return plan;

@@ -2,9 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -28,14 +26,20 @@ struct PlanStep {
   model::Allocation allocation = {};
 };
 
+// A volume that keeps a container on its host.
+struct PlannedVolume {
+  std::string service = {};
+  std::string host = {};
+  model::DataMount mount = {};
+};
+
 struct Plan {
   std::vector<PlanStep> steps = {};
   std::vector<model::Waiting> unplaceable = {};
   std::vector<model::Port> ports = {};
   // A network with a subnet of its own, which keeps the whole application on one host.
   std::optional<std::string> single_host_network = {};
-  // For each service with local data, the hosts that would have it.
-  std::map<std::string, std::set<std::string>> data_hosts = {};
+  std::vector<PlannedVolume> volumes = {};
   // The failures that a deployment would meet.
   absl::Status secrets = {};
   absl::Status images = {};

@@ -68,7 +68,7 @@ Future<Done> RemoveVolumesOf(const Context& context, Removal removal) {
   std::vector<VolumeCopy>& copies = removal.volumes->known;
   for (const VolumeCopy& copy : VolumesOwnedBy(view, removal.app, removal.volumes->spec)) {
     const bool is_known = absl::c_any_of(copies, [&copy](const VolumeCopy& other) {
-      return other.name == copy.name && other.host.name == copy.host.name;
+      return other.name == copy.name && other.host == copy.host;
     });
     if (!is_known) copies.push_back(copy);
   }

@@ -42,10 +42,11 @@ std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView&
   using Step = model::RolloutStatus::Step;
   const model::RolloutStatus* const status = FindRolloutStatus(view, rollout.app);
   if (status == nullptr) return std::nullopt;
-  if (status->release > rollout.release || status->attempt > rollout.attempt) {
-    return Outcome::kSuperseded;
-  }
-  if (status->release != rollout.release || status->attempt != rollout.attempt) return std::nullopt;
+  if (status->release > rollout.release) return Outcome::kSuperseded;
+  if (status->release != rollout.release || status->attempt < rollout.attempt) return std::nullopt;
+  // A later attempt at the same release, such as a second `up`, stands for this one if it succeeds.
+  const bool was_halted = status->step == Step::kStopped || status->step == Step::kPaused;
+  if (status->attempt > rollout.attempt && was_halted) return Outcome::kSuperseded;
   if (HasPendingActions(view, rollout.app, now)) return std::nullopt;
   switch (status->step) {
     case Step::kReady:

@@ -33,30 +33,32 @@ std::string DescribeComposeContainers(const std::vector<ComposeContainers>& cont
   });
 }
 
-Future<Done> CheckComposeContainers(const Context& context, const model::ClusterView& view,
-                                    AppId app, ComposePolicy policy) {
-  if (!context.agents.ok()) co_return Done();
+Future<std::vector<ComposeContainers>> CheckComposeContainers(const Context& context,
+                                                              const model::ClusterView& view,
+                                                              AppId app, ComposePolicy policy) {
+  std::vector<ComposeContainers> all;
+  if (!context.agents.ok()) co_return all;
   std::vector<Future<ComposeContainers>> checks;
   for (const auto& [name, host] : view.hosts()) {
     if (!host.live || !host.info || !host.info->engine) continue;
     checks.push_back(CheckHost(**context.agents, AgentAddress(name, *host.info), app, policy));
   }
   absl::Status failure;
-  std::vector<ComposeContainers> all;
   for (Future<ComposeContainers>& check : checks) {
     auto found = co_await std::move(check);
     failure.Update(found.status());
     if (found.ok() && !found->names.empty()) all.push_back(*std::move(found));
   }
   if (!failure.ok()) co_return failure;
-  if (all.empty()) co_return Done();
+  if (all.empty()) co_return all;
   if (policy == ComposePolicy::kTakeOver) {
-    context.Report(TakenOver{std::move(all)});
-    co_return Done();
+    context.Report(TakenOver{all});
+    co_return all;
   }
-  co_return Refused(absl::FailedPreconditionError(absl::StrCat(
-      app.str(), " runs under Docker Compose: ", DescribeComposeContainers(all),
-      ". `kvctl up --take-over` replaces these containers; their volumes stay in use")));
+  co_return Refused(absl::FailedPreconditionError(
+      absl::StrCat(app.str(), " runs under Docker Compose: ", DescribeComposeContainers(all),
+                   ". `kvctl up --take-over` replaces these containers; their named volumes and "
+                   "host paths stay in use")));
 }
 
 }  // namespace keelson::control

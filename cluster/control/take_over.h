@@ -15,9 +15,11 @@ enum class ComposePolicy {
 };
 
 // Looks on all live hosts for containers that Docker Compose runs for the project `app`. Hosts that
-// cannot be asked are skipped. REQUIRES: `view` outlives the future.
-Future<Done> CheckComposeContainers(const Context& context, const model::ClusterView& view,
-                                    AppId app, ComposePolicy policy);
+// cannot be asked are skipped. Yields those that it has taken over.
+// REQUIRES: `view` outlives the future.
+Future<std::vector<ComposeContainers>> CheckComposeContainers(const Context& context,
+                                                              const model::ClusterView& view,
+                                                              AppId app, ComposePolicy policy);
 
 // Returns "shop-db-1, shop-web-1 on h1; shop-web-2 on h2".
 std::string DescribeComposeContainers(const std::vector<ComposeContainers>& containers);

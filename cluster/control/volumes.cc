@@ -1,44 +1,64 @@
 #include "cluster/control/volumes.h"
 
-#include <set>
+#include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/tasks.h"
-#include "cluster/model/inventory.h"
+#include "cluster/model/keys.h"
 
 namespace keelson::control {
 namespace {
 
-// An anonymous volume of shop/web has a name such as "shop_web_1_var_lib".
-bool IsAnonymousVolumeOf(absl::string_view volume, const AppId& app, const std::string& service) {
-  return absl::ConsumePrefix(&volume, absl::StrCat(app.str(), "_", service, "_")) &&
-         !volume.empty() && absl::ascii_isdigit(static_cast<unsigned char>(volume[0]));
-}
-
 std::vector<VolumeCopy> AllVolumes(const model::ClusterView& view) {
   std::vector<VolumeCopy> copies;
-  for (model::Volume& volume : model::VolumesIn(view)) {
-    const model::HostView& host = view.hosts().at(volume.host);
-    KEELSON_CHECK(host.info.has_value(), "only a host with an info record has volumes");
-    copies.push_back({.name = std::move(volume.name),
-                      .host = AgentAddress(volume.host, *host.info),
-                      .host_is_lost = !host.live,
-                      .users = std::move(volume.users)});
+  for (model::VolumeCopy& volume : model::VolumesIn(view)) {
+    VolumeCopy& copy = copies.emplace_back(VolumeCopy{std::move(volume)});
+    copy.host_is_lost = !view.IsLive(copy.host);
+    const auto host = view.hosts().find(copy.host);
+    if (host != view.hosts().end() && host->second.info)
+      copy.agent = AgentAddress(copy.host, *host->second.info);
   }
   return copies;
 }
 
-Future<Done> RemoveVolumeCopy(Agents& agents, VolumeCopy copy) {
-  KEELSON_AWAIT_OK(agents.Ping(copy.host, absl::Seconds(3)));
-  KEELSON_AWAIT_RESULT(removed, agents.RemoveVolume(copy.host, copy.name));
+bool IsAnonymous(const VolumeCopy& copy) {
+  return copy.record && copy.record->kind == model::DataKind::kAnonymousVolume;
+}
+
+Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volume from,
+                           model::Volume to) {
+  const std::string key = model::VolumeKey(name);
+  client::Txn txn;
+  txn.If(client::Compare::Value(key).Equals(model::ToJson(from)))
+      .Then(client::Op::Put(key, model::ToJson(to)));
+  KEELSON_AWAIT_VALUE(committed, context.client.kv().CommitAsync(txn));
+  if (committed.succeeded) co_return Done();
+  co_return Refused(
+      absl::AbortedError(absl::StrCat("the record of ", name, " has changed; try again")));
+}
+
+Future<Done> RemoveVolumeCopy(const Context& context, VolumeCopy copy) {
+  if (!copy.agent) {
+    // No agent can report the removal of a volume whose host has left the cluster.
+    KEELSON_CHECK(copy.record.has_value(), "only a record names such a host");
+    model::Volume removed = *copy.record;
+    removed.removed = context.now();
+    KEELSON_AWAIT_RESULT(marked, ReplaceRecord(context, copy.name, *copy.record, removed));
+    co_return marked;
+  }
+  Agents& agents = **context.agents;
+  KEELSON_AWAIT_OK(agents.Ping(*copy.agent, absl::Seconds(3)));
+  KEELSON_AWAIT_RESULT(removed, agents.RemoveVolume(*copy.agent, copy.name));
   if (absl::IsNotFound(removed.status())) co_return Done();
+  if (absl::IsAlreadyExists(removed.status())) {
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first"));
+  }
   co_return removed;
 }
 
@@ -53,7 +73,7 @@ Future<VolumeCopy> FindVolume(const Context& context, std::string name,
                               std::optional<std::string> host) {
   KEELSON_AWAIT_VALUE(copies, ListVolumes(context));
   std::erase_if(copies, [&](const VolumeCopy& copy) {
-    return copy.name != name || (host && copy.host.name != *host);
+    return copy.name != name || (host && copy.host != *host);
   });
   if (copies.size() == 1) co_return copies.front();
   if (copies.empty()) {
@@ -62,9 +82,35 @@ Future<VolumeCopy> FindVolume(const Context& context, std::string name,
   }
   std::vector<std::string> hosts;
   hosts.reserve(copies.size());
-  for (const VolumeCopy& copy : copies) hosts.push_back(copy.host.name);
+  for (const VolumeCopy& copy : copies) hosts.push_back(copy.host);
   co_return Refused(absl::FailedPreconditionError(
       absl::StrCat(name, " is on ", absl::StrJoin(hosts, ", "), "; choose one with --host")));
+}
+
+Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string host) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  const auto record = view.resources().volumes().find(name);
+  if (record == view.resources().volumes().end()) {
+    co_return Refused(absl::NotFoundError(absl::StrCat("no container has used a volume ", name,
+                                                       "; `kvctl volume ls` lists the volumes")));
+  }
+  const auto target = view.hosts().find(host);
+  const bool is_host = target != view.hosts().end() && target->second.info;
+  // A host looks for a path only once a record names it.
+  if (!is_host || (record->second.kind != model::DataKind::kHostPath &&
+                   !target->second.info->HasVolume(name))) {
+    co_return Refused(
+        absl::NotFoundError(absl::StrCat(host, " has not reported a copy of ", name,
+                                         "; hosts list their volumes every 10 seconds")));
+  }
+  model::Volume next = record->second;
+  if (next.host == host && !next.removed && !model::IsMissing(view, name, next)) co_return Done();
+  next.host = host;
+  next.generation = std::max(context.now(), next.generation + 1);
+  next.adopted = false;
+  next.removed.reset();
+  KEELSON_AWAIT_RESULT(replaced, ReplaceRecord(context, name, record->second, next));
+  co_return replaced;
 }
 
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,
@@ -72,7 +118,9 @@ Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<st
   std::vector<VolumeCopy> copies;
   for (const std::string& name : names) {
     KEELSON_AWAIT_VALUE(copy, FindVolume(context, name, host));
-    if (!copy.users.empty()) co_return RemoveVolumesResult{.in_use = std::move(copy)};
+    // The image may no longer declare an anonymous volume. The engine refuses one that is in use.
+    if (!copy.users.empty() && !IsAnonymous(copy))
+      co_return RemoveVolumesResult{.in_use = std::move(copy)};
     copies.push_back(std::move(copy));
   }
   KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies)));
@@ -81,23 +129,12 @@ Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<st
 
 std::vector<VolumeCopy> VolumesOwnedBy(const model::ClusterView& view, const AppId& app,
                                        const model::ApplicationSpec& spec) {
-  std::set<std::string> names;
-  for (const auto& [name, volume] : spec.volumes) {
-    if (!volume.external) names.insert(name);
-  }
-  for (const auto& [name, service] : spec.services) {
-    for (const model::MountSpec& mount : service->mounts) {
-      if (mount.type == model::MountType::kData) names.insert(mount.source);
-    }
-  }
-  std::vector<VolumeCopy> owned;
-  for (VolumeCopy& copy : AllVolumes(view)) {
-    bool is_owned = names.contains(copy.name);
-    for (const auto& [name, service] : spec.services) {
-      is_owned = is_owned || IsAnonymousVolumeOf(copy.name, app, name);
-    }
-    if (is_owned) owned.push_back(std::move(copy));
-  }
+  std::vector<VolumeCopy> owned = AllVolumes(view);
+  std::erase_if(owned, [&](const VolumeCopy& copy) {
+    const auto named = spec.volumes.find(copy.name);
+    if (named != spec.volumes.end()) return named->second.external;
+    return !IsAnonymous(copy) || copy.record->owner.app() != app;
+  });
   return owned;
 }
 
@@ -105,8 +142,8 @@ Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> 
   if (!context.agents.ok()) co_return context.agents.status();
   absl::StatusOr<Done> result = Done();
   for (const VolumeCopy& copy : copies) {
-    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(**context.agents, copy));
-    context.Report(VolumeRemoval{copy.name, copy.host.name, removed.status()});
+    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy));
+    context.Report(VolumeRemoval{copy.name, copy.host, removed.status()});
     if (!removed.ok()) result = Refused(removed.status());
   }
   co_return result;

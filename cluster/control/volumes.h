@@ -2,21 +2,18 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "cluster/control/context.h"
-#include "cluster/model/cluster_view.h"
+#include "cluster/model/inventory.h"
 
 namespace keelson::control {
 
-// A model::Volume with the agent of its host. Several hosts may have a volume of the same name.
-struct VolumeCopy {
-  std::string name = {};
-  api::HostAddress host = {};
+// Several hosts may have a volume of the same name.
+struct VolumeCopy : model::VolumeCopy {
+  std::optional<api::HostAddress> agent = {};  // absent if the host has left the cluster
   bool host_is_lost = false;
-  std::set<ServiceId> users = {};  // the services that mount it on that host
 };
 
 // The result is sorted by name and host.
@@ -30,13 +27,17 @@ struct RemoveVolumesResult {
   std::optional<VolumeCopy> in_use = {};  // if set, no volume was removed
 };
 
-// Removes the volumes with their data, unless a service uses one of them. Fails as FindVolume and
-// RemoveVolumeCopies do.
+// Makes the copy on `host` the valid one. Containers on the former one are replaced, and their data
+// stays as an outdated copy. NotFound if the volume has no record, or if the host lacks it.
+Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string host);
+
+// Removes the volumes with their data, but only forgets a host path. Does nothing if a service uses
+// one of them. Fails as FindVolume and RemoveVolumeCopies do.
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,
                                           std::optional<std::string> host);
 
-// Returns the volumes that the application `app` has created: its named volumes except external
-// ones, its data directories, and its anonymous volumes.
+// Returns what `docker compose down --volumes` would remove: the named volumes of `spec` except
+// external ones, and the anonymous volumes of `app`.
 std::vector<VolumeCopy> VolumesOwnedBy(const model::ClusterView& view, const AppId& app,
                                        const model::ApplicationSpec& spec);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "cluster/engine/operation.h"
 
@@ -31,6 +32,18 @@ void ReadNetworkSettings(const JsonValue& settings, Container& container) {
     if (container.address.empty()) {
       container.address = Field(network, "IPAMConfig").TextOf("IPv4Address");
     }
+  }
+}
+
+void ReadMounts(const JsonValue& host_config, Container& container) {
+  for (const JsonValue& mount : host_config.ItemsOf("Mounts")) {
+    const std::string source = mount.TextOf("Source");
+    if (mount.TextOf("Type") == "volume") container.volumes[mount.TextOf("Target")] = source;
+    if (!mount.BoolOf("ReadOnly")) container.written.push_back(source);
+  }
+  for (const std::string& bind : host_config.TextsOf("Binds")) {
+    if (!absl::StrContains(bind, ":ro,"))
+      container.written.push_back(bind.substr(0, bind.find(':')));
   }
 }
 
@@ -69,6 +82,7 @@ Container ReadContainer(const JsonValue& inspected) {
   if (const std::string own = container.Label(kRestartLabel); !own.empty()) container.policy = own;
   const auto& log = health.ItemsOf("Log");
   if (!log.empty()) container.last_check = log.back().TextOf("Output");
+  ReadMounts(host, container);
   ReadNetworkSettings(Field(inspected, "NetworkSettings"), container);
   return container;
 }

@@ -51,8 +51,10 @@ struct Container {
   std::string address = {};
   std::set<std::string> networks = {};
   std::vector<Binding> bindings = {};
-  std::string image = {};  // the image's id
-  std::string error = {};  // why the container could not start
+  std::map<std::string, std::string> volumes = {};  // names by target
+  std::vector<std::string> written = {};  // the volumes and host paths that it can write to
+  std::string image = {};                 // the image's id
+  std::string error = {};                 // why the container could not start
   int64_t exit_code = 0;
   bool out_of_memory = false;
   int64_t restarts = 0;

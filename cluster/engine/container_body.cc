@@ -1,6 +1,7 @@
 #include "cluster/engine/container_body.h"
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/engine/body_writer.h"
 #include "cluster/engine/host_config.h"
@@ -72,6 +73,19 @@ bool HasOwnNetworkStack(const model::ServiceSpec& spec) {
   using Kind = model::NamespaceMode::Kind;
   const model::NamespaceMode& mode = spec.network_mode;
   return mode.kind == Kind::kDefault || (mode.kind == Kind::kOther && mode.name == "bridge");
+}
+
+absl::Status CheckSupport(const model::ServiceSpec& spec, const std::string& version) {
+  constexpr int kHasSubpath = 26;
+  int major = 0;
+  const bool known = absl::SimpleAtoi(version.substr(0, version.find('.')), &major);
+  for (const model::MountSpec& mount : spec.mounts) {
+    if (mount.volume.subpath.empty() || !known || major >= kHasSubpath) continue;
+    return absl::FailedPreconditionError(absl::StrCat("the `subpath` of ", mount.target,
+                                                      " needs Docker ", kHasSubpath,
+                                                      " or later, and this host has ", version));
+  }
+  return absl::OkStatus();
 }
 
 Operation<std::string> CreateContainer(const std::string& name, const model::ServiceSpec& spec,

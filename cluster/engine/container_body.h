@@ -36,6 +36,9 @@ struct ContainerOptions {
 // `network_mode` gives it the host's, another container's, or none.
 bool HasOwnNetworkStack(const model::ServiceSpec& spec);
 
+// FailedPrecondition if an engine of `version` ("20.10.24") would ignore a part of `spec`.
+absl::Status CheckSupport(const model::ServiceSpec& spec, const std::string& version);
+
 // Yields the id of the new container. `spec.image` is the engine's name of the image.
 Operation<std::string> CreateContainer(const std::string& name, const model::ServiceSpec& spec,
                                        const ContainerOptions& options);

@@ -121,7 +121,8 @@ BodyWriter MountOf(const model::MountSpec& mount, const ContainerOptions& option
         .Set("Source", mount.source)
         .Set("Target", mount.target)
         .Add("ReadOnly", mount.read_only)
-        .Add("VolumeOptions", BodyWriter().Add("NoCopy", mount.volume.nocopy));
+        .Add("VolumeOptions",
+             BodyWriter().Add("NoCopy", mount.volume.nocopy).Add("Subpath", mount.volume.subpath));
   }
   const auto path = options.paths.find(mount.target);
   const bool shipped = mount.type == MountType::kFile || mount.type == MountType::kTree;
@@ -132,12 +133,22 @@ BodyWriter MountOf(const model::MountSpec& mount, const ContainerOptions& option
       .Add("BindOptions", BodyWriter().Add("Propagation", mount.bind.propagation));
 }
 
+// Only the older form of a bind mount can ask for an SELinux label.
+std::string LabelledBindOf(const model::MountSpec& mount) {
+  return absl::StrCat(mount.source, ":", mount.target, mount.read_only ? ":ro," : ":rw,",
+                      mount.bind.selinux, mount.bind.propagation.empty() ? "" : ",",
+                      mount.bind.propagation);
+}
+
 void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWriter& host) {
   Objects mounts;
   model::StringMap tmpfs;
+  model::StringList binds;
   for (const model::MountSpec& mount : spec.mounts) {
     if (mount.type == MountType::kTmpfs) {
       tmpfs[mount.target] = mount.options;
+    } else if (mount.type == MountType::kBind && !mount.bind.selinux.empty()) {
+      binds.push_back(LabelledBindOf(mount));
     } else {
       mounts.push_back(MountOf(mount, options));
     }
@@ -149,7 +160,10 @@ void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWri
                                        .read_only = true};
     mounts.push_back(MountOf(resolv_conf, ContainerOptions()));
   }
-  host.Add("Mounts", mounts).Add("Tmpfs", tmpfs).Add("VolumesFrom", spec.volumes_from);
+  host.Add("Mounts", mounts)
+      .Add("Binds", binds)
+      .Add("Tmpfs", tmpfs)
+      .Add("VolumesFrom", spec.volumes_from);
 }
 
 void AddNetwork(const ServiceSpec& spec, const ContainerOptions& options, BodyWriter& host) {

@@ -9,8 +9,8 @@ Volume ReadVolume(const JsonValue& json) {
 
 }  // namespace
 
-Operation<std::vector<Volume>> ListVolumes(const std::string& label) {
-  return Query({.path = "/volumes", .query = {LabelFilter(label)}}, [](const JsonValue& list) {
+Operation<std::vector<Volume>> ListVolumes() {
+  return Query({.path = "/volumes"}, [](const JsonValue& list) {
     std::vector<Volume> volumes;
     for (const JsonValue& item : list.ItemsOf("Volumes")) volumes.push_back(ReadVolume(item));
     return volumes;

@@ -23,7 +23,7 @@ struct VolumeOptions {
   Labels labels = {};
 };
 
-Operation<std::vector<Volume>> ListVolumes(const std::string& label);
+Operation<std::vector<Volume>> ListVolumes();
 Operation<Volume> InspectVolume(const std::string& name);
 // Succeeds without a change if the volume exists.
 Operation<client::Done> CreateVolume(const VolumeOptions& volume);

@@ -112,6 +112,20 @@ Background HostAgent::FetchForClient(ImageRequest request, client::Promise<std::
   result.Set(std::move(name));
 }
 
+absl::Status HostAgent::AwaitForgetting(const std::string& volume) {
+  const client::Promise<Done> result(loop_);
+  loop_.Post([this, volume, result] { scope_.Spawn(ForgetVolume(volume, result)); });
+  absl::Status status = result.GetFuture().Get(absl::Seconds(5)).status();
+  if (!absl::IsDeadlineExceeded(status)) return status;
+  return absl::DeadlineExceededError(
+      "the data is deleted, but the store has not confirmed that yet");
+}
+
+Background HostAgent::ForgetVolume(std::string volume, client::Promise<Done> result) {
+  KEELSON_AWAIT_RESULT(forgotten, host_.ForgetVolume(std::move(volume)));
+  result.Set(std::move(forgotten));
+}
+
 absl::Status HostAgent::Start() {
   auto server = api::HostServer::Start(
       {.address = absl::StrCat("0.0.0.0:", flags_.port),
@@ -119,7 +133,8 @@ absl::Status HostAgent::Start() {
        .network_has = [this](int64_t revision) { return network_.HasApplied(revision); },
        .check_permission = StorePermissionCheck(client_),
        .data_directory = flags_.data_directory + "/data",
-       .images = ImageHandler()},
+       .images = ImageHandler(),
+       .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); }},
       docker_);
   if (!server.ok()) return server.status();
   server_ = *std::move(server);

@@ -39,6 +39,8 @@ class HostAgent {
   // On the loop.
   void OnChange();
   Background UpdateNetwork();
+  absl::Status AwaitForgetting(const std::string& volume);  // On a thread of the server.
+  Background ForgetVolume(std::string volume, client::Promise<Done> result);
   Background FetchForClient(ImageRequest request, client::Promise<std::string> result);
   Background SweepImages();
   Background CollectFiles();

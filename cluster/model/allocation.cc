@@ -48,6 +48,11 @@ std::optional<Adoption> Adoption::Parse(std::string_view text) {
   return good ? std::optional(adoption) : std::nullopt;
 }
 
+void Describe(Fields<NewVolume>& field) {
+  field("generation", &NewVolume::generation, kRequired);
+  field("replaces", &NewVolume::replaces);
+}
+
 void Describe(Fields<Allocation>& field) {
   field.Inline(StoreSlot, LoadSlot);
   field("release", &Allocation::release, kAlways);
@@ -60,6 +65,8 @@ void Describe(Fields<Allocation>& field) {
   field("spec", &Allocation::spec, kRequired);
   field("networks", &Allocation::networks, kAlways);
   field("volumes", &Allocation::volumes, kAlways);
+  field("new_volumes", &Allocation::new_volumes);
+  field("create_host_paths", &Allocation::create_host_paths);
 }
 
 std::string ToJson(const Allocation& allocation) { return EncodeText(allocation); }

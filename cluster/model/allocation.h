@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,22 @@ struct Adoption {
   friend bool operator==(const Adoption&, const Adoption&) = default;
 };
 
+// The scheduler's permission to begin a generation of a volume.
+struct NewVolume {
+  int64_t generation = 0;
+  int64_t replaces = 0;  // The newest generation that the scheduler knew of; 0 if none.
+  Origin origin = {};
+
+  // Whether it is still to be used, given the newest generation that a host has reported. It is
+  // void if that is one of which the scheduler did not know, as can happen after a restore.
+  bool IsPendingAfter(int64_t reported) const { return reported <= replaces; }
+  friend bool operator==(const NewVolume&, const NewVolume&) = default;
+};
+void Describe(Fields<NewVolume>& field);
+
+// The document hash of every job's allocation.
+inline constexpr char kJobHash[] = "run";
+
 // allocations/HOST/ID, written by the scheduler. The agent removes the container when the key goes.
 struct Allocation {
   AllocationId id = {};   // From the key.
@@ -46,10 +63,15 @@ struct Allocation {
   Shared<ServiceSpec> spec = {};
   NetworkSpecs networks = {};  // Those that the service uses.
   VolumeSpecs volumes = {};
+  // The volumes that may start empty for this container.
+  std::map<std::string, NewVolume> new_volumes = {};
+  // The agent creates a missing host path. Otherwise it refuses, so that another host is tried.
+  bool create_host_paths = false;
   Origin origin = {};
 
   const AppId& app() const { return slot.app(); }
   const std::string& service() const { return slot.service.name; }
+  bool is_job() const { return document_hash == kJobHash; }
   TaskId task() const { return {host, id}; }
   friend bool operator==(const Allocation&, const Allocation&) = default;
 };

@@ -45,6 +45,7 @@ void Describe(Fields<DesiredState>& field) {
   field("stopped_services", &DesiredState::stopped_services);
   field("scale", &DesiredState::scale);
   field("new_volumes", &DesiredState::new_volumes);
+  field("new_volumes_at", &DesiredState::new_volumes_at);
   field("paused", &DesiredState::paused);
   field("attempt", &DesiredState::attempt);
   field("renewed", &DesiredState::renewed);
@@ -80,6 +81,8 @@ void Describe(Fields<RolloutStatus>& field) {
   field("since", &RolloutStatus::since, kAlways);
   field("waiting", &RolloutStatus::waiting);
   field("refused", &RolloutStatus::refused);
+  field("new_volumes", &RolloutStatus::new_volumes);
+  field("new_volumes_at", &RolloutStatus::new_volumes_at);
 }
 
 std::string ToJson(const DesiredState& desired) { return EncodeText(desired); }

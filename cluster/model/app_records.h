@@ -40,10 +40,11 @@ struct DesiredState {
   bool stopped = false;
   std::vector<std::string> stopped_services = {};
   std::map<std::string, int64_t> scale = {};  // By service. It overrides the compose file.
-  // Volumes that may start empty although another host has them.
+  // Volumes that may start empty once, if their valid copy cannot be used.
   std::vector<std::string> new_volumes = {};
-  bool paused = false;  // The rollout replaces no running container.
-  int64_t attempt = 0;  // Increases when the release is to be tried again.
+  Millis new_volumes_at = 0;  // Distinguishes a repeated request. Release 8a4b631 does not set it.
+  bool paused = false;        // The rollout replaces no running container.
+  int64_t attempt = 0;        // Increases when the release is to be tried again.
   // By service. Increases when its containers are to be recreated without a change.
   std::map<std::string, int64_t> renewed = {};
   std::map<Replica, MoveRequest> moves = {};
@@ -101,6 +102,10 @@ struct RolloutStatus {
   std::string stuck = {};  // During a rollback: why `good` fails, too.
   // By service: the hosts that refused a container of it. Cleared once all containers run.
   std::map<std::string, std::set<std::string>> refused = {};
+  // For each of the desired state's `new_volumes`: the generation that may be given up, or kSpent.
+  static constexpr int64_t kSpent = -1;
+  std::map<std::string, int64_t> new_volumes = {};
+  Millis new_volumes_at = 0;  // Of the request that `new_volumes` belongs to.
   Origin origin = {};
   friend bool operator==(const RolloutStatus&, const RolloutStatus&) = default;
 };

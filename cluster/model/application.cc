@@ -28,6 +28,7 @@ void Describe(Fields<VolumeSpec>& field) {
   field("driver", &VolumeSpec::driver);
   field("driver_opts", &VolumeSpec::driver_opts);
   field("labels", &VolumeSpec::labels);
+  field("x-ephemeral", &VolumeSpec::ephemeral, kLenient);
 }
 
 void Describe(Fields<ApplicationSpec>& field) {

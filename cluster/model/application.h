@@ -47,6 +47,7 @@ struct VolumeSpec {
   std::string driver = {};
   StringMap driver_opts = {};
   StringMap labels = {};
+  bool ephemeral = false;  // Stored as "x-ephemeral": the data may be lost.
   Origin origin = {};
   friend bool operator==(const VolumeSpec&, const VolumeSpec&) = default;
 };

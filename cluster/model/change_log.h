@@ -19,8 +19,11 @@ class ChangeLog {
   struct HostName {
     std::string name = {};
   };
+  struct VolumeName {
+    std::string name = {};
+  };
   // A change of a task also adds an entry for its application.
-  using Entry = std::variant<HostName, TaskId, AppId>;
+  using Entry = std::variant<HostName, TaskId, AppId, VolumeName>;
 
   // A reader's position.
   class Mark {

@@ -40,6 +40,14 @@ absl::Status StoreIn(std::map<Key, T>& map, const Key& key, const std::string* v
   return status;
 }
 
+template <typename Read>
+absl::Status StoreAllocation(const std::string* value, Read read, Task* task) {
+  if (value == nullptr && task->allocation) {
+    task->former = std::make_shared<const Allocation>(*std::move(task->allocation));
+  }
+  return Store(value, read, &task->allocation);
+}
+
 template <typename T>
 void SetMember(std::set<T>& set, const T& member, bool is_member) {
   if (is_member) {
@@ -168,6 +176,11 @@ absl::Status ClusterView::ApplyRecord(const std::string& key, const RecordKey& p
       return ApplyAllocation(parsed.task(), value);
     case RecordKind::kEndpoint:
       return ApplyEndpoint(parsed.task(), value);
+    case RecordKind::kVolume:
+      Log(ChangeLog::VolumeName{parsed.name});
+      return resources_.ApplyVolume(parsed.name, value);
+    case RecordKind::kPort:
+      return ApplyPort(parsed.name, value);
     case RecordKind::kSubnet:
       if (value != nullptr) subnets_[parsed.number] = *value;
       if (value == nullptr) subnets_.erase(parsed.number);
@@ -231,12 +244,16 @@ absl::Status ClusterView::ApplyToApp(const std::string& key, const RecordKey& pa
   return status;
 }
 
+absl::Status ClusterView::ApplyPort(const std::string& port, const std::string* value) {
+  return resources_.ApplyPort(port, value, [this](const AppId& app) { Log(app); });
+}
+
 absl::Status ClusterView::ApplyAllocation(const TaskId& id, const std::string* value) {
   if (uses_endpoints_) SetMember(with_allocation_, id, value != nullptr);
   absl::Status status;
   ChangeTask(id, [&](Task& task) {
     const auto read = [&id](const std::string& json) { return ReadAllocation(json, id); };
-    status = Store(value, read, &task.allocation);
+    status = StoreAllocation(value, read, &task);
     task.unreadable = !status.ok();
   });
   return status;
@@ -257,7 +274,7 @@ absl::Status ClusterView::ApplyEndpoint(const TaskId& id, const std::string* val
       if (!endpoint.ok()) return endpoint.status();
       return endpoint->allocation();
     };
-    status = Store(value, read, &task.allocation);
+    status = StoreAllocation(value, read, &task);
     task.has_endpoint = value != nullptr;
     task.unreadable = !status.ok();
   });

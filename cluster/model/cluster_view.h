@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -18,6 +19,7 @@
 #include "cluster/model/change_log.h"
 #include "cluster/model/host_records.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/resource_view.h"
 #include "cluster/model/task_status.h"
 
 namespace keelson::model {
@@ -37,6 +39,8 @@ struct HostView {
 struct Task {
   std::optional<Allocation> allocation = {};
   std::optional<TaskStatus> status = {};
+  // The deleted allocation of a container that is still reported, if this view has seen it.
+  std::shared_ptr<const Allocation> former = {};
   bool has_endpoint = false;
   // The allocation's key exists but cannot be read. The agent must leave the container alone.
   bool unreadable = false;
@@ -91,6 +95,7 @@ class ClusterView {
   std::vector<const Tasks::value_type*> TasksOn(const std::string& host) const;
   // The applications that have tasks.
   const std::map<AppId, std::set<TaskId>>& tasks_by_app() const { return by_app_; }
+  const ResourceView& resources() const { return resources_; }
   // The host of each subnet number.
   const std::map<int64_t, std::string>& subnets() const { return subnets_; }
   // The host whose agent is the scheduler leader.
@@ -103,7 +108,7 @@ class ClusterView {
   // The revision of the newest change.
   int64_t revision() const { return revision_; }
 
-  // Lists the changes of hosts(), apps() and tasks().
+  // Lists the changes of hosts(), apps(), tasks() and the volumes.
   const ChangeLog& changes() const { return changes_; }
 
  private:
@@ -114,6 +119,7 @@ class ClusterView {
   absl::Status ApplyToHost(const RecordKey& key, const std::string* value);
   absl::Status ApplyToApp(const std::string& key, const RecordKey& parsed,
                           const std::string* value);
+  absl::Status ApplyPort(const std::string& port, const std::string* value);
   absl::Status ApplyAllocation(const TaskId& id, const std::string* value);
   absl::Status ApplyEndpoint(const TaskId& id, const std::string* value);
   absl::Status ApplyTaskStatus(const TaskId& id, const std::string* value);
@@ -126,6 +132,7 @@ class ClusterView {
   std::map<AppId, AppView> apps_;
   Tasks tasks_;
   std::map<AppId, std::set<TaskId>> by_app_;
+  ResourceView resources_;
   ChangeLog changes_;
   std::map<int64_t, std::string> subnets_;
   std::optional<std::string> scheduler_;

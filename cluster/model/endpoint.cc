@@ -38,6 +38,11 @@ Allocation OrphanReportOf(const Allocation& allocation) {
   ServiceSpec spec = PublicSpec(*allocation.spec);
   spec.deploy = allocation.spec->deploy;
   spec.limits.mem_reservation = allocation.spec->limits.mem_reservation;
+  for (const MountSpec& mount : allocation.spec->mounts) {
+    if (!LocalDataOf(mount)) continue;
+    spec.mounts.push_back({mount.type, mount.source, mount.target, mount.read_only});
+  }
+  spec.ephemeral = allocation.spec->ephemeral;
   spec.exclusive = allocation.spec->exclusive;
   return WithOnlySpec(allocation, std::move(spec));
 }

@@ -1,5 +1,7 @@
 #include "cluster/model/host_records.h"
 
+#include <algorithm>
+
 #include "cluster/model/codec.h"
 
 namespace keelson::model {
@@ -64,6 +66,8 @@ void Describe(Fields<HostInfo>& field) {
   field("volumes", &HostInfo::volumes);
   field("mtu", &HostInfo::mtu);
   field("conditions", &HostInfo::conditions);
+  field("other_volumes", &HostInfo::other_volumes);
+  field("volume_records", &HostInfo::volume_records);
 }
 
 void Describe(Fields<Taint>& field) {
@@ -75,6 +79,13 @@ void Describe(Fields<HostSettings>& field) {
   field("labels", &HostSettings::labels, kAlways);
   field("taints", &HostSettings::taints);
   field.Inline(StoreAvailability, LoadAvailability);
+}
+
+bool HostInfo::HasVolume(const std::string& name) const {
+  const auto has = [&name](const std::vector<std::string>& names) {
+    return std::find(names.begin(), names.end(), name) != names.end();
+  };
+  return has(volumes) || (other_volumes && has(*other_volumes));
 }
 
 std::string ToJson(const HostInfo& info) { return EncodeText(info); }

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/model/ids.h"
 #include "cluster/model/origin.h"
+#include "cluster/model/volume.h"
 
 namespace keelson::model {
 
@@ -60,10 +61,19 @@ struct HostInfo {
   std::string version = {};
   Millis clock_ahead = 0;  // Compared with the store's members.
   std::vector<HeldPort> held_ports = {};
-  std::vector<std::string> volumes = {};  // The real names of the volumes on its disk.
-  int64_t mtu = 0;                        // Of its route to other hosts; 0 until it is known.
+  // The names of the volumes of compose projects, and of the project directories, on its disk.
+  std::vector<std::string> volumes = {};
+  // The engine's other named volumes, and the host paths in `volume_records` that exist.
+  // Absent until the agent has listed them, and if it is older.
+  std::optional<std::vector<std::string>> other_volumes = {};
+  // By name: what the host knows of the volumes that its containers have used.
+  std::map<std::string, Volume> volume_records = {};
+  int64_t mtu = 0;  // Of its route to other hosts; 0 until it is known.
   HostConditions conditions = {};
   Origin origin = {};
+
+  // Whether either list has the name.
+  bool HasVolume(const std::string& name) const;
   friend bool operator==(const HostInfo&, const HostInfo&) = default;
 };
 

@@ -1,7 +1,7 @@
-// The volumes and published ports of the cluster. These records are derived from host reports and
-// allocations, so every reader of the view sees the same ones.
+// Lists of volumes and published ports, derived from the records, the host reports and the specs.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,16 +10,29 @@
 
 namespace keelson::model {
 
-// One host's copy of named local data.
-struct Volume {
+// One host's copy of a volume.
+struct VolumeCopy {
+  enum class State {
+    kValid,
+    kOutdated,  // Another copy is the valid one, or was removed. No container starts on this one.
+    kMissing,   // The host should have the valid copy, but has lost it or has left the cluster.
+  };
   std::string name = {};
   std::string host = {};
   std::set<ServiceId> users = {};  // The services that mount it on that host.
-  friend bool operator==(const Volume&, const Volume&) = default;
+  State state = State::kValid;
+  std::optional<Volume> record = {};  // Absent if no agent has reported a use yet.
+  friend bool operator==(const VolumeCopy&, const VolumeCopy&) = default;
 };
 
 // Sorted by name, then by host.
-std::vector<Volume> VolumesIn(const ClusterView& view);
+std::vector<VolumeCopy> VolumesIn(const ClusterView& view);
+
+// Whether the host of `volume` no longer has it. A host that is merely lost still has it.
+bool IsMissing(const ClusterView& view, const std::string& name, const Volume& volume);
+
+// The volumes of `allocation`, including those of its image that have a record.
+std::vector<DataMount> AllDataOf(const ClusterView& view, const Allocation& allocation);
 
 // A port that a service publishes.
 struct Port {

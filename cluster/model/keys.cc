@@ -1,5 +1,6 @@
 #include "cluster/model/keys.h"
 
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -51,6 +52,17 @@ std::optional<RecordKey> ParseAppKey(const KeyParts& parts) {
   return WithNumber({.kind = RecordKind::kRelease, .app = app}, parts[2]);
 }
 
+// The name of a volume or a port may contain slashes.
+std::optional<RecordKey> ParseResourceKey(std::string_view key) {
+  for (const auto& [prefix, kind] :
+       {std::pair(std::string_view(keys::kVolumes), RecordKind::kVolume),
+        std::pair(std::string_view(keys::kPorts), RecordKind::kPort)}) {
+    if (!key.starts_with(prefix)) continue;
+    return RecordKey{.kind = kind, .name = std::string(key.substr(prefix.size()))};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string HostPrefix(const std::string& host) { return absl::StrCat(keys::kHosts, host, "/"); }
@@ -72,6 +84,8 @@ std::string AllocationKey(const TaskId& task) {
 std::string EndpointKey(const TaskId& task) {
   return absl::StrCat(keys::kPlaces, task.host, "/", task.allocation.str());
 }
+std::string VolumeKey(const std::string& name) { return keys::kVolumes + name; }
+std::string PortKey(const ClusterPort& port) { return keys::kPorts + port.ToString(); }
 std::string ExclusiveKey(const SlotId& slot) { return keys::kExclusive + slot.ToString(); }
 
 std::string AppPrefix(const AppId& app) { return absl::StrCat(keys::kApps, app.str(), "/"); }
@@ -116,7 +130,7 @@ std::optional<RecordKey> ParseKey(std::string_view key) {
   if (const KeyParts parts = PartsOf(key, keys::kRevoked); !parts.empty()) {
     return RecordKey{.kind = RecordKind::kRevokedKey, .name = parts[0]};
   }
-  return std::nullopt;
+  return ParseResourceKey(key);
 }
 
 }  // namespace keelson::model

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "cluster/model/ids.h"
+#include "cluster/model/port_claim.h"
 #include "proto/keelson/cluster_keys.h"
 
 namespace keelson::model {
@@ -22,6 +23,8 @@ std::string SubnetKey(int64_t number);
 std::string AllocationKey(const TaskId& task);
 std::string AllocationsPrefix(const std::string& host);
 std::string EndpointKey(const TaskId& task);
+std::string VolumeKey(const std::string& name);
+std::string PortKey(const ClusterPort& port);
 // Holds the name of the host that may run the container of an exclusive service.
 std::string ExclusiveKey(const SlotId& slot);
 std::string AppPrefix(const AppId& app);
@@ -42,6 +45,8 @@ enum class RecordKind {
   kTaskStatus,     // host, allocation
   kAllocation,     // host, allocation
   kEndpoint,       // host, allocation
+  kVolume,         // name
+  kPort,           // name: a ClusterPort
   kSubnet,         // number
   kDesiredState,   // app
   kRolloutStatus,  // app

@@ -23,12 +23,15 @@ std::span<const std::string_view> NamesOf(MountType);
 
 struct BindOptions {
   std::string propagation = {};
+  bool create_host_path = false;
+  std::string selinux = {};  // "z" or "Z": the engine relabels the path.
   Origin origin = {};
   friend bool operator==(const BindOptions&, const BindOptions&) = default;
 };
 
 struct VolumeOptions {
   bool nocopy = false;
+  std::string subpath = {};  // Only this directory of the volume is mounted.
   Origin origin = {};
   friend bool operator==(const VolumeOptions&, const VolumeOptions&) = default;
 };
@@ -58,15 +61,19 @@ enum class DataKind {
   kNamedVolume,
   kAnonymousVolume,
   kProjectDirectory,
-  kHostPath,  // A bind mount that the container can write.
+  kHostPath,  // A bind mount that the container can write, and that is no system path.
 };
 std::span<const std::string_view> NamesOf(DataKind);
 
 // Returns nothing for a mount that holds no local data.
 std::optional<DataKind> LocalDataOf(const MountSpec& mount);
 
-// Whether the mount is local data that the cluster knows by the name `source`. The scheduler places
-// a service on the host that has such data.
-bool IsNamedData(const MountSpec& mount);
+// Whether the path is a socket, a device or a part of the operating system. Every host has its own,
+// and a service expects that.
+bool IsSystemPath(std::string_view path);
+bool IsSocketPath(std::string_view path);
+
+std::string_view WithoutTrailingSlash(std::string_view path);
+bool IsAtOrBelow(std::string_view path, std::string_view directory);
 
 }  // namespace keelson::model

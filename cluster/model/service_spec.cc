@@ -32,6 +32,7 @@ void Describe(Fields<ServiceSpec>& field) {
   field("depends_on", &ServiceSpec::depends_on);
   field("deploy", &ServiceSpec::deploy);
   field("x-exclusive", &ServiceSpec::exclusive);
+  field("x-ephemeral", &ServiceSpec::ephemeral, kLenient);
   field("x-proxy-protocol", &ServiceSpec::proxy_protocol, kLenient);
   field("x-priority", &ServiceSpec::priority);
   field("x-tolerations", &ServiceSpec::tolerations, kLenient);

@@ -52,6 +52,7 @@ struct ServiceSpec {
 
   // Keelson's extensions, stored as "x-exclusive" and so on.
   bool exclusive = false;
+  bool ephemeral = false;  // The data of its slots may be lost. Named volumes have their own key.
   bool proxy_protocol = false;
   std::optional<int64_t> priority = {};
   StringList tolerations = {};

@@ -44,6 +44,8 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   container.depends_on.clear();
   container.pull_policy.clear();
   container.proxy_protocol = false;
+  container.ephemeral = false;
+  for (MountSpec& mount : container.mounts) mount.bind.create_host_path = false;
   container.priority.reset();
   container.tolerations.clear();
   JsonValue parts = JsonValue::Array();
@@ -54,7 +56,9 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
     networks.Set(name,
                  Encode(network, HasSubnet(network) ? Style::kWithUnknown : Style::kKnownOnly));
   }
-  parts.items.push_back(Encode(VolumesOf(spec, application), Style::kKnownOnly));
+  VolumeSpecs volumes = VolumesOf(spec, application);
+  for (auto& [name, volume] : volumes) volume.ephemeral = false;
+  parts.items.push_back(Encode(volumes, Style::kKnownOnly));
   SortFields(&parts);
   return HashOfLines({&parts});
 }

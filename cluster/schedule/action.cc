@@ -19,6 +19,10 @@ struct MainKey {
   std::string operator()(const DeleteRolloutStatus& gone) { return RolloutStatusKey(gone.app); }
   std::string operator()(const DeleteRelease& gone) { return ReleaseKey(gone.app, gone.number); }
   std::string operator()(const DeleteJob& gone) { return JobKey(gone.job); }
+  std::string operator()(const PutVolume& put) { return model::VolumeKey(put.name); }
+  std::string operator()(const DeleteVolume& gone) { return model::VolumeKey(gone.name); }
+  std::string operator()(const PutPort& put) { return PortKey(put.port); }
+  std::string operator()(const DeletePort& gone) { return PortKey(gone.port); }
 };
 
 }  // namespace
@@ -41,6 +45,9 @@ const char* CauseName(Cause cause) {
                                     "adopted",
                                     "job submitted",
                                     "rollout progress",
+                                    "volume abandoned",
+                                    "volume reported",
+                                    "port changed",
                                     "retention",
                                     "record outdated"};
   static_assert(std::size(kNames) == static_cast<size_t>(Cause::kRecordOutdated) + 1);
@@ -71,6 +78,10 @@ std::vector<Write> WritesOf(const Action& action) {
     writes[0].value = ToJson(model::Endpoint(endpoint->allocation));
   } else if (const auto* const rollout = std::get_if<PutRolloutStatus>(&action.change)) {
     writes[0].value = ToJson(rollout->status);
+  } else if (const auto* const volume = std::get_if<PutVolume>(&action.change)) {
+    writes[0].value = ToJson(volume->volume);
+  } else if (const auto* const port = std::get_if<PutPort>(&action.change)) {
+    writes[0].value = ToJson(port->claim);
   }
   return writes;
 }

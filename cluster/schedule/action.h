@@ -48,6 +48,25 @@ struct DeleteJob {
   model::ServiceId job = {};
   friend bool operator==(const DeleteJob&, const DeleteJob&) = default;
 };
+struct PutVolume {
+  std::string name = {};
+  model::Volume volume = {};
+  friend bool operator==(const PutVolume&, const PutVolume&) = default;
+};
+// Deletes the record, not the data.
+struct DeleteVolume {
+  std::string name = {};
+  friend bool operator==(const DeleteVolume&, const DeleteVolume&) = default;
+};
+struct PutPort {
+  model::ClusterPort port = {};
+  model::PortClaim claim = {};
+  friend bool operator==(const PutPort&, const PutPort&) = default;
+};
+struct DeletePort {
+  model::ClusterPort port = {};
+  friend bool operator==(const DeletePort&, const DeletePort&) = default;
+};
 
 enum class Cause {
   kEmptySlot,
@@ -67,6 +86,9 @@ enum class Cause {
   kAdopted,
   kJobSubmitted,
   kRolloutProgress,
+  kVolumeAbandoned,  // The valid copy of its data is on another host now.
+  kVolumeReported,
+  kPortChanged,
   kRetention,
   kRecordOutdated,
 };
@@ -74,7 +96,8 @@ const char* CauseName(Cause cause);
 
 struct Action {
   std::variant<PutAllocation, DeleteAllocation, PutEndpoint, DeleteEndpoint, PutRolloutStatus,
-               DeleteRolloutStatus, DeleteRelease, DeleteJob>
+               DeleteRolloutStatus, DeleteRelease, DeleteJob, PutVolume, DeleteVolume, PutPort,
+               DeletePort>
       change;
   Cause cause;
   friend bool operator==(const Action&, const Action&) = default;

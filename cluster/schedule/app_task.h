@@ -16,6 +16,7 @@ struct AppTask {
   bool held = false;
   bool removable = true;  // False for a held task, unless it duplicates an exclusive one.
 
+  bool has_container() const { return status != nullptr && !status->container.empty(); }
   bool ready() const { return status != nullptr && status->ready(); }
   bool refused() const { return status != nullptr && status->refused(); }
   bool complete() const { return status != nullptr && status->phase == model::Phase::kComplete; }

@@ -54,6 +54,12 @@ bool Meets(const std::string& host, const HostView& view, const Constraint& cons
   return absl::EqualsIgnoreCase(has, wanted) == constraint.equal;
 }
 
+bool MeetsAll(const std::string& host, const HostView& view,
+              const std::vector<Constraint>& constraints) {
+  return std::all_of(constraints.begin(), constraints.end(),
+                     [&](const Constraint& constraint) { return Meets(host, view, constraint); });
+}
+
 std::string IneligibleBecause(const std::string& host, const HostView& view,
                               const Service& service) {
   if (!view.info || !view.live) return "is lost";

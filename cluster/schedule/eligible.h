@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "cluster/model/cluster_view.h"
 #include "cluster/schedule/service.h"
@@ -9,6 +10,8 @@
 namespace keelson::schedule {
 
 bool Meets(const std::string& host, const model::HostView& view, const Constraint& constraint);
+bool MeetsAll(const std::string& host, const model::HostView& view,
+              const std::vector<Constraint>& constraints);
 
 // "" if `host` may, else why not, as part of a sentence: "is cordoned".
 std::string IneligibleBecause(const std::string& host, const model::HostView& view,

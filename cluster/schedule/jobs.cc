@@ -17,10 +17,11 @@ JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>&
     if (placed.contains(name)) continue;
     const ServicePlan plan{ServiceOf(name, job.spec), job.networks, job.volumes};
     const Slot slot{.number = 1};
-    const Placement::Choice choice = placer.Choose(plan.service, slot, {}, placer.shared_host());
+    Placer::Choice choice = placer.Choose(plan, slot, {}, placer.shared_host());
+    choice.create_host_paths = CreatesHostPaths(*job.spec);  // A job is placed only once.
     if (choice.host) {
       result.decision.actions.push_back(
-          {placer.Place(plan, {.document = "run"}, slot, choice), Cause::kJobSubmitted});
+          {placer.Place(plan, {.document = model::kJobHash}, slot, choice), Cause::kJobSubmitted});
     }
     result.waiting.push_back(
         {name, slot.number,

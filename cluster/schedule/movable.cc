@@ -5,14 +5,17 @@
 #include <set>
 #include <utility>
 
+#include "cluster/model/inventory.h"
 #include "cluster/schedule/together.h"
 
 namespace keelson::schedule {
 namespace {
 
+// A container that writes to a socket or another system path may depend on its host, too.
 bool KeepsData(const model::ServiceSpec& spec) {
-  return std::any_of(spec.mounts.begin(), spec.mounts.end(),
-                     [](const model::MountSpec& mount) { return LocalDataOf(mount).has_value(); });
+  return std::any_of(spec.mounts.begin(), spec.mounts.end(), [](const model::MountSpec& mount) {
+    return LocalDataOf(mount) || (mount.type == model::MountType::kBind && !mount.read_only);
+  });
 }
 
 // Null if the application's containers must be together, or if its release is not stored.
@@ -62,7 +65,7 @@ std::vector<Movable> MovableOf(const model::ClusterView& view) {
     const auto service = app->second.find(allocation.service());
     if (service == app->second.end()) continue;
     // Its old one would have to end before the new one begins.
-    if (service->second.stop_first) continue;
+    if (service->second.stop_first || !model::AllDataOf(view, allocation).empty()) continue;
     movable.push_back({allocation.app(), allocation.slot.number, name.host, service->second});
   }
   return movable;

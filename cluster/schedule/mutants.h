@@ -14,4 +14,13 @@ KEELSON_DEFINE_MUTANT(kMutantSecondOfSlotStays, "SECOND_OF_SLOT_STAYS");
 // Of an application that was taken away the containers stay.
 KEELSON_DEFINE_MUTANT(kMutantRemovedStays, "REMOVED_STAYS");
 
+// The volumes that an image declares do not keep a container on its host.
+KEELSON_DEFINE_MUTANT(kMutantImageVolumesTieNothing, "IMAGE_VOLUMES_TIE_NOTHING");
+
+// A request for a new volume stays in force after it was granted.
+KEELSON_DEFINE_MUTANT(kMutantNewVolumeSticks, "NEW_VOLUME_STICKS");
+
+// An application gets a port that another one has.
+KEELSON_DEFINE_MUTANT(kMutantPortsAreShared, "PORTS_ARE_SHARED");
+
 }  // namespace keelson::schedule

@@ -27,12 +27,15 @@ Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, 
 
 }  // namespace
 
-Placement::Placement(const model::ClusterView& view) : usage_(view), priorities_(view) {
+Placement::Placement(const model::ClusterView& view)
+    : usage_(view), priorities_(view), volumes_(view), ports_(view) {
   if (ReadLabelDemands()) FindScarceHosts();
 }
 
 void Placement::Refresh() {
   const UsageIndex::News news = usage_.Refresh();
+  volumes_.Refresh();
+  ports_.Refresh();
   if (priorities_.Refresh()) ++priority_changes_;
   if (news.rebuilt) {
     eligible_.clear();
@@ -129,12 +132,9 @@ Placement::Penalties& Placement::PenaltiesFor(const model::AppId& app, const Ser
       if (usage_.HolderOf(port, host, replaced) != nullptr) forbid(host);
     }
   }
-  if (service.global) return penalties;
-  for (const std::string& volume : service.volumes) {
-    const auto* const homes = usage_.HomesOf(volume);
-    if (homes == nullptr) continue;
+  for (const Tie& tie : service.ties) {
     for (size_t host = 0; host < usage_.table().size(); ++host) {
-      if (!homes->contains(usage_.NameOf(host))) forbid(host);
+      if (!tie.Allows(usage_.NameOf(host))) forbid(host);
     }
   }
   return penalties;
@@ -155,12 +155,8 @@ std::string Placement::Objection(size_t host, const model::AppId& app, const Ser
                                  const Replaced& replaced) const {
   std::string why = IneligibleBecause(usage_.NameOf(host), usage_.ViewOf(host), service);
   if (!why.empty()) return why;
-  for (const std::string& volume : service.volumes) {
-    const auto* const homes = service.global ? nullptr : usage_.HomesOf(volume);
-    if (homes == nullptr || homes->contains(usage_.NameOf(host))) continue;
-    std::vector<std::string> names;
-    for (const auto& [name, count] : *homes) names.push_back(name);
-    return absl::StrCat("does not have the data of ", volume, ", which is on ", SomeOf(names));
+  for (const Tie& tie : service.ties) {
+    if (!tie.Allows(usage_.NameOf(host))) return tie.objection;
   }
   if (why = PortObjection(host, service, replaced); !why.empty()) return why;
   const Replicas* const replicas = usage_.ReplicasOf(app, service.name);
@@ -293,7 +289,5 @@ void Placement::Add(const std::string& host, const model::AppId& app, const Serv
   const size_t number = usage_.NumberOf(host);
   if (number != UsageIndex::kNoHost) usage_.Add(number, app, service);
 }
-
-void Placement::AllowNew(const std::string& volume) { usage_.AllowNew(volume); }
 
 }  // namespace keelson::schedule

@@ -9,9 +9,11 @@
 #include <vector>
 
 #include "cluster/model/cluster_view.h"
+#include "cluster/schedule/ports.h"
 #include "cluster/schedule/priorities.h"
 #include "cluster/schedule/service.h"
 #include "cluster/schedule/usage_index.h"
+#include "cluster/schedule/volume_index.h"
 
 namespace keelson::schedule {
 
@@ -51,21 +53,23 @@ class Placement {
   // Counts a container as gone that will go.
   void Remove(const model::TaskId& name) { usage_.Remove(name); }
 
-  // `volume` may begin empty although another host has it: for the application that is asked for
-  // until EndOfApp().
-  void AllowNew(const std::string& volume);
-  void EndOfApp() { usage_.EndOfApp(); }
-
   // Learns what changed in the view, and forgets what was added since.
   void Refresh();
 
   const UsageIndex& usage() const { return usage_; }
   const Priorities& priorities() const { return priorities_; }
+  const VolumeIndex& volumes() const { return volumes_; }
+  VolumeIndex& volumes() { return volumes_; }
+  PortOwners& ports() { return ports_; }
 
   // As long as this is the same, so are all answers.
-  uint64_t version() const { return usage_.version() + priority_changes_; }
+  uint64_t version() const {
+    return usage_.version() + volumes_.version() + ports_.version() + priority_changes_;
+  }
   // Grows with each question whose answer depends on other applications, too.
   uint64_t questions() const { return questions_; }
+  // For such a question that volumes() or ports() have answered.
+  void CountQuestion() { ++questions_; }
 
  private:
   using Penalties = HostTable::Penalties;
@@ -93,6 +97,8 @@ class Placement {
 
   UsageIndex usage_;
   Priorities priorities_;
+  VolumeIndex volumes_;
+  PortOwners ports_;
   std::map<std::string, Eligible> eligible_;  // by EligibilityOf()
   // By constraint: labels that containers ask for, and which hosts have them.
   std::map<std::string, std::vector<bool>> label_demands_;

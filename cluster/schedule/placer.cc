@@ -53,9 +53,12 @@ void Placer::ChooseSharedHost(const std::vector<AppTask>& tasks,
   shared_host_ =
       HostOfYoungest(tasks, [&](const AppTask& task) { return !avoid.contains(task.id->host); });
   if (shared_host_) return;
-  const Placement::Choice choice = placement_.Choose(app_, *plan_.whole, avoid, std::nullopt);
+  placement_.CountQuestion();
+  const Choice choice = data_.ChooseForWhole(avoid, now_, [&](const Service& whole) {
+    return placement_.Choose(app_, whole, avoid, std::nullopt);
+  });
   shared_host_ = choice.host;
-  if (!choice.host) no_shared_host_ = choice.reason;
+  if (!choice.host) no_shared_host_ = choice;
   // If every host refuses the application, it stays where it is.
   if (choice.host && avoid.contains(*choice.host)) {
     shared_host_ =
@@ -67,12 +70,13 @@ std::optional<std::string> Placer::RequiredHost(const SlotTable& table, const Se
                                                 size_t index, const model::DesiredState& desired) {
   if (shared_host_) return shared_host_;
   if (auto host = HostOfNamespaceOwner(table, service.service(), index)) return host;
-  return MoveTarget(service.service(), service.slots[index], desired);
+  return MoveTarget(*service.plan, service.slots[index], desired);
 }
 
 // A move is requested once. After the container has been on the target, it may go anywhere.
-std::optional<std::string> Placer::MoveTarget(const Service& service, const Slot& slot,
+std::optional<std::string> Placer::MoveTarget(const ServicePlan& plan, const Slot& slot,
                                               const model::DesiredState& desired) {
+  const Service& service = plan.service;
   const auto found = desired.moves.find({service.name, slot.number});
   if (found == desired.moves.end() || service.global) return std::nullopt;
   const model::MoveRequest& move = found->second;
@@ -81,22 +85,30 @@ std::optional<std::string> Placer::MoveTarget(const Service& service, const Slot
     const bool moving = task.id->host == move.to && task.stays && !task.refused() && task.current;
     return moving ? std::optional(move.to) : std::nullopt;
   }
-  return Choose(service, slot, {}, move.to).host;
+  return Choose(plan, slot, {}, move.to).host;
 }
 
-Placement::Choice Placer::Choose(const Service& service, const Slot& slot,
-                                 const std::set<std::string>& avoid,
-                                 const std::optional<std::string>& required) {
-  Placement::Choice choice =
-      placement_.Choose(app_, service, avoid, slot.host ? slot.host : required, IdsIn(slot));
-  const bool moved = required && !shared_host_ && service.beside.empty();
+Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
+                              const std::set<std::string>& avoid,
+                              const std::optional<std::string>& required) {
+  placement_.CountQuestion();
+  Choice choice = data_.Choose(plan, slot.number, avoid, now_, [&](const Service& service) {
+    return placement_.Choose(app_, service, avoid, slot.host ? slot.host : required, IdsIn(slot));
+  });
+  // A directory is created only after other hosts have said that they do not have it either.
+  constexpr size_t kMaxHostsAsked = 16;
+  choice.create_host_paths = choice.host && CreatesHostPaths(*plan.service.spec) &&
+                             (slot.host || plan.service.spec->ephemeral ||
+                              avoid.contains(*choice.host) || avoid.size() >= kMaxHostsAsked);
+  const bool moved = required && !shared_host_ && plan.service.beside.empty();
   if (moved && choice.host) choice.reason = "a user moved it there";
   return choice;
 }
 
-std::optional<std::string> Placer::Preempt(const Service& service, const Slot& slot,
+std::optional<std::string> Placer::Preempt(const ServicePlan& plan, const Slot& slot,
                                            const std::optional<std::string>& required,
                                            Decision* decision) {
+  const Service service = data_.Tied(plan, slot.number);
   const std::optional<Preemption> preemption = FindPreemption(
       cluster_, placement_, app_, service, slot.host ? slot.host : required, IdsIn(slot));
   if (!preemption) return std::nullopt;
@@ -110,22 +122,27 @@ std::optional<std::string> Placer::Preempt(const Service& service, const Slot& s
 }
 
 PutAllocation Placer::Place(const ServicePlan& plan, const Hashes& hashes, const Slot& slot,
-                            const Placement::Choice& choice) {
+                            const Choice& choice) {
   KEELSON_CHECK(choice.host, "a container is placed on a chosen host");
   KEELSON_CHECK(cluster_.IsLive(*choice.host), "no container is placed on a lost host");
   const model::SlotId slot_id{{app_, plan.service.name}, slot.number};
   placement_.Add(*choice.host, app_, plan.service);
-  return {{.id = model::AllocationId::New(slot_id, *choice.host, cluster_.revision()),
-           .host = *choice.host,
-           .slot = slot_id,
-           .release = plan_.number,
-           .document_hash = hashes.document,
-           .container_hash = hashes.container,
-           .since = now_,
-           .reason = choice.reason,
-           .spec = plan.service.spec,
-           .networks = plan.networks,
-           .volumes = plan.volumes}};
+  data_.Placed(plan, *choice.host);
+  PutAllocation put{{.id = model::AllocationId::New(slot_id, *choice.host, cluster_.revision()),
+                     .host = *choice.host,
+                     .slot = slot_id,
+                     .release = plan_.number,
+                     .document_hash = hashes.document,
+                     .container_hash = hashes.container,
+                     .since = now_,
+                     .reason = choice.reason,
+                     .spec = plan.service.spec,
+                     .networks = plan.networks,
+                     .volumes = plan.volumes,
+                     .new_volumes = choice.new_volumes,
+                     .create_host_paths = choice.create_host_paths}};
+  placement_.volumes().Add(put.allocation);
+  return put;
 }
 
 }  // namespace keelson::schedule

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/schedule/action.h"
+#include "cluster/schedule/data_placement.h"
 #include "cluster/schedule/placement.h"
 #include "cluster/schedule/slots.h"
 
@@ -15,16 +16,23 @@ namespace keelson::schedule {
 
 class Placer {
  public:
+  using Choice = DataPlacement::Choice;
+
   // All arguments outlive this object. `placement` learns of each container that is placed.
   Placer(const model::AppId& app, const model::ClusterView& cluster, Placement& placement,
-         const ReleasePlan& plan, model::Millis now)
-      : app_(app), cluster_(cluster), placement_(placement), plan_(plan), now_(now) {}
+         const ReleasePlan& plan, const model::RolloutStatus& rollout, model::Millis now)
+      : app_(app),
+        cluster_(cluster),
+        placement_(placement),
+        plan_(plan),
+        now_(now),
+        data_(app, cluster, placement.volumes(), plan, rollout.new_volumes) {}
 
   // For an application whose containers must be together: chooses their host.
   void ChooseSharedHost(const std::vector<AppTask>& tasks, const model::RolloutStatus& rollout);
   const std::optional<std::string>& shared_host() const { return shared_host_; }
   // Set if such an application fits on no host.
-  const std::optional<std::string>& no_shared_host() const { return no_shared_host_; }
+  const std::optional<Choice>& no_shared_host() const { return no_shared_host_; }
 
   // The only host that the slot's container may have: the shared host, that of a namespace owner,
   // or the target of a requested move.
@@ -32,21 +40,20 @@ class Placer {
                                           size_t index, const model::DesiredState& desired);
 
   // The best host for a container that replaces those of `slot`.
-  Placement::Choice Choose(const Service& service, const Slot& slot,
-                           const std::set<std::string>& avoid,
-                           const std::optional<std::string>& required);
+  Choice Choose(const ServicePlan& plan, const Slot& slot, const std::set<std::string>& avoid,
+                const std::optional<std::string>& required);
 
   // Removes less important containers so that the slot's fits. Returns their host, if there is one.
-  std::optional<std::string> Preempt(const Service& service, const Slot& slot,
+  std::optional<std::string> Preempt(const ServicePlan& plan, const Slot& slot,
                                      const std::optional<std::string>& required,
                                      Decision* decision);
 
   // REQUIRES: `choice` has a host.
   PutAllocation Place(const ServicePlan& plan, const Hashes& hashes, const Slot& slot,
-                      const Placement::Choice& choice);
+                      const Choice& choice);
 
  private:
-  std::optional<std::string> MoveTarget(const Service& service, const Slot& slot,
+  std::optional<std::string> MoveTarget(const ServicePlan& plan, const Slot& slot,
                                         const model::DesiredState& desired);
 
   const model::AppId& app_;
@@ -54,8 +61,9 @@ class Placer {
   Placement& placement_;
   const ReleasePlan& plan_;
   const model::Millis now_;
+  DataPlacement data_;
   std::optional<std::string> shared_host_;
-  std::optional<std::string> no_shared_host_;
+  std::optional<Choice> no_shared_host_;
 };
 
 }  // namespace keelson::schedule

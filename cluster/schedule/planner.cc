@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "cluster/schedule/reconciler.h"
+#include "cluster/schedule/volumes.h"
 
 namespace keelson::schedule {
 namespace {
@@ -39,6 +40,7 @@ bool Planner::ReadChanges() {
     for (const auto& [app, records] : view_.apps()) due_.insert(app);
     // An application may have tasks and no records.
     for (const auto& [app, tasks] : view_.tasks_by_app()) due_.insert(app);
+    for (const auto& [app, ports] : view_.resources().ports_by_app()) due_.insert(app);
     return false;
   }
   for (const std::string& host : hosts) {
@@ -49,9 +51,28 @@ bool Planner::ReadChanges() {
   return hosts.empty();
 }
 
+std::vector<Action> Planner::DecideVolumes() {
+  VolumeIndex& index = placement_.volumes();
+  for (const std::string& name : index.TakeChanged()) {
+    due_volumes_.insert(name);
+    if (const auto volume = index.Newest(name)) due_.insert(volume->owner.app());
+    for (const auto& [task, slot] : index.UsersOf(name)) due_.insert(slot.app());
+  }
+  std::vector<Action> actions;
+  // A volume stays due until the view has its record, because the action may never be written.
+  for (const std::string& name : std::exchange(due_volumes_, {})) {
+    std::optional<Action> action = ReconcileVolumeRecord(name, view_, index);
+    if (!action) continue;
+    actions.push_back(*std::move(action));
+    due_volumes_.insert(name);
+  }
+  return actions;
+}
+
 Decision Planner::Decide(model::Millis now, size_t enough) {
   placement_.Refresh();
   ReadChanges();
+  Decision decision{.actions = DecideVolumes()};
   for (const auto& [app, time] : run_again_at_) {
     if (time <= now) due_.insert(app);
   }
@@ -60,7 +81,8 @@ Decision Planner::Decide(model::Millis now, size_t enough) {
   order_ = InOrder(apps);
   std::reverse(order_.begin(), order_.end());
   keys_.clear();
-  return DecideSome(now, enough);
+  decision.Append(DecideSome(now, enough));
+  return decision;
 }
 
 Decision Planner::Continue(model::Millis now, size_t enough) {
@@ -106,7 +128,8 @@ std::vector<Action> Planner::DecideFor(const model::AppId& app, model::Millis no
   due_.erase(app);
   asked_.erase(app);
   run_again_at_.erase(app);
-  if (!view_.apps().contains(app) && !view_.tasks_by_app().contains(app)) {
+  if (!view_.apps().contains(app) && !view_.tasks_by_app().contains(app) &&
+      !view_.resources().ports_by_app().contains(app)) {
     sizes_.erase(app);
     plans_.Forget(app);
     return {};

@@ -2,8 +2,8 @@
 // after each change of the view, and the planner reconciles only the applications concerned.
 //
 // That is safe because the planner knows every input of an application's decision: its own records,
-// its tasks and their hosts, the time that its controllers asked for, and, if it asked Placement
-// for a host, what other applications use.
+// its tasks with their hosts and volumes, the time that its controllers asked for, and, if it asked
+// Placement for a host, what other applications use.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +36,8 @@ class Planner {
  private:
   // Marks the applications that the view's changes concern. Returns whether no host has changed.
   bool ReadChanges();
+  // Marks the applications that changed volumes concern, and returns the writes of their records.
+  std::vector<Action> DecideVolumes();
   // The most important first, and large containers before small ones, which also fit later.
   std::vector<model::AppId> InOrder(const std::set<model::AppId>& apps);
   Decision DecideSome(model::Millis now, size_t enough);
@@ -46,6 +48,7 @@ class Planner {
   PlanCache plans_;
   model::ChangeLog::Mark mark_;
   std::set<model::AppId> due_;
+  std::set<std::string> due_volumes_;
   std::map<model::AppId, model::Millis> run_again_at_;
   std::vector<model::AppId> order_;  // Applications left in this decision, the next one last.
   std::set<std::string> keys_;       // Keys that this decision changes.

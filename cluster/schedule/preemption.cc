@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "cluster/model/inventory.h"
 #include "cluster/schedule/movable.h"
 #include "cluster/schedule/smallest_set.h"
 
@@ -37,6 +38,7 @@ class Candidates {
 
   bool MayBePreempted(const model::Allocation& one) {
     if (one.app() == app_ || one.slot.is_global() || PriorityOf(one) > below_) return false;
+    if (!model::AllDataOf(view_, one).empty()) return false;
     const auto [known, is_new] = free_.try_emplace(one.app());
     const auto app = view_.apps().find(one.app());
     if (is_new && app != view_.apps().end()) known->second = FreeServices(app->second);

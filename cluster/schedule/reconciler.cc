@@ -39,6 +39,7 @@ Decision RemoveApplication(const model::AppId& app, const model::AppView& view,
   for (const auto& [name, job] : view.jobs) {
     decision.actions.push_back({DeleteJob{{app, name}}, Cause::kAppRemoved});
   }
+  decision.Append(ReleasePorts(app, cluster));
   if (view.status) decision.actions.push_back({DeleteRolloutStatus{app}, Cause::kAppRemoved});
   return decision;
 }
@@ -46,24 +47,26 @@ Decision RemoveApplication(const model::AppId& app, const model::AppView& view,
 Decision RunApplication(const model::AppId& app, const model::AppView& view,
                         const model::ClusterView& cluster, const std::vector<AppTask>& tasks,
                         Placement& placement, PlanCache& plans, model::Millis now) {
-  Rollout rollout(app, view, now);
+  Rollout rollout(app, view, placement.volumes(), now);
   const model::Release* const release = rollout.active_release();
   if (release == nullptr) return rollout.FailWithoutRelease();
   const ReleasePlan& plan = plans.PlanOf(app, *release);
-  for (const std::string& volume : view.desired->new_volumes) placement.AllowNew(volume);
+  PortsResult ports =
+      ReconcilePorts(app, cluster, *release, rollout.good_release(), placement.ports());
+  if (ports.depends_on_others) placement.CountQuestion();
 
   const SlotTable table = SortIntoSlots(app, view, plan, rollout.status(), tasks, placement);
   rollout.Observe(table);
-  Placer placer(app, cluster, placement, plan, now);
+  Placer placer(app, cluster, placement, plan, rollout.status(), now);
   placer.ChooseSharedHost(tasks, rollout.status());
-  ReplicasResult replicas =
-      ReconcileReplicas({app, cluster, *view.desired, table, rollout, plan.number, now}, placer);
+  ReplicasResult replicas = ReconcileReplicas(
+      {app, cluster, *view.desired, table, rollout, ports.conflicts, plan.number, now}, placer);
   rollout.Advance(table, replicas.failures, std::move(replicas.waiting));
   // Jobs have no influence on the rollout's step.
   JobsResult jobs = ReconcileJobs(view, tasks, placer);
-  placement.EndOfApp();
 
-  Decision decision = std::move(replicas.decision);
+  Decision decision = std::move(ports.decision);
+  decision.Append(std::move(replicas.decision));
   decision.Append(std::move(jobs.decision));
   decision.Append(rollout.Publish(jobs.waiting));
   return decision;

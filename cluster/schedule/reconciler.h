@@ -1,4 +1,4 @@
-// Runs the controllers of one application in their order: adoption, rollout, replicas with
+// Runs the controllers of one application in their order: adoption, rollout, ports, replicas with
 // placement, jobs. README.md describes each.
 #pragma once
 

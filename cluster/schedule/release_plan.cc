@@ -1,12 +1,40 @@
 #include "cluster/schedule/release_plan.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/model/spec_hash.h"
+#include "cluster/model/volume.h"
 #include "cluster/schedule/together.h"
 
 namespace keelson::schedule {
 namespace {
+
+std::vector<std::string> WrittenPathsOf(const ServicePlan& plan) {
+  std::vector<std::string> paths;
+  if (plan.service.host_paths.empty()) return paths;
+  for (const model::MountSpec& mount : plan.service.spec->mounts) {
+    if (LocalDataOf(mount) == model::DataKind::kHostPath) paths.push_back(mount.source);
+  }
+  return paths;
+}
+
+void FindPathReaders(ReleasePlan& plan) {
+  for (auto& [name, writer] : plan.services) {
+    for (const std::string& path : WrittenPathsOf(writer)) {
+      const auto overlaps = [&path](const std::string& other) {
+        return model::PathsOverlap(path, other);
+      };
+      for (const auto& [other, reader] : plan.services) {
+        const bool reads = absl::c_any_of(reader.service.host_paths, overlaps);
+        if (reads && absl::c_none_of(WrittenPathsOf(reader), overlaps))
+          writer.path_readers.push_back(other);
+      }
+    }
+  }
+}
+
+}  // namespace
 
 ReleasePlan MakePlan(const model::Release& release) {
   constexpr size_t kOwnerDigits = 8;
@@ -30,10 +58,9 @@ ReleasePlan MakePlan(const model::Release& release) {
     }
   }
   if (SingleHostNetworkOf(application)) plan.whole = WholeOf(application);
+  FindPathReaders(plan);
   return plan;
 }
-
-}  // namespace
 
 const ReleasePlan& PlanCache::PlanOf(const model::AppId& app, const model::Release& release) {
   KEELSON_CHECK(release.origin.object != nullptr, "a view's release was read from its record");

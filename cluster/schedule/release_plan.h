@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "cluster/model/app_records.h"
 #include "cluster/schedule/service.h"
@@ -20,6 +21,8 @@ struct ServicePlan {
   std::optional<std::string> container_hash = {};
   // The end of the document hash. It changes with the services whose namespaces this one uses.
   std::string owners_suffix = {};
+  // The services that only read a host path to which this one writes.
+  std::vector<std::string> path_readers = {};
 };
 
 struct ReleasePlan {
@@ -28,6 +31,8 @@ struct ReleasePlan {
   // Set if all containers must run on one host: the sum of their needs.
   std::optional<Service> whole = {};
 };
+
+ReleasePlan MakePlan(const model::Release& release);
 
 // Keeps the plan of each application's active release.
 class PlanCache {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/writers.h"
 
 namespace keelson::schedule {
 namespace {
@@ -22,6 +23,7 @@ Progress ProgressOf(const AppTask& task) {
 // Why a slot whose tasks are all unfit needs a new one.
 Cause CauseOfReplacement(const Slot& slot, const Hashes& hashes) {
   if (slot.tasks.empty()) return Cause::kEmptySlot;
+  if (slot.tasks.back().abandoned) return Cause::kVolumeAbandoned;
   const auto current = std::find_if(slot.tasks.begin(), slot.tasks.end(),
                                     [](const SlotTask& task) { return task.current; });
   if (current == slot.tasks.end()) {
@@ -49,6 +51,9 @@ class ServiceReplicas {
     const std::optional<std::string> required =
         service_.stopped ? std::nullopt
                          : placer_.RequiredHost(input_.table, service_, index, input_.desired);
+    RemoveIf(slot, Cause::kVolumeAbandoned, [](const SlotTask& task) { return task.abandoned; });
+    RemoveIf(slot, Cause::kAdopted,
+             [this](const SlotTask& task) { return WouldStartBesideOrphan(task); });
     // A refused container of an earlier release was never created.
     RemoveIf(slot, Cause::kHostRefused,
              [](const SlotTask& task) { return !task.current && task.refused(); });
@@ -56,15 +61,29 @@ class ServiceReplicas {
     if (best == nullptr || AnotherHostMayAccept(slot, *best, required)) {
       return Replace(slot, required);
     }
+    if (WouldStartBesideOrphan(*best)) return;
     Keep(slot, *best);
-    // The successor of an exclusive container starts only when it is alone.
-    const bool settled = ProgressOf(*best) == Progress::kDone || service_.stopped ||
-                         service_.service().spec->exclusive;
-    if (!settled || kMutantSecondOfSlotStays) return;
-    RemoveIf(slot, Cause::kReplaced, [best](const SlotTask& task) { return &task != best; });
+    RemoveOthers(slot, *best);
   }
 
  private:
+  void RemoveOthers(const Slot& slot, const SlotTask& best) {
+    if (kMutantSecondOfSlotStays) return;
+    // The successor of an exclusive container starts only when it is alone.
+    const bool settled = ProgressOf(best) == Progress::kDone || service_.stopped ||
+                         service_.service().spec->exclusive;
+    for (const SlotTask& task : slot.tasks) {
+      if (&task == &best) continue;
+      // A restored store may bring back a task that must not run beside its successor.
+      if (settled || (service_.stop_first && task.id->host == best.id->host)) {
+        Remove(task, Cause::kReplaced, &result_.decision);
+      } else if (task.current && task.live && task.ready()) {
+        // This container is ready, but the rollout is not.
+        Wait(slot, absl::StrCat("starting on ", best.id->host));
+      }
+    }
+  }
+
   const SlotTask* BestOf(const Slot& slot, const std::optional<std::string>& required) {
     const SlotTask* best = nullptr;
     for (const SlotTask& task : slot.tasks) {
@@ -90,11 +109,19 @@ class ServiceReplicas {
     return younger == (input_.now >= switchover);
   }
 
+  // A restored store may have the allocation of a service that has been renamed since.
+  bool WouldStartBesideOrphan(const SlotTask& task) const {
+    if (task.has_container()) return false;
+    const AppTask* const writer = RemovedWriter(input_.table, service_);
+    return writer != nullptr && writer->held && !task.held;
+  }
+
   bool AnotherHostMayAccept(const Slot& slot, const SlotTask& best,
                             const std::optional<std::string>& required) {
     if (!best.refused() || service_.service().global) return false;
-    const auto host = placer_.Choose(service_.service(), slot, avoid_, required).host;
-    return !host || !avoid_.contains(*host);
+    const Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
+    if (choice.create_host_paths && !best.allocation->create_host_paths) return true;
+    return !choice.host || !avoid_.contains(*choice.host);
   }
 
   void Keep(const Slot& slot, const SlotTask& task) {
@@ -131,11 +158,22 @@ class ServiceReplicas {
     result_.decision.actions.push_back({PutAllocation{std::move(allocation)}, cause});
   }
 
+  // `depends_on` orders the starts of a release, not the replacement of a container that has run.
+  bool AwaitsDependencies(const Slot& slot) const {
+    using Step = model::RolloutStatus::Step;
+    if (!service_.service().beside.empty()) return true;  // It needs their containers.
+    const Step step = input_.rollout.status().step;
+    if (step == Step::kReady || step == Step::kRolledBack) return false;
+    return std::none_of(slot.tasks.begin(), slot.tasks.end(),
+                        [](const SlotTask& task) { return task.current && task.ready(); });
+  }
+
   std::optional<std::string> ReasonToWait(const Slot& slot) const {
-    if (placer_.no_shared_host()) return placer_.no_shared_host();
-    if (auto unmet = UnmetDependency(service_.service(), input_.table, result_.failures)) {
-      return unmet;
+    if (AwaitsDependencies(slot)) {
+      auto unmet = UnmetDependency(service_.service(), input_.table, result_.failures);
+      if (unmet) return unmet;
     }
+    if (auto writer = OtherWriter(input_.table, service_, slot)) return writer;
     return gate_.Objection(slot);
   }
 
@@ -146,19 +184,29 @@ class ServiceReplicas {
       return RemoveIf(slot, Cause::kSpecChanged,
                       [](const SlotTask& task) { return !task.current; });
     }
+    if (const auto conflict = input_.port_conflicts.find(service.name);
+        conflict != input_.port_conflicts.end()) {
+      result_.failures.try_emplace(service.name,
+                                   absl::StrCat(service.name, ": ", conflict->second));
+      return Wait(slot, conflict->second);
+    }
+    if (placer_.no_shared_host()) return WaitForHost(slot, *placer_.no_shared_host());
     if (const auto reason = ReasonToWait(slot)) return Wait(slot, *reason);
     // A failed container would only take capacity from its successor.
     RemoveIf(slot, Cause::kTaskFailed,
              [](const SlotTask& task) { return !task.current && task.failed(); });
-    const Placement::Choice choice = placer_.Choose(service, slot, avoid_, required);
+    const Placer::Choice choice = placer_.Choose(*service_.plan, slot, avoid_, required);
     if (!choice.host) {
-      const auto host = placer_.Preempt(service, slot, required, &result_.decision);
-      return Wait(slot, host ? absl::StrCat("preempting less important containers on ", *host)
-                             : choice.reason);
+      const auto host = placer_.Preempt(*service_.plan, slot, required, &result_.decision);
+      if (!host) return WaitForHost(slot, choice);
+      return Wait(slot, absl::StrCat("preempting less important containers on ", *host));
     }
     gate_.Admit(slot);
     const Cause cause = CauseOfReplacement(slot, service_.hashes);
-    if (service.stop_first && !IsVacant(slot)) {
+    // Such a task serves no client, and its image may turn out to have a volume.
+    RemoveIf(slot, cause,
+             [](const SlotTask& task) { return !task.current && !task.has_container(); });
+    if (service_.stop_first && !IsVacant(slot)) {
       RemoveIf(slot, cause, [](const SlotTask&) { return true; });
       return Wait(slot, "waiting for the old container to stop");
     }
@@ -167,6 +215,17 @@ class ServiceReplicas {
     result_.decision.actions.push_back(
         {placer_.Place(*service_.plan, service_.hashes, slot, choice), cause});
     Wait(slot, absl::StrCat("starting on ", *choice.host));
+  }
+
+  // A rollout does not wait for ever for data that only a user can provide.
+  void WaitForHost(const Slot& slot, const Placer::Choice& choice) {
+    constexpr model::Millis kHostsHaveListedVolumes = 15000;
+    Wait(slot, choice.reason);
+    if (!choice.needs_user) return;
+    const std::string& name = service_.service().name;
+    const model::Millis deadline = input_.rollout.status().since + kHostsHaveListedVolumes;
+    if (input_.now < deadline) return result_.decision.RunAgainAt(deadline);
+    result_.failures.try_emplace(name, absl::StrCat(name, ": ", choice.reason));
   }
 
   // Whether no live host has a container of the slot, including one that is still stopping.

@@ -21,7 +21,8 @@ struct ReplicasInput {
   const model::DesiredState& desired;
   const SlotTable& table;
   const Rollout& rollout;
-  int64_t release;  // The active one.
+  const std::map<std::string, std::string>& port_conflicts;  // By service.
+  int64_t release;                                           // The active one.
   model::Millis now;
 };
 

@@ -30,19 +30,40 @@ bool IsUpdating(const Slot& slot, bool stop_first, Step step) {
 
 }  // namespace
 
-Rollout::Rollout(const model::AppId& app, const model::AppView& view, model::Millis now)
+Rollout::Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
+                 model::Millis now)
     : app_(app), view_(view), now_(now), status_(view.status.value_or(model::RolloutStatus())) {
   KEELSON_CHECK(view.desired, "only a desired application has a rollout");
   status_.waiting.clear();
   status_.stuck.clear();
   const model::DesiredState& desired = *view.desired;
-  if (view.status && status_.release == desired.release && status_.attempt == desired.attempt) {
-    return;
+  if (!view.status || status_.release != desired.release || status_.attempt != desired.attempt) {
+    status_.release = desired.release;
+    status_.attempt = desired.attempt;
+    status_.refused.clear();
+    SetStep(Step::kRolling, "");
   }
-  status_.release = desired.release;
-  status_.attempt = desired.attempt;
-  status_.refused.clear();
-  SetStep(Step::kRolling, "");
+  NoteNewVolumes(volumes);
+}
+
+// A request for a new volume concerns the generation that exists when the scheduler first sees it,
+// and ends with its rollout. It cannot be granted twice, however long the desired state lists it.
+void Rollout::NoteNewVolumes(const VolumeIndex& volumes) {
+  const model::DesiredState& desired = *view_.desired;
+  std::map<std::string, int64_t> known = std::exchange(status_.new_volumes, {});
+  if (std::exchange(status_.new_volumes_at, desired.new_volumes_at) != desired.new_volumes_at)
+    known.clear();
+  for (const std::string& name : desired.new_volumes) {
+    const int64_t generation = volumes.Newest(name).value_or(model::Volume()).generation;
+    const int64_t first =
+        status_.step == Step::kRolling ? generation : model::RolloutStatus::kSpent;
+    status_.new_volumes[name] = known.try_emplace(name, first).first->second;
+  }
+}
+
+const model::Release* Rollout::good_release() const {
+  const auto found = status_.good ? view_.releases.find(*status_.good) : view_.releases.end();
+  return found != view_.releases.end() ? &found->second : nullptr;
 }
 
 const model::Release* Rollout::active_release() const {
@@ -56,6 +77,9 @@ void Rollout::SetStep(Step step, const std::string& message) {
   if (status_.step != step || status_.since == 0) {
     status_.since = now_;
     status_.refused.clear();
+  }
+  if (step != Step::kRolling) {
+    for (auto& [name, generation] : status_.new_volumes) generation = model::RolloutStatus::kSpent;
   }
   status_.step = step;
   status_.message = message;
@@ -139,7 +163,7 @@ UpdateGate::UpdateGate(const ServiceSlots& service, const model::DesiredState& d
                        const model::RolloutStatus& rollout)
     : service_(service), paused_(desired.paused) {
   for (const Slot& slot : service.slots) {
-    if (IsUpdating(slot, service.service().stop_first, rollout.step)) updating_.push_back(&slot);
+    if (IsUpdating(slot, service.stop_first, rollout.step)) updating_.push_back(&slot);
   }
 }
 
@@ -156,7 +180,7 @@ std::optional<std::string> UpdateGate::Objection(const Slot& slot) const {
 
 void UpdateGate::Admit(const Slot& slot) {
   KEELSON_CHECK(!Objection(slot), "no more slots are updated than `parallelism` allows");
-  if (IsServing(slot) || service_.service().stop_first) updating_.push_back(&slot);
+  if (IsServing(slot) || service_.stop_first) updating_.push_back(&slot);
 }
 
 std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,

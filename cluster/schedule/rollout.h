@@ -22,11 +22,14 @@ class Rollout {
  public:
   // Starts a new rollout if the desired release or attempt has changed.
   // REQUIRES: `view` has a desired state, and outlives this object.
-  Rollout(const model::AppId& app, const model::AppView& view, model::Millis now);
+  Rollout(const model::AppId& app, const model::AppView& view, const VolumeIndex& volumes,
+          model::Millis now);
 
   const model::RolloutStatus& status() const { return status_; }
   // The desired release, or the last good one after a failure. Null if it is not stored.
   const model::Release* active_release() const;
+  // The last release that was ready. Null if there is none.
+  const model::Release* good_release() const;
 
   // Records which hosts have refused or accepted current containers.
   void Observe(const SlotTable& table);
@@ -41,6 +44,7 @@ class Rollout {
   Decision FailWithoutRelease();
 
  private:
+  void NoteNewVolumes(const VolumeIndex& volumes);
   void SetStep(model::RolloutStatus::Step step, const std::string& message);
 
   const model::AppId& app_;

@@ -9,10 +9,12 @@ namespace keelson::schedule {
 namespace {
 
 // Two processes that write to one directory corrupt most databases.
-bool WritesToNamedData(const model::ServiceSpec& spec) {
-  return std::any_of(spec.mounts.begin(), spec.mounts.end(), [](const model::MountSpec& mount) {
-    return IsNamedData(mount) && !mount.read_only;
-  });
+bool WritesToData(const model::ServiceSpec& spec) {
+  return std::any_of(
+      spec.mounts.begin(), spec.mounts.end(), [&spec](const model::MountSpec& mount) {
+        const std::optional<model::DataKind> kind = LocalDataOf(mount);
+        return kind && !mount.read_only && !(kind == model::DataKind::kHostPath && spec.ephemeral);
+      });
 }
 
 // Whether the container has a name or an address that a second one cannot have.
@@ -23,10 +25,20 @@ bool HasUniqueIdentity(const model::ServiceSpec& spec) {
                      [](const auto& network) { return !network.second.ipv4_address.empty(); });
 }
 
+std::vector<std::string> HostPathsOf(const model::ServiceSpec& spec) {
+  std::vector<std::string> paths;
+  if (spec.ephemeral || IsGlobal(spec)) return paths;
+  for (const model::MountSpec& mount : spec.mounts) {
+    if (mount.type != model::MountType::kBind || model::IsSystemPath(mount.source)) continue;
+    paths.emplace_back(model::WithoutTrailingSlash(mount.source));
+  }
+  return paths;
+}
+
 bool MustStopFirst(const model::ServiceSpec& spec, const Load& load) {
   if (!load.host_ports.empty() || HasUniqueIdentity(spec) || spec.exclusive) return true;
   const auto& order = spec.deploy.update_config.order;
-  return order ? *order == model::UpdateSpec::Order::kStopFirst : WritesToNamedData(spec);
+  return order ? *order == model::UpdateSpec::Order::kStopFirst : WritesToData(spec);
 }
 
 }  // namespace
@@ -52,10 +64,14 @@ Load LoadOf(const model::ServiceSpec& spec) {
     if (!IsHostPort(port)) continue;
     if (auto published = PublishedOf(port)) load.host_ports.push_back(*std::move(published));
   }
-  for (const model::MountSpec& mount : spec.mounts) {
-    if (IsNamedData(mount)) load.volumes.push_back(mount.source);
-  }
   return load;
+}
+
+bool CreatesHostPaths(const model::ServiceSpec& spec) {
+  return std::any_of(spec.mounts.begin(), spec.mounts.end(), [](const model::MountSpec& mount) {
+    return mount.type == model::MountType::kBind && mount.bind.create_host_path &&
+           !model::IsSystemPath(mount.source);
+  });
 }
 
 Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpec>& spec) {
@@ -72,7 +88,7 @@ Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpe
                   .memory = load.memory,
                   .platform = spec->platform,
                   .host_ports = std::move(load.host_ports),
-                  .volumes = std::move(load.volumes),
+                  .host_paths = HostPathsOf(*spec),
                   .beside = NamespaceOwnersOf(*spec)};
   for (const std::string& text : spec->deploy.placement.constraints) {
     if (auto constraint = ConstraintOf(text)) {

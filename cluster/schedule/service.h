@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,9 +27,20 @@ struct Load {
   double cpus = 0;  // Reserved.
   int64_t memory = 0;
   std::vector<model::PortId> host_ports = {};
-  std::vector<std::string> volumes = {};  // Named local data.
 };
 Load LoadOf(const model::ServiceSpec& spec);
+
+// A limit that the data of one container puts on the choice of its host.
+struct Tie {
+  enum class Kind { kOnly, kExcept };
+  Kind kind = Kind::kOnly;
+  std::set<std::string> hosts = {};
+  std::string objection = {};  // Against any other host, as part of a sentence.
+
+  bool Allows(const std::string& host) const {
+    return hosts.contains(host) == (kind == Kind::kOnly);
+  }
+};
 
 struct Service {
   std::string name = {};
@@ -44,9 +56,12 @@ struct Service {
   int64_t memory = 0;
   std::string platform = {};  // "linux/arm64", or empty.
   std::vector<model::PortId> host_ports = {};
-  std::vector<std::string> volumes = {};  // Named local data.
-  std::vector<std::string> beside = {};   // Services whose host it must share.
+  std::vector<std::string> host_paths = {};  // Those that may hold data, written or read.
+  std::vector<std::string> beside = {};      // Services whose host it must share.
+  std::vector<Tie> ties = {};                // Set by DataPlacement, in a copy for one container.
 };
+// Whether the service has a host path that may hold data, and that Compose would create.
+bool CreatesHostPaths(const model::ServiceSpec& spec);
 Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpec>& spec);
 
 }  // namespace keelson::schedule

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/volumes.h"
 
 namespace keelson::schedule {
 namespace {
@@ -55,13 +56,43 @@ bool IsCurrent(const AppTask& task, const Hashes& hashes, const model::RolloutSt
   return task.held || (same && !given_up);
 }
 
-void Count(const AppTask& task, ServiceSlots& service) {
-  if (task.complete()) ++service.complete;
-  if (!task.live || task.status == nullptr) return;
-  if (task.status->phase == model::Phase::kRunning) ++service.running;
-  if (task.ready()) ++service.ready;
-  // A refusal is no failure yet: another host may run the container.
-  if (task.failed() && !task.refused() && !service.failure) service.failure = FailureOf(task);
+// Whether a container of the service has turned out to have a volume that only its image declares.
+bool HasImageVolume(const model::AppId& app, const ServiceSlots& service,
+                    const VolumeIndex& index) {
+  const model::ServiceSpec& spec = *service.service().spec;
+  for (const Slot& slot : service.slots) {
+    const model::SlotId id{{app, service.service().name}, slot.number};
+    for (const std::string& target : index.AnonymousTargetsOf(id)) {
+      if (model::ImageVolumeOf(id, spec, target)) return true;
+    }
+    if (service.service().global) break;
+  }
+  return false;
+}
+
+bool IsAbandoned(const AppTask& task, const VolumeIndex& index) {
+  const model::Allocation& allocation = *task.allocation;
+  if (allocation.slot.is_global() || index.empty()) return false;
+  const ServicePlan plan{.service = {.spec = allocation.spec}, .volumes = allocation.volumes};
+  return HasAbandonedCopy(allocation, DataOfSlot(plan, allocation.slot, index), index);
+}
+
+void Count(const Slot& slot, ServiceSlots& service) {
+  bool running = false;
+  bool ready = false;
+  bool complete = false;
+  for (const SlotTask& task : slot.tasks) {
+    if (!task.current) continue;
+    complete |= task.complete();
+    if (!task.live || task.status == nullptr) continue;
+    running |= task.status->phase == model::Phase::kRunning;
+    ready |= task.ready();
+    // A refusal is no failure yet: another host may run the container.
+    if (task.failed() && !task.refused() && !service.failure) service.failure = FailureOf(task);
+  }
+  service.complete += complete ? 1 : 0;
+  service.running += running && !complete ? 1 : 0;
+  service.ready += ready && !complete ? 1 : 0;
 }
 
 }  // namespace
@@ -84,10 +115,14 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
   KEELSON_CHECK(view.desired, "only a desired application has slots");
   SlotTable table;
   for (const auto& [name, service] : plan.services) {
-    table.services[name] = {.plan = &service,
-                            .hashes = HashesOf(service, *view.desired),
-                            .stopped = view.desired->IsStopped(name),
-                            .slots = EmptySlots(app, service.service, *view.desired, placement)};
+    ServiceSlots& slots = table.services[name] = {
+        .plan = &service,
+        .hashes = HashesOf(service, *view.desired),
+        .stopped = view.desired->IsStopped(name),
+        .slots = EmptySlots(app, service.service, *view.desired, placement)};
+    slots.stop_first =
+        service.service.stop_first || (!service.service.spec->deploy.update_config.order &&
+                                       HasImageVolume(app, slots, placement.volumes()));
   }
   for (const AppTask& task : tasks) {
     const auto found = table.services.find(task.allocation->service());
@@ -103,8 +138,13 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
       table.surplus.push_back(&task);
       continue;
     }
-    slot->tasks.push_back({task, IsCurrent(task, service.hashes, rollout)});
-    if (slot->tasks.back().current) Count(task, service);
+    const bool abandoned = IsAbandoned(task, placement.volumes());
+    SlotTask& added = slot->tasks.emplace_back(
+        SlotTask{task, !abandoned && IsCurrent(task, service.hashes, rollout), abandoned});
+    added.removable |= abandoned;
+  }
+  for (auto& [name, service] : table.services) {
+    for (const Slot& slot : service.slots) Count(slot, service);
   }
   return table;
 }

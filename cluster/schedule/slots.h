@@ -16,6 +16,8 @@ namespace keelson::schedule {
 struct SlotTask : AppTask {
   // The container is what the release asks for. Any other one is to be replaced.
   bool current = false;
+  // Its copy of a volume was given up for one on another host. It must not run any longer.
+  bool abandoned = false;
 };
 
 struct Slot {
@@ -37,8 +39,9 @@ struct ServiceSlots {
   const ServicePlan* plan = nullptr;
   Hashes hashes = {};
   bool stopped = false;
+  bool stop_first = false;  // As the spec demands, or because the image declares a volume.
   std::vector<Slot> slots = {};
-  // Counts of current tasks. Only completed ones count on a lost host.
+  // The slots with a current task in that state. Only completed ones count on a lost host.
   size_t running = 0;
   size_t ready = 0;
   size_t complete = 0;

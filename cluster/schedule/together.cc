@@ -35,7 +35,6 @@ Service WholeOf(const model::ApplicationSpec& application) {
     if (!one.platform.empty()) whole.platform = one.platform;
     Append(std::move(one.constraints), &whole.constraints);
     Append(std::move(one.host_ports), &whole.host_ports);
-    Append(std::move(one.volumes), &whole.volumes);
   }
   return whole;
 }

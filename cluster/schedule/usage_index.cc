@@ -26,7 +26,6 @@ void UsageIndex::ReadAll() {
   hosts_.clear();
   containers_.clear();
   replicas_.clear();
-  volumes_.clear();
   ports_.clear();
   constraints_.clear();
   for (const auto& [name, host] : view_.hosts()) hosts_.push_back({.name = name});
@@ -35,7 +34,6 @@ void UsageIndex::ReadAll() {
 }
 
 UsageIndex::News UsageIndex::Refresh() {
-  EndOfApp();
   if (!trial_.empty() || !removed_.empty()) ++version_;
   for (const Counted& one : trial_) Count(one, -1);
   trial_.clear();
@@ -83,18 +81,15 @@ void UsageIndex::ReadHost(size_t number) {
   HostRow& row = hosts_[number];
   row.view = &view_.hosts().at(row.name);
   const auto count = [&](int sign) {
-    for (const std::string& volume : row.volumes) CountVolume(volume, row.name, sign);
     for (const model::HeldPort& port : row.held_ports) {
       const std::string holder = port.holder.empty() ? "another program" : port.holder;
       CountPort({port.port, port.protocol}, number, holder, sign);
     }
   };
   count(-1);
-  row.volumes.clear();
   row.held_ports.clear();
   Capacity capacity;
   if (const auto& info = row.view->info) {
-    row.volumes = info->volumes;
     row.held_ports = info->held_ports;
     capacity = Capacity::There(info->cpus, info->memory);
   }
@@ -113,13 +108,10 @@ void UsageIndex::ReadContainer(const model::TaskId& name) {
   Load load = LoadOf(*allocation.spec);
   Counted one{.service = allocation.slot.service,
               .host = NumberOf(name.host),
-              .host_name = name.host,
               .reserved = Capacity::Needed(load.cpus, load.memory),
               .ports = std::move(load.host_ports),
               .constraints = allocation.spec->deploy.placement.constraints};
   one.replicas = &replicas_[one.service];
-  // Each host has its own data of a global service, which has no slots.
-  if (!allocation.slot.is_global()) one.volumes = std::move(load.volumes);
   if (found->second.status) {
     one.measured = Capacity::Needed(found->second.status->cpus, found->second.status->memory);
   }
@@ -130,7 +122,6 @@ void UsageIndex::ReadContainer(const model::TaskId& name) {
 void UsageIndex::Count(const Counted& one, int sign) {
   one.replicas->count += sign;
   Measure(one, sign);
-  for (const std::string& volume : one.volumes) CountVolume(volume, one.host_name, sign);
   for (const std::string& constraint : one.constraints) CountKey(constraints_, constraint, sign);
   if (one.host != kNoHost) {
     CountCapacity(one, sign);
@@ -188,19 +179,12 @@ void UsageIndex::CountPort(const model::PortId& port, size_t host, const std::st
   if (holders.empty()) ports_.erase(port);
 }
 
-void UsageIndex::CountVolume(const std::string& volume, const std::string& host, int sign) {
-  CountKey(volumes_[volume], host, sign);
-  if (volumes_[volume].empty()) volumes_.erase(volume);
-}
-
 void UsageIndex::Add(size_t host, const model::AppId& app, const Service& service) {
   Counted one{.service = {app, service.name},
               .host = host,
-              .host_name = hosts_[host].name,
               .reserved = Capacity::Needed(service.cpus, service.memory),
               .ports = service.host_ports};
   one.replicas = &replicas_[one.service];
-  if (!service.global) one.volumes = service.volumes;
   Count(one, 1);
   trial_.push_back(std::move(one));
   ++version_;
@@ -222,20 +206,6 @@ Capacity UsageIndex::CapacityOf(const model::TaskId& name) const {
           one.reserved.memory > 0 ? one.reserved.memory : one.replicas->measured().memory};
 }
 
-void UsageIndex::AllowNew(const std::string& volume) {
-  const auto found = volumes_.find(volume);
-  if (found == volumes_.end()) return;
-  for (const auto& [host, count] : found->second) set_aside_[volume][host] += count;
-  volumes_.erase(found);
-}
-
-void UsageIndex::EndOfApp() {
-  for (const auto& [volume, homes] : set_aside_) {
-    for (const auto& [host, count] : homes) volumes_[volume][host] += count;
-  }
-  set_aside_.clear();
-}
-
 Capacity UsageIndex::ExpectedOf(const model::AppId& app, const Service& service) const {
   Capacity room = Capacity::Needed(service.cpus, service.memory);
   const Replicas* const replicas = ReplicasOf(app, service.name);
@@ -248,11 +218,6 @@ Capacity UsageIndex::ExpectedOf(const model::AppId& app, const Service& service)
 const Replicas* UsageIndex::ReplicasOf(const model::AppId& app, const std::string& service) const {
   const auto found = replicas_.find({app, service});
   return found != replicas_.end() ? &found->second : nullptr;
-}
-
-const std::map<std::string, int>* UsageIndex::HomesOf(const std::string& volume) const {
-  const auto found = volumes_.find(volume);
-  return found != volumes_.end() ? &found->second : nullptr;
 }
 
 const std::string* UsageIndex::HolderOf(const model::PortId& port, size_t host,

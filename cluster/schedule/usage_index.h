@@ -47,7 +47,7 @@ class UsageIndex {
     bool rebuilt = false;            // the hosts may have other numbers than before
     std::vector<size_t> hosts = {};  // of which other things are known than before
   };
-  // Learns what changed in the view, and takes back what Add(), Remove() and AllowNew() did. Has to
+  // Learns what changed in the view, and takes back what Add() and Remove() did. Has to
   // run before any question if the view has changed.
   News Refresh();
 
@@ -56,10 +56,6 @@ class UsageIndex {
 
   // Counts a container no longer, although it is there.
   void Remove(const model::TaskId& name);
-
-  // Until EndOfApp(), `volume` may begin empty although a host has it.
-  void AllowNew(const std::string& volume);
-  void EndOfApp();
 
   // Hosts are known by their numbers, in the order of their names.
   const HostTable& table() const { return table_; }
@@ -75,8 +71,6 @@ class UsageIndex {
 
   // Null: there are none.
   const Replicas* ReplicasOf(const model::AppId& app, const std::string& service) const;
-  // The hosts that have `volume`, by name. Null: none.
-  const std::map<std::string, int>* HomesOf(const std::string& volume) const;
   // Who has `port`, by host. Null: nobody.
   using Holders = std::map<size_t, std::map<std::string, int>>;
   const Holders* HoldersOf(const model::PortId& port) const;
@@ -96,17 +90,14 @@ class UsageIndex {
     const model::HostView* view = nullptr;
     // As they were counted.
     std::vector<model::HeldPort> held_ports = {};
-    std::vector<std::string> volumes = {};
   };
   struct Counted {  // a container
     Replicas* replicas = nullptr;
     model::ServiceId service = {};
     size_t host = kNoHost;
-    std::string host_name = {};
     Capacity reserved = {};
     Capacity measured = {};  // 0: not at all
     std::vector<model::PortId> ports = {};
-    std::vector<std::string> volumes = {};
     std::vector<std::string> constraints = {};
   };
 
@@ -124,7 +115,6 @@ class UsageIndex {
   void CountCapacity(const Counted& one, int sign);
   void Measure(const Counted& one, int sign);
   void CountPort(const model::PortId& port, size_t host, const std::string& holder, int sign);
-  void CountVolume(const std::string& volume, const std::string& host, int sign);
 
   const model::ClusterView& view_;
   model::ChangeLog::Mark mark_;
@@ -135,8 +125,6 @@ class UsageIndex {
   std::deque<Counted> trial_;
   std::map<model::TaskId, Counted> removed_;
   std::unordered_map<model::ServiceId, Replicas, ServiceHash> replicas_;
-  std::map<std::string, std::map<std::string, int>> volumes_;
-  std::map<std::string, std::map<std::string, int>> set_aside_;  // of AllowNew()
   std::map<model::PortId, Holders> ports_;
   std::map<std::string, int> constraints_;
 };

@@ -19,8 +19,13 @@ ExitCode RunDown(Invocation& invocation) {
   const auto removal = control::RemoveApplication(context, *app, policy).Get();
   if (!removal.ok()) return invocation.Report(removal.status());
   const auto waited = session.WaitInterruptibly(control::WaitForRemoval(context, *app));
-  if (!waited) ReportDetached(invocation, *app);
-  if (waited && !waited->ok()) return invocation.Report(waited->status());
+  if (!waited) {
+    const ExitCode code = ReportDetached(invocation, *app);
+    if (removal->volumes)
+      invocation.err() << "No volume is removed; `kvctl volume rm` does that.\n";
+    return code;
+  }
+  if (!waited->ok()) return invocation.Report(waited->status());
   if (!removal->volumes) {
     invocation.out() << app->str() << " is gone; its volumes are kept\n";
     return kOk;
@@ -37,13 +42,15 @@ std::vector<Command> DownCommands() {
   return {{.name = "down",
            .arguments = "",
            .summary = "Remove an application's containers",
-           .details = "Volumes stay on their hosts, unless --volumes is given.\n",
+           .details = "Volumes stay on their hosts, unless --volumes is given. External volumes, "
+                      "host paths\nand directories of the project always stay.\n",
            .examples = "  kvctl down\n  kvctl down -p shop --volumes\n",
-           .flags = WithProjectFlags({{.name = "volumes",
-                                       .help = "also remove its volumes, with all their data",
-                                       .fallback = "false",
-                                       .short_name = "v"},
-                                      TakenFlag("remove-orphans", FlagSpec::Kind::kBool, "true")}),
+           .flags = WithProjectFlags(
+               {{.name = "volumes",
+                 .help = "also remove its named and anonymous volumes, with all their data",
+                 .fallback = "false",
+                 .short_name = "v"},
+                TakenFlag("remove-orphans", FlagSpec::Kind::kBool, "true")}),
            .run = RunDown}};
 }
 

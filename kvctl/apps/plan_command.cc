@@ -1,5 +1,7 @@
 // plan: show what `up` would do.
+#include <map>
 #include <ostream>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -61,10 +63,16 @@ Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
         {slot.service, std::to_string(slot.slot), "-", "can't run", "", slot.reason});
     waiting.Raw(JsonObject().Text("service", slot.service).Text("reason", slot.reason).Done());
   }
+  JsonArray volumes;
+  for (const auto& [service, host, mount] : plan.volumes) {
+    volumes.Raw(
+        JsonObject().Text("volume", mount.name).Text("service", service).Text("host", host).Done());
+  }
   answer.json = JsonObject()
                     .Text("application", app.str())
                     .Raw("steps", steps.Done())
                     .Raw("waiting", waiting.Done())
+                    .Raw("volumes", volumes.Done())
                     .Done();
   return answer;
 }
@@ -79,6 +87,28 @@ const char* ScopeText(model::PortScope scope) {
       break;
   }
   return "open on every host";
+}
+
+void PrintVolumeNotes(const control::Plan& plan, std::ostream& out) {
+  std::map<std::string, std::set<std::string>> hosts_of;
+  std::map<std::string, std::set<std::string>> services_on;
+  std::set<std::string> with_other_data;
+  for (const auto& [service, host, mount] : plan.volumes) {
+    hosts_of[service].insert(host);
+    services_on[host].insert(service);
+    if (mount.kind != model::DataKind::kAnonymousVolume) with_other_data.insert(service);
+  }
+  for (const auto& [service, hosts] : hosts_of) {
+    out << "data of " << service << ": only on " << absl::StrJoin(hosts, ", ")
+        << "; it is lost if that host's disk fails\n";
+    if (with_other_data.contains(service)) continue;
+    out << "only an anonymous volume keeps " << service
+        << " there; with `x-ephemeral: true` it would fail over and start empty\n";
+  }
+  for (const auto& [host, services] : services_on) {
+    out << "if " << host
+        << " is lost, these services wait for it: " << absl::StrJoin(services, ", ") << "\n";
+  }
 }
 
 void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>& mounts,
@@ -96,10 +126,7 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
         << (mount.type == "data" ? ": data, copied once; it stays on its host\n"
                                  : ": copied to the hosts with each release\n");
   }
-  for (const auto& [service, hosts] : plan.data_hosts) {
-    out << "data of " << service << ": only on " << absl::StrJoin(hosts, ", ")
-        << "; it is lost if that host's disk fails\n";
-  }
+  PrintVolumeNotes(plan, out);
 }
 
 ExitCode RunPlan(Invocation& invocation) {

@@ -10,7 +10,7 @@ namespace keelson::kvctl {
 ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app) {
   invocation.err() << "\nThe change continues in the background; `kvctl ps -p " << app.str()
                    << "` shows its progress.\n";
-  return kOk;
+  return kUnknown;
 }
 
 ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
@@ -21,8 +21,14 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
   if (!waited) return ReportDetached(invocation, rollout.app);
   if (!waited->ok()) return invocation.Report(waited->status());
   const auto& [outcome, status] = **waited;
-  if (outcome == Ending::kSucceeded || outcome == Ending::kSuperseded) return kOk;
+  if (outcome == Ending::kSucceeded) return kOk;
   std::ostream& err = invocation.err();
+  if (outcome == Ending::kSuperseded) {
+    err << "Another change of " << rollout.app.str()
+        << " has replaced this one before it was complete; "
+        << "`kvctl rollout status -p " << rollout.app.str() << "` shows it.\n";
+    return kFailed;
+  }
   err << rollout.app.str() << " failed";
   if (outcome == Ending::kRolledBack) {
     err << ", and release " << status.good.value_or(0) << " runs again";

@@ -8,7 +8,7 @@
 
 namespace keelson::kvctl {
 
-// Returns kFailed if the rollout fails. Ctrl-C ends only the wait, with kOk.
+// Returns kFailed if the rollout fails or is superseded. Ctrl-C ends only the wait, with kUnknown.
 ExitCode FollowRollout(Session& session, const control::Rollout& rollout);
 
 using StartChange =
@@ -17,7 +17,7 @@ using StartChange =
 // Starts a change of the application that the flags select, and follows its rollout.
 ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start);
 
-// Says that the change of `app` continues after Ctrl-C. Returns kOk.
+// Says that the change of `app` continues after Ctrl-C. Returns kUnknown.
 ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app);
 
 }  // namespace keelson::kvctl

@@ -75,7 +75,8 @@ std::vector<FlagSpec> UpFlags() {
        {.name = "new-volume",
         .kind = Kind::kWords,
         .value_name = "VOLUME",
-        .help = "let this volume start empty on another host than the one that has its data"},
+        .help =
+            "let this volume start empty, once, if its data is lost or its host cannot be used"},
        {.name = "take-over",
         .help = "replace the containers that Docker Compose runs for this project on the hosts",
         .fallback = "false"},
@@ -106,8 +107,9 @@ compose file are copied to the hosts. Naming services limits the change to them 
 dependencies.
 
 Waits until all services are ready, and exits with 0. If a service fails, the application is rolled
-back and the exit code is 1. Ctrl-C leaves everything running. After a change, only the containers
-that differ are replaced. Clients see no downtime if old and new containers can run together.
+back and the exit code is 1. Ctrl-C ends only the wait, with exit code 5. After a change, only the
+containers that differ are replaced. Clients see no downtime if old and new containers can run
+together.
 )",
        .examples = R"(  kvctl up
   kvctl up -f compose.yaml -f prod.yaml -p shop

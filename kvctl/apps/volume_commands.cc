@@ -1,4 +1,4 @@
-// volume ls, rm, cp: the volumes of applications, on all hosts.
+// volume ls, rm, use, cp: the volumes of applications, on all hosts.
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -32,21 +32,36 @@ std::vector<std::string> UserNames(const control::VolumeCopy& volume) {
   return names;
 }
 
+const char* StateName(model::VolumeCopy::State state) {
+  constexpr const char* kNames[] = {"valid", "outdated", "missing"};
+  return kNames[static_cast<size_t>(state)];
+}
+
+std::string HostText(const control::VolumeCopy& volume) {
+  if (!volume.agent) return volume.host + " (removed)";
+  return volume.host + (volume.host_is_lost ? " (lost)" : "");
+}
+
 ExitCode RunVolumeLs(Invocation& invocation) {
   const Session session(invocation);
   const auto volumes = control::ListVolumes(session.context()).Get();
   if (!volumes.ok()) return invocation.Report(volumes.status());
-  Answer answer{.columns = {"VOLUME", "HOST", "USED BY"}};
+  Answer answer{.columns = {"VOLUME", "HOST", "USED BY", "KIND", "STATE"}};
   JsonArray array;
   for (const control::VolumeCopy& volume : *volumes) {
-    const std::string host = volume.host.name + (volume.host_is_lost ? " (lost)" : "");
-    answer.rows.push_back({volume.name, host, absl::StrJoin(UserNames(volume), ", ")});
+    const std::string kind(
+        volume.record ? NamesOf(volume.record->kind)[static_cast<size_t>(volume.record->kind)]
+                      : "");
+    answer.rows.push_back({volume.name, HostText(volume), absl::StrJoin(UserNames(volume), ", "),
+                           kind, StateName(volume.state)});
     absl::StrAppend(&answer.plain, volume.name, "\n");
     array.Raw(JsonObject()
                   .Text("volume", volume.name)
-                  .Text("host", volume.host.name)
+                  .Text("host", volume.host)
                   .Bool("host_is_live", !volume.host_is_lost)
                   .Raw("used_by", ToJson(JsonValue::Texts(UserNames(volume))))
+                  .SomeText("kind", kind)
+                  .Text("state", StateName(volume.state))
                   .Done());
   }
   answer.json = JsonObject().Raw("volumes", array.Done()).Done();
@@ -66,6 +81,13 @@ ExitCode RunVolumeRm(Invocation& invocation) {
                                          "; run `kvctl down` first"));
 }
 
+ExitCode RunVolumeUse(Invocation& invocation) {
+  const Session session(invocation);
+  const std::vector<std::string>& words = invocation.arguments();
+  const auto used = control::UseVolumeCopy(session.context(), words[0], words[1]).Get();
+  return used.ok() ? kOk : invocation.Report(used.status());
+}
+
 ExitCode RunVolumeCp(Invocation& invocation) {
   const CopyEnd from = ParseCopyEnd(invocation.arguments()[0]);
   const CopyEnd to = ParseCopyEnd(invocation.arguments()[1]);
@@ -78,10 +100,14 @@ ExitCode RunVolumeCp(Invocation& invocation) {
   const auto volume =
       control::FindVolume(session.context(), remote.owner, SelectedHost(invocation)).Get();
   if (!volume.ok()) return invocation.Report(volume.status());
+  if (volume->state == model::VolumeCopy::State::kMissing) {
+    return invocation.Report(control::Refused(
+        absl::NotFoundError(absl::StrCat(HostText(*volume), " no longer has ", volume->name))));
+  }
   const auto hosts = session.Hosts();
   if (!hosts.ok()) return invocation.Report(hosts.status());
   const absl::Status status = CopyFiles(invocation, **hosts,
-                                        {.host = volume->host,
+                                        {.host = volume->agent.value(),
                                          .place = {.volume = volume->name, .path = remote.path},
                                          .local = to_host ? from.path : to.path,
                                          .to_host = to_host});
@@ -91,32 +117,50 @@ ExitCode RunVolumeCp(Invocation& invocation) {
 }  // namespace
 
 std::vector<Command> VolumeCommands() {
-  return {{.name = "volume ls",
-           .arguments = "",
-           .summary = "List the volumes of applications, and which host has each",
-           .details = "The list includes the data directories of projects.\n",
-           .examples = "  kvctl volume ls\n",
-           .default_output = OutputFormat::kTable,
-           .run = RunVolumeLs},
-          {.name = "volume rm",
-           .arguments = "VOLUME...",
-           .summary = "Remove volumes with all their data",
-           .details = "Refuses volumes that a service uses.\n",
-           .examples = "  kvctl volume rm shop_rows\n",
-           .flags = {HostFlag()},
-           .min_arguments = 1,
-           .max_arguments = -1,
-           .run = RunVolumeRm},
-          {.name = "volume cp",
-           .arguments = "FROM TO",
-           .summary = "Copy files from or to a volume",
-           .details = "One argument is VOLUME:PATH. The rules of `kvctl cp` apply.\n",
-           .examples = "  kvctl volume cp shop_rows:. backup/\n"
-                       "  kvctl volume cp backup/. shop_rows:.\n",
-           .flags = {HostFlag()},
-           .min_arguments = 2,
-           .max_arguments = 2,
-           .run = RunVolumeCp}};
+  return {
+      {.name = "volume ls",
+       .arguments = "",
+       .summary = "List the volumes of applications, and which host has each",
+       .details = "The list includes the directories of projects and the host paths that "
+                  "containers write to.\n"
+                  "A copy is outdated if another host has the valid one; no container starts "
+                  "on it. A volume is\n"
+                  "missing if its host has lost it or has left the cluster.\n",
+       .examples = "  kvctl volume ls\n",
+       .default_output = OutputFormat::kTable,
+       .run = RunVolumeLs},
+      {.name = "volume rm",
+       .arguments = "VOLUME...",
+       .summary = "Remove volumes with all their data",
+       .details = "Refuses volumes that a service uses. A host path is not deleted: the "
+                  "cluster only forgets\nthat it holds data.\n",
+       .examples = "  kvctl volume rm shop_rows\n",
+       .flags = {HostFlag()},
+       .min_arguments = 1,
+       .max_arguments = -1,
+       .run = RunVolumeRm},
+      {.name = "volume use",
+       .arguments = "VOLUME HOST",
+       .summary = "Make the copy on a host the valid one",
+       .details =
+           "Use it after you have copied the data by hand, or to return to an outdated copy. The\n"
+           "containers that use the volume move to that host, and the former copy becomes "
+           "outdated.\n"
+           "No data is copied or deleted.\n",
+       .examples = "  kvctl volume use shop_rows h2\n",
+       .min_arguments = 2,
+       .max_arguments = 2,
+       .run = RunVolumeUse},
+      {.name = "volume cp",
+       .arguments = "FROM TO",
+       .summary = "Copy files from or to a volume",
+       .details = "One argument is VOLUME:PATH. The rules of `kvctl cp` apply.\n",
+       .examples = "  kvctl volume cp shop_rows:. backup/\n"
+                   "  kvctl volume cp backup/. shop_rows:.\n",
+       .flags = {HostFlag()},
+       .min_arguments = 2,
+       .max_arguments = 2,
+       .run = RunVolumeCp}};
 }
 
 }  // namespace keelson::kvctl

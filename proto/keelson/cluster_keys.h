@@ -1,5 +1,5 @@
 // The one table of the keys below /keelson/, with their readers and writers. kvd derives the
-// permissions of hosts from it, and kvctl those of an application's users. cluster/README.md
+// permissions of hosts from it, and kvctl those of an application's users. cluster/model/README.md
 // describes the values.
 #pragma once
 
@@ -20,6 +20,10 @@ inline constexpr char kSettings[] = "/keelson/settings/";
 inline constexpr char kSubnets[] = "/keelson/subnets/";
 inline constexpr char kAllocations[] = "/keelson/allocations/";
 inline constexpr char kPlaces[] = "/keelson/places/";
+// Volumes and ports are placed, too. Their records lie below kPlaces, and have its permissions.
+inline constexpr char kResources[] = "/keelson/places/_/";
+inline constexpr char kVolumes[] = "/keelson/places/_/volumes/";
+inline constexpr char kPorts[] = "/keelson/places/_/ports/";
 inline constexpr char kApps[] = "/keelson/apps/";
 inline constexpr char kFiles[] = "/keelson/files/";
 inline constexpr char kExclusive[] = "/keelson/exclusive/";

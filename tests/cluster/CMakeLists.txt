@@ -23,4 +23,5 @@ keelson_test(containers_test
        released_agent_test.cc
        start_steps_test.cc
        usage_meter_test.cc
+       volumes_test.cc
   DEPS keelson_agent keelson_client_core keelson_fake_engine keelson_harness)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,9 +31,27 @@ class ClusterMaker {
                                .cpus = 2,
                                .memory = int64_t{4} << 30,
                                .engine = model::EngineFacts{"20.10", "linux", "x86_64"},
-                               .volumes = std::move(volumes)};
+                               .volumes = std::move(volumes),
+                               .other_volumes = std::vector<std::string>()};
     Put(model::InfoKey(name), model::ToJson(host));
     Put(model::LiveKey(name), "{}");
+  }
+  template <typename Change>
+  void ChangeHost(const std::string& name, Change change) {
+    model::HostInfo host = *view_.hosts().at(name).info;
+    change(host);
+    if (host != *view_.hosts().at(name).info) Put(model::InfoKey(name), model::ToJson(host));
+  }
+  // As `kvctl node rm` does.
+  void RemoveHost(const std::string& name) {
+    std::vector<model::TaskId> tasks;
+    for (const auto* const task : view_.TasksOn(name)) tasks.push_back(task->first);
+    for (const model::TaskId& task : tasks) {
+      for (const auto& key : {AllocationKey(task), EndpointKey(task), TaskStatusKey(task)})
+        Delete(key);
+    }
+    Delete(model::LiveKey(name));
+    Delete(model::InfoKey(name));
   }
   void HoldPort(const std::string& name, int64_t port, const std::string& holder) {
     model::HostInfo host = *view_.hosts().at(name).info;
@@ -47,10 +66,11 @@ class ClusterMaker {
   void Return(const std::string& name) { Put(model::LiveKey(name), "{}"); }
 
   // `services` is the JSON of that member of an application.
-  void Up(const std::string& app, const std::string& services) {
+  void Up(const std::string& app, const std::string& services, const std::string& volumes = "{}") {
     const model::Release release{
         .number = ++releases_,
-        .application = Parsed<model::ApplicationSpec>(R"({"services":)" + services + "}")};
+        .application = Parsed<model::ApplicationSpec>(R"({"services":)" + services +
+                                                      R"(,"volumes":)" + volumes + "}")};
     Put(model::ReleaseKey(model::AppId(app), release.number), model::ToJson(release));
     Want(app, {.release = release.number});
   }
@@ -98,6 +118,7 @@ class ClusterMaker {
   }
   schedule::Decision Decide() { return schedule::Schedule(view_, ++now_); }
   model::Millis now() const { return now_; }
+  void Pass(model::Millis time) { now_ += time; }
 
   // Writes the first `max` actions, each in a transaction of its own.
   void Make(const schedule::Decision& decision, size_t max) {
@@ -131,6 +152,7 @@ class ClusterMaker {
         continue;
       }
       if (container.status) continue;
+      if (!EnterVolumes(*container.allocation)) continue;
       const std::string& service = container.allocation->service();
       const bool failed =
           fails.contains(service) && fails.at(service) == container.allocation->release;
@@ -187,6 +209,8 @@ class ClusterMaker {
 
   std::map<std::string, int64_t> fails = {};  // service: the release with which it does
   std::map<std::string, bool> ends = {};
+  std::map<std::string, std::string> image_volumes = {};      // image: the target of its VOLUME
+  std::map<std::string, std::set<std::string>> lacking = {};  // host path: the hosts without it
 
   void Put(const std::string& key, const std::string& value) {
     EXPECT_EQ(view_.Apply(key, &value, ++revision_), absl::OkStatus());
@@ -197,6 +221,37 @@ class ClusterMaker {
   void Delete(const std::string& key) { view_.Apply(key, nullptr, ++revision_).IgnoreError(); }
 
  private:
+  // Returns false if the agent refuses the container.
+  bool EnterVolumes(const model::Allocation& allocation) {
+    for (const model::MountSpec& mount : allocation.spec->mounts) {
+      if (!lacking[mount.source].contains(allocation.host) || allocation.create_host_paths)
+        continue;
+      Say(allocation.task(), {.phase = model::Phase::kFailed, .health = model::Health::kRefused});
+      return false;
+    }
+    std::vector<model::DataMount> data = model::DataOf(allocation);
+    if (const auto declared = image_volumes.find(allocation.spec->image);
+        declared != image_volumes.end()) {
+      if (auto mount = ImageVolumeOf(allocation.slot, *allocation.spec, declared->second))
+        data.push_back(*mount);
+    }
+    ChangeHost(allocation.host, [&](model::HostInfo& host) {
+      for (const model::DataMount& mount : data) {
+        const auto claim = allocation.new_volumes.find(mount.name);
+        const bool claimed = claim != allocation.new_volumes.end();
+        if (!host.HasVolume(mount.name)) host.volumes.push_back(mount.name);
+        if (!claimed && host.volume_records.contains(mount.name)) continue;
+        host.volume_records[mount.name] = {allocation.host,
+                                           allocation.slot,
+                                           mount.kind,
+                                           mount.path,
+                                           claimed ? claim->second.generation : allocation.since,
+                                           !claimed};
+      }
+    });
+    return true;
+  }
+
   // At most one container more than slots while one is replaced.
   void CheckInvariants() const {
     std::map<model::SlotId, int> of_slot;

@@ -11,6 +11,7 @@
 #include "cluster/agent/images.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/fake_host.h"
+#include "tests/cluster/fake_volumes.h"
 #include "tests/model/specs.h"
 
 namespace keelson::testing {
@@ -57,7 +58,7 @@ class ContainersFixture : public ::testing::Test {
               return absl::OkStatus();
             }};
     auto containers = std::make_unique<agent::Containers>(
-        agent::Containers::Parts{host_.loop, engine_, host_.workers, files_},
+        agent::Containers::Parts{host_.loop, engine_, host_.workers, files_, volumes_.volumes},
         agent::Containers::Events{.report = report,
                                   .drain = [this](const std::string&) { return Drain(); },
                                   .start = start,
@@ -71,7 +72,7 @@ class ContainersFixture : public ::testing::Test {
     containers_->SetDesired(ById(allocations), Source::kStore);
     Run();
   }
-  void Run(absl::Duration time = absl::Milliseconds(10)) const { host_.Advance(time); }
+  void Run(absl::Duration time = absl::Milliseconds(10)) { volumes_.Advance(time); }
   void SendEvent(const std::string& name) {
     containers_->OnEngineEvent(engine_.Find(name)->id);
     Run();
@@ -92,6 +93,7 @@ class ContainersFixture : public ::testing::Test {
       host_.disk,
       {.path = "/data/plan.json", .encode = [] { return "{}"; }, .failed = [](const auto&) {}}};
   agent::Files files_{host_.client, host_.workers, host_.disk, {"/data", "/run/secrets"}};
+  FakeVolumes volumes_{host_, engine_, files_};
   agent::Images images_{
       {host_.loop, engine_, host_.workers, host_.disk},
       {.path = "/data/images.json",

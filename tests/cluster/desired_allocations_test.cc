@@ -111,6 +111,20 @@ TEST_F(DesiredAllocationsTest, WhatAnOldBackupWantsDoesNotRunBesideWhatItHasForg
   EXPECT_EQ(desired.local().allocations.begin()->first, id_);
 }
 
+TEST_F(DesiredAllocationsTest, AServiceOfAnOldBackupDoesNotStartOnTheVolumeOfAnOrphan) {
+  const std::string spec =
+      R"(":{"image":"a","volumes":[{"type":"volume","source":"rows","target":"/d"}]}})";
+  testing::ClusterMaker old;
+  for (auto [cluster, name] : {std::pair(&cluster_, "renamed"), std::pair(&old, "db")}) {
+    cluster->Host("h1");
+    cluster->Up("shop", "{\"" + (name + spec));
+    cluster->Settle();
+  }
+  agent::DesiredAllocations desired = Start("boot 1");
+  ASSERT_TRUE(desired.Update(cluster_.view(), kStore));
+  EXPECT_FALSE(desired.Update(old.view(), {.cluster = 8, .revision = 9}));
+}
+
 TEST_F(DesiredAllocationsTest, WhatAnOldBackupKnowsGoesOnBesideItsSuccessorThatItHasForgotten) {
   agent::DesiredAllocations desired = Start("boot 1");
   DesireOne(desired);

@@ -49,6 +49,11 @@ absl::StatusOr<bool> FakeDisk::IsInMemory(const std::string& directory) const {
   return IsAtOrBelow(directory, kMemory);
 }
 
+std::optional<std::string> FakeDisk::MountPointOf(const std::string& path) const {
+  if (!Exists(path)) return std::nullopt;
+  return mounted_ && (path + "/").starts_with(*mounted_ + "/") ? *mounted_ : "/";
+}
+
 absl::Status FakeDisk::Write(const std::string& path, std::string_view text,
                              const agent::Ownership& owner) {
   return Create(path, {Entry::Kind::kFile, std::string(text), owner});

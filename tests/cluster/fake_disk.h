@@ -2,7 +2,9 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/agent/disk.h"
@@ -19,6 +21,7 @@ class FakeDisk final : public agent::Disk {
   bool Exists(const std::string& path) const override { return entries_.contains(path); }
   std::vector<std::string> List(const std::string& directory) const override;
   absl::StatusOr<bool> IsInMemory(const std::string& directory) const override;
+  std::optional<std::string> MountPointOf(const std::string& path) const override;
   absl::Status Write(const std::string& path, std::string_view text,
                      const agent::Ownership& owner) override;
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;
@@ -29,6 +32,8 @@ class FakeDisk final : public agent::Disk {
 
   // While the disk is full, nothing can be created or written outside kMemory.
   void SetFull(bool full) { full_ = full; }
+  // The directory that is a file system of its own. Its content does not change.
+  void SetMounted(std::optional<std::string> directory) { mounted_ = std::move(directory); }
   // Drops everything in kMemory, and the files that were not synced.
   void LosePower();
 
@@ -47,6 +52,7 @@ class FakeDisk final : public agent::Disk {
   absl::Status Create(const std::string& path, Entry entry);
 
   std::map<std::string, Entry> entries_;  // by path; every parent is there, too
+  std::optional<std::string> mounted_;
   bool full_ = false;
   int failed_writes_ = 0;
 };

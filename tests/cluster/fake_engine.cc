@@ -91,6 +91,10 @@ Reply FakeEngine::Answer(const Request& request) {
     });
   }
   if (path[0] == "networks") return OnNetworks(request, path);
+  return OnVolumes(request, path);
+}
+
+Reply FakeEngine::OnVolumes(const Request& request, const std::vector<std::string>& path) {
   if (path.size() == 1) {
     JsonValue list = JsonValue::Array();
     for (const auto& [name, value] : volumes_) list.items.push_back(value);
@@ -98,11 +102,35 @@ Reply FakeEngine::Answer(const Request& request) {
   }
   if (path[1] == "create") {
     const JsonValue body = *ParseJson(request.body);
-    volumes_[body.TextOf("Name")] = body;
-    return JsonReply(201, body);
+    return JsonReply(201, AddVolume(body));
   }
   const auto found = volumes_.find(path[1]);
-  return found != volumes_.end() ? JsonReply(200, found->second) : ErrorReply(404, "not found");
+  if (found == volumes_.end()) return ErrorReply(404, "not found");
+  if (request.method != "DELETE") return JsonReply(200, found->second);
+  for (const auto& [id, container] : containers_) {
+    if (VolumesOf(container).contains(path[1])) return ErrorReply(409, "volume is in use");
+  }
+  volumes_.erase(found);
+  return {204, ""};
+}
+
+const JsonValue& FakeEngine::AddVolume(JsonValue body) {
+  const std::string name = body.TextOf("Name");
+  body.Set("CreatedAt", JsonValue::Text(absl::StrCat("volume ", ++last_volume_)));
+  return volumes_.try_emplace(name, std::move(body)).first->second;
+}
+
+std::set<std::string> FakeEngine::VolumesOf(const Container& container) {
+  std::set<std::string> names;
+  for (const JsonValue& mount : container.body.Find("HostConfig")->ItemsOf("Mounts")) {
+    if (mount.TextOf("Type") == "volume") names.insert(mount.TextOf("Source"));
+  }
+  return names;
+}
+
+FakeEngine::Storage FakeEngine::SwapStorage(Storage other) {
+  containers_.clear();
+  return std::exchange(volumes_, std::move(other));
 }
 
 // A network's id is its name.
@@ -151,6 +179,8 @@ Reply FakeEngine::Create(const Request& request) {
   }
   const std::string id = absl::StrFormat("%064x", ++last_id_);
   containers_[id] = {.id = id, .name = name, .body = body};
+  for (const std::string& volume : VolumesOf(containers_[id]))
+    AddVolume(JsonValue::Object({{"Name", JsonValue::Text(volume)}}));
   if (body.Find("Healthcheck") != nullptr) containers_[id].health = "starting";
   return JsonReply(201, JsonValue::Object({{"Id", JsonValue::Text(id)}}));
 }

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -61,10 +62,19 @@ class FakeEngine final : public engine::Link {
   const std::map<std::string, JsonValue>& networks() const { return networks_; }
   const std::vector<std::string>& asked() const { return asked_; }
 
+  // Volumes by name. "CreatedAt" tells one from an earlier one of the same name.
+  using Storage = std::map<std::string, JsonValue>;
+  const Storage& volumes() const { return volumes_; }
+  const JsonValue& AddVolume(JsonValue body);
+  static std::set<std::string> VolumesOf(const Container& container);
+  // The engine starts on another disk, which has no containers. Returns the former volumes.
+  Storage SwapStorage(Storage other);
+
  private:
   engine::Reply Answer(const engine::Request& request);
   engine::Reply OnContainers(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply OnNetworks(const engine::Request& request, const std::vector<std::string>& path);
+  engine::Reply OnVolumes(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply Create(const engine::Request& request);
   JsonValue Inspect(const Container& container) const;
 
@@ -72,10 +82,11 @@ class FakeEngine final : public engine::Link {
   std::map<std::string, Container> containers_;  // by id
   FakeImages images_;
   std::map<std::string, JsonValue> networks_;
-  std::map<std::string, JsonValue> volumes_;
+  Storage volumes_;
   std::map<std::string, engine::Reply> failures_;
   std::vector<std::string> asked_;  // methods and paths
   int64_t last_id_ = 0;
+  int64_t last_volume_ = 0;
   int64_t program_end_ = 0;
   std::string program_output_;
   std::vector<std::string> happened_;

@@ -46,6 +46,16 @@ TEST_F(NetStateTest, AHostHearsOfTheNetworksThatItHasAContainerIn) {
   EXPECT_EQ(state.ItemsOf("local").size(), 1u);
 }
 
+TEST_F(NetStateTest, AStoppingContainerLosesItsNameAndKeepsItsNetwork) {
+  Up(R"({"web":{"image":"a","networks":{"shop_front":{}}}})");
+  const model::TaskId task = cluster_.view().tasks().begin()->first;
+  cluster_.Say(task, {.phase = model::Phase::kStopping, .running = true, .address = "10.210.1.2"});
+  cluster_.Delete(model::AllocationKey(task));
+  const net::NetworkState state = agent::NetworkStateOf(cluster_.view(), task.host, {}).value();
+  const net::Member nameless{.address = state.local.at(0)};
+  EXPECT_EQ(state.networks.at("shop_front").members.at(0), nameless);
+}
+
 TEST_F(NetStateTest, APublishedPortIsAnsweredOnHostsWithoutTheService) {
   Up(R"({"web":{"image":"a","ports":[{"target":80,"published":8080,"protocol":"tcp"}],)"
      R"("deploy":{"placement":{"constraints":["node.hostname==h1"]}}}})");

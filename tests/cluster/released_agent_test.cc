@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/fake_host.h"
+#include "tests/cluster/fake_volumes.h"
 
 namespace keelson {
 namespace {
@@ -109,7 +110,7 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
       host_.engine.images().Add(body.TextOf("Image"),
                                 JsonValue::Object({{"Volumes", engine::Field(config, "Volumes")}}));
       for (const JsonValue& mount : body.Find("HostConfig")->ItemsOf("Mounts")) {
-        if (mount.TextOf("Source").starts_with(root_)) {
+        if (mount.TextOf("Type") == "bind") {
           ASSERT_TRUE(host_.disk.Write(mount.TextOf("Source"), "", {}).ok());
         }
       }
@@ -168,7 +169,9 @@ TEST_P(ReleasedAgentTest, TheStoreAsksForNothingElseThanTheLocalState) {
 
 TEST_P(ReleasedAgentTest, NoContainerIsCreatedStoppedOrRemoved) {
   ReleasedEngine engine(host_, released_);
-  agent::Containers containers({host_.loop, engine, host_.workers, files_}, Events());
+  testing::FakeVolumes volumes(host_, engine, files_);
+  agent::Containers containers({host_.loop, engine, host_.workers, files_, volumes.volumes},
+                               Events());
   containers.SetSubnet({"10.210.0.0/16", local_.subnet});
   // Every running container counts as probed, so that the test opens no connection.
   agent::AllocationIds ids;
@@ -183,9 +186,11 @@ TEST_P(ReleasedAgentTest, NoContainerIsCreatedStoppedOrRemoved) {
 
 TEST_P(ReleasedAgentTest, EachAllocationYieldsTheRequestThatTheReleasedAgentSent) {
   ProvideImagesAndFiles();
-  agent::Containers containers({host_.loop, host_.engine, host_.workers, files_}, Events());
+  testing::FakeVolumes volumes(host_, host_.engine, files_);
+  agent::Containers containers({host_.loop, host_.engine, host_.workers, files_, volumes.volumes},
+                               Events());
   containers.SetSubnet({"10.210.0.0/16", local_.subnet});
-  containers.SetLogDriver("json-file");
+  containers.SetEngine({.log_driver = "json-file"});
   containers.Resync();
   // The scheduler places a container after the owner of its namespaces.
   agent::Allocations desired;
@@ -197,7 +202,7 @@ TEST_P(ReleasedAgentTest, EachAllocationYieldsTheRequestThatTheReleasedAgentSent
       containers.MarkReady({id});  // so that the test opens no connection
     }
     containers.SetDesired(desired, agent::Containers::Source::kStore);
-    host_.Advance();
+    volumes.Advance(absl::Milliseconds(10));
   }
   std::map<std::string, std::string> names;
   for (const auto& [id, container] : host_.engine.containers()) names[id] = container.name;

@@ -139,6 +139,13 @@ TEST_F(StartStepsTest, AFullDiskRefusesTheContainerUntilThereIsSpaceAgain) {
   EXPECT_TRUE(states_["a"].ready());
 }
 
+TEST_F(StartStepsTest, AContainerThatHasExitedUnnoticedDoesNotBecomeReady) {
+  Want({Web("a", R"({"image":"nginx","restart":"always"})")});
+  engine_.Exit(kWeb, 1);
+  Run(absl::Seconds(3));
+  EXPECT_FALSE(states_["a"].ready());
+}
+
 TEST_F(StartStepsTest, NoContainerIsCreatedBeforeItsAllocationIsSaved) {
   host_.disk.SetFull(true);
   Want({Web("a", R"({"image":"nginx","network_mode":"host"})")});  // It needs no other file.

@@ -83,6 +83,14 @@ TEST_F(DeployTest, AWaitEndsWhenALaterDeploymentReplacesItsRollout) {
   EXPECT_EQ(Value(WaitForRollout(context_, first)).outcome, RolloutOutcome::kSuperseded);
 }
 
+TEST_F(DeployTest, ASecondDeploymentOfTheSameReleaseStandsForTheFirstButAStopDoesNot) {
+  const Rollout first = Value(Deploy(context_, {.package = Web("good:1")}));
+  Up(Web("good:1"));
+  EXPECT_EQ(Value(WaitForRollout(context_, first)).outcome, RolloutOutcome::kSucceeded);
+  Finish(StopServices(context_, shop_, {}));
+  EXPECT_EQ(Value(WaitForRollout(context_, first)).outcome, RolloutOutcome::kSuperseded);
+}
+
 TEST_F(DeployTest, AWaitForAnUnplaceableServiceReportsTheReasonAndCanBeCancelled) {
   const compose::Package picky =
       Shop(R"("web":{"deploy":{"placement":{"constraints":["node.labels.a == b"]}},)"

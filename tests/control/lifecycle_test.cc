@@ -3,6 +3,7 @@
 
 #include "cluster/control/jobs.h"
 #include "cluster/control/listing.h"
+#include "cluster/control/plan.h"
 #include "cluster/control/releases.h"
 #include "cluster/control/removal.h"
 #include "tests/control/control_fixture.h"
@@ -111,9 +112,20 @@ TEST_F(LifecycleTest, ARemovalEndsWhenNoContainerIsLeft) {
   EXPECT_THAT(Value(ListApplications(context_)), IsEmpty());
 }
 
+TEST_F(LifecycleTest, APlanNamesTheVolumeOfAnImageOnceItIsKnown) {
+  context_.agents = absl::UnavailableError("no agent pins the image");
+  Up(Web("stateful:1"));
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  Value(WaitForRemoval(context_, shop_));
+  const Plan plan = Value(PlanDeployment(context_, {.package = Web("stateful:1")}));
+  ASSERT_EQ(plan.volumes.size(), 1U);
+  EXPECT_EQ(plan.volumes[0].mount.name, "shop_web_1_state");
+}
+
 class VolumeTest : public ControlTest {
  protected:
   VolumeTest() {
+    hosts_[1]->CreateVolume("shop_more");
     Up(Shop(R"("db":{"image":"good:1","volumes":[)"
             R"({"source":"shop_rows","target":"/a","type":"volume"},)"
             R"({"source":"shop_more","target":"/b","type":"volume"}]})",
@@ -127,6 +139,16 @@ TEST_F(VolumeTest, ARemovalWithVolumesSparesExternalOnes) {
   Value(WaitForRemoval(context_, shop_));
   Value(RemoveVolumesOf(context_, removal));
   EXPECT_THAT(agents_.calls, ElementsAre("remove shop_rows"));
+}
+
+TEST_F(VolumeTest, ACopyThatItsHostLacksCannotBecomeTheValidOne) {
+  EXPECT_TRUE(absl::IsNotFound(Await(UseVolumeCopy(context_, "shop_rows", "h1")).status()));
+}
+
+TEST_F(VolumeTest, ARequestForAnUnknownVolumeNamesTheKnownOnes) {
+  const auto deployed =
+      Await(Deploy(context_, {.package = Web("good:1"), .new_volumes = {"rows"}}));
+  EXPECT_THAT(std::string(deployed.status().message()), HasSubstr("it has shop_more, shop_rows"));
 }
 
 TEST_F(VolumeTest, AVolumeThatAServiceUsesIsNotRemoved) {

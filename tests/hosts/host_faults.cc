@@ -42,6 +42,10 @@ void HostFaults::AddOfHosts() {
                       host.SetDiskFull(true);
                       Later(500, 20000, [&host] { host.SetDiskFull(false); });
                     }});
+  kinds_.push_back({"engine without its disk", [this](SimHost& host, SimMember&) {
+                      host.SetEngineDiskMounted(false);
+                      Later(500, 30000, [&host] { host.SetEngineDiskMounted(true); });
+                    }});
   kinds_.push_back({"container ends", [](SimHost& host, SimMember&) { host.EndSomeContainer(); }});
 }
 
@@ -94,6 +98,7 @@ void HostFaults::HealEverything() {
   cluster_.HealEverything();
   for (auto& host : hosts_) {
     host->SetDiskFull(false);
+    host->SetEngineDiskMounted(true);
     host->Resume();
     host->Boot();
     host->StartAgent();

@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/core.h"
 #include "cluster/control/deploy.h"
@@ -22,9 +24,10 @@ model::ServiceSpec SmallService(std::string image) {
 
 }  // namespace
 
-Person::Person(SimCluster& cluster, const Rules& rules, std::string app, bool together)
+Person::Person(SimCluster& cluster, const Rules& rules, DataRules& data, std::string app, Kind kind)
     : cluster_(cluster),
       rules_(rules),
+      data_(data),
       app_(std::move(app)),
       loop_(std::make_shared<AgentLoop>(cluster.world(), 0)),
       client_(std::make_shared<client::internal::Core>(
@@ -35,7 +38,7 @@ Person::Person(SimCluster& cluster, const Rules& rules, std::string app, bool to
           .now = [this] { return 1'800'000'000'000 + cluster_.world().now().nanos / 1'000'000; },
           .random = [this] { return static_cast<uint32_t>(cluster_.dice().Next()); },
           .agents = absl::UnimplementedError("the agents' API is not simulated")},
-      together_(together) {}
+      kind_(kind) {}
 
 void Person::ScheduleNext() {
   using std::chrono::milliseconds;
@@ -65,9 +68,7 @@ void Person::Track(const std::string& what, client::Future<Result> request) {
 void Person::Next() {
   Dice& dice = cluster_.dice();
   const model::DesiredState* const desired = Desired();
-  if (desired == nullptr || dice.OneIn(2)) {
-    return Track("up", control::Deploy(context_, {.package = {.application = RandomSpec()}}));
-  }
+  if (desired == nullptr || dice.OneIn(2) || WaitsForRows()) return Up();
   if (dice.OneIn(3)) {
     return Track("down", control::RemoveApplication(context_, app_, control::VolumePolicy::kKeep));
   }
@@ -82,13 +83,44 @@ void Person::Next() {
   Track("stop", control::StopServices(context_, app_, {}));
 }
 
+bool Person::WaitsForRows() const {
+  const auto found = rules_.truth().apps().find(app_);
+  if (found == rules_.truth().apps().end() || !found->second.status) return false;
+  return absl::c_any_of(found->second.status->waiting, [](const model::Waiting& one) {
+    return absl::StrContains(one.reason, "_rows");
+  });
+}
+
+void Person::Up() {
+  control::DeployRequest request{.package = {.application = RandomSpec()}};
+  if (kind_ == Kind::kStateful && cluster_.dice().OneIn(WaitsForRows() ? 1 : 5)) {
+    request.new_volumes = {app_.str() + "_rows"};
+    data_.NoteRequestForNew(request.new_volumes[0]);
+  }
+  Track("up", control::Deploy(context_, std::move(request)));
+}
+
+void Person::AddStatefulServices(model::ApplicationSpec& spec) {
+  Dice& dice = cluster_.dice();
+  const std::string rows = app_.str() + "_rows";
+  model::ServiceSpec db = SmallService(absl::StrCat("good:", 1 + dice.Below(2)));
+  db.mounts = {{.source = rows, .target = "/rows"}};
+  spec.volumes[rows] = {};
+  spec.services[dice.OneIn(4) ? "renamed" : "db"] = db;
+  model::ServiceSpec queue = SmallService(absl::StrCat("stateful:", 1 + dice.Below(2)));
+  // An agent would probe a TCP port.
+  if (dice.OneIn(3))
+    queue.ports = {{.target = 53, .published = model::PublishedPort{53}, .protocol = "udp"}};
+  spec.services["queue"] = queue;
+}
+
 model::ApplicationSpec Person::RandomSpec() {
   Dice& dice = cluster_.dice();
   model::ApplicationSpec spec{.name = app_};
   model::ServiceSpec web =
       SmallService(dice.OneIn(6) ? "broken:1" : absl::StrCat("good:", 1 + dice.Below(3)));
   web.deploy.replicas = static_cast<int64_t>(1 + dice.Below(4));
-  if (together_) {
+  if (kind_ == Kind::kTogether) {
     const std::string lan = app_.str() + "_lan";
     spec.networks["default"] = {};
     spec.networks[lan].ipam.config = {{.subnet = "172.31.5.0/24"}};
@@ -106,6 +138,7 @@ model::ApplicationSpec Person::RandomSpec() {
     one.exclusive = true;
     spec.services["one"] = one;
   }
+  if (kind_ == Kind::kStateful) AddStatefulServices(spec);
   spec.services["web"] = web;
   return spec;
 }

@@ -9,15 +9,23 @@
 #include "client/keelson/client.h"
 #include "cluster/control/context.h"
 #include "tests/hosts/agent_loop.h"
+#include "tests/hosts/data_rules.h"
 #include "tests/hosts/rules.h"
 
 namespace keelson::sim {
 
 class Person {
  public:
-  // `together`: the application has a network with a subnet of its own. A host can have only one
-  // such network, and all containers of the application must run there.
-  Person(SimCluster& cluster, const Rules& rules, std::string app, bool together);
+  enum class Kind {
+    kPlain,
+    // The application has a network with a subnet of its own. A host can have only one such
+    // network, and all containers of the application must run there.
+    kTogether,
+    // It has a database on a named volume, a service whose image has a volume, and at times a port
+    // that other applications want, too.
+    kStateful,
+  };
+  Person(SimCluster& cluster, const Rules& rules, DataRules& data, std::string app, Kind kind);
   void Start() { ScheduleNext(); }
   void Stop() { stopped_ = true; }
   // After a restore of the store: confirms the desired state that the backup had.
@@ -28,6 +36,9 @@ class Person {
   void ScheduleNext();
   void Next();
   model::ApplicationSpec RandomSpec();
+  void AddStatefulServices(model::ApplicationSpec& spec);
+  bool WaitsForRows() const;
+  void Up();
   // Counts the request, and schedules the next one when it has ended.
   template <typename Result>
   void Track(const std::string& what, client::Future<Result> request);
@@ -36,11 +47,12 @@ class Person {
 
   SimCluster& cluster_;
   const Rules& rules_;
+  DataRules& data_;
   const model::AppId app_;
   const std::shared_ptr<AgentLoop> loop_;
   const client::Client client_;
   const control::Context context_;
-  const bool together_;
+  const Kind kind_;
   uint64_t orders_ = 0;
   bool stopped_ = false;
 };

@@ -42,6 +42,7 @@ void Rules::Count(const model::RecordKey& key, bool deleted) {
   using model::RecordKind;
   if (key.kind == RecordKind::kScheduler && !deleted) cluster_.Count("schedulers elected");
   if (key.kind == RecordKind::kHostLive && deleted) cluster_.Count("hosts taken for lost");
+  if (key.kind == RecordKind::kPort && !deleted) cluster_.Count("ports claimed");
   if (key.kind != RecordKind::kRolloutStatus || deleted) return;
   const auto& status = truth_.apps().at(key.app).status;
   cluster_.Count(absl::StrCat("applications that came to be ", model::StepName(status->step)));
@@ -66,6 +67,21 @@ void Rules::CheckRevision(const std::set<TaskId>& changed) {
                           known->second, " and is ", made_of));
     }
     if (is_new) CheckCapacity(name.host);
+    if (is_new && !restored_) CheckPorts(*allocation);
+  }
+}
+
+// No container gets a port at which a container of another application listens.
+void Rules::CheckPorts(const model::Allocation& allocation) const {
+  for (const model::PortSpec& port : allocation.spec->ports) {
+    for (const auto& [id, task] : truth_.tasks()) {
+      if (!task.allocation || task.allocation->app() == allocation.app()) continue;
+      for (const model::PortSpec& other : task.allocation->spec->ports) {
+        if (ClusterPortOf(port) != ClusterPortOf(other)) continue;
+        Broken(absl::StrCat(allocation.id.str(), " and ", id.allocation.str(), " both publish ",
+                            ClusterPortOf(port)->ToString()));
+      }
+    }
   }
 }
 

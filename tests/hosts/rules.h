@@ -27,7 +27,7 @@ class Rules {
   const std::map<std::string, std::string>& pairs() const { return pairs_; }
 
   // What the store forgets in between nobody wants to end.
-  void BeginRestore() { restoring_ = true; }
+  void BeginRestore() { restoring_ = restored_ = true; }
   void EndRestore() { restoring_ = false; }
 
   [[noreturn]] void Broken(const std::string& what) const { cluster_.truth().Violated(what); }
@@ -35,6 +35,7 @@ class Rules {
  private:
   void Count(const model::RecordKey& key, bool deleted);
   void CheckRevision(const std::set<model::TaskId>& changed);
+  void CheckPorts(const model::Allocation& allocation) const;
   void CheckCapacity(const std::string& host) const;
 
   SimCluster& cluster_;
@@ -42,6 +43,8 @@ class Rules {
   std::map<std::string, std::string> pairs_;
   int64_t revision_ = 0;
   bool restoring_ = false;
+  bool restored_ =
+      false;  // Orphans may then have a port that the backup gives to another application.
   // Of each allocation what never changes; and those that were once not to run.
   std::map<model::TaskId, std::string> made_of_;
   std::set<model::TaskId> unwanted_;

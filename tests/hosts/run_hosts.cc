@@ -36,21 +36,25 @@ SeedResult RunHosts(uint64_t seed) {
     rules.OnApplied(changes);
   };
   // Where each host can have one application they get into each other's way.
-  const bool together = cluster.dice().OneIn(4);
+  constexpr Person::Kind kKinds[] = {Person::Kind::kTogether, Person::Kind::kPlain,
+                                     Person::Kind::kStateful, Person::Kind::kStateful};
+  const Person::Kind kind = kKinds[cluster.dice().Below(std::size(kKinds))];
+  const bool together = kind == Person::Kind::kTogether;
   HostFaults::Hosts hosts;
   for (int i = 1; i <= (together ? 2 : kHosts); ++i) {
     hosts.push_back(std::make_unique<SimHost>(cluster, rules, i));
     hosts.back()->StartAgent();
   }
+  OneAtMost one_at_most(cluster, rules, hosts);
+  OldBackup backup(cluster, rules, hosts);
+  DataRules data(cluster, rules, hosts, backup);
   std::vector<std::unique_ptr<Person>> people;
   std::vector<std::string> apps = {"shop", "blog"};
   if (together) apps.push_back("wiki");
   for (const std::string& app : apps) {
-    people.push_back(std::make_unique<Person>(cluster, rules, app, together));
+    people.push_back(std::make_unique<Person>(cluster, rules, data, app, kind));
     people.back()->Start();
   }
-  OneAtMost one_at_most(cluster, rules, hosts);
-  OldBackup backup(cluster, rules, hosts);
   HostFaults faults(cluster, hosts, backup);
   faults.Start();
   World& world = cluster.world();

@@ -21,12 +21,14 @@ inline constexpr const char* kHostsMustMeet[] = {
     "broken programs that ended",
     "containers that a store had forgotten",
     "containers that ended by themselves",
+    "containers that found their data",
     "events of engines that were lost",
     "fault: agent killed",
     "fault: agent paused",
     "fault: container ends",
     "fault: disk full",
     "fault: engine hangs",
+    "fault: engine without its disk",
     "fault: host cut off from the store",
     "fault: host without power",
     "fault: leader killed",
@@ -39,7 +41,9 @@ inline constexpr const char* kHostsMustMeet[] = {
     "orders stored: down",
     "orders stored: roll back",
     "orders stored: scale",
+    "ports claimed",
     "schedulers elected",
+    "volumes that started empty on request",
 };
 
 }  // namespace keelson::sim

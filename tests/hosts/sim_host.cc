@@ -101,6 +101,9 @@ SimHost::SimHost(SimCluster& cluster, Rules& rules, int number)
       machine_(std::make_shared<AgentLoop>(cluster.world(), clock_ppm_)),
       engine_(std::make_unique<testing::FakeEngine>(client::EventLoop(machine_))) {
   for (const char* image : {"good:1", "good:2", "good:3", "broken:1"}) engine_->images().Add(image);
+  for (const char* image : {"stateful:1", "stateful:2"}) {
+    engine_->images().Add(image, *ParseJson(R"({"Volumes":{"/state":{}}})"));
+  }
   EndOverdue();
 }
 
@@ -143,6 +146,25 @@ void SimHost::Boot() {
   for (const auto& [id, container] : engine_->containers()) {
     if (container.status == "running") EndIfBroken(id);
   }
+}
+
+void SimHost::CreateVolume(const std::string& name) {
+  engine_->AddVolume(JsonValue::Object({{"Name", JsonValue::Text(name)}}));
+}
+
+void SimHost::SetEngineDiskMounted(bool mounted) {
+  if (mounted != unmounted_.has_value()) return;
+  const bool had_power = has_power_;
+  LosePower();
+  if (mounted) {
+    // The volumes that it has got in the meantime are copied over.
+    testing::FakeEngine::Storage both = engine_->volumes();
+    both.merge(*std::exchange(unmounted_, std::nullopt));
+    engine_->SwapStorage(std::move(both));
+  } else {
+    unmounted_ = engine_->SwapStorage({});
+  }
+  if (had_power) Boot();
 }
 
 void SimHost::Pause() {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -40,6 +41,10 @@ class SimHost {
   void HangEngine(Duration time) { hangs_until_ = cluster_.world().now() + time; }
   // While the disk is full, the agent can write only to its run directory.
   void SetDiskFull(bool full) { disk_.SetFull(full); }
+  // As `docker volume create` does.
+  void CreateVolume(const std::string& name);
+  // The host boots without the disk of its engine, or with it again.
+  void SetEngineDiskMounted(bool mounted);
   // A container that runs ends by itself. Its agent may not hear of it.
   void EndSomeContainer();
   // Containers that may not run any more, since another host may hold their locks.
@@ -75,6 +80,7 @@ class SimHost {
   testing::FakeDisk disk_;
   const std::shared_ptr<Way> way_ = std::make_shared<Way>();
   std::shared_ptr<Agent> agent_;
+  std::optional<testing::FakeEngine::Storage> unmounted_;
   int boots_ = 1;
   bool has_power_ = true;
   bool paused_ = false;

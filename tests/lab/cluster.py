@@ -149,6 +149,8 @@ class Lab:
             if node["settings"].get("cordoned"):
                 self.kvctl("node", "uncordon", node["name"])
         self.wait_until_ready()
+        for one in self.json("volume", "ls")["volumes"]:
+            self.kvctl("volume", "rm", one["volume"], "--host", one["host"])
         self.on_all_hosts(lambda host: host.docker(
             "volume", "rm", *host.docker("volume", "ls", "--quiet").split(), check=False))
 

@@ -16,12 +16,13 @@ TEST(InventoryTest, AVolumeIsListedIfItsHostReportsItOrARunningContainerMountsIt
       R"({"volumes":[{"type":"volume","source":"new"},{"type":"bind","source":"/srv"}]})");
   const std::pair<std::string, std::string> records[] = {
       {InfoKey("h1"), ToJson(HostInfo{.volumes = {"old"}})},
-      {AllocationKey(task), ToJson(Allocation{.slot = slot, .spec = spec})},
+      {AllocationKey(task),
+       ToJson(Allocation{.slot = slot, .spec = spec, .volumes = {{"new", {}}}})},
       {TaskStatusKey(task), ToJson(TaskStatus{.slot = slot, .running = true})}};
   ClusterView view;
   for (const auto& [key, value] : records) ASSERT_TRUE(view.Apply(key, &value, 1).ok());
-  EXPECT_THAT(VolumesIn(view),
-              ::testing::ElementsAre(Volume{"new", "h1", {slot.service}}, Volume{"old", "h1"}));
+  EXPECT_THAT(VolumesIn(view), ::testing::ElementsAre(VolumeCopy{"new", "h1", {slot.service}},
+                                                      VolumeCopy{"old", "h1"}));
 }
 
 TEST(InventoryTest, EachPublishedPortHasItsOwnerAndItsScope) {

@@ -75,12 +75,14 @@ class RandomCluster : public ClusterMaker {
     std::string spec = absl::StrFormat(R"({"image":"a%d")", Below(3));
     if (Below(4) == 0) absl::StrAppend(&spec, R"(,"x-priority":)", Below(11) * 10);
     if (Below(6) == 0) {
-      absl::StrAppend(&spec, R"(,"volumes":[{"type":"volume","target":"/d","source":"v)", Below(4),
+      constexpr const char* kMounts[] = {R"("volume","source":"v)", R"("bind","source":"/srv/)",
+                                         R"("volume","x":")"};
+      absl::StrAppend(&spec, R"(,"volumes":[{"target":"/d","type":)", kMounts[Below(3)], Below(4),
                       "\"}]");
     }
-    if (Below(5) == 0) {
-      absl::StrAppend(&spec, R"(,"ports":[{"mode":"host","target":80,"published":)",
-                      8000 + Below(3), "}]");
+    if (Below(4) == 0) {
+      absl::StrAppend(&spec, R"(,"ports":[{"mode":")", Below(3) == 0 ? "ingress" : "host",
+                      R"(","target":80,"published":)", 8000 + Below(3), "}]");
     }
     absl::StrAppend(&spec, R"(,"deploy":{"replicas":)", Below(5));
     if (Below(8) == 0) absl::StrAppend(&spec, R"(,"mode":"global")");

@@ -45,6 +45,22 @@ TEST(RolloutTest, AnExclusiveServiceIsNotHeldUpByAFormerReleaseOnAHostThatCameBa
       << "it can't begin beside the old one";
 }
 
+TEST(RolloutTest, AReadyContainerThatIsBeingMovedDoesNotMakeTheRolloutReady) {
+  ClusterMaker cluster;
+  cluster.Host("h1");
+  cluster.Up("shop", R"({"web":{"image":"a"}})");
+  cluster.Settle();
+  cluster.Host("h2");
+  cluster.Want(
+      "shop",
+      {.release = 1, .attempt = 1, .moves = {{{"web", 1}, {"h2", cluster.view().revision()}}}});
+  for (int decisions = 0; decisions < 3; ++decisions) cluster.Step();
+  ASSERT_EQ(cluster.HostsOf("web").size(), 2u);
+  EXPECT_EQ(cluster.StatusOf("shop").step, model::RolloutStatus::Step::kRolling);
+  cluster.Settle();
+  EXPECT_EQ(cluster.StatusOf("shop").step, model::RolloutStatus::Step::kReady);
+}
+
 TEST(RolloutTest, AnApplicationThatIsStoppedInTheMiddleOfAnUpdateStopsAltogether) {
   ClusterMaker cluster = WithHosts(2);
   cluster.Up("shop", R"({"web":{"image":"a:1"}})");

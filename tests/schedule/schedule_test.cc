@@ -133,7 +133,8 @@ TEST(ScheduleTest, AServiceIsNotStartedOnAnEmptyCopyOfItsVolume) {
   ASSERT_EQ(cluster.StatusOf("shop").waiting.size(), 1u);
   EXPECT_THAT(cluster.StatusOf("shop").waiting[0].reason, HasSubstr("which is on h1"));
 
-  cluster.Want("shop", {.release = cluster.last_release(), .new_volumes = {"shop_data"}});
+  cluster.Want("shop",
+               {.release = cluster.last_release(), .new_volumes = {"shop_data"}, .attempt = 1});
   cluster.Settle();
   EXPECT_THAT(cluster.HostsOf("db"), Contains("h2"));
 }

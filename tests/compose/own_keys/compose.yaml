@@ -3,4 +3,5 @@ services:
   leader:
     image: busybox
     x-exclusive: "true"
+    x-ephemeral: true
     x-priority: 60

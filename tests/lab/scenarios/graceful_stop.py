@@ -1,6 +1,5 @@
 """A program needs its backends to finish its work and to close its connections after SIGTERM."""
 
-from lab.check import KnownFault
 from lab.commands import require, wait_until
 from lab.host import REGISTRY
 from lab.platforms import Platform, on_both_platforms
@@ -24,12 +23,9 @@ services:
 volumes:
   data:
 """
-CUT_OFF = KnownFault("a replaced container loses its network before it has stopped",
-                     "did not reach the store")
 
 
-@on_both_platforms("graceful-stop", "a replaced container reaches other services until it exits",
-                   CUT_OFF)
+@on_both_platforms("graceful-stop", "a replaced container reaches other services until it exits")
 def graceful_stop(platform: Platform) -> str:
     project = platform.directory / "graceful"
     project.mkdir()

@@ -10,7 +10,7 @@ from typing import Any
 from lab.check import scenario
 from lab.commands import REPOSITORY, require, say, wait_until
 from lab.demo import make_images
-from lab.host import Host
+from lab.host import REGISTRY, Host
 from lab.machine import INSTALLED
 from lab.platforms import Container, Keelson, keelson
 from lab.released import RELEASED, released_programs
@@ -18,6 +18,16 @@ from lab.shop import Shop
 
 KEPT_PROJECTS = REPOSITORY / "tests" / "released" / RELEASED / "projects"
 BYSTANDERS = ("keys", "subnet", "stopped")  # Together they use most compose keys.
+# The released version has no record of this data. The image declares `VOLUME /data`.
+UNRECORDED = f"""\
+services:
+  cache:
+    image: {REGISTRY}/library/redis:7
+    init: true
+    command: sleep 100000
+    volumes: ["/anonymous", "/srv/older:/path"]
+"""
+FILES = ("/data/row", "/anonymous/row", "/path/row")
 
 
 @scenario("upgrade", f"an upgrade from {RELEASED} under load replaces no container and loses no order")
@@ -32,6 +42,7 @@ def upgrade(programs: Path) -> str:
             story.deploy_unchanged()
             story.change_and_roll_back()
             story.use_released_kvctl()
+        story.use_older_data()
         story.shop.ledger.require_no_errors()
         orders = story.shop.verify_ledger()
         return f"{len(platform.containers())} containers, {orders} orders, none failed"
@@ -45,6 +56,7 @@ class Upgrade:
         self.today = today
         self.shop = Shop(platform)
         self.bystanders = [platform.directory / name for name in BYSTANDERS]
+        self.older = platform.directory / "older"
         self.containers: set[Container] = set()  # as the last step left them
         self.ports: set[str] = set()  # as the released version opened them
 
@@ -90,6 +102,11 @@ class Upgrade:
         for project in self.bystanders:
             shutil.copytree(KEPT_PROJECTS / project.name, project)
             self.platform.up(project)
+        self.lab.on_all_hosts(lambda host: host.sh("mkdir /srv/older"))
+        self.older.mkdir()
+        (self.older / "compose.yaml").write_text(UNRECORDED)
+        self.platform.up(self.older)
+        self.platform.run(self.older, "exec", "-T", "cache", "touch", *FILES)
         self.lab.kvctl("restart", "-p", "stopped", "busy")
         self.lab.kvctl("stop", "-p", "stopped", "idle")
         # `up` and `restart` return when the new container is ready, before the old one is removed.
@@ -137,6 +154,14 @@ class Upgrade:
         self.use_kvctl(self.today)
         with self.replacing("running today's `up` on the release that the older kvctl stored"):
             self.shop.up()
+
+    def use_older_data(self) -> None:
+        say(f"restarting a service whose data {RELEASED} did not record, and removing its volumes")
+        self.platform.run(self.older, "restart")
+        self.platform.run(self.older, "exec", "-T", "cache", "ls", *FILES)
+        self.use_kvctl(self.released)
+        self.platform.run(self.bystanders[0], "down", "--volumes")
+        self.platform.up(self.bystanders[0])
 
     def compare_output(self) -> None:
         """Covers `plan`, which needs live hosts, and the records that today's agents write."""

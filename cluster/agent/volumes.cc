@@ -1,0 +1,239 @@
+#include "cluster/agent/volumes.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/agent/mutants.h"
+#include "cluster/engine/volume_api.h"
+
+namespace keelson::agent {
+namespace {
+
+using model::DataKind;
+using model::DataMount;
+
+// The engine names its own anonymous volumes so. A host may have thousands of them.
+bool IsRandomName(const std::string& name) {
+  return name.size() == 64 && std::all_of(name.begin(), name.end(), absl::ascii_isxdigit);
+}
+
+absl::Status MissingError(const std::string& name) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("this host no longer has the data of ", name,
+                   "; bring it back, or start empty with `kvctl up --new-volume ", name, "`"));
+}
+
+absl::Status ElsewhereError(const std::string& name, const std::string& host) {
+  return absl::FailedPreconditionError(absl::StrCat("the data of ", name, " is on ", host));
+}
+
+// `taken` has the paths whose data must not be replaced by an empty directory, by volume.
+absl::Status PrepareHostPath(Disk& disk, const std::string& path, bool may_create,
+                             const std::map<std::string, std::string>& taken) {
+  if (disk.Exists(path)) return absl::OkStatus();
+  for (const auto& [name, data] : taken) {
+    if (model::IsAtOrBelow(path, data) && !disk.Exists(data)) return MissingError(name);
+  }
+  if (may_create) return disk.MakeDirectory(path, {.mode = 0755});
+  return absl::FailedPreconditionError(absl::StrCat("this host has no ", path));
+}
+
+}  // namespace
+
+std::vector<DataMount> DataOf(const model::Allocation& allocation,
+                              const std::vector<std::string>& targets) {
+  std::vector<DataMount> data = model::DataOf(allocation);
+  for (const std::string& target : targets) {
+    if (auto mount = model::ImageVolumeOf(allocation.slot, *allocation.spec, target))
+      data.push_back(*std::move(mount));
+  }
+  std::erase_if(data, [&allocation](const DataMount& mount) {
+    return allocation.is_job() &&
+           (mount.kind == DataKind::kAnonymousVolume || mount.kind == DataKind::kHostPath);
+  });
+  return data;
+}
+
+std::vector<DataMount> DataOf(const model::Allocation& allocation,
+                              const engine::Container& container) {
+  std::vector<std::string> targets;
+  for (const auto& [target, name] : container.volumes) {
+    if (name == model::AnonymousVolumeName(allocation.slot, target)) targets.push_back(target);
+  }
+  return DataOf(allocation, targets);
+}
+
+client::Future<std::vector<std::string>> Volumes::FindHostPaths(
+    std::map<std::string, std::string> paths) {
+  using MountPoints = std::map<std::string, std::string>;
+  const auto look = [disk = &parts_.disk, paths] {
+    MountPoints found;
+    for (const auto& [name, path] : paths) {
+      if (const auto mount_point = disk->MountPointOf(path)) found[name] = *mount_point;
+    }
+    return absl::StatusOr<MountPoints>(std::move(found));
+  };
+  KEELSON_AWAIT_VALUE(mount_points, parts_.workers.Run(look));
+  std::vector<std::string> names;
+  for (const auto& [name, mount_point] : mount_points) {
+    if (parts_.ledger.IsOnItsDisk(name, mount_point)) names.push_back(name);
+  }
+  co_return names;
+}
+
+client::Future<bool> Volumes::Exists(const DataMount& mount) {
+  if (mount.kind == DataKind::kProjectDirectory)
+    co_return parts_.disk.Exists(parts_.files.DataDirectoryOf(mount.name));
+  if (mount.kind == DataKind::kHostPath) {
+    std::map<std::string, std::string> paths;
+    paths[mount.name] = mount.path;
+    KEELSON_AWAIT_VALUE(found, FindHostPaths(std::move(paths)));
+    co_return !found.empty();
+  }
+  KEELSON_AWAIT_RESULT(volume, parts_.link.Run(engine::InspectVolume(mount.name)));
+  if (!volume.ok() && !absl::IsNotFound(volume.status())) co_return volume.status();
+  co_return volume.ok();
+}
+
+client::Future<Done> Volumes::Delete(const DataMount& mount) {
+  KEELSON_CHECK(mount.ephemeral && (mount.kind == DataKind::kNamedVolume ||
+                                    mount.kind == DataKind::kAnonymousVolume),
+                "an agent deletes only ephemeral volumes of the engine by itself");
+  return parts_.link.Run(engine::RemoveVolume(mount.name));
+}
+
+absl::Status Volumes::MayBegin(const std::string& name) {
+  const std::set<std::string>& awaited = parts_.ledger.AwaitedHosts();
+  if (awaited.empty() || kMutantRestoreAwaitsNoHost) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the store was restored, and ", *awaited.begin(), " has not reported yet whether it has ",
+      name, "; bring that host back, or remove it with `kvctl node rm`"));
+}
+
+client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, const DataMount& mount,
+                                       Purpose purpose) {
+  KEELSON_AWAIT_VALUE(exists, Exists(mount));
+  if (mount.external && !exists) {
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("this host has no external volume ", mount.name));
+  }
+  const std::optional<model::Volume> known = parts_.ledger.Known(mount.name);
+  if (allocation.slot.is_global()) co_return Done();
+  const bool pending = parts_.ledger.PendingOf(allocation, mount.name).has_value();
+  if (pending || !known || known->removed) {
+    if (purpose == Purpose::kStart) co_return Done();
+    if (const absl::Status allowed = MayBegin(mount.name); !allowed.ok()) co_return allowed;
+    if (pending && known && exists && mount.ephemeral) KEELSON_AWAIT_OK(Delete(mount));
+    co_return Done();
+  }
+  if (known->host == parts_.ledger.host()) {
+    if (exists || mount.ephemeral || kMutantLostVolumeStartsEmpty) co_return Done();
+    co_return MissingError(mount.name);
+  }
+  // An earlier version may have left a container on a second copy. It runs until it is replaced.
+  if (purpose == Purpose::kStart && known->adopted) co_return Done();
+  co_return ElsewhereError(mount.name, known->host);
+}
+
+client::Future<Done> Volumes::Check(const model::Allocation& allocation, const Data& data,
+                                    Purpose purpose) {
+  for (const DataMount& mount : data) KEELSON_AWAIT_OK(CheckOne(allocation, mount, purpose));
+  co_return Done();
+}
+
+client::Future<Done> Volumes::PrepareHostPaths(const model::Allocation& allocation) {
+  for (const model::MountSpec& mount : allocation.spec->mounts) {
+    if (mount.type != model::MountType::kBind) continue;
+    std::map<std::string, std::string> taken = parts_.ledger.HostPaths();
+    std::erase_if(taken, [&](const auto& entry) {
+      const bool is_of_app = entry.first.starts_with(allocation.app().str() + "/");
+      // Check() has ruled on a path that the container owns.
+      return !is_of_app || (model::LocalDataOf(mount) && !allocation.is_job());
+    });
+    const bool may_create = mount.bind.create_host_path && !model::IsSocketPath(mount.source) &&
+                            (allocation.create_host_paths || model::IsSystemPath(mount.source));
+    const auto prepare = [disk = &parts_.disk, path = mount.source, may_create, taken] {
+      return PrepareHostPath(*disk, path, may_create, taken);
+    };
+    KEELSON_AWAIT_OK(parts_.workers.Run(prepare));
+  }
+  co_return Done();
+}
+
+client::Future<Done> Volumes::CreateInEngine(const model::Allocation& allocation,
+                                             const Data& data) {
+  model::VolumeSpecs volumes = allocation.volumes;
+  for (const DataMount& mount : data) {
+    if (mount.kind == DataKind::kNamedVolume || mount.kind == DataKind::kAnonymousVolume)
+      volumes.try_emplace(mount.name);
+  }
+  for (const auto& [name, volume] : volumes) {
+    if (volume.external) continue;
+    engine::VolumeOptions options{name, std::nullopt, volume.driver_opts, volume.labels};
+    if (!volume.driver.empty()) options.driver = volume.driver;
+    options.labels[engine::kProjectLabel] = allocation.app().str();
+    KEELSON_AWAIT_OK(parts_.link.Run(engine::CreateVolume(options)));
+  }
+  co_return Done();
+}
+
+client::Future<Done> Volumes::Create(const model::Allocation& allocation, const Data& data) {
+  KEELSON_AWAIT_OK(CreateInEngine(allocation, data));
+  if (data.empty() && allocation.new_volumes.empty()) co_return Done();
+  std::vector<std::string> proposed;
+  for (const DataMount& mount : data) {
+    if (parts_.ledger.Propose(allocation, mount)) proposed.push_back(mount.name);
+  }
+  for (const std::string& name : proposed) KEELSON_AWAIT_OK(parts_.ledger.AwaitDecision(name));
+  for (const DataMount& mount : data) {
+    if (allocation.slot.is_global()) break;
+    const std::optional<model::Volume> known = parts_.ledger.Known(mount.name);
+    if (!known || known->removed)
+      co_return absl::AbortedError(mount.name + " was removed meanwhile");
+    if (known->host != parts_.ledger.host()) co_return ElsewhereError(mount.name, known->host);
+  }
+  for (const auto& [name, permission] : allocation.new_volumes) {
+    if (!allocation.is_job()) parts_.ledger.EnterUnused(allocation, name);
+  }
+  KEELSON_AWAIT_RESULT(flushed, parts_.ledger.Flush());
+  co_return flushed;
+}
+
+void Volumes::Adopt(const model::Allocation& allocation, const engine::Container& container) {
+  for (const DataMount& mount : DataOf(allocation, container))
+    parts_.ledger.Adopt(allocation, mount);
+}
+
+client::Future<Done> Volumes::Forget(std::string name) {
+  parts_.ledger.MarkRemoved(name);
+  KEELSON_AWAIT_OK(parts_.ledger.Flush());
+  KEELSON_AWAIT_RESULT(published, parts_.ledger.AwaitPublished(name));
+  co_return published;
+}
+
+client::Future<bool> Volumes::TryList() {
+  const uint64_t changes = parts_.ledger.changes();
+  KEELSON_AWAIT_VALUE(listed, parts_.link.Run(engine::ListVolumes()));
+  KEELSON_AWAIT_VALUE(others, FindHostPaths(parts_.ledger.HostPaths()));
+  // The listing may lack a volume that was entered meanwhile, which would then count as missing.
+  if (parts_.ledger.changes() != changes) co_return false;
+  std::vector<std::string> of_projects = parts_.files.DataDirectories();
+  for (const engine::Volume& volume : listed) {
+    if (IsRandomName(volume.name)) continue;
+    (volume.labels.contains(engine::kProjectLabel) ? of_projects : others).push_back(volume.name);
+  }
+  parts_.ledger.SetListing(std::move(of_projects), std::move(others));
+  co_return true;
+}
+
+client::Future<Done> Volumes::List() {
+  while (true) {
+    KEELSON_AWAIT_VALUE(listed, TryList());
+    if (listed) co_return Done();
+  }
+}
+
+}  // namespace keelson::agent

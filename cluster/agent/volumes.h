@@ -1,0 +1,72 @@
+// The volumes of this host's containers. Whoever wrote the allocation, a container starts only on
+// the valid copy of its data, or on an empty one that the scheduler has allowed.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/agent/files.h"
+#include "cluster/agent/volume_ledger.h"
+#include "cluster/engine/container.h"
+#include "cluster/engine/link.h"
+
+namespace keelson::agent {
+
+// The volumes of a container whose image declares `targets`, or of an existing container. The
+// anonymous volumes and host paths of a job are not among them.
+std::vector<model::DataMount> DataOf(const model::Allocation& allocation,
+                                     const std::vector<std::string>& targets);
+std::vector<model::DataMount> DataOf(const model::Allocation& allocation,
+                                     const engine::Container& container);
+
+// Loop thread only. It lives as long as the loop runs anything. The references that its coroutines
+// take must outlive their futures.
+class Volumes {
+ public:
+  struct Parts {  // all outlive it
+    engine::Link& link;
+    engine::Workers& workers;
+    Disk& disk;
+    Files& files;
+    VolumeLedger& ledger;
+  };
+  using Data = std::vector<model::DataMount>;
+  enum class Purpose { kCreate, kStart };
+
+  explicit Volumes(const Parts& parts) : parts_(parts) {}
+
+  // FailedPrecondition if this host has lost one of `data`, has an outdated copy, or lacks an
+  // external volume, and if a restored store cannot know yet that a volume is new.
+  // Deletes the outdated copy of an ephemeral volume.
+  client::Future<Done> Check(const model::Allocation& allocation, const Data& data,
+                             Purpose purpose);
+  // Creates missing host paths if the allocation allows that. FailedPrecondition if it does not.
+  client::Future<Done> PrepareHostPaths(const model::Allocation& allocation);
+  // Creates the engine's volumes, and enters `data` into the ledger. Yields once the records name
+  // this host, so that no container writes to data that the cluster does not know, and no two hosts
+  // begin the same volume.
+  client::Future<Done> Create(const model::Allocation& allocation, const Data& data);
+
+  // Enters the data of an existing container, which an earlier version may have created.
+  void Adopt(const model::Allocation& allocation, const engine::Container& container);
+  // Call it after the data was deleted. Yields once the store knows that.
+  client::Future<Done> Forget(std::string name);
+  // Reads which volumes the host has.
+  client::Future<Done> List();
+
+ private:
+  client::Future<bool> TryList();
+  // Yields the names of those of `paths` that exist, on the disk on which they were before.
+  client::Future<std::vector<std::string>> FindHostPaths(std::map<std::string, std::string> paths);
+  client::Future<bool> Exists(const model::DataMount& mount);
+  absl::Status MayBegin(const std::string& name);
+  client::Future<Done> CheckOne(const model::Allocation& allocation, const model::DataMount& mount,
+                                Purpose purpose);
+  client::Future<Done> Delete(const model::DataMount& mount);
+  client::Future<Done> CreateInEngine(const model::Allocation& allocation, const Data& data);
+
+  const Parts parts_;
+};
+
+}  // namespace keelson::agent

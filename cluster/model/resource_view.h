@@ -1,0 +1,41 @@
+// The part of a ClusterView that has the records of volumes and ports.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "cluster/model/port_claim.h"
+#include "cluster/model/volume.h"
+
+namespace keelson::model {
+
+class ResourceView {
+ public:
+  // A null `value` is a deletion. An unreadable value leaves the last readable one in place.
+  absl::Status ApplyVolume(const std::string& name, const std::string* value);
+  // Calls `concerns` with the former and the new owner.
+  absl::Status ApplyPort(const std::string& name, const std::string* value,
+                         const std::function<void(const AppId&)>& concerns);
+
+  const std::map<std::string, Volume>& volumes() const { return volumes_; }
+  // The volumes whose records cannot be read. No container that needs one of them is placed.
+  const std::set<std::string>& unreadable_volumes() const { return unreadable_volumes_; }
+
+  const std::map<ClusterPort, PortClaim>& ports() const { return ports_; }
+  const std::map<AppId, std::set<ClusterPort>>& ports_by_app() const { return ports_by_app_; }
+  // Grows with each change of ports().
+  uint64_t port_changes() const { return port_changes_; }
+
+ private:
+  std::map<std::string, Volume> volumes_;
+  std::set<std::string> unreadable_volumes_;
+  std::map<ClusterPort, PortClaim> ports_;
+  std::map<AppId, std::set<ClusterPort>> ports_by_app_;
+  uint64_t port_changes_ = 0;
+};
+
+}  // namespace keelson::model

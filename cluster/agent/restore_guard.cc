@@ -5,34 +5,46 @@
 #include "cluster/model/codec.h"
 
 namespace keelson::agent {
+namespace {
+
+model::Millis ReportingSince(const model::HostView& host) {
+  return host.info ? host.info->reporting_since : 0;
+}
+
+// The backup has an earlier report, and may have the lease of a host that is down.
+bool HasReported(const model::HostView& host, model::Millis before, model::Millis since_restore) {
+  constexpr model::Millis kLeasesHaveExpired = 14'000;
+  if (!host.live || !host.info || since_restore < kLeasesHaveExpired) return false;
+  const bool is_older_agent = before == 0 && !host.info->other_volumes;
+  return is_older_agent || host.info->reporting_since > before;
+}
+
+}  // namespace
 
 bool RestoreGuard::Update(const model::ClusterView& view, bool restored, model::Millis now) {
-  // The backup may have the lease of a host that is down.
-  constexpr model::Millis kLeasesHaveExpired = 14'000;
   // A host that the store does not know cannot be removed, and must not be awaited for ever.
   constexpr model::Millis kMaxWaitForUnknown = model::Millis{10} * 60 * 1000;
   const auto& hosts = view.hosts();
-  const auto is_same = [](const std::string& peer, const auto& host) { return peer == host.first; };
-  const bool same_peers =
-      std::equal(peers.begin(), peers.end(), hosts.begin(), hosts.end(), is_same);
-  if (restored) awaited.insert(peers.begin(), peers.end());
-  // A host that leaves a store which has known it was removed by a user.
-  const size_t removed = std::erase_if(awaited, [&](const std::string& host) {
-    return !restored && peers.contains(host) && !hosts.contains(host);
-  });
-  if (!same_peers) {
-    peers.clear();
-    for (const auto& [name, host] : hosts) peers.insert(peers.end(), name);
-  }
   if (restored) {
-    awaited.insert(peers.begin(), peers.end());
+    for (const auto& [name, since] : peers) awaited[name] = std::max(awaited[name], since);
+    for (const auto& [name, host] : hosts) awaited.try_emplace(name, 0);
     restored_at = now;
   }
-  const size_t reported = std::erase_if(awaited, [&](const std::string& host) {
-    if (!hosts.contains(host)) return now >= restored_at + kMaxWaitForUnknown;
-    return view.IsLive(host) && now >= restored_at + kLeasesHaveExpired;
+  const size_t ended = std::erase_if(awaited, [&](const auto& entry) {
+    const auto host = hosts.find(entry.first);
+    if (host != hosts.end()) return HasReported(host->second, entry.second, now - restored_at);
+    // A host that leaves a store which has known it was removed by a user.
+    return (!restored && peers.contains(entry.first)) || now >= restored_at + kMaxWaitForUnknown;
   });
-  return restored || !same_peers || removed + reported > 0;
+  const auto is_same = [](const auto& peer, const auto& host) {
+    return peer.first == host.first && peer.second == ReportingSince(host.second);
+  };
+  if (std::equal(peers.begin(), peers.end(), hosts.begin(), hosts.end(), is_same))
+    return restored || ended > 0;
+  peers.clear();
+  for (const auto& [name, host] : hosts)
+    peers.emplace_hint(peers.end(), name, ReportingSince(host));
+  return true;
 }
 
 void Describe(model::Fields<RestoreGuard>& field) {

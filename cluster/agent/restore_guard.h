@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstdint>
-#include <set>
+#include <map>
 #include <string>
 
 #include "cluster/model/cluster_view.h"
@@ -12,8 +12,10 @@ namespace keelson::agent {
 
 // A part of the agent's saved state.
 struct RestoreGuard {
-  std::set<std::string> peers = {};    // the hosts of the last view
-  std::set<std::string> awaited = {};  // those that have not reported since the restore
+  using Hosts = std::map<std::string, model::Millis>;  // with HostInfo::reporting_since
+
+  Hosts peers = {};    // as of the last view
+  Hosts awaited = {};  // those that have not reported since the restore, as they were before it
   model::Millis restored_at = 0;
 
   // Call it with each complete view. Returns whether the state has changed.

@@ -256,13 +256,17 @@ void VolumeLedger::FollowRecords() {
   if (before) Commit(*before);
 }
 
-const std::set<std::string>& VolumeLedger::AwaitedHosts() {
+const RestoreGuard::Hosts& VolumeLedger::AwaitedHosts() {
   const bool waits = !state_.restore.awaited.empty() && parts_.view.hosts().contains(host());
   if (waits && state_.restore.Update(parts_.view, false, options_.now())) file_.MarkChanged();
   return state_.restore.awaited;
 }
 
 void VolumeLedger::OnViewChanged(bool restored) {
+  if (restored || parts_.report.info().reporting_since == 0) {
+    parts_.report.AmendInfo(
+        [this](model::HostInfo& info) { info.reporting_since = options_.now(); });
+  }
   if (state_.restore.Update(parts_.view, restored, options_.now())) file_.MarkChanged();
   FollowRecords();
   WakeWaiters();

@@ -7,7 +7,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -81,7 +80,7 @@ class VolumeLedger {
   // Call it when the view has changed.
   void OnViewChanged(bool restored);
   // Returns the hosts that have not reported their volumes since the store was restored.
-  const std::set<std::string>& AwaitedHosts();
+  const RestoreGuard::Hosts& AwaitedHosts();
   client::Future<Done> Flush() { return file_.Flush(); }
   // Yields once the store has what this host knows of `name`. Waits while the store is unavailable.
   client::Future<Done> AwaitPublished(std::string name);

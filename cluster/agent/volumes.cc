@@ -106,11 +106,12 @@ client::Future<Done> Volumes::Delete(const DataMount& mount) {
 }
 
 absl::Status Volumes::MayBegin(const std::string& name) {
-  const std::set<std::string>& awaited = parts_.ledger.AwaitedHosts();
+  const RestoreGuard::Hosts& awaited = parts_.ledger.AwaitedHosts();
   if (awaited.empty() || kMutantRestoreAwaitsNoHost) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the store was restored, and ", *awaited.begin(), " has not reported yet whether it has ",
-      name, "; bring that host back, or remove it with `kvctl node rm`"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("the store was restored, and ", awaited.begin()->first,
+                   " has not reported yet whether it has ", name,
+                   "; bring that host back, or remove it with `kvctl node rm`"));
 }
 
 client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, const DataMount& mount,

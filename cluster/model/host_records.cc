@@ -66,6 +66,7 @@ void Describe(Fields<HostInfo>& field) {
   field("volumes", &HostInfo::volumes);
   field("mtu", &HostInfo::mtu);
   field("conditions", &HostInfo::conditions);
+  field("reporting_since", &HostInfo::reporting_since);
   field("other_volumes", &HostInfo::other_volumes);
   field("volume_records", &HostInfo::volume_records);
 }

@@ -69,6 +69,8 @@ struct HostInfo {
   // By name: what the host knows of the volumes that its containers have used.
   std::map<std::string, Volume> volume_records = {};
   int64_t mtu = 0;  // Of its route to other hosts; 0 until it is known.
+  // When the agent began to report to this store: after its start, or after a restore.
+  Millis reporting_since = 0;
   HostConditions conditions = {};
   Origin origin = {};
 

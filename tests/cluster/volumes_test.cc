@@ -92,12 +92,16 @@ TEST_F(AgentVolumesTest, AnOutdatedCopyIsRefusedEvenIfTheStoreForgetsTheNewerOne
 
 TEST_F(AgentVolumesTest, AfterARestoreNoVolumeBeginsBeforeAllHostsHaveReported) {
   volumes_.Put(model::LiveKey("h1"), "{}");
-  volumes_.Put(model::InfoKey("h2"), model::ToJson(model::HostInfo()), true);
+  model::HostInfo other{.other_volumes = std::vector<std::string>(), .reporting_since = 5};
+  volumes_.Put(model::InfoKey("h2"), model::ToJson(other));
+  Run();
+  volumes_.Put(model::LiveKey("h2"), "{}", true);
   Want({Rows("a", 9)});
   Run(absl::Minutes(30));
   EXPECT_THAT(states_["a"].message, HasSubstr("h2 has not reported yet whether it has rows"));
   Record("h2", 7);
-  volumes_.Put(model::LiveKey("h2"), "{}");
+  ++other.reporting_since;
+  volumes_.Put(model::InfoKey("h2"), model::ToJson(other));
   Run(absl::Minutes(1));
   EXPECT_EQ(states_["a"].message, "the data of rows is on h2");
 }

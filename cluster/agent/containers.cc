@@ -98,6 +98,7 @@ Background Containers::Act(Id id, Action action) {
   task.progress = Task::Progress::kActing;
   KEELSON_AWAIT_RESULT(result, Begin(id, action));
   tasks_.Acting(id).progress = Task::Progress::kIdle;
+  task.starting = false;
   task.observed.activity.reset();
   if (result.ok() || absl::IsCancelled(result.status())) {
     task.observed.failure.reset();

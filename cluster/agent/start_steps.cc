@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/exclusive_locks.h"
+#include "cluster/agent/former_writer.h"
 #include "cluster/agent/hooks.h"
-#include "cluster/agent/mutants.h"
 #include "cluster/agent/names.h"
 #include "cluster/agent/stop_steps.h"
 #include "cluster/engine/container_api.h"
@@ -16,33 +16,6 @@ namespace {
 
 bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
-}
-
-bool WriteToSameData(const engine::Container& one, const engine::Container& other) {
-  for (const std::string& a : one.written) {
-    for (const std::string& b : other.written) {
-      if (!model::IsSystemPath(a) && !model::IsSystemPath(b) && model::PathsOverlap(a, b))
-        return true;
-    }
-  }
-  return false;
-}
-
-// Returns the name of a container that is on its way out and may still write to the data of
-// `container`. Other replicas of the same service share their data on purpose.
-std::optional<std::string> FormerWriterOf(const model::Allocation& allocation,
-                                          const engine::Container& container,
-                                          const TaskTable& tasks) {
-  if (kMutantRemovedWriterIgnored) return std::nullopt;
-  for (const auto& [id, task] : tasks.tasks()) {
-    const std::optional<engine::Container>& other = task.observed.container;
-    if (task.desired || !other || id == allocation.id) continue;
-    if (!other->is_active() && task.progress != Task::Progress::kActing) continue;
-    const auto slot = model::SlotId::Parse(other->Label(engine::kSlotLabel));
-    if (slot && slot->service == allocation.slot.service && *slot != allocation.slot) continue;
-    if (WriteToSameData(container, *other)) return other->name;
-  }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -247,6 +220,7 @@ StartSteps::Result StartSteps::AwaitFormerWriters(Attempt& attempt) {
   const std::optional<model::Allocation>& desired = parts_.tasks.Acting(id).desired;
   if (!desired || desired->stopped)
     co_return absl::CancelledError("the container is no longer to run");
+  parts_.tasks.Acting(id).starting = true;
   co_return Next::kContinue;
 }
 

@@ -31,6 +31,7 @@ struct Task {
   std::optional<model::TaskStatus> reported = {};
   Progress progress = Progress::kIdle;
   bool probing = false;
+  bool starting = false;         // the present action is about to start the container
   bool rebooted = false;         // it ran when the machine went down
   bool adopted_volumes = false;  // the ledger has seen the container
   bool was_ready = false;        // when the previous agent ended; spares the first probe

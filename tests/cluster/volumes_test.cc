@@ -141,6 +141,15 @@ TEST_F(AgentVolumesTest, AContainerStartsOnlyAfterTheFormerWriterOfItsVolumeHasS
   EXPECT_TRUE(states_["b"].running);
 }
 
+TEST_F(AgentVolumesTest, OfTwoAllocationsOfOneSlotOnlyOneRunsOnTheVolume) {
+  std::vector<model::Allocation> both = {Rows("a", 7), Rows("b", 7)};
+  for (model::Allocation& allocation : both) allocation.container_hash = "hash";
+  Want(both);
+  Run(absl::Seconds(10));
+  EXPECT_NE(states_["a"].running, states_["b"].running);
+  Clear();
+}
+
 TEST_F(AgentVolumesTest, AnExternalVolumeIsNeverCreated) {
   model::Allocation allocation = Rows("a");
   allocation.volumes["rows"].external = true;

@@ -32,8 +32,8 @@ void DataRules::CheckHost(const SimHost& host) {
         rules_.Broken(absl::StrCat(other->second, " and ", container.name, " both write to ",
                                    volume, " on ", host.name()));
       }
-      if (IsLeftOverOnLostHost(host, container)) continue;
       if (!seen_.insert(absl::StrCat(host.name(), " ", id, " ", volume)).second) continue;
+      if (IsLeftOverOnLostHost(host, container)) continue;
       CheckFirstRun(volume, absl::StrCat(host.engine().volumes().at(volume).TextOf("CreatedAt"),
                                          " of ", host.name()));
     }

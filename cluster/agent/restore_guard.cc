@@ -7,14 +7,30 @@
 namespace keelson::agent {
 namespace {
 
-model::Millis ReportingSince(const model::HostView& host) {
-  return host.info ? host.info->reporting_since : 0;
+// A host with only a lease is not among them: it vanishes when the lease ends.
+RestoreGuard::Hosts RegisteredIn(const model::ClusterView& view) {
+  RestoreGuard::Hosts hosts;
+  for (const auto& [name, host] : view.hosts()) {
+    if (host.info) hosts.emplace_hint(hosts.end(), name, host.info->reporting_since);
+  }
+  return hosts;
+}
+
+bool AreRegisteredIn(const model::ClusterView& view, const RestoreGuard::Hosts& hosts) {
+  auto next = hosts.begin();
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.info) continue;
+    if (next == hosts.end() || next->first != name || next->second != host.info->reporting_since)
+      return false;
+    ++next;
+  }
+  return next == hosts.end();
 }
 
 // The backup has an earlier report, and may have the lease of a host that is down.
 bool HasReported(const model::HostView& host, model::Millis before, model::Millis since_restore) {
   constexpr model::Millis kLeasesHaveExpired = 14'000;
-  if (!host.live || !host.info || since_restore < kLeasesHaveExpired) return false;
+  if (!host.live || since_restore < kLeasesHaveExpired) return false;
   const bool is_older_agent = before == 0 && !host.info->other_volumes;
   return is_older_agent || host.info->reporting_since > before;
 }
@@ -32,18 +48,13 @@ bool RestoreGuard::Update(const model::ClusterView& view, bool restored, model::
   }
   const size_t ended = std::erase_if(awaited, [&](const auto& entry) {
     const auto host = hosts.find(entry.first);
-    if (host != hosts.end()) return HasReported(host->second, entry.second, now - restored_at);
+    if (host != hosts.end() && host->second.info)
+      return HasReported(host->second, entry.second, now - restored_at);
     // A host that leaves a store which has known it was removed by a user.
     return (!restored && peers.contains(entry.first)) || now >= restored_at + kMaxWaitForUnknown;
   });
-  const auto is_same = [](const auto& peer, const auto& host) {
-    return peer.first == host.first && peer.second == ReportingSince(host.second);
-  };
-  if (std::equal(peers.begin(), peers.end(), hosts.begin(), hosts.end(), is_same))
-    return restored || ended > 0;
-  peers.clear();
-  for (const auto& [name, host] : hosts)
-    peers.emplace_hint(peers.end(), name, ReportingSince(host));
+  if (AreRegisteredIn(view, peers)) return restored || ended > 0;
+  peers = RegisteredIn(view);
   return true;
 }
 

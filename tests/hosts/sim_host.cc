@@ -186,9 +186,9 @@ client::Future<engine::Reply> SimHost::AskEngine(const std::shared_ptr<AgentLoop
                  dice.Between(microseconds(100), milliseconds(40));
   if (absl::EndsWith(request.path, "/stop"))
     when = when + dice.Between(milliseconds(0), std::chrono::seconds(3));
-  cluster_.world().At(when, [this, response, request = std::move(request)] {
+  cluster_.world().At(when, [this, response, boot = boots_, request = std::move(request)] {
     // The engine finishes what it was asked for, also by an agent that is no more.
-    if (!has_power_) return;
+    if (!has_power_ || boots_ != boot) return;
     if (WantsLog()) Print(absl::StrCat(request.method, " ", request.path));
     CheckRequest(request);
     const bool starts = absl::EndsWith(request.path, "/start");

@@ -20,7 +20,8 @@ def place_order(body: bytes) -> Response:
         cursor.execute(
             "INSERT INTO orders (id, item, quantity) VALUES (%s, %s, %s) ON CONFLICT DO NOTHING", row)
     queue().rpush(NEW_ORDERS, row[0])
-    print(f"accepted order {row[0]}")
+    # A single write, so that the lines of two processes do not mix.
+    print(f"accepted order {row[0]}\n", end="")
     return "201 Created", {"id": row[0]}
 
 

@@ -181,8 +181,8 @@ client::Future<Done> LocalNetworks::Create(const std::string& name,
                                                          " can't be on this host: its subnet ",
                                                          pool.subnet, " overlaps with ", *overlap));
   }
-  may_have_networks_ = true;
   KEELSON_AWAIT_RESULT(created, link_.Run(engine::CreateNetwork(bridge)));
+  may_have_networks_ = true;  // Only now: a sweep during the request has seen none.
   if (!engine::IsEngineError(created.status())) co_return created;
   co_return absl::Status(created.status().code(), absl::StrCat("can't create the network ", name,
                                                                ": ", created.status().message()));

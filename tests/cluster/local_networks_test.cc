@@ -64,6 +64,34 @@ TEST_F(LocalNetworksTest, ContainersThatComeTogetherMakeItOnce) {
   EXPECT_EQ(made, 1);
 }
 
+// An engine that takes a second to create a network.
+class SlowToCreate final : public engine::Link {
+ public:
+  explicit SlowToCreate(testing::FakeHost& host) : host_(host) {}
+  client::Future<engine::Reply> Send(engine::Request request) override {
+    if (request.path == "/networks/create") KEELSON_AWAIT(host_.loop.Sleep(absl::Seconds(1)));
+    KEELSON_AWAIT_RESULT(reply, host_.engine.Send(std::move(request)));
+    co_return reply;
+  }
+
+ private:
+  testing::FakeHost& host_;
+};
+
+TEST_F(LocalNetworksTest, ANetworkThatWasCreatedDuringASweepIsRemovedByALaterOne) {
+  testing::FakeHost host;
+  SlowToCreate link(host);
+  agent::LocalNetworks networks(host.loop, link);
+  const auto is_used = [](const std::string&) { return false; };
+  agent::Detach(networks.CreateMissing(alone_, kGateway));
+  host.Advance();
+  ASSERT_TRUE(host.Finish(networks.RemoveUnused(is_used)).ok());
+  host.Advance(absl::Seconds(1));
+  ASSERT_THAT(host.engine.networks(), SizeIs(1));
+  ASSERT_TRUE(host.Finish(networks.RemoveUnused(is_used)).ok());
+  EXPECT_THAT(host.engine.networks(), IsEmpty());
+}
+
 TEST_F(LocalNetworksTest, AContainerHasItsAddressAndNamesThereAndAPortOnTheHost) {
   const agent::Attachments attachment = agent::AttachmentsOf(alone_);
   engine::ContainerOptions options;

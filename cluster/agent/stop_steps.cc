@@ -30,6 +30,9 @@ client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::
   KEELSON_CHECK(task.observed.container.has_value(), "only an existing container is stopped");
   const engine::Container container = *task.observed.container;
   const JsonObject fields = JsonObject().Text("container", id.str());
+  const std::optional<int64_t> grace = task.desired ? task.desired->stop_timeout : std::nullopt;
+  const absl::Duration limit =
+      (grace ? absl::Seconds(*grace) : container.stop_timeout) + kStopSlack;
   const bool had_traffic = task.reported && task.reported->ready();
   task.observed.draining = true;
   tasks.Report(id);
@@ -43,8 +46,7 @@ client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::
     if (!ran.ok())
       log.Warn("stopping a container whose pre_stop hook failed", ran.status(), fields);
   }
-  KEELSON_AWAIT_RESULT(
-      stopped, link.Run(engine::StopContainer(container.id, container.stop_timeout + kStopSlack)));
+  KEELSON_AWAIT_RESULT(stopped, link.Run(engine::StopContainer(container.id, limit, grace)));
   if (!stopped.ok() && !absl::IsNotFound(stopped.status())) co_return stopped.status();
   KEELSON_AWAIT_OK(tasks.Refresh(container.id));
   co_return Done();

@@ -12,6 +12,8 @@
 
 namespace keelson::control {
 
+class ContainerAgents;
+
 // A context, and everything it points to, must outlive the futures of the use cases that were
 // started with it.
 struct Context {
@@ -21,6 +23,8 @@ struct Context {
   // The agents, or the reason why this user cannot talk to them. A deployment without agents does
   // not pin its images and does not look for containers of Docker Compose.
   absl::StatusOr<Agents*> agents;
+  // Required, together with `agents`, to inspect, signal and measure containers.
+  ContainerAgents* containers = nullptr;
   // Required for secrets and for the removal of a host.
   Authority* authority = nullptr;
   // Required for packages that have builds or files on disk.

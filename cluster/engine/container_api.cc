@@ -71,8 +71,10 @@ StartFailure ClassifyStartFailure(const absl::Status& status) {
   return port ? StartFailure::kHostPortInUse : StartFailure::kOther;
 }
 
-Operation<client::Done> StopContainer(const std::string& container, absl::Duration timeout) {
+Operation<client::Done> StopContainer(const std::string& container, absl::Duration timeout,
+                                      std::optional<int64_t> grace_seconds) {
   Request request = ContainerRequest("POST", container, "/stop");
+  if (grace_seconds) request.query = {{"t", std::to_string(*grace_seconds)}};
   request.timeout = timeout;
   return Command(std::move(request));
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,9 +47,11 @@ enum class StartFailure {
 };
 StartFailure ClassifyStartFailure(const absl::Status& status);
 
-// `timeout` limits the request. The container's own grace period decides when it is killed.
+// `timeout` limits the request. The container is killed after `grace_seconds`, or else after its
+// own grace period.
 Operation<client::Done> StopContainer(const std::string& container,
-                                      absl::Duration timeout = absl::Minutes(1));
+                                      absl::Duration timeout = absl::Minutes(1),
+                                      std::optional<int64_t> grace_seconds = std::nullopt);
 
 // Waits until the container has exited, and yields its exit code.
 Operation<int64_t> WaitForContainer(const std::string& container);

@@ -59,6 +59,7 @@ void Describe(Fields<Allocation>& field) {
   field("hash", &Allocation::document_hash, kAlways);
   field("container_hash", &Allocation::container_hash);
   field("stopped", &Allocation::stopped);
+  field("stop_timeout", &Allocation::stop_timeout);
   field("since", &Allocation::since, kAlways);
   field("reason", &Allocation::reason);
   field("adopted", &Allocation::adopted);

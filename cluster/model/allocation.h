@@ -55,7 +55,8 @@ struct Allocation {
   // See spec_hash.h. Allocations that 8a4b631 wrote have only the document hash, stored as "hash".
   std::string document_hash = {};
   std::optional<std::string> container_hash = {};
-  bool stopped = false;  // The container is kept, but does not run.
+  bool stopped = false;                      // The container is kept, but does not run.
+  std::optional<int64_t> stop_timeout = {};  // In seconds; overrides the grace period.
   Millis since = 0;
   std::string reason = {};  // Why the scheduler chose this host.
   // If set, `spec` holds only the public part. The agent has the whole spec in its local state.

@@ -50,6 +50,8 @@ void Describe(Fields<DesiredState>& field) {
   field("attempt", &DesiredState::attempt);
   field("renewed", &DesiredState::renewed);
   field("moves", &DesiredState::moves);
+  field("stop_timeout", &DesiredState::stop_timeout);
+  field("no_rollback_of", &DesiredState::no_rollback_of);
 }
 
 void Describe(Fields<Release>& field) {

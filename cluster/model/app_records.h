@@ -48,6 +48,9 @@ struct DesiredState {
   // By service. Increases when its containers are to be recreated without a change.
   std::map<std::string, int64_t> renewed = {};
   std::map<Replica, MoveRequest> moves = {};
+  // In seconds. Overrides the grace period of the containers that the latest request stops.
+  std::optional<int64_t> stop_timeout = {};
+  std::optional<int64_t> no_rollback_of = {};  // This release stays even if it fails.
   Origin origin = {};
 
   bool IsStopped(const std::string& service) const;

@@ -129,6 +129,10 @@ class ServiceReplicas {
     if (task.refused() && task.status->failing()) {
       result_.failures.try_emplace(service_.service().name, FailureOf(task));
     }
+    if (task.allocation->stopped && !service_.stopped && AwaitsDependencies(slot)) {
+      const auto unmet = UnmetDependency(service_.service(), input_.table, result_.failures);
+      if (unmet) return Wait(slot, *unmet);
+    }
     Update(*task.allocation);
     if (task.stays && !task.live) Wait(slot, "its host is lost, and may return soon");
     if (task.held && !service_.hashes.Match(*task.allocation)) {
@@ -146,6 +150,9 @@ class ServiceReplicas {
     model::Allocation allocation = stored;
     Cause cause = service_.stopped ? Cause::kStopRequested : Cause::kStartRequested;
     allocation.stopped = service_.stopped;
+    if (stored.stopped != service_.stopped) {
+      allocation.stop_timeout = service_.stopped ? input_.desired.stop_timeout : std::nullopt;
+    }
     if (outdated) {
       cause = Cause::kRecordOutdated;
       allocation.release = input_.release;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 
@@ -134,8 +135,9 @@ void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::s
   if (view_.desired->paused && forward) return SetStep(Step::kPaused, "");
   if (step == Step::kStopped || step == Step::kPaused) return SetStep(Step::kRolling, "");
   if (failures.empty() || !forward) return;
-  const bool can_roll_back =
-      status_.good && status_.good != status_.release && view_.releases.contains(*status_.good);
+  const bool can_roll_back = status_.good && status_.good != status_.release &&
+                             view_.releases.contains(*status_.good) &&
+                             view_.desired->no_rollback_of != status_.release;
   SetStep(can_roll_back ? Step::kRollingBack : Step::kFailed, failures.begin()->second);
 }
 
@@ -193,6 +195,8 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
       return absl::StrCat("depends on ", name, ", which is not part of the application");
     }
     const ServiceSlots& other = found->second;
+    // A user has stopped the dependency. Only a service that needs its container waits for it.
+    if (other.stopped && !absl::c_linear_search(service.beside, name)) continue;
     const Until until = dependency.condition;
     size_t met = other.complete;
     if (until != Until::kCompleted) met += until == Until::kHealthy ? other.ready : other.running;

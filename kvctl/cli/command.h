@@ -16,6 +16,9 @@
 
 namespace keelson::kvctl {
 
+// Whose command line a run has. Docker Compose exits with 1 after every error.
+enum class Dialect { kKvctl, kCompose };
+
 // The process's surroundings, given from outside so that tests can be one.
 struct Environment {
   std::istream* in;
@@ -31,6 +34,7 @@ struct Environment {
   std::map<std::string, std::string> all_variables = {};
   // Hears of signals. Null: there are none.
   Stop* stop = nullptr;
+  Dialect dialect = Dialect::kKvctl;
 };
 
 // The client of a run, with the members it talks to.
@@ -63,6 +67,7 @@ class Invocation {
   bool out_is_terminal() const { return environment_.out_is_terminal; }
   bool err_is_terminal() const { return environment_.err_is_terminal; }
   const Environment& environment() const { return environment_; }
+  bool is_compose() const { return environment_.dialect == Dialect::kCompose; }
   // Signals; a listener keeps them from ending the process.
   Stop& stop() { return environment_.stop != nullptr ? *environment_.stop : nobody_; }
 

@@ -78,6 +78,14 @@ const FlagSpec* ShortFlagWithValue(const std::vector<FlagSpec>& specs, const Fla
   return spec != nullptr && spec->kind != Kind::kBool ? spec : nullptr;
 }
 
+// Whether `word` is several short switches in one, such as "-it".
+bool IsSwitchGroup(const std::vector<FlagSpec>& specs, const std::string& word) {
+  return word.size() > 2 && std::all_of(word.begin() + 1, word.end(), [&specs](char letter) {
+           const FlagSpec* const spec = FindSpec(specs, std::string(1, letter));
+           return spec != nullptr && spec->kind == Kind::kBool;
+         });
+}
+
 }  // namespace
 
 FlagSpec TakenFlag(const std::string& name, Kind kind, const std::string& fallback) {
@@ -130,19 +138,29 @@ class FlagParser {
     std::optional<std::string> given;
     if (spec != nullptr) {
       given = spec->kind == Kind::kBool ? reader.SwitchValue() : reader.TakeValue();
+    } else if (IsSwitchGroup(specs_, reader.word())) {
+      for (const char letter : reader.word().substr(1)) {
+        absl::Status status = Set(*FindSpec(specs_, std::string(1, letter)), "true");
+        if (!status.ok()) return status;
+      }
+      return absl::OkStatus();
     } else {
       spec = ShortFlagWithValue(specs_, reader);
       if (spec == nullptr) return Unknown(reader.word(), reader.name());
       given = reader.word().substr(2);
     }
     if (!given) return absl::InvalidArgumentError(absl::StrCat("--", spec->name, " needs a value"));
-    const std::string text = Normal(*spec, *given);
-    if (auto status = CheckText(*spec, text); !status.ok()) return status;
-    ParsedFlags::Value& value = result_.values_[spec->name];
-    const bool adds = spec->kind == Kind::kList || spec->kind == Kind::kWords;
+    return Set(*spec, *given);
+  }
+
+  absl::Status Set(const FlagSpec& spec, const std::string& given) {
+    const std::string text = Normal(spec, given);
+    if (auto status = CheckText(spec, text); !status.ok()) return status;
+    ParsedFlags::Value& value = result_.values_[spec.name];
+    const bool adds = spec.kind == Kind::kList || spec.kind == Kind::kWords;
     if (!adds || !value.given) value.texts.clear();
     value.given = true;
-    Add(*spec, text, value);
+    Add(spec, text, value);
     return absl::OkStatus();
   }
 

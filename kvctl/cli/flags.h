@@ -53,6 +53,10 @@ bool IsSecret(const FlagSpec& flag, const std::string& text);
 // What the command line said. Lookups of flags that were not declared are bugs.
 class ParsedFlags {
  public:
+  // Whether the command has the flag. For code that several commands share.
+  bool Has(const std::string& name) const { return values_.contains(name); }
+  // Whether the command has the switch, and it is on.
+  bool IsOn(const std::string& name) const { return Has(name) && Bool(name); }
   bool Given(const std::string& name) const;
   bool Bool(const std::string& name) const;
   int64_t Int(const std::string& name) const;

@@ -196,12 +196,12 @@ ExitCode Invocation::Report(const absl::Status& status) const {
   if (chose_none && variables.count("ETCDCTL_ENDPOINTS") > 0) {
     err() << "ETCDCTL_ENDPOINTS is not read: export KVCTL_ENDPOINTS=\"$ETCDCTL_ENDPOINTS\"\n";
   }
-  return CodeFor(status);
+  return is_compose() ? kFailed : CodeFor(status);
 }
 
 ExitCode Invocation::Misused(const std::string& what) const {
   err() << "kvctl: " << what << "\n";
-  return kUsage;
+  return is_compose() ? kFailed : kUsage;
 }
 
 }  // namespace keelson::kvctl

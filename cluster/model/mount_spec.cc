@@ -26,6 +26,20 @@ void Describe(Fields<BindOptions>& field) {
 void Describe(Fields<VolumeOptions>& field) {
   field("nocopy", &VolumeOptions::nocopy);
   field("subpath", &VolumeOptions::subpath);
+  field("distinct", &VolumeOptions::distinct);
+}
+
+void Describe(Fields<FileOwner>& field) {
+  field("mode", &FileOwner::mode, kAlways);
+  field("uid", &FileOwner::uid);
+  field("gid", &FileOwner::gid);
+}
+
+void Describe(Fields<DataContent>& field) {
+  field("subpath", &DataContent::subpath);
+  field("is_file", &DataContent::is_file);
+  field("manifest", &DataContent::manifest);
+  field("replaces", &DataContent::replaces);
 }
 
 void Describe(Fields<MountSpec>& field) {
@@ -37,6 +51,10 @@ void Describe(Fields<MountSpec>& field) {
   field("volume", &MountSpec::volume);
   field("options", &MountSpec::options);
   field("tree", &MountSpec::tree);
+  field("content", &MountSpec::content);
+  field("owner", &MountSpec::owner);
+  field("owned_tree", &MountSpec::owned_tree);
+  field("relabel", &MountSpec::relabel);
   field("mode", &MountSpec::mode);
   field("uid", &MountSpec::uid);
   field("gid", &MountSpec::gid);

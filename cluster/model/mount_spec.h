@@ -17,7 +17,9 @@ enum class MountType {
   kTmpfs,
   kFile,  // A shipped file, config or secret. `source` is its SHA-256, or its name if it is sealed.
   kTree,  // A shipped read-only directory. `source` is the SHA-256 of its manifest.
-  kData,  // A writable directory of the project, filled once from the manifest `tree`.
+  // A directory or file of the project that is data. `source` is the name of its volume. Without
+  // `content`, the directory is filled once from the manifest `tree` in the store.
+  kData,
 };
 std::span<const std::string_view> NamesOf(MountType);
 
@@ -32,8 +34,29 @@ struct BindOptions {
 struct VolumeOptions {
   bool nocopy = false;
   std::string subpath = {};  // Only this directory of the volume is mounted.
+  // The usual name of this anonymous volume is that of another target; see DistinctVolumeName.
+  bool distinct = false;
   Origin origin = {};
   friend bool operator==(const VolumeOptions&, const VolumeOptions&) = default;
+};
+
+// The mode and the owner that a file or directory has beside the compose file.
+struct FileOwner {
+  int64_t mode = 0;
+  int64_t uid = 0;
+  int64_t gid = 0;
+  friend bool operator==(const FileOwner&, const FileOwner&) = default;
+};
+
+// The files that `kvctl up` has sent to the agents for a kData mount (cluster/content).
+struct DataContent {
+  std::string subpath = {};  // The mounted part of the volume; empty for all of it.
+  bool is_file = false;
+  std::optional<std::string> manifest = {};  // Its SHA-256. Absent if there is nothing to deliver.
+  // Set if release 8a4b631 ships this path as a read-only copy, whose source is in `tree`.
+  std::optional<MountType> replaces = {};
+  Origin origin = {};
+  friend bool operator==(const DataContent&, const DataContent&) = default;
 };
 
 struct MountSpec {
@@ -45,6 +68,12 @@ struct MountSpec {
   VolumeOptions volume = {};
   std::string options = {};  // Of a tmpfs: "size=64m,noexec".
   std::string tree = {};
+  std::optional<DataContent> content = {};
+  // Of a shipped file or directory of the project. `owner` overrides `mode`, `uid` and `gid`, and
+  // `owned_tree` is a manifest with modes and owners that overrides `source`.
+  std::optional<FileOwner> owner = {};
+  std::string owned_tree = {};
+  std::string relabel = {};  // As BindOptions::selinux, for a path of the project.
   // Of a shipped file.
   std::optional<int64_t> mode = {};
   int64_t uid = 0;

@@ -4,18 +4,19 @@
 #include <iterator>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/sha256.h"
 #include "base/view.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::model {
 namespace {
 
-DataMount AnonymousVolumeOf(const SlotId& slot, const ServiceSpec& spec,
-                            const std::string& target) {
-  return {.name = AnonymousVolumeName(slot, target),
+DataMount AnonymousVolumeOf(const SlotId& slot, const ServiceSpec& spec, const MountSpec& mount) {
+  return {.name = AnonymousVolumeName(slot, mount),
           .kind = DataKind::kAnonymousVolume,
-          .path = target,
+          .path = mount.target,
           .ephemeral = spec.ephemeral};
 }
 
@@ -36,7 +37,7 @@ std::optional<DataMount> DataMountOf(const SlotId& slot, const ServiceSpec& spec
     case DataKind::kNamedVolume:
       return NamedVolumeOf(mount.source, volumes);
     case DataKind::kAnonymousVolume:
-      return AnonymousVolumeOf(slot, spec, mount.target);
+      return AnonymousVolumeOf(slot, spec, mount);
     case DataKind::kProjectDirectory:
       return DataMount{.name = mount.source, .kind = *kind};
     case DataKind::kHostPath:
@@ -94,7 +95,7 @@ std::optional<DataMount> ImageVolumeOf(const SlotId& slot, const ServiceSpec& sp
   for (const MountSpec& mount : spec.mounts) {
     if (WithoutTrailingSlash(mount.target) == WithoutTrailingSlash(target)) return std::nullopt;
   }
-  return AnonymousVolumeOf(slot, spec, target);
+  return AnonymousVolumeOf(slot, spec, {.target = target});
 }
 
 std::string AnonymousVolumeName(const SlotId& slot, std::string_view target) {
@@ -102,6 +103,20 @@ std::string AnonymousVolumeName(const SlotId& slot, std::string_view target) {
       absl::StrCat(slot.app().str(), "_", slot.service.name, "_", slot.number, ToAbsl(target));
   for (char& c : name) c = absl::ascii_isalnum(static_cast<unsigned char>(c)) ? c : '_';
   return name;
+}
+
+std::string DistinctVolumeName(const SlotId& slot, std::string_view target) {
+  constexpr size_t kHashBytes = 4;
+  Sha256 digest;
+  digest.Add(target);
+  // No usual name has a hyphen.
+  return absl::StrCat(AnonymousVolumeName(slot, target), "-",
+                      absl::BytesToHexString(digest.Finish().substr(0, kHashBytes)));
+}
+
+std::string AnonymousVolumeName(const SlotId& slot, const MountSpec& mount) {
+  return mount.volume.distinct ? DistinctVolumeName(slot, mount.target)
+                               : AnonymousVolumeName(slot, mount.target);
 }
 
 bool IsSharedStorage(const VolumeSpec& volume) {

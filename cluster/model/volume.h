@@ -43,7 +43,8 @@ absl::StatusOr<Volume> ReadVolume(std::string_view json);
 struct DataMount {
   std::string name = {};
   DataKind kind = DataKind::kNamedVolume;
-  // Of a host path: the path. Of an anonymous volume: its target in the container.
+  // Of a host path: the path. Of an anonymous volume: its target in the container. In the record of
+  // a project's directory: the path at which it is used in place, if it is.
   std::string path = {};
   bool external = false;   // Keelson neither creates nor removes it.
   bool ephemeral = false;  // It may start empty on another host at any time.
@@ -63,6 +64,10 @@ std::optional<DataMount> ImageVolumeOf(const SlotId& slot, const ServiceSpec& sp
 
 // "shop_db_1_var_lib" for the target /var/lib. With the target "/", the prefix of all such names.
 std::string AnonymousVolumeName(const SlotId& slot, std::string_view target);
+// The same with a hash of the target, because /a/b and /a_b have the same usual name.
+std::string DistinctVolumeName(const SlotId& slot, std::string_view target);
+// The one of the two that an anonymous `mount` uses.
+std::string AnonymousVolumeName(const SlotId& slot, const MountSpec& mount);
 
 // Whether every host reaches the same data through this volume, as with NFS.
 bool IsSharedStorage(const VolumeSpec& volume);

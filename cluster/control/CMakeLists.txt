@@ -21,8 +21,11 @@ keelson_library(keelson_control
     lifecycle.cc
     listing.cc
     logs.cc
+    pending_fixes.cc
     plan.cc
+    port_assignment.cc
     rebalance.cc
+    recreation.cc
     releases.cc
     removal.cc
     rollout_wait.cc

@@ -8,6 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/pending_fixes.h"
+#include "cluster/control/recreation.h"
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/model/inventory.h"
@@ -61,6 +63,11 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   KEELSON_AWAIT_OK(PinImages(context, view, {.options = request.images}, &package));
+  std::set<std::string> recreated;
+  if (request.force_recreate) recreated = NamedOrAll(package.application, request.services);
+  const auto pending = ApplyFixes(view, recreated, &package.application);
+  if (!pending.ok()) co_return pending.status();
+  AddRestartedDependents(package.application, stored.DesiredRelease(), &recreated);
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));
   // An application that has releases was taken over before.
   std::map<model::Replica, model::MoveRequest> moves;
@@ -69,12 +76,12 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
                         CheckComposeContainers(context, view, app, request.compose_containers));
     moves = MovesToDataOfCompose(package.application, taken_over, view.revision());
   }
-  const auto reset = [&request, &context, &moves](model::DesiredState& desired,
-                                                  const StoredApplication&) {
+  const auto reset = [&](model::DesiredState& desired, const StoredApplication&) {
     desired.stopped = false;
     desired.stopped_services.clear();
     desired.paused = false;
     desired.scale = request.scale;
+    for (const std::string& service : recreated) ++desired.renewed[service];
     desired.new_volumes = request.new_volumes;
     desired.new_volumes_at = request.new_volumes.empty() ? 0 : context.now();
     desired.moves.insert(moves.begin(), moves.end());

@@ -18,6 +18,8 @@ struct DeployRequest {
   Replicas scale = {};  // overrides the compose file
   // Volumes that may start empty, once, if no container can run on their valid copy.
   std::vector<std::string> new_volumes = {};
+  // Replaces the containers of `services`, or of all services, even if they have not changed.
+  bool force_recreate = false;
   ImageOptions images = {};
   ComposePolicy compose_containers = ComposePolicy::kRefuse;
 };

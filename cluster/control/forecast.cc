@@ -9,7 +9,8 @@
 namespace keelson::control {
 
 model::ClusterView ForecastDeployment(model::ClusterView view, const model::AppId& app,
-                                      const model::ApplicationSpec& spec, model::Millis now) {
+                                      const model::ApplicationSpec& spec, model::Millis now,
+                                      const std::set<std::string>& recreated) {
   model::Release release{.number = 1, .at = now, .application = spec};
   model::DesiredState desired;
   if (const auto found = view.apps().find(app); found != view.apps().end()) {
@@ -17,6 +18,7 @@ model::ClusterView ForecastDeployment(model::ClusterView view, const model::AppI
     if (!known.releases.empty()) release.number = known.releases.rbegin()->first + 1;
     if (known.desired) desired.renewed = known.desired->renewed;
   }
+  for (const std::string& service : recreated) ++desired.renewed[service];
   desired.release = release.number;
   const int64_t revision = view.revision() + 1;
   const std::string release_json = model::ToJson(release);

@@ -1,6 +1,9 @@
 #include "cluster/control/lifecycle.h"
 
+#include <set>
 #include <utility>
+
+#include "cluster/control/recreation.h"
 
 namespace keelson::control {
 namespace {
@@ -49,12 +52,12 @@ Future<Rollout> RestartServices(const Context& context, AppId app,
                                 std::vector<std::string> services) {
   auto edit = [services = std::move(services)](model::DesiredState& desired,
                                                const StoredApplication& stored) {
-    for (const auto& service : services) ++desired.renewed[service];
-    const model::Release* const release = stored.DesiredRelease();
-    if (!services.empty() || release == nullptr) return;
-    for (const auto& [name, spec] : release->application.services) {
-      ++desired.renewed[name];
+    std::set<std::string> recreated(services.begin(), services.end());
+    if (const model::Release* const release = stored.DesiredRelease()) {
+      recreated = NamedOrAll(release->application, services);
+      AddRestartedDependents(release->application, release, &recreated);
     }
+    for (const std::string& service : recreated) ++desired.renewed[service];
   };
   return BeginAttempt(context, std::move(app), std::move(edit));
 }

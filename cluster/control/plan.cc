@@ -7,6 +7,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/forecast.h"
 #include "cluster/control/image_pinning.h"
+#include "cluster/control/recreation.h"
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/control/take_over.h"
@@ -49,8 +50,9 @@ std::vector<PlanStep> StepsBetween(const model::ClusterView& before,
 }
 
 Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::ApplicationSpec& spec,
-              model::Millis now) {
-  const model::ClusterView after = ForecastDeployment(view, app, spec, now);
+              std::set<std::string> recreated, model::Millis now) {
+  AddRestartedDependents(spec, DesiredRelease(view, app), &recreated);
+  const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
   plan.single_host_network = schedule::SingleHostNetworkOf(spec);
@@ -83,7 +85,12 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
     compose_containers = checked.status();
   }
   const auto pinned = co_await std::move(pinning);
-  Plan plan = MakePlan(view, app, package.application, context.now());
+  std::set<std::string> recreated;
+  if (request.force_recreate) recreated = NamedOrAll(package.application, request.services);
+  const auto pending = ApplyFixes(view, recreated, &package.application);
+  if (!pending.ok()) co_return pending.status();
+  Plan plan = MakePlan(view, app, package.application, recreated, context.now());
+  plan.pending = *pending;
   plan.secrets = sealed.status();
   plan.images = pinned.status();
   plan.compose_containers = compose_containers;

@@ -8,6 +8,7 @@
 
 #include "cluster/compose/pack.h"
 #include "cluster/control/context.h"
+#include "cluster/control/pending_fixes.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
 #include "cluster/model/inventory.h"
@@ -17,6 +18,7 @@ namespace keelson::control {
 struct PlanRequest {
   compose::Package package = {};
   std::vector<std::string> services = {};  // as in DeployRequest
+  bool force_recreate = false;
 };
 
 struct PlanStep {
@@ -40,6 +42,7 @@ struct Plan {
   // A network with a subnet of its own, which keeps the whole application on one host.
   std::optional<std::string> single_host_network = {};
   std::vector<PlannedVolume> volumes = {};
+  std::vector<PendingFix> pending = {};
   // The failures that a deployment would meet.
   absl::Status secrets = {};
   absl::Status images = {};
@@ -48,7 +51,8 @@ struct Plan {
   bool CanRun() const { return unplaceable.empty() && secrets.ok() && images.ok(); }
 };
 
-// Reports ImageNotice, ImageChanged and ImagesNotPinned. Fails only if the store cannot be read.
+// Reports ImageNotice, ImageChanged and ImagesNotPinned. Fails if the store cannot be read, or if
+// no port is free.
 Future<Plan> PlanDeployment(const Context& context, PlanRequest request);
 
 }  // namespace keelson::control

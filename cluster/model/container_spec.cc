@@ -64,6 +64,12 @@ void Describe(Fields<Hook>& field) {
   field("environment", &Hook::environment);
 }
 
+void Describe(Fields<InitContainer>& field) {
+  field("image", &InitContainer::image);
+  field.Inline(&InitContainer::process);
+  field("per_replica", &InitContainer::per_replica);
+}
+
 void Describe(Fields<ProcessSpec>& field) {
   field("command", &ProcessSpec::command);
   field("entrypoint", &ProcessSpec::entrypoint);

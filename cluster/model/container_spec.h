@@ -29,6 +29,16 @@ struct Hook {
 };
 void Describe(Fields<Hook>& field);
 
+// A container that runs to its end before the service's container first starts.
+struct InitContainer {
+  std::string image = {};  // If empty, the service's.
+  Hook process = {};
+  bool per_replica = false;  // Otherwise it runs only before the first replica.
+  Origin origin = {};
+  friend bool operator==(const InitContainer&, const InitContainer&) = default;
+};
+void Describe(Fields<InitContainer>& field);
+
 // The value of `restart`: "on-failure:3".
 struct Restart {
   enum class Mode { kNo, kAlways, kUnlessStopped, kOnFailure };

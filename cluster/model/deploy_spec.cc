@@ -15,6 +15,11 @@ std::span<const std::string_view> NamesOf(UpdateSpec::Order) {
   return kNames;
 }
 
+std::span<const std::string_view> NamesOf(UpdateSpec::FailureAction) {
+  static constexpr std::string_view kNames[] = {"rollback", "pause", "continue"};
+  return kNames;
+}
+
 std::span<const std::string_view> NamesOf(RestartPolicySpec::Condition) {
   static constexpr std::string_view kNames[] = {"any", "none", "on-failure"};
   return kNames;
@@ -29,12 +34,22 @@ std::span<const std::string_view> NamesOf(DeploySpec::Mode) {
 void Describe(Fields<Dependency>& field) {
   field("condition", &Dependency::condition);
   field("required", &Dependency::required);
+  field("restart", &Dependency::restart, kLenient);
+}
+
+void Describe(Fields<DeviceRequest>& field) {
+  field("capabilities", &DeviceRequest::capabilities);
+  field("count", &DeviceRequest::count);
+  field("device_ids", &DeviceRequest::device_ids);
+  field("driver", &DeviceRequest::driver);
+  field("options", &DeviceRequest::options);
 }
 
 void Describe(Fields<Resources>& field) {
   field("cpus", &Resources::cpus);
   field("memory", &Resources::memory);
   field("pids", &Resources::pids);
+  field("devices", &Resources::devices, kLenient);
 }
 
 void Describe(Fields<ResourceSpec>& field) {
@@ -45,22 +60,32 @@ void Describe(Fields<ResourceSpec>& field) {
 void Describe(Fields<UpdateSpec>& field) {
   field("parallelism", &UpdateSpec::parallelism);
   field("order", &UpdateSpec::order);
+  field("delay", &UpdateSpec::delay, kLenient);
+  field("monitor", &UpdateSpec::monitor, kLenient);
+  field("failure_action", &UpdateSpec::failure_action, kLenient);
+  field("max_failure_ratio", &UpdateSpec::max_failure_ratio, kLenient);
 }
 
 void Describe(Fields<RestartPolicySpec>& field) {
   field("condition", &RestartPolicySpec::condition);
   field("max_attempts", &RestartPolicySpec::max_attempts);
+  field("delay", &RestartPolicySpec::delay, kLenient);
+  field("window", &RestartPolicySpec::window, kLenient);
 }
+
+void Describe(Fields<PlacementPreference>& field) { field("spread", &PlacementPreference::spread); }
 
 void Describe(Fields<PlacementSpec>& field) {
   field("constraints", &PlacementSpec::constraints);
   field("max_replicas_per_node", &PlacementSpec::max_replicas_per_node);
+  field("preferences", &PlacementSpec::preferences, kLenient);
 }
 
 void Describe(Fields<DeploySpec>& field) {
   field("mode", &DeploySpec::mode);
   field("replicas", &DeploySpec::replicas);
   field("update_config", &DeploySpec::update_config);
+  field("rollback_config", &DeploySpec::rollback_config, kLenient);
   field("resources", &DeploySpec::resources);
   field("restart_policy", &DeploySpec::restart_policy);
   field("placement", &DeploySpec::placement);

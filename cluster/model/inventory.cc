@@ -117,8 +117,9 @@ std::vector<Port> PortsOf(const ApplicationSpec& application) {
   std::vector<Port> ports;
   for (const auto& [service, spec] : application.services) {
     for (const PortSpec& port : spec->ports) {
-      if (!port.published) continue;
-      ports.push_back({{application.name, service}, *port.published, port.protocol, ScopeOf(port)});
+      const auto published = port.assigned ? PublishedPort{port.assigned} : port.published;
+      if (!published) continue;
+      ports.push_back({{application.name, service}, *published, port.protocol, ScopeOf(port)});
     }
   }
   return ports;

@@ -29,6 +29,7 @@ void Describe(Fields<PortSpec>& field) {
   field("host_ip", &PortSpec::host_ip);
   field("protocol", &PortSpec::protocol);
   field("mode", &PortSpec::mode);
+  field("assigned", &PortSpec::assigned);
 }
 
 PortScope ScopeOf(const PortSpec& port) {
@@ -37,6 +38,7 @@ PortScope ScopeOf(const PortSpec& port) {
 }
 
 std::optional<PortId> PublishedOf(const PortSpec& port) {
+  if (port.assigned) return PortId{*port.assigned, port.protocol};
   if (!port.published || port.published->number.value_or(0) <= 0) return std::nullopt;
   return PortId{*port.published->number, port.protocol};
 }

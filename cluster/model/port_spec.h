@@ -30,6 +30,8 @@ struct PortSpec {
   std::string host_ip = {};
   std::string protocol = "tcp";
   PortMode mode = PortMode::kIngress;
+  // The outer number that a deployment chose for a port of the cluster without a fixed one.
+  std::optional<int64_t> assigned = {};
   Origin origin = {};
   friend bool operator==(const PortSpec&, const PortSpec&) = default;
 };
@@ -47,7 +49,7 @@ inline bool IsHostPort(const PortSpec& port) { return ScopeOf(port) != PortScope
 
 inline PortId TargetOf(const PortSpec& port) { return {port.target, port.protocol}; }
 
-// Returns nothing if the port has no fixed outer number.
+// Returns nothing if the port has neither a fixed nor an assigned outer number.
 std::optional<PortId> PublishedOf(const PortSpec& port);
 
 }  // namespace keelson::model

@@ -13,12 +13,15 @@ void Describe(Fields<ServiceSpec>& field) {
   field("hostname", &ServiceSpec::hostname);
   field("domainname", &ServiceSpec::domainname);
   field("labels", &ServiceSpec::labels);
+  field("annotations", &ServiceSpec::annotations, kLenient);
   field.Inline(&ServiceSpec::process);
   field.Inline(&ServiceSpec::security);
   field.Inline(&ServiceSpec::limits);
+  field("gpus", &ServiceSpec::gpus);
   field("restart", &ServiceSpec::restart);
   field("healthcheck", &ServiceSpec::healthcheck);
   field("logging", &ServiceSpec::logging);
+  field("pre_start", &ServiceSpec::pre_start);
   field("post_start", &ServiceSpec::post_start);
   field("pre_stop", &ServiceSpec::pre_stop);
   field("volumes", &ServiceSpec::mounts);
@@ -36,6 +39,8 @@ void Describe(Fields<ServiceSpec>& field) {
   field("x-proxy-protocol", &ServiceSpec::proxy_protocol, kLenient);
   field("x-priority", &ServiceSpec::priority);
   field("x-tolerations", &ServiceSpec::tolerations, kLenient);
+  field("x-single-host", &ServiceSpec::single_host, kLenient);
+  field("all_keys", &ServiceSpec::all_keys);
 }
 
 Restart RestartOf(const ServiceSpec& spec) {
@@ -45,6 +50,15 @@ Restart RestartOf(const ServiceSpec& spec) {
   if (!policy || policy->condition == When::kNone) return {};
   if (policy->condition == When::kAny) return {.mode = Restart::Mode::kUnlessStopped};
   return {Restart::Mode::kOnFailure, policy->max_attempts};
+}
+
+bool HasTimedRestarts(const ServiceSpec& spec) {
+  using When = RestartPolicySpec::Condition;
+  const std::optional<RestartPolicySpec>& policy = spec.deploy.restart_policy;
+  if (!spec.all_keys || !policy || policy->condition == When::kNone) return false;
+  if (policy->delay > absl::ZeroDuration()) return true;
+  return policy->max_attempts > 0 &&
+         (policy->window > absl::ZeroDuration() || policy->condition == When::kAny);
 }
 
 std::vector<std::string> NamespaceOwnersOf(const ServiceSpec& spec) {

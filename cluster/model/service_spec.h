@@ -28,12 +28,15 @@ struct ServiceSpec {
   std::string hostname = {};
   std::string domainname = {};
   StringMap labels = {};
+  StringMap annotations = {};
   ProcessSpec process = {};
   SecuritySpec security = {};
   LimitSpec limits = {};
+  std::vector<DeviceRequest> gpus = {};
   std::optional<Restart> restart = {};
   std::optional<HealthcheckSpec> healthcheck = {};
   std::optional<LoggingSpec> logging = {};
+  std::vector<InitContainer> pre_start = {};
   std::vector<Hook> post_start = {};
   std::vector<Hook> pre_stop = {};
 
@@ -56,6 +59,12 @@ struct ServiceSpec {
   bool proxy_protocol = false;
   std::optional<int64_t> priority = {};
   StringList tolerations = {};
+  // If false, the engine's socket and loopback ports do not keep the application on one host.
+  bool single_host = true;
+
+  // Release 8a4b631 stored `annotations`, device reservations, the job modes and the timing of
+  // restarts without applying them. They take effect only if a deployment has set this flag.
+  bool all_keys = false;
 
   Origin origin = {};
   friend bool operator==(const ServiceSpec&, const ServiceSpec&) = default;
@@ -68,13 +77,24 @@ inline const std::string& ImageOf(const ServiceSpec& spec) {
 }
 
 inline bool IsGlobal(const ServiceSpec& spec) {
-  return spec.deploy.mode == DeploySpec::Mode::kGlobal;
+  return spec.deploy.mode == DeploySpec::Mode::kGlobal ||
+         (spec.all_keys && spec.deploy.mode == DeploySpec::Mode::kGlobalJob);
+}
+
+// Whether the service's containers are meant to exit, so that a rollout waits for their success.
+inline bool RunsToCompletion(const ServiceSpec& spec) {
+  return spec.all_keys && (spec.deploy.mode == DeploySpec::Mode::kReplicatedJob ||
+                           spec.deploy.mode == DeploySpec::Mode::kGlobalJob);
 }
 
 inline int64_t ReplicasOf(const ServiceSpec& spec) { return spec.deploy.replicas.value_or(1); }
 
 // The engine's restart policy: `restart`, or else `deploy.restart_policy`.
 Restart RestartOf(const ServiceSpec& spec);
+
+// Whether `deploy.restart_policy` asks for more than the engine can do, so that the agent restarts
+// the container.
+bool HasTimedRestarts(const ServiceSpec& spec);
 
 // The services whose namespaces or volumes this service uses. It runs on their host.
 std::vector<std::string> NamespaceOwnersOf(const ServiceSpec& spec);

@@ -41,6 +41,12 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   }
   container.restart = RestartOf(spec);
   container.deploy = {.resources = spec.deploy.resources};
+  if (HasTimedRestarts(spec)) container.deploy.restart_policy = spec.deploy.restart_policy;
+  if (!spec.all_keys) {
+    container.annotations.clear();
+    container.deploy.resources.reservations.devices.clear();
+  }
+  container.single_host = true;
   container.depends_on.clear();
   container.pull_policy.clear();
   container.proxy_protocol = false;

@@ -68,11 +68,16 @@ Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
     volumes.Raw(
         JsonObject().Text("volume", mount.name).Text("service", service).Text("host", host).Done());
   }
+  JsonArray pending;
+  for (const auto& [service, fix] : plan.pending) {
+    pending.Raw(JsonObject().Text("service", service).Text("fix", fix).Done());
+  }
   answer.json = JsonObject()
                     .Text("application", app.str())
                     .Raw("steps", steps.Done())
                     .Raw("waiting", waiting.Done())
                     .Raw("volumes", volumes.Done())
+                    .Raw("pending", pending.Done())
                     .Done();
   return answer;
 }
@@ -127,6 +132,10 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
                                  : ": copied to the hosts with each release\n");
   }
   PrintVolumeNotes(plan, out);
+  for (const auto& [service, fix] : plan.pending) {
+    out << "pending for " << service << " until its next change or `kvctl up --force-recreate "
+        << service << "`: " << fix << "\n";
+  }
 }
 
 ExitCode RunPlan(Invocation& invocation) {

@@ -1,0 +1,26 @@
+// An upgrade replaces no container and opens no port. A correction that would do either therefore
+// waits until the user changes the service or forces its recreation.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::control {
+
+struct PendingFix {
+  std::string service = {};
+  std::string fix = {};  // What will change, as a sentence.
+};
+
+// Gives each service of `application` the form in which it is stored. A service that release
+// 8a4b631 deployed, that has not changed and that is not in `recreated` keeps that release's form.
+// Returns the corrections that such services lack. REQUIRES: the images are pinned.
+absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
+                                                   const std::set<std::string>& recreated,
+                                                   model::ApplicationSpec* application);
+
+}  // namespace keelson::control

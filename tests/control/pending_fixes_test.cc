@@ -1,0 +1,102 @@
+// Corrections that need a new container, and containers that are replaced without a change.
+#include "cluster/control/pending_fixes.h"
+
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/plan.h"
+#include "cluster/model/spec_hash.h"
+#include "tests/control/control_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+using ::testing::Field;
+using ::testing::Not;
+
+class PendingFixesTest : public ControlTest {
+ protected:
+  // Stores the services as release 8a4b631 did.
+  void UpAsReleased(const std::string& services) {
+    const auto no_edit = [](model::DesiredState&, const StoredApplication&) {};
+    ASSERT_EQ(Finish(StoreRelease(context_, shop_, Shop(services).application, no_edit)),
+              RolloutOutcome::kSucceeded);
+  }
+  std::string TaskOf(const std::string& service) {
+    const model::ClusterView view = Value(ReadCluster(context_));
+    for (const auto& [id, task] : view.tasks()) {
+      if (task.allocation && task.allocation->service() == service) return id.allocation.str();
+    }
+    return "none";
+  }
+  model::ServiceSpec StoredWeb() {
+    return *Value(ReadApplication(context_, shop_))
+                .DesiredRelease()
+                ->application.services.at("web");
+  }
+};
+
+constexpr char kWithOpenPort[] = R"("web":{"image":"good:1","ports":[{"target":80}]})";
+constexpr char kReleasedWithOpenPort[] =
+    R"("web":{"image":"good:1","ports":[{"target":80}],"pinned":"good@sha256:1"})";
+
+TEST_F(PendingFixesTest, AnUnchangedServiceOfTheReleasedVersionKeepsItsContainerAndOpensNoPort) {
+  UpAsReleased(kReleasedWithOpenPort);
+  const std::string before = TaskOf("web");
+  const Plan plan = Value(PlanDeployment(context_, {.package = Shop(kWithOpenPort)}));
+  EXPECT_THAT(plan.pending, ElementsAre(Field(&PendingFix::fix, HasSubstr("port"))));
+  Up(Shop(kWithOpenPort));
+  EXPECT_EQ(TaskOf("web"), before);
+  EXPECT_EQ(StoredWeb().ports[0].assigned, std::nullopt);
+}
+
+TEST_F(PendingFixesTest, AForcedRecreationAppliesTheFixesOnce) {
+  UpAsReleased(kReleasedWithOpenPort);
+  const std::string before = TaskOf("web");
+  Finish(Deploy(context_, {.package = Shop(kWithOpenPort), .force_recreate = true}));
+  const std::string after = TaskOf("web");
+  EXPECT_NE(after, before);
+  EXPECT_NE(StoredWeb().ports[0].assigned, std::nullopt);
+  EXPECT_THAT(Value(PlanDeployment(context_, {.package = Shop(kWithOpenPort)})).pending, IsEmpty());
+  Up(Shop(kWithOpenPort));
+  EXPECT_EQ(TaskOf("web"), after);
+}
+
+TEST_F(PendingFixesTest, KeysThatTheReleasedVersionDroppedWaitForTheNextChange) {
+  UpAsReleased(R"("web":{"annotations":{"a":"b"},"image":"good:1","pinned":"good@sha256:1"})");
+  Up(Shop(R"("web":{"annotations":{"a":"b"},"gpus":[{"count":"all"}],"image":"good:1"})"));
+  EXPECT_FALSE(StoredWeb().all_keys);
+  EXPECT_THAT(StoredWeb().gpus, IsEmpty());
+  Up(Shop(R"("web":{"annotations":{"a":"b"},"gpus":[{"count":"all"}],"image":"good:2"})"));
+  EXPECT_TRUE(StoredWeb().all_keys);
+  EXPECT_THAT(StoredWeb().gpus, Not(IsEmpty()));
+}
+
+TEST_F(PendingFixesTest, AChangedRestartPolicyChangesTheHashThatOlderContainersHave) {
+  UpAsReleased(R"("web":{"deploy":{"restart_policy":{"condition":"any"}},"image":"good:1",)"
+               R"("pinned":"good@sha256:1"})");
+  const std::string before = model::DocumentHash(StoredWeb(), {});
+  Up(Shop(R"("web":{"deploy":{"restart_policy":{"condition":"none"}},"image":"good:1"})"));
+  EXPECT_NE(model::DocumentHash(StoredWeb(), {}), before);
+}
+
+TEST_F(PendingFixesTest, ARestartPolicyOverridesRestart) {
+  Up(Shop(R"("web":{"deploy":{"restart_policy":{"condition":"on-failure","max_attempts":2}},)"
+          R"("image":"good:1","restart":"always"})"));
+  EXPECT_EQ(RestartOf(StoredWeb()).ToString(), "on-failure:2");
+}
+
+TEST_F(PendingFixesTest, OnlyADependentWithRestartIsReplacedTogetherWithItsDependency) {
+  const std::string others = R"("mail":{"depends_on":{"db":{}},"image":"good:1"},)"
+                             R"("web":{"depends_on":{"db":{"restart":true}},"image":"good:1"})";
+  Up(Shop(R"("db":{"image":"good:1"},)" + others));
+  const std::string mail = TaskOf("mail");
+  const std::string first = TaskOf("web");
+  Up(Shop(R"("db":{"image":"good:2"},)" + others));
+  const std::string second = TaskOf("web");
+  EXPECT_NE(second, first);
+  Finish(RestartServices(context_, shop_, {"db"}));
+  EXPECT_NE(TaskOf("web"), second);
+  EXPECT_EQ(TaskOf("mail"), mail);
+}
+
+}  // namespace
+}  // namespace keelson::control

@@ -65,6 +65,9 @@ void Describe(Fields<HostInfo>& field) {
   field("held_ports", &HostInfo::held_ports);
   field("volumes", &HostInfo::volumes);
   field("mtu", &HostInfo::mtu);
+  field("vxlan_port", &HostInfo::vxlan_port);
+  field("range", &HostInfo::range);
+  field("occupied_subnets", &HostInfo::occupied_subnets);
   field("conditions", &HostInfo::conditions);
   field("reporting_since", &HostInfo::reporting_since);
   field("other_volumes", &HostInfo::other_volumes);

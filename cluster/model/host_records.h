@@ -69,6 +69,12 @@ struct HostInfo {
   // By name: what the host knows of the volumes that its containers have used.
   std::map<std::string, Volume> volume_records = {};
   int64_t mtu = 0;  // Of its route to other hosts; 0 until it is known.
+  // The settings of the overlay network, which must be equal on all hosts. An older agent reports
+  // neither, and uses the default port.
+  int64_t vxlan_port = 0;
+  std::string range = {};
+  // The numbers of the subnets that overlap with the host's other networks. No host claims them.
+  std::vector<int64_t> occupied_subnets = {};
   // When the agent began to report to this store: after its start, or after a restore.
   Millis reporting_since = 0;
   HostConditions conditions = {};

@@ -77,6 +77,7 @@ void Describe(Fields<TaskStatus>& field) {
   field("since", &TaskStatus::since, kAlways);
   field("cpus", &TaskStatus::cpus);
   field("doors", &TaskStatus::host_ports);
+  field("outdated_resolver", &TaskStatus::outdated_resolver);
   field("forgotten", &TaskStatus::orphan);
 }
 

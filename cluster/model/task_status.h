@@ -49,6 +49,9 @@ struct TaskStatus {
   std::string message = {};    // The current problem or activity.
   int64_t exit_code = 0;
   int64_t restarts = 0;
+  // An older agent has created the container, with a read-only /etc/resolv.conf that lacks the
+  // host's search domains. Only a new container corrects that.
+  bool outdated_resolver = false;
   // Measured usage, rounded so that it seldom changes; 0 until it is measured.
   int64_t memory = 0;
   double cpus = 0;

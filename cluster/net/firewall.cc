@@ -58,7 +58,7 @@ constexpr char kFrame[] = R"(table bridge keelson {
 	chain arrive {
 		ip daddr vmap @doors
 		ip saddr @hosts accept
-		ip saddr RANGE ip daddr { SUBNET, 224.0.0.0/4, 255.255.255.255 } drop
+		ip saddr @cluster ip daddr { SUBNET, 224.0.0.0/4, 255.255.255.255 } drop
 	}
 	chain forward {
 		type filter hook forward priority 0; policy accept;
@@ -73,22 +73,22 @@ table ip keelson {
 	chain prerouting {
 		type filter hook prerouting priority raw; policy accept;
 		udp dport VXLAN_PORT @th,96,24 VXLAN_ID ip saddr != @peers drop
-		ip saddr RANGE iifname != { "lo", "BRIDGE", "DEVICE" } drop
+		ip saddr @cluster iifname != { "lo", "BRIDGE", "DEVICE" } drop
 	}
 	chain input {
 		type filter hook input priority filter; policy accept;
-		ip saddr @locked ip daddr != RANGE drop
+		ip saddr @locked ip daddr != @cluster drop
 	}
 	chain forward {
 		type filter hook forward priority filter; policy accept;
-		ip saddr @locked ip daddr != RANGE drop
-		ip saddr != RANGE oifname "DEVICE" ct direction original drop
-		ip saddr RANGE tcp flags syn tcp option maxseg size set rt mtu
-		ip daddr RANGE tcp flags syn tcp option maxseg size set rt mtu
+		ip saddr @locked ip daddr != @cluster drop
+		ip saddr != @cluster oifname "DEVICE" ct direction original drop
+		ip saddr @cluster tcp flags syn tcp option maxseg size set rt mtu
+		ip daddr @cluster tcp flags syn tcp option maxseg size set rt mtu
 	}
 	chain postrouting {
 		type nat hook postrouting priority srcnat; policy accept;
-		ip saddr SUBNET ip daddr != RANGE oifname != "BRIDGE" masquerade
+		ip saddr SUBNET ip daddr != @cluster oifname != "BRIDGE" masquerade
 	}
 }
 )";
@@ -115,6 +115,7 @@ class Difference {
 
   // Rules name sets, so sets come first and go last.
   std::string Text() {
+    for (const char* const family : kFirewallFamilies) FillCluster(family);
     for (const auto& [set, addresses] : to_.sets) FillSet(set, addresses);
     for (const auto& [container, rules] : to_.doors) OpenDoor(container, rules);
     for (const auto& [container, rules] : from_.doors) {
@@ -134,6 +135,17 @@ class Difference {
 
   static std::string ChainOf(Ipv4 container) {
     return absl::StrCat("bridge keelson to_", container.Text());
+  }
+
+  void FillCluster(const char* family) {
+    const std::string set = absl::StrCat(family, " keelson cluster");
+    if (from_.cluster.empty()) Line("add set ", set, " { type ipv4_addr; flags interval; }");
+    for (const Subnet& subnet : from_.cluster) {
+      if (!to_.cluster.contains(subnet)) Line("delete element ", set, " { ", subnet.Text(), " }");
+    }
+    for (const Subnet& subnet : to_.cluster) {
+      if (!from_.cluster.contains(subnet)) Line("add element ", set, " { ", subnet.Text(), " }");
+    }
   }
 
   void FillSet(const std::string& set, const Addresses& addresses) {
@@ -173,10 +185,11 @@ class Difference {
 
 // Both ends of every connection are in the same network, so replies need no rule of their own.
 FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces) {
-  const std::string range = state.range.Text();
   FirewallPlan plan;
   plan.sets["bridge keelson hosts"] = HostAddresses(state);
   plan.sets["ip keelson locked"] = LockedContainers(state);
+  plan.cluster = {state.subnet};
+  for (const RemoteHost& host : state.hosts) plan.cluster.insert(host.subnet);
   Addresses& peers = plan.sets["ip keelson peers"];
   for (const RemoteHost& host : state.hosts) peers.insert(host.address);
   for (const Ipv4 local : state.local) plan.doors[local] = {"ip saddr @hosts accept"};
@@ -191,14 +204,11 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
       }
     }
   }
-  for (auto& [local, rules] : plan.doors) {
-    rules.push_back(absl::StrCat("ip saddr ", range, " drop"));
-  }
-  plan.frame = absl::StrReplaceAll(kFrame, {{"RANGE", range},
-                                            {"SUBNET", state.subnet.Text()},
+  for (auto& [local, rules] : plan.doors) rules.emplace_back("ip saddr @cluster drop");
+  plan.frame = absl::StrReplaceAll(kFrame, {{"SUBNET", state.subnet.Text()},
                                             {"BRIDGE", interfaces.bridge},
                                             {"DEVICE", interfaces.vxlan},
-                                            {"VXLAN_PORT", absl::StrCat(kVxlanPort)},
+                                            {"VXLAN_PORT", absl::StrCat(state.vxlan_port)},
                                             {"VXLAN_ID", absl::StrCat(kVxlanId)}});
   return plan;
 }

@@ -78,6 +78,7 @@ class StateReader {
 
   Member ReadMember(const JsonValue& json, const std::string& place);
   PublishedPort ReadPort(const JsonValue& json, const std::string& place);
+  void ReadHostSettings(const JsonValue& json, NetworkState& state);
   void CheckWhole(const NetworkState& state);
 
   absl::Status status_;
@@ -114,6 +115,19 @@ PublishedPort StateReader::ReadPort(const JsonValue& json, const std::string& pl
     port.targets.push_back({Address(target, "address", target_place), Port(target, target_place)});
   }
   return port;
+}
+
+void StateReader::ReadHostSettings(const JsonValue& json, NetworkState& state) {
+  state.nameservers = json.TextsOf("nameservers");
+  for (const JsonValue& dns : json.ItemsOf("container_dns")) {
+    state.container_dns.push_back(
+        {Address(dns, "address", Place("container_dns", state.container_dns.size())),
+         dns.TextsOf("nameservers"), dns.BoolOf("uses_engine_dns")});
+  }
+  if (json.Find("vxlan_port") != nullptr) {
+    state.vxlan_port = static_cast<uint16_t>(Number(json, "vxlan_port", "", 1, 65535));
+  }
+  state.engine_networks = json.TextsOf("engine_networks");
 }
 
 void StateReader::CheckWhole(const NetworkState& state) {
@@ -162,7 +176,7 @@ NetworkState StateReader::Read(const JsonValue& json) {
   for (const JsonValue& port : json.ItemsOf("ports")) {
     state.ports.push_back(ReadPort(port, Place("ports", state.ports.size())));
   }
-  state.nameservers = json.TextsOf("nameservers");
+  ReadHostSettings(json, state);
   CheckWhole(state);
   return state;
 }
@@ -216,6 +230,14 @@ std::string PortJson(const PublishedPort& port) {
       .Done();
 }
 
+std::string DnsJson(const ContainerDns& dns) {
+  return JsonObject()
+      .Text("address", dns.address.Text())
+      .Raw("nameservers", TextsJson(dns.nameservers))
+      .Bool("uses_engine_dns", dns.uses_engine_dns)
+      .Done();
+}
+
 }  // namespace
 
 const char* TextOf(Protocol protocol) { return protocol == Protocol::kTcp ? "tcp" : "udp"; }
@@ -250,6 +272,9 @@ std::string ToJson(const NetworkState& state) {
       .Raw("local", ListJson(state.local, [](Ipv4 local) { return JsonString(local.Text()); }))
       .Raw("ports", ListJson(state.ports, PortJson))
       .Raw("nameservers", TextsJson(state.nameservers))
+      .Raw("container_dns", ListJson(state.container_dns, DnsJson))
+      .Int("vxlan_port", state.vxlan_port)
+      .Raw("engine_networks", TextsJson(state.engine_networks))
       .Int("revision", state.revision)
       .Done();
 }

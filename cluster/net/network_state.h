@@ -69,6 +69,18 @@ struct PublishedPort {
   friend bool operator==(const PublishedPort&, const PublishedPort&) = default;
 };
 
+// How a container of this host resolves names, if it differs from the others.
+struct ContainerDns {
+  Ipv4 address;
+  std::vector<std::string> nameservers = {};  // the service's `dns`, in place of the host's
+  // The container is also in a network of the engine, whose names only the engine knows.
+  bool uses_engine_dns = false;
+
+  friend bool operator==(const ContainerDns&, const ContainerDns&) = default;
+};
+
+inline constexpr uint16_t kDefaultVxlanPort = 8472;
+
 struct NetworkState {
   int64_t revision = 0;
   std::string host;
@@ -81,6 +93,10 @@ struct NetworkState {
   std::vector<Ipv4> local = {};  // this host's containers
   std::vector<PublishedPort> ports = {};
   std::vector<std::string> nameservers = {};  // IP, IP:PORT or [IP]:PORT
+  std::vector<ContainerDns> container_dns = {};
+  uint16_t vxlan_port = kDefaultVxlanPort;
+  // This host's networks with their own subnet. They depend on the engine's firewall rules.
+  std::vector<std::string> engine_networks = {};
 
   friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };

@@ -36,7 +36,7 @@ bool IsOurs(const JsonValue& link, const NetworkState& state) {
   const JsonValue* const info = link.Find("linkinfo");
   const JsonValue* const data = info == nullptr ? nullptr : info->Find("info_data");
   return data != nullptr && info->TextOf("info_kind") == "vxlan" && data->IntOf("id") == kVxlanId &&
-         data->IntOf("port") == kVxlanPort && data->TextOf("local") == state.address.Text() &&
+         data->IntOf("port") == state.vxlan_port && data->TextOf("local") == state.address.Text() &&
          !data->BoolOf("learning", true) && link.TextOf("address") == MacOf(state.subnet);
 }
 
@@ -101,8 +101,8 @@ class Changes {
   void Device(const JsonValue& links) {
     if (links.items.empty()) {
       Ip("link add ", device_, " address ", MacOf(state_.subnet), " mtu ", state_.mtu,
-         " type vxlan id ", kVxlanId, " local ", state_.address.Text(), " dstport ", kVxlanPort,
-         " nolearning");
+         " type vxlan id ", kVxlanId, " local ", state_.address.Text(), " dstport ",
+         state_.vxlan_port, " nolearning");
       return Ip("link set ", device_, " up");
     }
     const JsonValue& link = links.items[0];

@@ -13,7 +13,6 @@
 namespace keelson::net {
 
 constexpr int kVxlanId = 1205;
-constexpr int kVxlanPort = 8472;
 
 // The hardware address of the VXLAN device of the host that has `subnet`.
 std::string MacOf(const Subnet& subnet);

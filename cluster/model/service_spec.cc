@@ -7,6 +7,7 @@ namespace keelson::model {
 void Describe(Fields<ServiceSpec>& field) {
   field("image", &ServiceSpec::image);
   field("pinned", &ServiceSpec::pinned);
+  field("image_platforms", &ServiceSpec::image_platforms);
   field("platform", &ServiceSpec::platform);
   field("pull_policy", &ServiceSpec::pull_policy);
   field("container_name", &ServiceSpec::container_name);

@@ -21,6 +21,7 @@ struct ServiceSpec {
   // The image that the name meant at the deployment: "nginx@sha256:...", or the id "sha256:..." of
   // an image that no registry has.
   std::optional<std::string> pinned = {};
+  StringList image_platforms = {};  // Of that image: "linux/amd64". Empty if they are unknown.
   std::string platform = {};
   std::string pull_policy = {};
 

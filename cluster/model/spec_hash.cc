@@ -49,6 +49,7 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   container.single_host = true;
   container.depends_on.clear();
   container.pull_policy.clear();
+  container.image_platforms.clear();
   container.proxy_protocol = false;
   container.ephemeral = false;
   for (MountSpec& mount : container.mounts) mount.bind.create_host_path = false;

@@ -12,6 +12,12 @@ model::ClusterView ForecastDeployment(model::ClusterView view, const model::AppI
                                       const model::ApplicationSpec& spec, model::Millis now,
                                       const std::set<std::string>& recreated) {
   model::Release release{.number = 1, .at = now, .application = spec};
+  // No time passes in a forecast.
+  for (auto& [name, service] : release.application.services) {
+    model::ServiceSpec immediate = *service;
+    immediate.deploy.update_config.delay = immediate.deploy.update_config.monitor = {};
+    if (immediate != *service) service = std::move(immediate);
+  }
   model::DesiredState desired;
   if (const auto found = view.apps().find(app); found != view.apps().end()) {
     const model::AppView& known = found->second;

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/forecast.h"
@@ -11,7 +12,6 @@
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/control/take_over.h"
-#include "cluster/schedule/together.h"
 
 namespace keelson::control {
 namespace {
@@ -49,12 +49,28 @@ std::vector<PlanStep> StepsBetween(const model::ClusterView& before,
   return steps;
 }
 
+std::set<std::string> ApartFromAnchor(const schedule::Affinity& affinity,
+                                      const std::vector<const model::Allocation*>& allocations) {
+  std::set<std::string> apart;
+  const auto anchor = absl::c_find_if(allocations, [&affinity](const model::Allocation* one) {
+    return !affinity.anchors.empty() && one->service() == affinity.anchors.front();
+  });
+  if (anchor == allocations.end()) return apart;
+  for (const auto* const one : allocations) {
+    if (one->host == (*anchor)->host || one->slot.is_global() || one->is_job()) continue;
+    if (one->spec->single_host && affinity.Binds(one->service())) apart.insert(one->service());
+  }
+  return apart;
+}
+
 Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::ApplicationSpec& spec,
               std::set<std::string> recreated, model::Millis now) {
   AddRestartedDependents(spec, DesiredRelease(view, app), &recreated);
   const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
+  plan.affinity = schedule::AffinityOf(spec);
+  plan.apart = ApartFromAnchor(plan.affinity, AllocationsOf(after, app));
   plan.single_host_network = schedule::SingleHostNetworkOf(spec);
   for (const auto* const allocation : AllocationsOf(after, app)) {
     if (allocation->slot.is_global() || allocation->is_job()) continue;

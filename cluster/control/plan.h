@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
 #include "cluster/model/inventory.h"
+#include "cluster/schedule/together.h"
 
 namespace keelson::control {
 
@@ -41,6 +43,8 @@ struct Plan {
   std::vector<model::Port> ports = {};
   // A network with a subnet of its own, which keeps the whole application on one host.
   std::optional<std::string> single_host_network = {};
+  schedule::Affinity affinity = {};
+  std::set<std::string> apart = {};  // The services that it binds, and that run on another host.
   std::vector<PlannedVolume> volumes = {};
   std::vector<PendingFix> pending = {};
   // The failures that a deployment would meet.

@@ -103,15 +103,20 @@ std::optional<Tie> DataPlacement::AddNeeds(const ServicePlan& plan, int64_t slot
   return std::nullopt;
 }
 
-// If each host had some of an application's data, the loss of any host would stop the application.
-std::optional<std::string> DataPlacement::HostOfOtherData(const ServicePlan& plan) const {
-  if (plan.service.replicas != 1) return std::nullopt;
+std::optional<std::string> DataPlacement::HostOfData(const ServicePlan& plan) const {
+  if (plan.service.global || plan.service.replicas != 1) return std::nullopt;
+  for (const model::DataMount& mount : DataOfSlot(plan, {{app_, plan.service.name}, 1}, index_)) {
+    const std::optional<model::Volume> volume = index_.Newest(mount.name);
+    if (volume && !volume->removed && !mount.ephemeral) return volume->host;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> DataPlacement::HostOfDataFor(const ServicePlan& plan) const {
+  if (auto own = HostOfData(plan)) return own;
   for (const auto& [name, other] : plan_.services) {
-    if (other.service.global || other.service.replicas != 1) continue;
-    for (const model::DataMount& mount : DataOfSlot(other, {{app_, name}, 1}, index_)) {
-      const std::optional<model::Volume> volume = index_.Newest(mount.name);
-      if (volume && !volume->removed && !mount.ephemeral) return volume->host;
-    }
+    auto host = HostOfData(other);
+    if (host && Allows(plan.service, *host)) return host;
   }
   return std::nullopt;
 }
@@ -126,7 +131,9 @@ DataPlacement::Choice DataPlacement::Choose(const ServicePlan& plan, int64_t slo
   if (reader) service.ties.push_back(*reader);
   Choice choice = ChooseWith(needs, service, avoid, now, choose);
   if (!choice.host || choice.new_volumes.empty() || slot != 1) return choice;
-  const std::optional<std::string> together = HostOfOtherData(plan);
+  // If each host had some of an application's data, the loss of any host would stop it.
+  const std::optional<std::string> together =
+      plan.service.replicas == 1 ? HostOfDataFor(plan) : std::nullopt;
   if (!together || together == choice.host ||
       (avoid.contains(*together) && !avoid.contains(*choice.host)))
     return choice;
@@ -157,6 +164,12 @@ Service DataPlacement::Tied(const ServicePlan& plan, int64_t slot) const {
     service.ties.insert(service.ties.begin(), {Tie::Kind::kOnly, {}, "cannot run it: " + *problem});
   }
   return service;
+}
+
+bool DataPlacement::MayGiveUpData() const {
+  return absl::c_any_of(requested_, [](const auto& request) {
+    return request.second != model::RolloutStatus::kSpent;
+  });
 }
 
 void DataPlacement::Placed(const ServicePlan& plan, const std::string& host) {

@@ -38,6 +38,13 @@ class DataPlacement {
   // The service with the ties that keep all of the slot's data.
   Service Tied(const ServicePlan& plan, int64_t slot) const;
 
+  // The host that has data of a single-replica service, and on which `plan` may run. The data of
+  // `plan` itself goes first.
+  std::optional<std::string> HostOfDataFor(const ServicePlan& plan) const;
+
+  // Whether a user has allowed a volume of this rollout to start empty.
+  bool MayGiveUpData() const;
+
   // Call it for each container that this decision places.
   void Placed(const ServicePlan& plan, const std::string& host);
 
@@ -46,7 +53,7 @@ class DataPlacement {
   std::optional<Tie> AddNeeds(const ServicePlan& plan, int64_t slot, VolumeNeeds& needs) const;
   std::optional<std::string> SharedPathOf(const ServicePlan& plan) const;
   std::optional<Tie> TieToReader(const ServicePlan& plan) const;
-  std::optional<std::string> HostOfOtherData(const ServicePlan& plan) const;
+  std::optional<std::string> HostOfData(const ServicePlan& plan) const;
   bool Allows(const Service& service, const std::string& host) const;
 
   const model::AppId& app_;

@@ -10,20 +10,6 @@ namespace {
 
 using model::HostView;
 
-std::string AttributeOf(const std::string& host, const HostView& view, const std::string& name) {
-  constexpr absl::string_view kLabels[] = {"node.labels.", "engine.labels."};
-  for (const absl::string_view prefix : kLabels) {
-    if (!absl::StartsWith(name, prefix)) continue;
-    const auto found = view.settings.labels.find(name.substr(prefix.size()));
-    return found != view.settings.labels.end() ? found->second : "";
-  }
-  if (name == "node.hostname" || name == "node.id") return host;
-  if (name == "node.ip") return view.info->address;
-  if (name == "node.platform.os") return view.info->engine->os;
-  if (name == "node.platform.arch") return view.info->engine->architecture;
-  return "";
-}
-
 // Docker's names of architectures, of which each has two.
 std::string Architecture(const std::string& name) {
   if (name == "amd64") return "x86_64";
@@ -42,6 +28,21 @@ bool RunsPlatform(const HostView& view, const std::string& platform) {
 }
 
 }  // namespace
+
+std::string AttributeOf(const std::string& host, const HostView& view, const std::string& name) {
+  constexpr absl::string_view kLabels[] = {"node.labels.", "engine.labels."};
+  for (const absl::string_view prefix : kLabels) {
+    if (!absl::StartsWith(name, prefix)) continue;
+    const auto found = view.settings.labels.find(name.substr(prefix.size()));
+    return found != view.settings.labels.end() ? found->second : "";
+  }
+  if (name == "node.hostname" || name == "node.id") return host;
+  if (!view.info || !view.info->engine) return "";
+  if (name == "node.ip") return view.info->address;
+  if (name == "node.platform.os") return view.info->engine->os;
+  if (name == "node.platform.arch") return view.info->engine->architecture;
+  return "";
+}
 
 bool Meets(const std::string& host, const HostView& view, const Constraint& constraint) {
   if (!view.info || !view.info->engine) return false;

@@ -9,6 +9,10 @@
 
 namespace keelson::schedule {
 
+// The host's value of "node.labels.zone" or the like. Empty if it has none.
+std::string AttributeOf(const std::string& host, const model::HostView& view,
+                        const std::string& name);
+
 bool Meets(const std::string& host, const model::HostView& view, const Constraint& constraint);
 bool MeetsAll(const std::string& host, const model::HostView& view,
               const std::vector<Constraint>& constraints);

@@ -16,6 +16,7 @@ std::set<model::ServiceId> CompletingServices(const model::ClusterView& view) {
   for (const auto& [id, app] : view.apps()) {
     for (const auto& [number, release] : app.releases) {
       for (const auto& [service, spec] : release.application.services) {
+        if (RunsToCompletion(*spec)) services.insert({id, service});
         for (const auto& [name, dependency] : spec->depends_on) {
           if (dependency.condition == model::Dependency::Condition::kCompleted) {
             services.insert({id, name});
@@ -38,6 +39,7 @@ bool PlayAgents(const std::set<model::ServiceId>& completing, model::ClusterView
     report.value = ToJson(
         model::TaskStatus{.slot = task.allocation->slot,
                           .phase = completes ? model::Phase::kComplete : model::Phase::kRunning,
+                          .running = !completes,
                           .health = completes ? model::Health::kNotReady : model::Health::kReady,
                           .container = "coming"});
   }

@@ -35,9 +35,11 @@ std::map<std::string, Service> FreeServices(const model::AppView& app) {
   if (application == nullptr) return {};
   std::map<std::string, Service> services;
   std::set<std::string> bound;
+  const Affinity affinity = AffinityOf(*application);
   for (const auto& [name, spec] : application->services) {
     Service service = ServiceOf(name, spec);
-    if (!service.beside.empty()) bound.insert(name);
+    const bool spreads = !spec->deploy.placement.preferences.empty();
+    if (!service.beside.empty() || affinity.Attracts(service) || spreads) bound.insert(name);
     bound.insert(service.beside.begin(), service.beside.end());
     if (!service.global && !KeepsData(*spec)) services.emplace(name, std::move(service));
   }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/schedule/eligible.h"
+#include "cluster/schedule/spread.h"
 
 namespace keelson::schedule {
 namespace {
@@ -183,6 +184,7 @@ Placement::Choice Placement::Choose(const model::AppId& app, const Service& serv
       if (host != only) penalties[host] |= HostTable::kNever;
     }
   }
+  PreferLeastUsedValues(usage_, app, service, replaced, &penalties);
   const HostTable::Best best = usage_.table().Find(NeedOf(service), penalties);
   if (best.host == HostTable::Best::kNone)
     return {std::nullopt, WhyNone(app, service, must, replaced, penalties)};
@@ -201,6 +203,9 @@ std::string Placement::WhyThis(const HostTable::Best& best, const model::AppId& 
                                const Service& service, const Penalties& penalties) const {
   if (best.fit == 1) return "the only one that fits";
   const std::string among = absl::StrCat("the best of ", best.fit, " that fit: ");
+  if (const auto& spread = service.spec->deploy.placement.preferences; !spread.empty()) {
+    return absl::StrCat(among, "its ", spread[0].spread, " has the fewest replicas");
+  }
   if (const Replicas* const replicas = usage_.ReplicasOf(app, service.name)) {
     const int32_t here = penalties[best.host] / HostTable::kReplica;
     const bool fewest =

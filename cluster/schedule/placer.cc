@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/preemption.h"
 
@@ -47,6 +49,14 @@ std::optional<std::string> HostOfYoungest(const std::vector<AppTask>& tasks, Pre
 // that has refused a container does not count.
 void Placer::ChooseSharedHost(const std::vector<AppTask>& tasks,
                               const model::RolloutStatus& rollout) {
+  if (!plan_.affinity.anchors.empty()) {
+    last_host_ = HostOfYoungest(tasks, [](const AppTask& task) {
+      return !task.refused() && !task.allocation->slot.is_global();
+    });
+    anchor_host_ = HostOfYoungest(tasks, [this](const AppTask& task) {
+      return !task.refused() && task.allocation->service() == plan_.affinity.anchors.front();
+    });
+  }
   if (!plan_.whole) return;
   std::set<std::string> avoid;
   for (const auto& [service, hosts] : rollout.refused) avoid.insert(hosts.begin(), hosts.end());
@@ -88,13 +98,66 @@ std::optional<std::string> Placer::MoveTarget(const ServicePlan& plan, const Slo
   return Choose(plan, slot, {}, move.to).host;
 }
 
+Placer::Choice Placer::ChooseByData(const ServicePlan& plan, const Slot& slot,
+                                    const std::set<std::string>& avoid,
+                                    const std::optional<std::string>& required) {
+  return data_.Choose(plan, slot.number, avoid, now_, [&](const Service& service) {
+    return placement_.Choose(app_, service, avoid, slot.host ? slot.host : required, IdsIn(slot));
+  });
+}
+
+// The home of an application with an Affinity is the host of its data, or else of its first anchor,
+// or else the host to which that anchor would go now.
+std::optional<std::string> Placer::ChooseHome() {
+  const ServicePlan& anchor = plan_.services.at(plan_.affinity.anchors.front());
+  const std::optional<std::string> data = data_.HostOfDataFor(anchor);
+  if (data && cluster_.IsLive(*data) && !cluster_.hosts().at(*data).drained()) return data;
+  if (anchor_host_) return anchor_host_;
+  const Slot first{.number = 1};
+  if (last_host_ && ChooseByData(anchor, first, {}, last_host_).host) return last_host_;
+  return ChooseByData(anchor, first, {}, std::nullopt).host;
+}
+
+// A container that ran beside data on a lost host waits for it. Elsewhere it would be apart from
+// that data's service when the host returns.
+std::optional<std::string> Placer::AwaitedHome(const ServicePlan& plan, const Slot& slot) const {
+  const Affinity& affinity = plan_.affinity;
+  if (!affinity.Attracts(plan.service) || !affinity.Binds(plan.service.name)) return std::nullopt;
+  const auto home = data_.HostOfDataFor(plan_.services.at(affinity.anchors.front()));
+  if (!home || cluster_.IsLive(*home) || data_.MayGiveUpData()) return std::nullopt;
+  const bool ran_there =
+      absl::c_any_of(slot.tasks, [&home](const SlotTask& task) { return task.id->host == *home; });
+  return ran_there ? home : std::nullopt;
+}
+
+// Constraints, data and capacity go before the affinity.
+Placer::Choice Placer::ChooseBesideAnchors(const ServicePlan& plan, const Slot& slot,
+                                           const std::set<std::string>& avoid) {
+  const std::string because = absl::StrCat(
+      plan_.affinity.anchors.front(),
+      plan_.affinity.engine_socket ? " uses the engine's socket" : " has a loopback port");
+  Choice anywhere = ChooseByData(plan, slot, avoid, std::nullopt);
+  if (!anywhere.host) return anywhere;
+  if (const auto lost = AwaitedHome(plan, slot)) {
+    return {
+        {std::nullopt, absl::StrCat("waiting for ", *lost, ", which has the application's data; ",
+                                    because, ", so the application stays on one host")}};
+  }
+  const std::optional<std::string> home = ChooseHome();
+  if (!home || avoid.contains(*home)) return anywhere;
+  Choice there = ChooseByData(plan, slot, avoid, home);
+  if (!there.host || there.new_volumes != anywhere.new_volumes) return anywhere;
+  there.reason = absl::StrCat("the application stays on one host, because ", because);
+  return there;
+}
+
 Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
                               const std::set<std::string>& avoid,
                               const std::optional<std::string>& required) {
   placement_.CountQuestion();
-  Choice choice = data_.Choose(plan, slot.number, avoid, now_, [&](const Service& service) {
-    return placement_.Choose(app_, service, avoid, slot.host ? slot.host : required, IdsIn(slot));
-  });
+  Choice choice = !required && plan_.affinity.Attracts(plan.service)
+                      ? ChooseBesideAnchors(plan, slot, avoid)
+                      : ChooseByData(plan, slot, avoid, required);
   // A directory is created only after other hosts have said that they do not have it either.
   constexpr size_t kMaxHostsAsked = 16;
   choice.create_host_paths = choice.host && CreatesHostPaths(*plan.service.spec) &&
@@ -108,6 +171,7 @@ Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
 std::optional<std::string> Placer::Preempt(const ServicePlan& plan, const Slot& slot,
                                            const std::optional<std::string>& required,
                                            Decision* decision) {
+  if (AwaitedHome(plan, slot)) return std::nullopt;
   const Service service = data_.Tied(plan, slot.number);
   const std::optional<Preemption> preemption = FindPreemption(
       cluster_, placement_, app_, service, slot.host ? slot.host : required, IdsIn(slot));
@@ -128,6 +192,10 @@ PutAllocation Placer::Place(const ServicePlan& plan, const Hashes& hashes, const
   const model::SlotId slot_id{{app_, plan.service.name}, slot.number};
   placement_.Add(*choice.host, app_, plan.service);
   data_.Placed(plan, *choice.host);
+  if (plan_.affinity.Attracts(plan.service)) {
+    last_host_ = choice.host;
+    if (plan.service.name == plan_.affinity.anchors.front()) anchor_host_ = choice.host;
+  }
   PutAllocation put{{.id = model::AllocationId::New(slot_id, *choice.host, cluster_.revision()),
                      .host = *choice.host,
                      .slot = slot_id,

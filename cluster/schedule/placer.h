@@ -53,6 +53,12 @@ class Placer {
                       const Choice& choice);
 
  private:
+  Choice ChooseByData(const ServicePlan& plan, const Slot& slot, const std::set<std::string>& avoid,
+                      const std::optional<std::string>& required);
+  Choice ChooseBesideAnchors(const ServicePlan& plan, const Slot& slot,
+                             const std::set<std::string>& avoid);
+  std::optional<std::string> ChooseHome();
+  std::optional<std::string> AwaitedHome(const ServicePlan& plan, const Slot& slot) const;
   std::optional<std::string> MoveTarget(const ServicePlan& plan, const Slot& slot,
                                         const model::DesiredState& desired);
 
@@ -64,6 +70,9 @@ class Placer {
   DataPlacement data_;
   std::optional<std::string> shared_host_;
   std::optional<Choice> no_shared_host_;
+  // For an application with an Affinity: the host of an anchor, and that of any container.
+  std::optional<std::string> anchor_host_;
+  std::optional<std::string> last_host_;
 };
 
 }  // namespace keelson::schedule

@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "cluster/model/spec_hash.h"
 #include "cluster/model/volume.h"
-#include "cluster/schedule/together.h"
 
 namespace keelson::schedule {
 namespace {
@@ -39,7 +38,7 @@ void FindPathReaders(ReleasePlan& plan) {
 ReleasePlan MakePlan(const model::Release& release) {
   constexpr size_t kOwnerDigits = 8;
   const model::ApplicationSpec& application = release.application;
-  ReleasePlan plan{.number = release.number};
+  ReleasePlan plan{.number = release.number, .affinity = AffinityOf(application)};
   for (const auto& [name, spec] : application.services) {
     plan.services[name] = {.service = ServiceOf(name, spec),
                            .networks = NetworksOf(*spec, application),

@@ -7,6 +7,7 @@
 
 #include "cluster/model/app_records.h"
 #include "cluster/schedule/service.h"
+#include "cluster/schedule/together.h"
 
 namespace keelson::schedule {
 
@@ -30,6 +31,7 @@ struct ReleasePlan {
   std::map<std::string, ServicePlan> services = {};
   // Set if all containers must run on one host: the sum of their needs.
   std::optional<Service> whole = {};
+  Affinity affinity = {};
 };
 
 ReleasePlan MakePlan(const model::Release& release);

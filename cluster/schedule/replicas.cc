@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/writers.h"
 
 namespace keelson::schedule {
@@ -41,9 +42,11 @@ class ServiceReplicas {
       : input_(input),
         service_(service),
         avoid_(input.rollout.HostsThatRefused(service.service().name)),
-        gate_(service, input.desired, input.rollout.status()),
+        gate_(service, input.desired, input.rollout.status(), input.now),
         placer_(placer),
-        result_(*result) {}
+        result_(*result) {
+    if (gate_.delayed_until()) result_.decision.RunAgainAt(*gate_.delayed_until());
+  }
 
   void Reconcile(size_t index) {
     const Slot& slot = service_.slots[index];
@@ -134,11 +137,21 @@ class ServiceReplicas {
       if (unmet) return Wait(slot, *unmet);
     }
     Update(*task.allocation);
+    Monitor(slot, task);
     if (task.stays && !task.live) Wait(slot, "its host is lost, and may return soon");
     if (task.held && !service_.hashes.Match(*task.allocation)) {
       Wait(slot, absl::StrCat("runs a release that the store has lost, on ", task.id->host,
                               "; run `kvctl up` to set the desired state"));
     }
+  }
+
+  void Monitor(const Slot& slot, const SlotTask& task) {
+    if (!IsUnderWay(input_.rollout.status()) || service_.stopped) return;
+    const std::optional<model::Millis> end = ReadyForAt(task, service_.update.monitor);
+    if (!end || *end <= input_.now) return;
+    result_.decision.RunAgainAt(*end);
+    Wait(slot, absl::StrCat("monitoring the new container for ",
+                            absl::FormatDuration(service_.update.monitor)));
   }
 
   // Changes the allocation of a container that stays: its stop, its start, or a key of the spec
@@ -179,6 +192,7 @@ class ServiceReplicas {
     if (AwaitsDependencies(slot)) {
       auto unmet = UnmetDependency(service_.service(), input_.table, result_.failures);
       if (unmet) return unmet;
+      if (AwaitsPreStart(service_, slot)) return "waiting for the pre_start steps of replica 1";
     }
     if (auto writer = OtherWriter(input_.table, service_, slot)) return writer;
     return gate_.Objection(slot);

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/schedule/update_policy.h"
 
 namespace keelson::schedule {
 namespace {
@@ -20,9 +21,12 @@ bool IsServing(const Slot& slot) {
 }
 
 // Whether the slot has its new container, which is not ready yet.
-bool IsUpdating(const Slot& slot, bool stop_first, Step step) {
+bool IsUpdating(const Slot& slot, const ServiceSlots& service, Step step) {
+  const bool stop_first = service.stop_first;
+  const bool continues = service.failure && ActionOnFailure(service) == FailureAction::kContinue;
   return std::any_of(slot.tasks.begin(), slot.tasks.end(), [&](const SlotTask& task) {
     if (!task.current || !task.stays || task.ready()) return false;
+    if (continues && task.failed()) return false;
     if (!stop_first) return slot.tasks.size() > 1 && !task.refused();
     // A failed container blocks the other slots only during a rollout, which is then rolled back.
     return !task.complete() && (!task.failed() || step == Step::kRolling);
@@ -134,11 +138,28 @@ void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::s
   }
   if (view_.desired->paused && forward) return SetStep(Step::kPaused, "");
   if (step == Step::kStopped || step == Step::kPaused) return SetStep(Step::kRolling, "");
-  if (failures.empty() || !forward) return;
+  if (!failures.empty() && forward) Fail(table, failures);
+}
+
+// A rollout that continues after a failure ends as failed once it has tried all slots.
+void Rollout::Fail(const SlotTable& table, const std::map<std::string, std::string>& failures) {
   const bool can_roll_back = status_.good && status_.good != status_.release &&
                              view_.releases.contains(*status_.good) &&
                              view_.desired->no_rollback_of != status_.release;
-  SetStep(can_roll_back ? Step::kRollingBack : Step::kFailed, failures.begin()->second);
+  bool ended = true;
+  std::optional<std::string> pause;
+  for (const auto& [name, failure] : failures) {
+    const ServiceSlots& service = table.services.at(name);
+    const FailureAction action = ActionOnFailure(service);
+    if (action == FailureAction::kRollback) {
+      return SetStep(can_roll_back ? Step::kRollingBack : Step::kFailed, failure);
+    }
+    if (action == FailureAction::kPause && !pause) pause = failure;
+    ended &= service.failed == 0 ||
+             service.ready + service.complete + service.failed >= service.slots.size();
+  }
+  if (pause) return SetStep(Step::kFailed, *pause + "; the rollout is paused");
+  if (ended) SetStep(Step::kFailed, failures.begin()->second);
 }
 
 Decision Rollout::FailWithoutRelease() {
@@ -162,18 +183,35 @@ Decision Rollout::Publish(const std::vector<model::Waiting>& waiting_jobs) {
 }
 
 UpdateGate::UpdateGate(const ServiceSlots& service, const model::DesiredState& desired,
-                       const model::RolloutStatus& rollout)
-    : service_(service), paused_(desired.paused) {
+                       const model::RolloutStatus& rollout, model::Millis now)
+    : service_(service) {
+  if (desired.paused) paused_ = "the rollout is paused";
+  const bool pauses = service.failure ? ActionOnFailure(service) == FailureAction::kPause
+                                      : service.update.failure_action == FailureAction::kPause &&
+                                            rollout.step == Step::kFailed;
+  if (pauses && IsUnderWay(rollout)) {
+    paused_ = "the rollout is paused, because a replica has failed";
+  }
   for (const Slot& slot : service.slots) {
-    if (IsUpdating(slot, service.stop_first, rollout.step)) updating_.push_back(&slot);
+    bool updating = IsUpdating(slot, service, rollout.step);
+    for (const SlotTask& task : slot.tasks) {
+      const auto end = task.current ? ReadyForAt(task, service.update.delay) : std::nullopt;
+      if (!end || *end <= now || !IsUnderWay(rollout)) continue;
+      updating = true;
+      delayed_until_ = std::min(*end, delayed_until_.value_or(*end));
+    }
+    if (updating) updating_.push_back(&slot);
   }
 }
 
 std::optional<std::string> UpdateGate::Objection(const Slot& slot) const {
   if (!IsServing(slot)) return std::nullopt;
-  if (paused_) return "the rollout is paused";
-  const int64_t parallelism = service_.service().spec->deploy.update_config.parallelism;
+  if (paused_) return paused_;
+  const int64_t parallelism = service_.update.parallelism;
   if (parallelism <= 0 || updating_.size() < static_cast<size_t>(parallelism)) return std::nullopt;
+  if (delayed_until_) {
+    return absl::StrCat("waiting for the delay of ", absl::FormatDuration(service_.update.delay));
+  }
   const Slot& other = *updating_.front();
   if (other.host)
     return absl::StrCat("waiting for the replica on ", *other.host, " to become ready");
@@ -183,6 +221,16 @@ std::optional<std::string> UpdateGate::Objection(const Slot& slot) const {
 void UpdateGate::Admit(const Slot& slot) {
   KEELSON_CHECK(!Objection(slot), "no more slots are updated than `parallelism` allows");
   if (IsServing(slot) || service_.stop_first) updating_.push_back(&slot);
+}
+
+bool AwaitsPreStart(const ServiceSlots& service, const Slot& slot) {
+  const auto& steps = service.service().spec->pre_start;
+  const auto shared = [](const model::InitContainer& step) { return !step.per_replica; };
+  if (slot.number <= 1 || std::none_of(steps.begin(), steps.end(), shared)) return false;
+  const std::vector<SlotTask>& first = service.slots.front().tasks;
+  return std::none_of(first.begin(), first.end(), [](const SlotTask& task) {
+    return task.current && task.status != nullptr && (task.status->running || task.complete());
+  });
 }
 
 std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,

@@ -4,7 +4,7 @@
 //   kRolling --all slots are ready--> kReady
 //      | a user pauses it: kPaused
 //      | a container fails, and an earlier release was ready: kRollingBack --ready--> kRolledBack
-//      | a container fails, and none was: kFailed
+//      | a container fails, and none was, or `failure_action` forbids a rollback: kFailed
 #pragma once
 
 #include <optional>
@@ -44,6 +44,7 @@ class Rollout {
   Decision FailWithoutRelease();
 
  private:
+  void Fail(const SlotTable& table, const std::map<std::string, std::string>& failures);
   void NoteNewVolumes(const VolumeIndex& volumes);
   void SetStep(model::RolloutStatus::Step step, const std::string& message);
 
@@ -57,7 +58,10 @@ class Rollout {
 class UpdateGate {
  public:
   UpdateGate(const ServiceSlots& service, const model::DesiredState& desired,
-             const model::RolloutStatus& rollout);
+             const model::RolloutStatus& rollout, model::Millis now);
+
+  // The time at which the `delay` after a replacement ends.
+  std::optional<model::Millis> delayed_until() const { return delayed_until_; }
 
   // Returns why `slot` must keep its present container for now.
   std::optional<std::string> Objection(const Slot& slot) const;
@@ -66,9 +70,13 @@ class UpdateGate {
 
  private:
   const ServiceSlots& service_;
-  const bool paused_;
+  std::optional<std::string> paused_;  // The reason.
+  std::optional<model::Millis> delayed_until_;
   std::vector<const Slot*> updating_;
 };
+
+// Whether the slot must wait for the `pre_start` steps, which run before the first replica starts.
+bool AwaitsPreStart(const ServiceSlots& service, const Slot& slot);
 
 // Returns the first `depends_on` entry of `service` that is not met, as the reason for waiting.
 // `failures` has the failure of each service that has one.

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/volumes.h"
 
 namespace keelson::schedule {
@@ -77,22 +78,45 @@ bool IsAbandoned(const AppTask& task, const VolumeIndex& index) {
   return HasAbandonedCopy(allocation, DataOfSlot(plan, allocation.slot, index), index);
 }
 
-void Count(const Slot& slot, ServiceSlots& service) {
+void SetUpdatePolicy(const model::AppId& app, const model::AppView& view,
+                     const model::RolloutStatus& rollout, const VolumeIndex& volumes,
+                     ServiceSlots& slots) {
+  const Service& service = slots.service();
+  const model::UpdateSpec& own = service.spec->deploy.update_config;
+  const model::UpdateSpec* const rollback = RollbackConfigOf(service, view, rollout);
+  slots.update = rollback != nullptr ? *rollback : own;
+  slots.stop_first = service.stop_first || (!own.order && HasImageVolume(app, slots, volumes));
+  if (rollback == nullptr || !rollback->order) return;
+  if (*rollback->order == model::UpdateSpec::Order::kStopFirst) {
+    slots.stop_first = true;
+  } else if (own.order == model::UpdateSpec::Order::kStopFirst) {
+    // The two containers of a slot overlap only if they would do so without any `order`.
+    model::ServiceSpec plain = *service.spec;
+    plain.deploy.update_config.order.reset();
+    slots.stop_first =
+        ServiceOf(service.name, std::move(plain)).stop_first || HasImageVolume(app, slots, volumes);
+  }
+}
+
+void Count(const Slot& slot, const model::RolloutStatus& rollout, ServiceSlots& service) {
   bool running = false;
   bool ready = false;
   bool complete = false;
+  bool failed = false;
   for (const SlotTask& task : slot.tasks) {
     if (!task.current) continue;
     complete |= task.complete();
     if (!task.live || task.status == nullptr) continue;
     running |= task.status->phase == model::Phase::kRunning;
     ready |= task.ready();
-    // A refusal is no failure yet: another host may run the container.
-    if (task.failed() && !task.refused() && !service.failure) service.failure = FailureOf(task);
+    if (!HasFailed(task, service, rollout)) continue;
+    failed = true;
+    if (!service.failure) service.failure = FailureOf(task);
   }
   service.complete += complete ? 1 : 0;
   service.running += running && !complete ? 1 : 0;
-  service.ready += ready && !complete ? 1 : 0;
+  service.failed += failed ? 1 : 0;
+  service.ready += ready && !complete && !failed && !RunsToCompletion(*service.service().spec);
 }
 
 }  // namespace
@@ -103,8 +127,9 @@ bool Hashes::Match(const model::Allocation& allocation) const {
 }
 
 std::string FailureOf(const AppTask& task) {
-  KEELSON_CHECK(task.failed(), "only a failed task has a failure");
-  const std::string& why = task.status->message;
+  KEELSON_CHECK(task.failed() || task.status->restarts > 0, "only a failed task has a failure");
+  const std::string why =
+      task.failed() ? task.status->message : "exited during the period of `update_config.monitor`";
   return absl::StrCat(task.allocation->service(), " on ", task.id->host, ": ",
                       why.empty() ? "failed" : why);
 }
@@ -120,9 +145,7 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
         .hashes = HashesOf(service, *view.desired),
         .stopped = view.desired->IsStopped(name),
         .slots = EmptySlots(app, service.service, *view.desired, placement)};
-    slots.stop_first =
-        service.service.stop_first || (!service.service.spec->deploy.update_config.order &&
-                                       HasImageVolume(app, slots, placement.volumes()));
+    SetUpdatePolicy(app, view, rollout, placement.volumes(), slots);
   }
   for (const AppTask& task : tasks) {
     const auto found = table.services.find(task.allocation->service());
@@ -144,7 +167,7 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     added.removable |= abandoned;
   }
   for (auto& [name, service] : table.services) {
-    for (const Slot& slot : service.slots) Count(slot, service);
+    for (const Slot& slot : service.slots) Count(slot, rollout, service);
   }
   return table;
 }

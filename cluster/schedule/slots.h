@@ -39,12 +39,14 @@ struct ServiceSlots {
   const ServicePlan* plan = nullptr;
   Hashes hashes = {};
   bool stopped = false;
-  bool stop_first = false;  // As the spec demands, or because the image declares a volume.
+  bool stop_first = false;        // As the spec demands, or because the image declares a volume.
+  model::UpdateSpec update = {};  // `update_config`, or `rollback_config` during a rollback.
   std::vector<Slot> slots = {};
   // The slots with a current task in that state. Only completed ones count on a lost host.
   size_t running = 0;
   size_t ready = 0;
   size_t complete = 0;
+  size_t failed = 0;
   std::optional<std::string> failure = {};  // The first one: "web on h1: ended with 1".
 
   const Service& service() const { return plan->service; }

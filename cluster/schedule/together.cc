@@ -3,12 +3,22 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+
 namespace keelson::schedule {
 namespace {
 
 template <typename List>
 void Append(List from, List* to) {
   to->insert(to->end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+}
+
+bool IsEngineSocket(const model::MountSpec& mount) {
+  return mount.type == model::MountType::kBind && mount.source.ends_with("/docker.sock");
+}
+
+bool IsLoopback(const model::PortSpec& port) {
+  return ScopeOf(port) == model::PortScope::kLoopback;
 }
 
 }  // namespace
@@ -37,6 +47,34 @@ Service WholeOf(const model::ApplicationSpec& application) {
     Append(std::move(one.host_ports), &whole.host_ports);
   }
   return whole;
+}
+
+bool Affinity::Binds(const std::string& service) const {
+  return engine_socket || absl::c_linear_search(anchors, service);
+}
+
+bool Affinity::Attracts(const Service& service) const {
+  if (anchors.empty() || service.global) return false;
+  if (!service.spec->single_host || !service.spec->deploy.placement.preferences.empty())
+    return false;
+  return engine_socket || service.replicas == 1;
+}
+
+Affinity AffinityOf(const model::ApplicationSpec& application) {
+  Affinity affinity;
+  std::vector<std::string> loopback;
+  for (const auto& [name, spec] : application.services) {
+    // Several replicas are meant for several hosts.
+    if (!spec->single_host || IsGlobal(*spec) || ReplicasOf(*spec) != 1) continue;
+    if (absl::c_any_of(spec->mounts, IsEngineSocket)) {
+      affinity.anchors.push_back(name);
+    } else if (absl::c_any_of(spec->ports, IsLoopback)) {
+      loopback.push_back(name);
+    }
+  }
+  affinity.engine_socket = !affinity.anchors.empty();
+  Append(std::move(loopback), &affinity.anchors);
+  return affinity;
 }
 
 }  // namespace keelson::schedule

@@ -116,6 +116,19 @@ void PrintVolumeNotes(const control::Plan& plan, std::ostream& out) {
   }
 }
 
+void PrintAffinityNotes(const control::Plan& plan, std::ostream& out) {
+  if (plan.affinity.anchors.empty()) return;
+  const std::string& anchor = plan.affinity.anchors.front();
+  out << anchor
+      << (plan.affinity.engine_socket ? " uses the engine's socket and sees only its own host"
+                                      : " has a loopback port")
+      << ", so the application stays on one host; `x-single-host: false` there lets it spread\n";
+  if (plan.apart.empty()) return;
+  out << "warning: " << anchor << " does not share a host with " << absl::StrJoin(plan.apart, ", ")
+      << "; `kvctl up --force-recreate` moves them unless data, constraints or capacity forbid "
+         "it\n";
+}
+
 void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>& mounts,
                     std::ostream& out) {
   for (const model::Port& port : plan.ports) {
@@ -131,6 +144,7 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
         << (mount.type == "data" ? ": data, copied once; it stays on its host\n"
                                  : ": copied to the hosts with each release\n");
   }
+  PrintAffinityNotes(plan, out);
   PrintVolumeNotes(plan, out);
   for (const auto& [service, fix] : plan.pending) {
     out << "pending for " << service << " until its next change or `kvctl up --force-recreate "

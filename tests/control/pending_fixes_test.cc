@@ -78,6 +78,15 @@ TEST_F(PendingFixesTest, AChangedRestartPolicyChangesTheHashThatOlderContainersH
   EXPECT_NE(model::DocumentHash(StoredWeb(), {}), before);
 }
 
+TEST_F(PendingFixesTest, APlanShowsTheReplacementsThatFollowADelay) {
+  Up(Web("good:1", 2));
+  const compose::Package next = Shop(
+      R"("web":{"deploy":{"replicas":2,"update_config":{"delay":9000000000}},"image":"good:2"})");
+  const auto replaced = Field(&PlanStep::action, PlanStep::Action::kReplace);
+  EXPECT_THAT(Value(PlanDeployment(context_, {.package = next})).steps,
+              ElementsAre(replaced, replaced));
+}
+
 TEST_F(PendingFixesTest, ARestartPolicyOverridesRestart) {
   Up(Shop(R"("web":{"deploy":{"restart_policy":{"condition":"on-failure","max_attempts":2}},)"
           R"("image":"good:1","restart":"always"})"));

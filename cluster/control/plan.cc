@@ -63,6 +63,20 @@ std::set<std::string> ApartFromAnchor(const schedule::Affinity& affinity,
   return apart;
 }
 
+// The agent reports this fix, because it is a property of the container and not of its spec.
+void AddPendingResolvers(const model::ClusterView& view, Plan* plan) {
+  std::set<std::string> services;
+  for (const auto& [action, allocation] : plan->steps) {
+    if (action != PlanStep::Action::kKeep) continue;
+    const std::optional<model::TaskStatus>& status = view.tasks().at(allocation.task()).status;
+    if (!status || !status->outdated_resolver || !services.insert(allocation.service()).second)
+      continue;
+    plan->pending.push_back(
+        {allocation.service(),
+         "/etc/resolv.conf becomes writable and gets the host's search domains"});
+  }
+}
+
 Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::ApplicationSpec& spec,
               std::set<std::string> recreated, model::Millis now) {
   AddRestartedDependents(spec, DesiredRelease(view, app), &recreated);
@@ -107,6 +121,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   if (!pending.ok()) co_return pending.status();
   Plan plan = MakePlan(view, app, package.application, recreated, context.now());
   plan.pending = *pending;
+  AddPendingResolvers(view, &plan);
   plan.secrets = sealed.status();
   plan.images = pinned.status();
   plan.compose_containers = compose_containers;

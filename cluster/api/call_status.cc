@@ -19,8 +19,10 @@ absl::Status ToStatus(const grpc::Status& status, const HostAddress& host) {
         absl::StrCat("the agent of ", host.name, " can't be reached: ", status.error_message()));
   }
   const absl::Status failed(code, status.error_message());
-  // A call that was denied has had no effect.
-  const bool refused = absl::IsPermissionDenied(failed) || absl::IsUnauthenticated(failed);
+  // A call that the agent or its engine has refused has had no effect.
+  const bool refused = absl::IsPermissionDenied(failed) || absl::IsUnauthenticated(failed) ||
+                       absl::IsNotFound(failed) || absl::IsAlreadyExists(failed) ||
+                       absl::IsInvalidArgument(failed) || absl::IsUnimplemented(failed);
   return refused ? client::WithOutcome(failed, client::Outcome::kFailed) : failed;
 }
 

@@ -5,6 +5,7 @@ keelson_library(keelson_control
   SRCS
     app_permissions.cc
     application_store.cc
+    cluster_poller.cc
     cluster_reader.cc
     deploy.cc
     drain.cc
@@ -18,6 +19,7 @@ keelson_library(keelson_control
     image_survey.cc
     images.cc
     jobs.cc
+    known_services.cc
     lifecycle.cc
     listing.cc
     logs.cc

@@ -26,7 +26,11 @@ Future<Rollout> CommitDesiredState(const Context& context, const StoredApplicati
         absl::AbortedError(absl::StrCat("another user changed ", stored.app.str(),
                                         " at the same time; check its state and try again")));
   }
-  co_return Rollout{.app = stored.app, .release = desired.release, .attempt = desired.attempt};
+  co_return Rollout{.app = stored.app,
+                    .release = desired.release,
+                    .attempt = desired.attempt,
+                    .revision = committed.header.revision,
+                    .requested = desired};
 }
 
 }  // namespace

@@ -28,6 +28,8 @@ struct Rollout {
   AppId app = {};
   int64_t release = 0;
   int64_t attempt = 0;
+  int64_t revision = 0;                               // at which the change was stored
+  std::optional<model::DesiredState> requested = {};  // as the change has left it
 };
 
 // The read is linearizable, and fails after three seconds without a quorum. DataLoss if a

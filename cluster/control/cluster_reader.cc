@@ -50,14 +50,16 @@ Future<Done> ClusterReader::ReadApplications() {
     KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kApps)));
     co_return Done();
   }
+  hidden_.clear();
   std::set<AppId> apps;
   if (app_) apps.insert(*app_);
   for (const auto& [id, task] : view_.tasks()) {
-    if (task.allocation) apps.insert(task.allocation->app());
+    if (task.slot() != nullptr) apps.insert(task.slot()->app());
   }
   for (const AppId& app : apps) {
     KEELSON_AWAIT_RESULT(read, ReadRange(KeyRange::Prefix(model::AppPrefix(app))));
     if (!read.ok() && (app == app_ || !absl::IsPermissionDenied(read.status()))) co_return read;
+    if (!read.ok()) hidden_.insert(app);
   }
   co_return Done();
 }

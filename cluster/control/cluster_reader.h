@@ -29,6 +29,11 @@ class ClusterReader {
   // an application, so a wait for it would never end.
   Future<model::ClusterView> ReadIntact();
 
+  // The store's revision at the last read. Unlike ClusterView::revision(), it counts deletions.
+  int64_t revision() const { return revision_; }
+  // Whether the last view has tasks of `app`, but the user may not read its records.
+  bool IsHidden(const AppId& app) const { return hidden_.contains(app); }
+
  private:
   Future<Done> ReadAll();
   Future<Done> ReadRange(client::KeyRange range);
@@ -39,6 +44,7 @@ class ClusterReader {
   const std::optional<AppId> app_;
   bool restricted_ = false;         // the user may not read allocations
   std::set<std::string> reported_;  // keys of unreadable records
+  std::set<AppId> hidden_;
   bool reading_ = false;
   model::ClusterView view_;  // of the read in progress
   int64_t revision_ = 0;     // of the read in progress; 0 before its first response

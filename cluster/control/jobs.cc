@@ -5,7 +5,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/application_store.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/cluster_poller.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
@@ -109,12 +109,10 @@ Future<StartedJob> StartJob(const Context& context, JobRequest request) {
 }
 
 Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job) {
-  constexpr absl::Duration kInterval = absl::Milliseconds(100);
-  ClusterReader reader(context, job.id.app);
+  ClusterPoller poller(context, job.id.app);
   std::string reported;
   while (true) {
-    KEELSON_AWAIT_OK(context.Sleep(kInterval));
-    KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+    KEELSON_AWAIT_VALUE(view, poller.Next());
     std::string reason;
     const auto task = PollJob(view, job, &reason);
     if (!task.ok()) co_return task.status();

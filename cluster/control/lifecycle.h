@@ -1,7 +1,8 @@
 // Changes a deployed application without a new release.
 //
 // Each function returns as soon as the change is stored; WaitForRollout waits for its effect. Each
-// fails as EditDesiredState does. An empty list of services means the whole application.
+// fails as EditDesiredState does, and with NotFound for a service that the application does not
+// have. An empty list of services means the whole application.
 #pragma once
 
 #include <cstdint>

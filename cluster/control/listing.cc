@@ -30,10 +30,12 @@ TaskSummary SummarizeTask(const model::ClusterView& view, const model::TaskId& i
 }  // namespace
 
 Future<std::vector<ApplicationSummary>> ListApplications(const Context& context) {
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  ClusterReader reader(context);
+  KEELSON_AWAIT_VALUE(view, reader.Read());
   std::set<AppId> apps;
   for (const auto& [app, records] : view.apps()) apps.insert(app);
   for (const auto& [app, names] : view.tasks_by_app()) apps.insert(app);
+  std::erase_if(apps, [&reader](const AppId& app) { return reader.IsHidden(app); });
   std::vector<ApplicationSummary> summaries;
   for (const AppId& app : apps) {
     ApplicationSummary summary{.app = app, .status = StatusUnlessOrphaned(view, app)};

@@ -9,6 +9,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/known_services.h"
 
 namespace keelson::control {
 namespace {
@@ -52,6 +53,7 @@ Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId a
                                                  std::vector<std::string> services) {
   if (!context.agents.ok()) co_return context.agents.status();
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  if (absl::Status known = CheckServicesExist(view, app, services); !known.ok()) co_return known;
   co_return LocateTasks(view, app, services);
 }
 

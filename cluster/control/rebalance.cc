@@ -7,8 +7,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/application_store.h"
-#include "cluster/control/cluster_reader.h"
-#include "cluster/control/rollout_wait.h"
+#include "cluster/control/cluster_poller.h"
 #include "cluster/schedule/planner.h"
 
 namespace keelson::control {
@@ -84,10 +83,10 @@ Future<Done> StartRebalance(const Context& context, RebalancePlan plan) {
 }
 
 Future<RebalanceResult> WaitForRebalance(const Context& context, RebalancePlan plan) {
-  ClusterReader reader(context);
+  ClusterPoller poller(context, std::nullopt);
   std::vector<Move>& pending = plan.moves;
   while (true) {
-    KEELSON_AWAIT_VALUE(view, reader.Read());
+    KEELSON_AWAIT_VALUE(view, poller.Next());
     std::erase_if(pending, [&](const Move& move) {
       if (!HasMoved(view, move)) return false;
       context.Report(TaskMoved{move});
@@ -96,7 +95,6 @@ Future<RebalanceResult> WaitForRebalance(const Context& context, RebalancePlan p
     if (pending.empty() || IsSettled(view, pending, context.now())) {
       co_return RebalanceResult{std::move(pending)};
     }
-    KEELSON_AWAIT_OK(context.Sleep(kPollInterval));
   }
 }
 

@@ -1,6 +1,5 @@
 #include "cluster/control/releases.h"
 
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +9,10 @@
 namespace keelson::control {
 namespace {
 
+bool WasNeverReady(const model::RolloutStatus& status, int64_t release) {
+  return release > status.good.value_or(0) || status.never_ready.contains(release);
+}
+
 absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::optional<int64_t> to) {
   if (to) {
     if (stored.releases.contains(*to)) return *to;
@@ -17,13 +20,12 @@ absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::opt
         "release ", *to, " is not kept; `kvctl rollout status` lists the releases that are")));
   }
   const int64_t desired = stored.desired ? stored.desired->release : 0;
-  const std::optional<int64_t>& good = stored.status.good;
-  if (good && *good != desired && stored.releases.contains(*good)) return *good;
-  const auto current = stored.releases.find(desired);
-  if (current != stored.releases.end() && current != stored.releases.begin()) {
-    return std::prev(current)->first;
+  for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
+    if (entry->first < desired && !WasNeverReady(stored.status, entry->first)) return entry->first;
   }
-  return Refused(absl::NotFoundError("there is no release before this one"));
+  return Refused(
+      absl::NotFoundError("no release before this one has been ready; `kvctl rollout status` lists "
+                          "the releases, and `--to` selects one"));
 }
 
 }  // namespace
@@ -32,11 +34,13 @@ Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   if (stored.releases.empty()) co_return NoSuchApplication(app);
   const model::DesiredState desired = stored.desired.value_or(model::DesiredState());
-  ReleaseHistory history{.status = stored.status,
-                         .latest = {app, desired.release, desired.attempt}};
+  ReleaseHistory history{
+      .status = stored.status,
+      .latest = {app, desired.release, desired.attempt, stored.desired_revision}};
   for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
     const model::Release& release = entry->second;
-    history.releases.push_back({release.number, release.at, release.by});
+    history.releases.push_back(
+        {release.number, release.at, release.by, WasNeverReady(stored.status, release.number)});
   }
   co_return std::move(history);
 }
@@ -51,7 +55,9 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
     desired.paused = false;
   };
   KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, app, release->second.application, resume));
-  co_return Rollback{.restored = *target, .rollout = std::move(rollout)};
+  co_return Rollback{.restored = *target,
+                     .rollout = std::move(rollout),
+                     .never_ready = WasNeverReady(stored.status, *target)};
 }
 
 }  // namespace keelson::control

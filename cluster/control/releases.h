@@ -14,6 +14,7 @@ struct ReleaseSummary {
   int64_t number = 0;
   model::Millis created = 0;
   std::string author = {};
+  bool never_ready = false;  // it failed, or was replaced before it became ready
 };
 
 struct ReleaseHistory {
@@ -26,12 +27,13 @@ struct ReleaseHistory {
 Future<ReleaseHistory> ListReleases(const Context& context, AppId app);
 
 struct Rollback {
-  int64_t restored = 0;  // the earlier release
-  Rollout rollout = {};  // of its copy, which has a new number
+  int64_t restored = 0;      // the earlier release
+  Rollout rollout = {};      // of its copy, which has a new number
+  bool never_ready = false;  // as in ReleaseSummary; such a release is restored only by its number
 };
 
-// Deploys release `to` again. The default is the last release that was ready or, if that is the
-// desired one, its predecessor. NotFound if the store does not have such a release.
+// Deploys release `to` again. The default is the newest release before the desired one that has
+// been ready. NotFound if the store does not have such a release.
 Future<Rollback> RollBack(const Context& context, AppId app,
                           std::optional<int64_t> to = std::nullopt);
 

@@ -3,10 +3,10 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/check.h"
-#include "cluster/control/cluster_reader.h"
-#include "cluster/control/rollout_wait.h"
+#include "cluster/control/cluster_poller.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
 
@@ -14,7 +14,8 @@ namespace keelson::control {
 namespace {
 
 // An orphaned task has no desired state whose deletion would end it, so its allocation is deleted.
-Future<Done> RemoveOrphans(const Context& context, AppId app) {
+// Yields whether the application has any task.
+Future<bool> RemoveOrphans(const Context& context, AppId app) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
   const auto tasks = view.TasksOf(app);
   for (const auto* const entry : tasks) {
@@ -25,7 +26,7 @@ Future<Done> RemoveOrphans(const Context& context, AppId app) {
         .Then(client::Op::Delete(client::KeyRange::Key(model::EndpointKey(id))));
     KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
   }
-  co_return Done();
+  co_return !tasks.empty();
 }
 
 bool IsRemoved(const model::ClusterView& view, const AppId& app) {
@@ -47,18 +48,27 @@ Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolic
   }
   KEELSON_AWAIT_VALUE(deletion, context.client.kv().DeleteAsync(
                                     client::KeyRange::Key(model::DesiredStateKey(app))));
-  if (deletion.deleted == 0) KEELSON_AWAIT_OK(RemoveOrphans(context, app));
+  removal.was_known = deletion.deleted > 0 || !stored.releases.empty();
+  if (deletion.deleted == 0) {
+    KEELSON_AWAIT_VALUE(has_tasks, RemoveOrphans(context, app));
+    removal.was_known |= has_tasks;
+  }
   co_return std::move(removal);
 }
 
 Future<Done> WaitForRemoval(const Context& context, AppId app) {
-  ClusterReader reader(context, app);
+  ClusterPoller poller(context, app);
   TaskReporter reporter(context, app);
   while (true) {
-    KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+    KEELSON_AWAIT_VALUE(view, poller.Next());
     reporter.Report(view);
     if (IsRemoved(view, app)) co_return Done();
-    KEELSON_AWAIT_OK(context.Sleep(kPollInterval));
+    if (DesiredRelease(view, app) == nullptr) continue;
+    // Without a quorum, the view may be older than the removal.
+    KEELSON_AWAIT_RESULT(stored, ReadApplication(context, app));
+    if (!stored.ok() || !stored->desired) continue;
+    co_return Refused(absl::AbortedError(
+        absl::StrCat("another user has deployed ", app.str(), " again before it was removed")));
   }
 }
 

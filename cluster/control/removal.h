@@ -19,6 +19,7 @@ struct Removal {
     std::vector<VolumeCopy> known = {};
   };
   AppId app = {};
+  bool was_known = false;               // the store or a host had something of the application
   std::optional<Volumes> volumes = {};  // absent with kKeep, or if the application was not deployed
 };
 
@@ -28,7 +29,8 @@ struct Removal {
 Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolicy policy);
 
 // Waits until no live host has a container of `app`. Reports TaskChanged and ServiceWaiting.
-// Future::Cancel ends the wait with Cancelled; the removal continues.
+// Future::Cancel ends the wait with Cancelled; the removal continues. Aborted if another user
+// deploys the application again. Otherwise fails as ClusterPoller::Next does.
 Future<Done> WaitForRemoval(const Context& context, AppId app);
 
 // Reports and fails as RemoveVolumeCopies does. REQUIRES: `removal.volumes` is set.

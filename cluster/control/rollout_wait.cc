@@ -9,7 +9,7 @@
 #include "absl/algorithm/container.h"
 #include "base/await.h"
 #include "base/check.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/cluster_poller.h"
 #include "cluster/control/logs.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
@@ -33,6 +33,27 @@ bool HasPendingActions(const model::ClusterView& view, const AppId& app, model::
     }
     return schedule::KeyOf(action) == model::RolloutStatusKey(app);
   });
+}
+
+// Whether a later desired state of the same release has taken back a part of `requested`.
+bool Contradicts(const model::DesiredState& later, const model::DesiredState& requested) {
+  if (later.stopped != requested.stopped || later.paused != requested.paused) return true;
+  if (requested.stopped_services.empty() && !later.stopped_services.empty()) return true;
+  for (const std::string& service : requested.stopped_services) {
+    if (!later.IsStopped(service)) return true;
+  }
+  return absl::c_any_of(requested.scale, [&later](const auto& entry) {
+    return !later.scale.contains(entry.first) || later.scale.at(entry.first) != entry.second;
+  });
+}
+
+// Whether another user has removed the application, or has asked for something else.
+bool IsWithdrawn(const model::ClusterView& view, const Rollout& rollout) {
+  const auto found = view.apps().find(rollout.app);
+  if (found == view.apps().end() || !found->second.desired) return true;
+  const model::DesiredState& desired = *found->second.desired;
+  if (desired.release != rollout.release) return true;
+  return rollout.requested && Contradicts(desired, *rollout.requested);
 }
 
 // Returns nothing while the rollout is in progress.
@@ -93,19 +114,22 @@ Future<Done> ReportLastLines(const Context& context, TaskLocation task) {
 }  // namespace
 
 Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
-  ClusterReader reader(context, rollout.app);
+  ClusterPoller poller(context, rollout.app);
   TaskReporter reporter(context, rollout.app);
   ContainerSet failed_containers;
   while (true) {
-    KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+    KEELSON_AWAIT_VALUE(view, poller.Next());
     reporter.Report(view);
     const std::vector<TaskLocation> failed = NewlyFailedTasks(view, rollout, &failed_containers);
     // A log that cannot be read is no error: the task's status gives the cause as well.
     for (const TaskLocation& task : failed) KEELSON_AWAIT(ReportLastLines(context, task));
+    // Without a quorum, the view may be older than the rollout.
+    if (poller.revision() >= rollout.revision && IsWithdrawn(view, rollout)) {
+      co_return RolloutResult{.outcome = RolloutResult::Outcome::kSuperseded};
+    }
     if (const auto outcome = OutcomeOfRollout(view, rollout, context.now())) {
       co_return RolloutResult{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
     }
-    KEELSON_AWAIT_OK(context.Sleep(kPollInterval));
   }
 }
 

@@ -5,8 +5,6 @@
 
 namespace keelson::control {
 
-inline constexpr absl::Duration kPollInterval = absl::Milliseconds(200);
-
 struct RolloutResult {
   enum class Outcome {
     kSucceeded,      // the application is ready, stopped or paused, as requested
@@ -21,7 +19,7 @@ struct RolloutResult {
 
 // Containers that the rollout has replaced or stopped may still be shutting down when it ends.
 // Reports TaskChanged, ServiceWaiting and FailedTaskOutput. Future::Cancel ends the wait with
-// Cancelled; the rollout continues.
+// Cancelled; the rollout continues. Fails as ClusterPoller::Next does.
 Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout);
 
 }  // namespace keelson::control

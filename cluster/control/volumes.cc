@@ -52,12 +52,18 @@ Future<Done> RemoveVolumeCopy(const Context& context, VolumeCopy copy) {
     co_return marked;
   }
   Agents& agents = **context.agents;
-  KEELSON_AWAIT_OK(agents.Ping(*copy.agent, absl::Seconds(3)));
+  KEELSON_AWAIT_RESULT(reached, agents.Ping(*copy.agent, absl::Seconds(3)));
+  if (!reached.ok() && copy.host_is_lost) {
+    co_return Refused(absl::UnavailableError(
+        absl::StrCat("the agent of ", copy.host, " is lost; start it or, if the host is gone for ",
+                     "good, run `kvctl node rm ", copy.host, "`, and then try again")));
+  }
+  if (!reached.ok()) co_return Refused(reached.status());
   KEELSON_AWAIT_RESULT(removed, agents.RemoveVolume(*copy.agent, copy.name));
   if (absl::IsNotFound(removed.status())) co_return Done();
   if (absl::IsAlreadyExists(removed.status())) {
-    co_return absl::FailedPreconditionError(
-        absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first"));
+    co_return Refused(absl::FailedPreconditionError(
+        absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
   }
   co_return removed;
 }
@@ -144,7 +150,9 @@ Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> 
   for (const VolumeCopy& copy : copies) {
     KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy));
     context.Report(VolumeRemoval{copy.name, copy.host, removed.status()});
-    if (!removed.ok()) result = Refused(removed.status());
+    // An unknown outcome matters more than a refusal.
+    const bool is_unknown = client::OutcomeOf(result.status()) == client::Outcome::kUnknown;
+    if (!removed.ok() && !is_unknown) result = removed.status();
   }
   co_return result;
 }

@@ -77,6 +77,7 @@ void Describe(Fields<RolloutStatus>& field) {
   field("step", &RolloutStatus::step, kRequired);
   field("release", &RolloutStatus::release, kAlways);
   field("good", &RolloutStatus::good);
+  field("never_ready", &RolloutStatus::never_ready);
   field("attempt", &RolloutStatus::attempt);
   field("message", &RolloutStatus::message);
   field("stuck", &RolloutStatus::stuck);

@@ -98,6 +98,8 @@ struct RolloutStatus {
   Step step = Step::kRolling;
   int64_t release = 0;
   std::optional<int64_t> good = {};  // The last release that was ready.
+  // The stored releases before `good` that failed, or were replaced before they became ready.
+  std::set<int64_t> never_ready = {};
   int64_t attempt = 0;
   std::string message = {};
   std::vector<Waiting> waiting = {};

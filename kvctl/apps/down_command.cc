@@ -18,6 +18,12 @@ ExitCode RunDown(Invocation& invocation) {
                                                          : control::VolumePolicy::kKeep;
   const auto removal = control::RemoveApplication(context, *app, policy).Get();
   if (!removal.ok()) return invocation.Report(removal.status());
+  if (!removal->was_known) {
+    invocation.err() << "Warning: there is no application " << app->str()
+                     << ", so nothing was removed; `kvctl ls` lists the applications, and `kvctl "
+                        "volume ls` the volumes\n";
+    return kOk;
+  }
   const auto waited = session.WaitInterruptibly(control::WaitForRemoval(context, *app));
   if (!waited) {
     const ExitCode code = ReportDetached(invocation, *app);

@@ -25,7 +25,7 @@ using EntryPtr = std::unique_ptr<archive_entry, FreeEntry>;
 
 absl::Status Failure(archive* one, const std::string& what) {
   const char* const why = archive_error_string(one);
-  return absl::UnknownError(absl::StrCat(what, ": ", why != nullptr ? why : "failed"));
+  return absl::FailedPreconditionError(absl::StrCat(what, ": ", why != nullptr ? why : "failed"));
 }
 
 la_ssize_t OnWrite(archive*, void* take, const void* bytes, size_t size) {

@@ -136,7 +136,7 @@ ExitCode RunNodeDrain(Invocation& invocation) {
   const auto waited = session.WaitInterruptibly(control::WaitForDrain(session.context(), host));
   if (!waited) {
     invocation.err() << "\nThe drain continues in the background; `kvctl node ls` shows it.\n";
-    return kOk;
+    return kUnknown;
   }
   if (!waited->ok()) return invocation.Report(waited->status());
   if (**waited == control::DrainResult::kEmpty) return kOk;

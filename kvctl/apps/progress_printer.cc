@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_join.h"
+#include "client/keelson/outcome.h"
 #include "cluster/control/image_choice.h"
 #include "cluster/control/take_over.h"
 #include "kvctl/apps/display.h"
@@ -76,7 +77,9 @@ struct ProgressVisitor {
     if (event.status.ok()) {
       invocation.out() << event.volume << " on " << event.host << " is removed\n";
     } else {
-      err << event.volume << " on " << event.host << " was not removed: " << event.status.message()
+      const bool refused = client::OutcomeOf(event.status) == client::Outcome::kFailed;
+      err << event.volume << " on " << event.host
+          << (refused ? " was not removed: " : " may have been removed: ") << event.status.message()
           << "\n";
     }
   }

@@ -36,7 +36,7 @@ ExitCode FollowRebalance(Session& session, const control::RebalancePlan& plan) {
   const auto waited = session.WaitInterruptibly(control::WaitForRebalance(session.context(), plan));
   if (!waited) {
     invocation.err() << "\nThe moves continue in the background; `kvctl ps -p NAME` shows them.\n";
-    return kOk;
+    return kUnknown;
   }
   if (!waited->ok()) return invocation.Report(waited->status());
   for (const schedule::Move& move : (*waited)->abandoned) {

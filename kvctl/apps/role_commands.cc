@@ -1,5 +1,6 @@
 // role grant-app, role revoke-app: the permissions of a role for one application.
 #include <map>
+#include <ostream>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/control/app_permissions.h"
@@ -8,6 +9,19 @@
 
 namespace keelson::kvctl {
 namespace {
+
+// Without authentication the store and the agents check no permission.
+ExitCode ShowRoleChange(Invocation& invocation, const std::string& role,
+                        const absl::StatusOr<client::AccessChange>& change) {
+  const ExitCode code = ShowChange(invocation, change, absl::StrCat("Role ", role, " updated"));
+  if (!change.ok()) return code;
+  const auto access = invocation.client().access().Status();
+  if (access.ok() && !access->enabled) {
+    invocation.err() << "Warning: authentication is off, so every user may still view and change "
+                        "every application. Permissions take effect with `kvctl auth enable`.\n";
+  }
+  return code;
+}
 
 ExitCode RunGrantApp(Invocation& invocation) {
   using control::AppAccess;
@@ -21,14 +35,14 @@ ExitCode RunGrantApp(Invocation& invocation) {
   }
   const auto change =
       control::GrantAppAccess(invocation.client().access(), role, app, levels.at(level));
-  return ShowChange(invocation, change, absl::StrCat("Role ", role, " updated"));
+  return ShowRoleChange(invocation, role, change);
 }
 
 ExitCode RunRevokeApp(Invocation& invocation) {
   const std::string& role = invocation.arguments()[0];
   const model::AppId app(invocation.arguments()[1]);
   const auto change = control::RevokeAppAccess(invocation.client().access(), role, app);
-  return ShowChange(invocation, change, absl::StrCat("Role ", role, " updated"));
+  return ShowRoleChange(invocation, role, change);
 }
 
 }  // namespace
@@ -41,7 +55,7 @@ std::vector<Command> AppRoleCommands() {
        .details =
            R"(look allows ps, logs, why and events. deploy also allows up, down and the other commands that change
 APP. exec also allows exec and cp. run needs both deploy and exec. These are ordinary permissions:
-`kvctl role get` shows them.
+`kvctl role get` shows them. They protect nothing until `kvctl auth enable`.
 
 A compose file can mount any directory of a host. Grant deploy only to users who may read those.
 

@@ -18,8 +18,9 @@ Answer ReleasesTable(const control::ReleaseHistory& history) {
   const model::RolloutStatus& status = history.status;
   Answer answer{.columns = {"RELEASE", "AGE", "BY", "STATUS"}};
   JsonArray releases;
-  for (const auto& [number, created, author] : history.releases) {
+  for (const auto& [number, created, author, never_ready] : history.releases) {
     std::string text = number == status.good ? "was good" : "";
+    if (never_ready && number < status.release) text = "never ready";
     if (number == status.release) text = model::StepName(status.step);
     answer.rows.push_back({std::to_string(number), AgeOf(created), author, text});
     releases.Raw(JsonObject()
@@ -56,7 +57,10 @@ ExitCode RunUndo(Invocation& invocation) {
   Session session(invocation);
   const auto rollback =
       control::RollBack(session.context(), *app, to != 0 ? std::optional(to) : std::nullopt).Get();
-  if (!rollback.ok()) return invocation.Report(rollback.status());
+  if (!rollback.ok()) return session.ReportFailedChange(rollback.status());
+  if (rollback->never_ready) {
+    invocation.err() << "Warning: release " << rollback->restored << " has never been ready\n";
+  }
   const ExitCode code = FollowRollout(session, rollback->rollout);
   if (code == kOk) {
     invocation.out() << app->str() << ": release " << rollback->restored
@@ -76,44 +80,45 @@ ExitCode RunResume(Invocation& invocation) {
 }  // namespace
 
 std::vector<Command> RolloutCommands() {
-  return {{.name = "rollout status",
-           .arguments = "",
-           .summary = "List the releases of an application, and the status of its rollout",
-           .details =
-               "Each `kvctl up` that changes something adds a release. The last eleven are kept.\n",
-           .examples = "  kvctl rollout status\n  kvctl rollout status --wait -p shop\n",
-           .flags = WithProjectFlags({{.name = "wait",
-                                       .help = "wait until the rollout has ended",
-                                       .fallback = "false",
-                                       .short_name = "w"}}),
-           .default_output = OutputFormat::kTable,
-           .run = RunRolloutStatus},
-          {.name = "rollout undo",
-           .arguments = "",
-           .summary = "Roll back to an earlier release, with all its services and files",
-           .details = "The default is the last good release before the current one.\n",
-           .examples = "  kvctl rollout undo\n  kvctl rollout undo --to 3\n",
-           .flags = WithProjectFlags({{.name = "to",
-                                       .kind = Kind::kInt,
-                                       .value_name = "RELEASE",
-                                       .help = "release to restore; 0 selects the last good one",
-                                       .fallback = "0",
-                                       .aliases = {"to-revision"}}}),
-           .run = RunUndo},
-          {.name = "rollout pause",
-           .arguments = "",
-           .summary = "Pause a rollout",
-           .details = "The containers of both the old and the new release keep running.\n",
-           .examples = "  kvctl rollout pause\n",
-           .flags = WithProjectFlags({}),
-           .run = RunPause},
-          {.name = "rollout resume",
-           .arguments = "",
-           .summary = "Resume a paused rollout",
-           .details = "",
-           .examples = "  kvctl rollout resume\n",
-           .flags = WithProjectFlags({}),
-           .run = RunResume}};
+  return {
+      {.name = "rollout status",
+       .arguments = "",
+       .summary = "List the releases of an application, and the status of its rollout",
+       .details =
+           "Each `kvctl up` that changes something adds a release. The last eleven are kept.\n",
+       .examples = "  kvctl rollout status\n  kvctl rollout status --wait -p shop\n",
+       .flags = WithProjectFlags({{.name = "wait",
+                                   .help = "wait until the rollout has ended",
+                                   .fallback = "false",
+                                   .short_name = "w"}}),
+       .default_output = OutputFormat::kTable,
+       .run = RunRolloutStatus},
+      {.name = "rollout undo",
+       .arguments = "",
+       .summary = "Roll back to an earlier release, with all its services and files",
+       .details = "The default is the newest release before the current one that has been ready.\n",
+       .examples = "  kvctl rollout undo\n  kvctl rollout undo --to 3\n",
+       .flags = WithProjectFlags({{.name = "to",
+                                   .kind = Kind::kInt,
+                                   .value_name = "RELEASE",
+                                   .help = "release to restore; 0 selects the last good one",
+                                   .fallback = "0",
+                                   .aliases = {"to-revision"}}}),
+       .run = RunUndo},
+      {.name = "rollout pause",
+       .arguments = "",
+       .summary = "Pause a rollout",
+       .details = "The containers of both the old and the new release keep running.\n",
+       .examples = "  kvctl rollout pause\n",
+       .flags = WithProjectFlags({}),
+       .run = RunPause},
+      {.name = "rollout resume",
+       .arguments = "",
+       .summary = "Resume a paused rollout",
+       .details = "",
+       .examples = "  kvctl rollout resume\n",
+       .flags = WithProjectFlags({}),
+       .run = RunResume}};
 }
 
 }  // namespace keelson::kvctl

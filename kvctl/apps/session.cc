@@ -64,6 +64,8 @@ ExitCode Session::ReportFailedChange(const absl::Status& status) const {
     for (const MemberFacts& member : members) {
       if (!member.status) missing.push_back(member.name());
     }
+    // If no member responds, the cause is more likely a wrong address or a missing login.
+    if (missing.size() == members.size()) return invocation_.Report(status);
     for (const Finding& finding : Diagnose(members, {})) {
       if (finding.level != Finding::Level::kFailure || finding.check != "quorum") continue;
       invocation_.err() << "the store accepts no changes: " << finding.evidence

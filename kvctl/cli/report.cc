@@ -14,8 +14,17 @@ namespace {
 
 using client::Outcome;
 
+// An error that does not come from the library carries no outcome. It is taken as unknown only if
+// its code leaves open whether a request has arrived; a missing file or a failed build does not.
+bool MayHaveHappened(const absl::Status& status) {
+  if (client::OutcomeOf(status) != Outcome::kUnknown) return false;
+  if (status == client::WithOutcome(status, Outcome::kUnknown)) return true;
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsCancelled(status) || absl::IsUnknown(status) || absl::IsInternal(status);
+}
+
 ExitCode CodeFor(const absl::Status& status) {
-  if (client::OutcomeOf(status) == Outcome::kUnknown) return kUnknown;
+  if (MayHaveHappened(status)) return kUnknown;
   const absl::string_view text = status.message();
   if (absl::EndsWith(text, "user name not found") || absl::EndsWith(text, "role name not found")) {
     return kNotFound;
@@ -66,9 +75,14 @@ std::string Advice(const absl::Status& status) {
   if (absl::StrContains(text, "bad leader transferee")) {
     return "Only a member that votes can lead: `kvctl member list` shows who is a learner.";
   }
-  if (client::OutcomeOf(status) == Outcome::kUnknown) {
+  if (absl::StrContains(text, "the cluster has no scheduler")) {
+    return "Stored changes take effect once a manager runs. `kvctl node ls` lists the hosts, and "
+           "`kvagent --help` explains how one joins.";
+  }
+  if (MayHaveHappened(status)) {
     return "The write may have happened, or may happen yet: read before you try it again.";
   }
+  if (absl::StrContains(text, "the agent of ")) return "`kvctl node ls` shows the hosts' status.";
   if (absl::StrContains(text, "no member could be reached")) {
     return "Is the cluster running there? `./dev cluster` starts one on this machine; --endpoints "
            "or KVCTL_ENDPOINTS names another.";

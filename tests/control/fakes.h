@@ -39,7 +39,8 @@ class FakeAgents final : public Agents, public FakeSeam {
   std::set<std::string> unreachable;                  // hosts
   std::map<std::string, std::string> registry;        // references by name; other names are refused
   std::map<std::string, absl::Status> pull_failures;  // by host
-  std::map<std::string, Names> compose_containers;    // by host
+  std::map<std::string, absl::Status> removal_failures;    // by volume
+  std::map<std::string, Names> compose_containers;         // by host
   std::map<std::string, std::vector<api::LogEntry>> logs;  // by host
 
   Future<Done> Ping(Address host, absl::Duration) override {
@@ -74,6 +75,7 @@ class FakeAgents final : public Agents, public FakeSeam {
   }
   Future<Done> RemoveVolume(Address, std::string name) override {
     calls.push_back("remove " + name);
+    if (removal_failures.contains(name)) return Reply<Done>(removal_failures[name]);
     return Reply<Done>(Done());
   }
   Future<Done> ReadLog(Address host, std::string, api::LogOptions,

@@ -57,7 +57,11 @@ TEST_F(LifecycleTest, AChangeOfAnUnknownApplicationIsNotFound) {
 
 TEST_F(LifecycleTest, AConcurrentChangeIsEitherKeptOrAborted) {
   constexpr size_t kChanges = 8;
-  Up(Web("good:1"));
+  std::string services = R"("web":{"image":"good:1"})";
+  for (size_t i = 0; i < kChanges; ++i) {
+    absl::StrAppend(&services, ",\"", i, R"(":{"image":"good:1"})");
+  }
+  Up(Shop(services));
   std::vector<Future<Rollout>> changes;
   changes.reserve(kChanges);
   for (size_t i = 0; i < kChanges; ++i) {
@@ -163,6 +167,22 @@ TEST_F(VolumeTest, AVolumeOnAnUnreachableHostIsReportedAndFailsTheRemoval) {
   const auto removed = Await(RemoveVolumeCopies(context_, Value(ListVolumes(context_))));
   EXPECT_TRUE(absl::IsUnavailable(removed.status()));
   EXPECT_EQ(Reported<VolumeRemoval>().size(), 2U);
+}
+
+TEST_F(VolumeTest, ARemovalThatIsNotConfirmedIsUnknownEvenIfALaterOneIsRefused) {
+  agents_.removal_failures = {{"shop_more", absl::DeadlineExceededError("not confirmed")},
+                              {"shop_rows", absl::AlreadyExistsError("in use")}};
+  const auto removed = Await(RemoveVolumeCopies(context_, Value(ListVolumes(context_))));
+  EXPECT_EQ(client::OutcomeOf(removed.status()), client::Outcome::kUnknown);
+}
+
+TEST_F(VolumeTest, ARemovalOnALostHostIsRefusedAndNamesTheRemedy) {
+  agents_.unreachable = {"h2"};
+  hosts_[1]->KillAgent();
+  RunUntil([this] { return !rules_.truth().IsLive("h2"); });
+  const auto removed = Await(RemoveVolumeCopies(context_, Value(ListVolumes(context_))));
+  EXPECT_EQ(client::OutcomeOf(removed.status()), client::Outcome::kFailed);
+  EXPECT_THAT(std::string(removed.status().message()), HasSubstr("kvctl node rm h2"));
 }
 
 TEST_F(LifecycleTest, AJobHasTheServicesSettingsWithItsOverridesButNoPorts) {

@@ -1,0 +1,82 @@
+// A wait succeeds only if what it was asked for holds, and ends if that cannot happen any more.
+#include "cluster/control/lifecycle.h"
+#include "cluster/control/logs.h"
+#include "cluster/control/removal.h"
+#include "tests/control/control_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+class WaitTest : public ControlTest {
+ protected:
+  void KillAgents() {
+    for (const auto& host : hosts_) host->KillAgent();
+  }
+  void Down() {
+    Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+    Value(WaitForRemoval(context_, shop_));
+  }
+};
+
+TEST_F(WaitTest, WithoutAgentsARolloutEndsAsUnknownAndIsCarriedOutLater) {
+  KillAgents();
+  const Rollout rollout = Value(Deploy(context_, {.package = Web("good:1")}));
+  const absl::Status status = Await(WaitForRollout(context_, rollout)).status();
+  EXPECT_THAT(std::string(status.message()), HasSubstr("no scheduler"));
+  EXPECT_EQ(client::OutcomeOf(status), client::Outcome::kUnknown);
+  hosts_[0]->StartAgent();
+  EXPECT_EQ(Finish(rollout), RolloutOutcome::kSucceeded);
+}
+
+TEST_F(WaitTest, WithoutAgentsTheWaitForARemovalEnds) {
+  Up(Web("good:1"));
+  KillAgents();
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  EXPECT_TRUE(absl::IsUnavailable(Await(WaitForRemoval(context_, shop_)).status()));
+}
+
+TEST_F(WaitTest, ARemovalSupersedesARollout) {
+  const Rollout rollout = Value(Deploy(context_, {.package = Web("good:1")}));
+  Down();
+  EXPECT_EQ(Value(WaitForRollout(context_, rollout)).outcome, RolloutOutcome::kSuperseded);
+}
+
+TEST_F(WaitTest, ADeploymentAbortsTheWaitForARemoval) {
+  Up(Web("good:1"));
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  Value(Deploy(context_, {.package = Web("good:2")}));
+  EXPECT_TRUE(absl::IsAborted(Await(WaitForRemoval(context_, shop_)).status()));
+}
+
+TEST_F(WaitTest, AStopThatAnotherUserTakesBackIsSuperseded) {
+  Up(Web("good:1"));
+  const Rollout stop = Value(StopServices(context_, shop_, {"web"}));
+  Finish(StartServices(context_, shop_, {}));
+  EXPECT_EQ(Value(WaitForRollout(context_, stop)).outcome, RolloutOutcome::kSuperseded);
+}
+
+TEST_F(WaitTest, AScaleThatADeploymentResetsIsSuperseded) {
+  Up(Web("good:1"));
+  const Rollout scale = Value(Scale(context_, shop_, {{"web", 3}}));
+  Up(Web("good:1"));
+  EXPECT_EQ(Value(WaitForRollout(context_, scale)).outcome, RolloutOutcome::kSuperseded);
+}
+
+TEST_F(WaitTest, ARemovalSaysWhetherTheApplicationWasKnown) {
+  EXPECT_FALSE(Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep)).was_known);
+  Up(Web("good:1"));
+  EXPECT_TRUE(Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep)).was_known);
+}
+
+TEST_F(WaitTest, AServiceThatDoesNotExistIsNotFound) {
+  Up(Web("good:1"));
+  const char* const message = "shop has no service wbe; it has web";
+  EXPECT_EQ(Await(FindLogSources(context_, shop_, {"web", "wbe"})).status().message(), message);
+  EXPECT_EQ(Await(StopServices(context_, shop_, {"wbe"})).status().message(), message);
+  EXPECT_EQ(Await(StartServices(context_, shop_, {"wbe"})).status().message(), message);
+  EXPECT_EQ(Await(RestartServices(context_, shop_, {"wbe"})).status().message(), message);
+  EXPECT_EQ(Await(Scale(context_, shop_, {{"wbe", 2}})).status().message(), message);
+}
+
+}  // namespace
+}  // namespace keelson::control

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cluster/net/listeners.h"
-#include "cluster/net/overlay.h"
+#include "cluster/net/network_state.h"
 
 namespace keelson::agent {
 namespace {
@@ -66,7 +66,7 @@ std::vector<model::HeldPort> ForeignPorts::Scan(const OwnContainers& own) {
     const bool transient =
         listener.protocol == "udp" && listener.port >= ephemeral && known == processes_.end();
     if (transient) continue;
-    if (process == 0 && listener.port == net::kVxlanPort) continue;
+    if (process == 0 && listener.port == net::kDefaultVxlanPort) continue;
     const auto holder = HolderOf(process, own);
     if (holder) held[{listener.port, listener.protocol}] = *holder;
   }

@@ -68,6 +68,7 @@ void Describe(Fields<Allocation>& field) {
   field("volumes", &Allocation::volumes, kAlways);
   field("new_volumes", &Allocation::new_volumes);
   field("create_host_paths", &Allocation::create_host_paths);
+  field("service_address", &Allocation::service_address);
 }
 
 std::string ToJson(const Allocation& allocation) { return EncodeText(allocation); }

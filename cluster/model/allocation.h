@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/model/application.h"
 #include "cluster/model/ids.h"
+#include "cluster/model/service_address.h"
 
 namespace keelson::model {
 
@@ -68,6 +69,8 @@ struct Allocation {
   std::map<std::string, NewVolume> new_volumes = {};
   // The agent creates a missing host path. Otherwise it refuses, so that another host is tried.
   bool create_host_paths = false;
+  // A copy of the number of the service's address. It is used only if the store loses the record.
+  std::optional<AddressNumber> service_address = {};
   Origin origin = {};
 
   const AppId& app() const { return slot.app(); }

@@ -181,6 +181,8 @@ absl::Status ClusterView::ApplyRecord(const std::string& key, const RecordKey& p
       return resources_.ApplyVolume(parsed.name, value);
     case RecordKind::kPort:
       return ApplyPort(parsed.name, value);
+    case RecordKind::kAddress:
+      return resources_.ApplyAddress(parsed.number, value, [this](const AppId& app) { Log(app); });
     case RecordKind::kSubnet:
       if (value != nullptr) subnets_[parsed.number] = *value;
       if (value == nullptr) subnets_.erase(parsed.number);

@@ -31,6 +31,11 @@ std::span<const std::string_view> NamesOf(DeploySpec::Mode) {
   return kNames;
 }
 
+std::span<const std::string_view> NamesOf(DeploySpec::EndpointMode) {
+  static constexpr std::string_view kNames[] = {"vip", "dnsrr"};
+  return kNames;
+}
+
 void Describe(Fields<Dependency>& field) {
   field("condition", &Dependency::condition);
   field("required", &Dependency::required);
@@ -89,6 +94,7 @@ void Describe(Fields<DeploySpec>& field) {
   field("resources", &DeploySpec::resources);
   field("restart_policy", &DeploySpec::restart_policy);
   field("placement", &DeploySpec::placement);
+  field("endpoint_mode", &DeploySpec::endpoint_mode, kLenient);
 }
 
 }  // namespace keelson::model

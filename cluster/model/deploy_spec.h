@@ -89,6 +89,8 @@ struct PlacementSpec {
 
 struct DeploySpec {
   enum class Mode { kReplicated, kGlobal, kReplicatedJob, kGlobalJob };
+  // Whether the service's names resolve to its stable address, or to its containers.
+  enum class EndpointMode { kVirtualIp, kDnsRoundRobin };
   Mode mode = Mode::kReplicated;
   std::optional<int64_t> replicas = {};
   UpdateSpec update_config = {};
@@ -96,6 +98,7 @@ struct DeploySpec {
   ResourceSpec resources = {};
   std::optional<RestartPolicySpec> restart_policy = {};
   PlacementSpec placement = {};
+  std::optional<EndpointMode> endpoint_mode = {};
   Origin origin = {};
   friend bool operator==(const DeploySpec&, const DeploySpec&) = default;
 };

@@ -86,6 +86,7 @@ std::string EndpointKey(const TaskId& task) {
 }
 std::string VolumeKey(const std::string& name) { return keys::kVolumes + name; }
 std::string PortKey(const ClusterPort& port) { return keys::kPorts + port.ToString(); }
+std::string ServiceAddressKey(int64_t number) { return absl::StrCat(keys::kAddresses, number); }
 std::string ExclusiveKey(const SlotId& slot) { return keys::kExclusive + slot.ToString(); }
 
 std::string AppPrefix(const AppId& app) { return absl::StrCat(keys::kApps, app.str(), "/"); }
@@ -129,6 +130,9 @@ std::optional<RecordKey> ParseKey(std::string_view key) {
   }
   if (const KeyParts parts = PartsOf(key, keys::kRevoked); !parts.empty()) {
     return RecordKey{.kind = RecordKind::kRevokedKey, .name = parts[0]};
+  }
+  if (const KeyParts parts = PartsOf(key, keys::kAddresses); parts.size() == 1) {
+    return WithNumber({.kind = RecordKind::kAddress}, parts[0]);
   }
   return ParseResourceKey(key);
 }

@@ -25,6 +25,7 @@ std::string AllocationsPrefix(const std::string& host);
 std::string EndpointKey(const TaskId& task);
 std::string VolumeKey(const std::string& name);
 std::string PortKey(const ClusterPort& port);
+std::string ServiceAddressKey(int64_t number);
 // Holds the name of the host that may run the container of an exclusive service.
 std::string ExclusiveKey(const SlotId& slot);
 std::string AppPrefix(const AppId& app);
@@ -47,6 +48,7 @@ enum class RecordKind {
   kEndpoint,       // host, allocation
   kVolume,         // name
   kPort,           // name: a ClusterPort
+  kAddress,        // number
   kSubnet,         // number
   kDesiredState,   // app
   kRolloutStatus,  // app

@@ -39,4 +39,38 @@ absl::Status ResourceView::ApplyPort(const std::string& name, const std::string*
   return absl::OkStatus();
 }
 
+absl::Status ResourceView::ApplyAddress(AddressNumber number, const std::string* value,
+                                        const std::function<void(const AppId&)>& concerns) {
+  auto address = value != nullptr ? ReadServiceAddress(*value) : ServiceAddress();
+  if (!address.ok()) {
+    unreadable_addresses_.insert(number);
+    return address.status();
+  }
+  unreadable_addresses_.erase(number);
+  if (const auto old = addresses_.extract(number)) {
+    addresses_by_service_.erase({old.mapped().id(), number});
+    concerns(old.mapped().app);
+  }
+  if (value == nullptr) return absl::OkStatus();
+  addresses_by_service_.emplace(address->id(), number);
+  concerns(address->app);
+  addresses_.emplace(number, *std::move(address));
+  return absl::OkStatus();
+}
+
+std::optional<AddressNumber> ResourceView::AddressOf(const ServiceId& service) const {
+  const auto found = addresses_by_service_.lower_bound({service, 0});
+  if (found == addresses_by_service_.end() || found->first != service) return std::nullopt;
+  return found->second;
+}
+
+std::vector<AddressNumber> ResourceView::AddressesOf(const AppId& app) const {
+  std::vector<AddressNumber> numbers;
+  for (auto at = addresses_by_service_.lower_bound({ServiceId{app}, 0});
+       at != addresses_by_service_.end() && at->first.app == app; ++at) {
+    numbers.push_back(at->second);
+  }
+  return numbers;
+}
+
 }  // namespace keelson::model

@@ -20,10 +20,11 @@ inline constexpr char kSettings[] = "/keelson/settings/";
 inline constexpr char kSubnets[] = "/keelson/subnets/";
 inline constexpr char kAllocations[] = "/keelson/allocations/";
 inline constexpr char kPlaces[] = "/keelson/places/";
-// Volumes and ports are placed, too. Their records lie below kPlaces, and have its permissions.
+// The records of volumes, ports and service addresses lie below kPlaces, and have its permissions.
 inline constexpr char kResources[] = "/keelson/places/_/";
 inline constexpr char kVolumes[] = "/keelson/places/_/volumes/";
 inline constexpr char kPorts[] = "/keelson/places/_/ports/";
+inline constexpr char kAddresses[] = "/keelson/places/_/addresses/";
 inline constexpr char kApps[] = "/keelson/apps/";
 inline constexpr char kFiles[] = "/keelson/files/";
 inline constexpr char kExclusive[] = "/keelson/exclusive/";

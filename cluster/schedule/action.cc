@@ -23,6 +23,12 @@ struct MainKey {
   std::string operator()(const DeleteVolume& gone) { return model::VolumeKey(gone.name); }
   std::string operator()(const PutPort& put) { return PortKey(put.port); }
   std::string operator()(const DeletePort& gone) { return PortKey(gone.port); }
+  std::string operator()(const PutServiceAddress& put) {
+    return model::ServiceAddressKey(put.number);
+  }
+  std::string operator()(const DeleteServiceAddress& gone) {
+    return model::ServiceAddressKey(gone.number);
+  }
 };
 
 }  // namespace
@@ -48,6 +54,7 @@ const char* CauseName(Cause cause) {
                                     "volume abandoned",
                                     "volume reported",
                                     "port changed",
+                                    "address changed",
                                     "retention",
                                     "record outdated"};
   static_assert(std::size(kNames) == static_cast<size_t>(Cause::kRecordOutdated) + 1);
@@ -82,6 +89,8 @@ std::vector<Write> WritesOf(const Action& action) {
     writes[0].value = ToJson(volume->volume);
   } else if (const auto* const port = std::get_if<PutPort>(&action.change)) {
     writes[0].value = ToJson(port->claim);
+  } else if (const auto* const address = std::get_if<PutServiceAddress>(&action.change)) {
+    writes[0].value = ToJson(address->address);
   }
   return writes;
 }

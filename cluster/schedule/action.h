@@ -67,6 +67,15 @@ struct DeletePort {
   model::ClusterPort port = {};
   friend bool operator==(const DeletePort&, const DeletePort&) = default;
 };
+struct PutServiceAddress {
+  model::AddressNumber number = 0;
+  model::ServiceAddress address = {};
+  friend bool operator==(const PutServiceAddress&, const PutServiceAddress&) = default;
+};
+struct DeleteServiceAddress {
+  model::AddressNumber number = 0;
+  friend bool operator==(const DeleteServiceAddress&, const DeleteServiceAddress&) = default;
+};
 
 enum class Cause {
   kEmptySlot,
@@ -89,6 +98,7 @@ enum class Cause {
   kVolumeAbandoned,  // The valid copy of its data is on another host now.
   kVolumeReported,
   kPortChanged,
+  kAddressChanged,
   kRetention,
   kRecordOutdated,
 };
@@ -97,7 +107,7 @@ const char* CauseName(Cause cause);
 struct Action {
   std::variant<PutAllocation, DeleteAllocation, PutEndpoint, DeleteEndpoint, PutRolloutStatus,
                DeleteRolloutStatus, DeleteRelease, DeleteJob, PutVolume, DeleteVolume, PutPort,
-               DeletePort>
+               DeletePort, PutServiceAddress, DeleteServiceAddress>
       change;
   Cause cause;
   friend bool operator==(const Action&, const Action&) = default;

@@ -23,4 +23,10 @@ KEELSON_DEFINE_MUTANT(kMutantNewVolumeSticks, "NEW_VOLUME_STICKS");
 // An application gets a port that another one has.
 KEELSON_DEFINE_MUTANT(kMutantPortsAreShared, "PORTS_ARE_SHARED");
 
+// A service gets an address that another one has.
+KEELSON_DEFINE_MUTANT(kMutantAddressesAreShared, "ADDRESSES_ARE_SHARED");
+
+// A service gives up its address during each rollout.
+KEELSON_DEFINE_MUTANT(kMutantAddressEndsWithRelease, "ADDRESS_ENDS_WITH_RELEASE");
+
 }  // namespace keelson::schedule

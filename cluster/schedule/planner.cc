@@ -41,6 +41,7 @@ bool Planner::ReadChanges() {
     // An application may have tasks and no records.
     for (const auto& [app, tasks] : view_.tasks_by_app()) due_.insert(app);
     for (const auto& [app, ports] : view_.resources().ports_by_app()) due_.insert(app);
+    for (const auto& [number, address] : view_.resources().addresses()) due_.insert(address.app);
     return false;
   }
   for (const std::string& host : hosts) {
@@ -81,6 +82,7 @@ Decision Planner::Decide(model::Millis now, size_t enough) {
   order_ = InOrder(apps);
   std::reverse(order_.begin(), order_.end());
   keys_.clear();
+  addresses_.clear();
   decision.Append(DecideSome(now, enough));
   return decision;
 }
@@ -129,13 +131,14 @@ std::vector<Action> Planner::DecideFor(const model::AppId& app, model::Millis no
   asked_.erase(app);
   run_again_at_.erase(app);
   if (!view_.apps().contains(app) && !view_.tasks_by_app().contains(app) &&
-      !view_.resources().ports_by_app().contains(app)) {
+      !view_.resources().ports_by_app().contains(app) &&
+      view_.resources().AddressesOf(app).empty()) {
     sizes_.erase(app);
     plans_.Forget(app);
     return {};
   }
   const uint64_t questions = placement_.questions();
-  Decision decision = Reconcile(app, view_, placement_, plans_, now);
+  Decision decision = Reconcile(app, view_, placement_, plans_, addresses_, now);
   if (placement_.questions() != questions) asked_[app] = placement_.version();
   if (decision.run_again_at) {
     KEELSON_CHECK(*decision.run_again_at > now, "a controller asks to run again in the future");

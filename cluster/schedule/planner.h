@@ -14,6 +14,7 @@
 
 #include "cluster/model/cluster_view.h"
 #include "cluster/schedule/action.h"
+#include "cluster/schedule/addresses.h"
 #include "cluster/schedule/placement.h"
 #include "cluster/schedule/release_plan.h"
 
@@ -52,6 +53,7 @@ class Planner {
   std::map<model::AppId, model::Millis> run_again_at_;
   std::vector<model::AppId> order_;  // Applications left in this decision, the next one last.
   std::set<std::string> keys_;       // Keys that this decision changes.
+  ClaimedAddresses addresses_;
   // Applications that asked for hosts, with Placement's version at that time.
   std::map<model::AppId, uint64_t> asked_;
   std::map<model::AppId, double> sizes_;  // The reservation of each one's largest container.

@@ -46,10 +46,13 @@ Decision RemoveApplication(const model::AppId& app, const model::AppView& view,
 
 Decision RunApplication(const model::AppId& app, const model::AppView& view,
                         const model::ClusterView& cluster, const std::vector<AppTask>& tasks,
-                        Placement& placement, PlanCache& plans, model::Millis now) {
+                        Placement& placement, PlanCache& plans, ClaimedAddresses& addresses,
+                        model::Millis now) {
   Rollout rollout(app, view, placement.volumes(), now);
   const model::Release* const release = rollout.active_release();
   if (release == nullptr) return rollout.FailWithoutRelease();
+  const AddressInput for_addresses{
+      app, cluster, tasks, &*view.desired, release, rollout.good_release()};
   const ReleasePlan& plan = plans.PlanOf(app, *release);
   PortsResult ports =
       ReconcilePorts(app, cluster, *release, rollout.good_release(), placement.ports());
@@ -69,22 +72,27 @@ Decision RunApplication(const model::AppId& app, const model::AppView& view,
   decision.Append(std::move(replicas.decision));
   decision.Append(std::move(jobs.decision));
   decision.Append(rollout.Publish(jobs.waiting));
+  ReconcileAddresses(for_addresses, addresses, &decision);
   return decision;
 }
 
 }  // namespace
 
 Decision Reconcile(const model::AppId& app, const model::ClusterView& cluster, Placement& placement,
-                   PlanCache& plans, model::Millis now) {
+                   PlanCache& plans, ClaimedAddresses& addresses, model::Millis now) {
   static const auto* const unknown = new model::AppView;
   const auto found = cluster.apps().find(app);
   const model::AppView& view = found != cluster.apps().end() ? found->second : *unknown;
   if (HasUnreadableRecord(app, view, cluster)) return {};
   const AppTasks tasks(cluster, app, view);
   Decision decision = tasks.Adopt();
-  decision.Append(view.desired
-                      ? RunApplication(app, view, cluster, tasks.all(), placement, plans, now)
-                      : RemoveApplication(app, view, cluster, tasks.all()));
+  if (view.desired) {
+    decision.Append(
+        RunApplication(app, view, cluster, tasks.all(), placement, plans, addresses, now));
+    return decision;
+  }
+  decision.Append(RemoveApplication(app, view, cluster, tasks.all()));
+  ReconcileAddresses({app, cluster, tasks.all()}, addresses, &decision);
   return decision;
 }
 

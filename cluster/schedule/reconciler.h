@@ -4,6 +4,7 @@
 
 #include "cluster/model/cluster_view.h"
 #include "cluster/schedule/action.h"
+#include "cluster/schedule/addresses.h"
 #include "cluster/schedule/placement.h"
 #include "cluster/schedule/release_plan.h"
 
@@ -11,7 +12,7 @@ namespace keelson::schedule {
 
 // The same view and time give the same decision. `placement` learns of the containers placed.
 Decision Reconcile(const model::AppId& app, const model::ClusterView& cluster, Placement& placement,
-                   PlanCache& plans, model::Millis now);
+                   PlanCache& plans, ClaimedAddresses& addresses, model::Millis now);
 
 // Writes the endpoints that allocations lack, and deletes those without an allocation. A new
 // scheduler leader runs this once.

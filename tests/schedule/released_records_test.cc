@@ -51,7 +51,11 @@ TEST_F(ReleasedRecordsTest, EndpointsHaveTheContentThatTheyHad) {
 TEST_F(ReleasedRecordsTest, TheSchedulerChangesNoAllocationAndNoRolloutStep) {
   constexpr model::Millis kYearsLater = 2'000'000'000'000;
   for (const schedule::Action& action : schedule::Schedule(view_, kYearsLater).actions) {
-    if (std::holds_alternative<schedule::PutPort>(action.change)) continue;  // a new kind of record
+    // New kinds of records.
+    if (std::holds_alternative<schedule::PutPort>(action.change) ||
+        std::holds_alternative<schedule::PutServiceAddress>(action.change)) {
+      continue;
+    }
     const auto* const rollout = std::get_if<schedule::PutRolloutStatus>(&action.change);
     ASSERT_NE(rollout, nullptr) << KeyOf(action) << ": " << CauseName(action.cause);
     EXPECT_EQ(rollout->status.step, view_.apps().at(rollout->app).status->step) << KeyOf(action);

@@ -20,6 +20,8 @@ struct LoaderFix {
 };
 
 constexpr LoaderFix kLoaderFixes[] = {
+    {"it runs only on hosts with the architecture of its image",
+     [](ServiceSpec* spec) { spec->image_platforms.clear(); }},
     {"`gpus` takes effect", [](ServiceSpec* spec) { spec->gpus.clear(); }},
 };
 

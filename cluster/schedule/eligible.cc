@@ -4,6 +4,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cluster/model/platform.h"
 
 namespace keelson::schedule {
 namespace {
@@ -15,16 +17,6 @@ std::string Architecture(const std::string& name) {
   if (name == "amd64") return "x86_64";
   if (name == "arm64") return "aarch64";
   return name;
-}
-
-bool RunsPlatform(const HostView& view, const std::string& platform) {
-  if (platform.empty()) return true;
-  const size_t slash = platform.find('/');
-  if (slash == std::string::npos) return platform == view.info->engine->os;
-  const std::string rest = platform.substr(slash + 1);
-  return platform.substr(0, slash) == view.info->engine->os &&
-         Architecture(rest.substr(0, rest.find('/'))) ==
-             Architecture(view.info->engine->architecture);
 }
 
 }  // namespace
@@ -77,14 +69,22 @@ std::string IneligibleBecause(const std::string& host, const HostView& view,
   for (const Constraint& constraint : service.constraints) {
     if (!Meets(host, view, constraint)) return absl::StrCat("does not meet ", constraint.text);
   }
-  if (!RunsPlatform(view, service.platform)) {
+  if (!service.platform.empty() && !RunsPlatform(view, service.platform)) {
     return absl::StrCat("does not run ", service.platform);
+  }
+  for (const model::StringList& platforms : service.image_platforms) {
+    if (RunsImage(view, platforms)) continue;
+    return absl::StrCat("is ", PlatformOf(*view.info->engine), ", but the image is for ",
+                        absl::StrJoin(platforms, " or "));
   }
   return "";
 }
 
 std::string EligibilityOf(const Service& service) {
   std::string text = service.platform;
+  for (const model::StringList& platforms : service.image_platforms) {
+    absl::StrAppend(&text, " ", absl::StrJoin(platforms, ","));
+  }
   for (const Constraint& constraint : service.constraints) {
     absl::StrAppend(&text, "\n", constraint.text);
   }

@@ -92,6 +92,7 @@ Placement::Eligible& Placement::EligibleFor(const Service& service) {
   if (eligible_.size() >= kMax) eligible_.clear();
   Eligible& eligible = eligible_[text];
   eligible.service.platform = service.platform;
+  eligible.service.image_platforms = service.image_platforms;
   eligible.service.constraints = service.constraints;
   eligible.service.tolerated = service.tolerated;
   eligible.penalties = usage_.table().Open();

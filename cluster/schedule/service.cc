@@ -90,6 +90,7 @@ Service ServiceOf(const std::string& name, const model::Shared<model::ServiceSpe
                   .host_ports = std::move(load.host_ports),
                   .host_paths = HostPathsOf(*spec),
                   .beside = NamespaceOwnersOf(*spec)};
+  if (!spec->image_platforms.empty()) service.image_platforms = {spec->image_platforms};
   for (const std::string& text : spec->deploy.placement.constraints) {
     if (auto constraint = ConstraintOf(text)) {
       service.constraints.push_back(*std::move(constraint));

@@ -55,6 +55,8 @@ struct Service {
   double cpus = 0;                          // Reserved.
   int64_t memory = 0;
   std::string platform = {};  // "linux/arm64", or empty.
+  // For each image with known platforms, the host must run one of them.
+  std::vector<model::StringList> image_platforms = {};
   std::vector<model::PortId> host_ports = {};
   std::vector<std::string> host_paths = {};  // Those that may hold data, written or read.
   std::vector<std::string> beside = {};      // Services whose host it must share.

@@ -43,6 +43,7 @@ Service WholeOf(const model::ApplicationSpec& application) {
     whole.cpus += one.cpus * count;
     whole.memory += one.memory * one.replicas;
     if (!one.platform.empty()) whole.platform = one.platform;
+    Append(std::move(one.image_platforms), &whole.image_platforms);
     Append(std::move(one.constraints), &whole.constraints);
     Append(std::move(one.host_ports), &whole.host_ports);
   }

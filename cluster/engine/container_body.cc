@@ -96,18 +96,23 @@ Operation<std::string> CreateContainer(const std::string& name, const model::Ser
   body.Add("Env", EnvironmentOf(spec, options)).Set("Labels", AllLabelsOf(spec, options));
   if (spec.healthcheck) body.Set("Healthcheck", HealthcheckOf(*spec.healthcheck));
   body.Add("ExposedPorts", ExposedPortsOf(spec));
+  EndpointSettings endpoint = options.endpoint;
+  if (!endpoint.mac && !spec.mac_address.empty()) endpoint.mac = spec.mac_address;
   if (HasOwnNetworkStack(spec)) {
-    const BodyWriter endpoints =
-        BodyWriter().Set(options.endpoint.network, EndpointBody(options.endpoint));
-    body.Set("NetworkingConfig", BodyWriter().Set("EndpointsConfig", endpoints))
-        .Add("MacAddress", spec.mac_address);
+    const BodyWriter endpoints = BodyWriter().Set(endpoint.network, EndpointBody(endpoint));
+    body.Set("NetworkingConfig", BodyWriter().Set("EndpointsConfig", endpoints));
   }
   body.Set("HostConfig", HostConfigOf(spec, options));
-  return Query({.method = "POST",
-                .path = "/containers/create",
-                .query = {{"name", name}},
-                .body = ToJson(body.json())},
-               [](const JsonValue& created) { return created.TextOf("Id"); });
+  Request request{.method = "POST",
+                  .path = "/containers/create",
+                  .query = {{"name", name}},
+                  .body = ToJson(body.json())};
+  if (HasOwnNetworkStack(spec) && endpoint.mac) {
+    // Before API 1.44 only the container has a MAC address, and from 1.52 on only the endpoint.
+    request.old_below_minor = 44;
+    request.old_body = ToJson(body.Add("MacAddress", *endpoint.mac).json());
+  }
+  return Query(std::move(request), [](const JsonValue& created) { return created.TextOf("Id"); });
 }
 
 }  // namespace keelson::engine

@@ -184,6 +184,11 @@ absl::Status Docker::PerformVersioned(Request request, Transfer* transfer) const
   const auto version = Version();
   if (!version.ok()) return version.status();
   request.path = absl::StrCat(*version, request.path);
+  int minor = 0;
+  if (absl::SimpleAtoi(absl::StripPrefix(*version, "/v1."), &minor) &&
+      minor < request.old_below_minor) {
+    request.body = std::move(request.old_body);
+  }
   return Perform(request, transfer);
 }
 

@@ -29,6 +29,9 @@ struct Request {
   // If set, receives the body of a successful response in parts, and Reply::body stays empty. Runs
   // on the thread that makes the call.
   std::function<void(std::string_view part)> take = {};
+  // Engines with an API version below 1.`old_below_minor` get `old_body` instead of `body`.
+  int old_below_minor = 0;
+  std::string old_body = {};
 };
 
 struct Reply {

@@ -30,6 +30,17 @@ TEST(ContainerBodyTest, APortOfTheHostAloneIsTheEngines) {
       R"("NetworkMode":"","RestartPolicy":{"Name":"no"}})");
 }
 
+TEST(ContainerBodyTest, OnlyOldEnginesGetAContainerWideMacAddress) {
+  const model::ServiceSpec spec{.mac_address = "02:00:00:00:00:01"};
+  const engine::Request request = engine::CreateContainer("web", spec, {}).request;
+  const JsonValue body = *ParseJson(request.body);
+  EXPECT_EQ(body.Find("MacAddress"), nullptr);
+  EXPECT_EQ(ToJson(*body.Find("NetworkingConfig")),
+            R"({"EndpointsConfig":{"":{"MacAddress":"02:00:00:00:00:01"}}})");
+  EXPECT_EQ(request.old_below_minor, 44);
+  EXPECT_EQ(ParseJson(request.old_body)->TextOf("MacAddress"), spec.mac_address);
+}
+
 TEST(ContainerBodyTest, LimitsHaveDockersUnits) {
   EXPECT_EQ(HostPart(R"({"network_mode":"none","deploy":{"resources":{"limits":)"
                      R"({"cpus":0.5,"memory":134217728,"pids":100}}},)"

@@ -112,6 +112,14 @@ TEST_F(DockerTest, ALoadedImageIsReturnedByItsId) {
   EXPECT_THAT(Requests().at(1), HasSubstr("GET /v1.41/images/web:1/json "));
 }
 
+TEST_F(DockerTest, AnImageThatIsLoadedButNotUnpackedIsAnError) {
+  Play({{200, R"({"stream":"Loaded image ID: sha256:a\n"})"
+              "\n"
+              R"({"stream":"Error unpacking image sha256:a: no space left\n"})"}});
+  EXPECT_EQ(engine::LoadImage(docker_, SourceOf({"tar", ""})).status(),
+            absl::UnknownError("Error unpacking image sha256:a: no space left"));
+}
+
 TEST_F(DockerTest, LogLinesHaveTheirTimeAndTheirStream) {
   const std::string frame = std::string("\2\0\0\0\0\0\0\12", 8) + "noon oops\n";
   Play({{200, R"({"Config":{"Tty":false}})"}, {200, frame}});

@@ -1,7 +1,7 @@
 """Keelson on the different kinds of Docker engine.
 
-A check with a known fault runs the same function as one that passes on another engine. That shows
-that the engine makes the difference, and not a mistake in the check.
+Most functions run on several engines. If only one of them fails, the engine makes the difference,
+and not a mistake in the check.
 """
 
 import contextlib
@@ -9,7 +9,7 @@ import io
 import json
 import time
 
-from lab.check import KnownFault, check
+from lab.check import check
 from lab.cluster import Lab
 from lab.commands import Done, Failure, require, run, wait_until
 from lab.engines import CONTAINERD_STORE, DEBIAN_12, DOCKER_29, UNSTABLE
@@ -85,9 +85,7 @@ def exits_are_noticed(lab: Lab, _: int) -> str:
 
 
 @check("mac-address-docker-29", "a container on Docker 29 has the service's mac_address",
-       engines=ALL_29, known_fault=KnownFault(
-           "the agent sends a container-wide MacAddress, which API 1.52 ignores",
-           symptom="the container has the MAC address"))
+       engines=ALL_29)
 @check("mac-address", "a container has the service's mac_address", calm=True)
 def mac_address_is_set(lab: Lab, _: int) -> str:
     address = "02:00:00:aa:bb:cc"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -95,8 +96,22 @@ std::string_view FrontOf(std::string_view text, const std::string_view (&charact
   return {};
 }
 
-// Rewrites what stands outside of quotes, as TextOfFile says.
-std::string WithPlainBlanks(std::string_view text) {
+enum class Position { kInner, kTrailing, kSyntax };
+
+// Classifies a no-break space by the text before and after it.
+Position PositionOf(std::string_view before, std::string_view after) {
+  const auto is_one_of = [](char c, std::string_view set) { return set.find(c) != set.npos; };
+  const char next = after.empty() ? '\n' : after.front();
+  if (next == '\n') return Position::kTrailing;
+  const bool separates = before.empty() || is_one_of(before.back(), " \t\n:-,=[{") ||
+                         is_one_of(next, " \t#=]}") || before == "export" ||
+                         before.ends_with("\nexport");
+  return separates ? Position::kSyntax : Position::kInner;
+}
+
+// Rewrites what stands outside of quotes, as TextOfFile says. Returns nothing if `inner` is kKeep
+// and a no-break space is part of the syntax.
+std::optional<std::string> WithPlainBlanks(std::string_view text, InnerSpaces inner) {
   std::string plain;
   plain.reserve(text.size());
   char quote = '\0';
@@ -106,7 +121,13 @@ std::string WithPlainBlanks(std::string_view text) {
       const std::string_view rest = text.substr(at);
       const std::string_view blank = FrontOf(rest, kNoBreakSpaces);
       const std::string_view nothing = FrontOf(rest, kInvisible);
-      if (!blank.empty()) plain.push_back(' ');
+      if (!blank.empty()) {
+        const Position position = inner == InnerSpaces::kKeep
+                                      ? PositionOf(plain, rest.substr(blank.size()))
+                                      : Position::kTrailing;
+        if (position == Position::kSyntax) return std::nullopt;
+        plain += position == Position::kInner ? blank : " ";
+      }
       if (const size_t length = blank.size() + nothing.size(); length > 0) {
         at += length - 1;
         continue;
@@ -137,7 +158,7 @@ bool HasAny(std::string_view text, const std::string_view (&characters)[kSize]) 
 
 }  // namespace
 
-absl::StatusOr<std::string> TextOfFile(std::string bytes) {
+absl::StatusOr<std::string> TextOfFile(std::string bytes, InnerSpaces inner) {
   using namespace std::string_view_literals;
   const std::string_view view = bytes;
   if (view.starts_with("\xff\xfe\0\0"sv) || view.starts_with("\0\0\xfe\xff"sv)) {
@@ -155,8 +176,9 @@ absl::StatusOr<std::string> TextOfFile(std::string bytes) {
   }
   EndLinesAlike(&bytes);
   if (auto status = CheckText(bytes); !status.ok()) return status;
-  if (HasAny(bytes, kNoBreakSpaces) || HasAny(bytes, kInvisible)) return WithPlainBlanks(bytes);
-  return bytes;
+  if (!HasAny(bytes, kNoBreakSpaces) && !HasAny(bytes, kInvisible)) return bytes;
+  std::optional<std::string> plain = WithPlainBlanks(bytes, inner);
+  return plain ? *std::move(plain) : *WithPlainBlanks(bytes, InnerSpaces::kReplace);
 }
 
 }  // namespace keelson

@@ -46,7 +46,7 @@ JsonValue Members(const Key& key, const JsonValue& value) {
   JsonValue object = JsonValue::Object();
   for (const auto& [name, member] : value.members) {
     const Key* const row = RowOf(key, name);
-    if (row != nullptr && IsApplied(*row, member)) {
+    if (row != nullptr && (row->stored || IsApplied(*row, member))) {
       object.members.emplace_back(name, Applied(*row, member));
     }
   }

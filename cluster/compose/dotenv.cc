@@ -2,20 +2,35 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "base/view.h"
 
 namespace keelson::compose {
 namespace {
 
 constexpr std::string_view kBlanks = " \t\v\f";
+constexpr size_t kOctalLength = 5;
 constexpr size_t kRoom = size_t{16} << 20;
 
 std::string_view Stripped(std::string_view text) {
   return ToStd(absl::StripTrailingAsciiWhitespace(ToAbsl(text)));
+}
+
+// Returns the character of an escape such as \0101 at the front of `text`.
+std::optional<uint32_t> OctalEscape(std::string_view text) {
+  if (text.size() < kOctalLength || !text.starts_with("\\0")) return std::nullopt;
+  uint32_t character = 0;
+  for (const char digit : text.substr(2, kOctalLength - 2)) {
+    if (digit < '0' || digit > '7') return std::nullopt;
+    character = character * 8 + static_cast<uint32_t>(digit - '0');
+  }
+  // No variable can hold a zero byte.
+  return character > 0 && character <= 0xff ? std::optional(character) : std::nullopt;
 }
 
 // What stands behind a backslash in double quotes; a dollar sign is kept from being a variable.
@@ -36,6 +51,9 @@ std::string Unescaped(std::string_view text) {
     } else if (known != std::string_view::npos) {
       out += kBytes[known];
       ++at;
+    } else if (const auto character = OctalEscape(text.substr(at))) {
+      AppendUtf8(*character, &out);
+      at += kOctalLength - 1;
     } else {
       out += '\\';
     }

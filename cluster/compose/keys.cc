@@ -17,6 +17,16 @@ constexpr Key kAddressKeys[] = {
     Key{"options", kPairs}.NotApplied(kOwnNetwork),
 };
 
+Verdict JudgeAttachable(const Node& value) {
+  if (value.text != "true") return {};
+  return {Verdict::Fate::kNotApplied, "`docker run` cannot join it; use `kvctl run`"};
+}
+
+Verdict JudgeIpv4(const Node& value) {
+  if (value.text != "false") return {};
+  return {Verdict::Fate::kNotApplied, "containers always have an IPv4 address"};
+}
+
 constexpr Key kNetworkKeys[] = {
     {"name"},
     Key{"driver"}.JudgedBy(JudgeNetworkDriver),
@@ -24,8 +34,8 @@ constexpr Key kNetworkKeys[] = {
     {"ipam", kMap, kAddressKeys},
     {"external", kSwitch},
     {"internal", kSwitch},
-    {"attachable", kSwitch},
-    {"enable_ipv4", kSwitch},
+    Key{"attachable", kSwitch}.Stored().JudgedBy(JudgeAttachable),
+    Key{"enable_ipv4", kSwitch}.Stored().JudgedBy(JudgeIpv4),
     Key{"enable_ipv6", kSwitch}.JudgedBy(JudgeIpv6),
     Key{"labels", kPairs}.NotApplied(kNoLabels),
 };

@@ -80,6 +80,9 @@ struct Key {
   void (*arrange)(const Paths& paths, Node* value) = nullptr;
   // Whether a later value takes the place of an earlier one instead of being merged into it.
   bool (*replaces)(const Node& later, const Node& earlier) = nullptr;
+  // It stays in the application although it is not applied, because the hash of running containers
+  // covers it.
+  bool stored = false;
   bool by_names = false;  // kNamed: a list of names will do
 
   // The same row with one thing more said of it.
@@ -96,6 +99,11 @@ struct Key {
   constexpr Key NotApplied(const char* why) const {
     Key key = *this;
     key.why_not = why;
+    return key;
+  }
+  constexpr Key Stored() const {
+    Key key = *this;
+    key.stored = true;
     return key;
   }
   constexpr Key Short(LongForm (*function)(const Node&)) const {

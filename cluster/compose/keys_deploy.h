@@ -8,7 +8,7 @@ namespace keelson::compose {
 inline constexpr Key kRollKeys[] = {
     {"parallelism", kInteger},
     {"delay", kTime},
-    {"failure_action"},
+    Key{"failure_action"}.OneOf("rollback|pause|continue"),
     {"monitor", kTime},
     {"max_failure_ratio", kNumber},
     Key{"order"}.OneOf("start-first|stop-first"),
@@ -22,7 +22,8 @@ inline constexpr Key kGenericKeys[] = {{"discrete_resource_spec", kMap, kDiscret
 inline constexpr Key kReservationKeys[] = {
     {"cpus", kNumber},
     {"memory", kSize},
-    {"generic_resources", kList, kGenericKeys},
+    Key{"generic_resources", kList, kGenericKeys}.Stored().NotApplied(
+        "hosts do not count such resources; label the hosts and use a constraint"),
     Key{"devices", kList, kDeviceRequestKeys}.Needs("capabilities"),
 };
 
@@ -55,7 +56,8 @@ inline constexpr Key kDeployKeys[] = {
     Key{"mode"}.OneOf("replicated|global|replicated-job|global-job"),
     Key{"endpoint_mode"}.OneOf("vip|dnsrr").JudgedBy(JudgeEndpointMode),
     {"replicas", kInteger},
-    {"labels", kPairs},
+    Key{"labels", kPairs}.Stored().NotApplied(
+        "only containers have labels; move them out of `deploy`"),
     {"update_config", kMap, kRollKeys},
     {"rollback_config", kMap, kRollKeys},
     {"resources", kMap, kResourceKeys},

@@ -8,10 +8,16 @@ namespace keelson::compose {
 inline constexpr Key kBindKeys[] = {
     Key{"propagation"}.OneOf("private|rprivate|shared|rshared|slave|rslave"),
     {"create_host_path", kSwitch},
-    Key{"recursive"}.OneOf("enabled|disabled|writable|readonly"),
+    Key{"recursive"}
+        .OneOf("enabled|disabled|writable|readonly")
+        .Stored()
+        .NotApplied("the engine's default applies to mounts below the path"),
     Key{"selinux"}.OneOf("z|Z"),
 };
-inline constexpr Key kVolumeUseKeys[] = {{"labels", kPairs}, {"nocopy", kSwitch}, {"subpath"}};
+inline constexpr Key kVolumeUseKeys[] = {
+    Key{"labels", kPairs}.Stored().NotApplied("set the labels below `volumes:` at the top level"),
+    {"nocopy", kSwitch},
+    {"subpath"}};
 inline constexpr Key kTmpfsKeys[] = {{"size", kSize}, {"mode", kMode}};
 inline constexpr Key kImageMountKeys[] = {{"subpath"}};
 

@@ -50,13 +50,25 @@ inline constexpr Key kLoggingKeys[] = {{"driver"}, {"options", kPairs}};
 inline constexpr Key kModelUseKeys[] = {{"endpoint_var"}, {"model_var"}};
 inline constexpr Key kProviderKeys[] = {{"type"}, {"options", kAny}};
 
+inline constexpr Key kInitKeys[] = {
+    {"image"},
+    {"command", kWords},
+    {"user"},
+    {"privileged", kSwitch},
+    {"working_dir"},
+    {"environment", kVariables},
+    {"per_replica", kSwitch},
+};
+
+inline constexpr char kOneInterface[] = "all networks without a subnet share one interface";
+
 inline constexpr Key kNetworkUseKeys[] = {
     {"aliases", kTexts},
     {"ipv4_address"},
-    {"ipv6_address"},
+    Key{"ipv6_address"}.Stored().NotApplied("containers have only IPv4 addresses"),
     {"mac_address"},
-    {"priority", kInteger},
-    {"gw_priority", kInteger},
+    Key{"priority", kInteger}.Stored().NotApplied(kOneInterface),
+    Key{"gw_priority", kInteger}.Stored().NotApplied(kOneInterface),
     Key{"interface_name"}.NotApplied("the interface is always eth0"),
     Key{"link_local_ips", kTexts}.NotApplied("containers get no such addresses"),
     Key{"driver_opts", kPairs}.NotApplied(kOwnNetwork),
@@ -110,8 +122,7 @@ inline constexpr Key kServiceKeys[] = {
     Key{"extends", kMap, kExtendsKeys}.Needs("service").Short(LongExtends),
     Key{"external_links", kTexts}.NotApplied("let both services join one `external` network"),
     {"extra_hosts", kHosts},
-    Key{"gpus", kList, kDeviceRequestKeys}.Short(LongGpus).NotApplied(
-        "hosts offer no such devices"),
+    Key{"gpus", kList, kDeviceRequestKeys}.Short(LongGpus),
     {"group_add", kTexts},
     {"healthcheck", kMap, kHealthKeys},
     {"hostname"},
@@ -138,6 +149,7 @@ inline constexpr Key kServiceKeys[] = {
     {"platform"},
     Key{"ports", kList, kPortKeys}.Needs("target").Short(LongPort).SameBy(PortIdentity),
     Key{"post_start", kList, kHookKeys}.Needs("command"),
+    {"pre_start", kList, kInitKeys},
     Key{"pre_stop", kList, kHookKeys}.Needs("command"),
     {"privileged", kSwitch},
     {"profiles", kTexts},
@@ -173,6 +185,9 @@ inline constexpr Key kServiceKeys[] = {
     {"x-ephemeral", kSwitch},
     {"x-exclusive", kSwitch},
     {"x-priority", kInteger},
+    {"x-proxy-protocol", kAny},
+    {"x-single-host", kSwitch},
+    {"x-tolerations", kAny},
     {"working_dir"},
 };
 

@@ -4,8 +4,11 @@
 #include <filesystem>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/nearest.h"
 #include "cluster/compose/complete.h"
 #include "cluster/compose/consistency.h"
 #include "cluster/compose/environment.h"
@@ -32,6 +35,19 @@ bool Has(const std::vector<std::string>& texts, const std::string& text) {
   return std::find(texts.begin(), texts.end(), text) != texts.end();
 }
 
+// Any key that begins with "x-" is valid, so a misspelt one of Keelson's would pass silently.
+void TellMisspelt(const Key& key, const std::string& path, const std::string& name,
+                  const Node& value, Findings* findings) {
+  std::vector<std::string> extensions;
+  for (const Key& known : key.keys) {
+    if (absl::StartsWith(known.name, "x-")) extensions.emplace_back(known.name);
+  }
+  if (!name.starts_with("x-") || Has(extensions, name)) return;
+  const std::string nearest = Nearest(absl::AsciiStrToLower(name), extensions);
+  if (nearest.empty()) return;
+  findings->Remark(value, absl::StrCat(path, " has no effect; did you mean ", nearest, "?"));
+}
+
 // Tells of each key that has no effect here, or keeps the project from running.
 void TellVerdicts(const Key& key, const std::string& path, const Node& node, Findings* findings) {
   if (key.form == Form::kNamed || key.form == Form::kList) {
@@ -46,6 +62,7 @@ void TellVerdicts(const Key& key, const std::string& path, const Node& node, Fin
     const Key* const row = RowOf(key, name);
     if (row == nullptr) continue;
     const std::string below = path.empty() ? name : absl::StrCat(path, ".", name);
+    TellMisspelt(key, below, name, member, findings);
     const Verdict verdict = Judge(*row, member);
     if (verdict.fate == Verdict::Fate::kNotApplied) {
       findings->NotApplied(member, below, verdict.why);

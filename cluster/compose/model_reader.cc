@@ -44,6 +44,17 @@ void TakeMissing(const Variables& variables, Node* environment) {
   }
 }
 
+// The default context of a build is the directory of the project that declares the service.
+void SetDefaultContexts(const std::string& directory, Node* model) {
+  Node* const services = model->Find("services");
+  if (services == nullptr) return;
+  for (auto& [name, service] : services->members) {
+    Node* const build = service.Find("build");
+    if (build == nullptr || !build->is_map() || build->Find("context") != nullptr) continue;
+    build->Set("context", TextNode(*build, directory));
+  }
+}
+
 }  // namespace
 
 ModelReader::ModelReader(std::string project, std::string current, Files& files, Findings* findings)
@@ -196,10 +207,12 @@ void ModelReader::IncludeOne(const Scope& scope, const Node& entry, Node* docume
   }
   const auto status = AddVariables(env_files, current_, files_, findings_, &inner.variables);
   if (!status.ok()) return findings_->Wrong(entry, std::string(status.message()));
-  Import(entry, Read(paths, inner), document);
+  Node included = Read(paths, inner);
+  SetDefaultContexts(Paths{.project = project_, .base = inner.directory}.Of("."), &included);
+  Import(entry, included, document);
 }
 
-// Adds what an included project has. A name that is there already has to mean the same.
+// Adds what an included project has. The including file changes it as an override file would.
 void ModelReader::Import(const Node& entry, const Node& model, Node* document) {
   for (const char* section : {"services", "networks", "volumes", "configs", "secrets", "models"}) {
     const Node* const from = model.Find(section);
@@ -207,13 +220,13 @@ void ModelReader::Import(const Node& entry, const Node& model, Node* document) {
     Node* to = document->Find(section);
     if (to == nullptr || !to->is_map()) to = &document->Set(section, MapNode(entry));
     for (const auto& [name, value] : from->members) {
-      const Node* const here = to->Find(name);
+      Node* const here = to->Find(name);
       if (here == nullptr) {
         to->members.emplace_back(name, value);
       } else if (ToJsonValue(*here) != ToJsonValue(value)) {
-        findings_->Wrong(*here, absl::StrCat(section, ".", name, " is also in an included file: ",
-                                             findings_->PlaceOf(value).Text(),
-                                             "; change it in a file of its own, given by -f"));
+        Node merged = value;
+        Merge(ItemOf(*RowOf(FileKey(), section)), *here, &merged);
+        *here = std::move(merged);
       }
     }
   }

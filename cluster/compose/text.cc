@@ -20,7 +20,7 @@ absl::StatusOr<std::string> ReadText(Files& files, const std::string& path) {
     return absl::InvalidArgumentError("this file is too large to be a text that people wrote");
   }
   if (!bytes.ok()) return bytes;
-  return TextOfFile(*std::move(bytes));
+  return TextOfFile(*std::move(bytes), InnerSpaces::kKeep);
 }
 
 Lookup LookupIn(const Variables& variables) {

@@ -110,14 +110,6 @@ TEST(ComposeErrorsTest, FilesThatLeadInACircleAreRefused) {
             "compose.yaml:2: there is no service \"b\" to extend");
 }
 
-TEST(ComposeErrorsTest, AnIncludedServiceThatIsThereAlreadyIsRefused) {
-  EXPECT_EQ(
-      WrongInShop({{"compose.yaml", "include: [a.yaml]\nservices: {web: {image: a}}"},
-                   {"a.yaml", "services:\n  web: {image: b}"}}),
-      "compose.yaml:2: services.web is also in an included file: a.yaml:2; change it in a file "
-      "of its own, given by -f");
-}
-
 TEST(ComposeErrorsTest, FilesThatAreMissingOrUnreadableAreNamed) {
   EXPECT_EQ(WrongInShop({}), "there is no compose.yaml in /shop or above; name one with -f");
   EXPECT_EQ(Wrong("# nothing yet\n"), "compose.yaml is empty: it has no services");

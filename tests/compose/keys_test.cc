@@ -57,37 +57,49 @@ TEST(KeysTest, EachKeyThatIsNotAppliedHasAReason) {
   });
   for (const char* known :
        {"version", "services.develop", "services.credential_spec", "services.isolation",
-        "services.models", "services.provider", "services.gpus", "services.use_api_socket",
-        "services.cpu_rt_period", "services.networks.link_local_ips", "services.storage_opt"}) {
+        "services.models", "services.provider", "services.use_api_socket", "services.cpu_rt_period",
+        "services.networks.link_local_ips", "services.storage_opt"}) {
     EXPECT_EQ(not_applied.count(known), 1u) << known;
   }
 }
 
-// The application of a project without one member of a service.
-std::string Without(const Project& project, const std::string& service, const std::string& key,
-                    Files& files) {
-  Project changed = project;
-  changed.model.Find("services")->Find(service)->Remove(key);
-  const auto package = Pack(changed, files);
-  EXPECT_TRUE(package.ok()) << package.status();
-  return package.ok() ? ToJson(package->application) : "";
-}
+// Finds the keys of services whose removal changes the typed application. A key that is only stored
+// does not count, because no code behind the loader can read it.
+class EffectFinder {
+ public:
+  EffectFinder(Project project, Files& files, std::set<std::string>* effective)
+      : project_(std::move(project)), files_(files), effective_(*effective) {
+    const auto whole = Pack(project_, files_);
+    EXPECT_TRUE(whole.ok()) << whole.status();
+    if (whole.ok()) whole_ = whole->application;
+  }
 
-// The keys of services that change the application when they go.
-std::set<std::string> Effective(const Project& project, Files& files) {
-  std::set<std::string> effective;
-  const auto whole = Pack(project, files);
-  EXPECT_TRUE(whole.ok()) << whole.status();
-  for (const auto& [service, keys] : project.model.MembersOf("services")) {
-    for (const auto& [key, value] : keys.members) {
-      const Key* const row = RowOf(ItemOf(*RowOf(FileKey(), "services")), key);
-      if (*row->why_not != '\0' || key == "build") continue;
-      if (Without(project, service, key, files) != ToJson(whole->application))
-        effective.insert(key);
+  void Run() { Below(*RowOf(FileKey(), "services"), "services", project_.model.Find("services")); }
+
+ private:
+  void Below(const Key& key, const std::string& path, JsonValue* value) {
+    if (key.form == Form::kNamed || key.form == Form::kList) {
+      for (auto& [name, member] : value->members) Below(ItemOf(key), path, &member);
+      for (JsonValue& item : value->items) Below(ItemOf(key), path, &item);
+    }
+    for (size_t i = 0; key.form == Form::kMap && i < value->members.size(); ++i) {
+      const auto member = value->members[i];
+      const std::string below = absl::StrCat(path, ".", member.first);
+      if (!effective_.contains(below)) {
+        value->members.erase(value->members.begin() + static_cast<ptrdiff_t>(i));
+        const auto package = Pack(project_, files_);
+        if (!package.ok() || package->application != whole_) effective_.insert(below);
+        value->members.insert(value->members.begin() + static_cast<ptrdiff_t>(i), member);
+      }
+      Below(*RowOf(key, member.first), below, &value->members[i].second);
     }
   }
-  return effective;
-}
+
+  Project project_;
+  Files& files_;
+  std::set<std::string>& effective_;
+  model::ApplicationSpec whole_;
+};
 
 TEST(KeysTest, EachKeyThatIsAppliedChangesTheApplication) {
   std::set<std::string> effective;
@@ -96,18 +108,27 @@ TEST(KeysTest, EachKeyThatIsAppliedChangesTheApplication) {
     auto project = Load(files.Surroundings(), files);
     ASSERT_TRUE(project.ok()) << project.status();
     project->notices.clear();
-    effective.merge(Effective(*project, files));
+    EffectFinder(*project, files, &effective).Run();
     // What stands in `deploy`, too, counts where it stands alone.
     for (auto& [service, keys] : project->model.Find("services")->members) keys.Remove("deploy");
-    effective.merge(Effective(*project, files));
+    EffectFinder(*project, files, &effective).Run();
   }
-  // These go into others when the files are read.
-  const std::set<std::string> resolved = {"build", "env_file", "extends", "label_file", "profiles"};
-  for (const Key& row : RowOf(FileKey(), "services")->keys) {
-    if (*row.why_not != '\0' || resolved.count(row.name) > 0) continue;
-    EXPECT_EQ(effective.count(row.name), 1u)
-        << row.name << " is said to be applied, without effect";
-  }
+  std::vector<std::string> exempt = {
+      // The loader resolves these, and `build` has tests of its own.
+      "services.build", "services.env_file", "services.extends", "services.label_file",
+      "services.profiles",
+      // Only `kvctl compose up` reads the first, and a mount of an image is refused.
+      "services.attach", "services.volumes.image",
+      // The specification gives these no effect.
+      "services.ports.name", "services.ports.app_protocol"};
+  EachRow(*RowOf(FileKey(), "services"), "services", [&](const Key& row, const std::string& path) {
+    if (*row.why_not != '\0') exempt.push_back(path);
+    const auto covers = [&path](const std::string& one) {
+      return path == one || path.starts_with(one + ".");
+    };
+    if (std::any_of(exempt.begin(), exempt.end(), covers)) return;
+    EXPECT_TRUE(effective.contains(path)) << path << " is said to be applied, without effect";
+  });
 }
 
 }  // namespace

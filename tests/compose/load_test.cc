@@ -136,6 +136,48 @@ TEST(LoadTest, FilesAreReadHoweverTheyWereSaved) {
   EXPECT_EQ(ToJson(At(project.model, "services.web.command")), R"(["a","b"])");
 }
 
+TEST(LoadTest, ANoBreakSpaceWithinAValueStays) {
+  const Project project = LoadShop(
+      {{"compose.yaml", "services:\n  web:\n    image: a\n    user: 5\u00a0km\n    hostname: $B\n"},
+       {".env", "B=6\u00a0km\u00a0\n"}});
+  EXPECT_EQ(Text(project, "services.web.user"), "5\u00a0km");
+  EXPECT_EQ(Text(project, "services.web.hostname"), "6\u00a0km");
+}
+
+TEST(LoadTest, AFileThatIsIndentedWithNoBreakSpacesHasBlanksEverywhere) {
+  const Project project = LoadShop(
+      {{"compose.yaml", "services:\n\u00a0web:\n  image: a\n  command: npm\u00a0start\n"}});
+  EXPECT_EQ(ToJson(At(project.model, "services.web.command")), R"(["npm","start"])");
+}
+
+TEST(LoadTest, AnOctalEscapeInDoubleQuotesIsACharacter) {
+  const Project project = LoadShop({{"compose.yaml", kWeb}, {".env", R"(TAG="\0101\0344\\0101")"}});
+  EXPECT_EQ(Text(project, "services.web.image"), "A\u00e4\\0101");
+}
+
+TEST(LoadTest, TheIncludingFileChangesAnIncludedService) {
+  const Project project =
+      LoadShop({{"compose.yaml", "include: [a.yaml]\nservices: {db: {environment: {ZONE: north}}}"},
+                {"a.yaml", "services: {db: {image: b, environment: {ZONE: south, SIZE: s}}}"}});
+  EXPECT_EQ(Text(project, "services.db.image"), "b");
+  EXPECT_EQ(Text(project, "services.db.environment.ZONE"), "north");
+  EXPECT_EQ(Text(project, "services.db.environment.SIZE"), "s");
+}
+
+TEST(LoadTest, AnIncludedBuildHasTheDirectoryOfItsOwnProjectAsItsContext) {
+  const Project project = LoadShop({{"compose.yaml", "include: [api/compose.yaml]"},
+                                    {"api/compose.yaml", "services: {api: {build: {target: t}}}"}});
+  EXPECT_EQ(Text(project, "services.api.build.context"), "./api");
+}
+
+TEST(LoadTest, AMisspeltExtensionGetsASuggestionAndAForeignOneDoesNot) {
+  const Project project =
+      LoadShop({{"compose.yaml", "services: {a: {image: a, x-toleration: [gpu], x-casaos: {}}}"}});
+  ASSERT_EQ(project.notices.size(), 1);
+  EXPECT_EQ(project.notices[0].Text(),
+            "compose.yaml:1: services.a.x-toleration has no effect; did you mean x-tolerations?");
+}
+
 TEST(LoadTest, AKeyThatIsNotAppliedIsToldWithItsLineAndTheReason) {
   const Project project = LoadShop(
       {{"compose.yaml",

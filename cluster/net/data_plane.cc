@@ -4,7 +4,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "base/view.h"
 #include "cluster/net/commands.h"
 #include "cluster/net/overlay.h"
@@ -12,48 +11,21 @@
 namespace keelson::net {
 namespace {
 
-using Words = std::vector<std::string>;
-
 void Collect(const absl::Status& status, std::vector<std::string>& problems) {
   if (!status.ok()) problems.emplace_back(ToStd(status.message()));
-}
-
-// The engine drops what crosses its bridges, but asks this chain first.
-constexpr char kEngineChain[] = "DOCKER-USER";
-
-std::vector<Words> EngineRules(const Interfaces& interfaces) {
-  std::vector<Words> rules;
-  for (const auto& [from, to] : {std::pair(interfaces.vxlan, interfaces.bridge),
-                                 std::pair(interfaces.bridge, interfaces.vxlan)}) {
-    rules.push_back({kEngineChain, "-i", from, "-o", to, "-m", "comment", "--comment", "keelson",
-                     "-j", "ACCEPT"});
-  }
-  return rules;
-}
-
-Words IptablesCommand(const char* action, const Words& rule) {
-  Words words = {"iptables", "-w", "5", action};
-  words.insert(words.end(), rule.begin(), rule.end());
-  return words;
-}
-
-std::string AsListed(const Words& rule) {
-  std::string text = "-A";
-  for (const std::string& word : rule) absl::StrAppend(&text, " ", word);
-  return text;
 }
 
 }  // namespace
 
 DataPlane::DataPlane(Commands& commands, Interfaces interfaces)
-    : commands_(commands), interfaces_(std::move(interfaces)) {}
+    : commands_(commands), interfaces_(std::move(interfaces)), engine_(commands, interfaces_) {}
 
 std::vector<std::string> DataPlane::Mend(const NetworkState& state) {
   std::vector<std::string> problems;
   // The firewall comes first: no container is reached before the rules about it hold.
   Collect(MendFirewall(state), problems);
   Collect(MendOverlay(state), problems);
-  Collect(MendEngineRules(), problems);
+  for (std::string& problem : engine_.Reconcile(state)) problems.push_back(std::move(problem));
   return problems;
 }
 
@@ -66,6 +38,11 @@ absl::Status DataPlane::MendOverlay(const NetworkState& state) {
       OverlayChanges(state, interfaces_, answers.ok() ? *answers : "", fdb.ok() ? *fdb : "");
   if (!batch.ip.empty()) {
     const auto done = commands_.Run({"ip", "-force", "-batch", "-"}, batch.ip);
+    if (absl::StrContains(done.status().message(), "Address already in use")) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("another program uses the VXLAN port, UDP ", state.vxlan_port,
+                       ": stop it, or give all hosts another --vxlan-port"));
+    }
     if (!done.ok()) return done.status();
   }
   if (!batch.bridge.empty()) {
@@ -101,26 +78,10 @@ absl::Status DataPlane::MendFirewall(const NetworkState& state) {
   return absl::OkStatus();
 }
 
-// Without iptables or the engine's chain there is no rule of the engine's to get past.
-absl::Status DataPlane::MendEngineRules() {
-  const auto listed = commands_.Run({"iptables", "-w", "5", "-S", kEngineChain}, "");
-  if (!listed.ok()) return absl::OkStatus();
-  const std::vector<std::string> lines = absl::StrSplit(*listed, '\n');
-  for (const Words& rule : EngineRules(interfaces_)) {
-    if (std::find(lines.begin(), lines.end(), AsListed(rule)) != lines.end()) continue;
-    const auto done = commands_.Run(IptablesCommand("-I", rule), "");
-    if (!done.ok()) return done.status();
-  }
-  return absl::OkStatus();
-}
-
 std::vector<std::string> DataPlane::Remove() {
   std::vector<std::string> problems;
   firewall_.reset();
-  for (const Words& rule : EngineRules(interfaces_)) {
-    while (commands_.Run(IptablesCommand("-D", rule), "").ok()) {
-    }
-  }
+  engine_.Remove();
   Collect(commands_.Run({"nft", "-f", "-"}, FirewallRemoval()).status(), problems);
   if (commands_.Run({"ip", "link", "show", "dev", interfaces_.vxlan}, "").ok()) {
     Collect(commands_.Run({"ip", "link", "del", interfaces_.vxlan}, "").status(), problems);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/net/engine_firewall.h"
 #include "cluster/net/firewall.h"
 #include "cluster/net/interfaces.h"
 
@@ -30,10 +31,10 @@ class DataPlane {
   absl::Status MendOverlay(const NetworkState& state);
   absl::Status MendFirewall(const NetworkState& state);
   absl::StatusOr<std::string> ListFirewall();
-  absl::Status MendEngineRules();
 
   Commands& commands_;
   const Interfaces interfaces_;
+  EngineFirewall engine_;
   std::optional<FirewallPlan> firewall_;  // what was made last, if that went well
   std::string listed_;                    // what nft showed after that
 };

@@ -1,11 +1,14 @@
 #include "cluster/net/dns_forwarder.h"
 
+#include <net/if.h>
 #include <sys/socket.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "cluster/net/dns_message.h"
 #include "cluster/net/events.h"
 
@@ -14,104 +17,199 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Engines wait four seconds for a nameserver, programs five.
-constexpr std::chrono::milliseconds kPatience{1000};
-constexpr size_t kLeastAttempts = 3;
-constexpr size_t kMostAttempts = 4;
-// A silent nameserver is asked last for so long.
+constexpr std::chrono::milliseconds kTick{1000};
+// Programs wait five seconds for their name server.
+constexpr int kTimeoutTicks = 4;
+constexpr size_t kMaxServersAsked = 4;
+// A name server that has not responded is asked last for this long.
 constexpr std::chrono::seconds kDistrust{30};
-constexpr size_t kMostQuestions = 2000;
-constexpr uint16_t kDnsPort = 53;
+constexpr size_t kMaxQuestions = 2000;
+
+// Returns a socket that is connected or connecting, or none.
+OwnedFd ConnectToNameserver(NameserverAddress server, DnsDesk::Transport transport) {
+  SocketAddress& address = server.address;
+  if (!server.zone.empty() && !absl::SimpleAtoi(server.zone, &address.v6.sin6_scope_id)) {
+    address.v6.sin6_scope_id = ::if_nametoindex(server.zone.c_str());
+  }
+  const int type = transport == DnsDesk::Transport::kTcp ? SOCK_STREAM : SOCK_DGRAM;
+  OwnedFd socket(::socket(address.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  const bool begun = socket.ok() && (::connect(socket.get(), &address.any, address.size) == 0 ||
+                                     errno == EINPROGRESS);
+  return begun ? std::move(socket) : OwnedFd();
+}
+
+// Returns the message of a TCP stream once it is complete. Its length precedes it.
+std::optional<std::string> FramedMessage(const std::string& received) {
+  if (received.size() < 2) return std::nullopt;
+  const size_t length =
+      static_cast<uint8_t>(received[0]) * size_t{256} + static_cast<uint8_t>(received[1]);
+  if (received.size() < 2 + length) return std::nullopt;
+  return received.substr(2, length);
+}
 
 }  // namespace
 
+// One question at one name server.
+struct DnsForwarder::Exchange {
+  enum class Phase { kNotAsked, kWaiting, kEnded };
+
+  std::shared_ptr<Nameserver> server;
+  Phase phase = Phase::kNotAsked;
+  int ticks = 0;
+  std::unique_ptr<WatchedSocket> socket = nullptr;
+  std::string received = {};  // by TCP, so far
+  std::string answer = {};
+
+  void End() {
+    phase = Phase::kEnded;
+    socket.reset();
+  }
+  bool Has(DnsCode code) const { return !answer.empty() && CodeOf(answer) == code; }
+};
+
+// A question outlives its answer while an earlier server may still respond. That shows whether the
+// server is slow or dead.
 struct DnsForwarder::Question {
   std::string query;     // with an id of our own
   std::string asker_id;  // its two bytes
   DnsDesk::Transport transport;
-  Done done;
-  std::vector<size_t> attempts;  // nameservers, the next one last
-  std::unique_ptr<WatchedSocket> socket;
-  std::unique_ptr<Alarm> silence;
-  std::string received;  // by TCP, so far
-  std::string answer;    // what Finish gives
+  std::optional<Ipv4> container;  // if the servers are its own
+  Done done;                      // null once it has been called
+  std::vector<Exchange> exchanges;
+  std::unique_ptr<Alarm> tick;
+
+  bool IsAny(Exchange::Phase phase) const {
+    return std::any_of(exchanges.begin(), exchanges.end(),
+                       [phase](const Exchange& one) { return one.phase == phase; });
+  }
+
+  // Returns nothing while a better answer may come, and "" if no server has given one.
+  std::optional<std::string> Result() const {
+    for (const Exchange& one : exchanges) {
+      if (one.Has(DnsCode::kNoError)) return one.answer;
+    }
+    std::string failure;
+    for (const Exchange& one : exchanges) {
+      if (one.phase != Exchange::Phase::kEnded) return std::nullopt;
+      if (one.Has(DnsCode::kNoSuchName)) return one.answer;
+      if (!one.answer.empty()) failure = one.answer;
+    }
+    return failure;
+  }
 };
 
 DnsForwarder::DnsForwarder(asio::io_context& loop) : loop_(loop) {}
 DnsForwarder::~DnsForwarder() = default;
 
-void DnsForwarder::Use(const std::vector<std::string>& nameservers) {
-  std::vector<Nameserver> next;
-  for (const std::string& text : nameservers) {
-    const auto address = SocketAddress::WithPort(text, kDnsPort);
-    if (!address) continue;
-    const auto same = [&address](const Nameserver& known) {
-      return known.address.bytes() == address->bytes();
+DnsForwarder::Nameservers DnsForwarder::Updated(const Nameservers& known,
+                                                const std::vector<std::string>& texts,
+                                                const std::vector<Ipv4>& excluded) {
+  Nameservers next;
+  for (const std::string& text : texts) {
+    const auto where = ParseNameserver(text);
+    const auto is_excluded = [&where](Ipv4 address) {
+      return where->address.bytes() == SocketAddress(address, kDnsPort).bytes();
     };
-    const auto known = std::find_if(nameservers_.begin(), nameservers_.end(), same);
-    next.push_back(known == nameservers_.end() ? Nameserver{*address} : *known);
+    if (!where || std::any_of(excluded.begin(), excluded.end(), is_excluded)) continue;
+    const auto same = std::find_if(known.begin(), known.end(), [&where](const auto& one) {
+      return one->where.address.bytes() == where->address.bytes() && one->where.zone == where->zone;
+    });
+    next.push_back(same != known.end() ? *same : std::make_shared<Nameserver>(Nameserver{*where}));
   }
-  // Questions under way name nameservers by their place.
-  for (auto& [number, question] : questions_) {
-    std::erase_if(question->attempts, [&next](size_t index) { return index >= next.size(); });
-  }
-  nameservers_ = std::move(next);
+  return next;
 }
 
-std::vector<size_t> DnsForwarder::Order() const {
-  std::vector<size_t> order;
-  for (const bool silent : {false, true}) {
-    for (size_t i = 0; i < nameservers_.size(); ++i) {
-      if ((nameservers_[i].silent_until > steady_clock::now()) == silent) order.push_back(i);
+// The excluded addresses lead back to this process.
+void DnsForwarder::Use(const NetworkState& state) {
+  const Ipv4 gateway = state.subnet.gateway();
+  of_host_ = Updated(of_host_, state.nameservers, {gateway});
+  std::map<Ipv4, Nameservers> known = std::exchange(of_containers_, {});
+  for (const ContainerDns& dns : state.container_dns) {
+    Nameservers servers = Updated(known[dns.address], dns.nameservers, {gateway, kEngineDns});
+    if (!servers.empty()) of_containers_[dns.address] = std::move(servers);
+  }
+}
+
+void DnsForwarder::Use(ContainerNamespaces namespaces) {
+  namespaces_ = std::move(namespaces);
+  for (const auto& [number, question] : questions_) {
+    for (size_t i = 0; question->container && i < question->exchanges.size(); ++i) {
+      const Exchange& exchange = question->exchanges[i];
+      if (exchange.phase == Exchange::Phase::kWaiting && !exchange.socket) Connect(number, i);
     }
   }
-  const size_t attempts = std::clamp(order.size(), kLeastAttempts, kMostAttempts);
-  std::vector<size_t> result;
-  for (size_t i = attempts; i > 0 && !order.empty(); --i) {
-    result.push_back(order[(i - 1) % order.size()]);
-  }
-  return result;
 }
 
-void DnsForwarder::Ask(std::string_view query, DnsDesk::Transport transport, Done done) {
-  if (nameservers_.empty() || questions_.size() >= kMostQuestions) return done("");
+void DnsForwarder::Ask(std::string_view query, Ipv4 asker, DnsDesk::Transport transport,
+                       Done done) {
+  if (questions_.size() >= kMaxQuestions) return done("");
   auto question = std::make_unique<Question>();
   question->query = query;
   question->asker_id = query.substr(0, 2);
-  // Nobody else should be able to answer: the id is random, and so is the kernel's choice of port.
+  // The id is random, and so is the kernel's choice of port, so that answers are hard to forge.
   const uint32_t id = random_();
   question->query[0] = static_cast<char>(id);
   question->query[1] = static_cast<char>(id >> 8);
   question->transport = transport;
   question->done = std::move(done);
-  question->attempts = Order();
+  const auto own = of_containers_.find(asker);
+  if (own != of_containers_.end()) question->container = asker;
+  Nameservers servers = question->container ? own->second : of_host_;
+  std::stable_partition(servers.begin(), servers.end(), [now = steady_clock::now()](auto& one) {
+    return one->silent_until <= now;
+  });
+  servers.resize(std::min(servers.size(), kMaxServersAsked));
+  for (auto& server : servers) question->exchanges.push_back({std::move(server)});
   const uint64_t number = ++last_number_;
-  question->silence = std::make_unique<Alarm>(loop_, [this, number] { OnSilence(number); });
+  question->tick = std::make_unique<Alarm>(loop_, [this, number] { OnTick(number); });
   questions_[number] = std::move(question);
-  Attempt(number);
+  ++unanswered_;
+  OnTick(number);
 }
 
-void DnsForwarder::Attempt(uint64_t number) {
+// Repeats or gives up the open exchanges, and begins the next one.
+void DnsForwarder::OnTick(uint64_t number) {
   Question& question = *questions_.at(number);
-  question.socket.reset();
-  question.received.clear();
-  if (question.attempts.empty()) return Finish(number);
-  const SocketAddress& server = nameservers_[question.attempts.back()].address;
-  const bool tcp = question.transport == DnsDesk::Transport::kTcp;
-  const int type = (tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
-  OwnedFd socket(::socket(server.any.sa_family, type, 0));
-  question.silence->SetIn(kPatience);
-  // What fails at once is told by the alarm: there is no hurry to fail again.
-  if (!socket.ok() ||
-      (::connect(socket.get(), &server.any, server.size) != 0 && errno != EINPROGRESS)) {
-    return;
+  question.tick->SetIn(kTick);
+  for (size_t i = 0; i < question.exchanges.size(); ++i) {
+    Exchange& exchange = question.exchanges[i];
+    if (exchange.phase == Exchange::Phase::kNotAsked) {
+      if (question.done) Connect(number, i);
+      break;
+    }
+    if (exchange.phase == Exchange::Phase::kEnded) continue;
+    if (++exchange.ticks >= kTimeoutTicks) {
+      exchange.server->silent_until = steady_clock::now() + kDistrust;
+      exchange.End();
+    } else if (exchange.socket && question.transport == DnsDesk::Transport::kUdp) {
+      Send(number, i);
+    }
   }
-  question.socket =
-      std::make_unique<WatchedSocket>(loop_, std::move(socket), [this, number] { Read(number); });
-  question.socket->AwaitWritable([this, number] { Send(number); });
+  Advance(number);
 }
 
-void DnsForwarder::Send(uint64_t number) {
+// If the namespace of a new container is not known yet, the exchange waits without a socket.
+void DnsForwarder::Connect(uint64_t number, size_t index) {
+  Question& question = *questions_.at(number);
+  Exchange& exchange = question.exchanges[index];
+  exchange.phase = Exchange::Phase::kWaiting;
+  OwnedFd socket;
+  const auto open = [&] {
+    socket = ConnectToNameserver(exchange.server->where, question.transport);
+  };
+  if (question.container) {
+    const auto space = namespaces_.find(*question.container);
+    if (space == namespaces_.end() || !space->second.Enter(open)) return;
+  } else {
+    open();
+  }
+  if (!socket.ok()) return exchange.End();
+  exchange.socket = std::make_unique<WatchedSocket>(loop_, std::move(socket),
+                                                    [this, number, index] { Read(number, index); });
+  exchange.socket->AwaitWritable([this, number, index] { Send(number, index); });
+}
+
+void DnsForwarder::Send(uint64_t number, size_t index) {
   const Question& question = *questions_.at(number);
   std::string packet;
   if (question.transport == DnsDesk::Transport::kTcp) {
@@ -119,57 +217,41 @@ void DnsForwarder::Send(uint64_t number) {
     packet += static_cast<char>(question.query.size());
   }
   packet += question.query;
-  ::send(question.socket->fd(), packet.data(), packet.size(), MSG_NOSIGNAL);
+  ::send(question.exchanges[index].socket->fd(), packet.data(), packet.size(), MSG_NOSIGNAL);
 }
 
-void DnsForwarder::Read(uint64_t number) {
+void DnsForwarder::Read(uint64_t number, size_t index) {
   Question& question = *questions_.at(number);
+  Exchange& exchange = question.exchanges[index];
   static char buffer[65537];
-  const ssize_t size = ::recv(question.socket->fd(), buffer, sizeof buffer, 0);
+  const ssize_t size = ::recv(exchange.socket->fd(), buffer, sizeof buffer, 0);
   if (size < 0 && errno == EAGAIN) return;
-  if (size <= 0) {
-    // Refused: the next one may be asked without waiting.
-    if (!question.attempts.empty()) question.attempts.pop_back();
-    return Attempt(number);
+  if (size > 0) {
+    std::optional<std::string> answer = std::string(buffer, static_cast<size_t>(size));
+    if (question.transport == DnsDesk::Transport::kTcp) {
+      answer = FramedMessage(exchange.received += *answer);
+    }
+    if (!answer || !AnswersQuery(*answer, question.query)) return;
+    exchange.answer = *std::move(answer);
   }
-  const std::string_view part(buffer, static_cast<size_t>(size));
-  if (question.transport == DnsDesk::Transport::kUdp) return Judge(number, std::string(part));
-  question.received += part;
-  if (question.received.size() < 2) return;
-  const size_t length = static_cast<uint8_t>(question.received[0]) * size_t{256} +
-                        static_cast<uint8_t>(question.received[1]);
-  if (question.received.size() >= 2 + length) Judge(number, question.received.substr(2, length));
+  exchange.End();
+  Advance(number);
 }
 
-void DnsForwarder::Judge(uint64_t number, std::string answer) {
+// Passes on the result once there is one. If no server is being asked, asks the next one at once.
+void DnsForwarder::Advance(uint64_t number) {
   Question& question = *questions_.at(number);
-  if (!AnswersQuery(answer, question.query)) return;
-  const DnsCode code = CodeOf(answer);
-  question.answer = std::move(answer);
-  if (code == DnsCode::kNoError || code == DnsCode::kNoSuchName) return Finish(number);
-  // This nameserver can't say; another may.
-  if (!question.attempts.empty()) {
-    const size_t silent = question.attempts.back();
-    std::erase(question.attempts, silent);
+  for (size_t i = 0; question.done && i < question.exchanges.size(); ++i) {
+    if (question.Result() || question.IsAny(Exchange::Phase::kWaiting)) break;
+    if (question.exchanges[i].phase == Exchange::Phase::kNotAsked) Connect(number, i);
   }
-  Attempt(number);
-}
-
-void DnsForwarder::OnSilence(uint64_t number) {
-  Question& question = *questions_.at(number);
-  if (!question.attempts.empty()) {
-    nameservers_[question.attempts.back()].silent_until = steady_clock::now() + kDistrust;
-    question.attempts.pop_back();
+  std::optional<std::string> result = question.done ? question.Result() : std::nullopt;
+  if (result) {
+    if (!result->empty()) result->replace(0, 2, question.asker_id);
+    --unanswered_;
+    std::exchange(question.done, nullptr)(*std::move(result));
   }
-  Attempt(number);
-}
-
-void DnsForwarder::Finish(uint64_t number) {
-  const auto found = questions_.find(number);
-  const std::unique_ptr<Question> question = std::move(found->second);
-  questions_.erase(found);
-  if (!question->answer.empty()) question->answer.replace(0, 2, question->asker_id);
-  question->done(std::move(question->answer));
+  if (!question.done && !question.IsAny(Exchange::Phase::kWaiting)) questions_.erase(number);
 }
 
 }  // namespace keelson::net

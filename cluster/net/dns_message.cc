@@ -85,6 +85,7 @@ bool TakeRecords(std::string_view packet, size_t at, int count, DnsQuery& query)
     const size_t length = U16(packet, at + 8);
     if (U16(packet, at) == static_cast<uint16_t>(DnsType::kOpt)) {
       query.udp_size = std::clamp(U16(packet, at + 2), kLeastUdpBytes, kMostUdpBytes);
+      query.edns_version = static_cast<uint8_t>(packet[at + 5]);
     }
     at += 10;
     if (packet.size() - at < length) return false;
@@ -101,6 +102,7 @@ DnsReading ReadDnsQuery(std::string_view packet, DnsQuery& query) {
   query.flags = U16(packet, 2);
   query.question = {};
   query.udp_size.reset();
+  query.edns_version = 0;
   if ((query.flags & kIsAnswer) != 0) return DnsReading::kNone;
   size_t at = kDnsHeaderBytes;
   if (U16(packet, 4) != 1 || !TakeName(packet, at, query.name) || packet.size() - at < 4) {
@@ -162,14 +164,15 @@ void DnsWriter::Finish(DnsCode code) {
     out_ += '\0';
     Append16(out_, static_cast<uint16_t>(DnsType::kOpt));
     Append16(out_, kMostUdpBytes);
-    out_.append(6, '\0');
+    out_ += static_cast<char>(static_cast<uint8_t>(code) >> 4);  // the code's upper bits
+    out_.append(5, '\0');
     ++counts_[static_cast<int>(Section::kAdditional)];
   }
   const uint16_t kept = query_.flags & (kOpcode | kRecursionWanted);
   Put16(out_, 0, query_.id);
   Put16(out_, 2,
         static_cast<uint16_t>(kIsAnswer | kAuthoritative | kRecursionOffered | kept |
-                              (cut_ ? kCut : 0) | static_cast<uint8_t>(code)));
+                              (cut_ ? kCut : 0) | (static_cast<uint8_t>(code) & 0x0f)));
   Put16(out_, 4, query_.question.empty() ? 0 : 1);
   for (size_t i = 0; i < 3; ++i) Put16(out_, 6 + 2 * i, counts_[i]);
 }

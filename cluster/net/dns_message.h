@@ -23,6 +23,7 @@ enum class DnsCode : uint8_t {
   kNoSuchName = 3,
   kNotImplemented = 4,
   kRefused = 5,
+  kBadVersion = 16,  // of EDNS
 };
 
 struct DnsQuery {
@@ -36,6 +37,7 @@ struct DnsQuery {
   bool IsPlain() const { return (flags & 0x7800) == 0; }
   // The largest UDP answer that the asker takes, if it said so (EDNS); the answer says so, too.
   std::optional<uint16_t> udp_size;
+  uint8_t edns_version = 0;
 };
 
 enum class DnsReading {

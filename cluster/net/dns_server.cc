@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <random>
@@ -75,9 +76,9 @@ DnsServer::~DnsServer() = default;
 
 void DnsServer::Use(std::shared_ptr<const DnsNames> names) {
   const std::string ip = names->state().subnet.gateway().Text();
-  std::vector<std::string> nameservers = names->state().nameservers;
-  std::erase(nameservers, ip);  // it would ask itself
-  forwarder_.Use(nameservers);
+  names_ = names;
+  for (const Ipv4 local : names->state().local) unmanaged_.erase(local);
+  forwarder_.Use(names->state());
   desk_.Use(std::move(names));
   if (ip != ip_) {
     udp_.reset();
@@ -134,8 +135,7 @@ void DnsServer::ReadDatagrams() {
         Forward(std::string(packet), batch.askers[i]);
         break;
       case DnsDesk::Verdict::kLater:
-        if (waiting_.empty()) refuse_waiting_->SetIn(kWaitForState);
-        if (waiting_.size() < kMostWaiting) waiting_.emplace_back(packet, batch.askers[i]);
+        Wait(std::string(packet), batch.askers[i]);
         break;
       case DnsDesk::Verdict::kIgnore:
         break;
@@ -145,10 +145,25 @@ void DnsServer::ReadDatagrams() {
   if (answers > 0) ::sendmmsg(udp_->fd(), batch.sent.data(), answers, MSG_NOSIGNAL);
 }
 
+// The next state may give a new container its own name servers, or no way out.
+bool DnsServer::IsNew(Ipv4 asker) const {
+  const std::vector<Ipv4>& local = names_->state().local;
+  return names_->ScopeOf(asker) == nullptr && !unmanaged_.contains(asker) &&
+         std::find(local.begin(), local.end(), asker) == local.end();
+}
+
+void DnsServer::Wait(std::string query, const SocketAddress& asker) {
+  if (waiting_.empty()) refuse_waiting_->SetIn(kWaitForState);
+  if (waiting_.size() < kMostWaiting) waiting_.emplace_back(std::move(query), asker);
+}
+
 void DnsServer::Forward(const std::string& query, const SocketAddress& asker) {
-  forwarder_.Ask(query, DnsDesk::Transport::kUdp, [this, query, asker](const std::string& answer) {
-    Send(answer.empty() ? DnsDesk::Refusal(query, DnsCode::kServerFailure) : answer, asker);
-  });
+  const Ipv4 ip = asker.ipv4().value_or(Ipv4());
+  if (IsNew(ip)) return Wait(query, asker);
+  forwarder_.Ask(
+      query, ip, DnsDesk::Transport::kUdp, [this, query, asker](const std::string& answer) {
+        Send(answer.empty() ? DnsDesk::Refusal(query, DnsCode::kServerFailure) : answer, asker);
+      });
 }
 
 void DnsServer::Send(std::string_view answer, const SocketAddress& asker) {
@@ -164,8 +179,11 @@ void DnsServer::JudgeWaiting() {
         Send(answer, asker);
         break;
       case DnsDesk::Verdict::kForward:
-        Forward(query, asker);
-        break;
+        if (!IsNew(asker.ipv4().value_or(Ipv4()))) {
+          Forward(query, asker);
+          break;
+        }
+        [[fallthrough]];
       case DnsDesk::Verdict::kLater:
         waiting_.emplace_back(std::move(query), asker);
         break;
@@ -176,6 +194,8 @@ void DnsServer::JudgeWaiting() {
 }
 
 void DnsServer::RefuseWaiting() {
+  for (const auto& [query, asker] : waiting_) unmanaged_.insert(asker.ipv4().value_or(Ipv4()));
+  JudgeWaiting();
   for (const auto& [query, asker] : std::exchange(waiting_, {})) {
     Send(DnsDesk::Refusal(query, DnsCode::kServerFailure), asker);
   }
@@ -225,9 +245,11 @@ bool DnsServer::AnswerFrames(uint64_t number, Connection& connection) {
       Reply(number, answer);
       continue;
     }
-    forwarder_.Ask(query, DnsDesk::Transport::kTcp, [this, number, query](const std::string& got) {
-      Reply(number, got.empty() ? DnsDesk::Refusal(query, DnsCode::kServerFailure) : got);
-    });
+    forwarder_.Ask(query, connection.asker, DnsDesk::Transport::kTcp,
+                   [this, number, query](const std::string& got) {
+                     Reply(number,
+                           got.empty() ? DnsDesk::Refusal(query, DnsCode::kServerFailure) : got);
+                   });
   }
   return true;
 }

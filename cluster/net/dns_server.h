@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -32,6 +33,8 @@ class DnsServer {
   // Opens the sockets, too, if they are missing or the bridge has another address now.
   void Use(std::shared_ptr<const DnsNames> names);
 
+  void Use(ContainerNamespaces namespaces) { forwarder_.Use(std::move(namespaces)); }
+
   // Tries again what could not be opened.
   void OpenMissing();
   const std::vector<PortProblem>& problems() const { return problems_; }
@@ -47,6 +50,8 @@ class DnsServer {
 
   void Listen(Protocol protocol);
   void ReadDatagrams();
+  bool IsNew(Ipv4 asker) const;
+  void Wait(std::string query, const SocketAddress& asker);
   void Forward(const std::string& query, const SocketAddress& asker);
   void Send(std::string_view answer, const SocketAddress& asker);
   void JudgeWaiting();
@@ -61,12 +66,14 @@ class DnsServer {
   const uint16_t port_;
   DnsDesk desk_;
   DnsForwarder forwarder_;
+  std::shared_ptr<const DnsNames> names_;
   std::string ip_;
   std::vector<PortProblem> problems_;
   std::unique_ptr<WatchedSocket> udp_, tcp_;
   // Questions of containers that no state has told of yet.
   std::vector<std::pair<std::string, SocketAddress>> waiting_;
   std::unique_ptr<Alarm> refuse_waiting_;
+  std::set<Ipv4> unmanaged_;  // askers that have waited for a state in vain
   const std::unique_ptr<Batch> batch_;
   std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
   uint64_t last_connection_ = 0;

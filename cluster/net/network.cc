@@ -25,8 +25,9 @@
 #include "cluster/net/events.h"
 #include "cluster/net/front_door.h"
 #include "cluster/net/hand_over.h"
+#include "cluster/net/kernel_watch.h"
 #include "cluster/net/line_server.h"
-#include "cluster/net/link_watch.h"
+#include "cluster/net/namespace_watch.h"
 #include "cluster/net/port_holder.h"
 #include "cluster/net/program_id.h"
 #include "cluster/net/state_file.h"
@@ -36,7 +37,9 @@ namespace keelson::net {
 namespace {
 
 constexpr std::chrono::seconds kMendEvery{30};
-constexpr std::chrono::seconds kMendAfterChange{1};
+// A change of the kernel's network is repaired at once, but not more often than this.
+constexpr std::chrono::milliseconds kMinRepairInterval{400};
+constexpr std::chrono::seconds kRetryRepair{5};
 constexpr std::chrono::milliseconds kLookForEnd{200};
 constexpr std::chrono::milliseconds kLookAtGuarded{500};
 constexpr int kEndPatienceSeconds = 10;
@@ -77,19 +80,24 @@ class NetworkProcess {
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
         core_(SelfOf(options)),
-        data_plane_(options.commands != nullptr ? *options.commands : system_, options.interfaces),
+        data_plane_(commands(), options.interfaces),
         dns_(loop_, stock_, options.dns_port),
         front_door_(loop_, stock_, options.relay_threads),
         mend_(loop_, [this] { Mend(); }),
         guard_(loop_, [this] { EndOverdue(); }),
-        look_for_end_(loop_, [this] { LookForEnd(); }) {}
+        look_for_end_(loop_, [this] { LookForEnd(); }),
+        namespaces_(
+            commands(), options.interfaces.bridge,
+            {.found = [this](const auto& found) { Post([this, found] { dns_.Use(found); }); },
+             .log = [this](const std::string& line) { Log(line); }}) {}
 
   absl::Status Run();
 
  private:
   absl::Status Begin();
   absl::Status ListenForAgent();
-  void WatchLinks();
+  Commands& commands() { return options_.commands != nullptr ? *options_.commands : system_; }
+  void WatchKernel();
   void Log(const std::string& line) const {
     if (options_.log) options_.log(line);
   }
@@ -104,6 +112,7 @@ class NetworkProcess {
   void LookForEnd();
   void Mend();
   void MendSoon();
+  void OnMended(const Problems& problems);
   void EndOverdue();
 
   // On the worker thread.
@@ -124,12 +133,15 @@ class NetworkProcess {
   DnsServer dns_;
   FrontDoor front_door_;
   std::unique_ptr<LineServer> control_;
-  std::unique_ptr<WatchedSocket> links_;
+  std::unique_ptr<KernelWatch> kernel_;
   Alarm mend_;
   bool mends_soon_ = false;
+  bool mending_ = false;
+  std::chrono::steady_clock::time_point mended_at_;
   Alarm guard_;
   bool in_use_ = false;  // names and ports of some state
   Alarm look_for_end_;
+  NamespaceWatch namespaces_;
   WorkerPool worker_{{.min_threads = 1}};  // last: its thread uses all of the above
 };
 
@@ -155,7 +167,7 @@ absl::Status NetworkProcess::Begin() {
   } else if (const absl::Status listening = ListenForAgent(); !listening.ok()) {
     return listening;
   }
-  WatchLinks();
+  WatchKernel();
   EndOverdue();
   auto last = LoadStateFile(options_.state_file);
   // The agent will tell anew what can't be read.
@@ -182,13 +194,13 @@ absl::Status NetworkProcess::ListenForAgent() {
   return absl::OkStatus();
 }
 
-void NetworkProcess::WatchLinks() {
-  auto watch = OpenLinkWatch();
-  if (!watch.ok()) return Log(std::string(ToStd(watch.status().message())));
-  const int fd = watch->get();
-  links_ = std::make_unique<WatchedSocket>(loop_, *std::move(watch), [this, fd] {
-    if (OurLinksChanged(fd, options_.interfaces)) MendSoon();
-  });
+void NetworkProcess::WatchKernel() {
+  kernel_ = std::make_unique<KernelWatch>(
+      loop_, options_.interfaces,
+      KernelWatch::Events{.disturbed = [this] { MendSoon(); },
+                          .containers_changed = [this] { namespaces_.Resync(); }});
+  const absl::Status watching = kernel_->Start();
+  if (!watching.ok()) Log(std::string(ToStd(watching.message())));
 }
 
 void NetworkProcess::Act(const ControlSteps& steps) {
@@ -220,6 +232,7 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
     if (!saved.ok()) problems.emplace_back(ToStd(saved.message()));
   }
   current_ = std::make_shared<DnsNames>(*std::move(state));
+  namespaces_.Use(current_);
   const Problems failed = data_plane_.Mend(current_->state());
   problems.insert(problems.end(), failed.begin(), failed.end());
   Tell(problems);
@@ -268,7 +281,7 @@ void NetworkProcess::GiveTo(ControlClient successor) {
 void NetworkProcess::Leave() {
   Log("another network process has taken over; this one ends with its last connection");
   control_->Stop();
-  links_.reset();
+  kernel_.reset();
   mend_.Cancel();
   guard_.Cancel();
   dns_.StopListening();
@@ -282,17 +295,30 @@ void NetworkProcess::LookForEnd() {
 }
 
 void NetworkProcess::MendSoon() {
-  if (std::exchange(mends_soon_, true)) return;
-  mend_.SetIn(kMendAfterChange);
+  if (std::exchange(mends_soon_, true) || mending_) return;
+  const auto wait = mended_at_ + kMinRepairInterval - std::chrono::steady_clock::now();
+  mend_.SetIn(std::chrono::ceil<std::chrono::milliseconds>(wait));
 }
 
 void NetworkProcess::Mend() {
+  if (std::exchange(mending_, true)) return;
   mends_soon_ = false;
-  mend_.SetIn(kMendEvery);
   dns_.OpenMissing();
+  namespaces_.Resync();
   worker_.Add([this] {
-    if (current_ != nullptr) Tell(data_plane_.Mend(current_->state()));
+    const Problems problems =
+        current_ != nullptr ? data_plane_.Mend(current_->state()) : Problems();
+    if (current_ != nullptr) Tell(problems);
+    Post([this, problems] { OnMended(problems); });
   });
+}
+
+void NetworkProcess::OnMended(const Problems& problems) {
+  mending_ = false;
+  mended_at_ = std::chrono::steady_clock::now();
+  if (core_.phase() == ControlCore::Phase::kLeaving) return;
+  mend_.SetIn(problems.empty() ? kMendEvery : kRetryRepair);
+  if (std::exchange(mends_soon_, false)) MendSoon();
 }
 
 // The agent puts it off while all is well.

@@ -51,7 +51,7 @@ class FakeKernel final : public Commands {
     if (command == "nft -s list table ip keelson") return rules;
     if (command == "ip -json -details -batch -") return ip;
     if (command == "bridge -json fdb show dev keelson-vx") return std::string(kFdb);
-    if (command == "iptables -w 5 -S DOCKER-USER") return chain;
+    if (command == "iptables -w 5 -S") return chain;
     return std::string();
   }
 
@@ -61,6 +61,8 @@ class FakeKernel final : public Commands {
   std::string ip = KernelAnswers("10.210.2.0/24", "10.210.2.0");
   std::string chain =
       "-N DOCKER-USER\n"
+      "-A FORWARD -j DOCKER-USER\n"
+      "-A FORWARD -i keelson0 -o keelson0 -j ACCEPT\n"
       "-A DOCKER-USER -i keelson-vx -o keelson0 -m comment --comment keelson -j ACCEPT\n"
       "-A DOCKER-USER -i keelson0 -o keelson-vx -m comment --comment keelson -j ACCEPT\n"
       "-A DOCKER-USER -j RETURN\n";
@@ -155,9 +157,8 @@ TEST(DataPlaneTest, PutsRulesBackThatSomebodyRemoved) {
   kernel.ran.clear();
   plane.Mend(ExampleState());
   EXPECT_EQ(kernel.rules, whole);
-  EXPECT_THAT(kernel.ran,
-              Contains("iptables -w 5 -I DOCKER-USER -i keelson-vx -o keelson0 -m comment "
-                       "--comment keelson -j ACCEPT\n"));
+  EXPECT_THAT(kernel.ran, Contains(HasSubstr("-I DOCKER-USER -i keelson-vx -o keelson0 -m comment "
+                                             "--comment keelson -j ACCEPT\n")));
 }
 
 TEST(DataPlaneTest, AFailureDoesNotKeepTheRestFromBeingMended) {

@@ -1,0 +1,34 @@
+// Makes 127.0.0.11, Docker's name server, lead to this host's name server in each container.
+//
+// The engine's own server at that address knows the container names and host names of all projects
+// on the bridge, and would answer with them. A rule in the container's namespace passes the queries
+// to the gateway instead. In the moment between the start of a container and that rule, the engine
+// still answers; it forwards all names that it does not know to the gateway.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/net/container_namespaces.h"
+
+namespace keelson::net {
+
+class Commands;
+struct NetworkState;
+
+// One thread at a time; every call blocks.
+class DnsRedirect {
+ public:
+  explicit DnsRedirect(Commands& commands) : commands_(commands) {}
+
+  // Adds the rule to the state's containers that lack it. Returns the problems.
+  std::vector<std::string> Reconcile(const NetworkState& state,
+                                     const ContainerNamespaces& namespaces);
+
+ private:
+  Commands& commands_;
+  std::map<Ipv4, int> redirected_;  // the port of the namespace that has the rule
+};
+
+}  // namespace keelson::net

@@ -1,0 +1,210 @@
+#include "cluster/net/engine_firewall.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "base/json_value.h"
+#include "base/view.h"
+#include "cluster/net/commands.h"
+#include "cluster/net/network_state.h"
+
+namespace keelson::net {
+namespace {
+
+// Rules are written exactly as `iptables -S` lists them.
+using Rules = std::vector<std::string>;
+
+constexpr char kUserJump[] = "-A FORWARD -j DOCKER-USER";
+constexpr char kFallbackChain[] = "-N KEELSON-FORWARD";
+constexpr char kFallbackJump[] = "-A FORWARD -j KEELSON-FORWARD";
+constexpr char kFallbackRule[] = "-A KEELSON-FORWARD ";
+
+bool Lists(const Rules& listed, const std::string& rule) {
+  return std::find(listed.begin(), listed.end(), rule) != listed.end();
+}
+
+Rules StartingWith(const Rules& listed, const std::string& prefix) {
+  Rules found;
+  std::copy_if(listed.begin(), listed.end(), std::back_inserter(found),
+               [&prefix](const std::string& rule) { return rule.starts_with(prefix); });
+  return found;
+}
+
+// Replaces the "-A" of a listed rule.
+std::string WithAction(const char* action, const std::string& rule) {
+  return action + rule.substr(2);
+}
+
+// The engine drops what crosses its bridges, but consults the chain DOCKER-USER first.
+Rules UserRules(const Interfaces& interfaces) {
+  const auto rule = [](const std::string& from, const std::string& to) {
+    return absl::StrCat("-A DOCKER-USER -i ", from, " -o ", to,
+                        " -m comment --comment keelson -j ACCEPT");
+  };
+  return {rule(interfaces.vxlan, interfaces.bridge), rule(interfaces.bridge, interfaces.vxlan)};
+}
+
+Rules FallbackRemoval(const Rules& listed) {
+  Rules commands;
+  for (const std::string& jump : StartingWith(listed, kFallbackJump)) {
+    commands.push_back(WithAction("-D", jump));
+  }
+  if (Lists(listed, kFallbackChain)) {
+    commands.insert(commands.end(), {"-F KEELSON-FORWARD", "-X KEELSON-FORWARD"});
+  }
+  return commands;
+}
+
+// The engine names a bridge "br-" and twelve digits of the network's id.
+bool IsEngineBridge(const std::string& name) {
+  return name == "docker0" || (name.size() == 15 && name.starts_with("br-") &&
+                               name.find_first_not_of("0123456789abcdef", 3) == std::string::npos);
+}
+
+}  // namespace
+
+EngineFirewall::EngineFirewall(Commands& commands, Interfaces interfaces)
+    : commands_(commands), interfaces_(std::move(interfaces)) {}
+
+std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
+  std::vector<std::string> problems;
+  const auto collect = [&problems](const absl::Status& status) {
+    if (!status.ok()) problems.emplace_back(ToStd(status.message()));
+  };
+  const std::string tables = commands_.Run({"nft", "list", "tables"}, "").value_or("");
+  const bool nftables_backend = absl::StrContains(tables, absl::StrCat(" ip ", kEngineTable, "\n"));
+  const Lines listed = ListIptables();
+  engine_uses_iptables_ |=
+      !StartingWith(listed, "-N DOCKER").empty() || Lists(listed, kFallbackChain);
+  engine_uses_iptables_ &= !nftables_backend;
+  const bool flushed = engine_uses_iptables_ && !HasEngineRules(listed);
+  collect(RestoreIptables(MissingUserRules(listed)));
+  collect(RestoreIptables(flushed ? FallbackChanges(listed) : FallbackRemoval(listed)));
+  if (flushed && !state.engine_networks.empty()) {
+    problems.push_back(absl::StrCat("Docker's firewall rules were removed, and the network ",
+                                    state.engine_networks.front(), " needs them: restart Docker"));
+  }
+  if (nftables_backend) collect(OpenEngineTable());
+  if (absl::StrContains(tables, absl::StrCat(" inet ", kFirewalldTable, "\n"))) {
+    collect(JoinFirewalldZone());
+  }
+  return problems;
+}
+
+void EngineFirewall::Remove() {
+  const Lines listed = ListIptables();
+  Lines commands = FallbackRemoval(listed);
+  const Lines own = UserRules(interfaces_);
+  for (const std::string& rule : listed) {
+    if (Lists(own, rule)) commands.push_back(WithAction("-D", rule));
+  }
+  RestoreIptables(commands).IgnoreError();
+}
+
+// Without a working iptables, the engine has no rules in it either.
+EngineFirewall::Lines EngineFirewall::ListIptables() {
+  const std::string listed = commands_.Run({"iptables", "-w", "5", "-S"}, "").value_or("");
+  return absl::StrSplit(listed, '\n');
+}
+
+// Runs the commands as one transaction.
+absl::Status EngineFirewall::RestoreIptables(const Lines& commands) {
+  if (commands.empty()) return absl::OkStatus();
+  const std::string input = absl::StrCat("*filter\n", absl::StrJoin(commands, "\n"), "\nCOMMIT\n");
+  return commands_.Run({"iptables-restore", "-w", "5", "--noflush"}, input).status();
+}
+
+EngineFirewall::Lines EngineFirewall::MissingUserRules(const Lines& listed) const {
+  Lines commands;
+  if (!Lists(listed, "-N DOCKER-USER")) return commands;
+  for (const std::string& rule : UserRules(interfaces_)) {
+    if (!Lists(listed, rule)) commands.push_back(WithAction("-I", rule));
+  }
+  return commands;
+}
+
+// After a flush, the creation of any network restores the engine's jumps, but only a restart of
+// the engine restores the rules of an existing bridge. Docker 28 has moved them to DOCKER-FORWARD.
+bool EngineFirewall::HasEngineRules(const Lines& listed) const {
+  const auto has_rule = [&](const char* chain) {
+    return !StartingWith(listed, absl::StrCat("-A ", chain, " -i ", interfaces_.bridge, " "))
+                .empty();
+  };
+  return Lists(listed, kUserJump) &&
+         (has_rule("FORWARD") ||
+          (Lists(listed, "-A FORWARD -j DOCKER-FORWARD") && has_rule("DOCKER-FORWARD")));
+}
+
+// These rules stand in for the engine's: containers reach each other and the outside, but not the
+// engine's other bridges, and the outside reaches only published ports.
+EngineFirewall::Lines EngineFirewall::FallbackRules() {
+  const std::string& bridge = interfaces_.bridge;
+  Lines rules;
+  const auto add = [&rules](const auto&... words) {
+    rules.push_back(absl::StrCat(kFallbackRule, words...));
+  };
+  add("-o ", bridge, " -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT");
+  add("-i ", interfaces_.vxlan, " -o ", bridge, " -j ACCEPT");
+  const auto links = commands_.Run({"ip", "-json", "link", "show", "type", "bridge"}, "");
+  const JsonValue bridges = ParseJson(links.value_or("[]")).value_or(JsonValue::Array());
+  for (const JsonValue& other : bridges.items) {
+    const std::string name = other.TextOf("ifname");
+    if (IsEngineBridge(name)) add("-i ", bridge, " -o ", name, " -j DROP");
+  }
+  add("-i ", bridge, " -j ACCEPT");
+  add("-o ", bridge, " -j DROP");
+  return rules;
+}
+
+EngineFirewall::Lines EngineFirewall::FallbackChanges(const Lines& listed) {
+  Lines commands;
+  const Lines wanted = FallbackRules();
+  if (StartingWith(listed, kFallbackRule) != wanted) {
+    commands.emplace_back(":KEELSON-FORWARD - [0:0]");  // creates or empties the chain
+    commands.insert(commands.end(), wanted.begin(), wanted.end());
+  }
+  if (!Lists(listed, kFallbackJump)) {
+    // The operator's rules in DOCKER-USER keep their precedence.
+    const Lines forward = StartingWith(listed, "-A FORWARD ");
+    const auto user = std::find(forward.begin(), forward.end(), kUserJump);
+    const auto position = user == forward.end() ? 1 : user - forward.begin() + 2;
+    commands.push_back(absl::StrCat("-I FORWARD ", position, " -j KEELSON-FORWARD"));
+  }
+  return commands;
+}
+
+// Docker's nftables backend has no chain like DOCKER-USER. It drops what comes to an unpublished
+// port from another device, and the options of an existing network cannot be changed. Docker
+// removes this rule whenever it rewrites the chain, and that event brings the rule back.
+absl::Status EngineFirewall::OpenEngineTable() {
+  const std::string chain = "filter-forward-in__" + interfaces_.bridge;
+  const std::string rule = absl::StrCat("iifname \"", interfaces_.vxlan, "\" accept");
+  const auto listed = commands_.Run({"nft", "list", "chain", "ip", kEngineTable, chain}, "");
+  // The chain exists only as long as the engine's network does.
+  if (!listed.ok() || absl::StrContains(*listed, rule)) return absl::OkStatus();
+  const std::string insertion = absl::StrCat("insert rule ip ", kEngineTable, " ", chain, " ", rule,
+                                             " comment \"keelson\"\n");
+  return commands_.Run({"nft", "-f", "-"}, insertion).status();
+}
+
+// The engine puts its bridges into the zone "docker". A zone that the operator has chosen for the
+// device is kept. firewall-cmd is slow, so it runs only if the device is in no zone.
+absl::Status EngineFirewall::JoinFirewalldZone() {
+  const auto listed = commands_.Run({"nft", "list", "table", "inet", kFirewalldTable}, "");
+  if (!listed.ok() || absl::StrContains(*listed, absl::StrCat("\"", interfaces_.vxlan, "\""))) {
+    return absl::OkStatus();
+  }
+  const auto joined = commands_.Run(
+      {"firewall-cmd", "--zone=docker", "--change-interface=" + interfaces_.vxlan}, "");
+  if (joined.ok()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "firewalld blocks ", interfaces_.vxlan, " (", joined.status().message(),
+      "): restart Docker, which creates the zone docker, or put the device into the zone trusted"));
+}
+
+}  // namespace keelson::net

@@ -1,0 +1,48 @@
+// Lets the containers' packets through the firewall rules of the engine and of firewalld.
+//
+// A packet must pass every table, so Keelson's own table cannot accept what another table drops.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cluster/net/interfaces.h"
+
+namespace keelson::net {
+
+class Commands;
+struct NetworkState;
+
+inline constexpr char kEngineTable[] = "docker-bridges";  // of Docker's nftables backend
+inline constexpr char kFirewalldTable[] = "firewalld";
+
+// One thread at a time; every call blocks.
+class EngineFirewall {
+ public:
+  EngineFirewall(Commands& commands, Interfaces interfaces);
+
+  // Adds the rules that are missing. Continues after a failure, and returns all problems.
+  std::vector<std::string> Reconcile(const NetworkState& state);
+
+  // Removes the rules from iptables. The others end with the engine's network and the device.
+  void Remove();
+
+ private:
+  using Lines = std::vector<std::string>;
+
+  Lines ListIptables();
+  absl::Status RestoreIptables(const Lines& commands);
+  Lines MissingUserRules(const Lines& listed) const;
+  bool HasEngineRules(const Lines& listed) const;
+  Lines FallbackRules();
+  Lines FallbackChanges(const Lines& listed);
+  absl::Status OpenEngineTable();
+  absl::Status JoinFirewalldZone();
+
+  Commands& commands_;
+  const Interfaces interfaces_;
+  bool engine_uses_iptables_ = false;  // remembered, because a flush removes the evidence
+};
+
+}  // namespace keelson::net

@@ -3,11 +3,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/agent/container_names.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/agent/probe.h"
 #include "cluster/engine/container_api.h"
 
 namespace keelson::agent {
+namespace {
+
+bool HasFailed(const Task& task) {
+  if (!task.reported) return false;
+  return task.reported->failing() || task.reported->phase == model::Phase::kFailed ||
+         (task.reported->restarts > 0 && !(task.observed.stable && task.reported->running));
+}
+
+}  // namespace
 
 Containers::Containers(const Parts& parts, Events events)
     : parts_(parts),
@@ -44,7 +54,10 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
     task.desired = allocation;
   }
   for (const Id& id : tasks_.Ids()) {
-    if (!desired.contains(id)) tasks_.Find(id)->desired.reset();
+    Task& task = *tasks_.Find(id);
+    if (desired.contains(id) || !task.desired) continue;
+    task.observed.removed_as_failed = HasFailed(task);
+    task.desired.reset();
   }
   ReconcileAll();
 }
@@ -61,6 +74,11 @@ std::optional<engine::Container> Containers::Find(const Id& id) const {
   return found != tasks_.tasks().end() ? found->second.observed.container : std::nullopt;
 }
 
+void Containers::OnEngineEvent(const std::string& container, std::optional<int64_t> exit_code) {
+  if (exit_code) tasks_.NoteExit(container, *exit_code);
+  Detach(tasks_.Refresh(container));
+}
+
 void Containers::ReconcileAll() {
   for (const Id& id : tasks_.Ids()) Reconcile(id);
 }
@@ -70,6 +88,10 @@ void Containers::Reconcile(const Id& id) {
   if (task == nullptr || !has_synced() || unreadable_.contains(id)) return;
   if (!task->desired && !task->observed.container && task->progress != Task::Progress::kActing) {
     tasks_.Erase(id);
+    for (const Id& other : tasks_.Ids()) {
+      const Task* const remaining = tasks_.Find(other);
+      if (remaining != nullptr && ShouldRestoreName(*remaining, tasks_)) Reconcile(other);
+    }
     return RemoveUnusedNetworks();
   }
   if (task->desired && task->observed.container && !task->adopted_volumes) {
@@ -83,7 +105,9 @@ void Containers::Reconcile(const Id& id) {
   if (!source_ && !kMutantUnknownIsUnwanted) return;
   // A container that is stopped on request starts again when the request is withdrawn.
   if (task->desired && task->desired->stopped) task->observed.interrupted = true;
-  const Action action = Decide(task->desired, task->observed);
+  Action action = Decide(task->desired, task->observed);
+  if (action == Action::kRemove && task->renaming) return;
+  if (action == Action::kNone && ShouldRestoreName(*task, tasks_)) action = Action::kRestoreName;
   if (action == Action::kNone) {
     if (NeedsProbe(*task) && !task->probing) task->timers.Spawn(ProbeOnce(id, *task));
     return;
@@ -115,8 +139,21 @@ client::Future<Done> Containers::Begin(const Id& id, Action action) {
   KEELSON_CHECK(action != Action::kNone, "there is an action to begin");
   if (action == Action::kCreate) return start_.Create(id);
   if (action == Action::kStart) return start_.Start(id);
-  if (action == Action::kRemove) return RemoveContainer(parts_.link, tasks_, id);
+  if (action == Action::kRemove) return KeepLogAndRemove(id);
+  if (action == Action::kRestoreName) return RestoreName(parts_.link, tasks_, id);
   return StopContainer(parts_.link, tasks_, id, events_.drain, events_.log);
+}
+
+client::Future<Done> Containers::KeepLogAndRemove(Id id) {
+  Task& task = tasks_.Acting(id);
+  KEELSON_CHECK(task.observed.container && !task.renaming, "no removal overlaps with a rename");
+  const auto ending =
+      task.observed.removed_as_failed ? LogKeeper::Ending::kFailed : LogKeeper::Ending::kReplaced;
+  task.removing = true;
+  KEELSON_AWAIT(parts_.logs.Keep(*task.observed.container, ending));
+  task.removing = false;
+  KEELSON_AWAIT_RESULT(removed, RemoveContainer(parts_.link, tasks_, id));
+  co_return removed;
 }
 
 void Containers::RecordFailure(const Id& id, Action action, const absl::Status& error) {
@@ -185,6 +222,7 @@ Background Containers::RunResync() {
   }
   engine_ = Engine::kUp;
   last_resync_ = parts_.loop.Now();
+  for (const Id& id : tasks_.Ids()) tasks_.Find(id)->name_not_restored = false;
   ReconcileAll();
   if (source_) RemoveUnusedNetworks();
 }

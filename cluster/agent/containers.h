@@ -8,6 +8,7 @@
 
 #include "cluster/agent/agent_log.h"
 #include "cluster/agent/local_state.h"
+#include "cluster/agent/log_keeper.h"
 #include "cluster/agent/start_steps.h"
 #include "cluster/agent/stop_steps.h"
 #include "cluster/agent/task_table.h"
@@ -26,6 +27,7 @@ class Containers {
     engine::Workers& workers;
     Files& files;
     Volumes& volumes;
+    LogKeeper& logs;
   };
   struct Events {
     // A status has changed. There is no status once the container is gone.
@@ -58,7 +60,7 @@ class Containers {
   // Reads all containers from the engine, unless a resync is in progress.
   void Resync();
   // The engine has reported a change of this container.
-  void OnEngineEvent(const std::string& container) { Detach(tasks_.Refresh(container)); }
+  void OnEngineEvent(const std::string& container, std::optional<int64_t> exit_code = {});
 
   // Tasks that `usage` lacks keep their usage.
   void SetUsage(const std::map<Id, Usage>& usage);
@@ -76,6 +78,7 @@ class Containers {
   void ReconcileAll();
   Background Act(Id id, Action action);
   client::Future<Done> Begin(const Id& id, Action action);
+  client::Future<Done> KeepLogAndRemove(Id id);
   void RecordFailure(const Id& id, Action action, const absl::Status& error);
   Background ProbeOnce(Id id, Task& task);
   Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);

@@ -31,6 +31,13 @@ std::string ExitReason(const Container& container) {
   return absl::StrCat("out of memory at ", container.memory_limit / kMebibyte, "M");
 }
 
+std::string CrashLoopReason(const Container& container, const Observed& observed) {
+  std::string exits = absl::StrCat("exited ", container.restarts, " times");
+  if (container.out_of_memory) return absl::StrCat(exits, ", last ", ExitReason(container));
+  if (!observed.last_exit_code) return exits;
+  return absl::StrCat(exits, ", last with code ", *observed.last_exit_code);
+}
+
 void DescribeFailure(const Failure& failure, int failures, model::TaskStatus& status) {
   status.message = failure.message;
   if (failure.kind == Failure::Kind::kRefused) {
@@ -53,10 +60,7 @@ void DescribeRunning(const Container& container, const Observed& observed,
     status.message = absl::StrCat("the health check fails: ", container.last_check);
   } else if (crash_loop) {
     status.health = Health::kFailing;
-    status.message =
-        absl::StrCat("exited ", container.restarts, " times, last ",
-                     container.out_of_memory ? ExitReason(container)
-                                             : absl::StrCat("with code ", container.exit_code));
+    status.message = CrashLoopReason(container, observed);
   } else if (observed.activity) {
     status.message = *observed.activity;
   } else if (observed.draining) {
@@ -99,6 +103,9 @@ void DescribeContainer(const Container& container, const Observed& observed, boo
       if (should_run) DescribeExited(container, observed, status);
       break;
     case Container::Run::kCreated:
+      status.phase = should_run ? Phase::kStarting : Phase::kStopped;
+      status.message = observed.activity.value_or("");
+      break;
     case Container::Run::kRemoving:
       status.phase = Phase::kStarting;
   }
@@ -137,7 +144,8 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.container = container->id;
     status.image = container->image;
     status.address = container->address;
-    status.exit_code = container->exit_code;
+    const bool restarted = status.running && container->restarts > 0;
+    status.exit_code = restarted ? observed.last_exit_code.value_or(0) : container->exit_code;
     status.restarts = container->restarts;
     status.memory = observed.usage.memory;
     status.cpus = observed.usage.cpus;
@@ -150,6 +158,7 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.phase = desired && desired->stopped ? Phase::kStopped : Phase::kPreparing;
     status.message = observed.activity.value_or("");
   }
+  if (!desired && observed.removed_as_failed) status.health = Health::kFailing;
   return status;
 }
 

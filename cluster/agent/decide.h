@@ -13,7 +13,7 @@
 
 namespace keelson::agent {
 
-enum class Action { kNone, kCreate, kStart, kStop, kRemove };
+enum class Action { kNone, kCreate, kStart, kStop, kRemove, kRestoreName };
 
 // Why the last action failed.
 struct Failure {
@@ -32,6 +32,9 @@ struct Observed {
   bool stable = false;        // it has run for a while since its last start
   bool interrupted = false;   // its last exit was not its own doing, so it is to be started again
   bool draining = false;      // it must get no new requests
+  bool removed_as_failed = false;  // it had failed when its allocation was deleted
+  // The engine reports the exit code 0 once it has restarted a container.
+  std::optional<int64_t> last_exit_code = {};
   std::optional<Failure> failure = {};
   int failures = 0;                          // consecutive failed actions
   std::optional<std::string> activity = {};  // the step in progress, for users

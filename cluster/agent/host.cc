@@ -26,7 +26,9 @@ Host::Host(const Parts& parts, Options options, Events events)
               {options_.name, options_.data_directory + "/volumes.json", events_.now, events_.log}),
       volumes_({parts.link, parts.workers, parts.disk, files_, ledger_}),
       locks_(parts.client, parts.disk, LockOptions()),
-      containers_({loop_, parts.link, parts.workers, files_, volumes_}, ContainerEvents()),
+      logs_({loop_, parts.link, parts.workers, parts.disk},
+            {options_.data_directory + "/logs", events_.now, events_.log}),
+      containers_({loop_, parts.link, parts.workers, files_, volumes_, logs_}, ContainerEvents()),
       engine_(
           {loop_, parts.link, volumes_, containers_, report_}, [this] { ReleaseLeftovers(); },
           events_.log),
@@ -78,6 +80,7 @@ void Host::Start() {
     scope_.Spawn(RunFromLocalState());
   }
   locks_.Start();
+  logs_.Start();
   cache_.Start();
   heartbeat_.Start();
   engine_.Start();
@@ -111,7 +114,7 @@ void Host::OnSubnet(int64_t number) {
 }
 
 void Host::OnEngineEvent(const engine::ContainerEvent& event) {
-  containers_.OnEngineEvent(event.container);
+  containers_.OnEngineEvent(event.container, event.exit_code);
   // The ledger learns of some new volumes, such as shared storage, only by a listing.
   if (event.action == engine::ContainerEvent::Action::kStarted) Detach(volumes_.List());
 }

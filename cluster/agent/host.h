@@ -73,6 +73,7 @@ class Host {
   const ViewCache& cache() const { return cache_; }
   const LocalState& local_state() const { return desired_.local(); }
   const Containers& containers() const { return containers_; }
+  const LogArchive& kept_logs() const { return logs_.archive(); }  // Any thread.
   const Heartbeat& heartbeat() const { return heartbeat_; }
   const TaskStatuses& statuses() const { return report_.statuses(); }
   bool is_scheduler_leader() const { return leader_.is_leader(); }
@@ -109,6 +110,7 @@ class Host {
   VolumeLedger ledger_;
   Volumes volumes_;
   ExclusiveLocks locks_;
+  LogKeeper logs_;
   Containers containers_;
   EngineMonitor engine_;
   SchedulerLeader leader_;

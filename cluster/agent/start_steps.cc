@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/agent/container_names.h"
 #include "cluster/agent/exclusive_locks.h"
 #include "cluster/agent/former_writer.h"
 #include "cluster/agent/hooks.h"
 #include "cluster/agent/names.h"
+#include "cluster/agent/owner_containers.h"
 #include "cluster/agent/stop_steps.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
@@ -119,6 +121,9 @@ StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
 
 StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
+  auto volumes_from = VolumesFromOf(attempt.allocation, parts_.tasks);
+  if (!volumes_from.ok()) co_return volumes_from.status();
+  attempt.options.volumes_from = *std::move(volumes_from);
   co_return Next::kContinue;
 }
 
@@ -126,22 +131,8 @@ StartSteps::Result StartSteps::CreateNetworks(Attempt& attempt) {
   const std::string gateway = parts_.tasks.subnet().Gateway();
   KEELSON_AWAIT_OK(parts_.networks.CreateMissing(attempt.allocation, gateway));
   SetNetworkOptions(AttachmentsOf(attempt.allocation), gateway, attempt.options);
-  attempt.options.namespace_owner = NamespaceOwnerOf(attempt.allocation);
+  attempt.options.namespace_owner = NamespaceOwnerOf(attempt.allocation, parts_.tasks);
   co_return Next::kContinue;
-}
-
-std::string StartSteps::NamespaceOwnerOf(const model::Allocation& allocation) const {
-  const model::ServiceSpec& spec = *allocation.spec;
-  for (const auto* const mode : {&spec.network_mode, &spec.security.pid, &spec.security.ipc}) {
-    if (mode->kind != model::NamespaceMode::Kind::kService) continue;
-    const model::ServiceId owner{allocation.app(), mode->name};
-    for (const auto& [id, task] : parts_.tasks.tasks()) {
-      if (task.desired && task.observed.container && task.desired->slot.service == owner) {
-        return task.observed.container->id;
-      }
-    }
-  }
-  return "";
 }
 
 // A container in a local network uses the engine's DNS server instead.
@@ -158,9 +149,8 @@ StartSteps::Result StartSteps::WriteResolvConf(Attempt& attempt) {
 StartSteps::Result StartSteps::ClaimName(Attempt& attempt) {
   parts_.tasks.SetActivity(attempt.allocation.id, "creating the container");
   const std::string name = ContainerNameOf(attempt.allocation);
-  KEELSON_AWAIT_RESULT(holder, parts_.link.Run(engine::InspectContainer(name)));
-  if (!holder.ok() && engine::IsEngineError(holder.status())) co_return Next::kContinue;
-  if (!holder.ok()) co_return holder.status();
+  KEELSON_AWAIT_VALUE(holder, FindNameHolder(parts_.loop, parts_.link, parts_.tasks, name));
+  if (!holder) co_return Next::kContinue;
   const std::string owner = holder->Label(engine::kAllocationLabel);
   if (owner == attempt.allocation.id.str()) {
     // The previous agent had requested this container just before it ended.
@@ -172,8 +162,7 @@ StartSteps::Result StartSteps::ClaimName(Attempt& attempt) {
         absl::StrCat("the host has a container named ", name,
                      " that Keelson does not manage: remove or rename it there"));
   }
-  const std::string aside = absl::StrCat(name, "-", holder->id.substr(0, 12));
-  KEELSON_AWAIT_OK(parts_.link.Run(engine::RenameContainer(holder->id, aside)));
+  KEELSON_AWAIT_OK(RenameAside(parts_.link, parts_.tasks, *holder));
   co_return Next::kContinue;
 }
 
@@ -211,13 +200,13 @@ StartSteps::Result StartSteps::ConnectNetworks(Attempt& attempt) {
 StartSteps::Result StartSteps::AwaitFormerWriters(Attempt& attempt) {
   constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
   const model::AllocationId& id = attempt.allocation.id;
+  const std::optional<model::Allocation>& desired = parts_.tasks.Acting(id).desired;
   while (const auto writer = FormerWriterOf(attempt.allocation, *attempt.container, parts_.tasks)) {
     parts_.tasks.SetActivity(
         id, absl::StrCat("waiting for ", *writer, " to stop, which writes to the same data"));
     KEELSON_AWAIT(parts_.loop.Sleep(kPollInterval));
-    if (!parts_.tasks.Acting(id).desired) break;
+    if (!desired || desired->stopped) break;
   }
-  const std::optional<model::Allocation>& desired = parts_.tasks.Acting(id).desired;
   if (!desired || desired->stopped)
     co_return absl::CancelledError("the container is no longer to run");
   parts_.tasks.Acting(id).starting = true;

@@ -82,8 +82,6 @@ class StartSteps {
   Result StartContainer(Attempt& attempt);
   Result RunPostStartHooks(Attempt& attempt);
 
-  std::string NamespaceOwnerOf(const model::Allocation& allocation) const;
-
   const Parts parts_;
   const Services services_;
   AddressPool addresses_;

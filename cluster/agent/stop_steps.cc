@@ -55,8 +55,10 @@ client::Future<Done> StopContainer(engine::Link& link, TaskTable& tasks, model::
 client::Future<Done> RemoveContainer(engine::Link& link, TaskTable& tasks, model::AllocationId id) {
   const std::optional<engine::Container> container = tasks.Acting(id).observed.container;
   if (!container) co_return Done();
+  tasks.Acting(id).removing = true;
   KEELSON_AWAIT_RESULT(removed,
                        link.Run(engine::RemoveContainer(container->id, engine::IfRunning::kKill)));
+  tasks.Acting(id).removing = false;
   if (!removed.ok() && !absl::IsNotFound(removed.status())) co_return removed.status();
   for (const std::string& name : AnonymousVolumesOfJob(*container))
     KEELSON_AWAIT(link.Run(engine::RemoveVolume(name)));

@@ -115,6 +115,9 @@ void TaskTable::Record(const Id& id, const Container& container) {
     if (exited && task.progress == Task::Progress::kIdle) BackOff(id, RestartDelay(task));
     observed.container->restarts = task.exits;
   }
+  if (container.run == Container::Run::kExited || container.run == Container::Run::kRestarting) {
+    observed.last_exit_code = container.exit_code;
+  }
   const bool started = container.run == Container::Run::kRunning &&
                        (!before || before->started_at != container.started_at);
   if (started) {
@@ -125,6 +128,13 @@ void TaskTable::Record(const Id& id, const Container& container) {
     task.timers.Spawn(MarkStable(id));
   }
   events_.changed(id);
+}
+
+void TaskTable::NoteExit(const std::string& container, int64_t exit_code) {
+  for (auto& [id, task] : tasks_) {
+    const std::optional<Container>& known = task.observed.container;
+    if (known && known->id == container) task.observed.last_exit_code = exit_code;
+  }
 }
 
 void TaskTable::Forget(const std::string& container) {

@@ -31,10 +31,13 @@ struct Task {
   std::optional<model::TaskStatus> reported = {};
   Progress progress = Progress::kIdle;
   bool probing = false;
-  bool starting = false;         // the present action is about to start the container
-  bool rebooted = false;         // it ran when the machine went down
-  bool adopted_volumes = false;  // the ledger has seen the container
-  bool was_ready = false;        // when the previous agent ended; spares the first probe
+  bool starting = false;           // the present action is about to start the container
+  bool removing = false;           // the engine is removing the container
+  bool renaming = false;           // another task is renaming the container
+  bool name_not_restored = false;  // RestoreName has failed since the last resync
+  bool rebooted = false;           // it ran when the machine went down
+  bool adopted_volumes = false;    // the ledger has seen the container
+  bool was_ready = false;          // when the previous agent ended; spares the first probe
   int64_t exits = 0;  // of an exclusive container, whose restarts the engine does not count
   client::EventLoop::Instant started_at = {};  // when the agent saw its last start
   Scope timers;
@@ -73,6 +76,9 @@ class TaskTable {
   // RefreshAll, no list.
   client::Future<Done> Refresh(std::string container);
   client::Future<Done> RefreshAll();
+
+  // Records the code with which a container has exited. The engine may have restarted it since.
+  void NoteExit(const std::string& container, int64_t exit_code);
 
   // Reports the task's status if it differs from the last report.
   void Report(const Id& id);

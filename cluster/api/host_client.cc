@@ -113,6 +113,10 @@ absl::Status HostClient::Logs(const HostAddress& host, const std::string& contai
                               const std::function<bool(const LogEntry&)>& take) {
   const auto stub = v1::Host::NewStub(ChannelTo(host));
   grpc::ClientContext context;
+  if (options.timeout) {
+    context.set_deadline(std::chrono::system_clock::now() +
+                         absl::ToChronoMilliseconds(*options.timeout));
+  }
   v1::LogsRequest request;
   request.set_container(container);
   request.set_follow(options.follow);

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,7 @@ struct LogOptions {
   bool follow = false;
   int64_t tail = 0;
   int64_t since = 0;
+  std::optional<absl::Duration> timeout = {};  // of the whole call
 };
 
 struct LogEntry {

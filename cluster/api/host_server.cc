@@ -16,6 +16,7 @@
 #include "cluster/api/exec_session.h"
 #include "cluster/api/file_calls.h"
 #include "cluster/api/image_calls.h"
+#include "cluster/api/log_calls.h"
 #include "cluster/api/project_calls.h"
 #include "cluster/engine/container_api.h"
 #include "proto/agents/host.grpc.pb.h"
@@ -49,20 +50,13 @@ class HostServer::Impl final : public v1::Host::Service {
 
   grpc::Status Logs(grpc::ServerContext* context, const v1::LogsRequest* request,
                     grpc::ServerWriter<v1::LogLine>* writer) override {
-    grpc::Status refused =
-        authorizer_.ForContainer(*context, request->container(), AppPermission::kLook);
-    if (!refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
-    const auto write = [writer](const engine::LogLine& line) {
-      v1::LogLine message;
-      message.set_time(std::string(line.time));
-      message.set_text(std::string(line.text));
-      message.set_error(line.error);
-      return writer->Write(message);
-    };
-    const engine::LogQuery query{request->follow(), request->tail(), request->since()};
-    return ToGrpc(engine::ReadLogs(docker_, request->container(), query, write,
-                                   [context] { return context->IsCancelled(); }));
+    return logs_.Send(*context, *request, *writer);
+  }
+
+  grpc::Status ListKeptLogs(grpc::ServerContext* context, const v1::ListKeptLogsRequest* request,
+                            v1::ListKeptLogsResponse* response) override {
+    return logs_.ListKept(*context, *request, *response);
   }
 
   grpc::Status Exec(grpc::ServerContext* context,
@@ -186,6 +180,7 @@ class HostServer::Impl final : public v1::Host::Service {
   const HostServerOptions options_;
   const engine::Docker& docker_;
   const Authorizer authorizer_;
+  const LogCalls logs_{docker_, authorizer_, options_.kept_logs};
   Callers callers_;
   std::unique_ptr<grpc::Server> server_;
 };

@@ -11,6 +11,7 @@
 #include "cluster/api/authorizer.h"
 #include "cluster/api/callers.h"
 #include "cluster/api/image_handler.h"
+#include "cluster/api/kept_log_handler.h"
 #include "cluster/engine/docker.h"
 
 namespace keelson::api {
@@ -23,6 +24,7 @@ struct HostServerOptions {
   PermissionCheck check_permission = {};
   std::string data_directory = {};  // the parent of the applications' data directories
   ImageHandler images = {};
+  KeptLogHandler kept_logs = {};
   // Records that a user has removed the volume, and blocks until the store knows it. Any thread.
   std::function<absl::Status(const std::string& name)> forget_volume = {};
 };

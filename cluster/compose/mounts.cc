@@ -191,12 +191,13 @@ absl::StatusOr<JsonValue> Mounts::FileOf(const char* section, const JsonValue& u
   const auto hash = Ship(section, name);
   if (!hash.ok()) return hash.status();
   const bool secret = std::string_view(section) == "secrets";
-  JsonValue mount =
-      JsonValue::Object({{"type", JsonValue::Text("file")},
-                         {"source", JsonValue::Text(*hash)},
-                         {"target", JsonValue::Text(use.TextOf("target", "/" + name))},
-                         {"mode", JsonValue::Int(use.IntOf("mode", kReadable))},
-                         {"read_only", JsonValue::Bool(true)}});
+  std::string target = use.TextOf("target", name);
+  if (!target.starts_with("/")) target.insert(0, secret ? "/run/secrets/" : "/");
+  JsonValue mount = JsonValue::Object({{"type", JsonValue::Text("file")},
+                                       {"source", JsonValue::Text(*hash)},
+                                       {"target", JsonValue::Text(target)},
+                                       {"mode", JsonValue::Int(use.IntOf("mode", kReadable))},
+                                       {"read_only", JsonValue::Bool(true)}});
   if (secret) mount.Set("secret", JsonValue::Bool(true));
   for (const char* owner : {"uid", "gid"}) {
     int64_t id = 0;

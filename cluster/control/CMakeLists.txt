@@ -11,6 +11,7 @@ keelson_library(keelson_control
     drain.cc
     events.cc
     explain.cc
+    failure_output.cc
     forecast.cc
     hosts.cc
     image_choice.cc
@@ -30,6 +31,7 @@ keelson_library(keelson_control
     recreation.cc
     releases.cc
     removal.cc
+    removed_containers.cc
     rollout_wait.cc
     service_selection.cc
     shipped_files.cc

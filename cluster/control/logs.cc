@@ -6,8 +6,10 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "cluster/control/application_store.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/known_services.h"
 
@@ -47,6 +49,20 @@ class LogSink {
   LogCallback on_line_;
 };
 
+bool WasRolledBack(const model::ClusterView& view, const AppId& app) {
+  using Step = model::RolloutStatus::Step;
+  const model::RolloutStatus* const status = FindRolloutStatus(view, app);
+  return status != nullptr &&
+         (status->step == Step::kRollingBack || status->step == Step::kRolledBack);
+}
+
+void RetainServices(const std::vector<std::string>& services, RemovedContainers* removed) {
+  if (services.empty()) return;
+  std::erase_if(removed->containers, [&services](const RemovedContainers::Container& container) {
+    return !absl::c_linear_search(services, container.task.slot.service.name);
+  });
+}
+
 }  // namespace
 
 Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId app,
@@ -54,7 +70,29 @@ Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId a
   if (!context.agents.ok()) co_return context.agents.status();
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
   if (absl::Status known = CheckServicesExist(view, app, services); !known.ok()) co_return known;
-  co_return LocateTasks(view, app, services);
+  std::vector<TaskLocation> tasks = LocateTasks(view, app, services);
+  if (!WasRolledBack(view, app)) co_return std::move(tasks);
+  KEELSON_AWAIT_VALUE(removed, FindRemovedContainers(context, view, app));
+  RetainServices(services, &removed);
+  // Without a quorum this read fails, and only the present containers are shown.
+  KEELSON_AWAIT_RESULT(stored, ReadApplication(context, app));
+  for (const RemovedContainers::Container& container : removed.containers) {
+    if (stored.ok() && container.failed && WasPlacedSince(container.task, stored->desired_revision))
+      tasks.push_back(container.task);
+  }
+  co_return std::move(tasks);
+}
+
+Future<RemovedContainers> FindPreviousLogSources(const Context& context, AppId app,
+                                                 std::vector<std::string> services) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  KEELSON_AWAIT_VALUE(removed, FindRemovedContainers(context, view, app));
+  RetainServices(services, &removed);
+  for (const RemovedContainers::Container& container : removed.containers) {
+    std::erase(services, container.task.slot.service.name);
+  }
+  if (absl::Status known = CheckServicesExist(view, app, services); !known.ok()) co_return known;
+  co_return std::move(removed);
 }
 
 Future<MergedLogs> ReadLogs(const Context& context, std::vector<TaskLocation> tasks,

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/control/removed_containers.h"
 #include "cluster/control/tasks.h"
 
 namespace keelson::control {
@@ -23,8 +24,15 @@ struct MergedLogs {
   std::vector<Missing> missing = {};
 };
 
-// Returns the tasks whose logs can be requested; see LocateTasks. Fails without access to agents.
+// Returns the tasks whose logs can be requested; see LocateTasks. After a rollback, it adds the
+// failed containers of the release that was rolled back. NotFound for an unknown service. Fails
+// without access to agents.
 Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId app,
+                                                 std::vector<std::string> services);
+
+// Returns the removed containers of `services`, or of all services if that list is empty. NotFound
+// for an unknown service of which no host has a log.
+Future<RemovedContainers> FindPreviousLogSources(const Context& context, AppId app,
                                                  std::vector<std::string> services);
 
 // Reads the logs in parallel. A host that does not respond delays the result by kPingTimeout.

@@ -1,24 +1,18 @@
 #include "cluster/control/rollout_wait.h"
 
 #include <optional>
-#include <set>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
-#include "base/check.h"
 #include "cluster/control/cluster_poller.h"
-#include "cluster/control/logs.h"
+#include "cluster/control/failure_output.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/planner.h"
 
 namespace keelson::control {
 namespace {
-
-using ContainerSet = std::set<std::pair<std::string, std::string>>;  // hosts and containers
 
 // Whether the scheduler still has to act on `app`, so that its stored status is out of date.
 bool HasPendingActions(const model::ClusterView& view, const AppId& app, model::Millis now) {
@@ -87,47 +81,24 @@ std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView&
   return std::nullopt;
 }
 
-// Returns the failed tasks of the rollout's release that are not in `seen`, and adds them to it.
-std::vector<TaskLocation> NewlyFailedTasks(const model::ClusterView& view, const Rollout& rollout,
-                                           ContainerSet* seen) {
-  std::vector<TaskLocation> tasks;
-  for (const TaskLocation& task : LocateTasks(view, rollout.app)) {
-    const model::Task& records = view.tasks().at({task.host.name, task.allocation});
-    KEELSON_CHECK(records.allocation && records.status, "a located task has both records");
-    const bool failed = records.status->failing() || records.status->phase == model::Phase::kFailed;
-    if (!failed || task.host_is_lost || records.allocation->release != rollout.release) continue;
-    if (seen->emplace(task.host.name, task.container).second) tasks.push_back(task);
-  }
-  return tasks;
-}
-
-// The scheduler may remove a failed container soon, and its log with it.
-Future<Done> ReportLastLines(const Context& context, TaskLocation task) {
-  constexpr api::LogOptions kLastLines{.tail = 10};
-  KEELSON_AWAIT_VALUE(logs, ReadLogs(context, {task}, kLastLines));
-  for (const LogLine& line : logs.lines) {
-    context.Report(FailedTaskOutput{task.slot, task.host.name, line.entry.text});
-  }
-  co_return Done();
-}
-
 }  // namespace
 
 Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
+  using Outcome = RolloutResult::Outcome;
   ClusterPoller poller(context, rollout.app);
   TaskReporter reporter(context, rollout.app);
-  ContainerSet failed_containers;
+  FailureOutput output(context, rollout);
   while (true) {
     KEELSON_AWAIT_VALUE(view, poller.Next());
     reporter.Report(view);
-    const std::vector<TaskLocation> failed = NewlyFailedTasks(view, rollout, &failed_containers);
-    // A log that cannot be read is no error: the task's status gives the cause as well.
-    for (const TaskLocation& task : failed) KEELSON_AWAIT(ReportLastLines(context, task));
+    KEELSON_AWAIT(output.ReportFailed(view));
     // Without a quorum, the view may be older than the rollout.
     if (poller.revision() >= rollout.revision && IsWithdrawn(view, rollout)) {
-      co_return RolloutResult{.outcome = RolloutResult::Outcome::kSuperseded};
+      co_return RolloutResult{.outcome = Outcome::kSuperseded};
     }
     if (const auto outcome = OutcomeOfRollout(view, rollout, context.now())) {
+      const bool failed = outcome != Outcome::kSucceeded && outcome != Outcome::kSuperseded;
+      if (failed) KEELSON_AWAIT(output.ReportRemaining(view));
       co_return RolloutResult{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
     }
   }

@@ -18,6 +18,7 @@
 #include "cluster/api/image_client.h"
 #include "cluster/compose/pack.h"
 #include "cluster/model/ids.h"
+#include "cluster/model/kept_log.h"
 
 namespace keelson::control {
 
@@ -60,6 +61,8 @@ class Agents {
 
   virtual Future<Done> RemoveVolume(Address host, std::string name) = 0;
 
+  // Returns the removed containers of `app` whose logs ReadLog can still read on `host`.
+  virtual Future<std::vector<model::KeptLog>> ListKeptLogs(Address host, AppId app) = 0;
   // Passes each line to `on_line` until the log ends or `on_line` returns false.
   virtual Future<Done> ReadLog(Address host, std::string container, api::LogOptions options,
                                std::function<bool(const api::LogEntry&)> on_line) = 0;

@@ -18,7 +18,13 @@ struct TaskLocation {
   std::string container = {};  // its id in the engine
   api::HostAddress host = {};
   bool host_is_lost = false;
+  bool removed = false;  // the application no longer has the container
 };
+
+// Whether the scheduler placed the task after it had seen the store's `revision`.
+inline bool WasPlacedSince(const TaskLocation& task, int64_t revision) {
+  return static_cast<int64_t>(task.allocation.revision()) >= revision;
+}
 
 // Returns the tasks of `services`, or of all services if that list is empty, sorted by service and
 // slot.

@@ -1,11 +1,9 @@
 #include "cluster/engine/container_api.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/frames.h"
 
 namespace keelson::engine {
 namespace {
@@ -97,16 +95,10 @@ Operation<client::Done> RemoveContainer(const std::string& container, IfRunning 
 }
 
 absl::Status ReadLogs(const Docker& docker, const std::string& container, const LogQuery& query,
-                      const std::function<bool(const LogLine&)>& take,
-                      const std::function<bool()>& is_cancelled) {
+                      const LogLineSink& take, const std::function<bool()>& is_cancelled) {
   const auto inspected = docker.Run(InspectContainer(container));
   if (!inspected.ok()) return inspected.status();
-  Lines lines([&take](std::string_view line, bool error) {
-    const size_t blank = std::min(line.find(' '), line.size());
-    return take({line.substr(0, blank), line.substr(std::min(blank + 1, line.size())), error});
-  });
-  Frames frames(!inspected->terminal,
-                [&lines](std::string_view text, bool error) { return lines.Add(text, error); });
+  LogDecoder decoder(inspected->terminal, take);
   Request request = ContainerRequest("GET", container, "/logs");
   request.timeout = absl::InfiniteDuration();
   request.query = {{"stdout", "1"},
@@ -115,8 +107,10 @@ absl::Status ReadLogs(const Docker& docker, const std::string& container, const 
                    {"follow", query.follow ? "1" : "0"},
                    {"tail", query.tail > 0 ? std::to_string(query.tail) : "all"}};
   if (query.since > 0) request.query.emplace_back("since", std::to_string(query.since));
-  return docker.Receive(request,
-                        [&](std::string_view part) { return !is_cancelled() && frames.Add(part); });
+  absl::Status received = docker.Receive(
+      request, [&](std::string_view part) { return !is_cancelled() && decoder.Add(part); });
+  decoder.Finish();
+  return received;
 }
 
 absl::Status DownloadArchive(const Docker& docker, const std::string& container,

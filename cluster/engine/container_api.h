@@ -10,6 +10,7 @@
 
 #include "cluster/engine/container.h"
 #include "cluster/engine/docker.h"
+#include "cluster/engine/log_decoder.h"
 #include "cluster/engine/operation.h"
 
 namespace keelson::engine {
@@ -68,15 +69,9 @@ struct LogQuery {
   int64_t tail = 0;   // the number of lines from the end; 0 selects all
   int64_t since = 0;  // in seconds since 1970
 };
-struct LogLine {
-  std::string_view time;
-  std::string_view text;
-  bool error = false;  // from the standard error stream
-};
 // Ends early if `take` returns false. `is_cancelled` is polled whenever bytes arrive.
 absl::Status ReadLogs(const Docker& docker, const std::string& container, const LogQuery& query,
-                      const std::function<bool(const LogLine&)>& take,
-                      const std::function<bool()>& is_cancelled);
+                      const LogLineSink& take, const std::function<bool()>& is_cancelled);
 
 // Copy a tar archive out of `path` in the container, or unpack one into it.
 absl::Status DownloadArchive(const Docker& docker, const std::string& container,

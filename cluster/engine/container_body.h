@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cluster/engine/container.h"
 #include "cluster/engine/network_api.h"
@@ -25,6 +26,8 @@ struct ContainerOptions {
   std::string log_driver = {};  // the engine's default
   // The container whose network, PID or IPC namespace this container joins.
   std::string namespace_owner = {};
+  // The service's `volumes_from` with containers in place of services: "ID" or "ID:ro".
+  std::vector<std::string> volumes_from = {};
   // The host's paths of the mounts that come from the store, by target.
   std::map<std::string, std::string> paths = {};
   // Set for an exclusive container, which the engine must not restart. The program receives the

@@ -163,7 +163,7 @@ void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWri
   host.Add("Mounts", mounts)
       .Add("Binds", binds)
       .Add("Tmpfs", tmpfs)
-      .Add("VolumesFrom", spec.volumes_from);
+      .Add("VolumesFrom", options.volumes_from);
 }
 
 void AddNetwork(const ServiceSpec& spec, const ContainerOptions& options, BodyWriter& host) {

@@ -1,5 +1,6 @@
 #include "cluster/engine/system_api.h"
 
+#include "absl/strings/numbers.h"
 #include "cluster/engine/frames.h"
 
 namespace keelson::engine {
@@ -21,8 +22,11 @@ std::optional<ContainerEvent> ReadContainerEvent(std::string_view line) {
   // API 1.52 has dropped the field "id".
   const std::string container = json.ok() ? Field(*json, "Actor").TextOf("ID") : "";
   if (container.empty()) return std::nullopt;
-  return ContainerEvent{container,
-                        json->TextOf("Action") == "start" ? Action::kStarted : Action::kOther};
+  const std::string action = json->TextOf("Action");
+  ContainerEvent event{container, action == "start" ? Action::kStarted : Action::kOther};
+  const std::string text = Field(Field(*json, "Actor"), "Attributes").TextOf("exitCode");
+  if (int64_t code = 0; action == "die" && absl::SimpleAtoi(text, &code)) event.exit_code = code;
+  return event;
 }
 
 absl::Status WatchContainers(const Docker& docker, const std::string& label,

@@ -27,6 +27,7 @@ struct ContainerEvent {
   enum class Action { kStarted, kOther };
   std::string container = {};  // its id
   Action action = Action::kOther;
+  std::optional<int64_t> exit_code = {};  // set if the container has exited
 };
 
 // Reads one line of the event stream. Returns nothing if the line names no container.

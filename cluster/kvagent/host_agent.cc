@@ -1,6 +1,7 @@
 #include "cluster/kvagent/host_agent.h"
 
 #include <fstream>
+#include <functional>
 #include <thread>
 #include <utility>
 
@@ -134,6 +135,8 @@ absl::Status HostAgent::Start() {
        .check_permission = StorePermissionCheck(client_),
        .data_directory = flags_.data_directory + "/data",
        .images = ImageHandler(),
+       .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
+                     .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
        .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); }},
       docker_);
   if (!server.ok()) return server.status();

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "cluster/schedule/eligible.h"
 #include "cluster/schedule/spread.h"
 
@@ -22,6 +23,17 @@ std::string SomeOf(const std::vector<std::string>& names) {
   if (names.size() <= kMax) return absl::StrJoin(names, ", ");
   return absl::StrCat(absl::StrJoin(names.begin(), names.begin() + kMax, ", "), " and ",
                       names.size() - kMax, " more");
+}
+
+// `predicate` begins with a verb in the singular.
+std::string SentenceAbout(const std::vector<std::string>& hosts, absl::string_view predicate) {
+  constexpr std::pair<const char*, const char*> kPlurals[] = {
+      {"is ", "are "}, {"has ", "have "}, {"does ", "do "}};
+  for (const auto& [singular, plural] : kPlurals) {
+    if (hosts.size() > 1 && absl::ConsumePrefix(&predicate, singular))
+      return absl::StrCat(SomeOf(hosts), " ", plural, predicate);
+  }
+  return absl::StrCat(SomeOf(hosts), " ", predicate);
 }
 
 Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, service.memory); }
@@ -249,7 +261,7 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
   }
   std::vector<std::string> parts;
   for (const auto& [objection, names] : objections) {
-    if (!names.empty()) parts.push_back(absl::StrCat(SomeOf(names), " ", objection));
+    if (!names.empty()) parts.push_back(SentenceAbout(names, objection));
   }
   return parts.empty() ? "no host has joined: kvagent --join ENDPOINTS"
                        : absl::StrJoin(parts, "; ");

@@ -133,7 +133,7 @@ void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::s
     status_.refused.clear();
     if (step == Step::kRollingBack) return SetStep(Step::kRolledBack, status_.message);
     if (!forward) return;
-    status_.good = status_.release;
+    MarkGood();
     return SetStep(Step::kReady, "");
   }
   if (view_.desired->paused && forward) return SetStep(Step::kPaused, "");
@@ -160,6 +160,17 @@ void Rollout::Fail(const SlotTable& table, const std::map<std::string, std::stri
   }
   if (pause) return SetStep(Step::kFailed, *pause + "; the rollout is paused");
   if (ended) SetStep(Step::kFailed, failures.begin()->second);
+}
+
+void Rollout::MarkGood() {
+  std::erase_if(status_.never_ready, [this](int64_t number) {
+    return number == status_.release || !view_.releases.contains(number);
+  });
+  for (const auto& [number, release] : view_.releases) {
+    if (number > status_.good.value_or(0) && number < status_.release)
+      status_.never_ready.insert(number);
+  }
+  status_.good = status_.release;
 }
 
 Decision Rollout::FailWithoutRelease() {

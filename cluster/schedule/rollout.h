@@ -46,6 +46,7 @@ class Rollout {
  private:
   void Fail(const SlotTable& table, const std::map<std::string, std::string>& failures);
   void NoteNewVolumes(const VolumeIndex& volumes);
+  void MarkGood();
   void SetStep(model::RolloutStatus::Step step, const std::string& message);
 
   const model::AppId& app_;

@@ -4,6 +4,7 @@
 #include <map>
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
 #include "cluster/control/logs.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/remote_terminal.h"
@@ -13,6 +14,14 @@ namespace {
 
 using control::TaskLocation;
 
+// A slot may have had several containers, so the name of a removed one includes its id.
+std::string LogName(const TaskLocation& task) {
+  constexpr size_t kIdLength = 6;
+  std::string name = TaskName(task.slot, task.host.name);
+  if (task.removed) absl::StrAppend(&name, " (removed ", task.container.substr(0, kIdLength), ")");
+  return name;
+}
+
 // One thread at a time may use it.
 class LogPrinter {
  public:
@@ -21,12 +30,12 @@ class LogPrinter {
              const std::vector<TaskLocation>& tasks)
       : out_(invocation.out()), style_(style), colour_(invocation.out_is_terminal()) {
     for (const TaskLocation& task : tasks) {
-      width_ = std::max(width_, TaskName(task.slot, task.host.name).size());
+      width_ = std::max(width_, LogName(task).size());
     }
   }
 
   void Print(const TaskLocation& task, const api::LogEntry& entry) {
-    if (style_.prefix) PrintPrefix(TaskName(task.slot, task.host.name));
+    if (style_.prefix) PrintPrefix(LogName(task));
     if (style_.timestamps) out_ << entry.time << " ";
     out_ << entry.text << "\n";
   }
@@ -47,6 +56,23 @@ class LogPrinter {
   std::map<std::string, int> colours_;
 };
 
+ExitCode PrintMerged(const Session& session, const std::vector<TaskLocation>& tasks,
+                     const api::LogOptions& options, const LogStyle& style) {
+  const Invocation& invocation = session.invocation();
+  const auto logs = control::ReadLogs(session.context(), tasks, options).Get();
+  if (!logs.ok()) return invocation.Report(logs.status());
+  for (const auto& [index, cause] : logs->missing) {
+    const TaskLocation& task = tasks[index];
+    // The host keeps no empty log.
+    if (task.removed && absl::IsNotFound(cause)) continue;
+    invocation.err() << LogName(task) << " on " << task.host.name
+                     << ": its log is missing: " << cause.message() << "\n";
+  }
+  LogPrinter printer(invocation, style, tasks);
+  for (const control::LogLine& line : logs->lines) printer.Print(tasks[line.task], line.entry);
+  return kOk;
+}
+
 }  // namespace
 
 ExitCode ShowLogs(Session& session, const model::AppId& app,
@@ -55,8 +81,8 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
   const Invocation& invocation = session.invocation();
   const auto tasks = control::FindLogSources(session.context(), app, services).Get();
   if (!tasks.ok()) return invocation.Report(tasks.status());
-  LogPrinter printer(invocation, style, *tasks);
   if (options.follow) {
+    LogPrinter printer(invocation, style, *tasks);
     const auto print = [&](const TaskLocation& task, const api::LogEntry& entry) {
       printer.Print(task, entry);
       invocation.out().flush();
@@ -67,15 +93,22 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
     // The streams from the agents cannot be cancelled, and they use the session.
     EndProcess(invocation, kOk);
   }
-  const auto logs = control::ReadLogs(session.context(), *tasks, options).Get();
-  if (!logs.ok()) return invocation.Report(logs.status());
-  for (const auto& [index, cause] : logs->missing) {
-    const TaskLocation& task = (*tasks)[index];
-    invocation.err() << TaskName(task.slot, task.host.name) << " on " << task.host.name
-                     << ": its log is missing: " << cause.message() << "\n";
+  return PrintMerged(session, *tasks, options, style);
+}
+
+ExitCode ShowPreviousLogs(Session& session, const model::AppId& app,
+                          const std::vector<std::string>& services, const api::LogOptions& options,
+                          const LogStyle& style) {
+  const Invocation& invocation = session.invocation();
+  const auto removed = control::FindPreviousLogSources(session.context(), app, services).Get();
+  if (!removed.ok()) return invocation.Report(removed.status());
+  for (const auto& [host, cause] : removed->silent_hosts) {
+    invocation.err() << "the logs on " << host << " are missing: " << cause.message() << "\n";
   }
-  for (const control::LogLine& line : logs->lines) printer.Print((*tasks)[line.task], line.entry);
-  return kOk;
+  std::vector<TaskLocation> tasks;
+  for (const auto& container : removed->containers) tasks.push_back(container.task);
+  if (tasks.empty()) invocation.err() << "No log of a removed container was found.\n";
+  return PrintMerged(session, tasks, options, style);
 }
 
 }  // namespace keelson::kvctl

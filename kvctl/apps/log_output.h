@@ -19,4 +19,9 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
                   const std::vector<std::string>& services, const api::LogOptions& options,
                   const LogStyle& style = {});
 
+// The same for the containers that have been removed. REQUIRES: `options.follow` is false.
+ExitCode ShowPreviousLogs(Session& session, const model::AppId& app,
+                          const std::vector<std::string>& services, const api::LogOptions& options,
+                          const LogStyle& style);
+
 }  // namespace keelson::kvctl

@@ -19,7 +19,13 @@ ExitCode RunLogs(Invocation& invocation) {
   }
   const LogStyle style{.timestamps = flags.Bool("timestamps"),
                        .prefix = !flags.Bool("no-log-prefix")};
+  if (flags.Bool("previous") && options.follow) {
+    return invocation.Misused("--previous cannot be combined with --follow");
+  }
   Session session(invocation);
+  if (flags.Bool("previous")) {
+    return ShowPreviousLogs(session, *app, invocation.arguments(), options, style);
+  }
   return ShowLogs(session, *app, invocation.arguments(), options, style);
 }
 
@@ -40,12 +46,18 @@ std::vector<Command> LogsCommands() {
            .summary = "Print the logs of an application's containers",
            .details =
                "Merges the logs of all hosts by time. Logs on a lost host are reported on stderr.\n"
-               "With -f it continues until Ctrl-C, also across updates.\n",
+               "With -f it continues until Ctrl-C, also across updates.\n\n"
+               "After a rollback, the output includes the containers that failed. Hosts keep the "
+               "last 2,000\n"
+               "lines of removed containers for three days; --previous prints those.\n",
            .examples = "  kvctl logs\n  kvctl logs -f --tail 20 web\n",
            .flags = LogFlags({{.name = "follow",
                                .help = "print new lines as they arrive",
                                .fallback = "false",
                                .short_name = "f"},
+                              {.name = "previous",
+                               .help = "print the logs of failed and replaced containers instead",
+                               .fallback = "false"},
                               {.name = "tail",
                                .kind = Kind::kInt,
                                .value_name = "LINES",

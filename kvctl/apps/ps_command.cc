@@ -25,7 +25,8 @@ std::string TaskStatusText(const control::TaskSummary& task) {
   const model::TaskStatus& status = *task.status;
   if (!task.spec && !status.orphan) return "is being removed";
   std::string text = ReadinessName(status.phase, status.phase == Phase::kRunning && status.ready());
-  if (status.phase == Phase::kFailed || status.phase == Phase::kComplete) {
+  // A container that its host has refused has never run, and has no exit code.
+  if ((status.phase == Phase::kFailed && !status.refused()) || status.phase == Phase::kComplete) {
     absl::StrAppend(&text, " (", status.exit_code, ")");
   }
   const std::string age = AgeOf(status.since);

@@ -13,6 +13,9 @@ keelson_test(containers_test
        frames_test.cc
        desired_allocations_test.cc
        images_test.cc
+       container_names_test.cc
+       kept_logs_test.cc
+       log_decoder_test.cc
        logins_test.cc
        failover_limiter_test.cc
        net_state_test.cc

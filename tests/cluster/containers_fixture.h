@@ -58,7 +58,8 @@ class ContainersFixture : public ::testing::Test {
               return absl::OkStatus();
             }};
     auto containers = std::make_unique<agent::Containers>(
-        agent::Containers::Parts{host_.loop, engine_, host_.workers, files_, volumes_.volumes},
+        agent::Containers::Parts{host_.loop, engine_, host_.workers, files_, volumes_.volumes,
+                                 logs_},
         agent::Containers::Events{.report = report,
                                   .drain = [this](const std::string&) { return Drain(); },
                                   .start = start,
@@ -73,8 +74,8 @@ class ContainersFixture : public ::testing::Test {
     Run();
   }
   void Run(absl::Duration time = absl::Milliseconds(10)) { volumes_.Advance(time); }
-  void SendEvent(const std::string& name) {
-    containers_->OnEngineEvent(engine_.Find(name)->id);
+  void SendEvent(const std::string& name, std::optional<int64_t> exit_code = {}) {
+    containers_->OnEngineEvent(engine_.Find(name)->id, exit_code);
     Run();
   }
 
@@ -100,6 +101,8 @@ class ContainersFixture : public ::testing::Test {
        .logins = "/nonexistent",
        .find_copies = [this](const auto&) { return host_.Ready(std::vector<agent::ImageCopy>()); },
        .now = [] { return int64_t{1}; }}};
+  agent::LogKeeper logs_{{host_.loop, engine_, host_.workers, host_.disk},
+                         {.directory = "/data/logs", .now = [] { return int64_t{1}; }}};
   std::map<std::string, model::TaskStatus> states_;
   std::set<model::Phase> phases_;  // all that were reported
   bool draining_ = false;

@@ -74,11 +74,12 @@ TEST_F(ContainersTest, AServiceThatEndsWithAnErrorHasFailed) {
 TEST_F(ContainersTest, OneThatEndsAgainAndAgainIsFailingAlthoughTheEngineRestartsIt) {
   Want({Web("a", R"({"image":"nginx","restart":"always"})")});
   for (int i = 0; i < 3; ++i) {
-    engine_.Exit(kWeb, 1);
-    SendEvent(kWeb);
+    engine_.Exit(kWeb, 9);
+    SendEvent(kWeb, 9);
   }
+  EXPECT_EQ(states_["a"].exit_code, 9);
   EXPECT_TRUE(states_["a"].failing());
-  EXPECT_THAT(states_["a"].message, HasSubstr("exited 3 times, last with code 1"));
+  EXPECT_THAT(states_["a"].message, HasSubstr("exited 3 times, last with code 9"));
   Run(absl::Seconds(30));
   EXPECT_FALSE(states_["a"].failing());
 }

@@ -21,6 +21,9 @@ bool Runs(const FakeEngine::Container& container) { return container.status == "
 client::Future<Reply> FakeEngine::Send(Request request) {
   const client::Promise<Reply> promise(loop_);
   asked_.push_back(request.method + " " + request.path);
+  if (holds_removals_ && asked_.back().starts_with("DELETE /containers/")) {
+    return held_removals_.emplace_back(std::move(request), promise).second.GetFuture();
+  }
   absl::StatusOr<Reply> reply = absl::UnavailableError("the engine is away");
   if (!away_) reply = Answer(request);
   if (request.take && reply.ok() && reply->status < 300) {
@@ -45,7 +48,20 @@ void FakeEngine::Exit(const std::string& name, int64_t code) {
   const bool again =
       policy == "always" || policy == "unless-stopped" || (policy == "on-failure" && code != 0);
   container.status = again ? "running" : "exited";
-  if (again) ++container.starts;
+  if (!again) return;
+  ++container.starts;
+  container.exit_code = 0;
+}
+
+void FakeEngine::Print(const std::string& name, const std::string& line) {
+  const std::string message = absl::StrCat("2027-01-15T08:00:00.000000000Z ", line, "\n");
+  const std::string head = {1, 0, 0, 0, 0, 0, 0, static_cast<char>(message.size())};
+  containers_.at(Find(name)->id).log += head + message;
+}
+
+void FakeEngine::FinishRemovals() {
+  holds_removals_ = false;
+  for (const auto& [request, reply] : std::exchange(held_removals_, {})) reply.Set(Answer(request));
 }
 
 void FakeEngine::Reboot() {
@@ -203,6 +219,7 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
   }
   const std::string& verb = path[2];
   if (verb == "json") return JsonReply(200, Inspect(container));
+  if (verb == "logs") return {200, container.log};
   if (verb == "start") {
     if (Runs(container)) return {304, ""};
     container.status = "running";

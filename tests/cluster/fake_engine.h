@@ -30,6 +30,7 @@ class FakeEngine final : public engine::Link {
 
   // What happens by itself in containers.
   void Exit(const std::string& name, int64_t code);
+  void Print(const std::string& name, const std::string& line);
   void SetHealth(const std::string& name, const std::string& status);
 
   // Programs that are run in containers end with `code` and print `output`.
@@ -42,6 +43,9 @@ class FakeEngine final : public engine::Link {
 
   // As long as it is away every request fails.
   void SetAway(bool away) { away_ = away; }
+  // While removals are held, a request to remove a container has no effect and no response.
+  void HoldRemovals() { holds_removals_ = true; }
+  void FinishRemovals();
   // The next request of this kind ("POST /containers/create") is answered with that.
   void FailNext(const std::string& kind, engine::Reply reply) { failures_[kind] = reply; }
 
@@ -53,6 +57,7 @@ class FakeEngine final : public engine::Link {
     std::string health = {};
     int64_t exit_code = 0;
     int64_t starts = 0;
+    std::string log = {};  // in frames
   };
   // By name; null if there is none.
   const Container* Find(const std::string& name) const;
@@ -91,6 +96,8 @@ class FakeEngine final : public engine::Link {
   std::string program_output_;
   std::vector<std::string> happened_;
   bool away_ = false;
+  bool holds_removals_ = false;
+  std::vector<std::pair<engine::Request, client::Promise<engine::Reply>>> held_removals_;
 };
 
 }  // namespace keelson::testing

@@ -145,6 +145,7 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
   const std::string root_ = "/srv/lab/" + GetParam();
   agent::Files files_{
       host_.client, host_.workers, host_.disk, {root_ + "/agent", root_ + "/run/secrets"}};
+  agent::LogKeeper logs_{{host_.loop, host_.engine, host_.workers, host_.disk}, {}};
   const agent::LocalState local_ = agent::ReadLocalState(AgentFile("plan.json")).value();
   // The released engine refused to create the container of one allocation of h2.
   agent::Allocations with_container_;
@@ -170,7 +171,7 @@ TEST_P(ReleasedAgentTest, TheStoreAsksForNothingElseThanTheLocalState) {
 TEST_P(ReleasedAgentTest, NoContainerIsCreatedStoppedOrRemoved) {
   ReleasedEngine engine(host_, released_);
   testing::FakeVolumes volumes(host_, engine, files_);
-  agent::Containers containers({host_.loop, engine, host_.workers, files_, volumes.volumes},
+  agent::Containers containers({host_.loop, engine, host_.workers, files_, volumes.volumes, logs_},
                                Events());
   containers.SetSubnet({"10.210.0.0/16", local_.subnet});
   // Every running container counts as probed, so that the test opens no connection.
@@ -187,8 +188,8 @@ TEST_P(ReleasedAgentTest, NoContainerIsCreatedStoppedOrRemoved) {
 TEST_P(ReleasedAgentTest, EachAllocationYieldsTheRequestThatTheReleasedAgentSent) {
   ProvideImagesAndFiles();
   testing::FakeVolumes volumes(host_, host_.engine, files_);
-  agent::Containers containers({host_.loop, host_.engine, host_.workers, files_, volumes.volumes},
-                               Events());
+  agent::Containers containers(
+      {host_.loop, host_.engine, host_.workers, files_, volumes.volumes, logs_}, Events());
   containers.SetSubnet({"10.210.0.0/16", local_.subnet});
   containers.SetEngine({.log_driver = "json-file"});
   containers.Resync();

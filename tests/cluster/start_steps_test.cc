@@ -45,6 +45,16 @@ TEST_F(StartStepsTest, ASuccessorTakesTheNameWhileTheOldOneStillRuns) {
   EXPECT_EQ(engine_.Find(old)->status, "running");
 }
 
+TEST_F(StartStepsTest, VolumesFromAServiceNamesItsContainer) {
+  model::Allocation lender = Web("a", R"({"image":"nginx"})");
+  lender.slot.service.name = "lender";
+  Want({lender});
+  Want({lender, Web("b", R"({"image":"nginx","volumes_from":["lender:ro","container:other"]})")});
+  ASSERT_NE(engine_.Find(kWeb), nullptr);
+  EXPECT_THAT(engine_.Find(kWeb)->body.Find("HostConfig")->TextsOf("VolumesFrom"),
+              ElementsAre(engine_.Find("shop-lender-1")->id + ":ro", "other"));
+}
+
 TEST_F(StartStepsTest, AttemptsThatFailTakeNoAddresses) {
   engine::Request create{.method = "POST", .path = "/containers/create"};
   create.query = {{"name", kWeb}};

@@ -126,6 +126,19 @@ TEST(PackTest, ConfigsAndSecretsAreMountedFiles) {
   EXPECT_EQ(mounts.items[3].IntOf("mode"), 0400);
 }
 
+TEST(PackTest, ARelativeTargetOfASecretIsBelowRunSecretsAndThatOfAConfigBelowTheRoot) {
+  const Package package =
+      PackShop({{"compose.yaml",
+                 "services:\n  web:\n    image: a\n    configs: [{source: c, target: etc/c}]\n"
+                 "    secrets: [{source: s, target: key}]\n"
+                 "configs: {c: {file: f.txt}}\nsecrets: {s: {file: f.txt}}\n"},
+                {"f.txt", "x"}});
+  const JsonValue mounts = At(DocumentOf(package), "services.web.volumes");
+  ASSERT_EQ(mounts.items.size(), 2u);
+  EXPECT_EQ(mounts.items[0].TextOf("target"), "/etc/c");
+  EXPECT_EQ(mounts.items[1].TextOf("target"), "/run/secrets/key");
+}
+
 TEST(PackTest, ASecretTravelsApartFromAConfigWithTheSameContent) {
   const Package package = PackShop({{"compose.yaml",
                                      "services:\n  web: {image: a, configs: [c], secrets: [s]}\n"

@@ -39,9 +39,10 @@ class FakeAgents final : public Agents, public FakeSeam {
   std::set<std::string> unreachable;                  // hosts
   std::map<std::string, std::string> registry;        // references by name; other names are refused
   std::map<std::string, absl::Status> pull_failures;  // by host
-  std::map<std::string, absl::Status> removal_failures;    // by volume
-  std::map<std::string, Names> compose_containers;         // by host
-  std::map<std::string, std::vector<api::LogEntry>> logs;  // by host
+  std::map<std::string, absl::Status> removal_failures;          // by volume
+  std::map<std::string, Names> compose_containers;               // by host
+  std::map<std::string, std::vector<api::LogEntry>> logs;        // by host
+  std::map<std::string, std::vector<model::KeptLog>> kept_logs;  // by host
 
   Future<Done> Ping(Address host, absl::Duration) override {
     if (!unreachable.contains(host.name)) return Reply<Done>(Done());
@@ -77,6 +78,9 @@ class FakeAgents final : public Agents, public FakeSeam {
     calls.push_back("remove " + name);
     if (removal_failures.contains(name)) return Reply<Done>(removal_failures[name]);
     return Reply<Done>(Done());
+  }
+  Future<std::vector<model::KeptLog>> ListKeptLogs(Address host, AppId) override {
+    return Reply<std::vector<model::KeptLog>>(kept_logs[host.name]);
   }
   Future<Done> ReadLog(Address host, std::string, api::LogOptions,
                        std::function<bool(const api::LogEntry&)> on_line) override {

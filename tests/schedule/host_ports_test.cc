@@ -52,7 +52,7 @@ TEST_F(HostPortsTest, AReplicaWaitsRatherThanGoingWhereAnotherOneHasThePort) {
   EXPECT_THAT(cluster_.HostsOf("web"), ::testing::ElementsAre("h2", "h3"));
   ASSERT_EQ(cluster_.StatusOf("shop").waiting.size(), 1u);
   EXPECT_EQ(cluster_.StatusOf("shop").waiting[0].reason,
-            "h1 has port 8080 taken by nginx; h2, h3 has port 8080 taken by shop/web");
+            "h1 has port 8080 taken by nginx; h2, h3 have port 8080 taken by shop/web");
   cluster_.Host("h1");  // nginx has ended
   cluster_.Settle();
   ExpectOneOnEachHost("a");

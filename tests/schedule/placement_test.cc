@@ -145,7 +145,7 @@ TEST(PlacementTest, AReasonNamesOnlySomeOfManyHosts) {
   for (int host = 1; host <= 40; ++host) cluster.Host(absl::StrFormat("h%02d", host));
   const auto huge = SpecOf(R"({"deploy":{"resources":{"reservations":{"cpus":64}}}})");
   EXPECT_EQ(Placement(cluster.view()).Choose(AppId("shop"), ServiceOf("a", huge), {}, {}).reason,
-            "h01, h02, h03, h04, h05, h06, h07, h08 and 32 more has too few free CPUs");
+            "h01, h02, h03, h04, h05, h06, h07, h08 and 32 more have too few free CPUs");
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/api/image_client.h"
+#include "cluster/api/log_client.h"
 #include "cluster/control/adapters/offload.h"
 #include "cluster/engine/logins.h"
 #include "cluster/engine/tool.h"
@@ -79,6 +80,10 @@ Future<std::vector<std::string>> GrpcAgents::RemoveComposeContainers(Address hos
 
 Future<Done> GrpcAgents::RemoveVolume(Address host, std::string name) {
   return Offload(client_, [=, this] { return DoneIfOk(hosts().RemoveVolume(host, name)); });
+}
+
+Future<std::vector<model::KeptLog>> GrpcAgents::ListKeptLogs(Address host, AppId app) {
+  return Offload(client_, [=, this] { return api::ListKeptLogsOn(hosts(), host, app); });
 }
 
 Future<Done> GrpcAgents::ReadLog(Address host, std::string container, api::LogOptions options,

@@ -12,7 +12,8 @@ void FileCollector::References::Add(const model::ServiceSpec& spec) {
   for (const model::MountSpec& mount : spec.mounts) {
     if (mount.type == model::MountType::kFile) files.insert(mount.source);
     if (mount.type == model::MountType::kTree) trees.insert(mount.source);
-    if (mount.type == model::MountType::kData && !mount.tree.empty()) trees.insert(mount.tree);
+    if (!mount.owned_tree.empty()) trees.insert(mount.owned_tree);
+    if (!mount.content && !mount.tree.empty()) trees.insert(mount.tree);
   }
 }
 

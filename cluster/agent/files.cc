@@ -26,7 +26,15 @@ struct TreeEntry {
 };
 
 Ownership OwnershipOf(const model::MountSpec& mount) {
+  if (mount.owner) return {mount.owner->mode, mount.owner->uid, mount.owner->gid};
+  if (mount.type != MountType::kFile) return kDirectory;
   return {mount.mode.value_or(0444), mount.uid, mount.gid};
+}
+
+// A data directory that starts empty has no manifest.
+const std::string& ManifestOf(const model::MountSpec& mount) {
+  if (mount.type == MountType::kData) return mount.tree;
+  return mount.owned_tree.empty() ? mount.source : mount.owned_tree;
 }
 
 bool StaysInside(const std::string& path) {
@@ -47,9 +55,11 @@ absl::Status WriteEntry(Disk& disk, const std::string& root, const TreeEntry& it
 }
 
 // The directory appears complete or not at all.
-absl::Status WriteTree(Disk& disk, const std::string& path, const std::vector<TreeEntry>& entries) {
+absl::Status WriteTree(Disk& disk, const std::string& path, const Ownership& owner,
+                       const std::vector<TreeEntry>& entries) {
   const std::string partial = path + ".part";
-  absl::Status status = disk.MakeDirectory(partial, kDirectory);
+  disk.RemoveAll(partial);
+  absl::Status status = disk.MakeDirectory(partial, owner);
   for (const TreeEntry& entry : entries) {
     if (status.ok()) status = WriteEntry(disk, partial, entry);
   }
@@ -85,8 +95,14 @@ std::optional<std::string> Files::PathOf(const model::MountSpec& mount) const {
                            owner.mode, owner.uid, owner.gid);
   }
   if (mount.type != MountType::kTree && mount.type != MountType::kData) return std::nullopt;
-  return absl::StrCat(options_.directory, mount.type == MountType::kTree ? "/trees/" : "/data/",
-                      absl::StrReplaceAll(mount.source, {{"/", "_"}}));
+  const bool is_tree = mount.type == MountType::kTree;
+  std::string path = options_.directory + (is_tree ? "/trees/" : "/data/");
+  if (is_tree && mount.owner)
+    absl::StrAppendFormat(&path, "%o-%d-%d-", mount.owner->mode, mount.owner->uid,
+                          mount.owner->gid);
+  path += absl::StrReplaceAll(is_tree ? ManifestOf(mount) : mount.source, {{"/", "_"}});
+  if (mount.content && !mount.content->subpath.empty()) path += "/" + mount.content->subpath;
+  return path;
 }
 
 std::string Files::DirectoryOf(const model::AllocationId& id) const {
@@ -133,8 +149,8 @@ client::Future<Done> Files::FetchFile(model::MountSpec mount, std::string path) 
   co_return written;
 }
 
-// A data directory that starts empty has no manifest.
-client::Future<Done> Files::FetchTree(std::string manifest, std::string path) {
+client::Future<Done> Files::FetchTree(model::MountSpec mount, std::string path) {
+  const std::string manifest = ManifestOf(mount);
   std::vector<TreeEntry> entries;
   if (!manifest.empty()) {
     KEELSON_AWAIT_VALUE(text, Read(manifest, Encoding::kPlain));
@@ -147,8 +163,8 @@ client::Future<Done> Files::FetchTree(std::string manifest, std::string path) {
       entries.back().content = std::move(content);
     }
   }
-  auto write = [disk = &disk_, path, all = std::move(entries)] {
-    return WriteTree(*disk, path, all);
+  auto write = [disk = &disk_, path, owner = OwnershipOf(mount), all = std::move(entries)] {
+    return WriteTree(*disk, path, owner, all);
   };
   KEELSON_AWAIT_RESULT(written, workers_.Run(std::move(write)));
   co_return written;
@@ -160,12 +176,11 @@ client::Future<Paths> Files::Fetch(std::vector<model::MountSpec> mounts) {
     const std::optional<std::string> path = PathOf(mount);
     if (!path) continue;
     paths[mount.target] = *path;
-    if (disk_.Exists(*path)) continue;
+    if (mount.content || disk_.Exists(*path)) continue;
     if (mount.type == MountType::kFile) {
       KEELSON_AWAIT_OK(FetchFile(mount, *path));
     } else {
-      KEELSON_AWAIT_OK(
-          FetchTree(mount.type == MountType::kTree ? mount.source : mount.tree, *path));
+      KEELSON_AWAIT_OK(FetchTree(mount, *path));
     }
   }
   co_return paths;

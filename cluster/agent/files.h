@@ -2,7 +2,8 @@
 //
 //   DIRECTORY/files/SHA256-MODE-UID-GID     one file
 //   DIRECTORY/trees/SHA256/                 a read-only directory, named by its manifest
-//   DIRECTORY/data/NAME/                    a data directory, filled once and never removed here
+//   DIRECTORY/trees/MODE-UID-GID-SHA256/    the same with the modes and owners of the project
+//   DIRECTORY/data/NAME/                    a data directory; see also cluster/content/store.h
 //   DIRECTORY/containers/ID/resolv.conf     of one allocation
 //   DIRECTORY/old/                          entries that are being removed
 //   SECRETS/files/NAME-MODE-UID-GID         a secret, in memory
@@ -60,7 +61,7 @@ class Files {
   client::Future<std::string> ReadOnce(std::string name, Encoding encoding);
   client::Future<std::string> Read(std::string name, Encoding encoding);
   client::Future<Done> FetchFile(model::MountSpec mount, std::string path);
-  client::Future<Done> FetchTree(std::string manifest, std::string path);
+  client::Future<Done> FetchTree(model::MountSpec mount, std::string path);
 
   const client::Kv kv_;
   const client::EventLoop loop_;

@@ -61,7 +61,7 @@ std::vector<model::MountSpec> MountsOf(const model::Allocation& allocation,
   }
   for (model::MountSpec& mount : mounts) {
     if (model::LocalDataOf(mount) != model::DataKind::kAnonymousVolume) continue;
-    mount.source = model::AnonymousVolumeName(allocation.slot, mount.target);
+    mount.source = model::AnonymousVolumeName(allocation.slot, mount);
   }
   return mounts;
 }

@@ -208,6 +208,26 @@ void Volumes::Adopt(const model::Allocation& allocation, const engine::Container
     parts_.ledger.Adopt(allocation, mount);
 }
 
+client::Future<Done> Volumes::Record(model::SlotId owner, DataMount mount, model::Millis now) {
+  const model::Allocation allocation{.slot = std::move(owner), .since = now};
+  const Data data(1, mount);
+  KEELSON_AWAIT_OK(Check(allocation, data, Purpose::kCreate));
+  KEELSON_AWAIT_OK(Create(allocation, data));
+  KEELSON_AWAIT_RESULT(published, parts_.ledger.AwaitPublished(mount.name));
+  co_return published;
+}
+
+client::Future<Done> Volumes::Report(std::string name) {
+  KEELSON_AWAIT_OK(List());
+  KEELSON_AWAIT_RESULT(published, parts_.ledger.AwaitPublished(std::move(name)));
+  co_return published;
+}
+
+std::optional<std::string> Volumes::FindHostPath(const std::string& name) const {
+  auto path = parts_.ledger.HostPaths().extract(name);
+  return path ? std::optional(std::move(path.mapped())) : std::nullopt;
+}
+
 client::Future<Done> Volumes::Forget(std::string name) {
   parts_.ledger.MarkRemoved(name);
   KEELSON_AWAIT_OK(parts_.ledger.Flush());

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,13 @@ class Volumes {
 
   // Enters the data of an existing container, which an earlier version may have created.
   void Adopt(const model::Allocation& allocation, const engine::Container& container);
+  // Makes `mount`, which exists on this host, a volume of `owner` before any container uses it.
+  // Fails as Check and Create do.
+  client::Future<Done> Record(model::SlotId owner, model::DataMount mount, model::Millis now);
+  // Yields once the store knows whether this host has a copy of `name`.
+  client::Future<Done> Report(std::string name);
+  // Returns the path of the host path `name`, if containers have written to it on this host.
+  std::optional<std::string> FindHostPath(const std::string& name) const;
   // Call it after the data was deleted. Yields once the store knows that.
   client::Future<Done> Forget(std::string name);
   // Reads which volumes the host has.

@@ -1,3 +1,5 @@
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -35,10 +37,15 @@ Entry::Kind KindOf(const fs::file_status& status) {
 
 absl::StatusOr<Entry> EntryOf(const fs::path& path, const fs::file_status& status) {
   Entry entry{.kind = KindOf(status), .name = path.filename().string()};
-  entry.mode = static_cast<uint32_t>(status.permissions() & fs::perms::all);
+  entry.mode = static_cast<uint32_t>(status.permissions() & fs::perms::mask);
+  struct stat facts {};
+  if ((entry.kind == Entry::Kind::kLink ? lstat : stat)(path.c_str(), &facts) != 0)
+    return ErrorOf({errno, std::generic_category()});
+  entry.uid = facts.st_uid;
+  entry.gid = facts.st_gid;
   std::error_code error;
   if (entry.kind == Entry::Kind::kFile) entry.size = fs::file_size(path, error);
-  if (entry.kind == Entry::Kind::kLink) entry.link = fs::read_symlink(path, error).string();
+  if (!error && fs::is_symlink(path, error)) entry.link = fs::read_symlink(path, error).string();
   if (error) return ErrorOf(error);
   return entry;
 }

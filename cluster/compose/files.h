@@ -16,8 +16,10 @@ struct Entry {
   Kind kind = Kind::kFile;
   std::string name = {};  // without its directory
   uint64_t size = 0;
-  uint32_t mode = 0;      // permissions
-  std::string link = {};  // where a kLink leads
+  uint32_t mode = 0;  // permissions
+  uint32_t uid = 0;
+  uint32_t gid = 0;
+  std::string link = {};  // The target of a link, even if Look has followed it.
 };
 
 // Paths are absolute, or "-" for the standard input. Errors name no path: whoever asks knows it.

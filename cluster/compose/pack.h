@@ -15,6 +15,10 @@ namespace keelson::compose {
 
 inline constexpr uint64_t kLargestFile = uint64_t{8} << 20;
 inline constexpr uint64_t kLargestApplication = uint64_t{64} << 20;  // all its files together
+inline constexpr size_t kMaxTreeEntries = 20'000;
+
+// MountSpec::tree of a data directory whose files have not been read for the store.
+inline constexpr char kUnreadTree[] = "unread";
 
 // A file that travels with the application, each content once.
 struct ShippedFile {
@@ -32,12 +36,24 @@ struct Build {
   BuildSpec spec = {};
 };
 
-// What became of a path beside the compose file, for people.
+// A mount of a path beside the compose file.
 struct Mount {
+  // Where the path lies if `volume` holds it.
+  struct Place {
+    std::string volume = {};
+    std::string subpath = {};
+    bool is_file = false;
+  };
+
   std::string service = {};
   std::string target = {};
   std::string path = {};  // as in the model: "./conf"
-  std::string type = {};  // "file", "tree" or "data"
+  std::string type = {};  // "file", "tree" or "data"; a deployment may turn the first two into data
+  std::string local = {};  // the absolute path
+  bool exists = false;
+  bool is_writable = false;
+  std::vector<Place> places = {};       // The path's own volume, and then those of its parents.
+  std::vector<std::string> files = {};  // The SHA-256 of each file that is shipped for it.
 };
 
 struct Package {

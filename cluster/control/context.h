@@ -14,6 +14,8 @@ namespace keelson::control {
 
 class ContainerAgents;
 
+class DataAccess;
+
 // A context, and everything it points to, must outlive the futures of the use cases that were
 // started with it.
 struct Context {
@@ -29,6 +31,8 @@ struct Context {
   Authority* authority = nullptr;
   // Required for packages that have builds or files on disk.
   Workstation* workstation = nullptr;
+  // Required for packages that have data beside the compose file, and for the creation of volumes.
+  DataAccess* data = nullptr;
   // Recorded as the author of a release; empty for an anonymous user.
   std::string user = {};
   // Optional. One use case never calls it concurrently, but may call it from any thread.

@@ -60,6 +60,24 @@ struct TransferProgress {
 };
 struct TransferEnded {};
 
+// A path of the project, whose data is not where or as the user may expect it.
+struct DataNotice {
+  // Unless stated otherwise, `detail` is the name of the volume.
+  enum class Kind {
+    kConflict,      // An edit is not delivered, because a container has changed the file.
+    kSpared,        // The directory is empty or absent here, and keeps its files on the host.
+    kMoreWithheld,  // Further notices of these two kinds are left out.
+    kSeparate,      // It has a volume of its own, so a mount of its parent does not show it.
+    kNoLongerData,  // No service writes to it any more, so containers get a copy of the local one.
+    kInPlace,       // `detail` is the directory of Docker Compose that is used instead.
+    kThroughStore,  // `detail` is the reason why it cannot be sent to the agents.
+    kNotTakenOver,  // `path` is the application, and `detail` a host whose agent is too old.
+  };
+  Kind kind = Kind::kConflict;
+  std::string path = {};
+  std::string detail = {};
+};
+
 // Containers that Docker Compose runs on one host.
 struct ComposeContainers {
   std::string host = {};
@@ -115,7 +133,7 @@ struct VolumeRemoval {
 
 using Progress = std::variant<UnreadableRecord, ImageNotice, ImageChanged, ImagesNotPinned,
                               BuildOutput, ImageBuilt, TransferProgress, TransferEnded, TakenOver,
-                              TaskChanged, ServiceWaiting, FailedTaskOutput, JobWaiting,
+                              DataNotice, TaskChanged, ServiceWaiting, FailedTaskOutput, JobWaiting,
                               DrainProgress, TaskMoved, VolumeRemoval>;
 
 }  // namespace keelson::control

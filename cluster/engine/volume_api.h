@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/engine/container.h"
+#include "cluster/engine/docker.h"
 #include "cluster/engine/operation.h"
 
 namespace keelson::engine {
@@ -14,6 +15,14 @@ namespace keelson::engine {
 struct Volume {
   std::string name = {};
   Labels labels = {};
+  std::string path = {};  // of its files on the host
+};
+
+// A volume or a bind mount of an existing container, including the volumes of its image.
+struct ActualMount {
+  std::string target = {};
+  std::string path = {};  // on the host
+  std::optional<std::string> volume = {};
 };
 
 struct VolumeOptions {
@@ -29,5 +38,10 @@ Operation<Volume> InspectVolume(const std::string& name);
 Operation<client::Done> CreateVolume(const VolumeOptions& volume);
 // Deletes the volume with its data. Fails while a container uses it.
 Operation<client::Done> RemoveVolume(const std::string& name);
+
+Operation<std::vector<ActualMount>> ListMounts(const std::string& container);
+
+// Creates an image without files or a name, for a helper container on a host that has no image.
+absl::Status ImportEmptyImage(const Docker& docker);
 
 }  // namespace keelson::engine

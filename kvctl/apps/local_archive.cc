@@ -122,7 +122,7 @@ absl::Status PackFiles(const std::string& path, const std::string& name,
 }
 
 absl::Status UnpackFiles(const std::function<absl::StatusOr<std::string>()>& next,
-                         const std::string& directory, const std::string& name) {
+                         const std::string& directory, const std::string& name, Owners owners) {
   constexpr int kHow = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM |
                        ARCHIVE_EXTRACT_SECURE_SYMLINKS | ARCHIVE_EXTRACT_SECURE_NODOTDOT |
                        ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS;
@@ -132,7 +132,8 @@ absl::Status UnpackFiles(const std::function<absl::StatusOr<std::string>()>& nex
   const ArchivePtr in(archive_read_new());
   const ArchivePtr disk(archive_write_disk_new());
   archive_read_support_format_tar(in.get());
-  archive_write_disk_set_options(disk.get(), kHow);
+  archive_write_disk_set_options(disk.get(),
+                                 kHow | (owners == Owners::kKeep ? ARCHIVE_EXTRACT_OWNER : 0));
   std::string first;
   archive_entry* entry = nullptr;
   int got = archive_read_open(in.get(), &reader, nullptr, Reader::OnRead, nullptr);
@@ -149,12 +150,42 @@ absl::Status UnpackFiles(const std::function<absl::StatusOr<std::string>()>& nex
       }
     }
     if (archive_write_header(disk.get(), entry) < ARCHIVE_WARN) return Failure(disk.get(), from);
-    if (archive_entry_size(entry) == 0) continue;
-    if (absl::Status status = CopyData(in.get(), disk.get()); !status.ok()) return status;
+    if (archive_entry_size(entry) != 0) {
+      if (absl::Status status = CopyData(in.get(), disk.get()); !status.ok()) return status;
+    }
+    // An owner that cannot be set is only a warning to libarchive.
+    if (owners == Owners::kKeep && archive_write_finish_entry(disk.get()) != ARCHIVE_OK)
+      return Failure(disk.get(), from);
   }
   if (!reader.status.ok()) return reader.status;
   return archive_write_close(disk.get()) == ARCHIVE_OK ? absl::OkStatus()
                                                        : Failure(disk.get(), directory);
+}
+
+absl::Status NestArchive(const std::function<absl::StatusOr<std::string>()>& next,
+                         const std::string& name,
+                         const std::function<bool(std::string_view)>& take) {
+  Reader reader{next};
+  const ArchivePtr in(archive_read_new());
+  const ArchivePtr out(archive_write_new());
+  archive_read_support_format_tar(in.get());
+  archive_read_support_filter_all(in.get());
+  archive_write_set_format_pax_restricted(out.get());
+  auto* const function = const_cast<std::function<bool(std::string_view)>*>(&take);
+  archive_write_open(out.get(), function, nullptr, OnWrite, nullptr);
+  archive_entry* entry = nullptr;
+  int got = archive_read_open(in.get(), &reader, nullptr, Reader::OnRead, nullptr);
+  if (got == ARCHIVE_OK) got = archive_read_next_header(in.get(), &entry);
+  for (; got != ARCHIVE_EOF; got = archive_read_next_header(in.get(), &entry)) {
+    if (got < ARCHIVE_WARN) return Failure(in.get(), "the archive");
+    const std::string from = archive_entry_pathname(entry);
+    archive_entry_set_pathname(entry, Renamed("", from, name).c_str());
+    if (const char* const other = archive_entry_hardlink(entry))
+      archive_entry_set_hardlink(entry, Renamed("", other, name).c_str());
+    if (archive_write_header(out.get(), entry) < ARCHIVE_WARN) return Failure(out.get(), from);
+    if (absl::Status status = CopyData(in.get(), out.get()); !status.ok()) return status;
+  }
+  return archive_write_close(out.get()) == ARCHIVE_OK ? absl::OkStatus() : Failure(out.get(), name);
 }
 
 }  // namespace keelson::kvctl

@@ -17,7 +17,15 @@ absl::Status PackFiles(const std::string& path, const std::string& name,
 
 // Unpacks an archive into `directory`, and never writes outside of it. `next` returns the pieces,
 // and then an empty one. The first entry is renamed to `name`, unless that is empty.
+// Only root can keep the owners.
+enum class Owners { kDrop, kKeep };
 absl::Status UnpackFiles(const std::function<absl::StatusOr<std::string>()>& next,
-                         const std::string& directory, const std::string& name);
+                         const std::string& directory, const std::string& name,
+                         Owners owners = Owners::kDrop);
+
+// Passes the archive of `next` on to `take`, with all its entries below the directory `name`.
+absl::Status NestArchive(const std::function<absl::StatusOr<std::string>()>& next,
+                         const std::string& name,
+                         const std::function<bool(std::string_view)>& take);
 
 }  // namespace keelson::kvctl

@@ -3,6 +3,7 @@
 #include <ostream>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/keelson/outcome.h"
 #include "cluster/control/image_choice.h"
@@ -11,6 +12,36 @@
 
 namespace keelson::kvctl {
 namespace {
+
+std::string DataNoticeText(const control::DataNotice& notice) {
+  using Notice = control::DataNotice::Kind;
+  const auto& [kind, path, detail] = notice;
+  switch (kind) {
+    case Notice::kConflict:
+      return absl::StrCat(path, " was not delivered, because it has changed in ", detail,
+                          " as well; `kvctl volume cp` overwrites or fetches it");
+    case Notice::kSpared:
+      return absl::StrCat(path, " is empty or absent here, but its files in ", detail,
+                          " were not deleted; delete them in a container if you mean that");
+    case Notice::kMoreWithheld:
+      return "further edits were not delivered";
+    case Notice::kSeparate:
+      return absl::StrCat(path, " stays in its volume ", detail,
+                          ", so the mount of a directory above it does not show its data");
+    case Notice::kNoLongerData:
+      return absl::StrCat(path, " is copied from here, because no service writes to it any more; ",
+                          "the data that containers have written stays in ", detail);
+    case Notice::kInPlace:
+      return absl::StrCat(path, " is used in place, at ", detail, "; edit its files there");
+    case Notice::kThroughStore:
+      return absl::StrCat(path, " is copied without its owners, and a container cannot change a ",
+                          "single file or see later edits of a directory: ", detail);
+    case Notice::kNotTakenOver:
+      break;
+  }
+  return absl::StrCat("the agent of ", detail, " is too old to take over anonymous volumes and ",
+                      "directories of ", path, "; they stay on that host, unused");
+}
 
 struct ProgressVisitor {
   const Invocation& invocation;
@@ -44,6 +75,7 @@ struct ProgressVisitor {
     transfer->Show(event.done, event.total);
   }
   void operator()(const control::TransferEnded&) const { transfer.reset(); }
+  void operator()(const control::DataNotice& event) const { err << DataNoticeText(event) << "\n"; }
   void operator()(const control::TakenOver& event) const {
     err << "taken over from Docker Compose: "
         << control::DescribeComposeContainers(event.containers) << "\n";

@@ -34,15 +34,15 @@ LAYERS = {
                ["etcd", "lease", "watch"], ["node"], ["api"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["locks", "members"], ["keys"], ["access", "transfer"],
               ["apps"], ["."]],
-    "cluster": [["model", "net"], ["compose", "engine", "schedule"], ["agent", "api"], ["control"],
-                ["kvagent"]],
+    "cluster": [["model", "net"], ["compose", "content", "engine", "schedule"], ["agent", "api"],
+                ["control"], ["kvagent"]],
 }
 
 TESTING = ["bench", "tests"]
 
 # The parts of cluster/ that may reach the operating system. The model, the controllers and the use cases may not.
-CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/control/adapters",
-                 "cluster/engine", "cluster/kvagent", "cluster/net"]
+CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/content",
+                 "cluster/control/adapters", "cluster/engine", "cluster/kvagent", "cluster/net"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]

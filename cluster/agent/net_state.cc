@@ -8,6 +8,7 @@
 #include "cluster/agent/host_links.h"
 #include "cluster/agent/host_subnet.h"
 #include "cluster/agent/names.h"
+#include "cluster/agent/service_states.h"
 
 namespace keelson::agent {
 namespace {
@@ -96,6 +97,7 @@ class TaskCollector {
       }
       net::Member member{*address, std::move(names), allocation.service(), status->ready(),
                          status->running};
+      member.service_address = ServiceAddressOf(view_, state_.range, allocation.slot.service);
       for (const model::PortSpec& port : allocation.spec->ports) {
         const auto protocol = ProtocolOf(port);
         if (protocol) member.ports.push_back({"", static_cast<uint16_t>(port.target), *protocol});
@@ -183,6 +185,7 @@ absl::StatusOr<net::NetworkState> NetworkStateOf(const model::ClusterView& view,
       state.hosts.push_back(*std::move(peer));
   }
   TaskCollector(view, options, local, state).Collect();
+  AddServices(view, state);
   return state;
 }
 

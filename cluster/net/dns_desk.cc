@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
+#include "cluster/net/service_addresses.h"
 
 namespace keelson::net {
 namespace {
@@ -87,7 +88,8 @@ DnsDesk::Verdict DnsDesk::Judge(std::string_view packet, Ipv4 asker, Transport t
     const bool may_be_ours = query_.name.find('.') == std::string::npos;
     return may_be_ours ? Verdict::kLater : Verdict::kForward;
   }
-  if (query_.klass == kDnsInternet && JudgeOurs(*scope, limit, answer)) return Verdict::kAnswer;
+  if (query_.klass == kDnsInternet && JudgeOurs(*scope, asker, limit, answer))
+    return Verdict::kAnswer;
   return scope->internal ? refuse(DnsCode::kRefused) : Verdict::kForward;
 }
 
@@ -100,13 +102,18 @@ std::string DnsDesk::Refusal(std::string_view packet, DnsCode code) {
 }
 
 // False if the name is none of ours.
-bool DnsDesk::JudgeOurs(const DnsScope& scope, size_t limit, std::string& answer) {
+bool DnsDesk::JudgeOurs(const DnsScope& scope, Ipv4 asker, size_t limit, std::string& answer) {
   const auto found = scope.names.find(query_.name);
   if (found != scope.names.end()) {
-    if (found->second.empty()) {
+    const auto services = scope.service_names.find(query_.name);
+    const Members& members =
+        services != scope.service_names.end() ? services->second : found->second;
+    const auto self = scope.by_address.find(asker.bits);
+    if (members.empty()) {
       Nothing(DnsCode::kNoSuchName, limit, answer);
     } else if (query_.type == DnsType::kA) {
-      Addresses(found->second, limit, answer);
+      Addresses(members, self != scope.by_address.end() ? self->second->member : nullptr, limit,
+                answer);
     } else {
       Nothing(DnsCode::kNoError, limit, answer);
     }
@@ -123,7 +130,8 @@ bool DnsDesk::JudgeOurs(const DnsScope& scope, size_t limit, std::string& answer
 
 bool DnsDesk::JudgeReverse(const DnsScope& scope, size_t limit, std::string& answer) {
   const auto address = ReversedAddress(query_.name);
-  if (!address || !names_->state().range.Contains(*address)) return false;
+  if (!address) return false;
+  if (!names_->state().range.Contains(*address) && !kOverflowBlock.Contains(*address)) return false;
   const auto found = scope.by_address.find(address->bits);
   const DnsScope::Named* const named =
       found == scope.by_address.end() ? nullptr : found->second.get();
@@ -139,11 +147,14 @@ bool DnsDesk::JudgeReverse(const DnsScope& scope, size_t limit, std::string& ans
   return true;
 }
 
-void DnsDesk::Addresses(const Members& members, size_t limit, std::string& answer) {
+void DnsDesk::Addresses(const Members& members, const Member* asker, size_t limit,
+                        std::string& answer) {
   DnsWriter writer(query_, limit, answer);
   for (const DnsScope::Named* const named : Shuffled(members)) {
+    // Programs bind to the address of their own service's name.
+    const bool is_own = asker != nullptr && asker->service_address == named->member->address;
     if (!writer.AddAddress(DnsWriter::Section::kAnswer, DnsWriter::kAsked, kDnsTtlSeconds,
-                           named->member->address)) {
+                           is_own ? asker->address : named->member->address)) {
       break;
     }
   }

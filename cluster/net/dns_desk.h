@@ -38,9 +38,9 @@ class DnsDesk {
  private:
   using Members = std::vector<const DnsScope::Named*>;
 
-  bool JudgeOurs(const DnsScope& scope, size_t limit, std::string& answer);
+  bool JudgeOurs(const DnsScope& scope, Ipv4 asker, size_t limit, std::string& answer);
   bool JudgeReverse(const DnsScope& scope, size_t limit, std::string& answer);
-  void Addresses(const Members& members, size_t limit, std::string& answer);
+  void Addresses(const Members& members, const Member* asker, size_t limit, std::string& answer);
   void Services(const Members& members, size_t limit, std::string& answer);
   void Nothing(DnsCode code, size_t limit, std::string& answer);
   const Members& Shuffled(const Members& members);

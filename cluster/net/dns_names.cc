@@ -1,6 +1,7 @@
 #include "cluster/net/dns_names.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 
@@ -13,11 +14,22 @@ namespace {
 using NamedNetwork = std::pair<const std::string, Network>;
 using Networks = std::vector<const NamedNetwork*>;
 
+constexpr char kTasks[] = "tasks.";
+
 class ScopeMaker {
  public:
-  std::unique_ptr<DnsScope> Make(const Networks& networks) {
-    for (const NamedNetwork* const network : networks) Add(network->first, network->second);
+  enum class Asker { kContainer, kHost };
+
+  std::unique_ptr<DnsScope> Make(const Networks& networks, Asker asker) {
+    for (const NamedNetwork* const network : networks) {
+      Add(network->first, network->second);
+      for (const Service& service : network->second.services) {
+        AddTaskNames(network->first, network->second, service);
+        if (asker == Asker::kContainer && !service.down) AddService(network->first, service);
+      }
+    }
     for (auto& [name, members] : scope_->names) KeepReady(members);
+    for (auto& [name, services] : scope_->service_names) AddOtherMembers(name, services);
     for (auto& [address, named] : scope_->by_address) NameAlone(*named);
     return std::move(scope_);
   }
@@ -25,25 +37,64 @@ class ScopeMaker {
  private:
   void Add(const std::string& name, const Network& network) {
     scope_->internal &= network.internal;
-    for (const std::string& known : network.names) {
-      scope_->names[absl::AsciiStrToLower(known)];
-      scope_->names[absl::AsciiStrToLower(absl::StrCat(known, ".", name))];
-    }
+    for (const std::string& known : network.names) Declare(known, name);
     for (const Member& member : network.members) {
       std::unique_ptr<DnsScope::Named>& named = scope_->by_address[member.address.bits];
       if (named == nullptr) {
         named = std::make_unique<DnsScope::Named>(DnsScope::Named{&member, "", name});
       }
-      for (const std::string& known : member.names) {
-        Enter(known, named.get());
-        Enter(absl::StrCat(known, ".", name), named.get());
+      for (const std::string& known : member.names) Enter(scope_->names, known, name, named.get());
+      if (!member.service.empty()) Enter(scope_->names, kTasks + member.service, name, named.get());
+    }
+  }
+
+  void AddTaskNames(const std::string& name, const Network& network, const Service& service) {
+    for (const std::string& known : service.names) {
+      Declare(known, name);
+      Declare(kTasks + known, name);
+      for (const Member& member : network.members) {
+        if (member.service_address != service.address) continue;
+        Enter(scope_->names, kTasks + known, name, scope_->by_address[member.address.bits].get());
       }
     }
   }
 
-  void Enter(const std::string& name, const DnsScope::Named* named) {
-    std::vector<const DnsScope::Named*>& members = scope_->names[absl::AsciiStrToLower(name)];
-    if (std::find(members.begin(), members.end(), named) == members.end()) members.push_back(named);
+  void AddService(const std::string& network, const Service& service) {
+    std::unique_ptr<DnsScope::Named>& named = scope_->by_address[service.address.bits];
+    if (named == nullptr) {
+      scope_->services.push_back({.address = service.address, .names = service.names});
+      named =
+          std::make_unique<DnsScope::Named>(DnsScope::Named{&scope_->services.back(), "", network});
+    }
+    for (const std::string& known : service.names) {
+      Enter(scope_->service_names, known, network, named.get());
+    }
+  }
+
+  void AddOtherMembers(const std::string& name, std::vector<const DnsScope::Named*>& answers) {
+    for (const DnsScope::Named* const named : scope_->names.at(name)) {
+      const bool is_covered = std::any_of(answers.begin(), answers.end(), [named](const auto* one) {
+        return one->member->address == named->member->service_address;
+      });
+      if (!is_covered) answers.push_back(named);
+    }
+  }
+
+  static std::array<std::string, 2> FormsOf(const std::string& name, const std::string& network) {
+    return {absl::AsciiStrToLower(name), absl::AsciiStrToLower(absl::StrCat(name, ".", network))};
+  }
+
+  void Declare(const std::string& name, const std::string& network) {
+    for (const std::string& form : FormsOf(name, network)) scope_->names[form];
+  }
+
+  static void Enter(decltype(DnsScope::names)& names, const std::string& name,
+                    const std::string& network, const DnsScope::Named* named) {
+    for (const std::string& form : FormsOf(name, network)) {
+      std::vector<const DnsScope::Named*>& members = names[form];
+      if (std::find(members.begin(), members.end(), named) == members.end())
+        members.push_back(named);
+    }
   }
 
   static void KeepReady(std::vector<const DnsScope::Named*>& members) {
@@ -57,8 +108,11 @@ class ScopeMaker {
   // The last name that no other member has: containers have their service's names first.
   void NameAlone(DnsScope::Named& named) const {
     for (const std::string& name : named.member->names) {
-      const auto& members = scope_->names.at(absl::AsciiStrToLower(name));
-      if (named.own_name.empty() || (members.size() == 1 && members[0] == &named)) {
+      const std::string lower = absl::AsciiStrToLower(name);
+      const auto& members =
+          (scope_->service_names.contains(lower) ? scope_->service_names : scope_->names).at(lower);
+      const bool is_alone = members.size() == 1 && members[0] == &named;
+      if (named.own_name.empty() || (is_alone && !named.member->service.empty())) {
         named.own_name = name;
       }
     }
@@ -80,12 +134,17 @@ DnsNames::DnsNames(NetworkState state) : state_(std::move(state)) {
       if (networks.empty() || networks.back() != &network) networks.push_back(&network);
     }
   }
-  for (const Ipv4 own : {state_.subnet.base, state_.subnet.gateway()}) networks_of[own] = all;
   std::map<Networks, const DnsScope*> scopes;
   for (const auto& [address, networks] : networks_of) {
     const DnsScope*& scope = scopes[networks];
-    if (scope == nullptr) scope = scopes_.emplace_back(ScopeMaker().Make(networks)).get();
+    if (scope == nullptr)
+      scope =
+          scopes_.emplace_back(ScopeMaker().Make(networks, ScopeMaker::Asker::kContainer)).get();
     scope_of_[address.bits] = scope;
+  }
+  scopes_.push_back(ScopeMaker().Make(all, ScopeMaker::Asker::kHost));
+  for (const Ipv4 own : {state_.subnet.base, state_.subnet.gateway()}) {
+    scope_of_[own.bits] = scopes_.back().get();
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -25,7 +26,11 @@ struct DnsScope {
   // Lower-case name, also as NAME.NETWORK -> its members: the ready ones, or all that run if none
   // is ready. Empty for a name that exists although nobody has it now.
   std::unordered_map<std::string, std::vector<const Named*>> names;
+  // For a name of `names` that belongs to services with stable addresses: those services, and the
+  // members that have the name for another reason. It decides the A records.
+  std::unordered_map<std::string, std::vector<const Named*>> service_names;
   std::unordered_map<uint32_t, std::unique_ptr<Named>> by_address;
+  std::deque<Member> services;  // Each stands for a service in `service_names` and `by_address`.
 };
 
 // Never changes, so any thread may read it.
@@ -34,7 +39,8 @@ class DnsNames {
   explicit DnsNames(NetworkState state);
 
   const NetworkState& state() const { return state_; }
-  // Nothing for an address that is in no network. The host itself sees all networks.
+  // Nothing for an address that is in no network. The host itself sees all networks, but
+  // no service addresses, since only containers can connect to them.
   const DnsScope* ScopeOf(Ipv4 asker) const;
 
  private:

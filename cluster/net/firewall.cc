@@ -121,6 +121,7 @@ class Difference {
     for (const auto& [container, rules] : from_.doors) {
       if (to_.doors.count(container) == 0) CloseDoor(container);
     }
+    text_ += ServiceRulesChange(from_.services, to_.services);
     for (const auto& [set, addresses] : from_.sets) {
       if (to_.sets.count(set) == 0) Line("delete set ", set);
     }
@@ -184,8 +185,11 @@ class Difference {
 }  // namespace
 
 // Both ends of every connection are in the same network, so replies need no rule of their own.
-FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces) {
+FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces,
+                          const std::optional<std::string>& bridge_mac) {
   FirewallPlan plan;
+  plan.services = PlanServiceRules(state, interfaces, bridge_mac);
+  plan.sets[kDownServices] = plan.services.down;
   plan.sets["bridge keelson hosts"] = HostAddresses(state);
   plan.sets["ip keelson locked"] = LockedContainers(state);
   plan.cluster = {state.subnet};
@@ -216,7 +220,7 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
 std::string WholeFirewall(const FirewallPlan& plan) {
   return absl::StrCat(FirewallRemoval(), "add table bridge keelson\nadd table ip keelson\nadd map ",
                       kDoors, " { type ipv4_addr : verdict; }\n",
-                      Difference(FirewallPlan(), plan).Text(), plan.frame);
+                      Difference(FirewallPlan(), plan).Text(), plan.frame, plan.services.frame);
 }
 
 std::string FirewallChange(const FirewallPlan& from, const FirewallPlan& to) {

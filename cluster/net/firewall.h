@@ -5,12 +5,14 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "cluster/net/interfaces.h"
 #include "cluster/net/network_state.h"
+#include "cluster/net/service_rules.h"
 
 namespace keelson::net {
 
@@ -27,11 +29,14 @@ struct FirewallPlan {
   std::map<Ipv4, std::vector<std::string>> doors;
   // The chains in which packets begin. They change only with the host's own addresses.
   std::string frame;
+  ServiceRules services;
 
   friend bool operator==(const FirewallPlan&, const FirewallPlan&) = default;
 };
 
-FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces);
+// `bridge_mac` is absent while the bridge does not exist.
+FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interfaces,
+                          const std::optional<std::string>& bridge_mac = {});
 
 // These return input for `nft -f`, which is one transaction: to replace whatever there is; to
 // get from one plan to another; to remove our tables, also where there are none.

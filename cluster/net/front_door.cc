@@ -70,7 +70,9 @@ void FrontDoor::OpenMissing() {
 
 void FrontDoor::Open(Port& port) {
   const PublishedPort& wanted = port.wanted;
-  SocketStock::Opened opened = stock_.Open(wanted.protocol, wanted.address, wanted.port);
+  const auto sharing =
+      wanted.beside_dns ? SocketStock::Sharing::kWithOwnSockets : SocketStock::Sharing::kNone;
+  SocketStock::Opened opened = stock_.Open(wanted.protocol, wanted.address, wanted.port, sharing);
   port.error = opened.error;
   if (!opened.socket.ok()) return;
   if (wanted.protocol == Protocol::kUdp) {

@@ -77,6 +77,7 @@ class StateReader {
   }
 
   Member ReadMember(const JsonValue& json, const std::string& place);
+  Network ReadNetwork(const JsonValue& json, const std::string& place);
   PublishedPort ReadPort(const JsonValue& json, const std::string& place);
   void ReadHostSettings(const JsonValue& json, NetworkState& state);
   void CheckWhole(const NetworkState& state);
@@ -99,14 +100,31 @@ Member StateReader::ReadMember(const JsonValue& json, const std::string& place) 
     member.ports.push_back(
         {port.TextOf("name"), Port(port, port_place), ProtocolOf(port, port_place)});
   }
+  if (json.Find("service_address") != nullptr) {
+    member.service_address = Address(json, "service_address", place);
+  }
   return member;
+}
+
+Network StateReader::ReadNetwork(const JsonValue& json, const std::string& place) {
+  Network network{.internal = json.BoolOf("internal"), .names = json.TextsOf("names")};
+  for (const JsonValue& member : json.ItemsOf("members")) {
+    network.members.push_back(ReadMember(member, Place(place + "members", network.members.size())));
+  }
+  for (const JsonValue& service : json.ItemsOf("services")) {
+    network.services.push_back(
+        {Address(service, "address", Place(place + "services", network.services.size())),
+         service.TextsOf("names"), service.BoolOf("down")});
+  }
+  return network;
 }
 
 PublishedPort StateReader::ReadPort(const JsonValue& json, const std::string& place) {
   PublishedPort port{.port = Port(json, place),
                      .protocol = ProtocolOf(json, place),
                      .address = json.TextOf("address"),
-                     .proxy_protocol = json.BoolOf("proxy_protocol")};
+                     .proxy_protocol = json.BoolOf("proxy_protocol"),
+                     .beside_dns = json.BoolOf("beside_dns")};
   if (!port.address.empty() && !SocketAddress::Of(port.address, 0).has_value()) {
     Refuse(place + "address", json.Find("address"), "an IP address, or \"\" for all of the host");
   }
@@ -162,13 +180,7 @@ NetworkState StateReader::Read(const JsonValue& json) {
                            Net(host, "subnet", place), has_mtu ? Mtu(host, place) : 0});
   }
   for (const auto& [name, network] : json.MembersOf("networks")) {
-    Network& read = state.networks[name];
-    read.internal = network.BoolOf("internal");
-    read.names = network.TextsOf("names");
-    for (const JsonValue& member : network.ItemsOf("members")) {
-      read.members.push_back(
-          ReadMember(member, Place("networks." + name + ".members", read.members.size())));
-    }
+    state.networks[name] = ReadNetwork(network, "networks." + name + ".");
   }
   for (const JsonValue& local : json.ItemsOf("local")) {
     state.local.push_back(Parsed<Ipv4>(&local, "local", "an address such as 10.210.1.9"));
@@ -214,6 +226,15 @@ std::string MemberJson(const Member& member) {
       .Bool("ready", member.ready)
       .Bool("runs", member.runs)
       .Raw("ports", ListJson(member.ports, port_json))
+      .SomeText("service_address", member.service_address ? member.service_address->Text() : "")
+      .Done();
+}
+
+std::string ServiceJson(const Service& service) {
+  return JsonObject()
+      .Text("address", service.address.Text())
+      .Raw("names", TextsJson(service.names))
+      .Bool("down", service.down)
       .Done();
 }
 
@@ -226,6 +247,7 @@ std::string PortJson(const PublishedPort& port) {
       .Text("protocol", TextOf(port.protocol))
       .Text("address", port.address)
       .Bool("proxy_protocol", port.proxy_protocol)
+      .Bool("beside_dns", port.beside_dns)
       .Raw("targets", ListJson(port.targets, target_json))
       .Done();
 }
@@ -259,6 +281,7 @@ std::string ToJson(const NetworkState& state) {
                            .Bool("internal", network.internal)
                            .Raw("names", TextsJson(network.names))
                            .Raw("members", ListJson(network.members, MemberJson))
+                           .Raw("services", ListJson(network.services, ServiceJson))
                            .Done());
   }
   return JsonObject()

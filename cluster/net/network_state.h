@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,14 +41,25 @@ struct Member {
   bool ready = false;
   bool runs = true;  // of one that does not, the name leads nowhere
   std::vector<MemberPort> ports = {};
+  std::optional<Ipv4> service_address = {};
 
   friend bool operator==(const Member&, const Member&) = default;
+};
+
+// A service with a stable address, as one of its networks sees it.
+struct Service {
+  Ipv4 address;
+  std::vector<std::string> names = {};  // its name, and then its aliases
+  bool down = false;                    // no container runs, and none is about to start
+
+  friend bool operator==(const Service&, const Service&) = default;
 };
 
 struct Network {
   bool internal = false;  // without a way out
   std::vector<Member> members = {};
   std::vector<std::string> names = {};  // those that exist even if no member has them
+  std::vector<Service> services = {};
 
   friend bool operator==(const Network&, const Network&) = default;
 };
@@ -65,6 +77,7 @@ struct PublishedPort {
   std::string address;  // "": all of the host
   bool proxy_protocol = false;
   std::vector<TargetAddress> targets = {};
+  bool beside_dns = false;  // the DNS server keeps the same port on the bridge's address
 
   friend bool operator==(const PublishedPort&, const PublishedPort&) = default;
 };

@@ -1,5 +1,7 @@
 #include "cluster/net/port_holder.h"
 
+#include <unistd.h>
+
 #include <cerrno>
 #include <cstring>
 #include <map>
@@ -20,7 +22,11 @@ std::string HolderOf(Protocol protocol, uint16_t port, const std::string& proc) 
   if (sockets.empty()) return "";
   const std::map<std::string, int> holders = ProcessesWith(sockets, proc);
   if (holders.empty()) return "";
-  const int process = holders.begin()->second;
+  // This process's DNS server may have the port, too.
+  int process = holders.begin()->second;
+  for (const auto& [socket, holder] : holders) {
+    if (process == ::getpid()) process = holder;
+  }
   return absl::StrCat(ProgramOf(process, proc), " (process ", process, ")");
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
+#include "cluster/net/port_sharing.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::net {
@@ -19,7 +20,8 @@ void Switch(int socket, int level, int option, int value) {
   ::setsockopt(socket, level, option, &value, sizeof value);
 }
 
-SocketStock::Opened OpenAt(Protocol protocol, const SocketAddress& address) {
+SocketStock::Opened OpenAt(Protocol protocol, const SocketAddress& address,
+                           SocketStock::Sharing sharing) {
   const int family = address.any.sa_family;
   const int type = (protocol == Protocol::kTcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK;
   OwnedFd socket(::socket(family, type | SOCK_CLOEXEC, 0));
@@ -37,6 +39,8 @@ SocketStock::Opened OpenAt(Protocol protocol, const SocketAddress& address) {
   } else if (protocol == Protocol::kUdp) {
     Switch(socket.get(), IPPROTO_IP, IP_PKTINFO, 1);
   }
+  if (sharing == SocketStock::Sharing::kWithOwnSockets)
+    Switch(socket.get(), SOL_SOCKET, SO_REUSEPORT, 1);
   if (::bind(socket.get(), &address.any, address.size) != 0) return {OwnedFd(), errno};
   if (protocol == Protocol::kTcp && ::listen(socket.get(), SOMAXCONN) != 0) {
     return {OwnedFd(), errno};
@@ -66,15 +70,19 @@ OwnedFd SocketStock::Take(const std::string& name) {
   return socket;
 }
 
-SocketStock::Opened SocketStock::Open(Protocol protocol, const std::string& ip, uint16_t port) {
+SocketStock::Opened SocketStock::Open(Protocol protocol, const std::string& ip, uint16_t port,
+                                      Sharing sharing) {
   if (OwnedFd known = Take(SocketName(protocol, ip, port)); known.ok()) return {std::move(known)};
-  if (!ip.empty()) return OpenAt(protocol, SocketAddress::Of(ip, port).value_or(SocketAddress()));
+  if (sharing == Sharing::kWithOwnSockets && !OfferOwnPort(protocol, port))
+    sharing = Sharing::kNone;
+  if (!ip.empty())
+    return OpenAt(protocol, SocketAddress::Of(ip, port).value_or(SocketAddress()), sharing);
   SocketAddress all;
   all.v6.sin6_family = AF_INET6;
   all.v6.sin6_port = htons(port);
-  Opened opened = OpenAt(protocol, all);
+  Opened opened = OpenAt(protocol, all, sharing);
   const bool without_ipv6 = opened.error == EAFNOSUPPORT || opened.error == EADDRNOTAVAIL;
-  return without_ipv6 ? OpenAt(protocol, SocketAddress(Ipv4{0}, port)) : std::move(opened);
+  return without_ipv6 ? OpenAt(protocol, SocketAddress(Ipv4{0}, port), sharing) : std::move(opened);
 }
 
 }  // namespace keelson::net

@@ -25,6 +25,9 @@ class SocketStock {
     int error = 0;  // errno, if there is no socket
   };
 
+  // Whether a socket may have its port together with this process's sockets on other addresses.
+  enum class Sharing { kNone, kWithOwnSockets };
+
   void Put(std::string name, OwnedFd socket) { handed_on_[std::move(name)] = std::move(socket); }
   OwnedFd Take(const std::string& name);
   // Closes what nobody wanted.
@@ -32,7 +35,8 @@ class SocketStock {
 
   // Non-blocking; of TCP a listening one. `ip` "" means all addresses of both families. An address
   // that the host lacks is no error: it may come later, as a floating one or with the bridge does.
-  Opened Open(Protocol protocol, const std::string& ip, uint16_t port);
+  Opened Open(Protocol protocol, const std::string& ip, uint16_t port,
+              Sharing sharing = Sharing::kNone);
 
  private:
   std::map<std::string, OwnedFd> handed_on_;

@@ -24,6 +24,12 @@ void TargetList::Set(const std::vector<TargetAddress>& addresses) {
   targets_ = std::move(next);
 }
 
+bool TargetList::HasReplaced(const Target* target) {
+  std::lock_guard lock(mutex_);
+  const auto is_same = [target](const auto& one) { return one->address == target->address; };
+  return !targets_.empty() && std::none_of(targets_.begin(), targets_.end(), is_same);
+}
+
 TargetUse TargetList::Choose(const std::vector<const Target*>& tried, int64_t now_ms) {
   std::lock_guard lock(mutex_);
   std::shared_ptr<Target> best;

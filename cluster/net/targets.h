@@ -56,6 +56,9 @@ class TargetList {
   // in `tried` never. Nothing if none is left.
   TargetUse Choose(const std::vector<const Target*>& tried, int64_t now_ms);
 
+  // Whether `target` has left the list, and the list has another one.
+  bool HasReplaced(const Target* target);
+
  private:
   std::mutex mutex_;
   std::vector<std::shared_ptr<Target>> targets_;  // guarded by mutex_

@@ -18,7 +18,9 @@ using std::chrono::steady_clock;
 // A client that neither sends nor gets anything for so long begins anew.
 constexpr std::chrono::seconds kIdleFlow{90};
 constexpr std::chrono::seconds kSweepEvery{10};
-constexpr size_t kMostFlows = 4096;
+// Each flow takes one of the host's 28,000 ephemeral ports. A further client replaces the one that
+// has been idle for longest.
+constexpr size_t kMaxFlows = 8192;
 constexpr int kDatagramsPerTurn = 64;
 constexpr size_t kMostBytes = 65536;
 
@@ -32,6 +34,17 @@ int64_t SteadyMs() {
 struct alignas(cmsghdr) LocalAddress {
   char bytes[CMSG_SPACE(sizeof(in6_pktinfo))];
 };
+
+// Returns no socket if the host has no file descriptor or no port left.
+OwnedFd ConnectToTarget(const TargetAddress& address) {
+  const SocketAddress target(address.address, address.port);
+  OwnedFd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  if (!socket.ok() || ::connect(socket.get(), &target.any, target.size) != 0) return OwnedFd();
+  // Without this option, Linux reports a closed port, but not an unreachable host.
+  const int on = 1;
+  ::setsockopt(socket.get(), IPPROTO_IP, IP_RECVERR, &on, sizeof on);
+  return socket;
+}
 
 }  // namespace
 
@@ -94,6 +107,7 @@ struct UdpPort::Flow {
   TargetUse use;
   std::unique_ptr<WatchedSocket> socket;
   steady_clock::time_point last_used = steady_clock::now();
+  std::list<Flow*>::iterator in_use_order;
 };
 
 UdpPort::UdpPort(asio::io_context& loop, OwnedFd socket, std::shared_ptr<TargetList> targets)
@@ -113,9 +127,12 @@ void UdpPort::ReadClients() {
 
 void UdpPort::Deliver(const Datagram& datagram) {
   const auto known = flows_.find(std::string(datagram.client.bytes()));
-  Flow* const flow = known != flows_.end() ? known->second.get() : Open(datagram);
+  Flow* flow = known != flows_.end() ? known->second.get() : nullptr;
+  if (flow != nullptr && targets_->HasReplaced(flow->use.get()))
+    Close(*std::exchange(flow, nullptr));
+  if (flow == nullptr) flow = Open(datagram);
   if (flow == nullptr) return;
-  flow->last_used = steady_clock::now();
+  Touch(*flow);
   std::string header;
   if (proxy_protocol_) {
     header = ProxyHeader(Protocol::kUdp, datagram.client, datagram.Server(socket_.fd()));
@@ -125,21 +142,25 @@ void UdpPort::Deliver(const Datagram& datagram) {
   message.msg_iov = parts;
   message.msg_iovlen = 2;
   // The network may lose it as well: clients of UDP ask again.
-  ::sendmsg(flow->socket->fd(), &message, MSG_NOSIGNAL);
+  if (::sendmsg(flow->socket->fd(), &message, MSG_NOSIGNAL) < 0) OnTargetError(*flow, errno);
 }
 
 UdpPort::Flow* UdpPort::Open(const Datagram& datagram) {
-  if (flows_.size() >= kMostFlows) return nullptr;
   auto flow = std::make_unique<Flow>();
   flow->first = datagram;
   flow->use = targets_->Choose({}, SteadyMs());
   if (!flow->use) return nullptr;
-  const SocketAddress target((*flow->use).address.address, (*flow->use).address.port);
-  OwnedFd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!socket.ok() || ::connect(socket.get(), &target.any, target.size) != 0) return nullptr;
+  if (flows_.size() >= kMaxFlows) Close(*by_use_.front());
+  OwnedFd socket = ConnectToTarget((*flow->use).address);
+  if (!socket.ok() && !by_use_.empty()) {
+    Close(*by_use_.front());
+    socket = ConnectToTarget((*flow->use).address);
+  }
+  if (!socket.ok()) return nullptr;
   const std::string client(datagram.client.bytes());
   flow->socket = std::make_unique<WatchedSocket>(loop_, std::move(socket),
                                                  [this, client] { ReadTarget(client); });
+  flow->in_use_order = by_use_.insert(by_use_.end(), flow.get());
   return (flows_[client] = std::move(flow)).get();
 }
 
@@ -149,13 +170,8 @@ void UdpPort::ReadTarget(const std::string& client) {
   for (int i = 0; i < kDatagramsPerTurn; ++i) {
     const ssize_t size = ::recv(flow.socket->fd(), buffer, sizeof buffer, 0);
     if (size < 0 && errno == EAGAIN) return;
-    if (size < 0) {
-      // Nobody listens there: the client's next datagram may find another target.
-      flow.use.Failed(SteadyMs());
-      flows_.erase(client);
-      return;
-    }
-    flow.last_used = steady_clock::now();
+    if (size < 0) return OnTargetError(flow, errno);
+    Touch(flow);
     iovec part{buffer, static_cast<size_t>(size)};
     msghdr message{};
     message.msg_name = &flow.first.client.any;
@@ -168,9 +184,32 @@ void UdpPort::ReadTarget(const std::string& client) {
   }
 }
 
+void UdpPort::OnTargetError(Flow& flow, int error) {
+  if (error == EMSGSIZE || error == EAGAIN || error == ENOBUFS) {
+    // Only one datagram is lost. A queued error would wake the loop again and again.
+    msghdr queued{};
+    while (::recvmsg(flow.socket->fd(), &queued, MSG_ERRQUEUE) >= 0) {
+    }
+    return;
+  }
+  // The client's next datagram may find another target.
+  flow.use.Failed(SteadyMs());
+  Close(flow);
+}
+
+void UdpPort::Touch(Flow& flow) {
+  flow.last_used = steady_clock::now();
+  by_use_.splice(by_use_.end(), by_use_, flow.in_use_order);
+}
+
+void UdpPort::Close(Flow& flow) {
+  by_use_.erase(flow.in_use_order);
+  flows_.erase(std::string(flow.first.client.bytes()));
+}
+
 void UdpPort::Sweep() {
   const steady_clock::time_point oldest = steady_clock::now() - kIdleFlow;
-  std::erase_if(flows_, [oldest](const auto& entry) { return entry.second->last_used < oldest; });
+  while (!by_use_.empty() && by_use_.front()->last_used < oldest) Close(*by_use_.front());
   sweep_.SetIn(kSweepEvery);
 }
 

@@ -1,6 +1,7 @@
 // A published UDP port: each client's datagrams go to one container, and its answers back.
 #pragma once
 
+#include <list>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -32,12 +33,16 @@ class UdpPort {
   void Deliver(const Datagram& datagram);
   Flow* Open(const Datagram& datagram);
   void ReadTarget(const std::string& client);
+  void OnTargetError(Flow& flow, int error);
+  void Touch(Flow& flow);
+  void Close(Flow& flow);
   void Sweep();
 
   asio::io_context& loop_;
   const std::shared_ptr<TargetList> targets_;
   bool proxy_protocol_ = false;
   std::unordered_map<std::string, std::unique_ptr<Flow>> flows_;  // by the client's address
+  std::list<Flow*> by_use_;  // the flow that has been idle for longest comes first
   Alarm sweep_;
   WatchedSocket socket_;
 };

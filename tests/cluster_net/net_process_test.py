@@ -180,6 +180,33 @@ class PortsTest(NetProcessTest):
             data, sender = client.recvfrom(100)
             self.assertEqual((data, sender), (b"answer from %d" % number, ("127.0.0.1", DATAGRAMS)))
 
+    def udp_socket(self, address: str = "127.0.0.1", port: int = 0) -> socket.socket:
+        made = socket.socket(type=socket.SOCK_DGRAM)
+        self.addCleanup(made.close)
+        made.bind((address, port))
+        made.settimeout(10)
+        return made
+
+    def test_a_udp_client_that_keeps_its_port_follows_an_update(self) -> None:
+        client, old, new = (self.udp_socket() for _ in range(3))
+        for service in (old, new):
+            self.host.tell(state(ports=[published(service.getsockname()[1], DATAGRAMS, "udp")]))
+            client.sendto(b"hello", ("127.0.0.1", DATAGRAMS))
+            self.assertEqual(service.recv(100), b"hello")
+
+    def test_any_number_of_udp_clients_is_served_and_an_active_one_keeps_its_flow(self) -> None:
+        steady, service = self.udp_socket(), self.udp_socket()
+        self.host.tell(state(ports=[published(service.getsockname()[1], DATAGRAMS, "udp")]))
+        flows_of_steady = set()
+        for number in range(9000):
+            with socket.socket(type=socket.SOCK_DGRAM) as client:
+                client.bind((f"127.1.{number // 256}.{number % 256}", 0))
+                client.sendto(b"once", ("127.0.0.1", DATAGRAMS))
+            self.assertEqual(service.recv(100), b"once")
+            if number % 1000 == 999:
+                steady.sendto(b"again", ("127.0.0.1", DATAGRAMS))
+                flows_of_steady.add(service.recvfrom(100)[1])
+        self.assertEqual(len(flows_of_steady), 1)
 
     def test_the_proxy_protocol_names_both_ends_of_a_datagram(self):
         service = socket.socket(type=socket.SOCK_DGRAM)

@@ -1,0 +1,14 @@
+// The kernel's table of connections, through netlink.
+#pragma once
+
+#include "cluster/net/flows.h"
+
+namespace keelson::net {
+
+// Any thread. It needs CAP_NET_ADMIN.
+class Conntrack final : public FlowTable {
+ public:
+  absl::Status DeleteIf(const std::function<bool(const Flow&)>& is_stale) override;
+};
+
+}  // namespace keelson::net

@@ -143,6 +143,7 @@ class TaskCollector {
                                      port.host_ip, allocation.spec->proxy_protocol};
       net::PublishedPort& entry =
           ports_.try_emplace({port.host_ip, *published}, empty).first->second;
+      entry.beside_dns |= port.beside_dns;
       const auto target = status.ready() ? TargetFor(id, status, port) : std::nullopt;
       if (target) entry.targets.push_back(*target);
     }

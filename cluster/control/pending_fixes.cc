@@ -55,6 +55,18 @@ void EnableAllKeys(Forms* forms) {
   }
 }
 
+// Release 8a4b631 could not open port 53 on all addresses of a host.
+void PublishDnsPort(Forms* forms) {
+  bool publishes = false;
+  for (model::PortSpec& port : forms->fixed.ports) {
+    const std::optional<model::ClusterPort> outer = ClusterPortOf(port);
+    port.beside_dns =
+        outer && outer->id.number == 53 && outer->address == model::ClusterPort::kAnyAddress;
+    publishes |= port.beside_dns;
+  }
+  if (publishes) forms->differences.emplace_back("port 53 is published");
+}
+
 // As in Compose, `deploy.restart_policy` overrides `restart`. The result is stored as `restart`,
 // because the hash of older containers does not cover the policy.
 void ResolveRestart(const ServiceSpec* stored, Forms* forms) {
@@ -98,6 +110,7 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
     Forms forms{.released = *spec, .fixed = *spec};
     UndoLoaderFixes(&forms);
     EnableAllKeys(&forms);
+    PublishDnsPort(&forms);
     ResolveRestart(before, &forms);
     const bool keeps = stored != nullptr && !recreated.contains(name) &&
                        IsUnchanged(forms.released, *application, *stored, *current);

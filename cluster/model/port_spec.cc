@@ -30,6 +30,7 @@ void Describe(Fields<PortSpec>& field) {
   field("protocol", &PortSpec::protocol);
   field("mode", &PortSpec::mode);
   field("assigned", &PortSpec::assigned);
+  field("beside_dns", &PortSpec::beside_dns);
 }
 
 PortScope ScopeOf(const PortSpec& port) {

@@ -32,6 +32,8 @@ struct PortSpec {
   PortMode mode = PortMode::kIngress;
   // The outer number that a deployment chose for a port of the cluster without a fixed one.
   std::optional<int64_t> assigned = {};
+  // The port proxy may open the port although each host's DNS server has the same number.
+  bool beside_dns = false;
   Origin origin = {};
   friend bool operator==(const PortSpec&, const PortSpec&) = default;
 };

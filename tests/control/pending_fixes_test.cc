@@ -48,6 +48,18 @@ TEST_F(PendingFixesTest, AnUnchangedServiceOfTheReleasedVersionKeepsItsContainer
   EXPECT_EQ(StoredWeb().ports[0].assigned, std::nullopt);
 }
 
+TEST_F(PendingFixesTest, Port53StaysClosedUntilTheServiceChanges) {
+  const std::string ports = R"("ports":[{"target":53,"published":53}])";
+  UpAsReleased(R"("web":{"image":"good:1",)" + ports + R"(,"pinned":"good@sha256:1"})");
+  const std::string same = R"("web":{"image":"good:1",)" + ports + "}";
+  const Plan plan = Value(PlanDeployment(context_, {.package = Shop(same)}));
+  EXPECT_THAT(plan.pending, ElementsAre(Field(&PendingFix::fix, HasSubstr("port 53"))));
+  Up(Shop(same));
+  EXPECT_FALSE(StoredWeb().ports[0].beside_dns);
+  Up(Shop(R"("web":{"image":"good:2",)" + ports + "}"));
+  EXPECT_TRUE(StoredWeb().ports[0].beside_dns);
+}
+
 TEST_F(PendingFixesTest, AForcedRecreationAppliesTheFixesOnce) {
   UpAsReleased(kReleasedWithOpenPort);
   const std::string before = TaskOf("web");

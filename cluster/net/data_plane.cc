@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
+#include "cluster/net/bridge_ports.h"
 #include "cluster/net/commands.h"
 #include "cluster/net/overlay.h"
 
@@ -17,16 +18,47 @@ void Collect(const absl::Status& status, std::vector<std::string>& problems) {
 
 }  // namespace
 
-DataPlane::DataPlane(Commands& commands, Interfaces interfaces)
-    : commands_(commands), interfaces_(std::move(interfaces)), engine_(commands, interfaces_) {}
+DataPlane::DataPlane(Commands& commands, FlowTable& flows, Interfaces interfaces)
+    : commands_(commands),
+      flows_(flows),
+      interfaces_(std::move(interfaces)),
+      engine_(commands, interfaces_) {}
 
 std::vector<std::string> DataPlane::Mend(const NetworkState& state) {
   std::vector<std::string> problems;
+  const BridgePorts bridge = ReadBridgePorts(
+      commands_.Run({"ip", "-json", "-details", "link", "show"}, "").value_or(""), interfaces_);
+  Collect(EnableHairpin(bridge.enable_hairpin), problems);
   // The firewall comes first: no container is reached before the rules about it hold.
-  Collect(MendFirewall(state), problems);
+  Collect(MendFirewall(state, bridge.mac), problems);
   Collect(MendOverlay(state), problems);
   for (std::string& problem : engine_.Reconcile(state)) problems.push_back(std::move(problem));
+  // Without the new rules, a flow would find its old container again.
+  if (firewall_.has_value()) Collect(DeleteStaleFlows(state), problems);
   return problems;
+}
+
+absl::Status DataPlane::EnableHairpin(const std::string& batch) {
+  if (batch.empty()) return absl::OkStatus();
+  const absl::Status done = commands_.Run({"ip", "-force", "-batch", "-"}, batch).status();
+  // A container may have exited since the ports were listed.
+  const bool is_gone = absl::StrContains(done.message(), "Cannot find device") ||
+                       absl::StrContains(done.message(), "No such device") ||
+                       absl::StrContains(done.message(), "not supported");
+  return is_gone ? absl::OkStatus() : done;
+}
+
+absl::Status DataPlane::DeleteStaleFlows(const NetworkState& state) {
+  ServiceTargets targets = TargetsOf(state);
+  if (flows_checked_ == targets) return absl::OkStatus();
+  const bool had_services = flows_checked_ && !flows_checked_->by_service.empty();
+  if (had_services || !targets.by_service.empty()) {
+    absl::Status deleted =
+        flows_.DeleteIf([&](const Flow& flow) { return IsStale(flow, state.range, targets); });
+    if (!deleted.ok()) return deleted;
+  }
+  flows_checked_ = std::move(targets);
+  return absl::OkStatus();
 }
 
 absl::Status DataPlane::MendOverlay(const NetworkState& state) {
@@ -62,12 +94,14 @@ absl::StatusOr<std::string> DataPlane::ListFirewall() {
   return all;
 }
 
-absl::Status DataPlane::MendFirewall(const NetworkState& state) {
-  FirewallPlan plan = PlanFirewall(state, interfaces_);
+absl::Status DataPlane::MendFirewall(const NetworkState& state,
+                                     const std::optional<std::string>& bridge_mac) {
+  FirewallPlan plan = PlanFirewall(state, interfaces_, bridge_mac);
   const auto listed = firewall_.has_value() ? ListFirewall() : std::string();
   const bool intact = firewall_.has_value() && listed.ok() && *listed == listed_;
   if (intact && plan == *firewall_) return absl::OkStatus();
   const std::string rules = intact ? FirewallChange(*firewall_, plan) : WholeFirewall(plan);
+  if (!intact) flows_checked_.reset();
   firewall_.reset();
   const auto done = commands_.Run({"nft", "-f", "-"}, rules);
   if (!done.ok()) return done.status();

@@ -8,6 +8,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/net/engine_firewall.h"
 #include "cluster/net/firewall.h"
+#include "cluster/net/flows.h"
 #include "cluster/net/interfaces.h"
 
 namespace keelson::net {
@@ -18,7 +19,7 @@ struct NetworkState;
 // One thread at a time; every call blocks.
 class DataPlane {
  public:
-  DataPlane(Commands& commands, Interfaces interfaces);
+  DataPlane(Commands& commands, FlowTable& flows, Interfaces interfaces);
 
   // Compares what there is with `state` and changes what differs. Goes on after a failure; returns
   // all that failed.
@@ -29,14 +30,20 @@ class DataPlane {
 
  private:
   absl::Status MendOverlay(const NetworkState& state);
-  absl::Status MendFirewall(const NetworkState& state);
+  absl::Status MendFirewall(const NetworkState& state,
+                            const std::optional<std::string>& bridge_mac);
+  absl::Status EnableHairpin(const std::string& batch);
+  absl::Status DeleteStaleFlows(const NetworkState& state);
   absl::StatusOr<std::string> ListFirewall();
 
   Commands& commands_;
+  FlowTable& flows_;
   const Interfaces interfaces_;
   EngineFirewall engine_;
   std::optional<FirewallPlan> firewall_;  // what was made last, if that went well
   std::string listed_;                    // what nft showed after that
+  // The targets for which no stale flow is left. Absent if the rules may have been missing since.
+  std::optional<ServiceTargets> flows_checked_;
 };
 
 }  // namespace keelson::net

@@ -82,6 +82,7 @@ DnsDesk::Verdict DnsDesk::Judge(std::string_view packet, Ipv4 asker, Transport t
   };
   if (reading == DnsReading::kBroken) return refuse(DnsCode::kBadFormat);
   if (!query_.IsPlain()) return refuse(DnsCode::kNotImplemented);
+  if (query_.edns_version != 0) return refuse(DnsCode::kBadVersion);
   if (!names_->state().subnet.Contains(asker)) return refuse(DnsCode::kRefused);
   const DnsScope* const scope = names_->ScopeOf(asker);
   if (scope == nullptr) {

@@ -14,6 +14,8 @@ namespace {
 
 constexpr size_t NetlinkAligned(size_t size) { return (size + 3) & ~size_t{3}; }
 
+}  // namespace
+
 std::string_view FindAttribute(std::string_view payload, size_t header_size, uint16_t wanted) {
   for (size_t at = NetlinkAligned(header_size); at + sizeof(nlattr) <= payload.size();) {
     nlattr attribute{};
@@ -26,8 +28,6 @@ std::string_view FindAttribute(std::string_view payload, size_t header_size, uin
   }
   return {};
 }
-
-}  // namespace
 
 std::string_view NetlinkMessage::Text(size_t header_size, uint16_t attribute) const {
   const std::string_view bytes = FindAttribute(payload, header_size, attribute);

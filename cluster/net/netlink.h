@@ -30,6 +30,9 @@ struct NetlinkMessage {
   std::optional<int32_t> Number(size_t header_size, uint16_t attribute) const;
 };
 
+// Returns the content of an attribute that follows `header_size` bytes, or an empty view.
+std::string_view FindAttribute(std::string_view payload, size_t header_size, uint16_t wanted);
+
 using NetlinkReader = std::function<void(const NetlinkMessage& message)>;
 
 // Returns a non-blocking socket that receives the events of the multicast `groups`, a bit mask.

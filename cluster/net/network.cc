@@ -18,6 +18,7 @@
 #include "base/view.h"
 #include "base/worker_pool.h"
 #include "cluster/net/commands.h"
+#include "cluster/net/conntrack.h"
 #include "cluster/net/container_end.h"
 #include "cluster/net/control_core.h"
 #include "cluster/net/data_plane.h"
@@ -80,7 +81,7 @@ class NetworkProcess {
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
         core_(SelfOf(options)),
-        data_plane_(commands(), options.interfaces),
+        data_plane_(commands(), conntrack_, options.interfaces),
         dns_(loop_, stock_, options.dns_port),
         front_door_(loop_, stock_, options.relay_threads),
         mend_(loop_, [this] { Mend(); }),
@@ -122,6 +123,7 @@ class NetworkProcess {
 
   const NetworkOptions options_;
   SystemCommands system_;
+  Conntrack conntrack_;
   asio::io_context loop_;
   SocketStock stock_;
   OwnedFd predecessor_;  // until its sockets are in use here
@@ -368,7 +370,8 @@ absl::Status RemoveNetwork(const NetworkOptions& options) {
     if (!ended.ok()) return ended;
   }
   SystemCommands system;
-  DataPlane data_plane(options.commands != nullptr ? *options.commands : system,
+  Conntrack conntrack;
+  DataPlane data_plane(options.commands != nullptr ? *options.commands : system, conntrack,
                        options.interfaces);
   const Problems problems = data_plane.Remove();
   ::unlink(options.state_file.c_str());

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/json_value.h"
 #include "base/view.h"
+#include "cluster/net/resolv_conf.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::net {
@@ -155,7 +156,7 @@ void StateReader::CheckWhole(const NetworkState& state) {
   }
   for (const std::string& nameserver : state.nameservers) {
     const JsonValue text = JsonValue::Text(nameserver);
-    if (!SocketAddress::WithPort(nameserver, 53)) Refuse("nameservers", &text, "IP addresses");
+    if (!ParseNameserver(nameserver)) Refuse("nameservers", &text, "IP addresses");
   }
   std::set<std::tuple<uint16_t, Protocol, std::string>> seen;
   for (const PublishedPort& port : state.ports) {
@@ -247,7 +248,7 @@ std::string PortJson(const PublishedPort& port) {
       .Text("protocol", TextOf(port.protocol))
       .Text("address", port.address)
       .Bool("proxy_protocol", port.proxy_protocol)
-      .Bool("beside_dns", port.beside_dns)
+      .SomeBool("beside_dns", port.beside_dns)
       .Raw("targets", ListJson(port.targets, target_json))
       .Done();
 }

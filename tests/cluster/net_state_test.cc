@@ -56,6 +56,65 @@ TEST_F(NetStateTest, AStoppingContainerLosesItsNameAndKeepsItsNetwork) {
   EXPECT_EQ(state.networks.at("shop_front").members.at(0), nameless);
 }
 
+// The service `db` on h2, as the host of its caller sees it.
+class ServiceStateTest : public NetStateTest {
+ protected:
+  ServiceStateTest() {
+    Up(R"({"web":{"image":"a","networks":{"shop_back":{}},)"
+       R"("deploy":{"placement":{"constraints":["node.hostname==h1"]}}},)"
+       R"("db":{"image":"a","networks":{"shop_back":{"aliases":["sql"]}},)"
+       R"("deploy":{"placement":{"constraints":["node.hostname==h2"]}}}})");
+  }
+  net::Network Back() const {
+    return agent::NetworkStateOf(cluster_.view(), "h1", {}).value().networks.at("shop_back");
+  }
+  net::Service Db() const {
+    for (const net::Service& service : Back().services) {
+      if (service.names.at(0) == "db") return service;
+    }
+    ADD_FAILURE() << "the state lacks the service";
+    return {};
+  }
+  model::TaskId DbTask() const { return cluster_.view().TasksOn("h2").at(0)->first; }
+};
+
+TEST_F(ServiceStateTest, TheServiceHasItsNamesAndItsContainersNameItsAddress) {
+  EXPECT_EQ(Db().names, (std::vector<std::string>{"db", "sql"}));
+  EXPECT_TRUE(net::Subnet::Parse("10.210.0.0/24")->Contains(Db().address));
+  EXPECT_EQ(Back().members.at(1).service_address, Db().address);
+}
+
+TEST_F(ServiceStateTest, CallersWaitBetweenTheOldContainerAndTheNewOne) {
+  const model::TaskId task = DbTask();
+  cluster_.Delete(model::AllocationKey(task));
+  cluster_.Delete(model::TaskStatusKey(task));
+  EXPECT_FALSE(Db().down);
+}
+
+TEST_F(ServiceStateTest, AServiceIsDownIfItsOnlyHostIsLost) {
+  cluster_.Lose("h2");
+  EXPECT_TRUE(Db().down);
+}
+
+TEST_F(ServiceStateTest, AServiceIsDownIfItsContainerHasExited) {
+  cluster_.Say(DbTask(), {.phase = model::Phase::kComplete});
+  EXPECT_TRUE(Db().down);
+}
+
+TEST_F(ServiceStateTest, AServiceIsDownIfItIsScaledToZero) {
+  cluster_.Want("shop", {.release = cluster_.last_release(), .scale = {{"db", 0}}});
+  cluster_.Settle();
+  EXPECT_TRUE(Db().down);
+}
+
+TEST_F(ServiceStateTest, UnderAnOlderSchedulerNamesStillLeadToContainers) {
+  for (const int64_t number : cluster_.view().resources().AddressesOf(model::AppId("shop")))
+    cluster_.Delete(model::ServiceAddressKey(number));
+  EXPECT_TRUE(Back().services.empty());
+  EXPECT_EQ(Back().members.at(1).names.at(0), "db");
+  EXPECT_EQ(Back().members.at(1).service_address, std::nullopt);
+}
+
 TEST_F(NetStateTest, APublishedPortIsAnsweredOnHostsWithoutTheService) {
   Up(R"({"web":{"image":"a","ports":[{"target":80,"published":8080,"protocol":"tcp"}],)"
      R"("deploy":{"placement":{"constraints":["node.hostname==h1"]}}}})");

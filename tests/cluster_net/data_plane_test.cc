@@ -40,7 +40,7 @@ constexpr char kFdb[] =
     R"([{"mac":"02:4b:0a:d2:02:00","dst":"10.99.0.12","flags":["self"],"state":"permanent"}])";
 
 // Remembers what is run. Lists back what nft was given.
-class FakeKernel final : public Commands {
+class FakeKernel final : public Commands, public FlowTable {
  public:
   absl::StatusOr<std::string> Run(const std::vector<std::string>& words,
                                   std::string_view input) override {
@@ -55,6 +55,12 @@ class FakeKernel final : public Commands {
     return std::string();
   }
 
+  absl::Status DeleteIf(const std::function<bool(const Flow&)>& is_stale) override {
+    std::erase_if(flows, is_stale);
+    return absl::OkStatus();
+  }
+
+  std::vector<Flow> flows;
   std::vector<std::string> ran;
   std::string broken;
   std::string rules;
@@ -138,7 +144,7 @@ TEST(FirewallTest, NamesOfNetworksAreSafeForNft) {
 
 TEST(DataPlaneTest, ChangesNothingThatIsRight) {
   FakeKernel kernel;
-  DataPlane plane(kernel, Interfaces());
+  DataPlane plane(kernel, kernel, Interfaces());
   EXPECT_THAT(plane.Mend(ExampleState()), IsEmpty());
   kernel.ran.clear();
   EXPECT_THAT(plane.Mend(ExampleState()), IsEmpty());
@@ -149,7 +155,7 @@ TEST(DataPlaneTest, ChangesNothingThatIsRight) {
 
 TEST(DataPlaneTest, PutsRulesBackThatSomebodyRemoved) {
   FakeKernel kernel;
-  DataPlane plane(kernel, Interfaces());
+  DataPlane plane(kernel, kernel, Interfaces());
   plane.Mend(ExampleState());
   const std::string whole = kernel.rules;
   kernel.rules.clear();
@@ -161,11 +167,24 @@ TEST(DataPlaneTest, PutsRulesBackThatSomebodyRemoved) {
                                              "--comment keelson -j ACCEPT\n")));
 }
 
+TEST(DataPlaneTest, DeletesFlowsThatBeganWhileTheRulesWereMissing) {
+  const Ipv4 service = *Ipv4::Parse("10.210.0.7");
+  NetworkState state = ExampleState();
+  state.networks["shop_default"].services.push_back({service, {"web"}});
+  FakeKernel kernel;
+  DataPlane plane(kernel, kernel, Interfaces());
+  plane.Mend(state);
+  kernel.rules.clear();
+  kernel.flows.push_back({.requested = service, .reached = service});
+  plane.Mend(state);
+  EXPECT_THAT(kernel.flows, IsEmpty());
+}
+
 TEST(DataPlaneTest, AFailureDoesNotKeepTheRestFromBeingMended) {
   FakeKernel kernel;
   kernel.broken = "nft -f -";
   kernel.ip.clear();
-  DataPlane plane(kernel, Interfaces());
+  DataPlane plane(kernel, kernel, Interfaces());
   EXPECT_THAT(plane.Mend(ExampleState()), ElementsAre("nft -f -: no"));
   EXPECT_THAT(kernel.ran, Contains(HasSubstr("link add keelson-vx")));
 }

@@ -113,6 +113,70 @@ TEST_F(DnsDeskTest, AContainerThatDoesNotRunIsNotNamed) {
   EXPECT_EQ(Ask(shop_, "db").code, 3);
 }
 
+// Both `web` and `db` have addresses. `db` has the alias `Database`.
+class ServiceNamesTest : public DnsDeskTest {
+ protected:
+  ServiceNamesTest() {
+    const Ipv4 web = *Ipv4::Parse("10.210.0.7"), db = *Ipv4::Parse("10.210.0.8");
+    shop().services = {{web, {"web"}}, {db, {"db", "Database"}}};
+    for (Member& member : shop().members)
+      member.service_address = member.service == "web" ? web : db;
+    Use();
+  }
+  Network& shop() { return state_.networks["shop_default"]; }
+  void Use() { desk_.Use(std::make_shared<DnsNames>(state_)); }
+
+  NetworkState state_ = ExampleState();
+};
+
+TEST_F(ServiceNamesTest, TheNameAndTheAliasesOfAServiceGiveItsAddress) {
+  for (const char* const name : {"db", "database", "db.shop_default"}) {
+    EXPECT_THAT(Ask(shop_, name).records, ElementsAre("A 10.210.0.8")) << name;
+  }
+}
+
+TEST_F(ServiceNamesTest, TasksAndContainerNamesGiveTheAddressesOfContainers) {
+  for (const char* const name : {"tasks.db", "tasks.database", "shop-db-1"}) {
+    EXPECT_THAT(Ask(shop_, name).records, ElementsAre("A 10.210.2.5")) << name;
+  }
+  EXPECT_THAT(Ask(blog_, "tasks.web").records, ElementsAre("A 10.210.1.20"));
+}
+
+TEST_F(ServiceNamesTest, AContainerGetsItsOwnAddressForItsServiceEvenBeforeItIsReady) {
+  EXPECT_THAT(Ask("10.210.1.9", "web").records, ElementsAre("A 10.210.1.9"));
+  EXPECT_THAT(Ask("10.210.1.10", "web.shop_default").records, ElementsAre("A 10.210.1.10"));
+}
+
+TEST_F(ServiceNamesTest, AServiceResolvesBeforeItsFirstContainerButNotWhileItIsDown) {
+  shop().members.pop_back();
+  Use();
+  EXPECT_THAT(Ask(shop_, "db").records, ElementsAre("A 10.210.0.8"));
+  EXPECT_EQ(Ask(shop_, "tasks.db").code, 3);
+  shop().services[1].down = true;
+  Use();
+  EXPECT_EQ(Ask(shop_, "db").code, 3);
+}
+
+TEST_F(ServiceNamesTest, AnAliasOfTwoServicesGivesBothEvenIfOneHasNoAddress) {
+  shop().members.push_back(
+      {.address = *Ipv4::Parse("10.210.2.6"), .names = {"database"}, .service = "copy"});
+  Use();
+  EXPECT_THAT(Ask(shop_, "database").records, UnorderedElementsAre("A 10.210.0.8", "A 10.210.2.6"));
+}
+
+TEST_F(ServiceNamesTest, AReverseLookupGivesANameThatResolvesToTheSameAddress) {
+  shop().members[2].names = {"db", "shop-db-1", "Database"};
+  Use();
+  EXPECT_THAT(Ask(shop_, "8.0.210.10.in-addr.arpa", 12).records,
+              ElementsAre("PTR db.shop_default"));
+  EXPECT_THAT(Ask(shop_, "5.2.210.10.in-addr.arpa", 12).records,
+              ElementsAre("PTR shop-db-1.shop_default"));
+}
+
+TEST_F(ServiceNamesTest, TheHostItselfGetsTheAddressesOfContainers) {
+  EXPECT_THAT(Ask("10.210.1.1", "db.shop_default").records, ElementsAre("A 10.210.2.5"));
+}
+
 class ManyMembersTest : public DnsDeskTest {
  protected:
   ManyMembersTest() {

@@ -26,7 +26,8 @@ class AddressesTest : public testing::DataFixture {
   }
   void PutRecord(int64_t number, const char* app, const std::string& service) {
     cluster_.Put(model::ServiceAddressKey(number),
-                 model::ToJson(model::ServiceAddress{model::AppId(app), service}));
+                 model::ToJson(model::ServiceAddress{
+                     model::AppId(app), service, {{"shop_default", {"www"}}}}));
   }
   // Runs `web` at another number than that of its hash, as after a collision.
   void UpAtNumber(int64_t number) {

@@ -46,15 +46,9 @@ inline constexpr Key kPlacementKeys[] = {
     {"max_replicas_per_node", kInteger},
 };
 
-inline Verdict JudgeEndpointMode(const Node& mode) {
-  if (mode.text != "vip") return {};
-  return {Verdict::Fate::kNotApplied,
-          "a name leads to all containers of its service, without a virtual address"};
-}
-
 inline constexpr Key kDeployKeys[] = {
     Key{"mode"}.OneOf("replicated|global|replicated-job|global-job"),
-    Key{"endpoint_mode"}.OneOf("vip|dnsrr").JudgedBy(JudgeEndpointMode),
+    Key{"endpoint_mode"}.OneOf("vip|dnsrr"),
     {"replicas", kInteger},
     Key{"labels", kPairs}.Stored().NotApplied(
         "only containers have labels; move them out of `deploy`"),

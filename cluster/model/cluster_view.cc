@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/model/endpoint.h"
+#include "cluster/model/host_health.h"
 
 namespace keelson::model {
 namespace {
@@ -221,7 +223,24 @@ absl::Status ClusterView::ApplyToHost(const RecordKey& key, const std::string* v
       host.unreadable.empty()) {
     hosts_.erase(key.host);
   }
+  UpdateIsolation(key.host);
   return status;
+}
+
+void ClusterView::UpdateIsolation(const std::string& changed) {
+  const bool all_succeeded = with_failed_probes_.empty();
+  const auto found = hosts_.find(changed);
+  const auto failed = [](const auto& peer) { return !peer.second.ok; };
+  SetMember(with_failed_probes_, changed,
+            found != hosts_.end() && found->second.live && found->second.info &&
+                absl::c_any_of(found->second.info->conditions.peers, failed));
+  if (all_succeeded && with_failed_probes_.empty()) return;
+  const std::map<std::string, Condition> isolated = IsolatedHosts(hosts_);
+  for (auto& [name, host] : hosts_) {
+    const auto blame = isolated.find(name);
+    const auto isolation = blame != isolated.end() ? std::optional(blame->second) : std::nullopt;
+    if (std::exchange(host.isolation, isolation) != isolation) Log(ChangeLog::HostName{name});
+  }
 }
 
 absl::Status ClusterView::ApplyToApp(const std::string& key, const RecordKey& parsed,

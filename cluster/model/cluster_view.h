@@ -29,6 +29,8 @@ struct HostView {
   bool live = false;  // Its agent renews its lease.
   // The host is lost but may return soon, so its containers are not replaced yet.
   bool awaited = false;
+  // Set if the probes of other hosts put the blame on this one. See IsolatedHosts.
+  std::optional<Condition> isolation = {};
   HostSettings settings = {};
   std::set<RecordKind> unreadable = {};  // The host gets no new containers.
 
@@ -101,6 +103,8 @@ class ClusterView {
   // The host whose agent is the scheduler leader.
   const std::optional<std::string>& scheduler() const { return scheduler_; }
   bool IsLive(const std::string& host) const;
+  // Whether a live host reports that it cannot reach a peer.
+  bool has_failed_probes() const { return !with_failed_probes_.empty(); }
 
   // By key. Each message names the key and the field.
   const std::map<std::string, absl::Status>& unreadable() const { return unreadable_; }
@@ -117,6 +121,8 @@ class ClusterView {
   absl::Status ApplyRecord(const std::string& key, const RecordKey& parsed,
                            const std::string* value);
   absl::Status ApplyToHost(const RecordKey& key, const std::string* value);
+  // Call it after the host's information or liveness has changed.
+  void UpdateIsolation(const std::string& changed);
   absl::Status ApplyToApp(const std::string& key, const RecordKey& parsed,
                           const std::string* value);
   absl::Status ApplyPort(const std::string& port, const std::string* value);
@@ -129,6 +135,7 @@ class ClusterView {
   void Log(ChangeLog::Entry entry);
 
   std::map<std::string, HostView> hosts_;
+  std::set<std::string> with_failed_probes_;  // The hosts that report one.
   std::map<AppId, AppView> apps_;
   Tasks tasks_;
   std::map<AppId, std::set<TaskId>> by_app_;

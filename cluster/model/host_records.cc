@@ -45,12 +45,24 @@ void Describe(Fields<Condition>& field) {
   field("ok", &Condition::ok, kRequired);
   field("message", &Condition::message);
   field("since", &Condition::since, kAlways);
+  field("lasting", &Condition::lasting);
+}
+
+void Describe(Fields<FailedPort>& field) {
+  field("port", &FailedPort::port, kRequired);
+  field("protocol", &FailedPort::protocol, kAlways);
+  field("address", &FailedPort::address);
+  field("error", &FailedPort::error);
+  field("since", &FailedPort::since, kAlways);
 }
 
 void Describe(Fields<HostConditions>& field) {
   field("engine", &HostConditions::engine);
   field("network", &HostConditions::network);
   field("ports", &HostConditions::ports);
+  field("disk", &HostConditions::disk);
+  field("failed_ports", &HostConditions::failed_ports);
+  field("peers", &HostConditions::peers);
 }
 
 void Describe(Fields<HostInfo>& field) {
@@ -69,6 +81,7 @@ void Describe(Fields<HostInfo>& field) {
   field("range", &HostInfo::range);
   field("occupied_subnets", &HostInfo::occupied_subnets);
   field("conditions", &HostInfo::conditions);
+  field("probe_address", &HostInfo::probe_address);
   field("reporting_since", &HostInfo::reporting_since);
   field("other_volumes", &HostInfo::other_volumes);
   field("volume_records", &HostInfo::volume_records);

@@ -37,8 +37,25 @@ struct Condition {
   bool ok = true;
   std::string message = {};  // The cause, if the probe fails.
   Millis since = 0;
+  // The probe has failed for longer than the grace period. The host decides that by its own clock.
+  bool lasting = false;
   Origin origin = {};
   friend bool operator==(const Condition&, const Condition&) = default;
+};
+
+inline bool HasFailed(const std::optional<Condition>& condition) {
+  return condition && !condition->ok;
+}
+
+// A published port that the host could not open.
+struct FailedPort {
+  int64_t port = 0;
+  std::string protocol = {};
+  std::string address = {};  // Empty if the port is published at all addresses.
+  std::string error = {};
+  Millis since = 0;
+  Origin origin = {};
+  friend bool operator==(const FailedPort&, const FailedPort&) = default;
 };
 
 // A condition that is absent has not been probed.
@@ -46,6 +63,10 @@ struct HostConditions {
   std::optional<Condition> engine = {};   // The container engine responds.
   std::optional<Condition> network = {};  // The overlay network and the firewall are set up.
   std::optional<Condition> ports = {};    // All published ports are open.
+  std::optional<Condition> disk = {};     // The disks of the engine and the agent have free space.
+  std::vector<FailedPort> failed_ports = {};
+  // By host: whether its `probe_address` responds. In a large cluster a host probes only a few.
+  std::map<std::string, Condition> peers = {};
   Origin origin = {};
   friend bool operator==(const HostConditions&, const HostConditions&) = default;
 };
@@ -78,6 +99,8 @@ struct HostInfo {
   // When the agent began to report to this store: after its start, or after a restore.
   Millis reporting_since = 0;
   HostConditions conditions = {};
+  // An address on the host's container bridge that responds to pings. Empty if there is none.
+  std::string probe_address = {};
   Origin origin = {};
 
   // Whether either list has the name.

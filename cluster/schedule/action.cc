@@ -34,29 +34,13 @@ struct MainKey {
 }  // namespace
 
 const char* CauseName(Cause cause) {
-  constexpr const char* kNames[] = {"empty slot",
-                                    "spec changed",
-                                    "host lost",
-                                    "host drained",
-                                    "host refused",
-                                    "task failed",
-                                    "moved",
-                                    "replaced",
-                                    "scaled down",
-                                    "service removed",
-                                    "application removed",
-                                    "stop requested",
-                                    "start requested",
-                                    "preempted",
-                                    "adopted",
-                                    "job submitted",
-                                    "rollout progress",
-                                    "volume abandoned",
-                                    "volume reported",
-                                    "port changed",
-                                    "address changed",
-                                    "retention",
-                                    "record outdated"};
+  constexpr const char* kNames[] = {
+      "empty slot",     "spec changed",     "host lost",        "host drained",
+      "host broken",    "host refused",     "task failed",      "moved",
+      "replaced",       "scaled down",      "service removed",  "application removed",
+      "stop requested", "start requested",  "preempted",        "adopted",
+      "job submitted",  "rollout progress", "volume abandoned", "volume reported",
+      "port changed",   "address changed",  "retention",        "record outdated"};
   static_assert(std::size(kNames) == static_cast<size_t>(Cause::kRecordOutdated) + 1);
   return kNames[static_cast<size_t>(cause)];
 }

@@ -82,6 +82,7 @@ enum class Cause {
   kSpecChanged,
   kHostLost,
   kHostDrained,
+  kHostBroken,
   kHostRefused,
   kTaskFailed,
   kMoved,

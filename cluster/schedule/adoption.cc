@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/schedule/stranded.h"
+
 namespace keelson::schedule {
 namespace {
 
@@ -40,11 +42,18 @@ AppTasks::AppTasks(const model::ClusterView& cluster, const model::AppId& app,
       adopted_.back().adopted = now;
       allocation = &adopted_.back();
     }
+    const model::TaskStatus* const status = task.status ? &*task.status : nullptr;
+    const bool stranded = live && IsStranded(cluster, host->second, *allocation, status);
+    const bool usable = known && (live || host->second.awaited) && !host->second.drained();
+    const bool engine_down =
+        live && host->second.info && model::HasFailed(host->second.info->conditions.engine);
     tasks_.push_back({.id = &id,
                       .allocation = allocation,
-                      .status = task.status ? &*task.status : nullptr,
+                      .status = status,
                       .live = live,
-                      .stays = known && (live || host->second.awaited) && !host->second.drained(),
+                      .stays = usable && !stranded,
+                      .stranded = stranded,
+                      .engine_down = engine_down,
                       .held = allocation->adopted == now});
   }
   for (AppTask& task : tasks_) task.removable = !task.held || RunsElsewhere(task, tasks_);

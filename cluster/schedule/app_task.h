@@ -11,7 +11,9 @@ struct AppTask {
   const model::Allocation* allocation = nullptr;
   const model::TaskStatus* status = nullptr;  // Null until the agent reports.
   bool live = false;                          // Its host is up.
-  bool stays = false;                         // Its host is up or awaited, and is not drained.
+  bool stays = false;                         // Its host is up or awaited, and it need not leave.
+  bool stranded = false;                      // It has to leave its host, which is live but broken.
+  bool engine_down = false;                   // The engine of its host does not respond.
   // It was adopted, and the desired state has not changed since: it counts as current.
   bool held = false;
   bool removable = true;  // False for a held task, unless it duplicates an exclusive one.

@@ -5,7 +5,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/model/host_health.h"
 #include "cluster/model/platform.h"
+#include "cluster/schedule/mutants.h"
 
 namespace keelson::schedule {
 namespace {
@@ -56,6 +58,10 @@ bool MeetsAll(const std::string& host, const HostView& view,
 std::string IneligibleBecause(const std::string& host, const HostView& view,
                               const Service& service) {
   if (!view.info || !view.live) return "is lost";
+  for (model::HostProblem& problem : model::OwnProblemsOf(view)) {
+    if (kMutantFullDiskGetsWork && problem.kind == model::HostProblem::Kind::kDisk) continue;
+    if (problem.BlocksNewContainers()) return std::move(problem.message);
+  }
   if (!view.info->engine) return "has no container engine";
   if (!view.unreadable.empty()) return "has a record that cannot be read";
   if (view.drained()) return "is drained";

@@ -29,4 +29,10 @@ KEELSON_DEFINE_MUTANT(kMutantAddressesAreShared, "ADDRESSES_ARE_SHARED");
 // A service gives up its address during each rollout.
 KEELSON_DEFINE_MUTANT(kMutantAddressEndsWithRelease, "ADDRESS_ENDS_WITH_RELEASE");
 
+// A host with a full disk gets new containers.
+KEELSON_DEFINE_MUTANT(kMutantFullDiskGetsWork, "FULL_DISK_GETS_WORK");
+
+// The tasks of a host that is live but broken are not replaced.
+KEELSON_DEFINE_MUTANT(kMutantBrokenHostKeepsTasks, "BROKEN_HOST_KEEPS_TASKS");
+
 }  // namespace keelson::schedule

@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "cluster/schedule/eligible.h"
 #include "cluster/schedule/spread.h"
+#include "cluster/schedule/stranded.h"
 
 namespace keelson::schedule {
 namespace {
@@ -285,8 +286,8 @@ std::vector<std::string> Placement::AllThatFit(const model::AppId& app, const Se
   for (size_t host = 0; host < usage_.table().size(); ++host) {
     const model::HostView& view = usage_.ViewOf(host);
     // What it has of the service already takes nothing away from it.
-    const bool has =
-        view.live && !view.drained() && replicas != nullptr && replicas->hosts.contains(host);
+    const bool has = view.live && !view.drained() && !HasLostEngine(view) && replicas != nullptr &&
+                     replicas->hosts.contains(host);
     if (has || (penalties[host] < HostTable::kNever && usage_.table().HasCapacity(host, need))) {
       fit.push_back(usage_.NameOf(host));
     }

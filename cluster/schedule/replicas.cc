@@ -30,6 +30,7 @@ Cause CauseOfReplacement(const Slot& slot, const Hashes& hashes) {
   if (current == slot.tasks.end()) {
     return hashes.Match(*slot.tasks.back().allocation) ? Cause::kTaskFailed : Cause::kSpecChanged;
   }
+  if (current->stranded) return Cause::kHostBroken;
   if (!current->stays) return current->live ? Cause::kHostDrained : Cause::kHostLost;
   return current->refused() ? Cause::kHostRefused : Cause::kMoved;
 }
@@ -91,7 +92,8 @@ class ServiceReplicas {
     const SlotTask* best = nullptr;
     for (const SlotTask& task : slot.tasks) {
       // A completed container does not run again on another host.
-      if (!task.current || (!task.stays && !task.complete())) continue;
+      const bool is_to_stop = service_.stopped && task.live;
+      if (!task.current || (!task.stays && !task.complete() && !is_to_stop)) continue;
       if (required && required != task.id->host) continue;
       if (best == nullptr || IsBetter(task, *best)) best = &task;
     }

@@ -157,6 +157,8 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     // The container of a global service waits for its lost host.
     if (service.service().global && !task.live) continue;
     Slot* const slot = SlotOf(task, service);
+    // It also waits for the engine of its host, without which it could not be removed anyway.
+    if (slot == nullptr && service.service().global && task.engine_down) continue;
     if (slot == nullptr) {
       table.surplus.push_back(&task);
       continue;

@@ -2,24 +2,21 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/model/task_health.h"
 
 namespace keelson::schedule {
 namespace {
 
-using model::MountSpec;
-
-// A host that is only cut off from the store may still reach the storage.
+// A host that is only cut off from the store may still reach the storage. An engine that is down
+// may have left the container running, and restarts it when it returns.
 std::optional<std::string> LostWriter(const ServiceSlots& service, const Slot& slot) {
-  const model::ServiceSpec& spec = *service.service().spec;
-  if (spec.exclusive || service.slots.size() != 1) return std::nullopt;
-  const auto lost = absl::c_find_if(slot.tasks, [](const SlotTask& task) { return !task.live; });
-  if (lost == slot.tasks.end()) return std::nullopt;
-  for (const MountSpec& mount : spec.mounts) {
-    const auto volume = service.plan->volumes.find(mount.source);
-    if (mount.read_only || volume == service.plan->volumes.end() ||
-        !IsSharedStorage(volume->second))
-      continue;
-    return absl::StrCat(lost->id->host, " is lost, but may still write to ", mount.source,
+  if (service.slots.size() != 1) return std::nullopt;
+  for (const SlotTask& task : slot.tasks) {
+    if (task.live && !task.engine_down) continue;
+    const std::optional<std::string> volume = model::UnfencedSharedVolumeOf(*task.allocation);
+    if (!volume) continue;
+    return absl::StrCat(task.id->host, task.live ? " has no working container engine" : " is lost",
+                        ", but may still write to ", *volume,
                         "; a service with `x-exclusive: true` would fail over");
   }
   return std::nullopt;

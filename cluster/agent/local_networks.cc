@@ -100,7 +100,10 @@ Attachments AttachmentsOf(const model::Allocation& allocation) {
   Attachments attachments;
   for (const auto& [name, attachment] : allocation.spec->networks) {
     const model::NetworkSpec* const network = FindLocalNetwork(allocation, name);
-    if (network == nullptr) continue;
+    if (network == nullptr) {
+      if (!attachments.overlay_mac) attachments.overlay_mac = UnlessEmpty(attachment.mac_address);
+      continue;
+    }
     engine::EndpointSettings endpoint{.network = EngineNameOf(name, *network),
                                       .address = UnlessEmpty(attachment.ipv4_address),
                                       .mac = UnlessEmpty(attachment.mac_address)};
@@ -118,7 +121,7 @@ Attachments AttachmentsOf(const model::Allocation& allocation) {
 void SetNetworkOptions(const Attachments& attachments, const std::string& gateway,
                        engine::ContainerOptions& options) {
   if (attachments.overlay) {
-    options.endpoint = {.network = kOverlayNetwork};
+    options.endpoint = {.network = kOverlayNetwork, .mac = attachments.overlay_mac};
     // The engine resolves the names of the local networks, and forwards other names to the host.
     if (!attachments.local.empty()) options.nameserver = gateway;
     return;

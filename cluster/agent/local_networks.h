@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ inline constexpr char kNetworkLabel[] = "keelson.network";
 struct Attachments {
   bool overlay = true;
   std::vector<engine::EndpointSettings> local = {};
+  // All networks of the overlay share one interface, which gets the first of their MAC addresses.
+  std::optional<std::string> overlay_mac = {};
 
   // Whether `network`, by the engine's name, is one of the local ones.
   bool Contains(const std::string& network) const;

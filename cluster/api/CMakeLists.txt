@@ -8,7 +8,7 @@ if(KEELSON_WITH_GRPC)
   target_link_libraries(keelson_agents_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
   keelson_library(keelson_host_api
     SRCS authorizer.cc call_status.cc callers.cc exec_session.cc file_calls.cc host_client.cc host_client_files.cc host_server.cc project_calls.cc
-         image_calls.cc image_client.cc log_calls.cc log_client.cc
+         image_calls.cc image_client.cc layer_archive.cc layer_client.cc layer_store.cc saved_image.cc tar_stream.cc log_calls.cc log_client.cc
     DEPS keelson_agents_proto keelson_client keelson_engine absl::status absl::statusor absl::strings
-         absl::time)
+         absl::time PkgConfig::ARCHIVE)
 endif()

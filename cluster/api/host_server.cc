@@ -156,6 +156,29 @@ class HostServer::Impl final : public v1::Host::Service {
     return ToGrpc(id.status());
   }
 
+  grpc::Status FindLayers(grpc::ServerContext* context, const v1::FindLayersRequest* request,
+                          v1::FindLayersResponse* response) override {
+    if (auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
+    return ToGrpc(api::FindLayers(layers_, *request, response));
+  }
+
+  grpc::Status GetLayers(grpc::ServerContext* context, const v1::GetLayersRequest* request,
+                         grpc::ServerWriter<v1::GetLayersResponse>* writer) override {
+    if (auto refused = Authorizer::ForPeers(*context); !refused.ok()) return refused;
+    const Callers::ActiveCall call(callers_, *context);
+    return ToGrpc(SendLayers(docker_, *request, *writer));
+  }
+
+  grpc::Status PutLayers(grpc::ServerContext* context,
+                         grpc::ServerReader<v1::PutLayersRequest>* reader,
+                         v1::PutImageResponse* response) override {
+    if (auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
+    const Callers::ActiveCall call(callers_, *context);
+    const auto id = ReceiveLayers(layers_, options_.images, *reader);
+    if (id.ok()) response->set_id(*id);
+    return ToGrpc(id.status());
+  }
+
   grpc::Status AwaitNetwork(grpc::ServerContext* context, const v1::AwaitNetworkRequest* request,
                             v1::AwaitNetworkResponse*) override {
     constexpr absl::Duration kPollInterval = absl::Milliseconds(10);
@@ -182,6 +205,7 @@ class HostServer::Impl final : public v1::Host::Service {
   const Authorizer authorizer_;
   const LogCalls logs_{docker_, authorizer_, options_.kept_logs};
   Callers callers_;
+  LayerStore layers_{docker_};
   std::unique_ptr<grpc::Server> server_;
 };
 

@@ -9,8 +9,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "cluster/api/layer_archive.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/engine/logins.h"
+#include "cluster/engine/registry.h"
 
 namespace keelson::api {
 namespace {
@@ -23,13 +25,28 @@ absl::Status CheckName(const std::string& name) {
   return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is not a valid image name"));
 }
 
+absl::StatusOr<engine::RegistryLookup> LookUp(const engine::Docker& docker,
+                                              const v1::FindImageRequest& request,
+                                              const std::string& login) {
+  if (!request.expected_digest().empty()) {
+    const std::string registry = engine::ReadImageName(request.name()).registry;
+    const auto access = docker.Run(engine::InspectRegistryAccess(registry));
+    if (!access.ok()) return access.status();
+    const auto digest = engine::HeadManifest(request.name(), login, *access);
+    if (digest.ok() && *digest == request.expected_digest()) {
+      return engine::RegistryLookup{engine::RegistryLookup::Outcome::kFound, *digest};
+    }
+  }
+  return docker.Run(engine::LookUpInRegistry(request.name(), login));
+}
+
 void FindInRegistry(const engine::Docker& docker, const v1::FindImageRequest& request,
                     FindImageResponse* response) {
   using Outcome = engine::RegistryLookup::Outcome;
   std::string login = request.registry_auth();
   if (login.empty())
     login = engine::LoginFor(engine::LoginDirectory(), request.name()).value_or("");
-  const auto lookup = docker.Run(engine::LookUpInRegistry(request.name(), login));
+  const auto lookup = LookUp(docker, request, login);
   if (!lookup.ok()) {
     response->set_registry(FindImageResponse::SILENT);
     response->set_registry_error(std::string(lookup.status().message()));
@@ -37,6 +54,8 @@ void FindInRegistry(const engine::Docker& docker, const v1::FindImageRequest& re
     response->set_registry(FindImageResponse::KNOWS);
     response->set_reference(
         absl::StrCat(engine::ReadImageName(request.name()).repository, "@", lookup->digest));
+    for (const std::string& platform : lookup->platforms)
+      response->add_registry_platforms(platform);
   } else {
     response->set_registry(lookup->outcome == Outcome::kRefused ? FindImageResponse::REFUSES
                                                                 : FindImageResponse::SILENT);
@@ -62,7 +81,23 @@ absl::Status FindInEngine(const engine::Docker& docker, const std::string& name,
   response->set_id(image->id);
   if (response->reference().empty()) response->set_reference(ReferenceOf(*image, name));
   response->set_named_at(absl::ToUnixMillis(image->named_at));
+  response->set_platform(image->platform);
+  response->set_fingerprint(image->fingerprint);
+  for (const std::string& layer : image->layers) response->add_layers(layer);
   return absl::OkStatus();
+}
+
+// Runs `load`, and tells the agent whether the image that it yields is new.
+absl::StatusOr<std::string> LoadAndRecord(
+    const engine::Docker& docker, const ImageHandler& images,
+    const std::function<absl::StatusOr<std::string>()>& load) {
+  const auto before = docker.Run(engine::ListImageIds(engine::ImageSet::kWithIntermediate));
+  if (!before.ok()) return before.status();
+  auto id = load();
+  if (!id.ok()) return id;
+  const bool is_new = std::find(before->begin(), before->end(), *id) == before->end();
+  images.uploaded(*id, is_new ? ImageOrigin::kNew : ImageOrigin::kPresentBefore);
+  return id;
 }
 
 }  // namespace
@@ -79,9 +114,8 @@ absl::Status FindImage(const engine::Docker& docker, const ImageHandler& images,
   if (!copy) return absl::OkStatus();
   if (response->reference().empty()) response->set_reference(request.name());
   // The copy may have been removed since.
-  FindImageResponse of_copy;
-  found = FindInEngine(docker, *copy, &of_copy);
-  response->set_id(of_copy.id());
+  found = FindInEngine(docker, *copy, response);
+  response->clear_named_at();  // The copy does not have the name.
   return found;
 }
 
@@ -117,26 +151,70 @@ absl::Status PullImage(const ImageHandler& images, const v1::PullImageRequest& r
 absl::StatusOr<std::string> ReceiveImage(const engine::Docker& docker, const ImageHandler& images,
                                          grpc::ServerReaderInterface<v1::Bytes>& reader,
                                          const std::function<bool()>& is_cancelled) {
-  const auto before = docker.Run(engine::ListImageIds(engine::ImageSet::kWithIntermediate));
-  if (!before.ok()) return before.status();
-  auto id = engine::LoadImage(docker, [&]() -> absl::StatusOr<std::string> {
+  const auto source = [&]() -> absl::StatusOr<std::string> {
     v1::Bytes part;
     while (reader.Read(&part)) {
       if (!part.data().empty()) return std::move(*part.mutable_data());
     }
     if (is_cancelled()) return absl::CancelledError("the upload of the image was interrupted");
     return "";
-  });
-  if (!id.ok()) return id;
-  const bool is_new = std::find(before->begin(), before->end(), *id) == before->end();
-  images.uploaded(*id, is_new ? ImageOrigin::kNew : ImageOrigin::kPresentBefore);
-  return id;
+  };
+  return LoadAndRecord(docker, images, [&] { return engine::LoadImage(docker, source); });
 }
 
 absl::Status SendImage(const engine::Docker& docker, const std::string& name,
                        const engine::ByteSink& sink) {
   if (absl::Status status = CheckName(name); !status.ok()) return status;
   return engine::SaveImage(docker, name, sink);
+}
+
+absl::Status FindLayers(LayerStore& store, const v1::FindLayersRequest& request,
+                        v1::FindLayersResponse* response) {
+  const auto present = store.CountPresent({request.layers().begin(), request.layers().end()});
+  if (present.ok()) response->set_present(static_cast<uint32_t>(*present));
+  return present.status();
+}
+
+// An interrupted upload lacks its manifest, and so loads nothing.
+absl::StatusOr<std::string> ReceiveLayers(
+    LayerStore& store, const ImageHandler& images,
+    grpc::ServerReaderInterface<v1::PutLayersRequest>& reader) {
+  v1::PutLayersRequest first;
+  if (!reader.Read(&first) || !first.data().empty()) {
+    return absl::InvalidArgumentError("the first message must only list the omitted layers");
+  }
+  const auto packed = [&reader]() -> absl::StatusOr<std::string> {
+    v1::PutLayersRequest part;
+    while (reader.Read(&part)) {
+      if (!part.data().empty()) return std::move(*part.mutable_data());
+    }
+    return "";
+  };
+  return LoadAndRecord(store.docker(), images, [&] {
+    return store.Load({first.omitted().begin(), first.omitted().end()}, packed);
+  });
+}
+
+absl::Status SendLayers(const engine::Docker& docker, const v1::GetLayersRequest& request,
+                        grpc::ServerWriterInterface<v1::GetLayersResponse>& writer) {
+  const auto image = SavedImage::Save(
+      [&](const engine::ByteSink& sink) { return SendImage(docker, request.name(), sink); });
+  if (!image.ok()) return image.status();
+  if (request.omitted() > image->layers().size()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(request.name(), " has only ", image->layers().size(), " layers"));
+  }
+  v1::GetLayersResponse message;
+  const auto packed = PackLayers(*image, request.omitted(), [&message](int64_t done, int64_t all) {
+    message.set_done(done);
+    message.set_all(all);
+  });
+  while (true) {
+    auto part = packed();
+    if (!part.ok() || part->empty()) return part.status();
+    message.set_data(*std::move(part));
+    if (!writer.Write(message)) return absl::CancelledError("the other host has disconnected");
+  }
 }
 
 }  // namespace keelson::api

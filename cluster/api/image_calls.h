@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/api/image_handler.h"
+#include "cluster/api/layer_store.h"
 #include "cluster/engine/docker.h"
 #include "proto/agents/host.pb.h"
 
@@ -28,5 +29,16 @@ absl::StatusOr<std::string> ReceiveImage(const engine::Docker& docker, const Ima
 // Writes the image as `docker save` does.
 absl::Status SendImage(const engine::Docker& docker, const std::string& name,
                        const engine::ByteSink& sink);
+
+absl::Status FindLayers(LayerStore& store, const agents::v1::FindLayersRequest& request,
+                        agents::v1::FindLayersResponse* response);
+
+// As ReceiveImage, for a layer archive.
+absl::StatusOr<std::string> ReceiveLayers(
+    LayerStore& store, const ImageHandler& images,
+    grpc::ServerReaderInterface<agents::v1::PutLayersRequest>& reader);
+
+absl::Status SendLayers(const engine::Docker& docker, const agents::v1::GetLayersRequest& request,
+                        grpc::ServerWriterInterface<agents::v1::GetLayersResponse>& writer);
 
 }  // namespace keelson::api

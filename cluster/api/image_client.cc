@@ -26,7 +26,12 @@ absl::StatusOr<FoundImage> Find(HostClient& hosts, const HostAddress& host,
                     .id = response.id(),
                     .named_at = response.named_at(),
                     .registry = static_cast<FoundImage::Registry>(response.registry()),
-                    .registry_error = response.registry_error()};
+                    .registry_error = response.registry_error(),
+                    .registry_platforms = {response.registry_platforms().begin(),
+                                           response.registry_platforms().end()},
+                    .platform = response.platform(),
+                    .fingerprint = response.fingerprint(),
+                    .layers = {response.layers().begin(), response.layers().end()}};
 }
 
 }  // namespace
@@ -40,10 +45,12 @@ absl::StatusOr<FoundImage> FindImageOn(HostClient& hosts, const HostAddress& hos
 }
 
 absl::StatusOr<FoundImage> FindImageBy(HostClient& hosts, const HostAddress& host,
-                                       const std::string& name, const std::string& login) {
+                                       const std::string& name, const std::string& login,
+                                       const std::optional<std::string>& expected_digest) {
   v1::FindImageRequest request;
   request.set_name(name);
   request.set_registry_auth(login);
+  request.set_expected_digest(expected_digest.value_or(""));
   return Find(hosts, host, request);
 }
 

@@ -3,8 +3,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "cluster/api/host_client.h"
@@ -21,6 +23,11 @@ struct FoundImage {
   int64_t named_at = 0;  // when it got its name there, in milliseconds since 1970; 0: not known
   Registry registry = Registry::kNotAsked;
   std::string registry_error = {};
+  std::vector<std::string> registry_platforms = {};  // empty if the registry did not list them
+  // Of the image on that host, as in engine::Image. Agents of earlier versions report none of them.
+  std::string platform = {};
+  std::string fingerprint = {};
+  std::vector<std::string> layers = {};
 };
 
 // What a name means on `host` alone.
@@ -28,9 +35,10 @@ absl::StatusOr<FoundImage> FindImageOn(HostClient& hosts, const HostAddress& hos
                                        const std::string& name);
 
 // What a name means by its registry, which `host` asks with `login` (engine::LoginFor), or with its
-// own if that is empty.
+// own if that is empty. If the name still has `expected_digest`, the lookup uses no pull quota.
 absl::StatusOr<FoundImage> FindImageBy(HostClient& hosts, const HostAddress& host,
-                                       const std::string& name, const std::string& login);
+                                       const std::string& name, const std::string& login,
+                                       const std::optional<std::string>& expected_digest);
 
 struct ImagePull {
   std::string name = {};      // "nginx@sha256:...", "sha256:..."

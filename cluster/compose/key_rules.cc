@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/compose/scalars.h"
 #include "cluster/compose/short_forms.h"
 
 namespace keelson::compose {
@@ -14,6 +15,26 @@ Verdict NotApplied(std::string why) { return {Verdict::Fate::kNotApplied, std::m
 
 bool IsCount(const std::string& text) {
   return !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
+}
+
+std::string ResolvedLocation(Form form, const Paths& paths, const std::string& written) {
+  Node node = TextNode({}, written);
+  if (!written.empty()) TakeScalar(form, paths, &node);
+  return node.text;
+}
+
+// `pairs` is a map, or a list of NAME=LOCATION.
+void ResolveLocations(Form form, const Paths& paths, Node* pairs) {
+  if (pairs == nullptr) return;
+  for (auto& [name, value] : pairs->members) {
+    if (value.is_text()) value.text = ResolvedLocation(form, paths, value.text);
+  }
+  for (Node& item : pairs->items) {
+    const size_t equals = item.text.find('=');
+    if (equals == std::string::npos) continue;
+    item.text = item.text.substr(0, equals + 1) +
+                ResolvedLocation(form, paths, item.text.substr(equals + 1));
+  }
 }
 
 }  // namespace
@@ -93,6 +114,15 @@ void ArrangeVolume(const Paths& paths, Node* volume) {
   if (device == nullptr || device->text.empty()) return;
   device->text = paths.Of(device->text);
   if (device->text[0] == '.') device->text = PathFrom(paths.project, device->text);
+}
+
+void ArrangeBuild(const Paths& paths, Node* build) {
+  ResolveLocations(Form::kContext, paths, build->Find("additional_contexts"));
+  ResolveLocations(Form::kPath, paths, build->Find("ssh"));
+  for (const char* name : {"provenance", "sbom"}) {
+    Node* const value = build->Find(name);
+    if (value != nullptr && value->kind == Node::Kind::kBool) value->kind = Node::Kind::kText;
+  }
 }
 
 }  // namespace keelson::compose

@@ -26,5 +26,8 @@ void ArrangeMount(const Paths& paths, Node* mount);
 void ArrangeResource(const Paths& paths, Node* resource);
 // The same, and the path of a volume that is a directory of the host.
 void ArrangeVolume(const Paths& paths, Node* volume);
+// Resolves the paths of `additional_contexts` and `ssh`. Accepts true and false for `provenance`
+// and `sbom`, which are otherwise texts.
+void ArrangeBuild(const Paths& paths, Node* build);
 
 }  // namespace keelson::compose

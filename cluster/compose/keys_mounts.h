@@ -38,6 +38,15 @@ inline constexpr Key kMountKeys[] = {
     {"image", kMap, kImageMountKeys},
 };
 
+inline constexpr char kSetInDockerfile[] = "set it in the Dockerfile's `RUN --mount=type=secret`";
+inline constexpr Key kBuildSecretKeys[] = {
+    {"source"},
+    {"target"},
+    Key{"uid"}.NotApplied(kSetInDockerfile),
+    Key{"gid"}.NotApplied(kSetInDockerfile),
+    Key{"mode", kMode}.NotApplied(kSetInDockerfile),
+};
+
 inline constexpr Key kBuildKeys[] = {
     {"context", kContext},
     {"dockerfile"},
@@ -55,14 +64,18 @@ inline constexpr Key kBuildKeys[] = {
     {"platforms", kTexts},
     kUlimits,
     Key{"isolation"}.NotApplied(kOnlyWindows),
-    Key{"additional_contexts", kPairs}.NotApplied(kOnlyBuildKit),
-    Key{"cache_to", kTexts}.NotApplied(kOnlyBuildKit),
-    Key{"entitlements", kTexts}.NotApplied(kOnlyBuildKit),
-    Key{"privileged", kSwitch}.NotApplied(kOnlyBuildKit),
-    Key{"provenance"}.NotApplied(kOnlyBuildKit),
-    Key{"sbom"}.NotApplied(kOnlyBuildKit),
-    Key{"secrets", kList, kFileUseKeys}.Short(LongFileUse).NotApplied(kOnlyBuildKit),
-    Key{"ssh", kVariables}.NotApplied(kOnlyBuildKit),
+    {"additional_contexts", kPairs},
+    {"cache_to", kTexts},
+    {"no_cache_filter", kTexts},
+    {"entitlements", kTexts},
+    {"privileged", kSwitch},
+    {"provenance"},
+    {"sbom"},
+    Key{"secrets", kList, kBuildSecretKeys}
+        .Needs("source")
+        .Short(LongFileUse)
+        .SameBy(SecretIdentity),
+    {"ssh", kPairs},
 };
 
 }  // namespace keelson::compose

@@ -9,8 +9,6 @@ namespace keelson::compose {
 using enum Form;
 
 inline constexpr char kOnlyWindows[] = "it is for Windows";
-inline constexpr char kOnlyBuildKit[] =
-    "images are built by the engine's own builder, not BuildKit";
 inline constexpr char kNoRealTime[] = "hosts give no real-time share to containers";
 
 // Commands that run inside a container: post_start, pre_stop, develop.watch.exec.

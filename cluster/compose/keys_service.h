@@ -88,7 +88,7 @@ inline constexpr Key kServiceKeys[] = {
     {"annotations", kPairs},
     {"attach", kSwitch},
     {"blkio_config", kMap, kBlockIoKeys},
-    Key{"build", kMap, kBuildKeys}.Short(LongBuild),
+    Key{"build", kMap, kBuildKeys}.Short(LongBuild).ArrangedBy(ArrangeBuild),
     {"cap_add", kTexts},
     {"cap_drop", kTexts},
     Key{"cgroup"}.OneOf("host|private"),

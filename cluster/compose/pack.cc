@@ -110,15 +110,13 @@ class Packer {
   void TakeBuild(const std::string& name, JsonValue* spec) {
     const JsonValue* const found = spec->Find("build");
     if (found == nullptr) return;
-    auto read = ReadBuildSpec(*found);
+    auto read = ReadBuildSpec(project_, name, *found);
     if (!read.ok()) {
       problems_.push_back(absl::StrCat("services.", name, ".build.", read.status().message()));
       return;
     }
     Build build{.service = name, .image = spec->TextOf("image"), .spec = *std::move(read)};
     if (build.image.empty()) build.image = absl::StrCat(project_.name, "-", name);
-    std::string& context = build.spec.context;
-    if (absl::StartsWith(context, ".")) context = PathFrom(project_.directory, context);
     spec->Set("image", JsonValue::Text(build.image));
     package_.builds.push_back(std::move(build));
   }

@@ -14,6 +14,7 @@ keelson_library(keelson_control
     failure_output.cc
     forecast.cc
     hosts.cc
+    image_builder.cc
     image_choice.cc
     image_delivery.cc
     image_pinning.cc
@@ -43,6 +44,6 @@ keelson_library(keelson_control
 
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_control_adapters
-    SRCS adapters/grpc_agents.cc adapters/local_workstation.cc adapters/store_authority.cc
+    SRCS adapters/build_command.cc adapters/grpc_agents.cc adapters/local_workstation.cc adapters/store_authority.cc
     DEPS keelson_control keelson_host_api)
 endif()

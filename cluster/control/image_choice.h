@@ -30,6 +30,8 @@ struct ImageRequest {
   PullPolicy policy = {};
   bool can_be_built = false;
   bool may_be_in_registry = true;  // false if the name was derived from the project's name
+  // The build is for several platforms, and so are the hosts. An upload would carry only one.
+  bool prefers_pushed_build = false;
 };
 
 // What is known of an image name.
@@ -43,18 +45,21 @@ struct ImageFacts {
 
 struct ImageChoice {
   enum class Action {
-    kUse,          // use `reference`
+    kUse,          // use `image`
     kAskRegistry,  // ask the registry, and choose again
-    kUpload,       // upload the workstation's image, whose id is `reference`
+    kUpload,       // upload the workstation's `image`
     kBuild,
     kFail,  // no image is available; `message` gives the cause and the next step
   };
   Action action = Action::kFail;
-  std::string reference = {};
+  KnownImage image = {};
   std::string message = {};  // with kUse, an optional warning
 };
 
 ImageChoice ChooseImage(const ImageRequest& request, const ImageFacts& facts, model::Millis now);
+
+// Whether containers of the two images would be the same, as far as is known.
+bool HasSameContent(const std::optional<KnownImage>& a, const std::optional<KnownImage>& b);
 
 // Shortens a reference to "sha256:0123456789ab".
 std::string ShortDigest(const std::string& reference);

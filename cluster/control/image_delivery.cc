@@ -125,7 +125,7 @@ Future<std::string> UploadImage(const Context& context, std::vector<api::HostAdd
   Agents& agents = **context.agents;
   for (const api::HostAddress& host : hosts) {
     KEELSON_AWAIT_RESULT(found, agents.InspectImage(host, id));
-    if (found.ok() && !found->id.empty()) co_return found->id;
+    if (found.ok() && !found->id.empty()) co_return id;
   }
   const auto on_progress = [&context](int64_t done, int64_t total) {
     context.Report(TransferProgress{static_cast<uint64_t>(done), static_cast<uint64_t>(total)});

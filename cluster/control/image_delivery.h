@@ -10,8 +10,8 @@
 
 namespace keelson::control {
 
-// Uploads the workstation's image `id` to one of `hosts`, unless one has it already. Returns its id
-// on that host, from which the other hosts can fetch it.
+// Uploads the workstation's image `id` to the first of `hosts` that responds, unless one has it
+// already. Returns the id by which the other hosts can fetch it from there.
 Future<std::string> UploadImage(const Context& context, std::vector<api::HostAddress> hosts,
                                 std::string id);
 

@@ -10,6 +10,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/image_builder.h"
 #include "cluster/control/image_delivery.h"
 #include "cluster/control/image_survey.h"
 #include "cluster/control/tasks.h"
@@ -23,7 +24,6 @@ struct ServiceImage {
   std::string service = {};
   ImageRequest request = {};
   const compose::Build* build = nullptr;
-  std::string platform = {};  // as the compose file requests it
   ImageFacts facts = {};
   ImageChoice choice = {};
 };
@@ -45,7 +45,7 @@ absl::StatusOr<std::vector<ServiceImage>> UnpinnedServices(const PinRequest& req
   for (const auto& [name, spec] : package.application.services) {
     if (spec->pinned) continue;
     if (!request.services.empty() && !absl::c_linear_search(request.services, name)) continue;
-    ServiceImage one{.service = name, .platform = spec->platform};
+    ServiceImage one{.service = name};
     for (const compose::Build& build : package.builds) {
       if (build.service == name) one.build = &build;
     }
@@ -63,42 +63,36 @@ absl::StatusOr<std::vector<ServiceImage>> UnpinnedServices(const PinRequest& req
   return services;
 }
 
-// Returns the empty text if the workstation's engine builds for the right platform by default.
-std::string BuildPlatform(const ServiceImage& one, const std::optional<std::string>& of_hosts,
-                          const std::string& of_workstation) {
-  if (!one.platform.empty()) return one.platform;
-  const std::vector<std::string>& listed = one.build->spec.platforms;
-  if (!listed.empty()) {
-    return of_hosts && absl::c_linear_search(listed, *of_hosts) ? *of_hosts : listed.front();
-  }
-  return of_hosts && *of_hosts != of_workstation ? *of_hosts : "";
-}
-
 // One run of PinImages.
 class ImagePinner {
  public:
-  ImagePinner(const Context& context, const model::ClusterView& view, AppId app, bool dry_run,
-              std::vector<ServiceImage> services)
+  ImagePinner(const Context& context, const model::ClusterView& view,
+              const compose::Package& package, bool dry_run, std::vector<ServiceImage> services)
       : context_(context),
         view_(view),
-        app_(std::move(app)),
+        app_(package.application.name),
         dry_run_(dry_run),
-        services_(std::move(services)) {}
+        services_(std::move(services)),
+        builder_(context, package.builds, CommonPlatform(view)) {}
 
   // Makes a choice for each service. Fails if no agent can be asked.
   Future<Done> Choose() {
     if (!context_.agents.ok()) co_return context_.agents.status();
     Agents& agents = **context_.agents;
     KEELSON_AWAIT_VALUE(hosts, SurveyHosts(agents, LiveAgents(view_), NamesToSurvey()));
-    std::set<std::string> unresolved;
+    hosts_ = hosts;
+    RegistryQueries unresolved;
     for (ServiceImage& one : services_) {
-      one.facts = FactsInCluster(one.request.image, hosts);
+      one.facts = FactsInCluster(one.request.image);
       if (one.request.can_be_built) {
+        one.request.prefers_pushed_build =
+            one.build->spec.platforms.size() > 1 && !CommonPlatform(view_);
         KEELSON_AWAIT_RESULT(local, workstation().InspectImage(one.request.image));
         if (local.ok()) one.facts.on_workstation = *local;
       }
       one.choice = ChooseImage(one.request, one.facts, context_.now());
-      if (one.choice.action == Action::kAskRegistry) unresolved.insert(one.request.image);
+      if (one.choice.action != Action::kAskRegistry) continue;
+      unresolved[one.request.image] = ExpectedDigest(one.facts);
     }
     KEELSON_AWAIT_VALUE(resolved, SurveyRegistries(agents, hosts.responding.front(), unresolved));
     for (ServiceImage& one : services_) {
@@ -113,12 +107,17 @@ class ImagePinner {
   Future<Done> Apply(model::ApplicationSpec* spec) {
     std::vector<std::string> failures;
     for (const ServiceImage& one : services_) {
-      KEELSON_AWAIT_RESULT(reference, Obtain(one));
-      if (!reference.ok()) {
+      KEELSON_AWAIT_RESULT(image, Obtain(one));
+      if (!image.ok()) {
         failures.push_back(
-            absl::StrCat(one.service, ": ", one.request.image, ": ", reference.status().message()));
-      } else if (reference->has_value()) {
-        Pin(one, **reference, spec);
+            absl::StrCat(one.service, ": ", one.request.image, ": ", image.status().message()));
+      } else if (image->has_value()) {
+        Pin(one, **image, spec);
+      } else if (one.choice.action == Action::kUpload) {
+        // A plan shows where the workstation's image could run.
+        model::ServiceSpec planned = *spec->services.at(one.service);
+        planned.image_platforms = one.choice.image.platforms;
+        spec->services[one.service] = std::move(planned);
       }
     }
     if (failures.empty()) co_return Done();
@@ -138,28 +137,37 @@ class ImagePinner {
     for (const ServiceImage& one : services_) {
       names.insert(one.request.image);
       const auto released = FindReleasedImage(view_, app_, one.request.image);
-      if (released && engine::IsImageId(released->image.reference)) {
-        names.insert(released->image.reference);
-      }
+      if (released) names.insert(released->image.reference);
     }
     return names;
   }
 
-  ImageFacts FactsInCluster(const std::string& image, const HostImages& hosts) const {
+  ImageFacts FactsInCluster(const std::string& image) const {
     ImageFacts facts;
-    if (hosts.newest.contains(image)) facts.on_hosts = hosts.newest.at(image);
-    const auto released = FindReleasedImage(view_, app_, image);
+    if (hosts_.newest.contains(image)) facts.on_hosts = hosts_.newest.at(image);
+    auto released = FindReleasedImage(view_, app_, image);
     if (!released) return facts;
-    // An image that no registry has is lost once no host has it.
-    const std::string& reference = released->image.reference;
-    if (engine::IsImageId(reference) && !hosts.newest.contains(reference)) return facts;
-    facts.in_release = released->image;
+    KnownImage& known = released->image;
+    if (const auto copy = hosts_.newest.find(known.reference); copy != hosts_.newest.end()) {
+      known.fingerprint = copy->second.fingerprint;
+      if (known.platforms.empty()) known.platforms = copy->second.platforms;
+    } else if (engine::IsImageId(known.reference)) {
+      return facts;  // An image that no registry has is lost once no host has it.
+    }
+    facts.in_release = known;
     facts.first_released = released->first_released;
     return facts;
   }
 
-  // Returns no reference if a dry run skips the build or the upload.
-  Future<std::optional<std::string>> Obtain(const ServiceImage& one) {
+  // A lookup with an expected digest yields no platforms, so they must be known or not matter.
+  std::optional<std::string> ExpectedDigest(const ImageFacts& facts) const {
+    if (!facts.in_release || engine::IsImageId(facts.in_release->reference)) return std::nullopt;
+    if (facts.in_release->platforms.empty() && !CommonPlatform(view_)) return std::nullopt;
+    return engine::ReadImageName(facts.in_release->reference).digest;
+  }
+
+  // Returns no image if a dry run skips the build or the upload.
+  Future<std::optional<KnownImage>> Obtain(const ServiceImage& one) {
     using Kind = ImageNotice::Kind;
     const ImageChoice& choice = one.choice;
     const std::string& image = one.request.image;
@@ -168,45 +176,66 @@ class ImagePinner {
     if (!choice.message.empty()) {
       context_.Report(ImageNotice{Kind::kWarning, one.service, image, choice.message});
     }
-    if (choice.action == Action::kUse) co_return std::optional(choice.reference);
+    if (choice.action == Action::kUse) co_return std::optional(choice.image);
     if (dry_run_) {
       const Kind kind = choice.action == Action::kBuild ? Kind::kWouldBuild : Kind::kWouldUpload;
       context_.Report(ImageNotice{kind, one.service, image});
-      co_return std::optional<std::string>();
+      co_return std::optional<KnownImage>();
     }
     if (!uploaded_.contains(image)) {
-      KEELSON_AWAIT_VALUE(reference, BuildAndUpload(one));
-      uploaded_[image] = std::move(reference);
+      KEELSON_AWAIT_VALUE(uploaded, BuildAndUpload(one));
+      uploaded_[image] = std::move(uploaded);
     }
     co_return std::optional(uploaded_.at(image));
   }
 
-  Future<std::string> BuildAndUpload(const ServiceImage& one) {
+  Future<KnownImage> BuildAndUpload(const ServiceImage& one) {
     KEELSON_CHECK(one.build != nullptr, "only a service with a build gets a local image");
-    std::string id = one.choice.reference;
+    KnownImage image = one.choice.image;
     if (one.choice.action == Action::kBuild) {
-      KEELSON_AWAIT_VALUE(native, workstation().EnginePlatform());
-      const BuildOptions options{.platform = BuildPlatform(one, CommonPlatform(view_), native)};
-      KEELSON_AWAIT_OK(workstation().BuildImage(*one.build, options, ReportBuildOutput(context_)));
+      const BuildOptions options;
+      KEELSON_AWAIT_OK(builder_.Build(*one.build, options));
       KEELSON_AWAIT_VALUE(built, workstation().InspectImage(one.request.image));
-      id = built.reference;
+      if (HasSameContent(built, one.facts.in_release)) co_return *one.facts.in_release;
+      image = built;
     }
-    KEELSON_AWAIT_RESULT(reference, UploadImage(context_, LiveAgents(view_), id));
-    co_return reference;
+    KEELSON_AWAIT_VALUE(id, UploadImage(context_, UploadTargets(one.facts), image.reference));
+    image.reference = id;
+    co_return image;
   }
 
-  void Pin(const ServiceImage& one, const std::string& reference,
-           model::ApplicationSpec* spec) const {
-    if (const model::Release* const current = DesiredRelease(view_, app_)) {
-      const auto old = current->application.services.find(one.service);
-      if (old != current->application.services.end() && old->second->pinned &&
-          ShortDigest(*old->second->pinned) != ShortDigest(reference)) {
-        context_.Report(
-            ImageChanged{one.service, one.request.image, *old->second->pinned, reference});
-      }
-    }
+  // A host with the previous image probably has most layers of the new one, so it comes first.
+  std::vector<api::HostAddress> UploadTargets(const ImageFacts& facts) const {
+    std::vector<api::HostAddress> targets = hosts_.responding;
+    const auto holders =
+        facts.in_release ? hosts_.holders.find(facts.in_release->reference) : hosts_.holders.end();
+    if (holders == hosts_.holders.end()) return targets;
+    absl::c_stable_partition(targets,
+                             [&](const auto& host) { return holders->second.contains(host.name); });
+    return targets;
+  }
+
+  // Returns the service in the current release, if it is pinned there.
+  const model::ServiceSpec* FindPinned(const std::string& service) const {
+    const model::Release* const current = DesiredRelease(view_, app_);
+    if (current == nullptr) return nullptr;
+    const auto found = current->application.services.find(service);
+    if (found == current->application.services.end() || !found->second->pinned) return nullptr;
+    return &*found->second;
+  }
+
+  void Pin(const ServiceImage& one, const KnownImage& image, model::ApplicationSpec* spec) const {
     model::ServiceSpec pinned = *spec->services.at(one.service);
-    pinned.pinned = reference;
+    pinned.pinned = image.reference;
+    pinned.image_platforms = image.platforms;
+    const model::ServiceSpec* const old = FindPinned(one.service);
+    if (old != nullptr && ShortDigest(*old->pinned) != ShortDigest(image.reference)) {
+      context_.Report(ImageChanged{one.service, one.request.image, *old->pinned, image.reference});
+    } else if (old != nullptr &&
+               (!old->image_platforms.empty() || RunsOnAllHosts(view_, image.platforms))) {
+      // An unchanged image gets platforms only if they exclude a host.
+      pinned.image_platforms = old->image_platforms;
+    }
     spec->services[one.service] = std::move(pinned);
   }
 
@@ -215,7 +244,9 @@ class ImagePinner {
   const AppId app_;
   const bool dry_run_;
   std::vector<ServiceImage> services_;
-  std::map<std::string, std::string> uploaded_;  // references by name; services may share an image
+  ImageBuilder builder_;
+  HostImages hosts_;
+  std::map<std::string, KnownImage> uploaded_;  // by name; services may share an image
 };
 
 absl::Status AsImageFailure(const absl::Status& status) {
@@ -234,7 +265,7 @@ Future<Done> PinImages(const Context& context, const model::ClusterView& view, P
   if (!services.ok()) co_return services.status();
   if (services->empty()) co_return Done();
   const AppId app = package->application.name;
-  ImagePinner pinner(context, view, app, request.dry_run, *std::move(services));
+  ImagePinner pinner(context, view, *package, request.dry_run, *std::move(services));
   KEELSON_AWAIT_RESULT(chosen, pinner.Choose());
   if (!chosen.ok()) {
     context.Report(ImagesNotPinned{std::string(chosen.status().message())});

@@ -2,15 +2,31 @@
 
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "absl/algorithm/container.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/tasks.h"
+#include "cluster/engine/image_name.h"
+#include "cluster/model/platform.h"
 
 namespace keelson::control {
 namespace {
 
 using ImagesByName = std::map<std::string, KnownImage>;
+
+KnownImage KnownImageOf(const api::FoundImage& found) {
+  KnownImage image{.reference = found.reference, .since = found.named_at};
+  if (!found.fingerprint.empty()) image.fingerprint = found.fingerprint;
+  // A registry may have the same digest for more platforms than the host has pulled.
+  if (engine::IsImageId(found.reference) && !found.platform.empty()) {
+    image.platforms = {found.platform};
+  }
+  if (found.reference.ends_with("@" + found.id)) {
+    image.unpushed = UnpushedForm{.id = found.id};
+    if (!found.platform.empty()) image.unpushed->platforms = {found.platform};
+  }
+  return image;
+}
 
 Future<ImagesByName> SurveyHost(Agents& agents, api::HostAddress host,
                                 std::set<std::string> names) {
@@ -18,16 +34,21 @@ Future<ImagesByName> SurveyHost(Agents& agents, api::HostAddress host,
   ImagesByName images;
   for (const std::string& name : names) {
     KEELSON_AWAIT_VALUE(found, agents.InspectImage(host, name));
-    if (!found.id.empty()) images[name] = {.reference = found.reference, .since = found.named_at};
+    if (!found.id.empty()) images[name] = KnownImageOf(found);
   }
   co_return std::move(images);
 }
 
-std::optional<std::string> PinnedIn(const model::Release& release, const std::string& name) {
+std::optional<KnownImage> PinnedIn(const model::Release& release, const std::string& name) {
+  std::optional<KnownImage> image;
   for (const auto& [service, spec] : release.application.services) {
-    if (spec->image == name && spec->pinned) return spec->pinned;
+    if (spec->image != name || !spec->pinned) continue;
+    if (!image) image = KnownImage{.reference = *spec->pinned, .since = release.at};
+    if (image->reference == *spec->pinned && image->platforms.empty()) {
+      image->platforms = spec->image_platforms;
+    }
   }
-  return std::nullopt;
+  return image;
 }
 
 }  // namespace
@@ -49,6 +70,9 @@ Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hos
     for (const auto& [name, image] : *images) {
       KnownImage& newest = result.newest.try_emplace(name, image).first->second;
       if (image.since > newest.since) newest = image;
+      // An agent of an earlier version reports no fingerprint.
+      if (!newest.fingerprint && newest.reference == image.reference) newest = image;
+      result.holders[name].insert(hosts[i].name);
     }
   }
   if (result.responding.empty()) co_return failure;
@@ -56,12 +80,14 @@ Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hos
 }
 
 Future<RegistryImages> SurveyRegistries(Agents& agents, api::HostAddress host,
-                                        std::set<std::string> names) {
+                                        RegistryQueries queries) {
   std::vector<Future<api::FoundImage>> lookups;
-  lookups.reserve(names.size());
-  for (const std::string& name : names) lookups.push_back(agents.ResolveImage(host, name));
+  lookups.reserve(queries.size());
+  for (const auto& [name, digest] : queries)
+    lookups.push_back(agents.ResolveImage(host, name, digest));
   RegistryImages images;
-  for (const std::string& name : names) {
+  for (const auto& query : queries) {
+    const std::string& name = query.first;
     Future<api::FoundImage>& lookup = lookups[images.size()];
     const auto found = co_await std::move(lookup);
     images[name] =
@@ -76,11 +102,12 @@ std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, c
   const model::Release* const current = DesiredRelease(view, app);
   const auto pinned = current != nullptr ? PinnedIn(*current, name) : std::nullopt;
   if (!pinned) return std::nullopt;
-  ReleasedImage released{.image = {.reference = *pinned, .since = current->at}};
+  ReleasedImage released{.image = *pinned};
   const model::AppView& records = view.apps().at(app);
   for (auto release = records.releases.rbegin(); release != records.releases.rend(); ++release) {
     if (release->first > records.desired->release) continue;
-    if (PinnedIn(release->second, name) != pinned) break;
+    const auto earlier = PinnedIn(release->second, name);
+    if (!earlier || earlier->reference != pinned->reference) break;
     released.first_released = release->second.at;
   }
   return released;
@@ -90,13 +117,17 @@ std::optional<std::string> CommonPlatform(const model::ClusterView& view) {
   std::set<std::string> platforms;
   for (const auto& [name, host] : view.hosts()) {
     if (!host.live || !host.info || !host.info->engine) continue;
-    std::string architecture = host.info->engine->architecture;
-    if (architecture == "x86_64") architecture = "amd64";
-    if (architecture == "aarch64") architecture = "arm64";
-    platforms.insert(absl::StrCat(host.info->engine->os, "/", architecture));
+    platforms.insert(PlatformOf(*host.info->engine));
   }
   if (platforms.size() != 1) return std::nullopt;
   return *platforms.begin();
+}
+
+bool RunsOnAllHosts(const model::ClusterView& view, const model::StringList& platforms) {
+  return absl::c_all_of(view.hosts(), [&platforms](const auto& entry) {
+    const model::HostView& host = entry.second;
+    return !host.info || !host.info->engine || RunsImage(host, platforms);
+  });
 }
 
 }  // namespace keelson::control

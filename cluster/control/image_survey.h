@@ -16,6 +16,7 @@ struct HostImages {
   std::vector<api::HostAddress> responding = {};  // never empty
   // For each name that some host has, the image that got this name last.
   std::map<std::string, KnownImage> newest = {};
+  std::map<std::string, std::set<std::string>> holders = {};  // the hosts that have each name
 };
 
 // Asks all `hosts` in parallel. Fails if none responds.
@@ -24,9 +25,12 @@ Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hos
 
 using RegistryImages = std::map<std::string, api::FoundImage>;
 
+// The names to look up, each with the digest that it probably still has.
+using RegistryQueries = std::map<std::string, std::optional<std::string>>;
+
 // Asks the registries in parallel, through `host`. A failed call counts as an unreachable registry.
 Future<RegistryImages> SurveyRegistries(Agents& agents, api::HostAddress host,
-                                        std::set<std::string> names);
+                                        RegistryQueries queries);
 
 struct ReleasedImage {
   KnownImage image = {};
@@ -39,5 +43,8 @@ std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, c
 
 // Returns "linux/amd64", for example, if all live hosts have the same platform.
 std::optional<std::string> CommonPlatform(const model::ClusterView& view);
+
+// Whether every host of the cluster, lost or not, runs an image with these platforms.
+bool RunsOnAllHosts(const model::ClusterView& view, const model::StringList& platforms);
 
 }  // namespace keelson::control

@@ -4,9 +4,11 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/image_builder.h"
 #include "cluster/control/image_pinning.h"
 
 namespace keelson::control {
@@ -16,12 +18,17 @@ bool IsSelected(const std::vector<std::string>& selection, const std::string& se
   return selection.empty() || absl::c_linear_search(selection, service);
 }
 
-Future<Done> BuildOneImage(const Context& context, const compose::Build& build,
-                           const BuildRequest& request) {
-  Workstation& workstation = *context.workstation;
-  KEELSON_AWAIT_OK(workstation.BuildImage(build, request.options, ReportBuildOutput(context)));
-  if (request.push)
-    KEELSON_AWAIT_OK(workstation.PushImage(build.image, ReportBuildOutput(context)));
+Future<Done> BuildOneImage(const Context& context, ImageBuilder& builder,
+                           const compose::Build& build, const BuildRequest& request) {
+  BuildOptions options = request.options;
+  // Only a registry delivers an image for several platforms.
+  if (request.push && options.platform.empty()) {
+    options.platform = absl::StrJoin(build.spec.platforms, ",");
+  }
+  KEELSON_AWAIT_OK(builder.Build(build, options));
+  if (request.push) {
+    KEELSON_AWAIT_OK(context.workstation->PushImage(build.image, ReportBuildOutput(context)));
+  }
   co_return Done();
 }
 
@@ -47,11 +54,12 @@ Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest 
 
 Future<int> BuildImages(const Context& context, BuildRequest request) {
   KEELSON_CHECK(context.workstation != nullptr, "images are built on a workstation");
+  ImageBuilder builder(context, request.builds, std::nullopt);
   int count = 0;
   for (const compose::Build& build : request.builds) {
     if (!IsSelected(request.services, build.service)) continue;
     KEELSON_AWAIT_OK(context.workstation->EnginePlatform());
-    KEELSON_AWAIT_RESULT(built, BuildOneImage(context, build, request));
+    KEELSON_AWAIT_RESULT(built, BuildOneImage(context, builder, build, request));
     if (!built.ok()) {
       co_return Refused(absl::FailedPreconditionError(
           absl::StrCat(build.service, ": ", built.status().message())));

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,8 +44,10 @@ class Agents {
 
   // Looks `name` up in the engine of `host`.
   virtual Future<api::FoundImage> InspectImage(Address host, std::string name) = 0;
-  // Has `host` look `name` up in its registry, with the user's login for that registry.
-  virtual Future<api::FoundImage> ResolveImage(Address host, std::string name) = 0;
+  // Has `host` look `name` up in its registry, with the user's login for that registry. If the
+  // name still has `expected_digest`, the lookup uses no pull quota and may report no platforms.
+  virtual Future<api::FoundImage> ResolveImage(Address host, std::string name,
+                                               std::optional<std::string> expected_digest) = 0;
   // Has `host` fetch an image from its registry or from another host. Without `progress` the call
   // returns as soon as the transfer has begun.
   virtual Future<Done> PullImage(Address host, std::string reference, std::string platform,
@@ -77,10 +80,21 @@ class Authority {
   virtual Future<Done> RevokeCertificate(std::string name) = 0;
 };
 
+// How to refer to an image if no registry has it.
+struct UnpushedForm {
+  std::string id = {};
+  std::vector<std::string> platforms = {};
+};
+
 // An image as an engine or a release knows it.
 struct KnownImage {
-  std::string reference = {};  // "nginx@sha256:..." or "sha256:..."
-  model::Millis since = 0;     // when it got its name; 0 if unknown
+  std::string reference = {};                   // "nginx@sha256:..." or "sha256:..."
+  model::Millis since = 0;                      // when it got its name; 0 if unknown
+  std::vector<std::string> platforms = {};      // "linux/amd64"; empty if unknown
+  std::optional<std::string> fingerprint = {};  // as in engine::Image
+  // Set if the digest in `reference` does not prove that a registry has the image. The containerd
+  // image store gives every image a digest.
+  std::optional<UnpushedForm> unpushed = {};
 };
 
 struct BuildOptions {
@@ -89,6 +103,7 @@ struct BuildOptions {
   bool no_cache = false;
   bool pull = false;  // pull newer base images
   bool quiet = false;
+  std::vector<std::string> flags = {};  // further words for `docker build`
 };
 
 // Receives the output of a build or a push, in pieces.

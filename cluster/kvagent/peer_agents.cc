@@ -5,12 +5,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/api/image_client.h"
+#include "cluster/api/layer_client.h"
+#include "cluster/engine/image_name.h"
 #include "cluster/kvagent/log.h"
+#include "cluster/model/platform.h"
 
 namespace keelson::agent {
 
 PeerAgents::PeerAgents(const Parts& parts, std::string host, const client::TlsOptions& tls)
-    : parts_(parts), host_(std::move(host)), client_(tls) {}
+    : parts_(parts), host_(std::move(host)), client_(tls), layers_(parts.docker) {}
 
 std::vector<api::HostAddress> PeerAgents::LivePeers() const {
   std::vector<api::HostAddress> peers;
@@ -55,11 +58,26 @@ client::Future<Done> PeerAgents::Drain(std::string address) {
   co_return Done();
 }
 
+std::map<std::string, std::string> PeerAgents::HostPlatforms() const {
+  std::map<std::string, std::string> platforms;
+  for (const auto& [name, host] : parts_.view.hosts()) {
+    if (host.info && host.info->engine) platforms[name] = PlatformOf(*host.info->engine);
+  }
+  return platforms;
+}
+
 client::Future<std::vector<ImageCopy>> PeerAgents::FindCopies(const std::string& image) {
-  return parts_.workers.Run([this, peers = LivePeers(), image] {
+  return parts_.workers.Run([this, peers = LivePeers(), platforms = HostPlatforms(), image] {
+    const auto differs = [&](const std::string& platform) {
+      return platforms.contains(host_) && platform != platforms.at(host_);
+    };
     std::vector<ImageCopy> copies;
     for (const api::HostAddress& peer : peers) {
       const auto found = api::FindImageOn(client_, peer, image);
+      // A name may stand for one image per platform, and the peer has pulled its own.
+      const bool is_foreign = !engine::IsImageId(image) && platforms.contains(peer.name) &&
+                              differs(platforms.at(peer.name));
+      if (is_foreign && (!found.ok() || differs(found->platform))) continue;
       if (found.ok() && !found->id.empty()) copies.push_back({peer.name, found->id});
       // An agent of an earlier version can only send the image.
       if (absl::IsUnimplemented(found.status())) copies.push_back({peer.name, image});
@@ -75,14 +93,7 @@ client::Future<std::string> PeerAgents::LoadCopy(const ImageCopy& copy,
     if (peer.name == copy.host) from = peer;
   }
   return parts_.workers.Run([this, from, copy, progress] {
-    const auto source = client_.GetImage(from, copy.id);
-    int64_t received = 0;
-    auto id = engine::LoadImage(parts_.docker, [&] {
-      auto part = source->Next();
-      if (part.ok()) received += static_cast<int64_t>(part->size());
-      if (progress) progress(received, 0);
-      return part;
-    });
+    auto id = api::FetchImageFrom(client_, from, copy.id, layers_, progress);
     if (id.ok()) {
       Info("copied an image from another host",
            JsonObject().Text("image", copy.id).Text("host", from.name));

@@ -1,12 +1,14 @@
 // The calls that this agent makes to the agents of other hosts.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "cluster/agent/images.h"
 #include "cluster/agent/net_link.h"
 #include "cluster/api/host_client.h"
+#include "cluster/api/layer_store.h"
 #include "cluster/engine/docker.h"
 
 namespace keelson::agent {
@@ -34,11 +36,13 @@ class PeerAgents {
 
  private:
   std::vector<api::HostAddress> LivePeers() const;
+  std::map<std::string, std::string> HostPlatforms() const;
   bool IsReadyInStore(const std::string& address) const;
 
   const Parts parts_;
   const std::string host_;
   api::HostClient client_;
+  api::LayerStore layers_;
 };
 
 }  // namespace keelson::agent

@@ -4,7 +4,6 @@
 #include <sstream>
 
 #include "absl/strings/str_join.h"
-#include "cluster/control/adapters/local_workstation.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "kvctl/apps/commands.h"
@@ -97,35 +96,6 @@ TEST(CopyEndTest, APathOfAServiceHasItsNameAndAColonInFront) {
     EXPECT_EQ(ParseCopyEnd(here).owner, "") << here;
     EXPECT_EQ(ParseCopyEnd(here).path, here);
   }
-}
-
-compose::BuildSpec BuildSpecOf(const std::string& json) {
-  return compose::ReadBuildSpec(ParseJson(json).value()).value();
-}
-
-TEST(ImageBuildTest, AllThatTheFileSaysReachesDockersCommandLine) {
-  const compose::Build build{
-      .service = "web",
-      .image = "shop-web",
-      .spec = BuildSpecOf(
-          R"({"context":"/src/web","dockerfile":"prod.Dockerfile","args":{"A":"two words"},)"
-          R"("labels":{"team":"blue"},"cache_from":["old"],"network":"host","target":"run",)"
-          R"("shm_size":64,"extra_hosts":{"h":"10.0.0.1,10.0.0.2"},"tags":["x:1"],)"
-          R"("ulimits":{"nofile":{"soft":1,"hard":2}},"no_cache":true,"pull":true})")};
-  EXPECT_EQ(
-      absl::StrJoin(control::BuildCommand(build, {.arguments = {"B=1"}, .platform = "linux/arm64"}),
-                    "|"),
-      "docker|build|--tag|shop-web|--tag|x:1|--file|/src/web/prod.Dockerfile|--build-arg|"
-      "A=two words|--build-arg|B=1|--label|team=blue|--cache-from|old|--add-host|h:10.0.0.1|"
-      "--add-host|h:10.0.0.2|--ulimit|nofile=1:2|--network|host|--target|run|--shm-size|64|"
-      "--platform|linux/arm64|--no-cache|--pull|/src/web");
-}
-
-TEST(ImageBuildTest, AFileInTheComposeFileIsReadFromTheInput) {
-  const compose::Build build{
-      .image = "i", .spec = BuildSpecOf(R"({"context":"/s","dockerfile_inline":"FROM a"})")};
-  EXPECT_EQ(absl::StrJoin(control::BuildCommand(build, {}), " "),
-            "docker build --tag i --file - /s");
 }
 
 TEST(UpFlagsTest, AnUnknownPullPolicyIsRefused) {

@@ -12,6 +12,7 @@ keelson_test(containers_test
        foreign_ports_test.cc
        frames_test.cc
        desired_allocations_test.cc
+       image_api_test.cc
        images_test.cc
        container_names_test.cc
        kept_logs_test.cc
@@ -28,3 +29,6 @@ keelson_test(containers_test
        usage_meter_test.cc
        volumes_test.cc
   DEPS keelson_agent keelson_client_core keelson_fake_engine keelson_harness)
+if(KEELSON_WITH_GRPC)
+  keelson_test(layer_archive_test SRCS layer_archive_test.cc DEPS keelson_host_api)
+endif()

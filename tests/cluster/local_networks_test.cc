@@ -54,6 +54,14 @@ TEST_F(LocalNetworksTest, TheEngineHasANetworkWithTheSubnetOfTheFile) {
   EXPECT_THAT(made, HasSubstr(R"("Config":[{"Subnet":"172.28.0.0/16"}])"));
 }
 
+TEST_F(LocalNetworksTest, TheMacAddressOfAnOverlayNetworkReachesTheEndpoint) {
+  const auto allocation =
+      Wanted(R"({"shop_default":{"mac_address":"02:00:00:00:00:01"}})", R"({"shop_default":{}})");
+  engine::ContainerOptions options;
+  agent::SetNetworkOptions(agent::AttachmentsOf(allocation), kGateway, options);
+  EXPECT_EQ(options.endpoint.mac, "02:00:00:00:00:01");
+}
+
 TEST_F(LocalNetworksTest, ContainersThatComeTogetherMakeItOnce) {
   auto first = networks_.CreateMissing(alone_, kGateway);
   auto second = networks_.CreateMissing(alone_, kGateway);

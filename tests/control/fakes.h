@@ -39,23 +39,31 @@ class FakeAgents final : public Agents, public FakeSeam {
   std::set<std::string> unreachable;                  // hosts
   std::map<std::string, std::string> registry;        // references by name; other names are refused
   std::map<std::string, absl::Status> pull_failures;  // by host
-  std::map<std::string, absl::Status> removal_failures;          // by volume
-  std::map<std::string, Names> compose_containers;               // by host
-  std::map<std::string, std::vector<api::LogEntry>> logs;        // by host
-  std::map<std::string, std::vector<model::KeptLog>> kept_logs;  // by host
+  std::map<std::string, absl::Status> removal_failures;                  // by volume
+  std::map<std::string, Names> compose_containers;                       // by host
+  std::map<std::string, std::vector<api::LogEntry>> logs;                // by host
+  std::map<std::string, std::vector<model::KeptLog>> kept_logs;          // by host
+  Names registry_platforms;                                              // of all images
+  std::map<std::string, std::map<std::string, api::FoundImage>> images;  // by host and name
+  Names lookups;  // in the registry, each with its expected digest
+  Names upload_hosts;
 
   Future<Done> Ping(Address host, absl::Duration) override {
     if (!unreachable.contains(host.name)) return Reply<Done>(Done());
     return Reply<Done>(absl::UnavailableError(host.name + " does not respond"));
   }
-  Future<api::FoundImage> InspectImage(Address, std::string) override {
-    return Reply<api::FoundImage>(api::FoundImage());
+  Future<api::FoundImage> InspectImage(Address host, std::string name) override {
+    return Reply<api::FoundImage>(images[host.name][name]);
   }
-  Future<api::FoundImage> ResolveImage(Address, std::string name) override {
+  Future<api::FoundImage> ResolveImage(Address, std::string name,
+                                       std::optional<std::string> expected_digest) override {
+    lookups.push_back(absl::StrCat(name, " ", expected_digest.value_or("in full")));
     using Registry = api::FoundImage::Registry;
     api::FoundImage found{.registry = Registry::kRefuses, .registry_error = "denied"};
     if (registry.contains(name))
-      found = {.reference = registry[name], .registry = Registry::kKnows};
+      found = {.reference = registry[name],
+               .registry = Registry::kKnows,
+               .registry_platforms = registry_platforms};
     return Reply<api::FoundImage>(found);
   }
   Future<Done> PullImage(Address host, std::string reference, std::string,
@@ -64,7 +72,8 @@ class FakeAgents final : public Agents, public FakeSeam {
     if (pull_failures.contains(host.name)) return Reply<Done>(pull_failures[host.name]);
     return Reply<Done>(Done());
   }
-  Future<std::string> UploadImage(Address, std::string id, TransferCallback) override {
+  Future<std::string> UploadImage(Address host, std::string id, TransferCallback) override {
+    upload_hosts.push_back(host.name);
     calls.push_back("upload " + id);
     return Reply<std::string>(id);
   }
@@ -94,6 +103,7 @@ class FakeWorkstation final : public Workstation, public FakeSeam {
   using FakeSeam::FakeSeam;
 
   std::map<std::string, std::string> files;
+  KnownImage result{.reference = "sha256:built"};  // of every build
 
   Future<std::string> ReadFile(std::string path) override {
     calls.push_back("read " + path);
@@ -102,7 +112,7 @@ class FakeWorkstation final : public Workstation, public FakeSeam {
   Future<std::string> EnginePlatform() override { return Reply<std::string>("linux/amd64"); }
   Future<KnownImage> InspectImage(std::string name) override {
     if (!built_.contains(name)) return Reply<KnownImage>(absl::NotFoundError("no such image"));
-    return Reply<KnownImage>(KnownImage{.reference = "sha256:built"});
+    return Reply<KnownImage>(result);
   }
   Future<Done> BuildImage(compose::Build build, BuildOptions, OutputCallback) override {
     calls.push_back("build " + build.image);

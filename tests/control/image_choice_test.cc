@@ -26,7 +26,7 @@ TEST(ImageChoiceTest, ANewPushIsTakenAlthoughAHostHasTheOldImage) {
   ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour}};
   EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).action, Choice::kAskRegistry);
   facts.registry = Answer(FoundImage::Registry::kKnows, "shop/web@sha256:new");
-  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).reference, "shop/web@sha256:new");
+  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).image.reference, "shop/web@sha256:new");
 }
 
 TEST(ImageChoiceTest, ARefusedLoginIsAnErrorAlthoughTheOldImageIsThere) {
@@ -42,24 +42,76 @@ TEST(ImageChoiceTest, WhatRunsStaysWhileItsRegistryIsDown) {
   const ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour},
                          .registry = Answer(FoundImage::Registry::kSilent)};
   const ImageChoice choice = ChooseImage(WebImage(), facts, kNow);
-  EXPECT_EQ(choice.reference, "shop/web@sha256:old");
+  EXPECT_EQ(choice.image.reference, "shop/web@sha256:old");
   EXPECT_THAT(choice.message, HasSubstr("cannot be reached"));
+}
+
+TEST(ImageChoiceTest, ARateLimitKeepsTheImageEvenIfAnOldAgentCallsItARefusal) {
+  ImageFacts facts{.registry = FoundImage{.registry = FoundImage::Registry::kRefuses,
+                                          .registry_error = "toomanyrequests: limit reached"}};
+  EXPECT_THAT(ChooseImage(WebImage(), facts, kNow).message, HasSubstr("try again later"));
+  facts.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour};
+  const ImageChoice choice = ChooseImage(WebImage(), facts, kNow);
+  EXPECT_EQ(choice.image.reference, "shop/web@sha256:old");
+  EXPECT_THAT(choice.message, HasSubstr("assumed to be unchanged at sha256:old"));
+}
+
+TEST(ImageChoiceTest, AReleasedNameWithADigestIsNotLookedUp) {
+  const ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:a", kNow - kHour}};
+  EXPECT_EQ(ChooseImage({.image = "shop/web:1@sha256:a"}, facts, kNow).action, Choice::kUse);
+}
+
+TEST(ImageChoiceTest, ALocalImageOfTheContainerdStoreIsUsedAlthoughItHasADigest) {
+  ImageFacts facts{.on_hosts = KnownImage{.reference = "shop/web@sha256:a",
+                                          .since = kNow - 2 * kHour,
+                                          .unpushed = UnpushedForm{"sha256:a"}},
+                   .registry = Answer(FoundImage::Registry::kRefuses)};
+  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).image.reference, "sha256:a");
+  // Earlier versions stored this form while the registry was unreachable.
+  facts.in_release = KnownImage{"shop/web@sha256:a", kNow - kHour};
+  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).image.reference, "shop/web@sha256:a");
+  facts.in_release->reference = "shop/web@sha256:pushed";
+  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).action, Choice::kFail);
+}
+
+TEST(ImageChoiceTest, ARebuiltImageWithTheSameContentKeepsTheReleasedId) {
+  const KnownImage rebuilt{.reference = "sha256:b", .since = kNow - 1, .fingerprint = "same"};
+  const KnownImage released{.reference = "sha256:a", .since = kNow - kHour, .fingerprint = "same"};
+  ImageRequest request = WebImage("missing");
+  request.can_be_built = true;
+  for (const ImageFacts& facts : {ImageFacts{.on_hosts = rebuilt, .in_release = released},
+                                  ImageFacts{.in_release = released, .on_workstation = rebuilt}}) {
+    const ImageChoice choice = ChooseImage(request, facts, kNow);
+    EXPECT_EQ(choice.action, Choice::kUse);
+    EXPECT_EQ(choice.image.reference, "sha256:a");
+  }
+}
+
+TEST(ImageChoiceTest, ABuildForSeveralPlatformsComesFromTheRegistryOnceItIsPushed) {
+  ImageRequest request = WebImage();
+  request.can_be_built = request.prefers_pushed_build = true;
+  ImageFacts facts{.on_workstation = KnownImage{"sha256:new", kNow - 1}};
+  EXPECT_EQ(ChooseImage(request, facts, kNow).action, Choice::kAskRegistry);
+  facts.registry = Answer(FoundImage::Registry::kKnows, "shop/web@sha256:old");
+  EXPECT_EQ(ChooseImage(request, facts, kNow).action, Choice::kUpload);
+  facts.registry->reference = "shop/web@sha256:new";
+  EXPECT_EQ(ChooseImage(request, facts, kNow).image.reference, "shop/web@sha256:new");
 }
 
 TEST(ImageChoiceTest, AnImageThatNoRegistryHasIsTheOneNamedLast) {
   ImageFacts facts{.on_hosts = KnownImage{"sha256:b", kNow - kHour},
                    .in_release = KnownImage{"sha256:a", kNow - 2 * kHour},
                    .registry = Answer(FoundImage::Registry::kRefuses)};
-  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).reference, "sha256:b");
+  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).image.reference, "sha256:b");
   // A host that was away when the release was made.
   facts.on_hosts->since = kNow - 3 * kHour;
-  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).reference, "sha256:a");
+  EXPECT_EQ(ChooseImage(WebImage(), facts, kNow).image.reference, "sha256:a");
 }
 
 TEST(ImageChoiceTest, MissingAndNeverTakeWhatIsThere) {
   const ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour}};
-  EXPECT_EQ(ChooseImage(WebImage("missing"), facts, kNow).reference, "shop/web@sha256:old");
-  EXPECT_EQ(ChooseImage(WebImage("never"), facts, kNow).reference, "shop/web@sha256:old");
+  EXPECT_EQ(ChooseImage(WebImage("missing"), facts, kNow).image.reference, "shop/web@sha256:old");
+  EXPECT_EQ(ChooseImage(WebImage("never"), facts, kNow).image.reference, "shop/web@sha256:old");
   EXPECT_EQ(ChooseImage(WebImage("missing"), {}, kNow).action, Choice::kAskRegistry);
   EXPECT_EQ(ChooseImage(WebImage("never"), {}, kNow).action, Choice::kFail);
 }
@@ -67,7 +119,7 @@ TEST(ImageChoiceTest, MissingAndNeverTakeWhatIsThere) {
 TEST(ImageChoiceTest, ADailyImageIsLookedUpOnceItIsADayOld) {
   ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour},
                    .first_released = kNow - 23 * kHour};
-  EXPECT_EQ(ChooseImage(WebImage("daily"), facts, kNow).reference, "shop/web@sha256:old");
+  EXPECT_EQ(ChooseImage(WebImage("daily"), facts, kNow).image.reference, "shop/web@sha256:old");
   EXPECT_EQ(ChooseImage(WebImage("every_12h"), facts, kNow).action, Choice::kAskRegistry);
   facts.first_released = kNow - 25 * kHour;
   EXPECT_EQ(ChooseImage(WebImage("daily"), facts, kNow).action, Choice::kAskRegistry);
@@ -79,9 +131,9 @@ TEST(ImageChoiceTest, AnImageIsBuiltOnlyIfNobodyHasIt) {
   request.can_be_built = true;
   request.may_be_in_registry = false;
   EXPECT_EQ(ChooseImage(request, {}, kNow).action, Choice::kBuild);
-  EXPECT_EQ(
-      ChooseImage(request, {.in_release = KnownImage{"sha256:a", kNow - kHour}}, kNow).reference,
-      "sha256:a");
+  EXPECT_EQ(ChooseImage(request, {.in_release = KnownImage{"sha256:a", kNow - kHour}}, kNow)
+                .image.reference,
+            "sha256:a");
   request.policy.kind = PullPolicy::Kind::kBuild;
   EXPECT_EQ(ChooseImage(request, {.in_release = KnownImage{"sha256:a", 1}}, kNow).action,
             Choice::kBuild);
@@ -95,7 +147,7 @@ TEST(ImageChoiceTest, WhatWasBuiltHereSinceTheLastReleaseIsSent) {
   EXPECT_EQ(ChooseImage(request, facts, kNow).action, Choice::kUpload);
   facts.on_workstation->since = kNow - 2 * kHour;
   facts.registry = Answer(FoundImage::Registry::kRefuses);
-  EXPECT_EQ(ChooseImage(request, facts, kNow).reference, "sha256:a");
+  EXPECT_EQ(ChooseImage(request, facts, kNow).image.reference, "sha256:a");
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/api/image_client.h"
+#include "cluster/api/layer_client.h"
 #include "cluster/api/log_client.h"
 #include "cluster/control/adapters/offload.h"
 #include "cluster/engine/logins.h"
@@ -22,11 +23,12 @@ Future<api::FoundImage> GrpcAgents::InspectImage(Address host, std::string name)
   return Offload(client_, [=, this] { return api::FindImageOn(hosts(), host, name); });
 }
 
-Future<api::FoundImage> GrpcAgents::ResolveImage(Address host, std::string name) {
+Future<api::FoundImage> GrpcAgents::ResolveImage(Address host, std::string name,
+                                                 std::optional<std::string> expected_digest) {
   return Offload(client_, [=, this] {
     // Most images need no login, so an unreadable login matters only if the registry refuses.
     const auto login = engine::LoginFor(engine::LoginDirectory(), name);
-    auto found = api::FindImageBy(hosts(), host, name, login.value_or(""));
+    auto found = api::FindImageBy(hosts(), host, name, login.value_or(""), expected_digest);
     if (!login.ok() && found.ok() && found->registry == api::FoundImage::Registry::kRefuses) {
       absl::StrAppend(&found->registry_error, " (", login.status().message(), ")");
     }
@@ -51,17 +53,12 @@ Future<Done> GrpcAgents::PullImage(Address host, std::string reference, std::str
 Future<std::string> GrpcAgents::UploadImage(Address host, std::string id,
                                             TransferCallback progress) {
   return Offload(client_, [=, this] {
-    int64_t sent = 0;
-    return api::PutImageOn(hosts(), host, [&](const std::function<bool(std::string_view)>& send) {
-      const auto count_and_send = [&](std::string_view part) {
-        sent += static_cast<int64_t>(part.size());
-        {
-          const std::lock_guard lock(callback_mutex_);
-          progress(sent, 0);
-        }
-        return send(part);
-      };
-      return engine::RunTool({"docker", "save", id}, {.take = count_and_send});
+    const auto save = [&id](const engine::ByteSink& sink) {
+      return engine::RunTool({"docker", "save", id}, {.take = sink});
+    };
+    return api::SendImageTo(hosts(), host, save, [&](int64_t done, int64_t total) {
+      const std::lock_guard lock(callback_mutex_);
+      progress(done, total);
     });
   });
 }

@@ -25,7 +25,8 @@ class GrpcAgents final : public Agents {
 
   Future<Done> Ping(Address host, absl::Duration timeout) override;
   Future<api::FoundImage> InspectImage(Address host, std::string name) override;
-  Future<api::FoundImage> ResolveImage(Address host, std::string name) override;
+  Future<api::FoundImage> ResolveImage(Address host, std::string name,
+                                       std::optional<std::string> expected_digest) override;
   Future<Done> PullImage(Address host, std::string reference, std::string platform,
                          TransferCallback progress) override;
   Future<std::string> UploadImage(Address host, std::string id, TransferCallback progress) override;

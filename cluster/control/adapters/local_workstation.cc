@@ -1,6 +1,5 @@
 #include "cluster/control/adapters/local_workstation.h"
 
-#include <algorithm>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -9,7 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/json_value.h"
+#include "cluster/control/adapters/build_command.h"
 #include "cluster/control/adapters/offload.h"
+#include "cluster/engine/image_api.h"
 #include "cluster/engine/tool.h"
 
 namespace keelson::control {
@@ -29,20 +30,8 @@ absl::StatusOr<JsonValue> QueryDocker(const Words& words) {
   return ParseJson(output);
 }
 
-model::Millis MillisOf(const std::string& time) {
-  absl::Time parsed;
-  if (!absl::ParseTime(absl::RFC3339_full, time, &parsed, nullptr)) return 0;
-  return std::max<model::Millis>(absl::ToUnixMillis(parsed), 0);
-}
-
-// Returns the value of --file, which is empty for Docker's default.
-std::string DockerfileOf(const compose::BuildSpec& spec) {
-  if (spec.dockerfile_inline) return "-";
-  const bool is_relative = !spec.dockerfile.empty() && spec.dockerfile[0] != '/';
-  if (is_relative && spec.context.starts_with('/')) {
-    return absl::StrCat(spec.context, "/", spec.dockerfile);
-  }
-  return spec.dockerfile;
+bool HasBuildx() {
+  return engine::RunTool({"docker", "buildx", "version"}, {.timeout = absl::Seconds(30)}).ok();
 }
 
 absl::StatusOr<Done> RunDocker(const Words& words, const OutputCallback& output,
@@ -56,37 +45,6 @@ absl::StatusOr<Done> RunDocker(const Words& words, const OutputCallback& output,
 }
 
 }  // namespace
-
-Words BuildCommand(const compose::Build& build, const BuildOptions& options) {
-  const compose::BuildSpec& spec = build.spec;
-  Words words = {"docker", "build", "--tag", build.image};
-  const auto add = [&words](const char* flag, const std::string& value) {
-    if (!value.empty()) words.insert(words.end(), {flag, value});
-  };
-  for (const std::string& tag : spec.tags) add("--tag", tag);
-  add("--file", DockerfileOf(spec));
-  for (const auto& [name, value] : spec.args) add("--build-arg", absl::StrCat(name, "=", value));
-  for (const std::string& argument : options.arguments) add("--build-arg", argument);
-  for (const auto& [name, value] : spec.labels) add("--label", absl::StrCat(name, "=", value));
-  for (const std::string& image : spec.cache_from) add("--cache-from", image);
-  for (const auto& [name, list] : spec.extra_hosts) {
-    for (const std::string& address : list.addresses) {
-      add("--add-host", absl::StrCat(name, ":", address));
-    }
-  }
-  for (const auto& [name, limit] : spec.ulimits) {
-    add("--ulimit", absl::StrCat(name, "=", limit.soft, ":", limit.hard));
-  }
-  add("--network", spec.network);
-  add("--target", spec.target);
-  if (spec.shm_size) add("--shm-size", std::to_string(*spec.shm_size));
-  add("--platform", options.platform);
-  if (spec.no_cache || options.no_cache) words.emplace_back("--no-cache");
-  if (spec.pull || options.pull) words.emplace_back("--pull");
-  if (options.quiet) words.emplace_back("--quiet");
-  words.push_back(spec.context);
-  return words;
-}
 
 absl::StatusOr<LocalWorkstation::Engine> LocalWorkstation::DetectEngine() {
   constexpr int kFirstWithBuildKitByDefault = 23;
@@ -137,12 +95,13 @@ Future<std::string> LocalWorkstation::EnginePlatform() {
 Future<KnownImage> LocalWorkstation::InspectImage(std::string name) {
   return Offload(client_, [this, name]() -> absl::StatusOr<KnownImage> {
     if (const auto engine = FindEngine(); !engine.ok()) return engine.status();
-    const auto image = QueryDocker({"docker", "image", "inspect", "--format", "{{json .}}", name});
-    if (!image.ok()) return image.status();
-    const JsonValue* const metadata = image->Find("Metadata");
-    const std::string tagged = metadata != nullptr ? metadata->TextOf("LastTagTime") : "";
-    return KnownImage{.reference = image->TextOf("Id"),
-                      .since = std::max(MillisOf(tagged), MillisOf(image->TextOf("Created")))};
+    const auto json = QueryDocker({"docker", "image", "inspect", "--format", "{{json .}}", name});
+    if (!json.ok()) return json.status();
+    const engine::Image image = engine::ReadImage(*json);
+    KnownImage known{.reference = image.id, .since = absl::ToUnixMillis(image.named_at)};
+    if (!image.fingerprint.empty()) known.fingerprint = image.fingerprint;
+    if (!image.platform.empty()) known.platforms = {image.platform};
+    return known;
   });
 }
 
@@ -151,11 +110,19 @@ Future<Done> LocalWorkstation::BuildImage(compose::Build build, BuildOptions opt
   return Offload(client_, [=, this]() -> absl::StatusOr<Done> {
     const auto found = FindEngine();
     if (!found.ok()) return found.status();
-    engine::ToolOptions tool{.input = build.spec.dockerfile_inline.value_or("")};
-    if (!found->defaults_to_buildkit && buildkit_ == BuildKit::kEnable) {
-      tool.variables = {"DOCKER_BUILDKIT=1"};
+    const bool buildx = UsesBuildxKeys(build.spec) && found->defaults_to_buildkit && HasBuildx();
+    const auto command =
+        MakeBuildCommand(build, options, buildx ? DockerBuilder::kBuildx : DockerBuilder::kBuiltIn);
+    if (!command.ok()) return command.status();
+    for (const std::string& warning : command->warnings) {
+      output(absl::StrCat(build.service, ": ", warning, "\n"));
     }
-    return RunDocker(BuildCommand(build, options), output, std::move(tool));
+    engine::ToolOptions tool{.input = build.spec.dockerfile_inline.value_or(""),
+                             .variables = command->variables};
+    if (!found->defaults_to_buildkit && buildkit_ == BuildKit::kEnable) {
+      tool.variables.emplace_back("DOCKER_BUILDKIT=1");
+    }
+    return RunDocker(command->words, output, std::move(tool));
   });
 }
 

@@ -11,9 +11,6 @@
 
 namespace keelson::control {
 
-// Returns the `docker build` command line for `build`.
-std::vector<std::string> BuildCommand(const compose::Build& build, const BuildOptions& options);
-
 // Thread-safe. `client` must outlive this object, and this object must outlive its calls. Docker's
 // command line writes its own errors to the standard error of this process.
 class LocalWorkstation final : public Workstation {

@@ -4,17 +4,19 @@ import base64
 import contextlib
 import json
 import shutil
-import signal
 from collections.abc import Iterator
 
-from lab.check import KnownFault, check
+from lab import limited_registry
+from lab.builder import own_engine
+from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, run, wait_until
 from lab.engines import CONTAINERD_STORE
 from lab.project import Project, ids
 
 REGISTRY = "10.99.0.1:5001"  # on the user's machine
-LOGIN = json.dumps({"auths": {REGISTRY: {"auth": base64.b64encode(b"me:open sesame").decode()}}})
+CREDENTIALS = base64.b64encode(b"me:open sesame").decode()
+LOGIN = json.dumps({"auths": {REGISTRY: {"auth": CREDENTIALS}}})
 
 
 class Registry:
@@ -140,24 +142,53 @@ def tags_are_looked_up(lab: Lab, count: int) -> str:
     return ""
 
 
+@check("registry-limit-containerd", "the same as registry-limit, with the containerd store",
+       engines=(CONTAINERD_STORE,) * 3)
+@check("registry-limit", "an unchanged image uses no pull quota, and is deployed despite a 429")
+def limits_block_nothing(lab: Lab, count: int) -> str:
+    with registry(lab) as shelf, limited_registry.running(lab.user, REGISTRY, CREDENTIALS):
+        shelf.push("limited:1", "first")
+        shop = Project(lab, "limited", f"""
+  web:
+    <<: *base
+    image: {limited_registry.ADDRESS}/limited:1
+    deploy: {{replicas: 3}}
+    environment: [ROUND=$ROUND]
+""", ROUND="1")
+        shop.up()
+        pulls = limited_registry.pulls(lab.user)
+        require(pulls > 0, "the registry has counted no pull")
+        shop.kvctl("plan")
+        said = shop.up().stderr
+        require("assumed" not in said, f"the lookup has failed: {said}")
+        require(limited_registry.pulls(lab.user) == pulls, "an unchanged `up` counts as a pull")
+        shelf.push("limited:1", "second")
+        shop.up()
+        version = shop.kvctl("exec", "web", "cat", "/etc/version").stdout
+        require(version == "second\n", f"after a new push the container has {version!r}")
+        limited_registry.refuse_requests(lab.user)
+        shop.set(ROUND="2")
+        said = shop.up().stderr
+        require("assumed to be unchanged" in said and "limits requests" in said, f"up says: {said}")
+        seen = shop.kvctl("exec", "web", "sh", "-c", "echo $ROUND").stdout
+        require(seen == "2\n", f"the change was not deployed: {seen!r}")
+    return f"{pulls} pulls for the first `up`, none for the second"
+
+
 @check("unpushed-image-containerd", "an image that was never pushed runs, with the containerd store",
-       engines=(CONTAINERD_STORE,) * 3, known_fault=KnownFault(
-           "with the containerd store every tag has a RepoDigests entry, so kvctl takes a local "
-           "image for a pulled one and refuses it", symptom="`--pull never` keeps the current image"))
+       engines=(CONTAINERD_STORE,) * 3)
 @check("unpushed-image", "an image that a host has runs although its registry does not know it")
 def images_need_no_push(lab: Lab, count: int) -> str:
     lab["h1"].docker("tag", "demo:1", f"{REGISTRY}/unpushed:1")
     with registry(lab):
-        Project(lab, "unpushed", f"  web: {{<<: *base, image: '{REGISTRY}/unpushed:1'}}\n").up()
+        shop = Project(lab, "unpushed", f"""
+  web: {{<<: *base, image: '{REGISTRY}/unpushed:1', deploy: {{mode: global}}}}
+""")
+        shop.up()
+        first = ids(shop.containers())
+        shop.up()
+        require(ids(shop.containers()) == first, "an `up` without a change replaces containers")
     return ""
-
-
-@contextlib.contextmanager
-def own_engine(lab: Lab) -> Iterator[None]:
-    """Runs an engine on the user's machine."""
-    lab.user.start_engine()
-    yield
-    lab.user.kill("dockerd", signal.SIGTERM)
 
 
 @check("build",

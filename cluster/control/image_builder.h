@@ -1,0 +1,32 @@
+// Builds the images of a project on the workstation, each after the images that it uses.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/control/context.h"
+
+namespace keelson::control {
+
+// Reports BuildOutput. Builds one image at a time.
+class ImageBuilder {
+ public:
+  // `hosts_platform` is the platform that all hosts share, if there is one and it is known.
+  // REQUIRES: `context` and `builds` outlive this object, and this object outlives its futures.
+  ImageBuilder(const Context& context, const std::vector<compose::Build>& builds,
+               std::optional<std::string> hosts_platform);
+
+  // Builds the images of the `service:` contexts of `build`, and then its own. Skips an image
+  // that it has built for the same platform. Chooses the platform unless `options` has one.
+  Future<Done> Build(const compose::Build& build, BuildOptions options);
+
+ private:
+  const Context& context_;
+  const std::vector<compose::Build>& builds_;
+  const std::optional<std::string> hosts_platform_;
+  std::map<std::string, std::string> built_;  // platforms by image name
+};
+
+}  // namespace keelson::control

@@ -13,6 +13,7 @@ keelson_library(keelson_control
     explain.cc
     failure_output.cc
     forecast.cc
+    health.cc
     hosts.cc
     image_builder.cc
     image_choice.cc

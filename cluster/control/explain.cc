@@ -20,7 +20,8 @@ Explanation Explain(const model::ClusterView& view, const AppId& app, const std:
                                   .host = id.host,
                                   .since = task.allocation->since,
                                   .reason = task.allocation->reason,
-                                  .message = task.status ? task.status->message : ""});
+                                  .message = task.status ? task.status->message : "",
+                                  .problem = model::ProblemOf(view, *task.allocation)});
   }
   if (const model::RolloutStatus* const status = FindRolloutStatus(view, app)) {
     for (const model::Waiting& waiting : status->waiting) {

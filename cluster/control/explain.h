@@ -8,6 +8,7 @@
 
 #include "cluster/control/context.h"
 #include "cluster/model/app_records.h"
+#include "cluster/model/task_health.h"
 
 namespace keelson::control {
 
@@ -18,6 +19,7 @@ struct Explanation {
     model::Millis since = 0;
     std::string reason = {};   // why the scheduler chose this host
     std::string message = {};  // from the task's status; may be empty
+    std::optional<model::TaskProblem> problem = {};
   };
   struct Candidate {
     std::string host = {};

@@ -44,7 +44,9 @@ Future<HostList> ListHosts(const Context& context) {
     if (task.allocation) ++counts[id.host];
   }
   HostList list{.scheduler_leader = view.scheduler()};
-  for (const auto& [name, host] : view.hosts()) list.hosts.push_back({name, host, counts[name]});
+  for (const auto& [name, host] : view.hosts()) {
+    list.hosts.push_back({name, host, counts[name], model::ProblemsOf(view, name)});
+  }
   co_return std::move(list);
 }
 

@@ -10,6 +10,7 @@
 
 #include "cluster/control/context.h"
 #include "cluster/model/cluster_view.h"
+#include "cluster/model/host_health.h"
 
 namespace keelson::control {
 
@@ -17,6 +18,7 @@ struct HostSummary {
   std::string name = {};
   model::HostView host = {};
   int64_t containers = 0;  // allocations
+  std::vector<model::HostProblem> problems = {};
 };
 
 struct HostList {

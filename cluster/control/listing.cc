@@ -24,6 +24,7 @@ TaskSummary SummarizeTask(const model::ClusterView& view, const model::TaskId& i
   TaskSummary summary{
       .id = id, .slot = *task.slot(), .host_is_live = view.IsLive(id.host), .status = task.status};
   if (task.allocation) summary.spec = task.allocation->spec;
+  if (task.allocation) summary.problem = model::ProblemOf(view, *task.allocation);
   return summary;
 }
 
@@ -38,14 +39,13 @@ Future<std::vector<ApplicationSummary>> ListApplications(const Context& context)
   std::erase_if(apps, [&reader](const AppId& app) { return reader.IsHidden(app); });
   std::vector<ApplicationSummary> summaries;
   for (const AppId& app : apps) {
-    ApplicationSummary summary{.app = app, .status = StatusUnlessOrphaned(view, app)};
+    ApplicationSummary summary{
+        .app = app, .status = StatusUnlessOrphaned(view, app), .health = HealthOf(view, app)};
     for (const auto* const entry : view.TasksOf(app)) {
       const auto& [id, task] = *entry;
       if (!task.allocation) continue;
       ++summary.tasks;
-      if (task.status && task.status->ready() && view.IsLive(id.host)) {
-        ++summary.ready_tasks;
-      }
+      if (model::IsServing(view, id, task)) ++summary.ready_tasks;
     }
     if (summary.status || summary.tasks > 0) summaries.push_back(std::move(summary));
   }

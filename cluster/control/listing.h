@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/control/context.h"
+#include "cluster/control/health.h"
 #include "cluster/model/app_records.h"
 #include "cluster/model/task_status.h"
 
@@ -19,6 +20,7 @@ struct ApplicationSummary {
   std::optional<model::RolloutStatus> status = {};
   uint64_t tasks = 0;
   uint64_t ready_tasks = 0;
+  ApplicationHealth health = {};
 };
 
 // The result is sorted by name.
@@ -31,8 +33,10 @@ struct TaskSummary {
   std::optional<model::Shared<model::ServiceSpec>> spec =
       {};                                        // absent once the task has no allocation
   std::optional<model::TaskStatus> status = {};  // absent until the agent reports one
+  std::optional<model::TaskProblem> problem = {};
 
-  bool IsReady() const { return host_is_live && status && status->ready(); }
+  bool IsUnreachable() const { return problem && problem->unreachable; }
+  bool IsReady() const { return host_is_live && status && status->ready() && !IsUnreachable(); }
 };
 
 struct TaskList {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "cluster/model/host_health.h"
 #include "cluster/model/task_status.h"
 #include "cluster/schedule/rebalance.h"
 
@@ -96,6 +97,12 @@ struct TaskChanged {
   std::string message = {};
 };
 
+// A host has a problem that may affect the awaited application.
+struct HostTrouble {
+  std::string host = {};
+  model::HostProblem problem = {};
+};
+
 // The scheduler cannot place or start a task yet.
 struct ServiceWaiting {
   model::ServiceId service = {};
@@ -131,9 +138,10 @@ struct VolumeRemoval {
   absl::Status status = {};
 };
 
-using Progress = std::variant<UnreadableRecord, ImageNotice, ImageChanged, ImagesNotPinned,
-                              BuildOutput, ImageBuilt, TransferProgress, TransferEnded, TakenOver,
-                              DataNotice, TaskChanged, ServiceWaiting, FailedTaskOutput, JobWaiting,
-                              DrainProgress, TaskMoved, VolumeRemoval>;
+using Progress =
+    std::variant<UnreadableRecord, ImageNotice, ImageChanged, ImagesNotPinned, BuildOutput,
+                 ImageBuilt, TransferProgress, TransferEnded, TakenOver, DataNotice, TaskChanged,
+                 HostTrouble, ServiceWaiting, FailedTaskOutput, JobWaiting, DrainProgress,
+                 TaskMoved, VolumeRemoval>;
 
 }  // namespace keelson::control

@@ -7,6 +7,7 @@
 #include "base/await.h"
 #include "cluster/control/cluster_poller.h"
 #include "cluster/control/failure_output.h"
+#include "cluster/control/health.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/planner.h"
@@ -88,6 +89,9 @@ Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
   ClusterPoller poller(context, rollout.app);
   TaskReporter reporter(context, rollout.app);
   FailureOutput output(context, rollout);
+  ReachabilityWait reachability(context, rollout.app);
+  // A request to stop some services does not depend on the others.
+  const bool stops = rollout.requested && !rollout.requested->stopped_services.empty();
   while (true) {
     KEELSON_AWAIT_VALUE(view, poller.Next());
     reporter.Report(view);
@@ -99,7 +103,16 @@ Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
     if (const auto outcome = OutcomeOfRollout(view, rollout, context.now())) {
       const bool failed = outcome != Outcome::kSucceeded && outcome != Outcome::kSuperseded;
       if (failed) KEELSON_AWAIT(output.ReportRemaining(view));
-      co_return RolloutResult{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
+      RolloutResult result{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
+      const bool is_ready = result.status.step == model::RolloutStatus::Step::kReady;
+      if (outcome != Outcome::kSucceeded || !is_ready || stops) co_return result;
+      const ReachabilityWait::State state = reachability.Check(view);
+      if (state == ReachabilityWait::State::kUndecided) continue;
+      if (state == ReachabilityWait::State::kUnreachable) {
+        result.outcome = Outcome::kUnreachable;
+        result.status.message = reachability.problem().message;
+      }
+      co_return result;
     }
   }
 }

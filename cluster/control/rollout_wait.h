@@ -12,6 +12,7 @@ struct RolloutResult {
     kFailed,         // there was no release to roll back to
     kRolledBack,     // release `status.good` is running again
     kRollbackStuck,  // release `status.good` does not run either; `status.stuck` says why
+    kUnreachable,  // the containers are ready, but clients cannot reach them; see `status.message`
   };
   Outcome outcome = Outcome::kSucceeded;
   model::RolloutStatus status = {};

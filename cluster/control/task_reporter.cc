@@ -16,9 +16,23 @@ bool IsHealthy(const TaskChanged& task) {
 }  // namespace
 
 void TaskReporter::Report(const model::ClusterView& view) {
+  ReportHosts(view);
   ReportTasks(view);
   ReportWaiting(view);
   is_first_view_ = false;
+}
+
+// A port concerns only the application that publishes it, and ends the wait of that one.
+void TaskReporter::ReportHosts(const model::ClusterView& view) {
+  constexpr size_t kMaxReports = 10;
+  for (const auto& [name, host] : view.hosts()) {
+    for (model::HostProblem& problem : model::ProblemsOf(view, name)) {
+      if (problem.kind == model::HostProblem::Kind::kPorts || troubles_.size() == kMaxReports)
+        continue;
+      if (troubles_.emplace(name, problem.message).second)
+        context_.Report(HostTrouble{name, std::move(problem)});
+    }
+  }
 }
 
 void TaskReporter::ReportTasks(const model::ClusterView& view) {

@@ -8,6 +8,7 @@ keelson_library(kvctl_apps
     down_command.cc
     events_command.cc
     exec_command.cc
+    host_findings.cc
     image_commands.cc
     local_archive.cc
     log_output.cc

@@ -22,6 +22,10 @@ std::string AgeOf(model::Millis since) {
   return absl::StrCat(seconds, " s");
 }
 
+std::string WithAge(const std::string& text, model::Millis since) {
+  return since == 0 ? text : absl::StrCat(text, " (for ", AgeOf(since), ")");
+}
+
 std::string TaskName(const model::SlotId& slot, const std::string& host) {
   return slot.is_global() ? absl::StrCat(slot.service.name, " on ", host)
                           : absl::StrCat(slot.service.name, " ", slot.number);

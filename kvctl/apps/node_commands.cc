@@ -8,14 +8,18 @@
 #include "cluster/control/drain.h"
 #include "cluster/control/hosts.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/display.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
 namespace {
 
-std::string HostStatusText(const model::HostView& host) {
+// Names only the worst problem, which is often the cause of the others.
+std::string HostStatusText(const control::HostSummary& summary) {
+  const model::HostView& host = summary.host;
   std::string text = host.live ? "ready" : "lost";
+  if (!summary.problems.empty()) text = model::ProblemName(summary.problems.front().kind);
   if (host.live && host.info && !host.info->engine) text = "no engine";
   if (host.settings.availability == model::Availability::kDrained) text += ", drained";
   if (host.settings.availability == model::Availability::kCordoned) text += ", cordoned";
@@ -31,14 +35,27 @@ std::string LabelsText(const model::HostSettings& settings) {
   return absl::StrJoin(labels, " ");
 }
 
+std::string ProblemsJson(const std::vector<model::HostProblem>& problems) {
+  JsonArray array;
+  for (const model::HostProblem& problem : problems) {
+    array.Raw(JsonObject()
+                  .Text("kind", model::ProblemName(problem.kind))
+                  .Text("message", problem.message)
+                  .Int("since", problem.since)
+                  .Done());
+  }
+  return array.Done();
+}
+
 std::string HostJson(const control::HostSummary& summary) {
   const model::HostView& host = summary.host;
   JsonObject object;
   object.Text("name", summary.name)
       .Bool("live", host.live)
-      .Text("status", HostStatusText(host))
+      .Text("status", HostStatusText(summary))
       .Int("containers", summary.containers)
-      .Raw("settings", model::ToJson(host.settings));
+      .Raw("settings", model::ToJson(host.settings))
+      .Raw("problems", ProblemsJson(summary.problems));
   if (host.info) object.Raw("info", model::ToJson(*host.info));
   return object.Done();
 }
@@ -47,16 +64,17 @@ ExitCode RunNodeLs(Invocation& invocation) {
   const Session session(invocation);
   const auto list = control::ListHosts(session.context()).Get();
   if (!list.ok()) return invocation.Report(list.status());
-  Answer answer{
-      .columns = {"NAME", "STATUS", "ADDRESS", "ENGINE", "CPUS", "MEMORY", "CONTAINERS", "LABELS"}};
+  Answer answer{.columns = {"NAME", "STATUS", "ADDRESS", "VERSION", "ENGINE", "CPUS", "MEMORY",
+                            "CONTAINERS", "LABELS"}};
   JsonArray array;
   for (const control::HostSummary& summary : list->hosts) {
-    const auto& [name, host, containers] = summary;
+    const auto& [name, host, containers, problems] = summary;
     const model::HostInfo info = host.info.value_or(model::HostInfo());
     answer.rows.push_back(
-        {name + (list->scheduler_leader == name ? " *" : ""), HostStatusText(host), info.address,
-         info.engine ? info.engine->version : "-", absl::StrCat(info.cpus), HumanBytes(info.memory),
-         absl::StrCat(containers), LabelsText(host.settings)});
+        {name + (list->scheduler_leader == name ? " *" : ""), HostStatusText(summary), info.address,
+         info.version.empty() ? "-" : info.version, info.engine ? info.engine->version : "-",
+         absl::StrCat(info.cpus), HumanBytes(info.memory), absl::StrCat(containers),
+         LabelsText(host.settings)});
     absl::StrAppend(&answer.plain, name, "\n");
     array.Raw(HostJson(summary));
   }
@@ -66,6 +84,10 @@ ExitCode RunNodeLs(Invocation& invocation) {
                     .Done();
   invocation.writer().Show(answer);
   session.WarnIfStale();
+  for (const control::HostSummary& summary : list->hosts) {
+    for (const model::HostProblem& problem : summary.problems)
+      invocation.err() << summary.name << " " << WithAge(problem.message, problem.since) << "\n";
+  }
   if (list->hosts.empty()) {
     invocation.err() << "No host has joined. Run `kvctl token create --role manager`, and then "
                         "`kvagent --join ENDPOINTS --token TOKEN` on the host.\n";
@@ -161,7 +183,9 @@ std::vector<Command> HostInfoCommands() {
   return {{.name = "node ls",
            .arguments = "",
            .summary = "List the hosts that run containers",
-           .details = "A star marks the scheduler leader.\n",
+           .details = "A star marks the scheduler leader. VERSION is that of the host's kvagent. "
+                      "The problems of a host\n"
+                      "are printed on stderr, with their age.\n",
            .examples = "  kvctl node ls\n",
            .default_output = OutputFormat::kTable,
            .run = RunNodeLs},

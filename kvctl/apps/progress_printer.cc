@@ -86,6 +86,10 @@ struct ProgressVisitor {
     err << " on " << event.host << "  " << ReadinessName(event.phase, event.ready)
         << (event.message.empty() ? "" : ": ") << event.message << "\n";
   }
+  void operator()(const control::HostTrouble& event) const {
+    err << "warning: " << event.host << " " << WithAge(event.problem.message, event.problem.since)
+        << "\n";
+  }
   void operator()(const control::ServiceWaiting& event) const {
     err << "  " << event.service.name << ": " << event.reason << "\n";
   }

@@ -25,11 +25,12 @@ std::string TaskStatusText(const control::TaskSummary& task) {
   const model::TaskStatus& status = *task.status;
   if (!task.spec && !status.orphan) return "is being removed";
   std::string text = ReadinessName(status.phase, status.phase == Phase::kRunning && status.ready());
+  if (status.ready() && task.IsUnreachable()) text = "unreachable";
   // A container that its host has refused has never run, and has no exit code.
   if ((status.phase == Phase::kFailed && !status.refused()) || status.phase == Phase::kComplete) {
     absl::StrAppend(&text, " (", status.exit_code, ")");
   }
-  const std::string age = AgeOf(status.since);
+  const std::string age = text == "unreachable" ? "" : AgeOf(status.since);
   if (!age.empty()) absl::StrAppend(&text, ", ", age);
   if (!status.message.empty()) absl::StrAppend(&text, ": ", status.message);
   return text;
@@ -46,9 +47,15 @@ std::string PortsText(const model::ServiceSpec& spec) {
   return absl::StrJoin(ports, ", ");
 }
 
+std::string ProblemJson(const model::TaskProblem& problem) {
+  return JsonObject().Text("message", problem.message).Int("since", problem.since).Done();
+}
+
 void AddTaskRow(const control::TaskSummary& task, Answer* answer, JsonArray* array) {
   const auto spec = task.spec.value_or(model::Shared<model::ServiceSpec>());
-  const std::string status = TaskStatusText(task);
+  std::string status = TaskStatusText(task);
+  if (task.problem)
+    absl::StrAppend(&status, "; ", WithAge(task.problem->message, task.problem->since));
   answer->rows.push_back({task.slot.service.name, std::to_string(task.slot.number), task.id.host,
                           status, PortsText(*spec), spec->image});
   JsonObject object;
@@ -60,6 +67,7 @@ void AddTaskRow(const control::TaskSummary& task, Answer* answer, JsonArray* arr
       .Bool("ready", task.IsReady())
       .Text("image", spec->image);
   if (task.status) object.Raw("state", model::ToJson(*task.status));
+  if (task.problem) object.Raw("problem", ProblemJson(*task.problem));
   array->Raw(object.Done());
 }
 
@@ -88,26 +96,40 @@ ExitCode RunPs(Invocation& invocation) {
   return session.ListingExitCode();
 }
 
+void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answer,
+                       JsonArray* array) {
+  const auto& [app, status, tasks, ready, health] = summary;
+  std::string step = status ? model::StepName(status->step) : "forgotten";
+  if (status && status->step == model::RolloutStatus::Step::kReady && health.degraded()) {
+    step = "degraded";
+  }
+  const int64_t release = status ? status->release : 0;
+  std::string counts = absl::StrCat(health.serving, " of ", health.expected, " ready");
+  if (health.completed > 0) absl::StrAppend(&counts, ", ", health.completed, " completed");
+  if (health.stopped > 0) absl::StrAppend(&counts, ", ", health.stopped, " stopped");
+  const std::optional<model::TaskProblem>& problem = health.problem;
+  answer->rows.push_back({app.str(), step, std::to_string(release), counts,
+                          problem ? WithAge(problem->message, problem->since) : ""});
+  absl::StrAppend(&answer->plain, app.str(), "\n");
+  JsonObject object;
+  object.Text("application", app.str())
+      .Text("status", step)
+      .Int("release", release)
+      .Uint("containers", tasks)
+      .Uint("ready", ready)
+      .Uint("completed", health.completed)
+      .Uint("missing", health.expected - health.serving);
+  if (problem) object.Raw("problem", ProblemJson(*problem));
+  array->Raw(object.Done());
+}
+
 ExitCode RunLs(Invocation& invocation) {
   const Session session(invocation);
   const auto apps = control::ListApplications(session.context()).Get();
   if (!apps.ok()) return invocation.Report(apps.status());
-  Answer answer{.columns = {"APPLICATION", "STATUS", "RELEASE", "CONTAINERS"}};
+  Answer answer{.columns = {"APPLICATION", "STATUS", "RELEASE", "CONTAINERS", "PROBLEM"}};
   JsonArray array;
-  for (const auto& [app, status, tasks, ready] : *apps) {
-    const std::string step = status ? model::StepName(status->step) : "forgotten";
-    const int64_t release = status ? status->release : 0;
-    answer.rows.push_back(
-        {app.str(), step, std::to_string(release), absl::StrCat(ready, " of ", tasks, " ready")});
-    absl::StrAppend(&answer.plain, app.str(), "\n");
-    array.Raw(JsonObject()
-                  .Text("application", app.str())
-                  .Text("status", step)
-                  .Int("release", release)
-                  .Uint("containers", tasks)
-                  .Uint("ready", ready)
-                  .Done());
-  }
+  for (const control::ApplicationSummary& app : *apps) AddApplicationRow(app, &answer, &array);
   answer.json = JsonObject().Raw("applications", array.Done()).Done();
   invocation.writer().Show(answer);
   session.WarnIfStale();
@@ -133,7 +155,9 @@ std::vector<Command> PsCommands() {
        .details =
            "Shows the status of each last rollout. The status `forgotten` marks an orphaned "
            "application, which\n"
-           "runs although the store does not know it; `kvctl ps -p NAME` explains what to do.\n",
+           "runs although the store does not know it; `kvctl ps -p NAME` explains what to do. The\n"
+           "status `degraded` means that the rollout has succeeded, but a replica does not serve "
+           "at present.\n",
        .examples = "  kvctl ls\n",
        .default_output = OutputFormat::kTable,
        .run = RunLs}};

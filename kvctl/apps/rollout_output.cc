@@ -29,6 +29,12 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
         << "`kvctl rollout status -p " << rollout.app.str() << "` shows it.\n";
     return kFailed;
   }
+  if (outcome == Ending::kUnreachable) {
+    err << "The containers of " << rollout.app.str()
+        << " run, but not all clients can reach them: " << status.message << "\n"
+        << "The release stays in place; `kvctl doctor` lists the problems of all hosts.\n";
+    return kFailed;
+  }
   err << rollout.app.str() << " failed";
   if (outcome == Ending::kRolledBack) {
     err << ", and release " << status.good.value_or(0) << " runs again";

@@ -24,8 +24,10 @@ Answer ExplanationTable(const model::ServiceId& service, const control::Explanat
   };
   for (const auto& task : explanation.placed) {
     add(task.slot, task.host,
-        absl::StrCat("since ", AgeOf(task.since), ": ", task.reason,
-                     task.message.empty() ? "" : "; ", task.message));
+        absl::StrCat(
+            "since ", AgeOf(task.since), ": ", task.reason, task.message.empty() ? "" : "; ",
+            task.message,
+            task.problem ? "; " + WithAge(task.problem->message, task.problem->since) : ""));
   }
   for (const model::Waiting& waiting : explanation.waiting) add(waiting.slot, "-", waiting.reason);
   for (const auto& [host, objection] : explanation.hosts) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "kvctl/cli/command.h"
 #include "kvctl/members/survey.h"
 
 namespace keelson::kvctl {
@@ -21,5 +22,9 @@ struct Finding {
 // Every check's verdict, the worst first.
 std::vector<Finding> Diagnose(const std::vector<MemberFacts>& members,
                               const std::vector<client::Alarm>& alarms);
+
+// `more` adds the findings of other layers. It runs only if the store has a majority.
+ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocation&));
+Command DoctorCommand(ExitCode (*run)(Invocation&));
 
 }  // namespace keelson::kvctl

@@ -48,7 +48,9 @@ Answer ToAnswer(const std::vector<Finding>& findings) {
   return answer;
 }
 
-ExitCode RunDoctor(Invocation& invocation) {
+}  // namespace
+
+ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocation&)) {
   const std::vector<MemberFacts> members = Survey(invocation, {.health = true});
   const bool any = std::any_of(members.begin(), members.end(),
                                [](const MemberFacts& one) { return one.status.has_value(); });
@@ -60,8 +62,16 @@ ExitCode RunDoctor(Invocation& invocation) {
         absl::UnavailableError("no member could be reached"), client::Outcome::kFailed));
   }
   const auto alarms = invocation.client().maintenance().Alarms();
-  const std::vector<Finding> findings =
+  std::vector<Finding> findings =
       Diagnose(members, alarms.ok() ? alarms->alarms : std::vector<client::Alarm>{});
+  const bool has_majority = std::none_of(findings.begin(), findings.end(), [](const Finding& one) {
+    return one.check == "quorum" && one.level == Level::kFailure;
+  });
+  if (has_majority) {
+    for (Finding& finding : more(invocation)) findings.push_back(std::move(finding));
+    std::stable_sort(findings.begin(), findings.end(),
+                     [](const Finding& a, const Finding& b) { return a.level > b.level; });
+  }
   invocation.writer().Show(ToAnswer(findings));
   const bool failed = std::any_of(findings.begin(), findings.end(), [](const Finding& finding) {
     return finding.level == Level::kFailure;
@@ -69,22 +79,20 @@ ExitCode RunDoctor(Invocation& invocation) {
   return failed ? kFailed : kOk;
 }
 
-}  // namespace
-
-std::vector<Command> DoctorCommands() {
-  return {{.name = "doctor",
-           .arguments = "",
-           .summary = "Name what is wrong with the cluster, with the evidence",
-           .details =
-               R"(Asks every member for its status, its metrics and a linearizable read, and judges:
+Command DoctorCommand(ExitCode (*run)(Invocation&)) {
+  return {.name = "doctor",
+          .arguments = "",
+          .summary = "Name what is wrong with the cluster, with the evidence",
+          .details =
+              R"(Asks every member for its status, its metrics and a linearizable read, and judges:
 who answers, the majority, the leader, who lags, slow disks, the quota, alarms, versions, clocks,
-elections. Exits with 1 if there is a failure, with 0 for warnings and hints, with 4 if nobody
-answers.
+elections. It also lists the problems that hosts report of their engines, networks, ports and disks.
+Exits with 1 if there is a failure, with 0 for warnings and hints, and with 4 if no member responds.
 )",
-           .examples = R"(  kvctl doctor
+          .examples = R"(  kvctl doctor
   kvctl doctor -o json                        for a check that runs by itself
 )",
-           .run = RunDoctor}};
+          .run = run};
 }
 
 }  // namespace keelson::kvctl

@@ -1,0 +1,64 @@
+// doctor: adds the conditions of the hosts to the checks of the store.
+#include "absl/strings/str_cat.h"
+#include "cluster/control/hosts.h"
+#include "kvctl/apps/commands.h"
+#include "kvctl/apps/display.h"
+#include "kvctl/apps/session.h"
+#include "kvctl/members/doctor.h"
+
+namespace keelson::kvctl {
+namespace {
+
+Finding FindingOf(const std::string& host, const model::HostProblem& problem) {
+  using Kind = model::HostProblem::Kind;
+  const auto failure = [&](const char* check, const char* advice) {
+    return Finding{Finding::Level::kFailure, check, host,
+                   WithAge(absl::StrCat(host, " ", problem.message), problem.since), advice};
+  };
+  switch (problem.kind) {
+    case Kind::kEngine:
+      return failure("host engine", "Start Docker on the host: `systemctl start docker`.");
+    case Kind::kNetwork:
+      return failure("host network", "Read the agent's log: `journalctl -u kvagent`.");
+    case Kind::kDisk:
+      return failure("host disk", "Free space on the host; `docker system df` shows its use.");
+    case Kind::kPorts:
+      return failure("host ports", "Stop the program that holds the port, or publish another one.");
+    case Kind::kIsolated:
+    case Kind::kPeer:
+      break;
+  }
+  return failure("host network", "Check the firewalls and the MTU on and between the hosts.");
+}
+
+// A store without hosts, or a user who may not list them, gets no findings.
+std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
+  const Session session(invocation);
+  const auto list = control::ListHosts(session.context()).Get();
+  std::vector<Finding> findings;
+  if (!list.ok() || list->hosts.empty()) return findings;
+  for (const control::HostSummary& summary : list->hosts) {
+    if (!summary.host.live) {
+      findings.push_back({Finding::Level::kWarning, "hosts", summary.name,
+                          absl::StrCat(summary.name, " is lost: its agent does not report"),
+                          "Start kvagent on the host, or remove the host with `kvctl node rm`."});
+    }
+    for (const model::HostProblem& problem : summary.problems)
+      findings.push_back(FindingOf(summary.name, problem));
+  }
+  if (findings.empty()) {
+    findings.push_back({.check = "hosts",
+                        .evidence = "no host reports a problem of its engine, network, ports or "
+                                    "disk"});
+  }
+  return findings;
+}
+
+}  // namespace
+
+std::vector<Command> DoctorCommands() {
+  return {
+      DoctorCommand([](Invocation& invocation) { return RunDoctor(invocation, DiagnoseHosts); })};
+}
+
+}  // namespace keelson::kvctl

@@ -122,12 +122,9 @@ model::ApplicationSpec Person::RandomSpec() {
   web.deploy.replicas = static_cast<int64_t>(1 + dice.Below(4));
   if (kind_ == Kind::kTogether) {
     const std::string lan = app_.str() + "_lan";
-    spec.networks["default"] = {};
     spec.networks[lan].ipam.config = {{.subnet = "172.31.5.0/24"}};
     web.networks[lan] = {};
-    model::ServiceSpec other = SmallService("good:1");
-    other.networks["default"] = {};
-    spec.services["other"] = other;
+    spec.services["other"] = SmallService("good:1");
   } else {
     if (dice.OneIn(3)) {
       model::ServiceSpec every = SmallService("good:1");
@@ -140,6 +137,15 @@ model::ApplicationSpec Person::RandomSpec() {
   }
   if (kind_ == Kind::kStateful) AddStatefulServices(spec);
   spec.services["web"] = web;
+  // A service needs a network to get an address. In the application blog, `web` and `renamed` start
+  // their search for a free address at the same number.
+  spec.networks["default"] = {};
+  for (auto& [name, service] : spec.services) {
+    if (!service->networks.empty()) continue;
+    model::ServiceSpec attached = *service;
+    attached.networks["default"] = {};
+    service = std::move(attached);
+  }
   return spec;
 }
 

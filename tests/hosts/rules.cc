@@ -43,12 +43,14 @@ void Rules::Count(const model::RecordKey& key, bool deleted) {
   if (key.kind == RecordKind::kScheduler && !deleted) cluster_.Count("schedulers elected");
   if (key.kind == RecordKind::kHostLive && deleted) cluster_.Count("hosts taken for lost");
   if (key.kind == RecordKind::kPort && !deleted) cluster_.Count("ports claimed");
+  if (key.kind == RecordKind::kAddress && !deleted) cluster_.Count("service addresses written");
   if (key.kind != RecordKind::kRolloutStatus || deleted) return;
   const auto& status = truth_.apps().at(key.app).status;
   cluster_.Count(absl::StrCat("applications that came to be ", model::StepName(status->step)));
 }
 
 void Rules::CheckRevision(const std::set<TaskId>& changed) {
+  CheckAddresses();
   for (const TaskId& name : changed) {
     const auto found = truth_.tasks().find(name);
     const auto* const allocation = found != truth_.tasks().end() && found->second.allocation
@@ -69,6 +71,13 @@ void Rules::CheckRevision(const std::set<TaskId>& changed) {
     if (is_new) CheckCapacity(name.host);
     if (is_new && !restored_) CheckPorts(*allocation);
   }
+}
+
+void Rules::CheckAddresses() {
+  using Store = AddressRules::Store;
+  Store store = restored_ ? Store::kRestored : Store::kIntact;
+  if (restoring_) store = Store::kBeingRestored;
+  if (const auto broken = addresses_.Check(truth_, store)) Broken(*broken);
 }
 
 // No container gets a port at which a container of another application listens.

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "cluster/model/cluster_view.h"
+#include "tests/hosts/address_rules.h"
 #include "tests/sim/cluster.h"
 
 namespace keelson::sim {
@@ -35,11 +36,13 @@ class Rules {
  private:
   void Count(const model::RecordKey& key, bool deleted);
   void CheckRevision(const std::set<model::TaskId>& changed);
+  void CheckAddresses();
   void CheckPorts(const model::Allocation& allocation) const;
   void CheckCapacity(const std::string& host) const;
 
   SimCluster& cluster_;
   model::ClusterView truth_;
+  AddressRules addresses_;
   std::map<std::string, std::string> pairs_;
   int64_t revision_ = 0;
   bool restoring_ = false;

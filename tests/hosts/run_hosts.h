@@ -42,6 +42,7 @@ inline constexpr const char* kHostsMustMeet[] = {
     "orders stored: roll back",
     "orders stored: scale",
     "ports claimed",
+    "service addresses written",
     "schedulers elected",
     "volumes that started empty on request",
 };

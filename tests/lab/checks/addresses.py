@@ -1,0 +1,117 @@
+"""The stable addresses of services."""
+
+import re
+
+from lab.check import check
+from lab.cluster import Lab
+from lab.commands import require, wait_until
+from lab.platforms import Keelson
+from lab.project import Container, Project, ids, on
+from lab.registry import start_registry
+from lab.shop import Shop
+
+NAMED = f"""
+  web:
+    <<: *base
+    command: serve
+    environment: {{VERSION: "$VERSION"}}
+    healthcheck: {{test: "wget -qO- 127.0.0.1", interval: 1s}}
+    deploy: {{replicas: 3, update_config: {{parallelism: 0}}}}
+  peers: {{<<: *base, deploy: {{replicas: 2, endpoint_mode: dnsrr}}}}
+  caller: {{<<: *base, {on("h1")}}}
+  stranger: {{<<: *base, networks: [other], {on("h1")}}}
+networks:
+  other: {{}}
+"""
+
+TOGETHER = f"""
+  web: {{<<: *base, command: serve, restart: always, {on("h1")}}}
+  caller: {{<<: *base, restart: always, {on("h1")}}}
+"""
+
+
+def shell(lab: Lab, container: Container, script: str) -> str:
+    """Goes through the engine, and so needs no store."""
+    return lab[container["host"]].docker("exec", container["state"]["container"], "sh", "-c", script,
+                                         check=False)
+
+
+def resolve(lab: Lab, container: Container, name: str) -> list[str]:
+    answer = shell(lab, container, f"nslookup -type=a {name}.")
+    return sorted(re.findall(r"^Address: ([\d.]+)$", answer, re.MULTILINE))
+
+
+def pages(lab: Lab, container: Container, address: str, count: int = 1) -> int:
+    """Returns how many of `count` requests succeed."""
+    return shell(lab, container, f"for n in $(seq {count}); do timeout 2 wget -qO- {address}; done"
+                 ).count("hello")
+
+
+def addresses_of(containers: list[Container]) -> list[str]:
+    return sorted(one["state"]["address"] for one in containers)
+
+
+@check("service-addresses", "a service keeps its address over an update; other names give containers",
+       calm=True)
+def services_keep_their_addresses(lab: Lab, count: int) -> str:
+    project = Project(lab, "addressed", NAMED, VERSION="1")
+    project.up()
+    caller, webs = project.the("caller"), project.containers("web")
+    wait_until("`tasks.web` gives all containers",
+               lambda: resolve(lab, caller, "tasks.web") == addresses_of(webs), 10)
+    address, = resolve(lab, caller, "web")
+    require(address not in addresses_of(webs), f"`web` gives the container {address}")
+    peers = resolve(lab, caller, "peers")
+    require(peers == addresses_of(project.containers("peers")), f"`dnsrr` gives {peers}")
+    own = resolve(lab, webs[0], "web")
+    require(own == addresses_of(webs[:1]), f"a container gets {own} for its own service")
+    # One of three requests goes to the container itself.
+    require(pages(lab, webs[0], address, 3) == 3, "a container does not reach its own service")
+    require(pages(lab, project.the("stranger"), address) == 0, "another network reaches the service")
+    project.set(VERSION="2")
+    project.up()
+    require(not ids(webs) & ids(project.containers("web")), "the update replaced no container")
+    require(resolve(lab, caller, "web") == [address], "the update changed the address")
+    require(pages(lab, caller, address, 6) == 6, "the address leads to a container that has gone")
+    return address
+
+
+@check("address-without-quorum", "a service's address works after a reboot without the store",
+       spoils=True)
+def addresses_need_no_store(lab: Lab, count: int) -> str:
+    project = Project(lab, "alone", TOGETHER)
+    project.up()
+    caller = project.the("caller")
+    address, = resolve(lab, caller, "web")
+    lab.power_off()
+    lab["h1"].power_on()
+    seconds = wait_until("the address leads to the service", lambda: pages(lab, caller, address), 90, 0.5)
+    require(resolve(lab, caller, "web") == [address], "the reboot changed the address")
+    return f"reached {seconds:.1f} s after the start"
+
+
+@check("proxy-in-front", "behind an nginx that resolves once, the shop loses no request",
+       full=20, brief=1, unit="rounds of update, scaling and rollback", spoils=True)
+def nginx_follows_every_change(lab: Lab, count: int) -> str:
+    start_registry(lab.user)
+    lab.user.start_engine()
+    shop = Shop(Keelson(lab))
+    shop.up()
+
+    def started(service: str) -> set[str]:
+        return {one.started for one in shop.platform.containers() if one.service == service}
+
+    proxy = started("proxy")
+    with shop.ledger.ordering():
+        for _ in range(count):
+            before = started("web")
+            shop.configure(WEB_WORKERS="1")
+            shop.up()
+            require(not before & started("web"), "the update left a container of web in place")
+            for words in (("scale", "web=4"), ("scale", "web=2"), ("rollout", "undo")):
+                shop.run(*words)
+                shop.ledger.wait_for_orders(2)
+            shop.ledger.require_no_errors()
+    shop.ledger.require_no_errors()
+    require(started("proxy") == proxy, "nginx was restarted, and has thus resolved the name again")
+    return f"{shop.verify_ledger()} orders"

@@ -19,6 +19,7 @@ constexpr int64_t kFailingAfterRefusals = 5;
 bool Restarts(const Container& container, const Observed& observed) {
   if (observed.interrupted) return true;
   const bool by_agent = !container.Label(engine::kRestartLabel).empty();
+  if (observed.out_of_attempts) return false;
   if (by_agent && container.policy == "on-failure") return container.exit_code != 0;
   return container.policy == "always" || container.policy == "unless-stopped";
 }
@@ -76,6 +77,9 @@ void DescribeExited(const Container& container, const Observed& observed,
                     model::TaskStatus& status) {
   if (Restarts(container, observed)) {
     status.phase = Phase::kStarting;
+    if (!observed.awaits_restart) return;
+    if (container.restarts > kFailingAfter) status.health = Health::kFailing;
+    status.message = absl::StrCat(ExitReason(container), ", restarting");
   } else if (container.exit_code == 0) {
     status.phase = Phase::kComplete;
   } else {
@@ -125,7 +129,8 @@ Action Decide(const std::optional<model::Allocation>& desired, const Observed& o
     case Container::Run::kCreated:
       return Action::kStart;
     case Container::Run::kExited:
-      return Restarts(container, observed) ? Action::kStart : Action::kNone;
+      return Restarts(container, observed) && !observed.awaits_restart ? Action::kStart
+                                                                       : Action::kNone;
     case Container::Run::kDead:
       return Action::kRemove;
     default:

@@ -32,6 +32,12 @@ std::string TailOf(std::string output) {
 
 }  // namespace
 
+absl::Status HookFailure(const std::string& hook, int64_t exit_code, std::string output) {
+  const std::string tail = TailOf(std::move(output));
+  return absl::AbortedError(
+      absl::StrCat(hook, " exited with code ", exit_code, tail.empty() ? "" : ": ", tail));
+}
+
 client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
                                       std::vector<model::Hook> hooks) {
   constexpr absl::Duration kHookTimeout = absl::Minutes(10);
@@ -40,10 +46,8 @@ client::Future<client::Done> RunHooks(engine::Link& link, std::string container,
     KEELSON_AWAIT_VALUE(output, link.Run(engine::RunExec(exec, kHookTimeout)));
     KEELSON_AWAIT_VALUE(exit_code, link.Run(engine::InspectExec(exec)));
     if (exit_code == 0) continue;
-    const std::string tail = TailOf(std::move(output));
-    co_return absl::AbortedError(absl::StrCat(kind, " \"", absl::StrJoin(hook.command, " "),
-                                              "\" exited with code ", exit_code.value_or(-1),
-                                              tail.empty() ? "" : ": ", tail));
+    co_return HookFailure(absl::StrCat(kind, " \"", absl::StrJoin(hook.command, " "), "\""),
+                          exit_code.value_or(-1), std::move(output));
   }
   co_return client::Done();
 }

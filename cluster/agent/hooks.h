@@ -14,4 +14,7 @@ namespace keelson::agent {
 client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
                                       std::vector<model::Hook> hooks);
 
+// The error for a hook that has failed, with the end of its output.
+absl::Status HookFailure(const std::string& hook, int64_t exit_code, std::string output);
+
 }  // namespace keelson::agent

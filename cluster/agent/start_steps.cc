@@ -9,6 +9,7 @@
 #include "cluster/agent/hooks.h"
 #include "cluster/agent/names.h"
 #include "cluster/agent/owner_containers.h"
+#include "cluster/agent/pre_start.h"
 #include "cluster/agent/stop_steps.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
@@ -56,6 +57,7 @@ client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
       &StartSteps::FetchFiles,          // again, because secrets do not survive a reboot
       &StartSteps::ConnectNetworks,     //
       &StartSteps::AwaitFormerWriters,  //
+      &StartSteps::RunPreStart,         //
       &StartSteps::AcquireLock,         //
       &StartSteps::GuardLock,           //
       &StartSteps::StartContainer,      //
@@ -213,6 +215,19 @@ StartSteps::Result StartSteps::AwaitFormerWriters(Attempt& attempt) {
   co_return Next::kContinue;
 }
 
+StartSteps::Result StartSteps::RunPreStart(Attempt& attempt) {
+  if (!NeedsPreStart(attempt.allocation, *attempt.container)) co_return Next::kContinue;
+  // The steps of an exclusive service run under its lock, too.
+  KEELSON_AWAIT_OK(AcquireLock(attempt));
+  Attempt step{.allocation = attempt.allocation};
+  KEELSON_AWAIT_OK(CreateNetworks(step));
+  KEELSON_AWAIT_OK(WriteResolvConf(step));
+  const PreStart run{parts_.loop,           parts_.link,        parts_.tasks,       parts_.networks,
+                     services_.fetch_image, attempt.allocation, *attempt.container, step.options};
+  KEELSON_AWAIT_OK(RunPreStartSteps(run));
+  co_return Next::kContinue;
+}
+
 StartSteps::Result StartSteps::GuardLock(Attempt& attempt) {
   if (!IsExclusive(attempt.allocation)) co_return Next::kContinue;
   const std::optional<int64_t>& token = attempt.options.fencing_token;
@@ -232,7 +247,8 @@ StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.tasks.Refresh(attempt.container->id));
   if (started.ok()) co_return Next::kContinue;
   const engine::StartFailure failure = engine::ClassifyStartFailure(started.status());
-  if (failure == engine::StartFailure::kHostPortInUse) {
+  if (failure == engine::StartFailure::kHostPortInUse ||
+      failure == engine::StartFailure::kNoDevice) {
     co_return absl::FailedPreconditionError(started.status().message());
   }
   if (failure == engine::StartFailure::kAddressInUse) {

@@ -78,6 +78,7 @@ class StartSteps {
 
   Result ConnectNetworks(Attempt& attempt);
   Result AwaitFormerWriters(Attempt& attempt);
+  Result RunPreStart(Attempt& attempt);
   Result GuardLock(Attempt& attempt);
   Result StartContainer(Attempt& attempt);
   Result RunPostStartHooks(Attempt& attempt);

@@ -2,6 +2,7 @@
 
 #include "cluster/agent/hooks.h"
 #include "cluster/agent/names.h"
+#include "cluster/agent/pre_start.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/volume_api.h"
 #include "cluster/model/volume.h"
@@ -56,6 +57,9 @@ client::Future<Done> RemoveContainer(engine::Link& link, TaskTable& tasks, model
   const std::optional<engine::Container> container = tasks.Acting(id).observed.container;
   if (!container) co_return Done();
   tasks.Acting(id).removing = true;
+  if (!container->Label(engine::kPreStartLabel).empty()) {
+    KEELSON_AWAIT(RemovePreStartStep(link, container->id));
+  }
   KEELSON_AWAIT_RESULT(removed,
                        link.Run(engine::RemoveContainer(container->id, engine::IfRunning::kKill)));
   tasks.Acting(id).removing = false;

@@ -109,10 +109,14 @@ void TaskTable::Record(const Id& id, const Container& container) {
   Observed& observed = task.observed;
   const std::optional<Container> before = std::exchange(observed.container, container);
   if (!container.Label(engine::kRestartLabel).empty()) {
-    const bool exited = container.run == Container::Run::kExited && before &&
-                        before->run == Container::Run::kRunning;
-    if (exited && task.progress != Task::Progress::kActing) ++task.exits;
-    if (exited && task.progress == Task::Progress::kIdle) BackOff(id, RestartDelay(task));
+    // A short run can begin and end between two inspections.
+    const bool exited =
+        container.run == Container::Run::kExited && before &&
+        (before->run == Container::Run::kRunning || before->started_at != container.started_at);
+    if (exited && before->started_at != container.started_at)
+      observed.interrupted = observed.stable = false;
+    const bool by_itself = task.progress != Task::Progress::kActing || task.starting;
+    if (exited && by_itself && !observed.interrupted) CountExit(id, task);
     observed.container->restarts = task.exits;
   }
   if (container.run == Container::Run::kExited || container.run == Container::Run::kRestarting) {
@@ -127,6 +131,32 @@ void TaskTable::Record(const Id& id, const Container& container) {
     task.started_at = loop_.Now();
     task.timers.Spawn(MarkStable(id));
   }
+  events_.changed(id);
+}
+
+void TaskTable::CountExit(const Id& id, Task& task) {
+  ++task.exits;
+  if (!task.desired) return;
+  const model::ServiceSpec& spec = *task.desired->spec;
+  const model::RestartPolicySpec policy =
+      HasTimedRestarts(spec)
+          ? *spec.deploy.restart_policy
+          : model::RestartPolicySpec{.max_attempts = RestartOf(spec).max_retries};
+  if (policy.max_attempts > 0) {
+    std::deque<client::EventLoop::Instant>& exits = task.recent_exits;
+    exits.push_back(loop_.Now());
+    while (policy.window > absl::ZeroDuration() && exits.back() - exits.front() > policy.window) {
+      exits.pop_front();
+    }
+    task.observed.out_of_attempts = std::ssize(exits) > policy.max_attempts;
+  }
+  task.observed.awaits_restart = true;
+  task.timers.Spawn(EndRestartDelay(id, std::max(policy.delay, RestartDelay(task))));
+}
+
+Background TaskTable::EndRestartDelay(Id id, absl::Duration delay) {
+  KEELSON_AWAIT(loop_.Sleep(delay));
+  tasks_.at(id).observed.awaits_restart = false;
   events_.changed(id);
 }
 

@@ -2,6 +2,7 @@
 // state from the engine and reports status changes; it never changes a container.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -38,8 +39,9 @@ struct Task {
   bool rebooted = false;           // it ran when the machine went down
   bool adopted_volumes = false;    // the ledger has seen the container
   bool was_ready = false;          // when the previous agent ended; spares the first probe
-  int64_t exits = 0;  // of an exclusive container, whose restarts the engine does not count
-  client::EventLoop::Instant started_at = {};  // when the agent saw its last start
+  int64_t exits = 0;  // of a container that the agent restarts; the engine does not count them
+  std::deque<client::EventLoop::Instant> recent_exits = {};  // those that count as attempts
+  client::EventLoop::Instant started_at = {};                // when the agent saw its last start
   Scope timers;
 };
 
@@ -89,6 +91,8 @@ class TaskTable {
 
  private:
   void Record(const Id& id, const engine::Container& container);
+  void CountExit(const Id& id, Task& task);
+  Background EndRestartDelay(Id id, absl::Duration delay);
   void Forget(const std::string& container);
   Background EndBackOff(Id id, absl::Duration delay);
   Background MarkStable(Id id);

@@ -22,6 +22,7 @@ inline constexpr char kHashLabel[] = "keelson.hash";
 inline constexpr char kRestartLabel[] = "keelson.restart";
 inline constexpr char kFenceLabel[] = "keelson.fence";
 // The service's `pre_stop` hooks as JSON: the allocation is gone by the time they run.
+inline constexpr char kPreStartLabel[] = "keelson.pre-start";  // the number of its steps
 inline constexpr char kPreStopLabel[] = "keelson.pre-stop";
 
 // Docker Compose's labels, by which other tools group containers and volumes.

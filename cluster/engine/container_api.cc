@@ -64,6 +64,9 @@ StartFailure ClassifyStartFailure(const absl::Status& status) {
   if (absl::StrContains(status.message(), "Address already in use")) {
     return StartFailure::kAddressInUse;
   }
+  if (absl::StrContains(status.message(), "could not select device driver")) {
+    return StartFailure::kNoDevice;
+  }
   const bool port = absl::StrContains(status.message(), "port is already allocated") ||
                     absl::StrContains(status.message(), "address already in use");
   return port ? StartFailure::kHostPortInUse : StartFailure::kOther;
@@ -80,6 +83,12 @@ Operation<client::Done> StopContainer(const std::string& container, absl::Durati
 Operation<int64_t> WaitForContainer(const std::string& container) {
   return Query(ContainerRequest("POST", container, "/wait"),
                [](const JsonValue& exited) { return exited.IntOf("StatusCode"); });
+}
+
+Operation<std::string> ReadLastOutput(const std::string& container) {
+  Request request = ContainerRequest("GET", container, "/logs");
+  request.query = {{"stdout", "1"}, {"stderr", "1"}, {"tail", "5"}};
+  return OutputQuery(std::move(request));
 }
 
 Operation<client::Done> RenameContainer(const std::string& container, const std::string& name) {

@@ -44,6 +44,7 @@ Operation<client::Done> StartContainer(const std::string& container);
 enum class StartFailure {
   kAddressInUse,   // another container has this container's IP address
   kHostPortInUse,  // another process listens on one of its host ports
+  kNoDevice,       // the engine has no driver for a requested device
   kOther,
 };
 StartFailure ClassifyStartFailure(const absl::Status& status);
@@ -58,6 +59,9 @@ Operation<client::Done> StopContainer(const std::string& container,
 Operation<int64_t> WaitForContainer(const std::string& container);
 
 Operation<client::Done> RenameContainer(const std::string& container, const std::string& name);
+
+// Yields the last lines that a container without a terminal has written.
+Operation<std::string> ReadLastOutput(const std::string& container);
 
 enum class IfRunning { kFail, kKill };
 Operation<client::Done> RemoveContainer(const std::string& container, IfRunning if_running);

@@ -23,10 +23,11 @@ model::StringList EnvironmentOf(const model::ServiceSpec& spec, const ContainerO
 // Keelson's labels override those of the service.
 Labels AllLabelsOf(const model::ServiceSpec& spec, const ContainerOptions& options) {
   Labels labels = options.labels;
-  if (options.fencing_token) {
+  if (options.fencing_token || HasTimedRestarts(spec)) {
     labels[kRestartLabel] = model::RestartOf(spec).mode_name();
-    labels[kFenceLabel] = absl::StrCat(*options.fencing_token);
   }
+  if (options.fencing_token) labels[kFenceLabel] = absl::StrCat(*options.fencing_token);
+  if (!spec.pre_start.empty()) labels[kPreStartLabel] = absl::StrCat(spec.pre_start.size());
   labels.insert(spec.labels.begin(), spec.labels.end());
   return labels;
 }

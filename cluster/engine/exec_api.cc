@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/frames.h"
 
 namespace keelson::engine {
 namespace {
@@ -44,15 +43,7 @@ Operation<std::string> CreateExec(const std::string& container, const ExecOption
 Operation<std::string> RunExec(const std::string& exec, absl::Duration timeout) {
   Request request = StartExecRequest(exec, /*terminal=*/false);
   request.timeout = timeout;
-  return {std::move(request), [](const Reply& reply) -> absl::StatusOr<std::string> {
-            if (absl::Status status = StatusOf(reply); !status.ok()) return status;
-            std::string output;
-            Frames(/*framed=*/true, [&output](std::string_view part, bool) {
-              output.append(part);
-              return true;
-            }).Add(reply.body);
-            return output;
-          }};
+  return OutputQuery(std::move(request));
 }
 
 Operation<std::optional<int64_t>> InspectExec(const std::string& exec) {

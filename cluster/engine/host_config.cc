@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 
 namespace keelson::engine {
@@ -41,6 +42,32 @@ void AddSecurity(const model::SecuritySpec& security, const ContainerOptions& op
       .Add("Sysctls", security.sysctls)
       .Add("UsernsMode", security.userns_mode)
       .Add("UTSMode", security.uts);
+}
+
+BodyWriter DeviceRequestOf(const model::DeviceRequest& request) {
+  constexpr int64_t kAllDevices = -1;
+  int64_t count = 0;
+  if (!absl::SimpleAtoi(request.count, &count)) {
+    count = request.count.empty() && !request.device_ids.empty() ? 0 : kAllDevices;
+  }
+  return BodyWriter()
+      .Add("Driver", request.driver)
+      .Add("Count", count)
+      .Add("DeviceIDs", request.device_ids)
+      .Set("Capabilities", std::vector<model::StringList>{request.capabilities})
+      .Add("Options", request.options);
+}
+
+Objects DeviceRequestsOf(const ServiceSpec& spec) {
+  Objects requests;
+  for (const model::DeviceRequest& request : spec.deploy.resources.reservations.devices) {
+    if (spec.all_keys) requests.push_back(DeviceRequestOf(request));
+  }
+  for (model::DeviceRequest request : spec.gpus) {
+    request.capabilities.emplace_back("gpu");
+    requests.push_back(DeviceRequestOf(request));
+  }
+  return requests;
 }
 
 // A positive value below `deploy.resources` takes precedence over the key beside `image`.
@@ -186,7 +213,8 @@ void AddNetwork(const ServiceSpec& spec, const ContainerOptions& options, BodyWr
 
 // The engine restarts a container that exits; the scheduler replaces one whose host is lost.
 BodyWriter RestartPolicyOf(const ServiceSpec& spec, const ContainerOptions& options) {
-  const model::Restart restart = options.fencing_token ? model::Restart() : model::RestartOf(spec);
+  const bool by_agent = options.fencing_token || HasTimedRestarts(spec);
+  const model::Restart restart = by_agent ? model::Restart() : model::RestartOf(spec);
   BodyWriter policy;
   policy.Set("Name", std::string(restart.mode_name()));
   if (restart.max_retries > 0) policy.Set("MaximumRetryCount", restart.max_retries);
@@ -208,6 +236,8 @@ BodyWriter LogConfigOf(const ServiceSpec& spec, const ContainerOptions& options)
 BodyWriter HostConfigOf(const ServiceSpec& spec, const ContainerOptions& options) {
   BodyWriter host;
   host.Add("Init", spec.process.init).Add("PortBindings", PortBindings(spec, options));
+  if (spec.all_keys) host.Add("Annotations", spec.annotations);
+  host.Add("DeviceRequests", DeviceRequestsOf(spec));
   AddSecurity(spec.security, options, host);
   AddMounts(spec, options, host);
   AddLimits(spec, host);

@@ -1,6 +1,7 @@
 #include "cluster/engine/operation.h"
 
 #include "absl/strings/str_cat.h"
+#include "cluster/engine/frames.h"
 
 namespace keelson::engine {
 
@@ -49,6 +50,18 @@ const JsonValue& Field(const JsonValue& object, std::string_view name) {
   static const auto* const none = new JsonValue;
   const JsonValue* const found = object.Find(name);
   return found != nullptr ? *found : *none;
+}
+
+Operation<std::string> OutputQuery(Request request) {
+  return {std::move(request), [](const Reply& reply) -> absl::StatusOr<std::string> {
+            if (absl::Status status = StatusOf(reply); !status.ok()) return status;
+            std::string output;
+            Frames(/*framed=*/true, [&output](std::string_view part, bool) {
+              output.append(part);
+              return true;
+            }).Add(reply.body);
+            return output;
+          }};
 }
 
 }  // namespace keelson::engine

@@ -78,4 +78,7 @@ std::pair<std::string, std::string> LabelFilter(const std::string& label);
 // Returns the member `name`, or a null value if there is none.
 const JsonValue& Field(const JsonValue& object, std::string_view name);
 
+// An operation whose response is the framed output of a process.
+Operation<std::string> OutputQuery(Request request);
+
 }  // namespace keelson::engine

@@ -50,6 +50,17 @@ TEST(ContainerBodyTest, LimitsHaveDockersUnits) {
             R"("NetworkMode":"none","RestartPolicy":{"Name":"no"}})");
 }
 
+TEST(ContainerBodyTest, DeviceRequestsAndAnnotationsReachTheEngineUnlessAnOlderVersionStoredThem) {
+  const std::string keys =
+      R"("annotations":{"a":"b"},"deploy":{"resources":{"reservations":{"devices":[)"
+      R"({"capabilities":["tpu"],"device_ids":["0"]}]}}}})";
+  EXPECT_EQ(HostPart("{" + keys), HostPart("{}"));
+  EXPECT_EQ(HostPart(R"({"all_keys":true,"gpus":[{"count":"all"}],)" + keys),
+            R"({"Annotations":{"a":"b"},"DeviceRequests":[{"DeviceIDs":["0"],)"
+            R"("Capabilities":[["tpu"]]},{"Count":-1,"Capabilities":[["gpu"]]}],)"
+            R"("NetworkMode":"","RestartPolicy":{"Name":"no"}})");
+}
+
 TEST(ContainerBodyTest, LogsHaveAnEndUnlessTheServiceConfiguresThem) {
   const auto log = [](const std::string& spec, const std::string& driver) {
     const JsonValue body = BodyOf(spec, {.log_driver = driver});

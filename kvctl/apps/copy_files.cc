@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/keelson/outcome.h"
 #include "kvctl/apps/local_archive.h"
 
 namespace keelson::kvctl {
@@ -97,7 +98,10 @@ CopyEnd ParseCopyEnd(const std::string& word) {
 }
 
 absl::Status CopyFiles(Invocation& invocation, api::HostClient& hosts, const Copy& copy) {
-  return copy.to_host ? ToHost(invocation, hosts, copy) : FromHost(invocation, hosts, copy);
+  if (copy.to_host) return ToHost(invocation, hosts, copy);
+  // A download changes nothing in the cluster.
+  const absl::Status status = FromHost(invocation, hosts, copy);
+  return status.ok() ? status : client::WithOutcome(status, client::Outcome::kFailed);
 }
 
 }  // namespace keelson::kvctl

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/sha256.h"
 #include "server/api/methods.h"
 #include "server/node/node.h"
 #include "server/tls/certificate.h"
@@ -41,6 +44,34 @@ absl::StatusOr<v1::JoinedIdentity> IdentityFor(const std::string& role, const st
   identity.set_role(role);
   if (auto status = CheckIdentityName(identity.name()); !status.ok()) return status;
   return identity;
+}
+
+std::string DigestOfToken(const std::string& token) {
+  Sha256 hash;
+  hash.Add(std::string(absl::StripAsciiWhitespace(token)));
+  return absl::BytesToHexString(hash.Finish());
+}
+
+bool HasKey(const v1::JoinedIdentity& identity, const std::string& key) {
+  return identity.key() == key || absl::c_linear_search(identity.earlier_keys(), key);
+}
+
+// Logins with one token, such as those of parallel CI jobs, share an identity. A login with another
+// token replaces them all. Adds the keys of `former` that stay valid to `next`, and returns the
+// others, if there are any.
+std::optional<v1::JoinedIdentity> InheritKeys(v1::JoinedIdentity former, v1::JoinedIdentity* next) {
+  constexpr size_t kMaxEarlierKeys = 63;
+  std::vector<std::string> keys(former.earlier_keys().begin(), former.earlier_keys().end());
+  keys.push_back(former.key());
+  std::erase(keys, next->key());
+  const bool shared = !next->token().empty() && next->token() == former.token();
+  const size_t ended = keys.size() - (shared ? std::min(keys.size(), kMaxEarlierKeys) : 0);
+  for (size_t i = ended; i < keys.size(); ++i) next->add_earlier_keys(keys[i]);
+  if (ended == 0) return std::nullopt;
+  former.set_key(keys[0]);
+  former.clear_earlier_keys();
+  for (size_t i = 1; i < ended; ++i) former.add_earlier_keys(keys[i]);
+  return former;
 }
 
 }  // namespace
@@ -191,6 +222,10 @@ void AuthorityService::Join(const CallPtr& call, const v1::JoinRequest& request)
   if (!identity_or.ok()) return Answer(*call, identity_or.status());
   v1::JoinedIdentity identity = *identity_or;
   identity.set_joined(authority_.Now());
+  // Two machines must never run as the same host.
+  if (identity.role() == kUserRole || identity.role() == kAdminRole) {
+    identity.set_token(DigestOfToken(request.token()));
+  }
   WithKeyOf(
       call, request.request(), [this, call, request, identity](const KeyOfCaller& key) mutable {
         identity.set_key(key.digest);
@@ -222,21 +257,22 @@ std::optional<etcdserverpb::TxnRequest> AuthorityService::Admission(Call& call,
   if (!former.ok()) return refuse(former.status());
   etcdserverpb::TxnRequest transaction;
   AuthorityState::Expect(identity.name(), *former ? (*former)->mod_revision : 0, &transaction);
-  *replaces = *former && (*former)->identity.key() != identity.key();
   if (*former && (*former)->identity.role() != identity.role()) {
     return refuse(absl::AlreadyExistsError(
         absl::StrCat("keelson: ", identity.name(), " is the name of a ", (*former)->identity.role(),
                      "; take another one, or revoke that first")));
   }
-  if (*replaces && request.only_new()) {
+  if (*former && !HasKey((*former)->identity, identity.key()) && request.only_new()) {
     return refuse(absl::AlreadyExistsError(
         absl::StrCat("keelson: somebody else has joined as ", identity.name(), "; --name ",
                      identity.name(), " takes that place, and another --name leaves it alone")));
   }
   // Who comes again, reinstalled, takes the place; what it was before is no more.
-  if (*replaces) {
+  const auto ended = *former ? InheritKeys((*former)->identity, &identity) : std::nullopt;
+  *replaces = ended.has_value() && identity.earlier_keys().empty();
+  if (ended) {
     state_->Replace(state_->keys(), &transaction);
-    state_->Revoke((*former)->identity, LastEnd(), authority_.Now(), &transaction);
+    state_->Revoke(*ended, LastEnd(), authority_.Now(), &transaction);
   }
   state_->Store(identity, &transaction);
   return transaction;
@@ -249,7 +285,7 @@ void AuthorityService::Renew(const CallPtr& call, const v1::RenewRequest& reques
     WhenCurrent(call, [this, call, name, key] {
       const auto known = state_->Find(*node_.View(), name);
       if (!known.ok()) return Answer(*call, known.status());
-      if (!*known || (*known)->identity.key() != key.digest) {
+      if (!*known || !HasKey((*known)->identity, key.digest)) {
         return Answer(*call, NoLongerKnown(name));
       }
       Issue(call, (*known)->identity, key);

@@ -1,6 +1,7 @@
 #include "server/api/authority_state.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -85,14 +86,17 @@ void AuthorityState::Store(const v1::JoinedIdentity& identity,
 void AuthorityState::Revoke(const v1::JoinedIdentity& identity, int64_t until, int64_t now,
                             etcdserverpb::TxnRequest* transaction) const {
   constexpr size_t kMostForgotten = 50;
-  const std::string own = absl::StrCat(ToAbsl(kRevokedKeys), identity.key());
+  std::set<std::string> own = {absl::StrCat(ToAbsl(kRevokedKeys), identity.key())};
+  for (const std::string& key : identity.earlier_keys()) {
+    own.insert(absl::StrCat(ToAbsl(kRevokedKeys), key));
+  }
   v1::RevokedKey revoked;
   revoked.set_name(identity.name());
   revoked.set_until(until);
-  PutStored(codec_, own, revoked, transaction);
+  for (const std::string& key : own) PutStored(codec_, key, revoked, transaction);
   size_t forgotten = 0;
   for (const auto& [key, end] : revoked_until_) {
-    if (end < now && key != own && forgotten++ < kMostForgotten) Delete(key, transaction);
+    if (end < now && !own.contains(key) && forgotten++ < kMostForgotten) Delete(key, transaction);
   }
 }
 

@@ -57,7 +57,7 @@ class AuthorityState {
                      etcdserverpb::TxnRequest* transaction);
   // Puts `keys` in the place of keys(), if these are still what the store has.
   void Replace(const ClusterAuthority::Keys& keys, etcdserverpb::TxnRequest* transaction) const;
-  // Refuses the key of `identity` until `until`, when all its certificates have ended; those whose
+  // Refuses the keys of `identity` until `until`, when all its certificates have ended; those whose
   // time is over are forgotten on the way. REQUIRES: Replace in the same transaction.
   void Revoke(const v1::JoinedIdentity& identity, int64_t until, int64_t now,
               etcdserverpb::TxnRequest* transaction) const;

@@ -330,7 +330,42 @@ TEST_F(AuthorityServiceTest, WhoWantsToBeNewTakesNobodysPlace) {
   const auto taken = Join(1, "anna", NewPrivateKey(), "admin", true);
   EXPECT_EQ(taken.status().code(), absl::StatusCode::kAlreadyExists);
   EXPECT_FALSE(Join(1, "anna", key_, "admin", true)->replaced()) << "the same again";
+  ++now_;  // for another token
   EXPECT_TRUE(Join(1, "anna", NewPrivateKey(), "admin")->replaced());
+}
+
+TEST_F(AuthorityServiceTest, LoginsWithOneTokenStayValidUntilTheirNameIsRevoked) {
+  const CallerCertificate first = Shown(*Join(0, "ci", key_, "user:ci"));
+  const auto second = Join(1, "ci", NewPrivateKey(), "user:ci");
+  EXPECT_FALSE(second->replaced());
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_THAT(AdmittedBy(first), ElementsAre(true, true, true));
+  EXPECT_TRUE(Renew(2, "ci", key_).ok());
+  ASSERT_EQ(Revoke("ci"), absl::OkStatus());
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_THAT(AdmittedBy(first), ElementsAre(false, false, false));
+  EXPECT_THAT(AdmittedBy(Shown(*second)), ElementsAre(false, false, false));
+}
+
+TEST_F(AuthorityServiceTest, ALoginWithAnotherTokenEndsAllEarlierLogins) {
+  const CallerCertificate first = Shown(*Join(0, "ci", key_, "admin"));
+  const CallerCertificate second = Shown(*Join(0, "ci", NewPrivateKey(), "admin"));
+  ++now_;  // for another token
+  EXPECT_TRUE(Join(1, "ci", NewPrivateKey(), "admin")->replaced());
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_THAT(AdmittedBy(first), ElementsAre(false, false, false));
+  EXPECT_THAT(AdmittedBy(second), ElementsAre(false, false, false));
+}
+
+TEST_F(AuthorityServiceTest, OnlyTheLast64LoginsWithOneTokenStayValid) {
+  std::vector<CallerCertificate> logins;
+  for (int i = 0; i < 65; ++i) logins.push_back(Shown(*Join(0, "ci", NewPrivateKey(), "user:ci")));
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_THAT(AdmittedBy(logins[0]), ElementsAre(false, false, false));
+  EXPECT_THAT(AdmittedBy(logins[1]), ElementsAre(true, true, true));
+  ASSERT_EQ(Revoke("ci"), absl::OkStatus());
+  cluster_.RunFor(std::chrono::milliseconds(1100));
+  EXPECT_THAT(AdmittedBy(logins[1]), ElementsAre(false, false, false));
 }
 
 TEST_F(AuthorityServiceTest, OnlyAdminsRaiseAndClearAlarmsButAllMayReadThem) {

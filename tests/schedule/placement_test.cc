@@ -137,7 +137,7 @@ TEST(PlacementTest, TheReasonSaysWhatMadeTheHostTheBest) {
   EXPECT_EQ(choose("a", big), "the best of 3 that fit: its capacity is used best");
   EXPECT_EQ(choose("b", big), "the best of 2 that fit: its capacity is used best");
   EXPECT_EQ(choose("c", big), "the only one that fits");
-  EXPECT_THAT(choose("d", big), HasSubstr("has too little free memory"));
+  EXPECT_THAT(choose("d", big), HasSubstr("have too little free memory"));
 }
 
 TEST(PlacementTest, AReasonNamesOnlySomeOfManyHosts) {

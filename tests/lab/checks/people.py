@@ -32,6 +32,9 @@ class Person:
         token = lab.directory / f"{name}.token"
         token.write_text(lab.kvctl("token", "create", "--role", f"user:{name}").stdout)
         self.kvctl("login", "--token-file", token, "--name", name, check=True)
+        # A second login with the same token, as of a parallel CI job, must leave the first one valid.
+        self.kvctl("login", "--token-file", token, "--name", name, "--directory",
+                   lab.directory / f"parallel-{name}", check=True)
 
     def kvctl(self, *words: object, check: bool = False) -> subprocess.CompletedProcess[str]:
         return self.lab.user.run("env", self.config, "kvctl", *map(str, words), check=check,
@@ -53,7 +56,8 @@ def authentication(lab: Lab, app: str) -> Iterator[dict[str, Person]]:
     for name, level in LEVELS.items():
         lab.kvctl("user", "add", name, "--no-password")
         lab.kvctl("role", "add", f"{name}s")
-        lab.kvctl("role", "grant-app", f"{name}s", app, level)
+        granted = lab.kvctl("role", "grant-app", f"{name}s", app, level)
+        require("kvctl auth enable" in granted.stderr, f"no warning that the grant protects nothing: {granted}")
         lab.kvctl("user", "grant-role", name, f"{name}s")
     people = {name: Person(lab, name) for name in LEVELS}
     lab.kvctl("auth", "enable")
@@ -85,10 +89,15 @@ def rights_count(lab: Lab, count: int) -> str:
         for what in expected:
             may = [name for name, person in people.items() if person.does(other, *words[what])]
             require(not may, f"{what} in an application of others: {' and '.join(may)} may")
+        listed = people["lea"].kvctl("ls", check=True).stdout
+        require("rights" in listed and "foreign" not in listed, f"`ls` shows lea: {listed}")
         read = people["eve"].kvctl("exec", "--file", shop.directory / "compose.yaml", "web", "cat",
                                    "/run/secrets/door")
         require(read.stdout == "open sesame", f"the secret of the user who deployed: {read}")
         require(people["dan"].does(shop, "down", "--volumes"), "who deploys can't remove it")
+        kept = people["lea"].kvctl("logs", "--previous", "-p", "rights")
+        require("hello" in kept.stdout, f"lea cannot read the logs of removed containers: {kept}")
+        require(not people["lea"].does(other, "logs", "--previous"), "lea may read the kept logs of others")
         left = [one["application"] for one in lab.json("ls")["applications"]]
         require(left == ["foreign"], f"there are {left}")
     return f"{len(expected) * len(people) * 2} attempts"

@@ -123,11 +123,14 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
       if (JsonValue* const overlay = networking->Find("EndpointsConfig")->Find("keelson")) {
         std::string& address = overlay->Find("IPAMConfig")->Find("IPv4Address")->text;
         address.erase(address.rfind('.'));
+        // The fake engine is a current one, for which the MAC address belongs to the endpoint.
+        if (const JsonValue* const mac = body.Find("MacAddress")) overlay->Set("MacAddress", *mac);
         // The fake engine adds the networks that are connected later.
         std::erase_if(networking->Find("EndpointsConfig")->members,
                       [](const auto& network) { return network.first != "keelson"; });
       }
     }
+    body.Remove("MacAddress");
     // Docker reads these values like missing fields.
     std::erase_if(body.members, [](const auto& member) {
       return member.second == JsonValue::Bool(false) ||

@@ -69,7 +69,7 @@ TEST_F(ImagePinningTest, APlanNamesTheArchitectureThatNoHostRuns) {
   EXPECT_THAT(plan.steps, IsEmpty());
   ASSERT_EQ(plan.unplaceable.size(), 1U);
   EXPECT_THAT(plan.unplaceable[0].reason,
-              HasSubstr("is linux/amd64, but the image is for linux/arm64"));
+              HasSubstr("are linux/amd64, but the image is for linux/arm64"));
 }
 
 TEST_F(ImagePinningTest, AStoredReleaseIsNotRewrittenForPlatformsThatExcludeNoHost) {

@@ -137,7 +137,7 @@ def platforms_reach_the_registry(lab: Lab, _: int) -> str:
 @check("image-architecture", "an image for another architecture runs only on a host that emulates it")
 def architecture_decides_placement(lab: Lab, _: int) -> str:
     """The image only claims to be for arm64, so it needs no real emulator."""
-    reason = "is linux/amd64, but the image is for linux/arm64"
+    reason = "are linux/amd64, but the image is for linux/arm64"
     shop = Project(lab, "foreign", """
   web: {build: {context: ./source, platforms: [linux/arm64]}, init: true, command: sleep 100000}
 """)

@@ -8,6 +8,7 @@ keelson_library(keelson_control
     cluster_poller.cc
     cluster_reader.cc
     deploy.cc
+    discovery_advice.cc
     drain.cc
     events.cc
     explain.cc

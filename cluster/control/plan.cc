@@ -83,6 +83,7 @@ Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::App
   const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
+  plan.discovery = DiscoveryAdviceFor(spec);
   plan.affinity = schedule::AffinityOf(spec);
   plan.apart = ApartFromAnchor(plan.affinity, AllocationsOf(after, app));
   plan.single_host_network = schedule::SingleHostNetworkOf(spec);

@@ -9,6 +9,7 @@
 
 #include "cluster/compose/pack.h"
 #include "cluster/control/context.h"
+#include "cluster/control/discovery_advice.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
@@ -47,6 +48,7 @@ struct Plan {
   std::set<std::string> apart = {};  // The services that it binds, and that run on another host.
   std::vector<PlannedVolume> volumes = {};
   std::vector<PendingFix> pending = {};
+  std::vector<DiscoveryAdvice> discovery = {};
   // The failures that a deployment would meet.
   absl::Status secrets = {};
   absl::Status images = {};

@@ -144,6 +144,10 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
         << (mount.type == "data" ? ": data, copied once; it stays on its host\n"
                                  : ": copied to the hosts with each release\n");
   }
+  for (const auto& [client, reason, services] : plan.discovery) {
+    out << client << " " << reason << " `deploy.endpoint_mode: dnsrr` for "
+        << absl::StrJoin(services, ", ") << "\n";
+  }
   PrintAffinityNotes(plan, out);
   PrintVolumeNotes(plan, out);
   for (const auto& [service, fix] : plan.pending) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/api/data_client.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
 #include "cluster/engine/volume_api.h"
@@ -15,35 +16,40 @@ namespace {
 
 namespace v1 = agents::v1;
 
-constexpr char kHelperMountPoint[] = "/volume";
-
 // Returns the path of the data directory with the volume name `name`, if there is one.
 std::optional<std::string> DataDirectoryOf(const Volumes& volumes, const std::string& name) {
   std::error_code ignored;
   const bool plain = !name.empty() && name[0] != '.' && !absl::StrContains(name, "/");
   std::string path = absl::StrCat(volumes.data_directory, "/", name);
-  if (!plain || !std::filesystem::is_directory(path, ignored)) return std::nullopt;
+  if (!plain || !std::filesystem::exists(std::filesystem::symlink_status(path, ignored)))
+    return std::nullopt;
   return path;
 }
 
 absl::StatusOr<std::string> CreateHelperFor(const Volumes& volumes, const std::string& volume) {
   using Type = engine::HelperMount::Type;
-  const auto directory = DataDirectoryOf(volumes, volume);
+  const bool is_host_path = absl::StrContains(volume, "/") && volumes.data.find_host_path;
+  const auto directory =
+      is_host_path ? volumes.data.find_host_path(volume) : DataDirectoryOf(volumes, volume);
+  if (!directory && is_host_path) return absl::NotFoundError("the host has no copy of " + volume);
   if (!directory) {
     // The engine would create a missing volume.
     const auto known = volumes.docker.Run(engine::InspectVolume(volume));
     if (!known.ok()) return known.status();
   }
   // Any image will do, because the container never starts.
-  const auto images = volumes.docker.Run(engine::ListImageIds(engine::ImageSet::kTopLevel));
+  const auto list = engine::ListImageIds(engine::ImageSet::kTopLevel);
+  auto images = volumes.docker.Run(list);
+  if (images.ok() && images->empty() && engine::ImportEmptyImage(volumes.docker).ok())
+    images = volumes.docker.Run(list);
   if (!images.ok()) return images.status();
   if (images->empty()) {
     return absl::FailedPreconditionError(
         "the host has no image, and Docker can reach a volume only through a container");
   }
   return volumes.docker.Run(engine::CreateHelperContainer(
-      images->front(),
-      {directory ? Type::kBind : Type::kVolume, directory.value_or(volume), kHelperMountPoint}));
+      images->front(), {directory ? Type::kBind : Type::kVolume, directory.value_or(volume),
+                        absl::StrCat("/", kVolumeMountName)}));
 }
 
 // Calls `copy` with the container and the path at which the engine finds `place`. For a volume,
@@ -54,7 +60,7 @@ absl::Status WithContainer(const Volumes& volumes, const v1::FilesPlace& place,
   if (place.volume().empty()) return copy(place.container(), place.path());
   const auto helper = CreateHelperFor(volumes, place.volume());
   if (!helper.ok()) return helper.status();
-  absl::Status copied = copy(*helper, absl::StrCat(kHelperMountPoint, "/", place.path()));
+  absl::Status copied = copy(*helper, absl::StrCat("/", kVolumeMountName, "/", place.path()));
   volumes.docker.Run(engine::RemoveContainer(*helper, engine::IfRunning::kKill)).IgnoreError();
   return copied;
 }
@@ -91,7 +97,9 @@ absl::Status RemoveVolume(const Volumes& volumes, const std::string& name) {
   const auto directory = DataDirectoryOf(volumes, name);
   if (!directory) return volumes.docker.Run(engine::RemoveVolume(name)).status();
   std::error_code error;
+  // This removes only the link to a directory that is used in place.
   std::filesystem::remove_all(*directory, error);
+  if (!error && volumes.data.store != nullptr) volumes.data.store->Forget(name);
   if (!error) return absl::OkStatus();
   return absl::UnknownError(absl::StrCat("can't remove ", *directory, ": ", error.message()));
 }

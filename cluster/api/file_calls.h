@@ -6,15 +6,18 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "cluster/api/data_handler.h"
 #include "cluster/engine/docker.h"
 #include "proto/agents/host.pb.h"
 
 namespace keelson::api {
 
-// A host's volumes: those of its engine, and the data directories below `data_directory`.
+// A host's volumes: those of its engine, the data directories below `data_directory`, and the host
+// paths that have a record.
 struct Volumes {
   const engine::Docker& docker;
   std::string data_directory;
+  const DataHandler& data;
 };
 
 absl::Status SendFiles(const Volumes& volumes, const agents::v1::FilesPlace& place,

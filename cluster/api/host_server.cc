@@ -13,6 +13,7 @@
 #include "client/keelson/host_credentials.h"
 #include "cluster/api/authorizer.h"
 #include "cluster/api/call_status.h"
+#include "cluster/api/data_service.h"
 #include "cluster/api/exec_session.h"
 #include "cluster/api/file_calls.h"
 #include "cluster/api/image_calls.h"
@@ -36,6 +37,7 @@ class HostServer::Impl final : public v1::Host::Service {
     const auto admit = [this](const client::HostCaller& caller) { return callers_.Admit(caller); };
     builder.AddListeningPort(options_.address, client::ServeAsHost(options_.tls, admit), &port);
     builder.RegisterService(this);
+    if (options_.data.store != nullptr) builder.RegisterService(data_service_.get());
     server_ = builder.BuildAndStart();
     if (server_ != nullptr && port != 0) return absl::OkStatus();
     return absl::UnavailableError(
@@ -193,18 +195,23 @@ class HostServer::Impl final : public v1::Host::Service {
   // Data directories have no application label, so only admins may access them.
   grpc::Status AuthorizeFiles(const grpc::ServerContext& context,
                               const v1::FilesPlace& place) const {
+    if (const size_t slash = place.volume().find('/'); slash != std::string::npos)  // a host path
+      return authorizer_.ForApplication(context, place.volume().substr(0, slash),
+                                        AppPermission::kExec);
     return place.volume().empty()
                ? authorizer_.ForContainer(context, place.container(), AppPermission::kExec)
                : authorizer_.ForVolume(context, place.volume(), AppPermission::kExec);
   }
 
-  Volumes HostVolumes() const { return {docker_, options_.data_directory}; }
+  Volumes HostVolumes() const { return {docker_, options_.data_directory, options_.data}; }
 
   const HostServerOptions options_;
   const engine::Docker& docker_;
   const Authorizer authorizer_;
   const LogCalls logs_{docker_, authorizer_, options_.kept_logs};
   Callers callers_;
+  const std::unique_ptr<grpc::Service> data_service_ =
+      MakeDataService(docker_, authorizer_, callers_, options_.data);
   LayerStore layers_{docker_};
   std::unique_ptr<grpc::Server> server_;
 };

@@ -10,6 +10,7 @@
 #include "client/keelson/options.h"
 #include "cluster/api/authorizer.h"
 #include "cluster/api/callers.h"
+#include "cluster/api/data_handler.h"
 #include "cluster/api/image_handler.h"
 #include "cluster/api/kept_log_handler.h"
 #include "cluster/engine/docker.h"
@@ -23,6 +24,7 @@ struct HostServerOptions {
   std::function<bool(int64_t revision)> network_has = {};
   PermissionCheck check_permission = {};
   std::string data_directory = {};  // the parent of the applications' data directories
+  DataHandler data = {};
   ImageHandler images = {};
   KeptLogHandler kept_logs = {};
   // Records that a user has removed the volume, and blocks until the store knows it. Any thread.

@@ -57,8 +57,7 @@ Future<std::vector<ComposeContainers>> CheckComposeContainers(const Context& con
   }
   co_return Refused(absl::FailedPreconditionError(
       absl::StrCat(app.str(), " runs under Docker Compose: ", DescribeComposeContainers(all),
-                   ". `kvctl up --take-over` replaces these containers; their named volumes and "
-                   "host paths stay in use")));
+                   ". `kvctl up --take-over` replaces these containers; their data stays in use")));
 }
 
 }  // namespace keelson::control

@@ -34,8 +34,10 @@ class PeerAgents {
   client::Future<std::string> LoadCopy(const ImageCopy& copy,
                                        const engine::ImageProgress& progress);
 
- private:
   std::vector<api::HostAddress> LivePeers() const;
+  api::HostClient& client() { return client_; }  // Any thread.
+
+ private:
   std::map<std::string, std::string> HostPlatforms() const;
   bool IsReadyInStore(const std::string& address) const;
 

@@ -32,15 +32,9 @@ Background EngineMonitor::PollForever() {
 client::Future<Done> EngineMonitor::Poll() {
   if (!parts_.report.info().engine) KEELSON_AWAIT_OK(DescribeEngine());
   if (!subnet_) co_return absl::UnavailableError("this host has no subnet yet");
-  if (!overlay_ || !overlay_->ok()) {
-    KEELSON_AWAIT_RESULT(ensured, EnsureOverlayNetwork(*subnet_));
-    overlay_ = ensured.status();
-    ReportNetworkCondition();
-    if (!ensured.ok()) {
-      log_.Warn("can't create the overlay network", ensured.status());
-      co_return ensured;
-    }
-  }
+  const bool had_overlay = overlay_ && overlay_->ok();
+  KEELSON_AWAIT_RESULT(ensured, EnsureOverlayNetwork());
+  if (!ensured.ok() && !had_overlay) co_return ensured;
   if (!kMutantEventsAlone || !parts_.containers.has_synced()) parts_.containers.Resync();
   KEELSON_AWAIT_RESULT(listed, parts_.volumes.List());
   if (listed.ok()) parts_.report.UpdateInfo([](model::HostInfo&) {});  // The MTU may have changed.
@@ -64,7 +58,26 @@ client::Future<Done> EngineMonitor::DescribeEngine() {
   co_return Done();
 }
 
-client::Future<Done> EngineMonitor::EnsureOverlayNetwork(HostSubnet subnet) {
+client::Future<Done> EngineMonitor::EnsureOverlayNetwork() {
+  KEELSON_CHECK(subnet_.has_value(), "a host has its subnet before it has the overlay network");
+  if (ensuring_) {
+    KEELSON_AWAIT_RESULT(shared, ensuring_->emplace_back(parts_.loop).GetFuture());
+    co_return shared;
+  }
+  ensuring_.emplace();
+  KEELSON_AWAIT_RESULT(ensured, CreateOverlayNetworkIfMissing(*subnet_));
+  // An engine that is down says nothing about a network that existed.
+  if (!absl::IsUnavailable(ensured.status()) || !overlay_ || !overlay_->ok()) {
+    if (!ensured.ok()) log_.Warn("can't create the overlay network", ensured.status());
+    overlay_ = ensured.status();
+    ReportNetworkCondition();
+  }
+  const std::vector<client::Promise<Done>> waiting = *std::exchange(ensuring_, std::nullopt);
+  for (const client::Promise<Done>& caller : waiting) caller.Set(ensured);
+  co_return ensured;
+}
+
+client::Future<Done> EngineMonitor::CreateOverlayNetworkIfMissing(HostSubnet subnet) {
   KEELSON_AWAIT_RESULT(known, parts_.link.Run(engine::InspectNetwork(kOverlayNetwork)));
   if (known.ok()) {
     const std::vector<std::string>& subnets = known->subnets;
@@ -88,9 +101,14 @@ void EngineMonitor::SetNetworkProcessResult(const absl::Status& result) {
   ReportNetworkCondition();
 }
 
-// The condition is reported as soon as one part has failed, or both have succeeded.
+void EngineMonitor::SetHostNetworkResult(const absl::Status& result) {
+  if (std::exchange(host_network_, result) != result) ReportNetworkCondition();
+}
+
+// The condition is reported as soon as one part has failed, or all have succeeded.
 void EngineMonitor::ReportNetworkCondition() {
-  absl::Status result = overlay_.value_or(absl::OkStatus());
+  absl::Status result = host_network_;
+  result.Update(overlay_.value_or(absl::OkStatus()));
   result.Update(network_process_.value_or(absl::OkStatus()));
   if (!result.ok() || (overlay_ && network_process_)) {
     parts_.report.SetCondition(&model::HostConditions::network, result);

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <optional>
+#include <vector>
 
 #include "cluster/agent/containers.h"
 #include "cluster/agent/host_report.h"
@@ -29,14 +30,19 @@ class EngineMonitor {
   // Containers are resynced only once the overlay network exists with this subnet.
   void SetSubnet(const HostSubnet& subnet);
 
-  // The host's network condition is good if the overlay network exists and this result is OK.
+  // Creates the overlay network if the engine lacks it: `docker network prune` removes it whenever
+  // no container runs. REQUIRES: SetSubnet has been called.
+  client::Future<Done> EnsureOverlayNetwork();
+
+  // The host's network condition is good if the overlay network exists and both results are OK.
   void SetNetworkProcessResult(const absl::Status& result);
+  void SetHostNetworkResult(const absl::Status& result);
 
  private:
   Background PollForever();
   client::Future<Done> Poll();
   client::Future<Done> DescribeEngine();
-  client::Future<Done> EnsureOverlayNetwork(HostSubnet subnet);
+  client::Future<Done> CreateOverlayNetworkIfMissing(HostSubnet subnet);
   void ReportNetworkCondition();
 
   const Parts parts_;
@@ -45,6 +51,9 @@ class EngineMonitor {
   std::optional<HostSubnet> subnet_;
   std::optional<absl::Status> overlay_;  // the last attempt to create it with subnet_
   std::optional<absl::Status> network_process_;
+  absl::Status host_network_;
+  // The callers of EnsureOverlayNetwork that share the result of the first one.
+  std::optional<std::vector<client::Promise<Done>>> ensuring_;
   Scope scope_;
 };
 

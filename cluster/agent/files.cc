@@ -7,11 +7,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "client/keelson/secrets.h"
 #include "cluster/agent/manifest.h"
 #include "cluster/agent/stored_file.h"
+#include "cluster/net/resolv_conf.h"
 
 namespace keelson::agent {
 namespace {
@@ -189,15 +189,13 @@ client::Future<Paths> Files::Fetch(std::vector<model::MountSpec> mounts) {
 client::Future<std::string> Files::WriteResolvConf(const model::Allocation& allocation,
                                                    const HostSubnet& subnet) {
   const model::ResolverSpec& resolver = allocation.spec->resolver;
-  std::string text = absl::StrCat("nameserver ", subnet.Gateway(), "\n");
-  if (!resolver.dns_search.empty()) {
-    absl::StrAppend(&text, "search ", absl::StrJoin(resolver.dns_search, " "), "\n");
-  }
-  text += "options ndots:0";
-  for (const std::string& option : resolver.dns_opt) absl::StrAppend(&text, " ", option);
-  text += "\n";
+  const net::ResolvConf service{.search = resolver.dns_search, .options = resolver.dns_opt};
+  const net::Ipv4 gateway = net::Ipv4::Parse(subnet.Gateway()).value_or(net::Ipv4());
   const std::string path = DirectoryOf(allocation.id) + "/resolv.conf";
-  return workers_.Run([disk = &disk_, path, text]() -> absl::StatusOr<std::string> {
+  return workers_.Run([disk = &disk_, path, service, gateway]() -> absl::StatusOr<std::string> {
+    const net::ResolvConf host = net::ParseResolvConf(disk->Read("/etc/resolv.conf").value_or(""));
+    const std::string text = net::ToText(net::ContainerResolvConf(gateway, host, service));
+    if (disk->Read(path).value_or("") == text) return path;
     if (absl::Status status = disk->Write(path, text, {}); !status.ok()) return status;
     return path;
   });

@@ -41,7 +41,7 @@ class Files {
   // is unavailable. An error names the file.
   client::Future<Paths> Fetch(std::vector<model::MountSpec> mounts);
 
-  // Writes the container's /etc/resolv.conf, and yields its path.
+  // Derives the container's /etc/resolv.conf from the host's, writes it, and yields its path.
   client::Future<std::string> WriteResolvConf(const model::Allocation& allocation,
                                               const HostSubnet& subnet);
 

@@ -17,9 +17,10 @@ Host::Host(const Parts& parts, Options options, Events events)
       desired_(loop_, parts.workers, parts.disk,
                {options_.name, options_.data_directory + "/plan.json", options_.boot, events_.log}),
       report_(publisher_, desired_.local(), ReportOptions()),
-      subnet_claim_(parts.client, cache_.view(),
-                    {options_.name, desired_.local().subnet,
-                     [this](int64_t number) { OnSubnet(number); }, events_.log}),
+      subnet_claim_(
+          parts.client, cache_.view(),
+          {options_.name, desired_.local().subnet, [this](int64_t number) { OnSubnet(number); },
+           events_.log, [this] { return report_.info().occupied_subnets; }}),
       files_(parts.client, parts.workers, parts.disk,
              {options_.data_directory, options_.run_directory + "/secrets"}),
       ledger_({loop_, parts.workers, parts.disk, cache_.view(), report_},
@@ -41,7 +42,9 @@ HostReport::Options Host::ReportOptions() const {
           .info = {.address = options_.address,
                    .port = options_.port,
                    .subnet = desired_.local().subnet,
-                   .version = options_.version},
+                   .version = options_.version,
+                   .vxlan_port = options_.vxlan_port,
+                   .range = options_.range},
           .now = events_.now,
           .mtu = events_.mtu};
 }
@@ -122,6 +125,21 @@ void Host::OnEngineEvent(const engine::ContainerEvent& event) {
 void Host::SetHeldPorts(const std::vector<model::HeldPort>& held) {
   if (held == report_.info().held_ports) return;
   report_.UpdateInfo([&held](model::HostInfo& info) { info.held_ports = held; });
+}
+
+void Host::SetHostNetwork(const std::string& address,
+                          const std::vector<int64_t>& occupied_subnets) {
+  const model::HostInfo& known = report_.info();
+  if (known.address == address && known.occupied_subnets == occupied_subnets) return;
+  report_.AmendInfo([&](model::HostInfo& info) {
+    info.address = address;
+    info.occupied_subnets = occupied_subnets;
+  });
+}
+
+void Host::SetHostNetworkProblems(const std::vector<std::string>& problems) {
+  engine_.SetHostNetworkResult(
+      problems.empty() ? absl::OkStatus() : absl::UnknownError(absl::StrJoin(problems, "; ")));
 }
 
 void Host::SetNetworkReport(const net::NetworkReport& report) {

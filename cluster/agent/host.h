@@ -43,6 +43,7 @@ class Host {
     std::string boot = {};    // the machine's boot id
     bool is_manager = false;  // it may become the scheduler leader
     size_t max_batch = SchedulerLeader::kMaxBatch;
+    int64_t vxlan_port = net::kDefaultVxlanPort;
   };
   struct Events {
     Drain drain = {};
@@ -68,6 +69,10 @@ class Host {
 
   void SetHeldPorts(const std::vector<model::HeldPort>& held);
   void SetUsage(const std::map<model::AllocationId, Usage>& usage) { containers_.SetUsage(usage); }
+  // Call it before Start, and whenever the host's address or other networks change.
+  void SetHostNetwork(const std::string& address, const std::vector<int64_t>& occupied_subnets);
+  // The result of CheckHostNetwork.
+  void SetHostNetworkProblems(const std::vector<std::string>& problems);
   void SetNetworkReport(const net::NetworkReport& report);
 
   const ViewCache& cache() const { return cache_; }

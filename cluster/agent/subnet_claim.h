@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "client/keelson/client.h"
 #include "cluster/agent/agent_log.h"
@@ -21,6 +23,8 @@ class SubnetClaim {
     // Runs when the store assigns the host another subnet than the one that it has.
     std::function<void(int64_t subnet)> assigned = {};
     AgentLog log = {};
+    // Returns this host's HostInfo::occupied_subnets, which the view may not have yet.
+    std::function<std::vector<int64_t>()> occupied = [] { return std::vector<int64_t>(); };
   };
 
   // `client` and `view` outlive it.
@@ -30,6 +34,7 @@ class SubnetClaim {
   void Reconcile();
 
  private:
+  std::set<int64_t> OccupiedOnAnyHost() const;
   Background Claim(int64_t subnet);
 
   const client::Client& client_;

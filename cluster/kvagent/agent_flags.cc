@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "base/flag_reader.h"
+#include "cluster/net/resolv_conf.h"
 
 namespace keelson::agent {
 namespace {
@@ -61,6 +62,10 @@ const Flag kFlags[] = {
      .value = "RANGE",
      .help = "addresses of containers, the same on all hosts; each host has a /24 of it",
      .text = &AgentFlags::range},
+    {.name = "vxlan-port",
+     .value = "PORT",
+     .help = "UDP port of the containers' traffic between hosts, the same on all hosts",
+     .number = &AgentFlags::vxlan_port},
     {.name = "mtu",
      .value = "BYTES",
      .help = "most in a packet between containers; default: 50 less than between hosts",
@@ -108,6 +113,19 @@ absl::Status TakeFlag(FlagReader& reader, AgentFlags* flags) {
   return Set(*flag, *value, flags);
 }
 
+absl::Status CheckNetworkFlags(const AgentFlags& flags) {
+  if (flags.vxlan_port > UINT16_MAX) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--vxlan-port: ", flags.vxlan_port, " is not a port from 1 to 65535"));
+  }
+  for (const std::string& server : flags.nameservers) {
+    if (net::ParseNameserver(server)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("--nameservers: \"", server, "\" is not an IP address"));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<AgentFlags> ParseAgentFlags(const std::vector<std::string>& words) {
@@ -132,6 +150,7 @@ absl::StatusOr<AgentFlags> ParseAgentFlags(const std::vector<std::string>& words
     }
     if (absl::Status status = TakeFlag(reader, &flags); !status.ok()) return status;
   }
+  if (absl::Status status = CheckNetworkFlags(flags); !status.ok()) return status;
   if (flags.run == AgentFlags::Run::kAgent && flags.endpoints.empty()) {
     return absl::InvalidArgumentError(
         "--join says where the store is: kvagent --join https://10.0.0.1:2379 --token TOKEN");

@@ -23,6 +23,7 @@ struct AgentFlags {
   std::string run_directory = "/run/kvagent";
   std::string engine = "/var/run/docker.sock";
   std::string range = "10.210.0.0/16";
+  int64_t vxlan_port = 8472;
   int64_t mtu = 0;  // 0: as measured
   std::vector<std::string> nameservers = {};
   int64_t dns_port = 53;

@@ -29,14 +29,14 @@ std::string BootId() {
 
 Host::Options HostOptions(const AgentFlags& flags, const client::Identity& identity) {
   return {.name = flags.name,
-          .address = flags.address,
           .port = flags.port,
           .version = BuildVersion(),
           .range = flags.range,
           .data_directory = flags.data_directory,
           .run_directory = flags.run_directory,
           .boot = BootId(),
-          .is_manager = identity.role == "manager"};
+          .is_manager = identity.role == "manager",
+          .vxlan_port = flags.vxlan_port};
 }
 
 void LogCollected(int64_t files) {
@@ -52,6 +52,8 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       tls_(identity.tls),
       loop_(client),
       docker_(flags.engine),
+      host_network_reader_(flags),
+      host_network_(host_network_reader_.Read()),
       workers_(loop_),
       link_(docker_, workers_),
       file_collector_(client.kv(), {.now = Now, .removed = LogCollected}),
@@ -79,7 +81,7 @@ Host::Events HostAgent::HostEvents() {
   return {.drain = [this](const std::string& address) { return peers_.Drain(address); },
           .fetch_image = fetch_image,
           .now = Now,
-          .mtu = [this] { return MtuBetweenHosts(HostLinks(), flags_.address, flags_.mtu); },
+          .mtu = [this] { return MtuBetweenHosts(HostLinks(), host_network_.address, flags_.mtu); },
           .changed = [this] { OnChange(); },
           .log = ProcessLog()};
 }
@@ -148,7 +150,9 @@ absl::Status HostAgent::Start() {
       ServeMetrics(flags_.metrics_address, [this] { return AwaitMetrics(); });
   if (!metrics.ok()) ProcessLog().Warn("can't serve /metrics", metrics);
   loop_.Post([this] {
+    host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
     host_.Start();
+    scope_.Spawn(FollowHostNetwork());
     monitor_.Start();
     scope_.Spawn(CollectFiles());
     scope_.Spawn(SweepImages());
@@ -172,14 +176,33 @@ Background HostAgent::UpdateNetwork() {
   // Until the view can be trusted, the network process keeps its last state.
   if (!host_.cache().is_complete() || host_.is_settling()) co_return;
   const model::ClusterView& view = host_.cache().view();
-  auto state =
-      NetworkStateOf(view, flags_.name, {flags_.range, flags_.nameservers}, host_.statuses());
+  auto state = NetworkStateOf(view, flags_.name, {flags_.range, host_network_.nameservers},
+                              host_.statuses());
   if (state.ok()) {
+    state->vxlan_port = static_cast<uint16_t>(flags_.vxlan_port);
+    AddContainerSettings(host_.local_state().allocations, host_.statuses(), *state);
+    host_.SetHostNetworkProblems(CheckHostNetwork(host_network_, view, *state));
     network_.Update(*std::move(state), view.revision());
   } else if (!absl::IsNotFound(state.status())) {
     net::NetworkReport report;
     report.problems.emplace_back(state.status().message());
     host_.SetNetworkReport(report);
+  }
+}
+
+Background HostAgent::FollowHostNetwork() {
+  constexpr absl::Duration kInterval = absl::Seconds(2);
+  const auto read = [this]() -> absl::StatusOr<HostNetwork> { return host_network_reader_.Read(); };
+  while (true) {
+    KEELSON_AWAIT(loop_.Sleep(kInterval));
+    KEELSON_AWAIT_RESULT(current, workers_.Run(read));
+    if (!current.ok() || *current == host_network_) continue;
+    if (current->address != host_network_.address) {
+      Info("the address of this host has changed", JsonObject().Text("address", current->address));
+    }
+    host_network_ = *std::move(current);
+    host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
+    OnChange();
   }
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/engine/docker_link.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/host_monitor.h"
+#include "cluster/kvagent/host_network_reader.h"
 #include "cluster/kvagent/peer_agents.h"
 
 namespace keelson::agent {
@@ -31,6 +32,9 @@ class HostAgent {
   // Fails if the agent's port cannot be opened.
   absl::Status Start();
 
+  // The address at which other hosts reach this one. Call it before Start.
+  const std::string& address() const { return host_network_.address; }
+
  private:
   Images::Options ImageOptions();
   Host::Events HostEvents();
@@ -39,6 +43,7 @@ class HostAgent {
   // On the loop.
   void OnChange();
   Background UpdateNetwork();
+  Background FollowHostNetwork();
   absl::Status AwaitForgetting(const std::string& volume);  // On a thread of the server.
   Background ForgetVolume(std::string volume, client::Promise<Done> result);
   Background FetchForClient(ImageRequest request, client::Promise<std::string> result);
@@ -55,6 +60,8 @@ class HostAgent {
   const client::TlsOptions tls_;
   const client::EventLoop loop_;
   const engine::Docker docker_;
+  HostNetworkReader host_network_reader_;
+  HostNetwork host_network_;
   LocalDisk disk_;
   engine::Workers workers_;
   engine::DockerLink link_;

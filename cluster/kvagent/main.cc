@@ -1,7 +1,4 @@
 // kvagent: the agent of one host. Its --help is its manual.
-#include <arpa/inet.h>
-#include <netdb.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
@@ -14,7 +11,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "base/version.h"
 #include "client/keelson/client.h"
 #include "client/keelson/identity.h"
@@ -39,42 +35,6 @@ std::string MachineName() {
   std::array<char, 256> name{};
   if (gethostname(name.data(), name.size() - 1) != 0) return "";
   return absl::AsciiStrToLower(name.data());
-}
-
-// The address from which this host reaches `endpoint`; "" if it doesn't.
-std::string AddressTowards(const std::string& endpoint) {
-  absl::string_view rest = endpoint;
-  (void)(absl::ConsumePrefix(&rest, "https://") || absl::ConsumePrefix(&rest, "http://"));
-  const std::string host(rest.substr(0, rest.rfind(':')));
-  addrinfo hints{};
-  hints.ai_family = AF_INET;
-  hints.ai_socktype = SOCK_DGRAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(host.c_str(), "9", &hints, &found) != 0) return "";
-  const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  sockaddr_in own{};
-  socklen_t size = sizeof(own);
-  std::array<char, INET_ADDRSTRLEN> text{};
-  // Connecting a datagram socket sends nothing.
-  if (connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
-      getsockname(fd, reinterpret_cast<sockaddr*>(&own), &size) == 0) {
-    inet_ntop(AF_INET, &own.sin_addr, text.data(), text.size());
-  }
-  close(fd);
-  freeaddrinfo(found);
-  return text.data();
-}
-
-std::vector<std::string> SystemNameservers() {
-  std::vector<std::string> servers;
-  std::ifstream file("/etc/resolv.conf");
-  std::string word;
-  while (file >> word) {
-    if (word != "nameserver") continue;
-    file >> word;
-    servers.push_back(word);
-  }
-  return servers;
 }
 
 absl::StatusOr<client::Identity> ObtainIdentity(const AgentFlags& flags) {
@@ -177,11 +137,11 @@ int RunAgent(AgentFlags flags) {
   auto client = client::Client::Create({.endpoints = flags.endpoints, .tls = identity->tls});
   if (!client.ok()) return Fail(client.status());
   if (!known) StartNetwork(flags);
+  auto* const agent = new HostAgent(flags, **client, *identity);
   Info("joined", JsonObject()
                      .Text("host", flags.name)
                      .Text("role", identity->role)
-                     .Text("address", flags.address));
-  auto* const agent = new HostAgent(flags, **client, *identity);
+                     .Text("address", agent->address()));
   if (const absl::Status status = agent->Start(); !status.ok()) return Fail(status);
   std::thread([flags] { KeepIdentity(flags); }).detach();
   int signal = 0;
@@ -198,10 +158,6 @@ int Main(const std::vector<std::string>& words) {
     return kUsage;
   }
   if (flags->name.empty()) flags->name = MachineName();
-  if (flags->address.empty() && !flags->endpoints.empty()) {
-    flags->address = AddressTowards(flags->endpoints.front());
-  }
-  if (flags->nameservers.empty()) flags->nameservers = SystemNameservers();
   switch (flags->run) {
     case AgentFlags::Run::kHelp:
       std::cout << AgentHelp();

@@ -11,7 +11,7 @@ add_executable(net_process net_process.cc)
 target_link_libraries(net_process PRIVATE keelson_net)
 
 # Debian's interpreter: it is the one that has python3-dnspython.
-foreach(name net_process net_hosts net_services)
+foreach(name net_process net_hosts net_services net_faults net_resolver)
   add_test(NAME ${name}_test
     COMMAND /usr/bin/python3 tests/cluster_net/${name}_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -1,0 +1,143 @@
+"""The name server of net_hosts_test.py's hosts, as a container sees it.
+
+net_resolver_test.py BUILD/bin. Needs root and python3-dnspython; exits with 77 without root.
+"""
+
+import socket
+import subprocess
+import threading
+from typing import Any
+
+import dns.message
+import dns.query
+import dns.rcode
+import dns.rrset
+
+from net_faults_test import WithHosts, connects, enter, main, sh
+from net_harness import wait_until
+from net_hosts_test import CONTAINERS, MTU, PREFIX, batch, inside, state
+
+GATEWAY = "10.210.1.1"
+ENGINE = "127.0.0.11"
+WEB1 = CONTAINERS["web1"][1]
+
+
+def ask(space: str, server: str, name: str, by: Any = dns.query.udp, timeout: float = 10,
+        **options: Any) -> str:
+    """Returns the addresses in the answer, or its code if there are none."""
+    def exchange() -> str:
+        try:
+            reply = by(dns.message.make_query(name, "A", **options), server, timeout=timeout)
+        except (OSError, dns.exception.Timeout):
+            return "no answer"
+        addresses = " ".join(str(record) for records in reply.answer for record in records)
+        return addresses or str(dns.rcode.to_text(reply.rcode()))
+    return str(inside(space, exchange))
+
+
+class ResolverTest(WithHosts):
+    def name_server(self, space: str, address: str, answer: str | None, delay: float = 0) -> None:
+        """Serves `answer` for every name, or "no such name" if it is None."""
+        family = socket.AF_INET6 if ":" in address else socket.AF_INET
+        server = inside(space, lambda: socket.socket(family, socket.SOCK_DGRAM))
+        server.bind((address, 53))
+        server.settimeout(0.05)
+        ended = threading.Event()
+
+        def work() -> None:
+            while not ended.is_set():
+                try:
+                    data, sender = server.recvfrom(4096)
+                except TimeoutError:
+                    continue
+                reply = dns.message.make_response(dns.message.from_wire(data))
+                if answer is None:
+                    reply.set_rcode(dns.rcode.NXDOMAIN)
+                else:
+                    reply.answer.append(dns.rrset.from_text(reply.question[0].name, 60, "IN", "A", answer))
+                ended.wait(delay)
+                server.sendto(reply.to_wire(), sender)
+        thread = threading.Thread(target=work)
+        thread.start()
+        for step in (server.close, thread.join, ended.set):
+            self.addCleanup(step)
+
+    def start_container(self, space: str) -> None:
+        """Gives the namespace a process, and connects it to the bridge again as an engine does."""
+        process = subprocess.Popen([*enter(space), "sh", "-c", "echo; exec sleep 600"],
+                                   stdout=subprocess.PIPE)
+        for step in (process.communicate, process.kill):
+            self.addCleanup(step)
+        assert process.stdout is not None
+        process.stdout.readline()
+        sh(space, "nft flush ruleset")
+        batch("h1", f"link del {space}\nlink add {space} mtu {MTU} type veth peer name eth0 mtu {MTU} "
+                    f"netns {PREFIX}{space}\nlink set {space} master keelson0 up\n")
+        batch(space, f"address add {CONTAINERS[space][1]}/24 dev eth0\nlink set eth0 up\n"
+                     f"route add default via {GATEWAY}\n")
+
+    def await_redirect(self, space: str) -> None:
+        wait_until("127.0.0.11 responds",
+                   lambda: ask(space, ENGINE, space, timeout=0.2) != "no answer", seconds=10)
+
+    def test_dockers_address_answers_with_the_names_of_the_askers_project(self) -> None:
+        for space in ("web1", "blog1"):
+            self.start_container(space)
+            self.await_redirect(space)
+        for by in (dns.query.udp, dns.query.tcp):
+            self.assertEqual(ask("web1", ENGINE, "web1", by), WEB1)
+            self.assertEqual(ask("blog1", ENGINE, "web1", by), "SERVFAIL")
+
+    def test_the_redirect_does_not_open_the_loopback_addresses_of_a_container(self) -> None:
+        self.start_container("web1")
+        self.await_redirect("web1")
+        sh("h1", "echo 0 > /proc/sys/net/bridge/bridge-nf-call-iptables || true")
+        sh("web2", "echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet; ip address flush dev lo; "
+                   f"ip route add 127.0.0.0/8 via {WEB1}")
+        self.assertFalse(connects("web2", "127.0.0.1"))
+        sh("web1", "nft flush chain ip keelson-dns prerouting")
+        self.assertTrue(connects("web2", "127.0.0.1"), "without the rule, the address is open")
+
+    def test_a_containers_own_name_server_is_asked_from_its_namespace(self) -> None:
+        self.start_container("web1")
+        self.name_server("web1", "127.0.0.1", "192.0.2.2")
+        self.name_server("h1", "127.0.0.1", "192.0.2.1")
+        self.tell(1, nameservers=["127.0.0.1"],
+                  container_dns=[{"address": WEB1, "nameservers": ["127.0.0.1"]}])
+        self.assertEqual(ask("web1", GATEWAY, "wiki.test"), "192.0.2.2")
+        self.assertEqual(ask("web1", GATEWAY, "web1"), WEB1)
+        self.assertEqual(ask("blog1", GATEWAY, "wiki.test"), "192.0.2.1")
+
+    def test_the_first_query_of_a_new_container_waits_for_its_own_name_server(self) -> None:
+        self.start_container("web1")
+        self.name_server("web1", "127.0.0.1", "192.0.2.2")
+        self.name_server("h1", "127.0.0.1", "192.0.2.1")
+        self.tell(1, nameservers=["127.0.0.1"], local=[],
+                  networks={"blog": state(1)["networks"]["blog"]})
+        with inside("web1", lambda: socket.socket(type=socket.SOCK_DGRAM)) as client:
+            client.settimeout(10)
+            client.sendto(dns.message.make_query("wiki.test", "A").to_wire(), (GATEWAY, 53))
+            self.assertEqual(ask("blog1", GATEWAY, "wiki.test"), "192.0.2.1")
+            self.tell(1, container_dns=[{"address": WEB1, "nameservers": ["127.0.0.1"]}])
+            self.assertEqual(str(dns.message.from_wire(client.recv(512)).answer[0][0]), "192.0.2.2")
+
+    def test_a_slow_name_server_is_heard_although_the_next_one_denies_the_name(self) -> None:
+        self.name_server("h1", "127.0.0.1", "192.0.2.1", delay=1.5)
+        self.name_server("h1", "127.0.0.2", None)
+        self.tell(1, nameservers=["127.0.0.1", "127.0.0.2"])
+        self.assertEqual(ask("web1", GATEWAY, "wiki.test"), "192.0.2.1")
+
+    def test_a_name_server_at_a_link_local_address_is_asked(self) -> None:
+        batch("wire", "address add fe80::1/64 dev wire nodad\n")
+        batch("h1", "address add fe80::11/64 dev eth0 nodad\n")
+        self.name_server("wire", "::", "192.0.2.6")
+        self.tell(1, nameservers=["fe80::1%eth0"])
+        self.assertEqual(ask("web1", GATEWAY, "wiki.test"), "192.0.2.6")
+
+    def test_edns_version_1_gets_badvers(self) -> None:
+        self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=1), "BADVERS")
+        self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=0), WEB1)
+
+
+if __name__ == "__main__":
+    main()

@@ -3,7 +3,7 @@ keelson_compile_quickly()
 keelson_library(keelson_agent
   SRCS agent_metrics.cc container_names.cc containers.cc decide.cc desired_allocations.cc engine_monitor.cc
        exclusive_locks.cc external_networks.cc failover_limiter.cc fenced_writer.cc
-       file_collector.cc files.cc foreign_ports.cc former_writer.cc heartbeat.cc hooks.cc host.cc host_links.cc
+       file_collector.cc files.cc foreign_ports.cc former_writer.cc heartbeat.cc hooks.cc host.cc host_links.cc host_network.cc
        host_report.cc host_subnet.cc image_records.cc images.cc local_disk.cc local_networks.cc
        local_state.cc log_archive.cc log_keeper.cc manifest.cc names.cc net_link.cc net_state.cc owner_containers.cc pre_start.cc probe.cc publisher.cc
        restore_guard.cc saved_file.cc scheduler_leader.cc service_states.cc start_steps.cc stop_steps.cc stored_file.cc subnet_claim.cc

@@ -22,6 +22,7 @@ keelson_test(containers_test
        net_state_test.cc
        local_networks_test.cc
        heartbeat_test.cc
+       host_network_test.cc
        host_report_test.cc
        publisher_test.cc
        released_agent_test.cc

@@ -34,6 +34,7 @@ client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
       &StartSteps::PrepareHostPaths,  //
       &StartSteps::FetchImage,        //
       &StartSteps::CheckVolumes,      // again, with those that the image declares
+      &StartSteps::DeliverContent,    //
       &StartSteps::FetchFiles,        //
       &StartSteps::CreateVolumes,     //
       &StartSteps::CreateNetworks,    //
@@ -101,6 +102,16 @@ StartSteps::Result StartSteps::CheckVolumes(Attempt& attempt) {
 
 StartSteps::Result StartSteps::PrepareHostPaths(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.PrepareHostPaths(attempt.allocation));
+  co_return Next::kContinue;
+}
+
+// It precedes the record of a new volume, so a host that is lost meanwhile has no valid copy.
+StartSteps::Result StartSteps::DeliverContent(Attempt& attempt) {
+  for (const model::MountSpec& mount : attempt.allocation.spec->mounts) {
+    if (!mount.content) continue;
+    parts_.tasks.SetActivity(attempt.allocation.id, "copying files to " + mount.target);
+    KEELSON_AWAIT_OK(services_.deliver_content(attempt.allocation, mount));
+  }
   co_return Next::kContinue;
 }
 

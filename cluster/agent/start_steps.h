@@ -38,6 +38,10 @@ class StartSteps {
     std::function<client::Future<int64_t>(const model::Allocation& allocation)> acquire_lock = {};
     std::function<absl::Status(const model::AllocationId& id, const std::string& container)> guard =
         {};
+    // Yields once the source of a mount with `content` exists and has that content.
+    std::function<client::Future<Done>(const model::Allocation& allocation,
+                                       const model::MountSpec& mount)>
+        deliver_content = {};
   };
 
   StartSteps(const Parts& parts, Services services);
@@ -68,6 +72,7 @@ class StartSteps {
   Result CheckVolumes(Attempt& attempt);
   Result PrepareHostPaths(Attempt& attempt);
   Result FetchImage(Attempt& attempt);
+  Result DeliverContent(Attempt& attempt);
   Result FetchFiles(Attempt& attempt);
   Result CreateVolumes(Attempt& attempt);
   Result CreateNetworks(Attempt& attempt);

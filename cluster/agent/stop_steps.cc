@@ -16,7 +16,9 @@ std::vector<std::string> AnonymousVolumesOfJob(const engine::Container& containe
   const auto slot = model::SlotId::Parse(container.Label(engine::kSlotLabel));
   if (!slot || container.Label(engine::kHashLabel) != model::kJobHash) return names;
   for (const auto& [target, name] : container.volumes) {
-    if (name == model::AnonymousVolumeName(*slot, target)) names.push_back(name);
+    if (name == model::AnonymousVolumeName(*slot, target) ||
+        name == model::DistinctVolumeName(*slot, target))
+      names.push_back(name);
   }
   return names;
 }

@@ -141,7 +141,20 @@ std::map<std::string, Objects> PortBindings(const ServiceSpec& spec,
   return bindings;
 }
 
-BodyWriter MountOf(const model::MountSpec& mount, const ContainerOptions& options) {
+// Returns the bind mount by which the engine mounts a path of the project.
+model::MountSpec AsBind(model::MountSpec mount, const ContainerOptions& options) {
+  const bool shipped = mount.type == MountType::kFile || mount.type == MountType::kTree;
+  if (!shipped && mount.type != MountType::kData) return mount;
+  const auto path = options.paths.find(mount.target);
+  if (path != options.paths.end()) mount.source = path->second;
+  mount.type = MountType::kBind;
+  mount.read_only |= shipped;
+  // Containers with the same file share one copy, which a private label would take from the others.
+  mount.bind.selinux = shipped && !mount.relabel.empty() ? "z" : mount.relabel;
+  return mount;
+}
+
+BodyWriter MountOf(const model::MountSpec& mount) {
   BodyWriter body;
   if (mount.type == MountType::kVolume) {
     return body.Set("Type", "volume")
@@ -151,12 +164,10 @@ BodyWriter MountOf(const model::MountSpec& mount, const ContainerOptions& option
         .Add("VolumeOptions",
              BodyWriter().Add("NoCopy", mount.volume.nocopy).Add("Subpath", mount.volume.subpath));
   }
-  const auto path = options.paths.find(mount.target);
-  const bool shipped = mount.type == MountType::kFile || mount.type == MountType::kTree;
   return body.Set("Type", "bind")
-      .Set("Source", path != options.paths.end() ? path->second : mount.source)
+      .Set("Source", mount.source)
       .Set("Target", mount.target)
-      .Add("ReadOnly", shipped || mount.read_only)
+      .Add("ReadOnly", mount.read_only)
       .Add("BindOptions", BodyWriter().Add("Propagation", mount.bind.propagation));
 }
 
@@ -171,13 +182,14 @@ void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWri
   Objects mounts;
   model::StringMap tmpfs;
   model::StringList binds;
-  for (const model::MountSpec& mount : spec.mounts) {
+  for (const model::MountSpec& written : spec.mounts) {
+    const model::MountSpec mount = AsBind(written, options);
     if (mount.type == MountType::kTmpfs) {
       tmpfs[mount.target] = mount.options;
     } else if (mount.type == MountType::kBind && !mount.bind.selinux.empty()) {
       binds.push_back(LabelledBindOf(mount));
     } else {
-      mounts.push_back(MountOf(mount, options));
+      mounts.push_back(MountOf(mount));
     }
   }
   if (options.resolv_conf) {
@@ -185,7 +197,7 @@ void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWri
                                        .source = *options.resolv_conf,
                                        .target = "/etc/resolv.conf",
                                        .read_only = true};
-    mounts.push_back(MountOf(resolv_conf, ContainerOptions()));
+    mounts.push_back(MountOf(resolv_conf));
   }
   host.Add("Mounts", mounts)
       .Add("Binds", binds)

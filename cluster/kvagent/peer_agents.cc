@@ -7,6 +7,7 @@
 #include "cluster/api/image_client.h"
 #include "cluster/api/layer_client.h"
 #include "cluster/engine/image_name.h"
+#include "cluster/kvagent/connection_drain.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/model/platform.h"
 
@@ -32,8 +33,8 @@ bool PeerAgents::IsReadyInStore(const std::string& address) const {
   });
 }
 
-// Waits until the store has the container as not ready, and then until the network of every host
-// has applied that revision.
+// Waits until the store has the container as not ready, then until the network of every host has
+// applied that revision, and then for the connections that are still open.
 client::Future<Done> PeerAgents::Drain(std::string address) {
   static constexpr absl::Duration kTimeout = absl::Seconds(3);
   constexpr absl::Duration kPollInterval = absl::Milliseconds(20);
@@ -54,6 +55,7 @@ client::Future<Done> PeerAgents::Drain(std::string address) {
   while (!parts_.network.HasApplied(revision) && loop.Now() < deadline) {
     KEELSON_AWAIT(loop.Sleep(kPollInterval));
   }
+  KEELSON_AWAIT(AwaitOpenConnections(parts_, host_, address));
   if (!first_error.ok()) co_return first_error;
   co_return Done();
 }

@@ -1,6 +1,7 @@
 #include "cluster/net/conntrack.h"
 
 #include <arpa/inet.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
@@ -28,10 +29,17 @@ Flow FlowOf(const NetlinkMessage& entry) {
     const std::string_view parts = FindAttribute(entry.payload, sizeof(nfgenmsg), tuple);
     return NetlinkMessage{.payload = FindAttribute(FindAttribute(parts, 0, part), 0, name)};
   };
+  const auto state = field(CTA_PROTOINFO, CTA_PROTOINFO_TCP, CTA_PROTOINFO_TCP_STATE).As<uint8_t>();
   return {
       .is_tcp = field(CTA_TUPLE_ORIG, CTA_TUPLE_PROTO, CTA_PROTO_NUM).As<uint8_t>() == IPPROTO_TCP,
       .requested = {ntohl(field(CTA_TUPLE_ORIG, CTA_TUPLE_IP, CTA_IP_V4_DST).As<uint32_t>())},
-      .reached = {ntohl(field(CTA_TUPLE_REPLY, CTA_TUPLE_IP, CTA_IP_V4_SRC).As<uint32_t>())}};
+      .reached = {ntohl(field(CTA_TUPLE_REPLY, CTA_TUPLE_IP, CTA_IP_V4_SRC).As<uint32_t>())},
+      .is_open = state >= TCP_CONNTRACK_SYN_SENT && state <= TCP_CONNTRACK_ESTABLISHED};
+}
+
+bool ListFlows(int socket, const NetlinkReader& read) {
+  return AskNetlink(socket, ConntrackRequest(IPCTNL_MSG_CT_GET), NLM_F_DUMP, ConntrackHeader(),
+                    read);
 }
 
 }  // namespace
@@ -43,8 +51,7 @@ absl::Status Conntrack::DeleteIf(const std::function<bool(const Flow&)>& is_stal
   const auto collect = [&](const NetlinkMessage& entry) {
     if (is_stale(FlowOf(entry))) stale.emplace_back(entry.payload);
   };
-  if (!AskNetlink(socket->get(), ConntrackRequest(IPCTNL_MSG_CT_GET), NLM_F_DUMP, ConntrackHeader(),
-                  collect)) {
+  if (!ListFlows(socket->get(), collect)) {
     return absl::InternalError(
         "cannot list the kernel's connections; load the kernel module nf_conntrack_netlink");
   }
@@ -54,6 +61,16 @@ absl::Status Conntrack::DeleteIf(const std::function<bool(const Flow&)>& is_stal
                [](const NetlinkMessage&) {});
   }
   return absl::OkStatus();
+}
+
+bool Conntrack::HasOpenConnection(Ipv4 container) {
+  const auto socket = OpenNetlink(NETLINK_NETFILTER, 0);
+  bool found = false;
+  const auto search = [&](const NetlinkMessage& entry) {
+    const Flow flow = FlowOf(entry);
+    found |= flow.is_open && flow.reached == container;
+  };
+  return socket.ok() && ListFlows(socket->get(), search) && found;
 }
 
 }  // namespace keelson::net

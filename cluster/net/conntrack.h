@@ -9,6 +9,9 @@ namespace keelson::net {
 class Conntrack final : public FlowTable {
  public:
   absl::Status DeleteIf(const std::function<bool(const Flow&)>& is_stale) override;
+
+  // Whether a TCP connection to `container` is open. False if the table cannot be read. Blocks.
+  static bool HasOpenConnection(Ipv4 container);
 };
 
 }  // namespace keelson::net

@@ -11,8 +11,9 @@ namespace keelson::net {
 
 struct Flow {
   bool is_tcp = false;
-  Ipv4 requested;  // the destination that the caller chose
-  Ipv4 reached;    // the same after translation
+  Ipv4 requested;        // the destination that the caller chose
+  Ipv4 reached;          // the same after translation
+  bool is_open = false;  // It is a TCP connection that neither end has begun to close.
 };
 
 class FlowTable {

@@ -9,6 +9,7 @@ from lab.platforms import Keelson
 from lab.project import Container, Project, ids, on
 from lab.registry import start_registry
 from lab.shop import Shop
+from lab.visitors import Visitors
 
 NAMED = f"""
   web:
@@ -27,6 +28,30 @@ networks:
 TOGETHER = f"""
   web: {{<<: *base, command: serve, restart: always, {on("h1")}}}
   caller: {{<<: *base, restart: always, {on("h1")}}}
+"""
+
+# `graceful` keeps connections open, and `abrupt` exits in the middle of a request. Each has a relay
+# in front of it that connects to the service's address.
+RELAYED = """
+  graceful:
+    <<: *base
+    command: serve
+    environment: {VERSION: "$VERSION"}
+    healthcheck: &listens {test: "netstat -ltn | grep :80", interval: 1s}
+  abrupt:
+    <<: *base
+    command: [nc, -llllllllll, -p, "80", -e, sh, /slow.sh]
+    environment: {VERSION: "$VERSION"}
+    volumes: ["./slow.sh:/slow.sh:ro"]
+    healthcheck: *listens
+  first: {<<: *base, command: nc -llllllllll -p 80 -e nc graceful 80, ports: ["8081:80"]}
+  second: {<<: *base, command: nc -llllllllll -p 80 -e nc abrupt 80, ports: ["8082:80"]}
+"""
+
+SLOW = r"""
+while read -r line && [ ${#line} -gt 1 ]; do :; done
+sleep 0.8
+printf 'HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n'
 """
 
 
@@ -76,6 +101,26 @@ def services_keep_their_addresses(lab: Lab, count: int) -> str:
     return address
 
 
+@check("address-under-load", "an update loses no request to a service's address, also of a slow server",
+       full=10, brief=1, unit="updates")
+def updates_lose_no_request(lab: Lab, count: int) -> str:
+    project = Project(lab, "relayed", RELAYED, VERSION="0")
+    project.write("slow.sh", SLOW)
+    project.up()
+    wait_until("both relays respond", lambda: all(
+        lab.get(lab.pages(port)[0]) is not None for port in (8081, 8082)), 30)
+    visitors = Visitors([lab.user], [lab.pages(port)[0] for port in (8081, 8082)])
+    try:
+        for version in range(count):
+            project.set(VERSION=str(version + 1))
+            project.up()
+            wait_until("the old containers are gone",
+                       lambda: len(project.status()["containers"]) == 4, 30, 0.3)
+    finally:
+        answered = visitors.leave()
+    return f"{answered} requests"
+
+
 @check("address-without-quorum", "a service's address works after a reboot without the store",
        spoils=True)
 def addresses_need_no_store(lab: Lab, count: int) -> str:
@@ -107,7 +152,7 @@ def nginx_follows_every_change(lab: Lab, count: int) -> str:
             before = started("web")
             shop.configure(WEB_WORKERS="1")
             shop.up()
-            require(not before & started("web"), "the update left a container of web in place")
+            wait_until("the old containers of web are gone", lambda: not before & started("web"), 60, 1)
             for words in (("scale", "web=4"), ("scale", "web=2"), ("rollout", "undo")):
                 shop.run(*words)
                 shop.ledger.wait_for_orders(2)

@@ -1,0 +1,49 @@
+"""Images of large programs that only a few checks need. Each is made on first use."""
+
+import shutil
+from pathlib import Path
+
+from lab.cache import cached
+from lab.commands import run
+from lab.debian import Archive
+from lab.images import SUITE, Recipe, make_root
+
+PROMETHEUS = Recipe("prometheus", "2", ("prometheus",), "prometheus --version")
+JAVA = Recipe("java", "17", ("openjdk-17-jre-headless", "kcat"),
+              "ln -s /usr/lib/jvm/java-17-openjdk-*/bin/java /usr/bin/java")
+KAFKA_VERSION = "3.9.1"
+
+# Debian has no Kafka, so Maven fetches Apache's own build.
+KAFKA_POM = f"""<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>lab</groupId><artifactId>kafka</artifactId><version>1</version>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId>
+      <version>{KAFKA_VERSION}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version>
+    </dependency>
+  </dependencies>
+</project>
+"""
+
+
+def prometheus_root() -> Path:
+    return cached("prometheus-image", "making an image of Prometheus",
+                  lambda scratch, root: make_root(PROMETHEUS, Archive(SUITE, scratch), root))
+
+
+def kafka_root() -> Path:
+    """The image has the broker's jars in /kafka, and the client kcat."""
+    def make(scratch: Path, root: Path) -> None:
+        make_root(JAVA, Archive(SUITE, scratch), root)
+        (scratch / "pom.xml").write_text(KAFKA_POM)
+        run("mvn", "--quiet", "--batch-mode", "-f", scratch / "pom.xml", "dependency:build-classpath",
+            f"-Dmdep.outputFile={scratch / 'classpath'}", timeout=600)
+        (root / "kafka").mkdir()
+        for jar in (scratch / "classpath").read_text().strip().split(":"):
+            shutil.copy(jar, root / "kafka")
+
+    return cached(f"kafka-{KAFKA_VERSION}-image", "making an image of Kafka", make)

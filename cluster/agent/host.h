@@ -49,6 +49,7 @@ class Host {
     Drain drain = {};
     // Yields the name under which the engine has the service's image.
     std::function<client::Future<std::string>(const model::ServiceSpec& spec)> fetch_image = {};
+    decltype(StartSteps::Services::deliver_content) deliver_content = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
     std::function<int64_t()> mtu = {};  // of the route to other hosts
     // The view, or the status of a local container, has changed.
@@ -75,6 +76,7 @@ class Host {
   void SetHostNetworkProblems(const std::vector<std::string>& problems);
   void SetNetworkReport(const net::NetworkReport& report);
 
+  Volumes& volumes() { return volumes_; }
   const ViewCache& cache() const { return cache_; }
   const LocalState& local_state() const { return desired_.local(); }
   const Containers& containers() const { return containers_; }

@@ -62,6 +62,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
       peers_({loop_, workers_, docker_, host_.cache().view(), network_}, flags.name, tls_),
+      data_({loop_, workers_, host_, peers_}, flags.data_directory),
       monitor_(loop_, workers_, host_) {}
 
 Images::Options HostAgent::ImageOptions() {
@@ -80,6 +81,8 @@ Host::Events HostAgent::HostEvents() {
   };
   return {.drain = [this](const std::string& address) { return peers_.Drain(address); },
           .fetch_image = fetch_image,
+          .deliver_content = [this](const auto& allocation,
+                                    const auto& mount) { return data_.Deliver(allocation, mount); },
           .now = Now,
           .mtu = [this] { return MtuBetweenHosts(HostLinks(), host_network_.address, flags_.mtu); },
           .changed = [this] { OnChange(); },
@@ -136,6 +139,7 @@ absl::Status HostAgent::Start() {
        .network_has = [this](int64_t revision) { return network_.HasApplied(revision); },
        .check_permission = StorePermissionCheck(client_),
        .data_directory = flags_.data_directory + "/data",
+       .data = data_.Handler(),
        .images = ImageHandler(),
        .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
                      .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
@@ -153,6 +157,7 @@ absl::Status HostAgent::Start() {
     host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
     host_.Start();
     scope_.Spawn(FollowHostNetwork());
+    data_.Start();
     monitor_.Start();
     scope_.Spawn(CollectFiles());
     scope_.Spawn(SweepImages());

@@ -16,6 +16,7 @@
 #include "cluster/api/host_server.h"
 #include "cluster/engine/docker_link.h"
 #include "cluster/kvagent/agent_flags.h"
+#include "cluster/kvagent/data_agent.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
 #include "cluster/kvagent/peer_agents.h"
@@ -70,6 +71,7 @@ class HostAgent {
   Host host_;
   NetLink network_;
   PeerAgents peers_;
+  DataAgent data_;
   HostMonitor monitor_;
   std::unique_ptr<api::HostServer> server_;
   std::set<std::string> revoked_;  // as the server knows them

@@ -48,6 +48,9 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
   for (const auto& [id, allocation] : desired) {
     KEELSON_CHECK(id == allocation.id, "allocations are listed by their own ids");
     Task& task = tasks_.FindOrAdd(id);
+    if (const auto finished = finished_before_.extract(id)) {
+      task.observed.final_exit_code = finished.mapped();
+    }
     // A stop may have been withdrawn.
     if (!task.desired || task.desired->stopped != allocation.stopped)
       task.observed.draining = false;
@@ -99,6 +102,7 @@ void Containers::Reconcile(const Id& id) {
     parts_.volumes.Adopt(*task->desired, *task->observed.container);
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
+  task->observed.final_exit_code = FinalExitCodeOf(task->observed);
   // Only the store can say that a container is no longer desired.
   if (task->desired || source_ == Source::kStore) tasks_.Report(id);
   if (task->progress != Task::Progress::kIdle || !engine_is_up()) return;

@@ -56,6 +56,8 @@ class Containers {
   void MarkInterrupted(const AllocationIds& ids);
   // These containers were ready when the previous agent ended. Call it before the first Resync.
   void MarkReady(const AllocationIds& ids);
+  // These containers had exited for good, with these codes. Call it before SetDesired.
+  void MarkFinished(std::map<Id, int64_t> exit_codes) { finished_before_ = std::move(exit_codes); }
 
   // Reads all containers from the engine, unless a resync is in progress.
   void Resync();
@@ -93,6 +95,7 @@ class Containers {
   StartSteps start_;
   std::optional<Source> source_;  // of the desired state, once there is one
   AllocationIds unreadable_;
+  std::map<Id, int64_t> finished_before_;  // until their tasks are desired
   Engine engine_ = Engine::kNeverSynced;
   bool resyncing_ = false;
   client::EventLoop::Instant last_resync_;

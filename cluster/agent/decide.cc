@@ -24,6 +24,11 @@ bool Restarts(const Container& container, const Observed& observed) {
   return container.policy == "always" || container.policy == "unless-stopped";
 }
 
+bool IsGoneOrGoing(const std::optional<Container>& container) {
+  return !container || container->run == Container::Run::kRemoving ||
+         container->run == Container::Run::kDead;
+}
+
 std::string ExitReason(const Container& container) {
   constexpr int64_t kMebibyte = 1 << 20;
   if (!container.error.empty()) return container.error;
@@ -117,8 +122,20 @@ void DescribeContainer(const Container& container, const Observed& observed, boo
 
 }  // namespace
 
+std::optional<int64_t> FinalExitCodeOf(const Observed& observed) {
+  if (observed.interrupted) return std::nullopt;
+  if (IsGoneOrGoing(observed.container)) return observed.final_exit_code;
+  const Container& container = *observed.container;
+  if (container.run != Container::Run::kExited || Restarts(container, observed))
+    return std::nullopt;
+  return container.exit_code;
+}
+
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {
-  if (!observed.container) return desired && !desired->stopped ? Action::kCreate : Action::kNone;
+  if (!observed.container) {
+    const bool should_run = desired && !desired->stopped && !FinalExitCodeOf(observed);
+    return should_run ? Action::kCreate : Action::kNone;
+  }
   const Container& container = *observed.container;
   if (container.run == Container::Run::kRemoving) return Action::kNone;
   if (!desired && kMutantLeftoversStay && !container.is_active()) return Action::kNone;
@@ -155,7 +172,11 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.memory = observed.usage.memory;
     status.cpus = observed.usage.cpus;
   }
-  if (observed.failure) {
+  const std::optional<int64_t> final_exit_code = FinalExitCodeOf(observed);
+  if (desired && !desired->stopped && final_exit_code && IsGoneOrGoing(container)) {
+    status.exit_code = *final_exit_code;
+    DescribeExited({.exit_code = *final_exit_code}, observed, status);
+  } else if (observed.failure) {
     DescribeFailure(*observed.failure, observed.failures, status);
   } else if (container) {
     DescribeContainer(*container, observed, desired && !desired->stopped, status);

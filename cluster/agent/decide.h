@@ -37,11 +37,16 @@ struct Observed {
   bool removed_as_failed = false;  // it had failed when its allocation was deleted
   // The engine reports the exit code 0 once it has restarted a container.
   std::optional<int64_t> last_exit_code = {};
+  // See FinalExitCodeOf. It outlasts the container, which `docker system prune` may remove.
+  std::optional<int64_t> final_exit_code = {};
   std::optional<Failure> failure = {};
   int failures = 0;                          // consecutive failed actions
   std::optional<std::string> activity = {};  // the step in progress, for users
   Usage usage = {};
 };
+
+// Returns the exit code if the container has exited and is not to run again, even if it is gone.
+std::optional<int64_t> FinalExitCodeOf(const Observed& observed);
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed);
 

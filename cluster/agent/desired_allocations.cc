@@ -61,7 +61,12 @@ void DesiredAllocations::SetStatus(const model::AllocationId& id,
                                status->phase == model::Phase::kRunning);
   const bool running_changed = SetMembership(state_.running, id, runs);
   const bool ready_changed = SetMembership(state_.ready, id, runs && status->ready());
-  if (running_changed || ready_changed) file_.MarkChanged();
+  const bool finished = status && (status->phase == model::Phase::kComplete ||
+                                   (status->phase == model::Phase::kFailed && !status->refused()));
+  const bool finished_changed = finished
+                                    ? state_.finished.insert_or_assign(id, status->exit_code).second
+                                    : state_.finished.erase(id) > 0;
+  if (running_changed || ready_changed || finished_changed) file_.MarkChanged();
 }
 
 void DesiredAllocations::SetEpoch(const model::StoreEpoch& epoch) {
@@ -138,6 +143,7 @@ bool DesiredAllocations::Update(const model::ClusterView& view, const model::Sto
   const auto is_gone = [&known](const model::AllocationId& id) { return !known.contains(id); };
   std::erase_if(state_.running, is_gone);
   std::erase_if(state_.ready, is_gone);
+  std::erase_if(state_.finished, [&is_gone](const auto& entry) { return is_gone(entry.first); });
   file_.MarkChanged();
   return true;
 }

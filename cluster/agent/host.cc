@@ -63,7 +63,8 @@ Containers::Events Host::ContainerEvents() {
       .fetch_image = events_.fetch_image,
       .acquire_lock = [this](const auto& allocation) { return locks_.Acquire(allocation); },
       .guard = [this](const auto& id,
-                      const auto& container) { return locks_.Guard(id, container); }};
+                      const auto& container) { return locks_.Guard(id, container); },
+      .ensure_overlay_network = [this] { return engine_.EnsureOverlayNetwork(); }};
   return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
           .drain = events_.drain,
           .start = start,
@@ -75,6 +76,7 @@ void Host::Start() {
   const LocalState& local = desired_.local();
   if (local.subnet != 0) {
     UseSubnet(local.subnet);
+    containers_.MarkFinished(local.finished);
     if (desired_.rebooted()) {
       containers_.MarkInterrupted(local.running);
     } else {

@@ -123,7 +123,7 @@ void SetNetworkOptions(const Attachments& attachments, const std::string& gatewa
   if (attachments.overlay) {
     options.endpoint = {.network = kOverlayNetwork, .mac = attachments.overlay_mac};
     // The engine resolves the names of the local networks, and forwards other names to the host.
-    if (!attachments.local.empty()) options.nameserver = gateway;
+    options.nameserver = gateway;
     return;
   }
   KEELSON_CHECK(!attachments.local.empty(), "a container is in at least one network");
@@ -196,6 +196,19 @@ client::Future<Done> LocalNetworks::Connect(model::Allocation allocation,
   const Attachments attachments = AttachmentsOf(allocation);
   for (const engine::EndpointSettings& endpoint : attachments.local) {
     if (container.networks.contains(endpoint.network)) continue;
+    KEELSON_AWAIT_OK(link_.Run(engine::ConnectContainer(container.id, endpoint)));
+  }
+  co_return Done();
+}
+
+client::Future<Done> LocalNetworks::Reconnect(model::Allocation allocation,
+                                              engine::Container container) {
+  Attachments attachments = AttachmentsOf(allocation);
+  if (attachments.overlay) {
+    attachments.local.push_back(
+        {.network = kOverlayNetwork, .address = container.address, .mac = attachments.overlay_mac});
+  }
+  for (const engine::EndpointSettings& endpoint : attachments.local) {
     KEELSON_AWAIT_OK(link_.Run(engine::ConnectContainer(container.id, endpoint)));
   }
   co_return Done();

@@ -47,6 +47,10 @@ class LocalNetworks {
   // Connects a container that does not run yet to the local networks that it lacks.
   client::Future<Done> Connect(model::Allocation allocation, engine::Container container);
 
+  // Connects a stopped container to all its networks again. The engine remembers a network by its
+  // id, which is new if the network was removed and created again.
+  client::Future<Done> Reconnect(model::Allocation allocation, engine::Container container);
+
   client::Future<Done> RemoveUnused(std::function<bool(const std::string& network)> is_used);
 
  private:

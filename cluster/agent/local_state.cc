@@ -49,6 +49,7 @@ void Describe(model::Fields<LocalState>& field) {
   field("revoked", &LocalState::revoked, model::kAlways);
   field.Inline(EncodeEpoch, DecodeEpoch);
   field("forgotten", &LocalState::orphaned, model::kAlways);
+  field("finished", &LocalState::finished);
 }
 
 std::string ToJson(const LocalState& state) { return model::EncodeText(state); }

@@ -26,6 +26,8 @@ struct LocalState {
   std::set<std::string> revoked = {};  // the keys of callers that are refused
   model::StoreEpoch epoch = {};        // of the store that all this came from
   AllocationIds orphaned = {};         // a subset of `allocations` that a restored store lacks
+  // The exit codes of containers that have ended for good. They must not be created again.
+  std::map<model::AllocationId, int64_t> finished = {};
   model::Origin origin = {};
 };
 

@@ -1,5 +1,6 @@
 #include "cluster/agent/start_steps.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -13,6 +14,7 @@
 #include "cluster/agent/stop_steps.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
+#include "cluster/net/resolv_conf.h"
 
 namespace keelson::agent {
 namespace {
@@ -56,6 +58,7 @@ client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
       &StartSteps::CheckVolumes,        //
       &StartSteps::FetchFiles,          // again, because secrets do not survive a reboot
+      &StartSteps::WriteResolvConf,     // again, because the host's may have changed
       &StartSteps::ConnectNetworks,     //
       &StartSteps::AwaitFormerWriters,  //
       &StartSteps::RunPreStart,         //
@@ -142,16 +145,28 @@ StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
 
 StartSteps::Result StartSteps::CreateNetworks(Attempt& attempt) {
   const std::string gateway = parts_.tasks.subnet().Gateway();
+  if (services_.ensure_overlay_network && JoinsOverlay(attempt.allocation)) {
+    KEELSON_AWAIT_OK(services_.ensure_overlay_network());
+  }
   KEELSON_AWAIT_OK(parts_.networks.CreateMissing(attempt.allocation, gateway));
   SetNetworkOptions(AttachmentsOf(attempt.allocation), gateway, attempt.options);
   attempt.options.namespace_owner = NamespaceOwnerOf(attempt.allocation, parts_.tasks);
   co_return Next::kContinue;
 }
 
-// A container in a local network uses the engine's DNS server instead.
+// A container in a local network gets the engine's file instead, and a service may mount its own.
 StartSteps::Result StartSteps::WriteResolvConf(Attempt& attempt) {
   const model::Allocation& allocation = attempt.allocation;
-  if (JoinsOverlay(allocation) && AttachmentsOf(allocation).local.empty()) {
+  for (const std::string& server : allocation.spec->resolver.dns) {
+    if (attempt.container || server.empty() || net::ParseNameserver(server)) continue;
+    co_return absl::InvalidArgumentError(
+        absl::StrCat("`dns` has \"", server, "\", which is not an IP address"));
+  }
+  const std::vector<model::MountSpec>& mounts = allocation.spec->mounts;
+  const bool has_own = std::any_of(mounts.begin(), mounts.end(), [](const model::MountSpec& mount) {
+    return mount.target == "/etc/resolv.conf";
+  });
+  if (JoinsOverlay(allocation) && AttachmentsOf(allocation).local.empty() && !has_own) {
     KEELSON_AWAIT_VALUE(path, parts_.files.WriteResolvConf(allocation, parts_.tasks.subnet()));
     attempt.options.resolv_conf = path;
   }
@@ -255,6 +270,13 @@ StartSteps::Result StartSteps::GuardLock(Attempt& attempt) {
 
 StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
   KEELSON_AWAIT_RESULT(started, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+  if (engine::ClassifyStartFailure(started.status()) == engine::StartFailure::kNoNetwork &&
+      engine::HasOwnNetworkStack(*attempt.allocation.spec)) {
+    KEELSON_AWAIT_OK(CreateNetworks(attempt));
+    KEELSON_AWAIT_OK(parts_.networks.Reconnect(attempt.allocation, *attempt.container));
+    KEELSON_AWAIT_RESULT(again, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+    started = again;
+  }
   KEELSON_AWAIT_OK(parts_.tasks.Refresh(attempt.container->id));
   if (started.ok()) co_return Next::kContinue;
   const engine::StartFailure failure = engine::ClassifyStartFailure(started.status());

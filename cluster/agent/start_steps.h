@@ -42,6 +42,8 @@ class StartSteps {
     std::function<client::Future<Done>(const model::Allocation& allocation,
                                        const model::MountSpec& mount)>
         deliver_content = {};
+    // EngineMonitor::EnsureOverlayNetwork. It may be null if the network always exists.
+    std::function<client::Future<Done>()> ensure_overlay_network = {};
   };
 
   StartSteps(const Parts& parts, Services services);

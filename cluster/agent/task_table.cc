@@ -21,6 +21,12 @@ std::map<model::PortId, int64_t> ForwardedPorts(const Container& container,
   return ports;
 }
 
+// An older agent did not give the engine the gateway as the container's name server.
+bool HasOutdatedResolver(const Container& container, const HostSubnet& subnet) {
+  return container.networks.contains(kOverlayNetwork) &&
+         container.nameservers != std::vector<std::string>{subnet.Gateway()};
+}
+
 // Doubles with each exit, as Docker's own delay does.
 absl::Duration RestartDelay(const Task& task) {
   constexpr int64_t kMaxDoublings = 7;
@@ -204,6 +210,7 @@ void TaskTable::Report(const Id& id) {
   model::TaskStatus status = StatusOf(task.desired, task.observed);
   if (task.observed.container && subnet_) {
     status.host_ports = ForwardedPorts(*task.observed.container, *subnet_);
+    status.outdated_resolver = HasOutdatedResolver(*task.observed.container, *subnet_);
   }
   const std::optional<model::TaskStatus>& last = task.reported;
   const bool same_phase = last && last->phase == status.phase && last->ready() == status.ready();

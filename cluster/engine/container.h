@@ -51,6 +51,7 @@ struct Container {
   std::string last_check = {};  // the output of the last health check
   std::string address = {};
   std::set<std::string> networks = {};
+  std::vector<std::string> nameservers = {};  // to which the engine's DNS forwards
   std::vector<Binding> bindings = {};
   std::map<std::string, std::string> volumes = {};  // names by target
   std::vector<std::string> written = {};  // the volumes and host paths that it can write to

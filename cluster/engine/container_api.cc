@@ -67,6 +67,10 @@ StartFailure ClassifyStartFailure(const absl::Status& status) {
   if (absl::StrContains(status.message(), "could not select device driver")) {
     return StartFailure::kNoDevice;
   }
+  const size_t network = status.message().find("network ");
+  if (status.message().find(" not found", network) != absl::string_view::npos) {
+    return StartFailure::kNoNetwork;
+  }
   const bool port = absl::StrContains(status.message(), "port is already allocated") ||
                     absl::StrContains(status.message(), "address already in use");
   return port ? StartFailure::kHostPortInUse : StartFailure::kOther;

@@ -45,6 +45,7 @@ enum class StartFailure {
   kAddressInUse,   // another container has this container's IP address
   kHostPortInUse,  // another process listens on one of its host ports
   kNoDevice,       // the engine has no driver for a requested device
+  kNoNetwork,      // one of its networks was removed while it did not run
   kOther,
 };
 StartFailure ClassifyStartFailure(const absl::Status& status);

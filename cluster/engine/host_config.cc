@@ -196,7 +196,7 @@ void AddMounts(const ServiceSpec& spec, const ContainerOptions& options, BodyWri
     const model::MountSpec resolv_conf{.type = MountType::kBind,
                                        .source = *options.resolv_conf,
                                        .target = "/etc/resolv.conf",
-                                       .read_only = true};
+                                       .read_only = spec.security.read_only};
     mounts.push_back(MountOf(resolv_conf));
   }
   host.Add("Mounts", mounts)

@@ -131,6 +131,17 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
       }
     }
     body.Remove("MacAddress");
+    // Since that release, resolv.conf is writable and the engine's DNS forwards to the gateway.
+    JsonValue& host = *body.Find("HostConfig");
+    if (host.TextOf("NetworkMode") == "keelson") {
+      std::erase_if(host.members, [](const auto& member) { return member.first == "Dns"; });
+    }
+    if (JsonValue* const mounts = host.Find("Mounts")) {
+      for (JsonValue& mount : mounts->items) {
+        if (mount.TextOf("Target") != "/etc/resolv.conf") continue;
+        std::erase_if(mount.members, [](const auto& member) { return member.first == "ReadOnly"; });
+      }
+    }
     // Docker reads these values like missing fields.
     std::erase_if(body.members, [](const auto& member) {
       return member.second == JsonValue::Bool(false) ||

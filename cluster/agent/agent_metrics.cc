@@ -1,5 +1,7 @@
 #include "cluster/agent/agent_metrics.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/metrics_text.h"
 
@@ -8,6 +10,24 @@ namespace {
 
 double Seconds(absl::Duration duration) {
   return absl::ToDoubleSeconds(absl::Trunc(duration, absl::Milliseconds(1)));
+}
+
+// Each kind of problem has a series, so that an alert also sees its end.
+void AddProblems(const AgentMetrics& metrics, MetricsPage& page) {
+  using Kind = model::HostProblem::Kind;
+  std::map<Kind, std::optional<model::Millis>> starts;
+  for (int kind = 0; kind <= static_cast<int>(Kind::kPeer); ++kind) starts[static_cast<Kind>(kind)];
+  for (const model::HostProblem& problem : metrics.problems) {
+    starts[problem.kind] = std::min(starts[problem.kind].value_or(problem.since), problem.since);
+  }
+  for (const auto& [kind, since] : starts) {
+    page.Gauge("keelson_agent_problem", since ? 1 : 0, MetricLabel("kind", ProblemName(kind)));
+  }
+  for (const auto& [kind, since] : starts) {
+    const model::Millis age = std::max<model::Millis>(metrics.now - since.value_or(metrics.now), 0);
+    page.Gauge("keelson_agent_problem_age_seconds", Seconds(absl::Milliseconds(age)),
+               MetricLabel("kind", ProblemName(kind)));
+  }
 }
 
 }  // namespace
@@ -26,6 +46,7 @@ std::string ToText(const AgentMetrics& metrics) {
   page.Gauge("keelson_agent_store_up", metrics.store ? 1 : 0);
   page.Gauge("keelson_agent_store_last_answer_seconds", Seconds(metrics.store_age));
   page.Gauge("keelson_agent_is_scheduler", metrics.places ? 1 : 0);
+  AddProblems(metrics, page);
   page.Counter("keelson_agent_calls_total", metrics.calls);
   return page.Take();
 }

@@ -6,8 +6,10 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/time/time.h"
+#include "cluster/model/host_health.h"
 #include "cluster/model/task_status.h"
 
 namespace keelson::agent {
@@ -19,8 +21,10 @@ struct AgentMetrics {
   absl::Duration engine_age = {};  // since its last response
   bool store = false;              // whether the host holds its lease
   absl::Duration store_age = {};
-  bool places = false;  // whether this agent is the scheduler leader
-  int64_t calls = 0;    // from kvctl and other agents
+  bool places = false;                            // whether this agent is the scheduler leader
+  int64_t calls = 0;                              // from kvctl and other agents
+  std::vector<model::HostProblem> problems = {};  // the worst first
+  model::Millis now = 0;
 };
 
 // In Prometheus' text format.

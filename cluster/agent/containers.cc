@@ -31,6 +31,11 @@ Containers::Containers(const Parts& parts, Events events)
              events_.start),
       last_resync_(parts.loop.Now()) {}
 
+void Containers::SetEngine(const engine::SystemInfo& system) {
+  live_restore_ = system.live_restore;
+  start_.SetEngine(system);
+}
+
 void Containers::MarkInterrupted(const AllocationIds& ids) {
   for (const Id& id : ids) {
     Task& task = tasks_.FindOrAdd(id);
@@ -79,7 +84,7 @@ std::optional<engine::Container> Containers::Find(const Id& id) const {
 
 void Containers::OnEngineEvent(const std::string& container, std::optional<int64_t> exit_code) {
   if (exit_code) tasks_.NoteExit(container, *exit_code);
-  Detach(tasks_.Refresh(container));
+  scope_.Spawn(Inspect(container));
 }
 
 void Containers::ReconcileAll() {
@@ -175,7 +180,6 @@ void Containers::RecordFailure(const Id& id, Action action, const absl::Status& 
 
 // Runs in the task's own scope, so `task` is valid whenever the coroutine resumes.
 Background Containers::ProbeOnce(Id id, Task& task) {
-  constexpr absl::Duration kProbeInterval = absl::Milliseconds(250);
   task.probing = true;
   const std::string container = task.observed.container->id;
   const std::string started_at = task.observed.container->started_at;
@@ -189,7 +193,8 @@ Background Containers::ProbeOnce(Id id, Task& task) {
   if (passed.value_or(false)) {
     task.observed.probe_passed = true;
   } else {
-    KEELSON_AWAIT(parts_.loop.Sleep(kProbeInterval));
+    KEELSON_AWAIT(parts_.loop.Sleep(ProbeInterval(parts_.loop.Now() - task.started_at)));
+    task.observed.probe_timed_out = parts_.loop.Now() - task.started_at >= kProbeTimeout;
   }
   task.probing = false;
   Reconcile(id);
@@ -224,18 +229,49 @@ Background Containers::RunResync() {
     OnEngineLost(refreshed.status());
     co_return;
   }
+  if (engine_ == Engine::kDown) {
+    for (const Id& id : tasks_.Ids()) {
+      // A later exit of a container that has outlived the outage is its own.
+      Observed& observed = tasks_.Find(id)->observed;
+      if (observed.container && observed.container->is_active() && !observed.failure)
+        observed.interrupted = false;
+    }
+  }
   engine_ = Engine::kUp;
+  engine_error_ = absl::OkStatus();
   last_resync_ = parts_.loop.Now();
   for (const Id& id : tasks_.Ids()) tasks_.Find(id)->name_not_restored = false;
   ReconcileAll();
   if (source_) RemoveUnusedNetworks();
 }
 
-// An engine without live-restore stops its containers when it stops.
+Background Containers::Inspect(std::string container) {
+  KEELSON_AWAIT_RESULT(refreshed, tasks_.Refresh(std::move(container)));
+  if (absl::IsUnavailable(refreshed.status())) OnEngineLost(refreshed.status());
+}
+
+void Containers::MarkEnded(const Id& id) {
+  Task* const task = tasks_.Find(id);
+  if (task == nullptr || !task->observed.container || !task->observed.container->is_active())
+    return;
+  if (!std::exchange(task->observed.ended_unseen, true)) Reconcile(id);
+}
+
+void Containers::GiveUp(const Id& id) {
+  Task* const task = tasks_.Find(id);
+  if (task == nullptr || task->desired || task->progress == Task::Progress::kActing) return;
+  if (source_ != Source::kStore || unreadable_.contains(id)) return;
+  task->observed.container.reset();
+  Reconcile(id);
+}
+
 void Containers::OnEngineLost(const absl::Status& error) {
+  engine_error_ = error;
   if (!engine_is_up()) return;
   engine_ = Engine::kDown;
   events_.log.Warn("lost the container engine", error);
+  // An engine without live-restore stops its containers when it stops.
+  if (live_restore_) return;
   for (const Id& id : tasks_.Ids()) {
     Observed& observed = tasks_.Find(id)->observed;
     if (observed.container && observed.container->run == engine::Container::Run::kRunning) {

@@ -42,7 +42,7 @@ class Containers {
 
   // Call it before SetDesired.
   void SetSubnet(const HostSubnet& subnet) { tasks_.SetSubnet(subnet); }
-  void SetEngine(const engine::SystemInfo& system) { start_.SetEngine(system); }
+  void SetEngine(const engine::SystemInfo& system);
 
   enum class Source {
     kStore,
@@ -63,12 +63,21 @@ class Containers {
   void Resync();
   // The engine has reported a change of this container.
   void OnEngineEvent(const std::string& container, std::optional<int64_t> exit_code = {});
+  // A request has got no response. No action begins until a resync succeeds.
+  void OnEngineLost(const absl::Status& error);
+
+  // While the engine is down: the kernel has no process of the task's container.
+  void MarkEnded(const Id& id);
+  // The same, and the task is to be erased if it is not desired. The next resync finds it again.
+  void GiveUp(const Id& id);
 
   // Tasks that `usage` lacks keep their usage.
   void SetUsage(const std::map<Id, Usage>& usage);
 
   std::optional<engine::Container> Find(const Id& id) const;
   bool engine_is_up() const { return engine_ == Engine::kUp; }
+  // The last request without a response, or OK if a resync has succeeded since.
+  const absl::Status& engine_error() const { return engine_error_; }
   // Whether a resync has ever succeeded. Until then the observed state is incomplete.
   bool has_synced() const { return engine_ != Engine::kNeverSynced; }
   client::EventLoop::Instant last_resync() const { return last_resync_; }
@@ -85,7 +94,7 @@ class Containers {
   Background ProbeOnce(Id id, Task& task);
   Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);
   Background RunResync();
-  void OnEngineLost(const absl::Status& error);
+  Background Inspect(std::string container);
   void RemoveUnusedNetworks();
 
   const Parts parts_;
@@ -97,6 +106,8 @@ class Containers {
   AllocationIds unreadable_;
   std::map<Id, int64_t> finished_before_;  // until their tasks are desired
   Engine engine_ = Engine::kNeverSynced;
+  absl::Status engine_error_;
+  bool live_restore_ = false;  // containers outlive the engine
   bool resyncing_ = false;
   client::EventLoop::Instant last_resync_;
   Scope scope_;

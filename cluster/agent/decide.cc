@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
+#include "cluster/agent/probed_ports.h"
 
 namespace keelson::agent {
 namespace {
@@ -9,6 +10,8 @@ namespace {
 using engine::Container;
 using model::Health;
 using model::Phase;
+
+constexpr char kNotResponding[] = "not responding yet";
 
 // A container is failing after this many restarts or failed actions.
 constexpr int64_t kFailingAfter = 3;
@@ -61,7 +64,10 @@ void DescribeRunning(const Container& container, const Observed& observed,
   const bool checked = container.health != Container::Health::kNone;
   const bool crash_loop = container.restarts >= kFailingAfter && !observed.stable;
   status.phase = crash_loop || observed.activity ? Phase::kStarting : Phase::kRunning;
-  if (container.health == Container::Health::kUnhealthy) {
+  if (container.run == Container::Run::kPaused) {
+    // The engine also reports such a container as unhealthy, which is no failure of its program.
+    status.message = "the container is paused";
+  } else if (container.health == Container::Health::kUnhealthy) {
     status.health = Health::kFailing;
     status.message = absl::StrCat("the health check fails: ", container.last_check);
   } else if (crash_loop) {
@@ -74,8 +80,23 @@ void DescribeRunning(const Container& container, const Observed& observed,
   } else if (checked ? container.health == Container::Health::kHealthy : observed.probe_passed) {
     status.health = Health::kReady;
   } else {
-    status.message = checked ? "waiting for the health check to pass" : "not responding yet";
+    status.message = checked ? "waiting for the health check to pass" : kNotResponding;
   }
+}
+
+void DescribeProbe(const model::ServiceSpec& spec, const Observed& observed,
+                   model::TaskStatus& status) {
+  const ProbedPorts ports = PortsToProbe(spec);
+  if (ports.numbers.empty()) return;
+  if (!observed.probe_timed_out || !ports.required) {
+    status.message = absl::StrCat("waiting for port ", ports.ToString(), " to accept connections");
+    return;
+  }
+  status.health = Health::kFailing;
+  status.message = absl::StrCat(
+      "port ", ports.ToString(), " has accepted no connection for ",
+      absl::FormatDuration(kProbeTimeout),
+      "; make the program listen on 0.0.0.0, or add a `healthcheck` if it needs more time");
 }
 
 void DescribeExited(const Container& container, const Observed& observed,
@@ -155,6 +176,13 @@ Action Decide(const std::optional<model::Allocation>& desired, const Observed& o
   }
 }
 
+void DescribeEndedUnseen(model::TaskStatus& status) {
+  status.phase = Phase::kStarting;
+  status.running = false;
+  status.health = Health::kNotReady;
+  status.message = "the container has stopped";
+}
+
 model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
                            const Observed& observed) {
   const std::optional<Container>& container = observed.container;
@@ -180,11 +208,14 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     DescribeFailure(*observed.failure, observed.failures, status);
   } else if (container) {
     DescribeContainer(*container, observed, desired && !desired->stopped, status);
+    if (desired && status.message == kNotResponding)
+      DescribeProbe(*desired->spec, observed, status);
   } else {
     status.phase = desired && desired->stopped ? Phase::kStopped : Phase::kPreparing;
     status.message = observed.activity.value_or("");
   }
   if (!desired && observed.removed_as_failed) status.health = Health::kFailing;
+  if (container && observed.ended_unseen) DescribeEndedUnseen(status);
   return status;
 }
 

@@ -39,6 +39,10 @@ struct Observed {
   std::optional<int64_t> last_exit_code = {};
   // See FinalExitCodeOf. It outlasts the container, which `docker system prune` may remove.
   std::optional<int64_t> final_exit_code = {};
+  // The kernel has no process of the container, and the engine is not there to say why.
+  bool ended_unseen = false;
+  // The readiness probe has not passed although the container has run for kProbeTimeout.
+  bool probe_timed_out = false;
   std::optional<Failure> failure = {};
   int failures = 0;                          // consecutive failed actions
   std::optional<std::string> activity = {};  // the step in progress, for users
@@ -49,6 +53,9 @@ struct Observed {
 std::optional<int64_t> FinalExitCodeOf(const Observed& observed);
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed);
+
+// Changes the status of a running container for Observed::ended_unseen.
+void DescribeEndedUnseen(model::TaskStatus& status);
 
 // The caller sets `since` and `host_ports`.
 model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,

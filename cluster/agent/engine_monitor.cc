@@ -23,33 +23,42 @@ Background EngineMonitor::PollForever() {
   constexpr absl::Duration kRetryDelay = absl::Seconds(1);
   while (true) {
     KEELSON_AWAIT_RESULT(polled, Poll());
-    const bool healthy = polled.ok() && parts_.containers.engine_is_up();
+    const bool healthy = polled.ok() && parts_.containers.engine_is_up() &&
+                         !model::HasFailed(parts_.report.info().conditions.engine);
     polled_();
-    KEELSON_AWAIT(parts_.loop.Sleep(healthy ? kInterval : kRetryDelay));
+    const client::EventLoop::Instant next = parts_.loop.Now() + kInterval;
+    do {
+      KEELSON_AWAIT(parts_.loop.Sleep(kRetryDelay));
+    } while (healthy && parts_.containers.engine_is_up() && parts_.loop.Now() < next);
   }
 }
 
 client::Future<Done> EngineMonitor::Poll() {
-  if (!parts_.report.info().engine) KEELSON_AWAIT_OK(DescribeEngine());
+  KEELSON_AWAIT_OK(DescribeEngine());
   if (!subnet_) co_return absl::UnavailableError("this host has no subnet yet");
   const bool had_overlay = overlay_ && overlay_->ok();
   KEELSON_AWAIT_RESULT(ensured, EnsureOverlayNetwork());
   if (!ensured.ok() && !had_overlay) co_return ensured;
   if (!kMutantEventsAlone || !parts_.containers.has_synced()) parts_.containers.Resync();
   KEELSON_AWAIT_RESULT(listed, parts_.volumes.List());
-  if (listed.ok()) parts_.report.UpdateInfo([](model::HostInfo&) {});  // The MTU may have changed.
-  parts_.report.SetCondition(&model::HostConditions::engine, listed.status());
   co_return listed;
 }
 
+// Runs in each poll, because an engine may come back with another version or other settings.
 client::Future<Done> EngineMonitor::DescribeEngine() {
   KEELSON_AWAIT_RESULT(system, parts_.link.Run(engine::InspectSystem()));
-  parts_.report.SetCondition(&model::HostConditions::engine, system.status());
+  if (!system.ok()) parts_.containers.OnEngineLost(system.status());
+  parts_.report.SetCondition(&model::HostConditions::engine, parts_.containers.engine_error());
   if (!system.ok()) co_return system.status();
-  // The scheduler may place containers once it knows the engine, and must know the data first.
-  KEELSON_AWAIT_OK(parts_.volumes.List());
+  if (!parts_.report.info().engine) {
+    // The scheduler may place containers once it knows the engine, and must know the data first.
+    KEELSON_AWAIT_OK(parts_.volumes.List());
+    log_.Info("found the container engine", JsonObject().Text("version", system->version));
+  }
   parts_.containers.SetEngine(*system);
-  log_.Info("found the container engine", JsonObject().Text("version", system->version));
+  parts_.disks.SetEngineDirectory(system->directory);
+  rootless_ = system->rootless;
+  ReportNetworkCondition();
   parts_.report.UpdateInfo([&system](model::HostInfo& info) {
     info.engine = model::EngineFacts{system->version, system->os, system->architecture};
     info.cpus = system->cpus;
@@ -108,6 +117,11 @@ void EngineMonitor::SetHostNetworkResult(const absl::Status& result) {
 // The condition is reported as soon as one part has failed, or all have succeeded.
 void EngineMonitor::ReportNetworkCondition() {
   absl::Status result = host_network_;
+  if (rootless_) {
+    result = absl::FailedPreconditionError(
+        "the engine is rootless, so its containers cannot be reached; use an engine that runs as "
+        "root");
+  }
   result.Update(overlay_.value_or(absl::OkStatus()));
   result.Update(network_process_.value_or(absl::OkStatus()));
   if (!result.ok() || (overlay_ && network_process_)) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/agent/containers.h"
+#include "cluster/agent/disk_monitor.h"
 #include "cluster/agent/host_report.h"
 
 namespace keelson::agent {
@@ -20,6 +21,7 @@ class EngineMonitor {
     Volumes& volumes;
     Containers& containers;
     HostReport& report;
+    DiskMonitor& disks;
   };
 
   // `polled` runs after each poll.
@@ -54,6 +56,7 @@ class EngineMonitor {
   absl::Status host_network_;
   // The callers of EnsureOverlayNetwork that share the result of the first one.
   std::optional<std::vector<client::Promise<Done>>> ensuring_;
+  bool rootless_ = false;
   Scope scope_;
 };
 

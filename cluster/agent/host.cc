@@ -30,9 +30,14 @@ Host::Host(const Parts& parts, Options options, Events events)
       logs_({loop_, parts.link, parts.workers, parts.disk},
             {options_.data_directory + "/logs", events_.now, events_.log}),
       containers_({loop_, parts.link, parts.workers, files_, volumes_, logs_}, ContainerEvents()),
+      disks_({loop_, parts.workers, parts.sensors, report_}, options_.data_directory),
       engine_(
-          {loop_, parts.link, volumes_, containers_, report_}, [this] { ReleaseLeftovers(); },
+          {loop_, parts.link, volumes_, containers_, report_, disks_}, [this] { OnEnginePolled(); },
           events_.log),
+      outage_({parts.workers, parts.sensors, cache_.view(), desired_.local(), containers_, report_},
+              options_.name),
+      probes_({loop_, parts.workers, parts.sensors, cache_.view(), report_}, options_.name,
+              events_.log),
       leader_(parts.client, cache_, {options_.name, options_.max_batch, events_.now, events_.log}),
       heartbeat_(parts.client, publisher_, options_.name,
                  [this](Heartbeat::Liveness liveness) { OnLiveness(liveness); }) {}
@@ -89,6 +94,8 @@ void Host::Start() {
   cache_.Start();
   heartbeat_.Start();
   engine_.Start();
+  disks_.Start();
+  probes_.Start();
 }
 
 Background Host::RunFromLocalState() {
@@ -110,6 +117,7 @@ void Host::UseSubnet(int64_t number) {
   const HostSubnet subnet(options_.range, number);
   containers_.SetSubnet(subnet);
   engine_.SetSubnet(subnet);
+  probes_.SetSubnet(subnet);
 }
 
 void Host::OnSubnet(int64_t number) {
@@ -148,14 +156,24 @@ void Host::SetNetworkReport(const net::NetworkReport& report) {
   const auto result_of = [](const std::vector<std::string>& errors) {
     return errors.empty() ? absl::OkStatus() : absl::UnknownError(absl::StrJoin(errors, "; "));
   };
-  std::vector<std::string> port_errors;
+  const std::string gateway = HostSubnet(options_.range, desired_.local().subnet).Gateway();
+  std::vector<std::string> problems = report.problems;
+  std::vector<model::FailedPort> ports;
   for (const net::NetworkReport::FailedPort& port : report.failed_ports) {
-    events_.log.Warn("can't open a published port",
-                     JsonObject().Int("port", port.port).Text("error", port.error));
-    port_errors.push_back(absl::StrCat("port ", port.port, ": ", port.error));
+    if (port.address == gateway) {
+      problems.push_back(absl::StrCat("the DNS server can't listen on ", gateway, ":", port.port,
+                                      "/", port.protocol, ": ", port.error));
+    } else {
+      ports.push_back({port.port, port.protocol, port.address, port.error});
+    }
   }
-  report_.SetCondition(&model::HostConditions::ports, result_of(port_errors));
-  engine_.SetNetworkProcessResult(result_of(report.problems));
+  const std::optional<model::Condition> before = conditions().ports;
+  report_.SetFailedPorts(std::move(ports));
+  if (const model::Condition& now = *conditions().ports;
+      !now.ok && (!before || before->message != now.message)) {
+    events_.log.Warn("can't open a published port", JsonObject().Text("error", now.message));
+  }
+  engine_.SetNetworkProcessResult(result_of(problems));
 }
 
 void Host::OnStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status) {
@@ -204,6 +222,16 @@ Background Host::Settle() {
   KEELSON_AWAIT(loop_.Sleep(kSchedulerHasAdopted));
   --settling_;
   OnViewChanged();
+}
+
+void Host::OnEnginePolled() {
+  ReleaseLeftovers();
+  if (containers_.engine_error().ok() || !cache_.is_complete() || is_settling()) return;
+  const auto self = cache_.view().hosts().find(options_.name);
+  if (self != cache_.view().hosts().end() && self->second.info) {
+    report_.PublishConditionsIn(*self->second.info);
+  }
+  Detach(outage_.Update());
 }
 
 void Host::ReleaseLeftovers() {

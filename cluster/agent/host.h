@@ -13,9 +13,11 @@
 #include "cluster/agent/containers.h"
 #include "cluster/agent/desired_allocations.h"
 #include "cluster/agent/engine_monitor.h"
+#include "cluster/agent/engine_outage.h"
 #include "cluster/agent/exclusive_locks.h"
 #include "cluster/agent/heartbeat.h"
 #include "cluster/agent/host_report.h"
+#include "cluster/agent/peer_probes.h"
 #include "cluster/agent/scheduler_leader.h"
 #include "cluster/agent/subnet_claim.h"
 #include "cluster/agent/view_cache.h"
@@ -31,6 +33,7 @@ class Host {
     engine::Link& link;
     engine::Workers& workers;
     Disk& disk;
+    Sensors& sensors;
   };
   struct Options {
     std::string name = {};
@@ -83,6 +86,7 @@ class Host {
   const LogArchive& kept_logs() const { return logs_.archive(); }  // Any thread.
   const Heartbeat& heartbeat() const { return heartbeat_; }
   const TaskStatuses& statuses() const { return report_.statuses(); }
+  const model::HostConditions& conditions() const { return report_.info().conditions; }
   bool is_scheduler_leader() const { return leader_.is_leader(); }
   // Whether the store was restored or reset a moment ago. While the hosts report their containers
   // to it, this host keeps its previous desired state.
@@ -101,6 +105,7 @@ class Host {
   Background Settle();
   void OnStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status);
   bool KnowsAllContainers() const { return has_desired_state_ && containers_.has_synced(); }
+  void OnEnginePolled();
   void ReleaseLeftovers();
   void ReleaseLocks();
   void SweepFiles();
@@ -119,7 +124,10 @@ class Host {
   ExclusiveLocks locks_;
   LogKeeper logs_;
   Containers containers_;
+  DiskMonitor disks_;
   EngineMonitor engine_;
+  EngineOutage outage_;
+  PeerProbes probes_;
   SchedulerLeader leader_;
   Heartbeat heartbeat_;
   bool has_desired_state_ = false;  // the containers have received one from the store

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/model/endpoint.h"
+#include "cluster/model/host_health.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
@@ -23,13 +25,54 @@ void HostReport::AmendInfo(const std::function<void(model::HostInfo& info)>& cha
   if (published_) publisher_.Set(model::InfoKey(options_.host), model::ToJson(info_));
 }
 
+model::Condition HostReport::NextCondition(const std::optional<model::Condition>& last,
+                                           const absl::Status& result) const {
+  // A restart of the engine, or a reload of the firewall, takes less time.
+  constexpr model::Millis kGracePeriod = 20000;
+  const model::Millis now = options_.now();
+  const model::Millis since = last && last->ok == result.ok() ? last->since : now;
+  return {result.ok(), std::string(result.message()), since,
+          !result.ok() && now - since >= kGracePeriod};
+}
+
 void HostReport::SetCondition(ConditionField field, const absl::Status& result) {
-  const std::optional<model::Condition>& last = info_.conditions.*field;
-  const bool same_outcome = last && last->ok == result.ok();
-  if (same_outcome && last->message == result.message()) return;
-  const model::Condition condition{result.ok(), std::string(result.message()),
-                                   same_outcome ? last->since : options_.now()};
+  const model::Condition condition = NextCondition(info_.conditions.*field, result);
+  if (info_.conditions.*field == condition) return;
   AmendInfo([&](model::HostInfo& info) { info.conditions.*field = condition; });
+}
+
+void HostReport::SetFailedPorts(std::vector<model::FailedPort> ports) {
+  // A range of thousands of ports may fail as a whole.
+  constexpr size_t kMaxPorts = 64;
+  if (ports.size() > kMaxPorts) ports.resize(kMaxPorts);
+  absl::Status result;
+  for (model::FailedPort& port : ports) {
+    port.since = options_.now();
+    for (const model::FailedPort& known : info_.conditions.failed_ports) {
+      if (known.port == port.port && known.protocol == port.protocol) port.since = known.since;
+    }
+    if (!model::IsExpectedOn(info_, port)) continue;
+    result.Update(
+        absl::UnknownError(absl::StrCat(port.port, "/", port.protocol, ": ", port.error)));
+  }
+  if (ports != info_.conditions.failed_ports) {
+    AmendInfo([&ports](model::HostInfo& info) { info.conditions.failed_ports = ports; });
+  }
+  SetCondition(&model::HostConditions::ports, result);
+}
+
+void HostReport::PublishConditionsIn(model::HostInfo stored) {
+  if (published_) return;
+  stored.conditions = info_.conditions;
+  stored.probe_address = info_.probe_address;
+  publisher_.Set(model::InfoKey(options_.host), model::ToJson(stored));
+}
+
+void HostReport::CorrectStoredStatus(const model::AllocationId& id,
+                                     const std::optional<model::TaskStatus>& status) {
+  KEELSON_CHECK(!statuses_.contains(id), "a status of this agent is changed through SetStatus");
+  publisher_.Set(model::TaskStatusKey({options_.host, id}),
+                 status ? std::optional(model::ToJson(*status)) : std::nullopt);
 }
 
 void HostReport::SetStatus(const model::AllocationId& id,

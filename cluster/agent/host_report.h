@@ -35,10 +35,21 @@ class HostReport {
   void AmendInfo(const std::function<void(model::HostInfo& info)>& change);
   // Records the result of a probe, as AmendInfo does.
   void SetCondition(ConditionField field, const absl::Status& result);
+  // Returns the condition that follows `last` after a probe with this result.
+  model::Condition NextCondition(const std::optional<model::Condition>& last,
+                                 const absl::Status& result) const;
+  // Records the published ports that could not be opened, and the condition that follows from them.
+  void SetFailedPorts(std::vector<model::FailedPort> ports);
+  // Publishes the conditions within the description that a previous agent has stored, unless this
+  // agent has its own. Without the engine it may never get one.
+  void PublishConditionsIn(model::HostInfo stored);
 
   const TaskStatuses& statuses() const { return statuses_; }
   // Without a status, the task's record is deleted.
   void SetStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status);
+  // Changes or deletes a status that a previous agent has stored, and this one has not reported.
+  void CorrectStoredStatus(const model::AllocationId& id,
+                           const std::optional<model::TaskStatus>& status);
   // Call it when the set of orphaned allocations has changed: their statuses include them.
   void PublishAllStatuses();
   // Deletes the statuses that a previous agent, or a backup, left for containers that are gone.

@@ -14,13 +14,13 @@ std::string HostSubnet::Address(int last_byte) const { return absl::StrCat(prefi
 absl::StatusOr<std::string> AddressPool::Reserve(const HostSubnet& subnet,
                                                  const std::set<std::string>& used) {
   constexpr int kFirst = 2;
-  constexpr int kLast = 254;
+  constexpr int kLast = 253;
   for (int tried = kFirst; tried <= kLast; ++tried) {
     last_ = last_ < kLast ? last_ + 1 : kFirst;
     std::string address = subnet.Address(last_);
     if (!used.contains(address) && reserved_.insert(address).second) return address;
   }
-  return absl::FailedPreconditionError("all 253 container addresses of this host are in use");
+  return absl::FailedPreconditionError("all 252 container addresses of this host are in use");
 }
 
 void AddressPool::Release(const std::string& address) {

@@ -21,6 +21,8 @@ class HostSubnet {
   std::string Cidr() const { return Address(0) + "/24"; }
   // The host's own address, at which its DNS server listens.
   std::string Gateway() const { return Address(1); }
+  // The address that other hosts ping. No container gets it.
+  std::string ProbeAddress() const { return Address(254); }
 
  private:
   std::string prefix_;  // "10.210.3."

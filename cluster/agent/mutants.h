@@ -38,4 +38,10 @@ KEELSON_DEFINE_MUTANT(kMutantRemovedWriterIgnored, "REMOVED_WRITER_IGNORED");
 // A volume starts empty although hosts have not reported to a restored store yet.
 KEELSON_DEFINE_MUTANT(kMutantRestoreAwaitsNoHost, "RESTORE_AWAITS_NO_HOST");
 
+// Containers that have stopped with their engine are still reported as ready.
+KEELSON_DEFINE_MUTANT(kMutantEngineDownStaysReady, "ENGINE_DOWN_STAYS_READY");
+
+// All containers count as stopped when their engine is down, although they may run on.
+KEELSON_DEFINE_MUTANT(kMutantLiveRestoreIgnored, "LIVE_RESTORE_IGNORED");
+
 }  // namespace keelson::agent

@@ -63,14 +63,24 @@ void NetLink::Update(net::NetworkState state, int64_t store_revision) {
     desired_ = std::move(state);
     ++desired_.revision;
     if (!sending_) scope_.Spawn(SendUntilApplied());
+    if (desired_.revision == 1) scope_.Spawn(RepeatForever());
   } else if (!sending_) {
     applied_store_revision_ = store_revision;
+  }
+}
+
+Background NetLink::RepeatForever() {
+  while (true) {
+    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(1)));
+    if (!sending_ && loop_.Now() >= repeat_at_) scope_.Spawn(SendUntilApplied());
   }
 }
 
 Background NetLink::SendUntilApplied() {
   // The network process may be about to start.
   constexpr absl::Duration kRetryDelay = absl::Seconds(1);
+  constexpr absl::Duration kSilenceIsProblem = absl::Seconds(5);
+  client::EventLoop::Instant last_response = loop_.Now();
   sending_ = true;
   while (sending_) {
     const int64_t revision = desired_.revision;
@@ -81,9 +91,18 @@ Background NetLink::SendUntilApplied() {
     };
     KEELSON_AWAIT_RESULT(report, workers_.Run(exchange));
     if (!report.ok()) {
+      if (loop_.Now() - last_response >= kSilenceIsProblem) {
+        net::NetworkReport silence;
+        silence.problems.push_back(
+            absl::StrCat("`kvagent net` does not respond: ", report.status().message()));
+        applied_(silence);
+      }
       KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
       continue;
     }
+    last_response = loop_.Now();
+    const bool is_whole = report->problems.empty() && report->failed_ports.empty();
+    repeat_at_ = last_response + absl::Seconds(is_whole ? 20 : 1);
     sending_ = revision != desired_.revision;
     applied_store_revision_ = sending_ ? store_revision : store_revision_;
     applied_(*report);

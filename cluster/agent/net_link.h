@@ -15,7 +15,8 @@ namespace keelson::agent {
 // Loop thread only, except for HasApplied.
 class NetLink {
  public:
-  // `applied` receives each response. `workers` outlives it.
+  // `applied` receives each response, and a problem if the process does not respond. The link
+  // repeats the state from time to time to get a current response. `workers` outlives it.
   NetLink(client::EventLoop loop, engine::Workers& workers, std::string socket,
           std::function<void(const net::NetworkReport& report)> applied);
 
@@ -30,6 +31,7 @@ class NetLink {
 
  private:
   Background SendUntilApplied();
+  Background RepeatForever();
 
   const client::EventLoop loop_;
   engine::Workers& workers_;
@@ -39,6 +41,7 @@ class NetLink {
   int64_t store_revision_ = 0;  // the newest that yields desired_
   std::atomic<int64_t> applied_store_revision_ = 0;
   bool sending_ = false;
+  client::EventLoop::Instant repeat_at_;
   Scope scope_;
 };
 

@@ -9,6 +9,7 @@
 #include "cluster/agent/host_subnet.h"
 #include "cluster/agent/names.h"
 #include "cluster/agent/service_states.h"
+#include "cluster/model/host_health.h"
 
 namespace keelson::agent {
 namespace {
@@ -38,6 +39,7 @@ class TaskCollector {
       : view_(view), options_(options), local_(local), state_(state) {}
 
   void Collect() {
+    if (view_.has_failed_probes()) FindReachableServices();
     for (const auto* const entry : view_.TasksOn(state_.host))
       AddLocal(entry->first, entry->second);
     for (const auto& [id, task] : view_.tasks()) {
@@ -60,6 +62,22 @@ class TaskCollector {
     const auto local = id.host == state_.host ? local_.find(id.allocation) : local_.end();
     if (local != local_.end()) return &local->second;
     return task.status ? &*task.status : nullptr;
+  }
+
+  void FindReachableServices() {
+    for (const auto& [id, task] : view_.tasks()) {
+      const TaskStatus* const status = StatusFor(id, task);
+      if (!task.allocation || status == nullptr || !status->ready()) continue;
+      if (view_.IsLive(id.host) && model::CanReach(view_, state_.host, id.host))
+        reachable_.insert(task.allocation->slot.service);
+    }
+  }
+
+  // A container that this host cannot reach gets traffic only if its service has no other one,
+  // since some packets may still arrive.
+  bool GetsTraffic(const Allocation& allocation, const TaskStatus& status) const {
+    return status.ready() && (!reachable_.contains(allocation.slot.service) ||
+                              model::CanReach(view_, state_.host, allocation.host));
   }
 
   std::optional<net::Ipv4> OverlayAddressOf(const TaskStatus* status) const {
@@ -95,8 +113,8 @@ class TaskCollector {
         network.names.insert(network.names.end(), names.begin(), names.end());
         continue;
       }
-      net::Member member{*address, std::move(names), allocation.service(), status->ready(),
-                         status->running};
+      net::Member member{*address, std::move(names), allocation.service(),
+                         GetsTraffic(allocation, *status), status->running};
       member.service_address = ServiceAddressOf(view_, state_.range, allocation.slot.service);
       for (const model::PortSpec& port : allocation.spec->ports) {
         const auto protocol = ProtocolOf(port);
@@ -144,7 +162,8 @@ class TaskCollector {
       net::PublishedPort& entry =
           ports_.try_emplace({port.host_ip, *published}, empty).first->second;
       entry.beside_dns |= port.beside_dns;
-      const auto target = status.ready() ? TargetFor(id, status, port) : std::nullopt;
+      const auto target =
+          GetsTraffic(allocation, status) ? TargetFor(id, status, port) : std::nullopt;
       if (target) entry.targets.push_back(*target);
     }
   }
@@ -153,6 +172,8 @@ class TaskCollector {
   const NetOptions& options_;
   const TaskStatuses& local_;
   net::NetworkState& state_;
+  // The services with a ready container that this host can reach. Empty if no probe fails.
+  std::set<model::ServiceId> reachable_;
   std::set<std::string> needed_;  // networks
   std::map<std::pair<std::string, model::PortId>, net::PublishedPort>
       ports_;  // by address and port

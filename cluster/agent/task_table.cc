@@ -114,6 +114,7 @@ void TaskTable::Record(const Id& id, const Container& container) {
   Task& task = tasks_[id];
   Observed& observed = task.observed;
   const std::optional<Container> before = std::exchange(observed.container, container);
+  observed.ended_unseen = false;
   if (!container.Label(engine::kRestartLabel).empty()) {
     // A short run can begin and end between two inspections.
     const bool exited =
@@ -132,6 +133,7 @@ void TaskTable::Record(const Id& id, const Container& container) {
                        (!before || before->started_at != container.started_at);
   if (started) {
     observed.probe_passed = std::exchange(task.was_ready, false);
+    observed.probe_timed_out = false;
     observed.stable = false;
     observed.interrupted = false;
     task.started_at = loop_.Now();

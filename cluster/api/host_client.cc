@@ -93,9 +93,11 @@ HostClient::~HostClient() = default;
 
 std::shared_ptr<grpc::Channel> HostClient::ChannelTo(const HostAddress& host) {
   const std::lock_guard lock(mutex_);
-  std::shared_ptr<grpc::Channel>& channel = channels_[absl::StrCat(host.name, "@", host.address)];
-  if (channel == nullptr) {
+  auto& [incarnation, channel] = channels_[absl::StrCat(host.name, "@", host.address)];
+  if (std::exchange(incarnation, host.incarnation) != host.incarnation || channel == nullptr) {
     grpc::ChannelArguments arguments;
+    // Otherwise a new channel would share the connection of the one that it replaces.
+    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
     channel = grpc::CreateCustomChannel(host.address, credentials_, arguments);
   }

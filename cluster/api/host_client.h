@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -25,6 +26,9 @@ namespace keelson::api {
 struct HostAddress {
   std::string name = {};
   std::string address = {};  // "10.0.0.1:7600"
+  // Changes when the agent restarts. A connection to its predecessor is not used, since it looks
+  // alive after a power loss until a call fails.
+  int64_t incarnation = 0;
 };
 
 struct LogOptions {
@@ -122,7 +126,8 @@ class HostClient {
  private:
   const std::shared_ptr<grpc::ChannelCredentials> credentials_;
   std::mutex mutex_;  // guards channels_
-  std::map<std::string, std::shared_ptr<grpc::Channel>> channels_;
+  // By name and address: the incarnation, and the channel to it.
+  std::map<std::string, std::pair<int64_t, std::shared_ptr<grpc::Channel>>> channels_;
 };
 
 }  // namespace keelson::api

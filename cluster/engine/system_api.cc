@@ -1,18 +1,23 @@
 #include "cluster/engine/system_api.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "cluster/engine/frames.h"
 
 namespace keelson::engine {
 
 Operation<SystemInfo> InspectSystem() {
-  return Query({.path = "/info"}, [](const JsonValue& info) {
+  return Query({.path = "/info", .timeout = absl::Seconds(30)}, [](const JsonValue& info) {
+    const std::vector<std::string> security = info.TextsOf("SecurityOptions");
     return SystemInfo{.version = info.TextOf("ServerVersion"),
                       .os = info.TextOf("OSType"),
                       .architecture = info.TextOf("Architecture"),
                       .cpus = info.NumberOf("NCPU"),
                       .memory = info.IntOf("MemTotal"),
-                      .log_driver = info.TextOf("LoggingDriver")};
+                      .log_driver = info.TextOf("LoggingDriver"),
+                      .directory = info.TextOf("DockerRootDir"),
+                      .rootless = absl::c_linear_search(security, "name=rootless"),
+                      .live_restore = info.BoolOf("LiveRestoreEnabled")};
   });
 }
 

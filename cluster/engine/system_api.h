@@ -19,6 +19,9 @@ struct SystemInfo {
   double cpus = 0;
   int64_t memory = 0;           // in bytes
   std::string log_driver = {};  // the default for containers that name none
+  std::string directory = {};   // of its images, containers and volumes
+  bool rootless = false;
+  bool live_restore = false;  // its containers keep running while it is down
 };
 
 Operation<SystemInfo> InspectSystem();

@@ -58,7 +58,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       link_(docker_, workers_),
       file_collector_(client.kv(), {.now = Now, .removed = LogCollected}),
       images_({loop_, link_, workers_, disk_}, ImageOptions()),
-      host_({client, link_, workers_, disk_}, HostOptions(flags, identity), HostEvents()),
+      host_({client, link_, workers_, disk_, sensors_}, HostOptions(flags, identity), HostEvents()),
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
       peers_({loop_, workers_, docker_, host_.cache().view(), network_}, flags.name, tls_),
@@ -235,7 +235,9 @@ AgentMetrics HostAgent::Metrics() const {
                        .store = host_.heartbeat().has_lease(),
                        .store_age = loop_.Now() - host_.heartbeat().last_renewal(),
                        .places = host_.is_scheduler_leader(),
-                       .calls = server_->callers().count()};
+                       .calls = server_->callers().count(),
+                       .problems = model::ProblemsOf(host_.cache().view(), flags_.name),
+                       .now = Now()};
   for (const auto& [id, status] : host_.statuses()) {
     ++metrics.containers[status.phase];
     metrics.restarts += status.restarts;

@@ -20,6 +20,7 @@
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
 #include "cluster/kvagent/peer_agents.h"
+#include "cluster/kvagent/system_sensors.h"
 
 namespace keelson::agent {
 
@@ -64,6 +65,7 @@ class HostAgent {
   HostNetworkReader host_network_reader_;
   HostNetwork host_network_;
   LocalDisk disk_;
+  SystemSensors sensors_;
   engine::Workers workers_;
   engine::DockerLink link_;
   FileCollector file_collector_;

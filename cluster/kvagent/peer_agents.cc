@@ -20,7 +20,8 @@ std::vector<api::HostAddress> PeerAgents::LivePeers() const {
   std::vector<api::HostAddress> peers;
   for (const auto& [name, host] : parts_.view.hosts()) {
     if (name == host_ || !host.live || !host.info) continue;
-    peers.push_back({name, absl::StrCat(host.info->address, ":", host.info->port)});
+    peers.push_back(
+        {name, absl::StrCat(host.info->address, ":", host.info->port), host.info->reporting_since});
   }
   return peers;
 }

@@ -30,6 +30,7 @@
 #include "cluster/net/line_server.h"
 #include "cluster/net/namespace_watch.h"
 #include "cluster/net/port_holder.h"
+#include "cluster/net/probe_target.h"
 #include "cluster/net/program_id.h"
 #include "cluster/net/state_file.h"
 #include "cluster/net/watchdog.h"
@@ -371,8 +372,9 @@ absl::Status RemoveNetwork(const NetworkOptions& options) {
   }
   SystemCommands system;
   Conntrack conntrack;
-  DataPlane data_plane(options.commands != nullptr ? *options.commands : system, conntrack,
-                       options.interfaces);
+  Commands& commands = options.commands != nullptr ? *options.commands : system;
+  RemoveProbeTarget(commands);
+  DataPlane data_plane(commands, conntrack, options.interfaces);
   const Problems problems = data_plane.Remove();
   ::unlink(options.state_file.c_str());
   ::unlink(options.control_socket.c_str());

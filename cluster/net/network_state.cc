@@ -309,7 +309,8 @@ absl::StatusOr<NetworkReport> ParseNetworkReport(std::string_view json) {
   NetworkReport report{.problems = value->TextsOf("problems")};
   if (value->Find("error") != nullptr) report.problems.push_back(value->TextOf("error"));
   for (const JsonValue& port : value->ItemsOf("ports")) {
-    report.failed_ports.push_back({port.IntOf("port"), port.TextOf("error")});
+    report.failed_ports.push_back({port.IntOf("port"), port.TextOf("error"),
+                                   port.TextOf("protocol"), port.TextOf("address")});
   }
   return report;
 }

@@ -123,6 +123,8 @@ struct NetworkReport {
   struct FailedPort {
     int64_t port = 0;
     std::string error = {};
+    std::string protocol = {};
+    std::string address = {};  // empty for all addresses of the host
   };
   std::vector<FailedPort> failed_ports = {};
   std::vector<std::string> problems = {};  // commands that failed, or why the state was refused

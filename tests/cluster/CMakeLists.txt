@@ -4,6 +4,7 @@ keelson_test(containers_test
        agent_metrics_test.cc
        agent_restart_test.cc
        background_test.cc
+       conditions_test.cc
        disk_test.cc
        docker_test.cc
        fenced_writer_test.cc

@@ -29,6 +29,14 @@ TEST(AgentMetricsTest, PrometheusReadsThem) {
                              "keelson_agent_calls_total 7\n"));
 }
 
+TEST(AgentMetricsTest, AProblemHasItsAgeAndAnAbsentOneIsZero) {
+  const std::string page = agent::ToText(
+      {.problems = {{.kind = model::HostProblem::Kind::kDisk, .since = 1000}}, .now = 4000});
+  EXPECT_THAT(page, HasSubstr("\nkeelson_agent_problem{kind=\"disk full\"} 1\n"));
+  EXPECT_THAT(page, HasSubstr("\nkeelson_agent_problem_age_seconds{kind=\"disk full\"} 3\n"));
+  EXPECT_THAT(page, HasSubstr("\nkeelson_agent_problem{kind=\"engine down\"} 0\n"));
+}
+
 TEST(AgentMetricsTest, OtherRequestsAreRefused) {
   EXPECT_THAT(Ask("GET / HTTP/1.1\r\n\r\n"), StartsWith("HTTP/1.1 404 "));
   EXPECT_THAT(Ask("POST /metrics HTTP/1.1\r\n\r\n"), StartsWith("HTTP/1.1 405 "));

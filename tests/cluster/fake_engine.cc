@@ -72,6 +72,24 @@ void FakeEngine::Reboot() {
   for (const std::string& name : running) Exit(name, 137);
 }
 
+void FakeEngine::HaltContainers() {
+  for (auto& [id, container] : containers_) {
+    if (!Runs(container)) continue;
+    container.status = "exited";
+    halted_.push_back(id);
+  }
+}
+
+std::vector<std::string> FakeEngine::RestartHaltedContainers() {
+  std::vector<std::string> running;
+  for (const std::string& id : std::exchange(halted_, {})) {
+    if (!containers_.contains(id)) continue;
+    Exit(id, 143);
+    if (Runs(containers_.at(id))) running.push_back(id);
+  }
+  return running;
+}
+
 void FakeEngine::SetHealth(const std::string& name, const std::string& status) {
   containers_.at(Find(name)->id).health = status;
 }

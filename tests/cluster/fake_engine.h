@@ -28,6 +28,11 @@ class FakeEngine final : public engine::Link {
   // The machine reboots. Only containers with a matching restart policy run again.
   void Reboot();
 
+  // All containers exit, as when an engine without live-restore stops.
+  void HaltContainers();
+  // The engine is back, and applies their restart policies. Returns the ids of those that run.
+  std::vector<std::string> RestartHaltedContainers();
+
   // What happens by itself in containers.
   void Exit(const std::string& name, int64_t code);
   void Print(const std::string& name, const std::string& line);
@@ -95,6 +100,7 @@ class FakeEngine final : public engine::Link {
   int64_t program_end_ = 0;
   std::string program_output_;
   std::vector<std::string> happened_;
+  std::vector<std::string> halted_;
   bool away_ = false;
   bool holds_removals_ = false;
   std::vector<std::pair<engine::Request, client::Promise<engine::Reply>>> held_removals_;

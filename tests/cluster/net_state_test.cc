@@ -46,6 +46,19 @@ TEST_F(NetStateTest, AHostHearsOfTheNetworksThatItHasAContainerIn) {
   EXPECT_EQ(state.ItemsOf("local").size(), 1u);
 }
 
+TEST_F(NetStateTest, AnUnreachableContainerGetsTrafficOnlyIfItsServiceHasNoOther) {
+  const auto targets = [this](const std::string& host) {
+    return agent::NetworkStateOf(cluster_.view(), host, {}).value().ports.at(0).targets.size();
+  };
+  Up(R"({"web":{"image":"a","networks":{"shop_front":{}},"deploy":{"replicas":2},)"
+     R"("ports":[{"target":80,"published":8080,"protocol":"tcp"}]}})");
+  cluster_.ChangeHost("h1", [](model::HostInfo& info) { info.conditions.peers["h2"].ok = false; });
+  EXPECT_EQ(targets("h1"), 1U);
+  EXPECT_EQ(targets("h2"), 2U);
+  cluster_.Say(cluster_.view().TasksOn("h1").at(0)->first, {.address = "10.210.1.2"});
+  EXPECT_EQ(targets("h1"), 1U);
+}
+
 TEST_F(NetStateTest, AStoppingContainerLosesItsNameAndKeepsItsNetwork) {
   Up(R"({"web":{"image":"a","networks":{"shop_front":{}}}})");
   const model::TaskId task = cluster_.view().tasks().begin()->first;

@@ -15,6 +15,8 @@ namespace {
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
 
+constexpr char kRange[] = "10.210.0.0/16";
+
 int64_t Draw(Dice& dice, int64_t most) {
   return static_cast<int64_t>(dice.Below(2 * static_cast<uint64_t>(most) + 1)) - most;
 }
@@ -40,6 +42,44 @@ class SimHost::EngineLink final : public engine::Link {
   const std::shared_ptr<AgentLoop> loop_;
 };
 
+class SimHost::HostSensors final : public agent::Sensors {
+ public:
+  explicit HostSensors(const SimHost& host) : host_(host) {}
+
+  std::set<std::string> WithProcesses(const std::set<std::string>& containers) override {
+    std::set<std::string> found = containers;
+    std::erase_if(found, [this](const std::string& id) {
+      const auto* const container = host_.engine_->Find(id);
+      return container == nullptr || container->status != "running";
+    });
+    return found;
+  }
+  absl::StatusOr<agent::DiskSpace> SpaceAt(const std::string&) override {
+    constexpr int64_t kSize = int64_t{1} << 36;
+    return agent::DiskSpace{.bytes = kSize, .free_bytes = host_.disk_full_ ? 0 : kSize / 2};
+  }
+  absl::StatusOr<std::vector<agent::PingResult>> Ping(
+      const std::vector<agent::PingTarget>& targets) override {
+    std::set<std::string> silent;
+    for (const auto& [number, owner] : host_.rules_.truth().subnets()) {
+      if (host_.cut_peers_.contains(owner))
+        silent.insert(agent::HostSubnet(kRange, number).ProbeAddress());
+    }
+    std::vector<agent::PingResult> results;
+    for (const agent::PingTarget& target : targets) {
+      results.push_back(silent.contains(target.address) ? agent::PingResult::kNoResponse
+                                                        : agent::PingResult::kOk);
+    }
+    return results;
+  }
+  absl::Status CreateProbeTarget(const agent::HostSubnet&, int64_t) override {
+    return absl::OkStatus();
+  }
+
+ private:
+  const SimHost& host_;
+};
+
 struct SimHost::Agent {
   Agent(SimHost& self, const std::shared_ptr<AgentLoop>& own_loop)
       : loop(own_loop),
@@ -49,11 +89,12 @@ struct SimHost::Agent {
         client(core),
         workers(client::EventLoop(loop), 0),
         link(self, loop),
-        host({client, link, workers, self.disk_},
+        sensors(self),
+        host({client, link, workers, self.disk_, sensors},
              {.name = self.name_,
               .address = "10.0.0.1",
               .port = 7600,
-              .range = "10.210.0.0/16",
+              .range = kRange,
               .data_directory = "/var/lib/kvagent",
               .run_directory = testing::FakeDisk::kMemory,
               .boot = std::to_string(self.boots_),
@@ -89,6 +130,7 @@ struct SimHost::Agent {
   const client::Client client;
   engine::Workers workers;
   EngineLink link;
+  HostSensors sensors;
   agent::Host host;
 };
 
@@ -120,7 +162,10 @@ void SimHost::StartAgent() {
   agent_ =
       std::make_shared<Agent>(*this, std::make_shared<AgentLoop>(cluster_.world(), clock_ppm_));
   cluster_.Count("agents started");
-  agent_->loop->Post([agent = agent_.get()] { agent->host.Start(); });
+  agent_->loop->Post([agent = agent_.get()] {
+    agent->host.Start();
+    agent->host.SetNetworkReport({});
+  });
 }
 
 // What it was doing still points to it.
@@ -142,10 +187,31 @@ void SimHost::Boot() {
   if (std::exchange(has_power_, true)) return;
   ++boots_;
   engine_->Reboot();
+  if (engine_stopped_) engine_->HaltContainers();
   StartAgent();
   for (const auto& [id, container] : engine_->containers()) {
     if (container.status == "running") EndIfBroken(id);
   }
+}
+
+void SimHost::StopEngine(LiveRestore live_restore) {
+  if (std::exchange(engine_stopped_, true)) return;
+  ++engine_stops_;
+  engine_->SetAway(true);
+  if (live_restore == LiveRestore::kNo) engine_->HaltContainers();
+  // The stream of events ends.
+  if (agent_ != nullptr) agent_->loop->Post([agent = agent_.get()] { agent->host.Resync(); });
+}
+
+void SimHost::StartEngine() {
+  if (!std::exchange(engine_stopped_, false)) return;
+  engine_->SetAway(false);
+  for (const std::string& id : engine_->RestartHaltedContainers()) EndIfBroken(id);
+}
+
+void SimHost::SetOverlayCut(const std::string& peer, bool cut) {
+  if (cut) cut_peers_.insert(peer);
+  if (!cut) cut_peers_.erase(peer);
 }
 
 void SimHost::CreateVolume(const std::string& name) {
@@ -186,15 +252,20 @@ client::Future<engine::Reply> SimHost::AskEngine(const std::shared_ptr<AgentLoop
                  dice.Between(microseconds(100), milliseconds(40));
   if (absl::EndsWith(request.path, "/stop"))
     when = when + dice.Between(milliseconds(0), std::chrono::seconds(3));
-  cluster_.world().At(when, [this, response, boot = boots_, request = std::move(request)] {
-    // The engine finishes what it was asked for, also by an agent that is no more.
-    if (!has_power_ || boots_ != boot) return;
-    if (WantsLog()) Print(absl::StrCat(request.method, " ", request.path));
-    CheckRequest(request);
-    const bool starts = absl::EndsWith(request.path, "/start");
-    engine_->Send(request).Then([response](const auto& reply) { response.Set(reply); });
-    if (starts) EndIfBroken(std::vector<std::string>(absl::StrSplit(request.path, '/')).at(2));
-  });
+  cluster_.world().At(
+      when, [this, response, boot = boots_, stops = engine_stops_, request = std::move(request)] {
+        // The engine finishes what it was asked for, also by an agent that is no more.
+        if (!has_power_ || boots_ != boot) return;
+        if (engine_stopped_ || engine_stops_ != stops) {
+          response.Set(absl::UnavailableError("the engine has stopped"));
+          return;
+        }
+        if (WantsLog()) Print(absl::StrCat(request.method, " ", request.path));
+        CheckRequest(request);
+        const bool starts = absl::EndsWith(request.path, "/start");
+        engine_->Send(request).Then([response](const auto& reply) { response.Set(reply); });
+        if (starts) EndIfBroken(std::vector<std::string>(absl::StrSplit(request.path, '/')).at(2));
+      });
   return response.GetFuture();
 }
 

@@ -39,8 +39,14 @@ class SimHost {
   void MeetAnotherStore() { ++way_->store; }
   // The engine neither responds nor acts for this time.
   void HangEngine(Duration time) { hangs_until_ = cluster_.world().now() + time; }
+  enum class LiveRestore { kNo, kYes };
+  // The engine's process ends, and stays away over reboots until StartEngine.
+  void StopEngine(LiveRestore live_restore);
+  void StartEngine();
+  // While the path is cut, this host's pings of `peer` get no response.
+  void SetOverlayCut(const std::string& peer, bool cut);
   // While the disk is full, the agent can write only to its run directory.
-  void SetDiskFull(bool full) { disk_.SetFull(full); }
+  void SetDiskFull(bool full) { disk_.SetFull(disk_full_ = full); }
   // As `docker volume create` does.
   void CreateVolume(const std::string& name);
   // The host boots without the disk of its engine, or with it again.
@@ -57,6 +63,7 @@ class SimHost {
 
  private:
   class EngineLink;
+  class HostSensors;
   struct Agent;
 
   client::Future<engine::Reply> AskEngine(const std::shared_ptr<AgentLoop>& loop,
@@ -84,6 +91,10 @@ class SimHost {
   int boots_ = 1;
   bool has_power_ = true;
   bool paused_ = false;
+  bool disk_full_ = false;
+  bool engine_stopped_ = false;
+  int engine_stops_ = 0;
+  std::set<std::string> cut_peers_;
   Instant hangs_until_{};
 };
 

@@ -1,0 +1,54 @@
+#include "cluster/kvagent/system_sensors.h"
+
+#include <sys/statvfs.h>
+
+#include <cerrno>
+
+#include "cluster/net/commands.h"
+#include "cluster/net/container_end.h"
+#include "cluster/net/ping.h"
+#include "cluster/net/probe_target.h"
+
+namespace keelson::agent {
+
+std::set<std::string> SystemSensors::WithProcesses(const std::set<std::string>& containers) {
+  std::set<std::string> found;
+  for (const auto& [process, container] : net::ProcessesOf(containers)) found.insert(container);
+  return found;
+}
+
+absl::StatusOr<DiskSpace> SystemSensors::SpaceAt(const std::string& path) {
+  struct statvfs system {};
+  if (::statvfs(path.c_str(), &system) != 0) return absl::ErrnoToStatus(errno, path);
+  // The blocks that are reserved for root do not count, since most containers cannot use them.
+  return DiskSpace{.bytes = static_cast<int64_t>(system.f_blocks * system.f_frsize),
+                   .free_bytes = static_cast<int64_t>(system.f_bavail * system.f_frsize),
+                   .inodes = static_cast<int64_t>(system.f_files),
+                   .free_inodes = static_cast<int64_t>(system.f_favail)};
+}
+
+absl::StatusOr<std::vector<PingResult>> SystemSensors::Ping(
+    const std::vector<PingTarget>& targets) {
+  constexpr size_t kSmallPacket = 64;
+  std::vector<net::Echo> echoes;
+  for (const PingTarget& target : targets) {
+    echoes.push_back({target.address, kSmallPacket});
+    echoes.push_back({target.address, static_cast<size_t>(target.mtu)});
+  }
+  const auto answered = net::Ping(echoes, std::chrono::seconds(1));
+  if (!answered.ok()) return answered.status();
+  std::vector<PingResult> results;
+  for (size_t small = 0; small < echoes.size(); small += 2) {
+    results.push_back((*answered)[small + 1] ? PingResult::kOk
+                      : (*answered)[small]   ? PingResult::kOnlySmallPackets
+                                             : PingResult::kNoResponse);
+  }
+  return results;
+}
+
+absl::Status SystemSensors::CreateProbeTarget(const HostSubnet& subnet, int64_t mtu) {
+  net::SystemCommands commands;
+  return net::CreateProbeTarget(commands, {}, {subnet.ProbeAddress(), subnet.Gateway(), mtu});
+}
+
+}  // namespace keelson::agent

@@ -1,0 +1,16 @@
+// The sensors of a real host.
+#pragma once
+
+#include "cluster/agent/sensors.h"
+
+namespace keelson::agent {
+
+class SystemSensors final : public Sensors {
+ public:
+  std::set<std::string> WithProcesses(const std::set<std::string>& containers) override;
+  absl::StatusOr<DiskSpace> SpaceAt(const std::string& path) override;
+  absl::StatusOr<std::vector<PingResult>> Ping(const std::vector<PingTarget>& targets) override;
+  absl::Status CreateProbeTarget(const HostSubnet& subnet, int64_t mtu) override;
+};
+
+}  // namespace keelson::agent

@@ -1,0 +1,93 @@
+// Whole agents whose engine, disk or network fails, and what users see of it.
+#include "cluster/control/health.h"
+
+#include "cluster/control/hosts.h"
+#include "cluster/control/listing.h"
+#include "cluster/control/removal.h"
+#include "tests/control/control_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+class HealthTest : public ControlTest {
+ protected:
+  using LiveRestore = sim::SimHost::LiveRestore;
+  using Kind = model::HostProblem::Kind;
+
+  static compose::Package Exclusive() {
+    return Shop(R"("web":{"image":"good:1","restart":"always","x-exclusive":true})");
+  }
+  sim::SimHost& HostOfWeb() { return *hosts_[HostOf("web") == "h1" ? 0 : 1]; }
+  ApplicationHealth Health() const { return HealthOf(rules_.truth(), shop_); }
+  bool Reports(const sim::SimHost& host, Kind kind) const {
+    const auto problems = model::ProblemsOf(rules_.truth(), host.name());
+    return !problems.empty() && problems.front().kind == kind;
+  }
+  void Pass(std::chrono::seconds time) { cluster_.world().RunUntil(cluster_.world().now() + time); }
+};
+
+TEST_F(HealthTest, AnExclusiveContainerThatStopsWithItsEngineMovesToAnotherHost) {
+  Up(Exclusive());
+  sim::SimHost& first = HostOfWeb();
+  first.StopEngine(LiveRestore::kNo);
+  Pass(std::chrono::seconds(3));
+  ASSERT_TRUE(Health().degraded());
+  EXPECT_THAT(Health().problem->message, HasSubstr("has no working container engine"));
+  RunUntil([this] { return !Health().degraded(); });
+  EXPECT_NE(HostOf("web"), first.name());
+  first.StartEngine();
+  RunUntil([&first] { return first.engine().size() == 0; });
+}
+
+TEST_F(HealthTest, AContainerThatOutlivesItsEngineStaysReadyAndInPlace) {
+  Up(Exclusive());
+  sim::SimHost& first = HostOfWeb();
+  first.StopEngine(LiveRestore::kYes);
+  Pass(std::chrono::seconds(60));
+  EXPECT_TRUE(Reports(first, Kind::kEngine));
+  EXPECT_FALSE(Health().degraded());
+  EXPECT_EQ(HostOf("web"), first.name());
+}
+
+TEST_F(HealthTest, AHostThatBootsWithoutItsEngineWithdrawsItsOldStatuses) {
+  Up(Web("good:1"));
+  sim::SimHost& first = HostOfWeb();
+  first.LosePower();
+  first.StopEngine(LiveRestore::kNo);
+  first.Boot();
+  Pass(std::chrono::seconds(5));
+  EXPECT_TRUE(Reports(first, Kind::kEngine));
+  EXPECT_TRUE(Health().degraded());
+  RunUntil([&] { return rules_.truth().TasksOn(first.name()).empty(); });
+  EXPECT_FALSE(Health().degraded());
+}
+
+TEST_F(HealthTest, AnApplicationCanBeRemovedWhileAnEngineIsDown) {
+  Up(Web("good:1", 2));
+  hosts_[1]->StopEngine(LiveRestore::kNo);
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  RunUntil([this] { return !rules_.truth().apps().contains(shop_); });
+}
+
+TEST_F(HealthTest, AWaitingDeploymentReportsAFullDiskAndAvoidsItsHost) {
+  hosts_[1]->SetDiskFull(true);
+  RunUntil([this] { return Reports(*hosts_[1], Kind::kDisk); });
+  Up(Web("good:1", 2));
+  EXPECT_EQ(Value(InspectHost(context_, "h2")).containers, 0);
+  ASSERT_EQ(Reported<HostTrouble>().size(), 1U);
+  EXPECT_THAT(Reported<HostTrouble>()[0].problem.message, HasSubstr("has a full disk"));
+}
+
+TEST_F(HealthTest, ADeploymentFailsIfItsHostsCannotReachEachOther) {
+  hosts_[0]->SetOverlayCut("h2", true);
+  RunUntil([this] { return Reports(*hosts_[0], Kind::kPeer); });
+  const compose::Package package =
+      Shop(R"("web":{"image":"good:1","networks":{"shop_default":{}},"deploy":{"replicas":2}})");
+  EXPECT_EQ(Finish(Deploy(context_, {.package = package})), RolloutOutcome::kUnreachable);
+  EXPECT_EQ(Value(ListApplications(context_)).at(0).ready_tasks, 0U);
+  hosts_[0]->SetOverlayCut("h2", false);
+  EXPECT_EQ(Finish(Deploy(context_, {.package = package})), RolloutOutcome::kSucceeded);
+}
+
+}  // namespace
+}  // namespace keelson::control

@@ -1,13 +1,14 @@
 keelson_compile_quickly()
 if(KEELSON_WITH_GRPC)
   set(gen ${CMAKE_BINARY_DIR}/gen)
-  keelson_proto_gen(messages proto/agents/host.proto proto/agents/data.proto)
-  keelson_proto_gen(services GRPC proto/agents/host.proto proto/agents/data.proto)
+  keelson_proto_gen(messages proto/agents/containers.proto proto/agents/host.proto proto/agents/data.proto)
+  keelson_proto_gen(services GRPC proto/agents/containers.proto proto/agents/host.proto proto/agents/data.proto)
   add_library(keelson_agents_proto STATIC ${messages} ${services})
   target_include_directories(keelson_agents_proto SYSTEM PUBLIC ${gen})
   target_link_libraries(keelson_agents_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
   keelson_library(keelson_host_api
     SRCS authorizer.cc call_status.cc callers.cc exec_session.cc file_calls.cc host_client.cc host_client_files.cc host_server.cc project_calls.cc
+         container_client.cc container_service.cc
          image_calls.cc image_client.cc layer_archive.cc layer_client.cc layer_store.cc saved_image.cc tar_stream.cc log_calls.cc log_client.cc
          blob_stream.cc data_client.cc data_service.cc volume_creation.cc
     DEPS keelson_content keelson_agents_proto keelson_client keelson_engine absl::status absl::statusor absl::strings

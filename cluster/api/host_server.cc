@@ -13,6 +13,7 @@
 #include "client/keelson/host_credentials.h"
 #include "cluster/api/authorizer.h"
 #include "cluster/api/call_status.h"
+#include "cluster/api/container_service.h"
 #include "cluster/api/data_service.h"
 #include "cluster/api/exec_session.h"
 #include "cluster/api/file_calls.h"
@@ -37,6 +38,7 @@ class HostServer::Impl final : public v1::Host::Service {
     const auto admit = [this](const client::HostCaller& caller) { return callers_.Admit(caller); };
     builder.AddListeningPort(options_.address, client::ServeAsHost(options_.tls, admit), &port);
     builder.RegisterService(this);
+    builder.RegisterService(containers_.get());
     if (options_.data.store != nullptr) builder.RegisterService(data_service_.get());
     server_ = builder.BuildAndStart();
     if (server_ != nullptr && port != 0) return absl::OkStatus();
@@ -213,6 +215,8 @@ class HostServer::Impl final : public v1::Host::Service {
   const std::unique_ptr<grpc::Service> data_service_ =
       MakeDataService(docker_, authorizer_, callers_, options_.data);
   LayerStore layers_{docker_};
+  const std::unique_ptr<grpc::Service> containers_ =
+      MakeContainerService(docker_, authorizer_, callers_);
   std::unique_ptr<grpc::Server> server_;
 };
 

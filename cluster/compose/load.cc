@@ -123,6 +123,7 @@ class Loader {
     }
     if (!findings_.good()) return findings_.status();
     Complete(project_.name, sources->variables, &findings_, &model);
+    AddProfilesOfNamedServices(model, &sources->profiles);
     const DisabledServices disabled = TakeOutDisabled(*sources, &model);
     CheckConsistency(model, disabled, &findings_);
     for (auto& [service_name, service] : model.Find("services")->members) {
@@ -132,6 +133,8 @@ class Loader {
     if (!findings_.good()) return findings_.status();
 
     TellVerdicts(FileKey(), "", model, &findings_);
+    project_.variables = sources->variables;
+    for (const auto& [service_name, profiles] : disabled) project_.disabled.push_back(service_name);
     project_.tally = reader.tally();
     project_.files = reader.paths();
     project_.contents = reader.contents();
@@ -154,15 +157,23 @@ class Loader {
     return name;
   }
 
-  // Services are on if they have no profile, or one that was asked for, or were asked for by name.
+  // A service that is named may depend on others with its profile.
+  void AddProfilesOfNamedServices(const Node& model, std::vector<std::string>* profiles) const {
+    for (const auto& [name, service] : model.Find("services")->members) {
+      if (!Has(options_.services, name)) continue;
+      for (const std::string& profile : ProfilesOf(service)) profiles->push_back(profile);
+    }
+  }
+
+  // A service is on if it has no profile, or one that is enabled.
   DisabledServices TakeOutDisabled(const Sources& sources, Node* model) {
     DisabledServices disabled;
     for (const auto& [name, service] : model->Find("services")->members) {
       const std::vector<std::string> profiles = ProfilesOf(service);
-      const bool on =
-          profiles.empty() || Has(sources.profiles, "*") || Has(options_.services, name) ||
-          std::any_of(profiles.begin(), profiles.end(),
-                      [&](const std::string& one) { return Has(sources.profiles, one); });
+      const bool on = profiles.empty() || Has(sources.profiles, "*") ||
+                      std::any_of(profiles.begin(), profiles.end(), [&](const std::string& one) {
+                        return Has(sources.profiles, one);
+                      });
       if (!on) disabled[name] = profiles;
       for (const std::string& profile : profiles) {
         if (!Has(project_.profiles, profile)) project_.profiles.push_back(profile);

@@ -57,6 +57,8 @@ struct Project {
   Tally tally = {};
   std::vector<std::string> files = {};     // all that were read for it
   std::vector<std::string> profiles = {};  // all that its services name
+  std::vector<std::string> disabled = {};  // the services whose profiles are off
+  Variables variables = {};                // of the environment and of .env
   // What configs and secrets take from the environment: "secrets.token" and its text.
   Variables contents = {};
   // Where each key of the model stands: "services.web.ports.0".

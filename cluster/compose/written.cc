@@ -7,7 +7,8 @@ namespace keelson::compose {
 namespace {
 
 void Move(const Paths& paths, JsonValue* path) {
-  if (!path->text.empty() && path->text[0] == '.') path->text = paths.Of(path->text);
+  if (path->text.empty() || path->text[0] != '.') return;
+  path->text = paths.project.empty() ? PathFrom(paths.base, path->text) : paths.Of(path->text);
 }
 
 void MovePaths(const Key& key, const Paths& paths, JsonValue* value) {

@@ -8,6 +8,7 @@
 namespace keelson::compose {
 
 // The model for a file that is read in `directory`: paths begin there, dollar signs are doubled.
+// With an empty `directory`, paths are absolute.
 JsonValue AsFile(const Project& project, const std::string& directory);
 
 }  // namespace keelson::compose

@@ -5,8 +5,10 @@ keelson_library(keelson_control
   SRCS
     app_permissions.cc
     application_store.cc
+    attachment.cc
     cluster_poller.cc
     cluster_reader.cc
+    containers.cc
     deploy.cc
     discovery_advice.cc
     drain.cc
@@ -22,6 +24,7 @@ keelson_library(keelson_control
     image_pinning.cc
     image_survey.cc
     images.cc
+    job_preparation.cc
     jobs.cc
     known_services.cc
     lifecycle.cc
@@ -36,8 +39,11 @@ keelson_library(keelson_control
     removal.cc
     removed_containers.cc
     rollout_wait.cc
+    service_changes.cc
     service_selection.cc
+    service_wait.cc
     shipped_files.cc
+    stats.cc
     take_over.cc
     task_reporter.cc
     tasks.cc

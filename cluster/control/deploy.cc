@@ -10,7 +10,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/control/recreation.h"
-#include "cluster/control/service_selection.h"
+#include "cluster/control/service_changes.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/service.h"
@@ -51,6 +51,31 @@ std::map<model::Replica, model::MoveRequest> MovesToDataOfCompose(
   return moves;
 }
 
+// Starts and scales the selected services. The others stay as they are.
+void SetRunState(const DeployRequest& request, const ServiceNames& selected,
+                 const ServiceNames& recreated, const model::Release* current,
+                 model::DesiredState* desired) {
+  const model::ApplicationSpec& application = request.package.application;
+  ServiceNames affected = selected;
+  if (!request.start && current != nullptr) {
+    std::erase_if(affected, [&](const std::string& name) {
+      const auto before = current->application.services.find(name);
+      return before != current->application.services.end() && !recreated.contains(name) &&
+             before->second == application.services.at(name);
+    });
+  }
+  SetStopped(application, affected, !request.start, desired);
+  desired->stop_timeout.reset();
+  desired->paused = false;
+  desired->no_rollback_of = request.roll_back ? std::nullopt : std::optional(desired->release);
+  const bool is_for_job = request.scope.reach == DeployScope::Reach::kOnlyDependencies;
+  std::erase_if(desired->scale, [&](const auto& entry) {
+    return !application.services.contains(entry.first) ||
+           (selected.contains(entry.first) && !is_for_job);
+  });
+  for (const auto& [service, replicas] : request.scale) desired->scale[service] = replicas;
+}
+
 }  // namespace
 
 Future<Rollout> Deploy(const Context& context, DeployRequest request) {
@@ -58,13 +83,15 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   const AppId app = package.application.name;
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   KEELSON_AWAIT_OK(SealSecrets(context, &package));
+  const ServiceNames selected =
+      SelectedServices(package.application, request.services, request.scope);
+  ServiceNames recreated = ServicesToRecreate(package.application, request.services,
+                                              request.force_recreate, request.scope);
   package.application =
-      SelectServices(package.application, request.services, stored.DesiredRelease());
+      SelectServices(package.application, request.services, stored.DesiredRelease(), request.scope);
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   KEELSON_AWAIT_OK(PinImages(context, view, {.options = request.images}, &package));
-  std::set<std::string> recreated;
-  if (request.force_recreate) recreated = NamedOrAll(package.application, request.services);
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   AddRestartedDependents(package.application, stored.DesiredRelease(), &recreated);
@@ -76,17 +103,14 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
                         CheckComposeContainers(context, view, app, request.compose_containers));
     moves = MovesToDataOfCompose(package.application, taken_over, view.revision());
   }
-  const auto reset = [&](model::DesiredState& desired, const StoredApplication&) {
-    desired.stopped = false;
-    desired.stopped_services.clear();
-    desired.paused = false;
-    desired.scale = request.scale;
+  const auto reset = [&](model::DesiredState& desired, const StoredApplication& before) {
+    SetRunState(request, selected, recreated, before.DesiredRelease(), &desired);
     for (const std::string& service : recreated) ++desired.renewed[service];
     desired.new_volumes = request.new_volumes;
     desired.new_volumes_at = request.new_volumes.empty() ? 0 : context.now();
     desired.moves.insert(moves.begin(), moves.end());
   };
-  KEELSON_AWAIT_RESULT(rollout, StoreRelease(context, app, std::move(package.application), reset));
+  KEELSON_AWAIT_RESULT(rollout, StoreRelease(context, app, package.application, reset));
   co_return rollout;
 }
 

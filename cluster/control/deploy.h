@@ -7,13 +7,15 @@
 #include "cluster/compose/pack.h"
 #include "cluster/control/image_pinning.h"
 #include "cluster/control/lifecycle.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/control/take_over.h"
 
 namespace keelson::control {
 
 struct DeployRequest {
   compose::Package package = {};
-  // If not empty, only these services and their dependencies change.
+  // If not empty, only these services and their dependencies change, start and
+  // lose their scale.
   std::vector<std::string> services = {};
   Replicas scale = {};  // overrides the compose file
   // Volumes that may start empty, once, if no container can run on their valid copy.
@@ -22,6 +24,9 @@ struct DeployRequest {
   bool force_recreate = false;
   ImageOptions images = {};
   ComposePolicy compose_containers = ComposePolicy::kRefuse;
+  DeployScope scope = {};
+  bool start = true;  // if false, the services that are new or change end up stopped
+  bool roll_back = true;
 };
 
 // Seals the secrets, pins and delivers the images, uploads the files, and then stores the release.

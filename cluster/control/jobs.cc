@@ -12,12 +12,21 @@ namespace keelson::control {
 namespace {
 
 // Drops the settings that belong to the service as a whole: names, ports, replicas and supervision.
-model::ServiceSpec WithoutServiceSettings(model::ServiceSpec spec) {
-  spec.container_name.clear();
+model::ServiceSpec WithoutServiceSettings(model::ServiceSpec spec, const JobRequest& request) {
+  spec.container_name = request.container_name;
   spec.hostname.clear();
-  spec.ports.clear();
+  if (!request.publish_ports) spec.ports.clear();
+  // A port of the whole cluster belongs to a release.
+  for (model::PortSpec& port : spec.ports) port.mode = model::PortMode::kHost;
   spec.expose.clear();
-  for (auto& [name, attachment] : spec.networks) attachment = {};
+  for (auto& [name, attachment] : spec.networks) {
+    model::NetworkAttachment kept;
+    if (request.use_aliases) {
+      kept.aliases = attachment.aliases;
+      kept.aliases.push_back(request.service.name);
+    }
+    attachment = std::move(kept);
+  }
   spec.depends_on.clear();
   spec.deploy = {};
   spec.healthcheck.reset();
@@ -27,14 +36,25 @@ model::ServiceSpec WithoutServiceSettings(model::ServiceSpec spec) {
   return spec;
 }
 
-void ApplyOverrides(const JobRequest& request, model::ProcessSpec* process) {
+void ApplyOverrides(const JobRequest& request, model::ServiceSpec* spec) {
+  for (const auto& [name, value] : request.labels) spec->labels[name] = value;
+  model::SecuritySpec& security = spec->security;
+  for (const std::string& capability : request.cap_add) {
+    std::erase(security.cap_drop, capability);
+    security.cap_add.push_back(capability);
+  }
+  for (const std::string& capability : request.cap_drop) {
+    std::erase(security.cap_add, capability);
+    security.cap_drop.push_back(capability);
+  }
+  model::ProcessSpec* const process = &spec->process;
   if (!request.command.empty()) process->command = request.command;
-  if (request.entrypoint) process->entrypoint = model::StringList{*request.entrypoint};
+  if (request.entrypoint) process->entrypoint = request.entrypoint;
   if (request.user) process->user = *request.user;
   if (request.working_dir) process->working_dir = *request.working_dir;
   for (const auto& [name, value] : request.environment) process->environment[name] = value;
   process->tty = request.mode == JobRequest::Mode::kTerminal;
-  process->stdin_open = request.mode != JobRequest::Mode::kDetached;
+  process->stdin_open = request.mode != JobRequest::Mode::kDetached && request.input;
   process->stdin_once = process->stdin_open;  // its input ends with the caller's
 }
 
@@ -45,7 +65,8 @@ absl::StatusOr<model::Job> JobRecord(const StoredApplication& stored, const JobR
     return Refused(absl::NotFoundError(
         absl::StrCat("there is no application ", app, "; deploy it with `kvctl up`")));
   }
-  const model::ApplicationSpec& application = release->application;
+  const model::ApplicationSpec& application =
+      request.application ? *request.application : release->application;
   const auto service = application.services.find(request.service.name);
   if (service == application.services.end()) {
     const auto name = [](std::string* out, const auto& entry) { out->append(entry.first); };
@@ -53,8 +74,8 @@ absl::StatusOr<model::Job> JobRecord(const StoredApplication& stored, const JobR
         absl::NotFoundError(absl::StrCat(app, " has no service ", request.service.name, "; it has ",
                                          absl::StrJoin(application.services, ", ", name))));
   }
-  model::ServiceSpec spec = WithoutServiceSettings(*service->second);
-  ApplyOverrides(request, &spec.process);
+  model::ServiceSpec spec = WithoutServiceSettings(*service->second, request);
+  ApplyOverrides(request, &spec);
   return model::Job{.spec = spec,
                     .networks = model::NetworksOf(spec, application),
                     .volumes = model::VolumesOf(spec, application)};
@@ -96,8 +117,9 @@ Future<StartedJob> StartJob(const Context& context, JobRequest request) {
   StartedJob job{.id = request.service};
   absl::StrAppend(&job.id.name, "-run-", absl::Hex(context.random(), absl::kZeroPad8));
   client::PutOptions options;
-  if (request.mode != JobRequest::Mode::kDetached) {
-    if (!context.agents.ok()) co_return context.agents.status();
+  const bool is_attached = request.mode != JobRequest::Mode::kDetached;
+  if (is_attached && !context.agents.ok()) co_return context.agents.status();
+  if (is_attached && !request.keep) {
     const client::Leases leases = context.client.leases();
     KEELSON_AWAIT_VALUE(lease, leases.GrantAsync(kLeaseSeconds));
     job.lease = {.id = lease.id, .keeper = leases.KeepAlive(lease)};

@@ -22,10 +22,20 @@ struct JobRequest {
   Mode mode = Mode::kDetached;
   // These override the service's settings.
   std::vector<std::string> command = {};
-  std::optional<std::string> entrypoint = {};
+  std::optional<std::vector<std::string>> entrypoint = {};
   std::optional<std::string> user = {};
   std::optional<std::string> working_dir = {};
   std::vector<std::pair<std::string, std::string>> environment = {};
+  model::StringMap labels = {};
+  std::vector<std::string> cap_add = {};
+  std::vector<std::string> cap_drop = {};
+  std::string container_name = {};
+  bool publish_ports = false;  // on the job's own host
+  bool use_aliases = false;    // the service's names lead to the job, too
+  bool input = true;           // of a job that is not detached
+  bool keep = false;           // a job that is not detached stays until RemoveJob, too
+  // If set, the service is taken from here instead of from the release; see PrepareJob.
+  std::optional<model::ApplicationSpec> application = {};
 };
 
 struct StartedJob {
@@ -39,14 +49,15 @@ struct StartedJob {
 };
 
 // Stores the job. It gets the service's image, files, volumes, networks and environment, but
-// neither its ports nor its names. NotFound if the application or the service does not exist.
+// by default neither its ports nor its names. NotFound if the application or the service does not
+// exist.
 Future<StartedJob> StartJob(const Context& context, JobRequest request);
 
 // Waits until the job's container has started; FailedPrecondition if it cannot. Reports JobWaiting.
 // Future::Cancel ends the wait with Cancelled.
 Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job);
 
-// Removes an attached job at once, instead of when its lease expires. REQUIRES: `job` is attached.
+// Removes a job at once, instead of when its lease expires. REQUIRES: `job` has a lease.
 Future<Done> EndAttachedJob(const Context& context, StartedJob job);
 
 // Removes the job and its container. NotFound if there is no such job.

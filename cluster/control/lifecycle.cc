@@ -7,6 +7,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/known_services.h"
 #include "cluster/control/recreation.h"
+#include "cluster/control/service_changes.h"
 
 namespace keelson::control {
 namespace {
@@ -31,6 +32,17 @@ Future<Rollout> ChangeServices(const Context& context, AppId app, std::vector<st
   co_return rollout;
 }
 
+void SetNamedOrAllStopped(const StoredApplication& stored, const std::vector<std::string>& services,
+                          bool stopped, model::DesiredState* desired) {
+  const model::Release* const release = stored.DesiredRelease();
+  if (services.empty() || release == nullptr) {
+    desired->stopped = stopped;
+    desired->stopped_services.clear();
+  } else {
+    SetStopped(release->application, {services.begin(), services.end()}, stopped, desired);
+  }
+}
+
 }  // namespace
 
 Future<Rollout> Scale(const Context& context, AppId app, Replicas replicas) {
@@ -43,20 +55,19 @@ Future<Rollout> Scale(const Context& context, AppId app, Replicas replicas) {
   return ChangeServices(context, std::move(app), std::move(services), std::move(edit));
 }
 
-Future<Rollout> StopServices(const Context& context, AppId app, std::vector<std::string> services) {
-  auto edit = [services](model::DesiredState& desired, const StoredApplication&) {
-    if (services.empty()) desired.stopped = true;
-    for (const auto& service : services) desired.stopped_services.push_back(service);
+Future<Rollout> StopServices(const Context& context, AppId app, std::vector<std::string> services,
+                             std::optional<int64_t> timeout) {
+  auto edit = [services, timeout](model::DesiredState& desired, const StoredApplication& stored) {
+    SetNamedOrAllStopped(stored, services, true, &desired);
+    desired.stop_timeout = timeout;
   };
   return ChangeServices(context, std::move(app), std::move(services), std::move(edit));
 }
 
 Future<Rollout> StartServices(const Context& context, AppId app,
                               std::vector<std::string> services) {
-  auto edit = [services](model::DesiredState& desired, const StoredApplication&) {
-    desired.stopped = false;
-    if (services.empty()) desired.stopped_services.clear();
-    for (const auto& service : services) std::erase(desired.stopped_services, service);
+  auto edit = [services](model::DesiredState& desired, const StoredApplication& stored) {
+    SetNamedOrAllStopped(stored, services, false, &desired);
   };
   return ChangeServices(context, std::move(app), std::move(services), std::move(edit));
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,8 +21,9 @@ using Replicas = std::map<std::string, int64_t>;
 // The numbers override the compose file until the next deployment.
 Future<Rollout> Scale(const Context& context, AppId app, Replicas replicas);
 
-// Stops the containers and keeps them.
-Future<Rollout> StopServices(const Context& context, AppId app, std::vector<std::string> services);
+// Stops the containers and keeps them. `timeout`, in seconds, overrides their grace period.
+Future<Rollout> StopServices(const Context& context, AppId app, std::vector<std::string> services,
+                             std::optional<int64_t> timeout = std::nullopt);
 Future<Rollout> StartServices(const Context& context, AppId app, std::vector<std::string> services);
 
 // Replaces the containers one after another, as an update does.

@@ -105,8 +105,10 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   ClusterReader reader(context, app);
   KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
   KEELSON_AWAIT_RESULT(sealed, SealSecrets(context, &package));
-  package.application =
-      SelectServices(package.application, request.services, DesiredRelease(view, app));
+  const std::set<std::string> recreated = ServicesToRecreate(package.application, request.services,
+                                                             request.force_recreate, request.scope);
+  package.application = SelectServices(package.application, request.services,
+                                       DesiredRelease(view, app), request.scope);
   // The two checks run in parallel, because each may wait for a host that has just died.
   auto pinning = PinImages(context, view, {.dry_run = true}, &package);
   absl::Status compose_containers;
@@ -116,8 +118,6 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
     compose_containers = checked.status();
   }
   const auto pinned = co_await std::move(pinning);
-  std::set<std::string> recreated;
-  if (request.force_recreate) recreated = NamedOrAll(package.application, request.services);
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   Plan plan = MakePlan(view, app, package.application, recreated, context.now());

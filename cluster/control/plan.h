@@ -11,6 +11,7 @@
 #include "cluster/control/context.h"
 #include "cluster/control/discovery_advice.h"
 #include "cluster/control/pending_fixes.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
 #include "cluster/model/inventory.h"
@@ -22,6 +23,7 @@ struct PlanRequest {
   compose::Package package = {};
   std::vector<std::string> services = {};  // as in DeployRequest
   bool force_recreate = false;
+  DeployScope scope = {};
 };
 
 struct PlanStep {

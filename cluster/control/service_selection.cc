@@ -1,31 +1,72 @@
 #include "cluster/control/service_selection.h"
 
-#include <set>
+#include <utility>
 
+#include "absl/algorithm/container.h"
+#include "cluster/control/recreation.h"
+#include "cluster/control/service_changes.h"
 #include "cluster/model/merge.h"
 
 namespace keelson::control {
 namespace {
 
-void AddWithDependencies(const model::ApplicationSpec& spec, const std::string& service,
-                         std::set<std::string>* selected) {
-  const auto found = spec.services.find(service);
-  if (found == spec.services.end() || !selected->insert(service).second) return;
-  for (const auto& [other, dependency] : found->second->depends_on) {
-    AddWithDependencies(spec, other, selected);
+// The scheduler would wait for ever for a dependency that is not deployed.
+void DropAbsentDependencies(model::ApplicationSpec* application) {
+  const auto is_absent = [application](const auto& dependency) {
+    return !application->services.contains(dependency.first);
+  };
+  for (auto& [name, service] : application->services) {
+    if (absl::c_none_of(service->depends_on, is_absent)) continue;
+    model::ServiceSpec changed = *service;
+    std::erase_if(changed.depends_on, is_absent);
+    service = std::move(changed);
   }
 }
 
 }  // namespace
 
+std::set<std::string> SelectedServices(const model::ApplicationSpec& spec,
+                                       const std::vector<std::string>& services,
+                                       const DeployScope& scope) {
+  using Reach = DeployScope::Reach;
+  const ServiceNames named = NamedOrAll(spec, services);
+  ServiceNames selected = WithDependencies(spec, named);
+  std::erase_if(selected, [&](const std::string& name) {
+    return scope.reach ==
+           (named.contains(name) ? Reach::kOnlyDependencies : Reach::kWithoutDependencies);
+  });
+  return selected;
+}
+
 model::ApplicationSpec SelectServices(model::ApplicationSpec spec,
                                       const std::vector<std::string>& services,
-                                      const model::Release* current) {
-  if (services.empty()) return spec;
-  std::set<std::string> selected;
-  for (const std::string& service : services) AddWithDependencies(spec, service, &selected);
-  std::erase_if(spec.services, [&](const auto& entry) { return !selected.contains(entry.first); });
-  return current != nullptr ? model::AppendMissing(spec, current->application) : spec;
+                                      const model::Release* current, const DeployScope& scope) {
+  if (services.empty() && !scope.keep_deployed) return spec;
+  const ServiceNames selected = SelectedServices(spec, services, scope);
+  model::ApplicationSpec deployed;
+  if (current != nullptr) deployed = current->application;
+  std::erase_if(deployed.services, [&](const auto& entry) {
+    const bool is_removed = services.empty() || scope.removed.contains(entry.first);
+    return is_removed && !selected.contains(entry.first);
+  });
+  std::erase_if(spec.services, [&](const auto& entry) {
+    return !selected.contains(entry.first) ||
+           (scope.keep_deployed && deployed.services.contains(entry.first));
+  });
+  if (current != nullptr) spec = model::AppendMissing(spec, deployed);
+  DropAbsentDependencies(&spec);
+  return spec;
+}
+
+std::set<std::string> ServicesToRecreate(const model::ApplicationSpec& spec,
+                                         const std::vector<std::string>& services,
+                                         bool force_recreate, const DeployScope& scope) {
+  const ServiceNames named = NamedOrAll(spec, services);
+  ServiceNames recreated = SelectedServices(spec, services, scope);
+  std::erase_if(recreated, [&](const std::string& name) {
+    return named.contains(name) ? !force_recreate : !scope.recreate_dependencies;
+  });
+  return recreated;
 }
 
 }  // namespace keelson::control

@@ -1,6 +1,7 @@
 // Limits a deployment to some of its services.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -8,10 +9,29 @@
 
 namespace keelson::control {
 
-// Takes the `services` and their dependencies from `spec`, and all other services from `current`,
-// which may be null. An empty list selects the whole of `spec`.
+// What a deployment does with the services that it names, and with those around them.
+struct DeployScope {
+  enum class Reach { kWithDependencies, kWithoutDependencies, kOnlyDependencies };
+  Reach reach = Reach::kWithDependencies;
+  bool keep_deployed = false;          // a service that is already deployed does not change
+  bool recreate_dependencies = false;  // as `force_recreate` does for the named services
+  std::set<std::string> removed = {};  // deployed services to remove, unless they are selected
+};
+
+// Returns the services of `spec` that the deployment concerns. An empty list selects all.
+std::set<std::string> SelectedServices(const model::ApplicationSpec& spec,
+                                       const std::vector<std::string>& services,
+                                       const DeployScope& scope);
+
+// Takes the selected services from `spec`, and all other services from `current`, which may be
+// null. With an empty list, no service of `current` remains that `spec` lacks.
 model::ApplicationSpec SelectServices(model::ApplicationSpec spec,
                                       const std::vector<std::string>& services,
-                                      const model::Release* current);
+                                      const model::Release* current, const DeployScope& scope = {});
+
+// Returns the services whose containers are replaced even without a change.
+std::set<std::string> ServicesToRecreate(const model::ApplicationSpec& spec,
+                                         const std::vector<std::string>& services,
+                                         bool force_recreate, const DeployScope& scope);
 
 }  // namespace keelson::control

@@ -15,6 +15,12 @@ ExitCode RunForServices(Invocation& invocation) {
   });
 }
 
+ExitCode RunStop(Invocation& invocation) {
+  return ChangeAndFollow(invocation, [&](const control::Context& context, const model::AppId& app) {
+    return control::StopServices(context, app, invocation.arguments());
+  });
+}
+
 ExitCode RunScale(Invocation& invocation) {
   const auto replicas = ParseScales(invocation.arguments());
   if (!replicas.ok()) return Misused(invocation, replicas.status());
@@ -33,7 +39,7 @@ std::vector<Command> ChangeCommands() {
            .examples = "  kvctl stop web\n",
            .flags = WithProjectFlags({}),
            .max_arguments = -1,
-           .run = RunForServices<control::StopServices>},
+           .run = RunStop},
           {.name = "start",
            .arguments = "[SERVICE...]",
            .summary = "Start stopped services",

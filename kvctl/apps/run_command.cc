@@ -23,9 +23,9 @@ control::JobRequest JobRequestOf(const Invocation& invocation, const model::AppI
   const ParsedFlags& flags = invocation.flags();
   control::JobRequest request{.service = {app, invocation.arguments()[0]},
                               .command = std::move(command),
-                              .entrypoint = IfGiven(flags, "entrypoint"),
                               .user = IfGiven(flags, "user"),
                               .working_dir = IfGiven(flags, "workdir")};
+  if (flags.Given("entrypoint")) request.entrypoint.emplace(1, flags.String("entrypoint"));
   if (!flags.Bool("detach")) {
     const bool terminal =
         invocation.in_is_terminal() && invocation.out_is_terminal() && !flags.Bool("no-tty");

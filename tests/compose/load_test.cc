@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_join.h"
+#include "cluster/compose/overrides.h"
 #include "tests/compose/memory_files.h"
 
 namespace keelson::compose {
@@ -71,6 +72,32 @@ TEST(LoadTest, ServicesWithAProfileRunWhenItIsAskedFor) {
   EXPECT_EQ(Names(LoadShop(files, {.variables = {{"COMPOSE_PROFILES", "ci, tools"}}})),
             "web debug test");
   EXPECT_EQ(LoadShop(files).profiles, (std::vector<std::string>{"ci", "tools"}));
+}
+
+TEST(LoadTest, ANamedServiceMayDependOnAnotherOneOfItsProfile) {
+  const Project project = LoadShop({{"compose.yaml",
+                                     "services:\n  seed: {image: a, profiles: [ci]}\n"
+                                     "  test: {image: a, profiles: [ci], depends_on: [seed]}\n"
+                                     "  debug: {image: a, profiles: [tools]}\n"}},
+                                   {.services = {"test"}});
+  EXPECT_EQ(Names(project), "seed test");
+  EXPECT_EQ(project.disabled, std::vector<std::string>{"debug"});
+}
+
+TEST(LoadTest, MountsAndPortsOfTheCommandLineReplaceThoseOfTheFile) {
+  Project project = LoadShop(
+      {{"compose.yaml", "services:\n  web: {image: a, volumes: [./old:/in], ports: ['1:1']}\n"}});
+  EXPECT_TRUE(AddMount("web", "./new:/in:ro", "/shop/sub", &project).ok());
+  EXPECT_TRUE(AddMount("web", "cache:/cache", "/shop", &project).ok());
+  EXPECT_FALSE(AddMount("web", "a:/b:fast", "/shop", &project).ok());
+  EXPECT_TRUE(SetPorts("web", {"9:80"}, &project).ok());
+  EXPECT_FALSE(SetPorts("web", {"nine"}, &project).ok());
+  const JsonValue& web = At(project.model, "services.web");
+  ASSERT_EQ(web.ItemsOf("volumes").size(), 2U);
+  EXPECT_EQ(web.ItemsOf("volumes")[0].TextOf("source"), "./sub/new");
+  EXPECT_EQ(Text(project, "volumes.cache.name"), "cache");
+  ASSERT_EQ(web.ItemsOf("ports").size(), 1U);
+  EXPECT_EQ(web.ItemsOf("ports")[0].IntOf("target"), 80);
 }
 
 TEST(LoadTest, AServiceThatIsOffNeedNotBeThere) {

@@ -53,6 +53,8 @@ class SimHost {
   void SetEngineDiskMounted(bool mounted);
   // A container that runs ends by itself. Its agent may not hear of it.
   void EndSomeContainer();
+  // The process of the container with this id exits.
+  void End(const std::string& container, int64_t code);
   // Containers that may not run any more, since another host may hold their locks.
   std::set<std::string> Overdue() const;
 
@@ -73,7 +75,6 @@ class SimHost {
   void TellAgent(const std::string& container, bool started);
   // A program that is broken ends soon after its start.
   void EndIfBroken(const std::string& container);
-  void End(const std::string& container, int64_t code);
   // As `kvagent net` does, a process of its own.
   void EndOverdue();
 

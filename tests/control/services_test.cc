@@ -1,0 +1,205 @@
+// Starts, stops, follows and measures single services, as `kvctl compose` does.
+#include "cluster/control/attachment.h"
+#include "cluster/control/job_preparation.h"
+#include "cluster/control/jobs.h"
+#include "cluster/control/service_changes.h"
+#include "cluster/control/stats.h"
+#include "tests/control/control_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+using Until = model::Dependency::Condition;
+
+class FakeContainers final : public ContainerAgents, public FakeSeam {
+ public:
+  using FakeSeam::FakeSeam;
+
+  std::set<std::string> silent;  // hosts
+
+  Future<std::vector<api::ContainerReport>> List(Address host, AppId) override {
+    return Reply<std::vector<api::ContainerReport>>(silent.contains(host.name)
+                                                        ? absl::UnavailableError("silent")
+                                                        : absl::UnimplementedError("too old"));
+  }
+  Future<api::ContainerUsage> Measure(Address host, std::string) override {
+    using Usage = api::ContainerUsage;
+    if (silent.contains(host.name)) return Reply<Usage>(absl::UnavailableError("silent"));
+    return Reply<Usage>(Usage{.cpus = 0.5, .memory = 100});
+  }
+  Future<api::ProcessTable> ListProcesses(Address, std::string) override {
+    return Reply<api::ProcessTable>(api::ProcessTable());
+  }
+  Future<Done> Signal(Address, std::string, std::string signal) override { return Note(signal); }
+  Future<Done> SetPaused(Address, std::string, bool) override { return Note("pause"); }
+  Future<Done> RemoveImage(Address, std::string name) override { return Note(name); }
+
+ private:
+  Future<Done> Note(const std::string& call) {
+    calls.push_back(call);
+    return Reply<Done>(Done());
+  }
+};
+
+class ServicesTest : public ControlTest {
+ protected:
+  ServicesTest() : containers_(client::EventLoop(client_)) { context_.containers = &containers_; }
+
+  static compose::Package WebAndDb(const std::string& web = "good:2",
+                                   const std::string& db = "good:1") {
+    return Shop(absl::StrCat(R"("db":{"image":")", db, R"("},"web":{"image":")", web,
+                             R"(","depends_on":{"db":{"condition":"service_started"}}})"));
+  }
+  std::vector<Container> Containers(const std::string& service) {
+    return Value(ListContainers(context_, shop_, {service}));
+  }
+  void Exit(const std::string& name, int64_t code) {
+    for (const auto& host : hosts_) {
+      if (const auto* const found = host->engine().Find(name)) host->End(found->id, code);
+    }
+  }
+  void ExitAndWait(const std::string& service, int64_t code) {
+    Exit(absl::StrCat("shop-", service, "-1"), code);
+    Value(WaitForExits(context_, shop_, {service}));
+  }
+  // Waits for `future`, and returns whether web has ever run without db meanwhile.
+  bool WebRanAlone(Future<Done> future) {
+    bool alone = false;
+    RunUntil([&] {
+      alone |= Running() == std::vector<std::string>{"web good:2"};
+      return future.IsReady();
+    });
+    Value(std::move(future));
+    return alone;
+  }
+
+  FakeContainers containers_;
+};
+
+TEST_F(ServicesTest, ADependencyStopsLastAndStartsFirstInTheSameContainer) {
+  Up(WebAndDb());
+  const std::string before = Containers("web").at(0).task.container;
+  const ServiceSelection both{shop_, {"db", "web"}};
+  EXPECT_FALSE(WebRanAlone(StopInOrder(context_, both)));
+  EXPECT_THAT(Running(), IsEmpty());
+  const Rollout start = Value(StartInOrder(context_, both));
+  EXPECT_FALSE(WebRanAlone(WaitForServices(context_, start, {{"web", Until::kStarted}})));
+  EXPECT_THAT(Running(), ElementsAre("db good:1", "web good:2"));
+  EXPECT_EQ(Containers("web").at(0).task.container, before);
+}
+
+TEST_F(ServicesTest, StartingOrDeployingOneServiceLeavesTheOthersStopped) {
+  Up(WebAndDb());
+  Finish(StopServices(context_, shop_, {}));
+  Finish(StartServices(context_, shop_, {"web"}));
+  EXPECT_THAT(Running(), ElementsAre("web good:2"));
+  Finish(StopServices(context_, shop_, {}));
+  Finish(Deploy(context_, {.package = WebAndDb(), .services = {"db"}}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1"));
+}
+
+TEST_F(ServicesTest, AServiceRunsWithoutADependencyThatWasLeftOut) {
+  Finish(Deploy(context_, {.package = WebAndDb(),
+                           .services = {"web"},
+                           .scope = {.reach = DeployScope::Reach::kWithoutDependencies}}));
+  EXPECT_THAT(Running(), ElementsAre("web good:2"));
+}
+
+TEST_F(ServicesTest, ADeployedServiceIsKeptOnRequestAndACreatedOneDoesNotStart) {
+  Finish(Deploy(context_, {.package = WebAndDb(), .services = {"db"}}));
+  Finish(Deploy(
+      context_,
+      {.package = WebAndDb("good:2", "good:2"), .scope = {.keep_deployed = true}, .start = false}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1"));
+  Finish(StartInOrder(context_, {shop_, {"web"}}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1", "web good:2"));
+}
+
+TEST_F(ServicesTest, AFailedReleaseStaysIfItMustNotBeRolledBack) {
+  Up(Web("good:1"));
+  const Rollout rollout = Value(Deploy(context_, {.package = Web("broken:1"), .roll_back = false}));
+  const absl::Status started =
+      Await(WaitForServices(context_, rollout, {{"web", Until::kStarted}})).status();
+  EXPECT_THAT(std::string(started.message()), HasSubstr("web on h"));
+  EXPECT_EQ(Value(WaitForRollout(context_, rollout)).outcome, RolloutOutcome::kFailed);
+}
+
+TEST_F(ServicesTest, AWaitForTheStartFailsIfAnotherUserChangesTheService) {
+  const Rollout first = Value(Deploy(context_, {.package = Web("good:1")}));
+  Value(Deploy(context_, {.package = Web("good:2")}));
+  EXPECT_TRUE(absl::IsAborted(
+      Await(WaitForServices(context_, first, {{"web", Until::kStarted}})).status()));
+}
+
+TEST_F(ServicesTest, AContainerIsFoundWhileItsFirstDeploymentIsUnderWay) {
+  Value(Deploy(context_, {.package = WebAndDb()}));
+  EXPECT_EQ(Value(FindRunningContainer(context_, {shop_, "web"}, {})).name, "shop-web-1");
+  Value(StopInOrder(context_, {shop_, {"web"}}));
+  EXPECT_TRUE(absl::IsNotFound(Await(FindRunningContainer(context_, {shop_, "web"}, {})).status()));
+}
+
+TEST_F(ServicesTest, AStopKeepsAFailedContainerAndAStartRunsItAgain) {
+  Up(WebAndDb());
+  const std::string before = Containers("db").at(0).task.container;
+  ExitAndWait("db", 7);
+  Value(StopInOrder(context_, {shop_, {"db", "web"}}));
+  EXPECT_EQ(Containers("db").at(0).report.exit_code, 7);
+  Finish(StartInOrder(context_, {shop_, {"db"}}));
+  ExitAndWait("db", 0);
+  Finish(StartInOrder(context_, {shop_, {"db"}}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1"));
+  EXPECT_EQ(Containers("db").at(0).task.container, before);
+}
+
+TEST_F(ServicesTest, ARemovedServiceHasNoContainerUntilItsNextStart) {
+  Up(WebAndDb());
+  Value(RemoveContainers(context_, {shop_, {"web"}}, VolumesToRemove::kNone));
+  EXPECT_THAT(Containers("web"), IsEmpty());
+  EXPECT_THAT(Running(), ElementsAre("db good:1"));
+  Finish(StartInOrder(context_, {shop_, {"web"}}));
+  EXPECT_EQ(Running().size(), 2U);
+}
+
+TEST_F(ServicesTest, OnlySigkillOverridesTheRestartPolicy) {
+  Up(Web("good:1"));
+  EXPECT_EQ(Value(KillServices(context_, {shop_, {"web"}}, "HUP")), 1U);
+  EXPECT_EQ(Running().size(), 1U);
+  EXPECT_EQ(Value(KillServices(context_, {shop_, {"web"}}, "SIGKILL")), 1U);
+  EXPECT_THAT(Running(), IsEmpty());
+  EXPECT_THAT(containers_.calls, ElementsAre("HUP", "SIGKILL"));
+}
+
+TEST_F(ServicesTest, AJobBeforeAnyDeploymentStartsOnlyItsDependencies) {
+  JobRequest request{.service = {shop_, "web"}};
+  request.application = Value(PrepareJob(context_, {.package = WebAndDb(), .service = "web"}));
+  EXPECT_THAT(Running(), ElementsAre("db good:1"));
+  Value(WaitForJobStart(context_, Value(StartJob(context_, request))));
+  EXPECT_THAT(Running(), ElementsAre("db good:1", "web-run-00000abc good:2"));
+  EXPECT_EQ(Containers("web").at(0).name, "shop-web-run-00000abc");
+}
+
+TEST_F(ServicesTest, AJobFromAChangedFileLeavesItsServiceAsItIs) {
+  Up(WebAndDb());
+  JobRequest request{.service = {shop_, "web"}};
+  request.application =
+      Value(PrepareJob(context_, {.package = WebAndDb("good:1"), .service = "web"}));
+  Value(WaitForJobStart(context_, Value(StartJob(context_, request))));
+  EXPECT_THAT(Running(), ElementsAre("db good:1", "web good:2", "web-run-00000abc good:1"));
+}
+
+TEST_F(ServicesTest, AHostThatDoesNotRespondIsUnknownAndNotZero) {
+  Up(Web("good:1", 4));
+  containers_.silent = {"h2"};
+  const auto sums = SumByService(Value(MeasureContainers(context_, {}, {})));
+  ASSERT_EQ(sums.size(), 1U);
+  EXPECT_EQ(sums[0].containers, 4);
+  EXPECT_EQ(sums[0].measured, 2);
+  EXPECT_EQ(sums[0].sum.memory, 200);
+  EXPECT_TRUE(sums[0].failures.contains("h2"));
+  for (const Container& container : Containers("web")) {
+    EXPECT_EQ(container.report.state, container.task.host.name == "h2" ? "unknown" : "running");
+  }
+}
+
+}  // namespace
+}  // namespace keelson::control

@@ -68,6 +68,9 @@ ImageChoice ChooseWithoutRegistry(const ImageRequest& request,
                                     present ? " `--pull never` keeps the current image." : "")};
   }
   const char* const state = limited ? "limits requests" : "cannot be reached";
+  if (present && !request.may_assume_unchanged) {
+    return {.message = absl::StrCat(error, "; ", server, " ", state)};
+  }
   if (present) {
     return Use(*present,
                absl::StrCat("is assumed to be unchanged at ", ShortDigest(present->reference),

@@ -29,9 +29,9 @@ struct ImageRequest {
   std::string image = {};  // as written in the compose file
   PullPolicy policy = {};
   bool can_be_built = false;
-  bool may_be_in_registry = true;  // false if the name was derived from the project's name
-  // The build is for several platforms, and so are the hosts. An upload would carry only one.
-  bool prefers_pushed_build = false;
+  bool may_be_in_registry = true;     // false if the name was derived from the project's name
+  bool prefers_pushed_build = false;  // The build has several platforms; an upload carries one.
+  bool may_assume_unchanged = true;   // if the registry is down or limits requests
 };
 
 // What is known of an image name.

@@ -58,6 +58,8 @@ absl::StatusOr<std::vector<ServiceImage>> UnpinnedServices(const PinRequest& req
                    .can_be_built = has_build && request.options.may_build,
                    .may_be_in_registry =
                        !has_build || image != DefaultImageName(package.application.name, name)};
+    one.request.prefers_pushed_build = has_build && one.build->spec.platforms.size() > 1;
+    one.request.may_assume_unchanged = request.options.may_assume_unchanged;
     services.push_back(std::move(one));
   }
   return services;
@@ -85,8 +87,6 @@ class ImagePinner {
     for (ServiceImage& one : services_) {
       one.facts = FactsInCluster(one.request.image);
       if (one.request.can_be_built) {
-        one.request.prefers_pushed_build =
-            one.build->spec.platforms.size() > 1 && !CommonPlatform(view_);
         KEELSON_AWAIT_RESULT(local, workstation().InspectImage(one.request.image));
         if (local.ok()) one.facts.on_workstation = *local;
       }

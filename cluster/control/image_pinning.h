@@ -14,8 +14,9 @@ namespace keelson::control {
 
 struct ImageOptions {
   std::optional<PullPolicy> pull_policy = {};  // overrides the policy of each service
-  bool rebuild = false;   // build every service that has a `build`, whatever its policy
-  bool may_build = true;  // if false, a policy to build counts as `missing`
+  bool rebuild = false;              // build every service that has a `build`, whatever its policy
+  bool may_build = true;             // if false, a policy to build counts as `missing`
+  bool may_assume_unchanged = true;  // if false, a registry that is down is an error
 };
 
 struct PinRequest {

@@ -37,7 +37,9 @@ Future<Done> BuildOneImage(const Context& context, ImageBuilder& builder,
 Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest request) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
   const model::ApplicationSpec& application = request.package.application;
-  PinRequest pin{.options = {.pull_policy = request.policy, .may_build = false}};
+  PinRequest pin{.options = {.pull_policy = request.policy,
+                             .may_build = false,
+                             .may_assume_unchanged = false}};
   for (const auto& [name, spec] : application.services) {
     const bool is_only_built =
         spec->image == DefaultImageName(application.name, name) || spec->pull_policy == "build";

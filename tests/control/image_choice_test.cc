@@ -56,6 +56,14 @@ TEST(ImageChoiceTest, ARateLimitKeepsTheImageEvenIfAnOldAgentCallsItARefusal) {
   EXPECT_THAT(choice.message, HasSubstr("assumed to be unchanged at sha256:old"));
 }
 
+TEST(ImageChoiceTest, APullFailsWhileTheRegistryIsDown) {
+  ImageRequest request = WebImage();
+  request.may_assume_unchanged = false;
+  const ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour},
+                         .registry = Answer(FoundImage::Registry::kSilent)};
+  EXPECT_EQ(ChooseImage(request, facts, kNow).action, Choice::kFail);
+}
+
 TEST(ImageChoiceTest, AReleasedNameWithADigestIsNotLookedUp) {
   const ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:a", kNow - kHour}};
   EXPECT_EQ(ChooseImage({.image = "shop/web:1@sha256:a"}, facts, kNow).action, Choice::kUse);

@@ -25,6 +25,9 @@ TOKEN = "lab-token"
 class Handler(http.server.BaseHTTPRequestHandler):
     """The arguments of the process are the real registry's address and its credentials."""
 
+    # An engine falls back to plain HTTP only if its TLS handshake gets a response with a header.
+    default_request_version = "HTTP/1.0"
+
     def do_GET(self) -> None:
         if self.path.startswith("/token"):
             self.respond(200, {}, json.dumps({"token": TOKEN}).encode())

@@ -1,10 +1,12 @@
 """A built image reaches all hosts, and only its new layers cross the network."""
 
+import contextlib
 import hashlib
 import json
 import os
 import signal
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from lab.builder import own_engine, write_context
@@ -16,6 +18,15 @@ from lab.project import Project, ids
 from lab.released import released_programs
 
 MAX_BYTES = 2_000_000
+
+# Images travel only through the agents' port. The store's traffic depends on time, and is left out.
+COUNTERS = """
+table ip lab_bytes {
+  counter agent {}
+  chain in { type filter hook input priority 0; tcp dport 7600 counter name agent; }
+  chain out { type filter hook output priority 0; tcp sport 7600 counter name agent; }
+}
+"""
 
 # The two equal COPY lines make one layer that occurs twice.
 DOCKERFILE = """\
@@ -55,20 +66,28 @@ class LargeImage:
             require(sums.split()[::2] == expected, f"{one['host']} runs another image")
 
 
+@contextlib.contextmanager
+def counting(lab: Lab) -> Iterator[None]:
+    lab.on_all_hosts(lambda host: host.run("nft", "--file", "-", stdin=COUNTERS))
+    try:
+        yield
+    finally:
+        lab.on_all_hosts(lambda host: host.run("nft", "delete", "table", "ip", "lab_bytes"))
+
+
 def bytes_sent(lab: Lab) -> int:
-    """Counts all traffic of all machines, that of the store included."""
-    links = [json.loads(machine.run("ip", "-json", "-stats", "link", "show", "eth0").stdout)[0]
-             for machine in (lab.user, *lab.hosts)]
-    return sum(link["stats64"]["tx"]["bytes"] for link in links)
+    """Returns the bytes to and from the agents of all hosts, with the headers of their packets."""
+    listings = [json.loads(host.run("nft", "--json", "list", "counter", "ip", "lab_bytes",
+                                    "agent").stdout)["nftables"] for host in lab.hosts]
+    return sum(listing[-1]["counter"]["bytes"] for listing in listings)
 
 
 def change_one_line(lab: Lab, megabytes: int, engine: Engine) -> str:
     image = LargeImage(lab, "large", megabytes)
     shop = image.project
-    with own_engine(lab, engine):
-        start = bytes_sent(lab)
+    with own_engine(lab, engine), counting(lab):
         shop.up()
-        whole = bytes_sent(lab) - start
+        whole = bytes_sent(lab)
         require(whole > megabytes * 1_000_000 * len(lab.hosts), f"only {whole} bytes were counted")
         first = ids(shop.containers())
         shop.up("--build")

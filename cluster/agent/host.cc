@@ -69,6 +69,7 @@ Containers::Events Host::ContainerEvents() {
       .acquire_lock = [this](const auto& allocation) { return locks_.Acquire(allocation); },
       .guard = [this](const auto& id,
                       const auto& container) { return locks_.Guard(id, container); },
+      .deliver_content = events_.deliver_content,
       .ensure_overlay_network = [this] { return engine_.EnsureOverlayNetwork(); }};
   return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
           .drain = events_.drain,

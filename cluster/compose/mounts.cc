@@ -118,54 +118,103 @@ std::string Mounts::DataName(const std::string& path) const {
                       absl::BytesToHexString(digest.Finish()).substr(0, kHashDigits));
 }
 
-absl::StatusOr<JsonValue> Mounts::Beside(const std::string& service, JsonValue volume) {
-  const std::string written = volume.TextOf("source");
-  const std::string path = PathFrom(project_.directory, written);
-  const auto entry = files_.Look(path);
-  absl::StatusOr<std::string> hash = std::string();
-  std::string type = "data";
-  if (absl::IsNotFound(entry.status())) {
-    if (auto status = CheckMissing(volume); !status.ok()) return status;
-    if (!written_[written]) {
-      type = "tree";
-      hash = shipper_.AddContent("[]");
-    }
-  } else if (!entry.ok()) {
-    return Wrong(absl::StrCat(written, ": ", entry.status().message()));
-  } else if (entry->kind == Entry::Kind::kFile) {
-    type = "file";
-    hash = shipper_.AddFile(path);
-    volume.Set("mode", JsonValue::Int(PlainMode(*entry)));
-  } else if (entry->kind == Entry::Kind::kDirectory) {
-    if (!written_[written]) type = "tree";
-    hash = shipper_.AddTree(path);
-  } else {
-    return Wrong(absl::StrCat(written,
-                              " is neither a file nor a directory; of a socket or a "
-                              "device name the absolute path, which the hosts have to have"));
+// A file's volume is a directory that holds the file. A missing path may have been either.
+std::vector<Mount::Place> Mounts::PlacesOf(const std::string& path,
+                                           const std::optional<Entry>& entry) {
+  const auto last_name = [](const std::string& whole) {
+    return whole.substr(whole.rfind('/') + 1);
+  };
+  const bool is_file = entry && entry->kind == Entry::Kind::kFile;
+  std::vector<Mount::Place> places;
+  if (!is_file) places.push_back({DataName(path)});
+  if (is_file || !entry) places.push_back({DataName(path + "/.file"), last_name(path), true});
+  std::string subpath;
+  for (std::string at = path; last_name(at) != "." && last_name(at) != "..";) {
+    // The target of a link is not part of the directory that holds the link.
+    const auto step = files_.Look(PathFrom(project_.directory, at));
+    if (at.find('/') == std::string::npos || (step.ok() && !step->link.empty())) break;
+    subpath = absl::StrCat(last_name(at), subpath.empty() ? "" : "/", subpath);
+    at.erase(at.rfind('/'));
+    places.push_back({DataName(at), subpath, is_file});
   }
-  if (!hash.ok()) return hash.status();
-  volume.Set("type", JsonValue::Text(type));
-  volume.Set("source", JsonValue::Text(type == "data" ? DataName(written) : *hash));
-  if (type == "data" && !hash->empty()) volume.Set("tree", JsonValue::Text(*hash));
+  return places;
+}
+
+absl::StatusOr<JsonValue> Mounts::Beside(const std::string& service, JsonValue volume) {
+  Mount mount{.service = service,
+              .target = volume.TextOf("target"),
+              .path = volume.TextOf("source"),
+              .type = "data",
+              .local = PathFrom(project_.directory, volume.TextOf("source")),
+              .is_writable = !volume.BoolOf("read_only")};
+  const auto entry = files_.Look(mount.local);
+  if (!entry.ok() && !absl::IsNotFound(entry.status()))
+    return Wrong(absl::StrCat(mount.path, ": ", entry.status().message()));
+  mount.exists = entry.ok();
+  mount.places = PlacesOf(mount.path, entry.ok() ? std::optional(*entry) : std::nullopt);
+  const absl::Status shipped =
+      entry.ok() ? ShipExisting(*entry, &mount, &volume) : ShipMissing(&mount, &volume);
+  if (!shipped.ok() && !absl::IsResourceExhausted(shipped)) return shipped;
+  if (!shipped.ok() && !written_[mount.path]) {
+    package_->remarks.push_back(
+        absl::StrCat(mount.path, " is too large for the store, so it is data and keeps ", service,
+                     " on one host"));
+  }
+  volume.Set("type", JsonValue::Text(mount.type));
+  if (mount.type == "data") {
+    volume.Set("source", JsonValue::Text(mount.places.front().volume));
+    if (mount.exists) volume.Set("tree", JsonValue::Text(kUnreadTree));
+  }
+  if (const std::string label = At(volume, "bind").TextOf("selinux"); !label.empty())
+    volume.Set("relabel", JsonValue::Text(label));
   volume.Remove("bind");
-  package_->mounts.push_back({service, volume.TextOf("target"), written, type});
+  package_->mounts.push_back(std::move(mount));
   return volume;
 }
 
-// Compose makes an empty directory of what is not there. For a file that is only read that is a
-// mistake.
-absl::Status Mounts::CheckMissing(const JsonValue& volume) {
-  const std::string source = volume.TextOf("source");
-  const bool like_file = source.find('.', source.rfind('/') + 1) != std::string::npos;
-  const bool may_make = At(volume, "bind").BoolOf("create_host_path", true);
-  if (!may_make || (like_file && !written_[source])) {
-    return Wrong(absl::StrCat("there is no ", source));
+absl::Status Mounts::ShipExisting(const Entry& entry, Mount* mount, JsonValue* volume) {
+  if (entry.kind == Entry::Kind::kFile) {
+    const auto hash = shipper_.AddFile(mount->local);
+    if (!hash.ok()) return hash.status();
+    mount->type = "file";
+    mount->files = {*hash};
+    volume->Set("source", JsonValue::Text(*hash));
+    volume->Set("mode", JsonValue::Int(PlainMode(entry)));
+  } else if (entry.kind == Entry::Kind::kDirectory) {
+    if (written_[mount->path]) return absl::OkStatus();
+    auto tree = shipper_.AddTree(mount->local);
+    if (!tree.ok()) return tree.status();
+    mount->type = "tree";
+    mount->files = std::move(tree->files);
+    volume->Set("source", JsonValue::Text(tree->plain));
+    volume->Set("owned_tree", JsonValue::Text(tree->owned));
+  } else {
+    return Wrong(absl::StrCat(mount->path,
+                              " is neither a file nor a directory; of a socket or a "
+                              "device name the absolute path, which the hosts have to have"));
   }
+  volume->Set("owner", JsonValue::Object({{"mode", JsonValue::Int(entry.mode)},
+                                          {"uid", JsonValue::Int(entry.uid)},
+                                          {"gid", JsonValue::Int(entry.gid)}}));
+  return absl::OkStatus();
+}
+
+// Compose makes an empty directory of a missing path. That is rarely meant for a file.
+absl::Status Mounts::ShipMissing(Mount* mount, JsonValue* volume) {
+  const std::string& source = mount->path;
+  if (!At(*volume, "bind").BoolOf("create_host_path", true))
+    return Wrong(absl::StrCat("there is no ", source));
+  const bool like_file = source.find('.', source.rfind('/') + 1) != std::string::npos;
   if (like_file || !written_[source]) {
     package_->remarks.push_back(
         absl::StrCat("there is no ", source, ": an empty directory is mounted in its place"));
   }
+  if (written_[source]) return absl::OkStatus();
+  const auto hash = shipper_.AddContent("[]");
+  if (!hash.ok()) return hash.status();
+  mount->type = "tree";
+  mount->files = {*hash};
+  volume->Set("source", JsonValue::Text(*hash));
   return absl::OkStatus();
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,7 +29,9 @@ class Mounts {
  private:
   absl::StatusOr<JsonValue> Volume(const std::string& service, const JsonValue& volume);
   absl::StatusOr<JsonValue> Beside(const std::string& service, JsonValue volume);
-  absl::Status CheckMissing(const JsonValue& volume);
+  absl::Status ShipMissing(Mount* mount, JsonValue* volume);
+  absl::Status ShipExisting(const Entry& entry, Mount* mount, JsonValue* volume);
+  std::vector<Mount::Place> PlacesOf(const std::string& path, const std::optional<Entry>& entry);
   absl::StatusOr<JsonValue> FileOf(const char* section, const JsonValue& use);
   absl::StatusOr<std::string> Ship(const std::string& section, const std::string& name);
   std::string DataName(const std::string& path) const;

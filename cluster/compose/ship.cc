@@ -1,5 +1,6 @@
 #include "cluster/compose/ship.h"
 
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -13,7 +14,6 @@ namespace keelson::compose {
 namespace {
 
 constexpr int kMaxFolderDepth = 40;
-constexpr size_t kMaxEntries = 20'000;
 
 constexpr char kWayOut[] =
     "put it into the image, or into a volume, or name an absolute path that the hosts have";
@@ -44,12 +44,13 @@ absl::StatusOr<std::string> Shipper::Add(ShippedFile file, const std::string& by
   file.size = bytes.size();
   file.sha256 = HashOf(bytes);
   const auto key = std::make_pair(file.sha256, file.secret);
-  if (!shipped_.contains(key)) size_ += file.size;
-  if (size_ > kLargestApplication) {
-    return absl::InvalidArgumentError(absl::StrCat("with ", name,
-                                                   " the files to ship have more than ",
-                                                   kLargestApplication >> 20, " MiB: ", kWayOut));
+  if (shipped_.contains(key)) return key.first;
+  if (size_ + file.size > kLargestApplication) {
+    return absl::ResourceExhaustedError(absl::StrCat("with ", name,
+                                                     " the files to ship have more than ",
+                                                     kLargestApplication >> 20, " MiB: ", kWayOut));
   }
+  size_ += file.size;
   shipped_.emplace(key, std::move(file));
   return key.first;
 }
@@ -58,8 +59,8 @@ absl::StatusOr<std::string> Shipper::AddFile(const std::string& path, Secrecy se
   const std::string name = NameOf(path);
   const auto bytes = files_.Read(path, kLargestFile);
   if (absl::IsResourceExhausted(bytes.status())) {
-    return absl::InvalidArgumentError(absl::StrCat(name, " is too large to ship, with more than ",
-                                                   kLargestFile >> 20, " MiB: ", kWayOut));
+    return absl::ResourceExhaustedError(absl::StrCat(name, " is too large to ship, with more than ",
+                                                     kLargestFile >> 20, " MiB: ", kWayOut));
   }
   if (!bytes.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(name, ": ", bytes.status().message()));
@@ -74,7 +75,7 @@ absl::StatusOr<std::string> Shipper::AddContent(std::string content, Secrecy sec
 }
 
 absl::Status Shipper::AddEntries(const std::string& path, const std::string& name, int depth,
-                                 JsonValue* manifest) {
+                                 Manifests* manifests) {
   const auto entries = files_.List(path);
   if (!entries.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(NameOf(path), ": ", entries.status().message()));
@@ -82,8 +83,8 @@ absl::Status Shipper::AddEntries(const std::string& path, const std::string& nam
   for (const Entry& entry : *entries) {
     const std::string inner = absl::StrCat(path, "/", entry.name);
     const std::string inner_name = name.empty() ? entry.name : absl::StrCat(name, "/", entry.name);
-    if (manifest->items.size() >= kMaxEntries || depth > kMaxFolderDepth) {
-      return absl::InvalidArgumentError(
+    if (manifests->plain.items.size() >= kMaxTreeEntries || depth > kMaxFolderDepth) {
+      return absl::ResourceExhaustedError(
           absl::StrCat(NameOf(path), " has too many files to ship: ", kWayOut));
     }
     JsonValue line = JsonValue::Object({{"path", JsonValue::Text(inner_name)}});
@@ -98,20 +99,33 @@ absl::Status Shipper::AddEntries(const std::string& path, const std::string& nam
       const auto hash = AddFile(inner);
       if (!hash.ok()) return hash.status();
       line.Set("file", JsonValue::Text(*hash));
+      manifests->files.push_back(*hash);
     }
-    manifest->items.push_back(std::move(line));
+    manifests->plain.items.push_back(line);
+    line.Set("mode", JsonValue::Int(entry.mode));
+    line.Set("uid", JsonValue::Int(entry.uid));
+    line.Set("gid", JsonValue::Int(entry.gid));
+    manifests->owned.items.push_back(std::move(line));
     if (entry.kind != Entry::Kind::kDirectory) continue;
-    if (auto status = AddEntries(inner, inner_name, depth + 1, manifest); !status.ok()) {
+    if (auto status = AddEntries(inner, inner_name, depth + 1, manifests); !status.ok()) {
       return status;
     }
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> Shipper::AddTree(const std::string& path) {
-  JsonValue manifest = JsonValue::Array();
-  if (auto status = AddEntries(path, "", 0, &manifest); !status.ok()) return status;
-  return AddContent(ToJson(manifest));
+absl::StatusOr<ShippedTree> Shipper::AddTree(const std::string& path) {
+  auto before = std::make_pair(shipped_, size_);
+  Manifests manifests;
+  const absl::Status listed = AddEntries(path, "", 0, &manifests);
+  const auto plain = listed.ok() ? AddContent(ToJson(manifests.plain)) : listed;
+  const auto owned = plain.ok() ? AddContent(ToJson(manifests.owned)) : plain;
+  if (!owned.ok()) {
+    std::tie(shipped_, size_) = std::move(before);
+    return owned.status();
+  }
+  manifests.files.insert(manifests.files.end(), {*plain, *owned});
+  return ShippedTree{*plain, *owned, std::move(manifests.files)};
 }
 
 std::vector<ShippedFile> Shipper::Take() {

@@ -19,7 +19,15 @@ uint32_t PlainMode(const Entry& entry);
 
 enum class Secrecy { kOpen, kSecret };
 
-// Errors name the file, and the way out where there is too much.
+// A directory that was added.
+struct ShippedTree {
+  // The SHA-256 of two manifests. The first has plain modes and no owners, for older agents.
+  std::string plain = {};
+  std::string owned = {};
+  std::vector<std::string> files = {};  // including the manifests
+};
+
+// Errors name the file. They are ResourceExhausted if the store's limits are exceeded.
 class Shipper {
  public:
   // `directory` is the project's: people see paths from there.
@@ -28,15 +36,21 @@ class Shipper {
   // Each returns the SHA-256 of what was added, in hexadecimal.
   absl::StatusOr<std::string> AddFile(const std::string& path, Secrecy secrecy = Secrecy::kOpen);
   absl::StatusOr<std::string> AddContent(std::string content, Secrecy secrecy = Secrecy::kOpen);
-  // Adds all that is in a directory, and its manifest; returns that one's.
-  absl::StatusOr<std::string> AddTree(const std::string& path);
+  // Adds all that is in a directory, or nothing if it fails.
+  absl::StatusOr<ShippedTree> AddTree(const std::string& path);
 
   // What was added, each content once; twice if it is a secret and something else, too.
   std::vector<ShippedFile> Take();
 
  private:
+  struct Manifests {
+    JsonValue plain = JsonValue::Array();
+    JsonValue owned = JsonValue::Array();
+    std::vector<std::string> files = {};
+  };
+
   absl::Status AddEntries(const std::string& path, const std::string& name, int depth,
-                          JsonValue* manifest);
+                          Manifests* manifests);
   absl::StatusOr<std::string> Add(ShippedFile file, const std::string& bytes,
                                   const std::string& name);
   std::string NameOf(const std::string& path) const;

@@ -3,12 +3,15 @@ keelson_sanitize_quickly()
 keelson_compile_quickly()
 keelson_library(keelson_control
   SRCS
+    anonymous_volumes.cc
     app_permissions.cc
     application_store.cc
     attachment.cc
     cluster_poller.cc
     cluster_reader.cc
     containers.cc
+    compose_data.cc
+    data_delivery.cc
     deploy.cc
     discovery_advice.cc
     drain.cc
@@ -33,8 +36,10 @@ keelson_library(keelson_control
     pending_fixes.cc
     plan.cc
     port_assignment.cc
+    project_data.cc
     rebalance.cc
     recreation.cc
+    released_files.cc
     releases.cc
     removal.cc
     removed_containers.cc
@@ -47,11 +52,12 @@ keelson_library(keelson_control
     take_over.cc
     task_reporter.cc
     tasks.cc
+    volume_creation.cc
     volumes.cc
-  DEPS keelson_client_core keelson_compose keelson_engine keelson_model keelson_schedule)
+  DEPS keelson_client_core keelson_compose keelson_content keelson_stored_files keelson_engine keelson_model keelson_schedule)
 
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_control_adapters
-    SRCS adapters/build_command.cc adapters/grpc_agents.cc adapters/local_workstation.cc adapters/store_authority.cc
+    SRCS adapters/build_command.cc adapters/grpc_agents.cc adapters/grpc_data.cc adapters/local_workstation.cc adapters/store_authority.cc
     DEPS keelson_control keelson_host_api)
 endif()

@@ -8,6 +8,8 @@
 #include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/compose_data.h"
+#include "cluster/control/data_delivery.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/control/recreation.h"
 #include "cluster/control/service_changes.h"
@@ -83,22 +85,36 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   const AppId app = package.application.name;
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   KEELSON_AWAIT_OK(SealSecrets(context, &package));
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  // An application that has releases was taken over before.
+  const bool takes_over =
+      stored.releases.empty() && request.compose_containers == ComposePolicy::kTakeOver;
+  std::vector<ComposeData> of_compose;
+  if (takes_over) {
+    KEELSON_AWAIT_VALUE(found, FindComposeData(context, view, app));
+    of_compose = std::move(found);
+  } else if (stored.releases.empty()) {
+    KEELSON_AWAIT_OK(CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
+  }
+  const DataOptions options{!request.services.empty(), request.new_volumes,
+                            AllMountsOf(of_compose)};
+  KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
   const ServiceNames selected =
       SelectedServices(package.application, request.services, request.scope);
   ServiceNames recreated = ServicesToRecreate(package.application, request.services,
                                               request.force_recreate, request.scope);
   package.application =
       SelectServices(package.application, request.services, stored.DesiredRelease(), request.scope);
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   KEELSON_AWAIT_OK(PinImages(context, view, {.options = request.images}, &package));
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
+  KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), request.new_volumes, &package));
   AddRestartedDependents(package.application, stored.DesiredRelease(), &recreated);
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));
-  // An application that has releases was taken over before.
   std::map<model::Replica, model::MoveRequest> moves;
-  if (stored.releases.empty()) {
+  if (takes_over) {
+    KEELSON_AWAIT_OK(AdoptComposeData(context, view, package.application, std::move(of_compose)));
     KEELSON_AWAIT_VALUE(taken_over,
                         CheckComposeContainers(context, view, app, request.compose_containers));
     moves = MovesToDataOfCompose(package.application, taken_over, view.revision());

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/port_assignment.h"
+#include "cluster/control/released_files.h"
 #include "cluster/model/spec_hash.h"
 
 namespace keelson::control {
@@ -22,6 +23,10 @@ struct LoaderFix {
 constexpr LoaderFix kLoaderFixes[] = {
     {"it runs only on hosts with the architecture of its image",
      [](ServiceSpec* spec) { spec->image_platforms.clear(); }},
+    {"files of the project are writable unless they are `:ro`, and edits of its data are delivered",
+     UndoDataContent},
+    {"files of the project keep their owners and modes", UndoFileOwners},
+    {"`:z` takes effect for files of the project", UndoRelabelling},
     {"`gpus` takes effect", [](ServiceSpec* spec) { spec->gpus.clear(); }},
 };
 

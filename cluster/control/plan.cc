@@ -6,8 +6,10 @@
 #include "absl/algorithm/container.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/compose_data.h"
 #include "cluster/control/forecast.h"
 #include "cluster/control/image_pinning.h"
+#include "cluster/control/project_data.h"
 #include "cluster/control/recreation.h"
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
@@ -105,6 +107,12 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   ClusterReader reader(context, app);
   KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
   KEELSON_AWAIT_RESULT(sealed, SealSecrets(context, &package));
+  DataOptions options{.keeps_other_services = !request.services.empty()};
+  if (!view.apps().contains(app) && !package.mounts.empty()) {
+    KEELSON_AWAIT_RESULT(found, FindComposeData(context, view, app));
+    if (found.ok()) options.compose_mounts = AllMountsOf(*found);
+  }
+  KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
   const std::set<std::string> recreated = ServicesToRecreate(package.application, request.services,
                                                              request.force_recreate, request.scope);
   package.application = SelectServices(package.application, request.services,
@@ -121,6 +129,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   Plan plan = MakePlan(view, app, package.application, recreated, context.now());
+  for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;
   AddPendingResolvers(view, &plan);
   plan.secrets = sealed.status();

@@ -49,6 +49,7 @@ struct Plan {
   schedule::Affinity affinity = {};
   std::set<std::string> apart = {};  // The services that it binds, and that run on another host.
   std::vector<PlannedVolume> volumes = {};
+  std::set<std::string> data_paths = {};  // The paths of the project that are data.
   std::vector<PendingFix> pending = {};
   std::vector<DiscoveryAdvice> discovery = {};
   // The failures that a deployment would meet.

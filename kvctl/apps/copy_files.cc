@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/outcome.h"
+#include "cluster/api/data_client.h"
 #include "kvctl/apps/local_archive.h"
 
 namespace keelson::kvctl {
@@ -30,26 +31,42 @@ bool IsDirectory(api::HostClient& hosts, const api::HostAddress& host, api::File
   return hosts.GetFiles(host, place)->Next().ok();
 }
 
-absl::Status SendInput(std::istream& in, api::FileSink& sink) {
+std::string ReadPart(std::istream& in) {
   std::array<char, 65536> part;
-  while (in.read(part.data(), part.size()), in.gcount() > 0) {
-    if (!sink.Write({part.data(), static_cast<size_t>(in.gcount())})) break;
+  in.read(part.data(), part.size());
+  return std::string(part.data(), static_cast<size_t>(in.gcount()));
+}
+
+// With a `name`, the entries of the archive are put into a directory of that name.
+absl::Status SendInput(std::istream& in, const std::string& name, api::FileSink& sink) {
+  const auto write = [&sink](std::string_view bytes) { return sink.Write(bytes); };
+  absl::Status read;
+  if (name.empty()) {
+    for (std::string part = ReadPart(in); !part.empty() && write(part);) part = ReadPart(in);
+  } else {
+    read = NestArchive([&in] { return absl::StatusOr<std::string>(ReadPart(in)); }, name, write);
   }
-  return sink.Finish();
+  const absl::Status finished = sink.Finish();
+  return finished.ok() ? read : finished;
 }
 
 absl::Status ToHost(Invocation& invocation, api::HostClient& hosts, const Copy& copy) {
   api::FilesPlace to = copy.place;
-  if (copy.local == "-") {
-    return SendInput(invocation.in(), *hosts.PutFiles(copy.host, to));
+  // The engine ignores the owner and mode of an archive's root, unless that has a name.
+  std::string root;
+  if (copy.archive && !to.volume.empty() && (to.path.empty() || to.path == "." || to.path == "/") &&
+      (copy.local == "-" || MeansContents(copy.local))) {
+    to.path = "..";
+    root = api::kVolumeMountName;
   }
+  if (copy.local == "-") return SendInput(invocation.in(), root, *hosts.PutFiles(copy.host, to));
   std::error_code ignored;
   if (!std::filesystem::exists(std::filesystem::symlink_status(copy.local, ignored))) {
     return absl::NotFoundError(absl::StrCat("there is no ", copy.local, " here"));
   }
   std::string name = Split(copy.local).second;
   if (MeansContents(copy.local)) {
-    name.clear();
+    name = root;
   } else if (!absl::EndsWith(to.path, "/") && !IsDirectory(hosts, copy.host, to)) {
     std::tie(to.path, name) = Split(to.path);
   }
@@ -84,7 +101,8 @@ absl::Status FromHost(Invocation& invocation, api::HostClient& hosts, const Copy
   } else if (!there) {
     std::tie(directory, name) = Split(copy.local);
   }
-  return UnpackFiles([&source] { return source->Next(); }, directory, name);
+  return UnpackFiles([&source] { return source->Next(); }, directory, name,
+                     copy.archive ? Owners::kKeep : Owners::kDrop);
 }
 
 }  // namespace

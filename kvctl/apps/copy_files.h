@@ -21,6 +21,8 @@ struct Copy {
   api::FilesPlace place = {};
   std::string local = {};  // "-": a tar archive on standard input or output
   bool to_host = false;
+  // Also keeps the owners of fetched files, and gives a volume those of the copied directory.
+  bool archive = false;
 };
 absl::Status CopyFiles(Invocation& invocation, api::HostClient& hosts, const Copy& copy);
 

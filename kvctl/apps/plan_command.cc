@@ -141,8 +141,9 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
   }
   for (const compose::Mount& mount : mounts) {
     out << mount.path << " of " << mount.service
-        << (mount.type == "data" ? ": data, copied once; it stays on its host\n"
-                                 : ": copied to the hosts with each release\n");
+        << (plan.data_paths.contains(mount.path)
+                ? ": data, which stays on its host; mount configuration with `:ro` instead\n"
+                : ": copied to the hosts with each release\n");
   }
   for (const auto& [client, reason, services] : plan.discovery) {
     out << client << " " << reason << " `deploy.endpoint_mode: dnsrr` for "

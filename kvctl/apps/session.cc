@@ -28,6 +28,7 @@ Session::Session(Invocation& invocation)
       printer_(invocation),
       authority_(invocation.client()),
       workstation_(invocation.client(), BuildKitChoice(invocation)),
+      data_(invocation.client(), agents_),
       context_{.client = invocation.client(),
                .now = control::SystemNow,
                .random = control::SystemRandom,
@@ -35,6 +36,7 @@ Session::Session(Invocation& invocation)
                    "agents accept only users who have logged in; run `kvctl login`")),
                .authority = &authority_,
                .workstation = &workstation_,
+               .data = &data_,
                .on_progress = [this](const control::Progress& event) { printer_.Print(event); }} {
   const std::string directory = IdentityOf(invocation.flags());
   if (directory.empty()) return;

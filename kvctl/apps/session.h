@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/control/adapters/grpc_agents.h"
+#include "cluster/control/adapters/grpc_data.h"
 #include "cluster/control/adapters/local_workstation.h"
 #include "cluster/control/adapters/store_authority.h"
 #include "cluster/control/context.h"
@@ -55,6 +56,7 @@ class Session {
   control::StoreAuthority authority_;
   control::LocalWorkstation workstation_;
   std::optional<control::GrpcAgents> agents_;
+  control::GrpcData data_;
   control::Context context_;
 };
 

@@ -5,9 +5,11 @@
 #include "absl/strings/str_join.h"
 #include "base/json.h"
 #include "base/json_value.h"
+#include "cluster/control/volume_creation.h"
 #include "cluster/control/volumes.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copy_files.h"
+#include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {
@@ -88,9 +90,42 @@ ExitCode RunVolumeUse(Invocation& invocation) {
   return used.ok() ? kOk : invocation.Report(used.status());
 }
 
+ExitCode RunVolumeCreate(Invocation& invocation) {
+  const auto project = LoadProject(invocation);
+  auto package = project.ok() ? compose::Pack(*project, *compose::DiskFiles(invocation.in()))
+                              : project.status();
+  if (!package.ok()) return Misused(invocation, package.status());
+  const Session session(invocation);
+  const auto created =
+      control::CreateVolume(session.context(),
+                            {*std::move(package), invocation.arguments()[0],
+                             SlotOfIndex(invocation.flags()), SelectedHost(invocation)})
+          .Get();
+  if (!created.ok()) return invocation.Report(created.status());
+  const auto& [name, host, valid_on] = *created;
+  invocation.out() << name << "\n";
+  invocation.err() << "created on " << host << "; fill it with `kvctl volume cp --archive --host "
+                   << host << " BACKUP/. " << name << ":.`\n";
+  if (valid_on) {
+    invocation.err() << "the copy on " << *valid_on << " stays the valid one until you run `kvctl "
+                     << "volume use " << name << " " << host << "`\n";
+  }
+  return kOk;
+}
+
+// The name of a host path has a colon of its own: "shop/db/1:/srv/rows:.".
+CopyEnd ParseVolumeEnd(const std::string& word) {
+  const size_t slot_end = word.find(":/");
+  const size_t name_end = word.find(':', slot_end + 1);
+  const bool is_host_path = slot_end != std::string::npos && name_end != std::string::npos &&
+                            word[0] != '.' && model::SlotId::Parse(word.substr(0, slot_end));
+  if (!is_host_path) return ParseCopyEnd(word);
+  return {.owner = word.substr(0, name_end), .path = word.substr(name_end + 1)};
+}
+
 ExitCode RunVolumeCp(Invocation& invocation) {
-  const CopyEnd from = ParseCopyEnd(invocation.arguments()[0]);
-  const CopyEnd to = ParseCopyEnd(invocation.arguments()[1]);
+  const CopyEnd from = ParseVolumeEnd(invocation.arguments()[0]);
+  const CopyEnd to = ParseVolumeEnd(invocation.arguments()[1]);
   if (from.owner.empty() == to.owner.empty()) {
     return invocation.Misused("one argument must be VOLUME:PATH, and the other a local path");
   }
@@ -110,14 +145,39 @@ ExitCode RunVolumeCp(Invocation& invocation) {
                                         {.host = volume->agent.value(),
                                          .place = {.volume = volume->name, .path = remote.path},
                                          .local = to_host ? from.path : to.path,
-                                         .to_host = to_host});
+                                         .to_host = to_host,
+                                         .archive = invocation.flags().Bool("archive")});
   return status.ok() ? kOk : invocation.Report(status);
+}
+
+Command VolumeCreateCommand() {
+  FlagSpec host = HostFlag();
+  host.help = "host of the volume; the default is the one on which its service would run";
+  FlagSpec index = IndexFlag();
+  index.help = "replica that owns an anonymous volume or a host path; 0 selects the first";
+  return {
+      .name = "volume create",
+      .arguments = "VOLUME",
+      .summary = "Create an empty volume of a project before its service starts",
+      .details =
+          R"(VOLUME is a name as `kvctl volume ls` shows it, or SERVICE:TARGET for any mount, including a VOLUME
+of the service's image. Prints the name. Fill the volume with `kvctl volume cp`; the service then
+starts on that host. If another host has the valid copy, the new one waits for `kvctl volume use`.
+)",
+      .examples =
+          "  kvctl volume create shop_rows\n"
+          "  kvctl volume create db:/var/lib/postgresql/data --host h2\n",
+      .flags = WithProjectFlags({host, index}),
+      .min_arguments = 1,
+      .max_arguments = 1,
+      .run = RunVolumeCreate};
 }
 
 }  // namespace
 
 std::vector<Command> VolumeCommands() {
   return {
+      VolumeCreateCommand(),
       {.name = "volume ls",
        .arguments = "",
        .summary = "List the volumes of applications, and which host has each",
@@ -156,8 +216,13 @@ std::vector<Command> VolumeCommands() {
        .summary = "Copy files from or to a volume",
        .details = "One argument is VOLUME:PATH. The rules of `kvctl cp` apply.\n",
        .examples = "  kvctl volume cp shop_rows:. backup/\n"
-                   "  kvctl volume cp backup/. shop_rows:.\n",
-       .flags = {HostFlag()},
+                   "  kvctl volume cp --archive backup/. shop_rows:.\n"
+                   "  kvctl volume cp --archive - shop/db/1:/srv/rows:. < backup.tar.gz\n",
+       .flags = {HostFlag(),
+                 {.name = "archive",
+                  .help = "keep all owners and modes, also those of the volume's own directory",
+                  .fallback = "false",
+                  .short_name = "a"}},
        .min_arguments = 2,
        .max_arguments = 2,
        .run = RunVolumeCp}};

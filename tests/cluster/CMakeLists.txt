@@ -5,6 +5,7 @@ keelson_test(containers_test
        agent_restart_test.cc
        background_test.cc
        conditions_test.cc
+       content_store_test.cc
        disk_test.cc
        docker_test.cc
        fenced_writer_test.cc
@@ -30,7 +31,7 @@ keelson_test(containers_test
        start_steps_test.cc
        usage_meter_test.cc
        volumes_test.cc
-  DEPS keelson_agent keelson_client_core keelson_fake_engine keelson_harness)
+  DEPS keelson_agent keelson_content keelson_client_core keelson_fake_engine keelson_harness)
 if(KEELSON_WITH_GRPC)
   keelson_test(layer_archive_test SRCS layer_archive_test.cc DEPS keelson_host_api)
 endif()

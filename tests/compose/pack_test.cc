@@ -85,7 +85,7 @@ TEST(PackTest, APathBesideTheFileIsAFileATreeOrData) {
   const JsonValue data = At(DocumentOf(package), "services.a.volumes.2");
   EXPECT_EQ(data.TextOf("type"), "data");
   EXPECT_EQ(data.TextOf("source").substr(0, 10), "shop_data-");
-  EXPECT_NE(ContentOf(package, data.TextOf("tree")), "not shipped");
+  for (const ShippedFile& shipped : package.files) EXPECT_NE(shipped.path, "/shop/data/seed.sql");
   EXPECT_EQ(At(DocumentOf(package), "services.b.volumes.1.source").text, data.TextOf("source"));
   EXPECT_EQ(At(DocumentOf(package), "services.b.volumes.2.type").text, "data");
   EXPECT_EQ(At(DocumentOf(package), "services.b.volumes.3.type").text, "bind");
@@ -160,15 +160,30 @@ TEST(PackTest, ALinkIsAnotherNameOfTheService) {
 }
 
 TEST(PackTest, WhatIsTooLargeIsRefusedWithAWayOut) {
-  const std::string web = "services:\n  web:\n    image: a\n    volumes: ['./big:/big:ro']\n";
+  const std::string web =
+      "services:\n  web:\n    image: a\n    configs: [big]\nconfigs: {big: {file: big}}\n";
   const std::string one = Refusal({{"compose.yaml", web}, {"big", std::string(9 << 20, 'x')}});
   EXPECT_EQ(
       one.substr(0, 98),
       "compose.yaml:4: services.web: ./big is too large to ship, with more than 8 MiB: put it "
       "into the im");
-  std::map<std::string, std::string> many = {{"compose.yaml", web}};
+}
+
+TEST(PackTest, AReadOnlyDirectoryThatIsTooLargeForTheStoreIsData) {
+  std::map<std::string, std::string> many = {
+      {"compose.yaml", "services: {web: {image: a, volumes: ['./big:/big:ro']}}"}};
   for (char c = 'a'; c < 'k'; ++c) many[std::string("big/") + c] = std::string(7 << 20, c);
-  EXPECT_NE(Refusal(many).find("the files to ship have more than 64 MiB"), std::string::npos);
+  const Package package = PackShop(many);
+  EXPECT_EQ(At(DocumentOf(package), "services.web.volumes.0.type").text, "data");
+  EXPECT_TRUE(package.files.empty());
+  EXPECT_EQ(package.remarks.size(), 1u);
+}
+
+TEST(PackTest, AMissingReadOnlyFileIsAnEmptyDirectory) {
+  const Package package =
+      PackShop({{"compose.yaml", "services: {web: {image: a, volumes: ['./no.pem:/no.pem:ro']}}"}});
+  EXPECT_EQ(absl::StrJoin(package.remarks, "\n"),
+            "there is no ./no.pem: an empty directory is mounted in its place");
 }
 
 TEST(PackTest, WhatCannotBeHadHereIsRefusedWithItsLine) {
@@ -179,7 +194,8 @@ TEST(PackTest, WhatCannotBeHadHereIsRefusedWithItsLine) {
       "mounts NFS and others by driver_opts");
   EXPECT_EQ(
       Refusal({{"compose.yaml",
-                "services:\n  web:\n    image: a\n    volumes: ['./no.conf:/no.conf:ro']\n"}}),
+                "services:\n  web:\n    image: a\n    volumes: [{type: bind, source: ./no.conf, "
+                "target: /no.conf, bind: {create_host_path: false}}]\n"}}),
       "compose.yaml:4: services.web: there is no ./no.conf");
 }
 

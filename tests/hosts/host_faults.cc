@@ -9,6 +9,7 @@ using std::chrono::milliseconds;
 HostFaults::HostFaults(SimCluster& cluster, Hosts& hosts, OldBackup& backup)
     : cluster_(cluster), hosts_(hosts), backup_(backup) {
   AddOfHosts();
+  AddOfEngines();
   AddOfStore();
   // Each seed has some of them.
   std::erase_if(kinds_, [this](const Fault&) { return cluster_.dice().OneIn(4); });
@@ -47,6 +48,23 @@ void HostFaults::AddOfHosts() {
                       Later(500, 30000, [&host] { host.SetEngineDiskMounted(true); });
                     }});
   kinds_.push_back({"container ends", [](SimHost& host, SimMember&) { host.EndSomeContainer(); }});
+}
+
+// These faults may outlast the grace period, so that containers are replaced.
+void HostFaults::AddOfEngines() {
+  kinds_.push_back({"engine stopped", [this](SimHost& host, SimMember&) {
+                      host.StopEngine(cluster_.dice().OneIn(2) ? SimHost::LiveRestore::kYes
+                                                               : SimHost::LiveRestore::kNo);
+                      Later(500, 50000, [&host] { host.StartEngine(); });
+                    }});
+  kinds_.push_back({"overlay cut", [this](SimHost& host, SimMember&) {
+                      for (auto& other : hosts_) {
+                        if (other.get() == &host || cluster_.dice().OneIn(5)) continue;
+                        other->SetOverlayCut(host.name(), true);
+                        Later(20000, 50000,
+                              [&other, &host] { other->SetOverlayCut(host.name(), false); });
+                      }
+                    }});
 }
 
 void HostFaults::AddOfStore() {
@@ -99,6 +117,8 @@ void HostFaults::HealEverything() {
   for (auto& host : hosts_) {
     host->SetDiskFull(false);
     host->SetEngineDiskMounted(true);
+    for (auto& other : hosts_) host->SetOverlayCut(other->name(), false);
+    host->StartEngine();
     host->Resume();
     host->Boot();
     host->StartAgent();

@@ -28,6 +28,7 @@ class HostFaults {
     std::function<void(SimHost&, SimMember&)> strike;
   };
   void AddOfHosts();
+  void AddOfEngines();
   void AddOfStore();
   void NextSoon();
   void Later(int64_t low_ms, int64_t high_ms, std::function<void()> task);

@@ -24,6 +24,13 @@ model::ServiceSpec SmallService(std::string image) {
 
 }  // namespace
 
+control::Context UserContext(SimCluster& cluster, const client::Client& client) {
+  return {.client = client,
+          .now = [&cluster] { return 1'800'000'000'000 + cluster.world().now().nanos / 1'000'000; },
+          .random = [&cluster] { return static_cast<uint32_t>(cluster.dice().Next()); },
+          .agents = absl::UnimplementedError("the agents' API is not simulated")};
+}
+
 Person::Person(SimCluster& cluster, const Rules& rules, DataRules& data, std::string app, Kind kind)
     : cluster_(cluster),
       rules_(rules),
@@ -33,11 +40,7 @@ Person::Person(SimCluster& cluster, const Rules& rules, DataRules& data, std::st
       client_(std::make_shared<client::internal::Core>(
           client::ClientOptions{}, std::vector<std::string>{"m1:1", "m2:1", "m3:1"}, loop_,
           std::make_shared<MemberLink>(cluster, loop_, std::make_shared<Way>()))),
-      context_{
-          .client = client_,
-          .now = [this] { return 1'800'000'000'000 + cluster_.world().now().nanos / 1'000'000; },
-          .random = [this] { return static_cast<uint32_t>(cluster_.dice().Next()); },
-          .agents = absl::UnimplementedError("the agents' API is not simulated")},
+      context_(UserContext(cluster, client_)),
       kind_(kind) {}
 
 void Person::ScheduleNext() {

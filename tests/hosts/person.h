@@ -14,6 +14,9 @@
 
 namespace keelson::sim {
 
+// The context of a user on `client`. Both arguments outlive it.
+control::Context UserContext(SimCluster& cluster, const client::Client& client);
+
 class Person {
  public:
   enum class Kind {

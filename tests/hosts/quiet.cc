@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/model/host_health.h"
 #include "cluster/schedule/service.h"
 
 namespace keelson::sim {
@@ -22,6 +23,8 @@ std::string Quiet::Trouble() const {
 
 // Each container there is one that the store wants there, and each that is to run is there, once.
 std::string Quiet::TroubleOf(const SimHost& host) const {
+  const auto problems = model::ProblemsOf(rules_.truth(), host.name());
+  if (!problems.empty()) return absl::StrCat(host.name(), " ", problems.front().message);
   const auto& containers = rules_.truth().tasks();
   std::set<std::string> there;
   for (const auto& [id, container] : host.engine().containers()) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/model/inventory.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/service.h"
 
@@ -69,7 +70,10 @@ void Rules::CheckRevision(const std::set<TaskId>& changed) {
                           known->second, " and is ", made_of));
     }
     if (is_new) CheckCapacity(name.host);
-    if (is_new && !restored_) CheckPorts(*allocation);
+    if (!is_new || restored_) continue;
+    CheckPorts(*allocation);
+    CheckImageVolumes(*allocation);
+    CheckNewVolumes(*allocation);
   }
 }
 
@@ -90,6 +94,38 @@ void Rules::CheckPorts(const model::Allocation& allocation) const {
         Broken(absl::StrCat(allocation.id.str(), " and ", id.allocation.str(), " both publish ",
                             ClusterPortOf(port)->ToString()));
       }
+    }
+  }
+}
+
+// An agent would refuse such a container, so DataRules cannot see this mistake of the scheduler.
+void Rules::CheckImageVolumes(const model::Allocation& allocation) const {
+  for (const model::DataMount& mount : model::AllDataOf(truth_, allocation)) {
+    const auto record = truth_.resources().volumes().find(mount.name);
+    if (mount.kind != model::DataKind::kAnonymousVolume ||
+        record == truth_.resources().volumes().end())
+      continue;
+    // The host's own report may be newer than the record.
+    if (truth_.hosts().at(allocation.host).info->volume_records.contains(mount.name)) continue;
+    if (record->second.host == allocation.host) continue;
+    Broken(absl::StrCat(allocation.id.str(), " is placed away from the data of ", mount.name,
+                        ", which is on ", record->second.host));
+  }
+}
+
+// The scheduler writes in order. Once it has stored that the latest request has ended, it gives up
+// no further generation.
+void Rules::CheckNewVolumes(const model::Allocation& allocation) {
+  for (const auto& [name, grant] : allocation.new_volumes) {
+    if (!granted_.emplace(name, grant.generation).second || grant.replaces == 0) continue;
+    const auto app = truth_.apps().find(allocation.app());
+    if (app == truth_.apps().end() || !app->second.desired || !app->second.status) continue;
+    const model::RolloutStatus& status = *app->second.status;
+    const auto request = status.new_volumes.find(name);
+    if (status.new_volumes_at == app->second.desired->new_volumes_at &&
+        request != status.new_volumes.end() && request->second == model::RolloutStatus::kSpent) {
+      Broken(absl::StrCat(allocation.id.str(), " starts on an empty ", name,
+                          ", although the request for a new volume has ended"));
     }
   }
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "cluster/model/cluster_view.h"
 #include "tests/hosts/address_rules.h"
@@ -38,6 +39,8 @@ class Rules {
   void CheckRevision(const std::set<model::TaskId>& changed);
   void CheckAddresses();
   void CheckPorts(const model::Allocation& allocation) const;
+  void CheckImageVolumes(const model::Allocation& allocation) const;
+  void CheckNewVolumes(const model::Allocation& allocation);
   void CheckCapacity(const std::string& host) const;
 
   SimCluster& cluster_;
@@ -51,6 +54,7 @@ class Rules {
   // Of each allocation what never changes; and those that were once not to run.
   std::map<model::TaskId, std::string> made_of_;
   std::set<model::TaskId> unwanted_;
+  std::set<std::pair<std::string, int64_t>> granted_;  // volumes and their new generations
 };
 
 }  // namespace keelson::sim

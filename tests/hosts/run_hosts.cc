@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/random_id.h"
 #include "tests/hosts/host_faults.h"
+#include "tests/hosts/lasting_fault.h"
 #include "tests/hosts/one_at_most.h"
 #include "tests/hosts/person.h"
 #include "tests/hosts/quiet.h"
@@ -22,6 +23,11 @@ constexpr int kHosts = 4;
 constexpr std::chrono::seconds kLeastTrouble{25};
 constexpr std::chrono::seconds kMostTrouble{75};
 constexpr std::chrono::seconds kTimeout{240};
+
+void AwaitQuiet(World& world, const Quiet& quiet, const Rules& rules) {
+  world.RunUntil(world.now() + kTimeout, [&quiet] { return quiet.Trouble().empty(); });
+  if (const std::string trouble = quiet.Trouble(); !trouble.empty()) rules.Broken(trouble);
+}
 
 }  // namespace
 
@@ -71,8 +77,12 @@ SeedResult RunHosts(uint64_t seed) {
   const Quiet quiet(rules, hosts);
   // Ways may still be cut, and orders on their way.
   world.RunUntil(world.now() + std::chrono::seconds(35));
-  world.RunUntil(world.now() + kTimeout, [&quiet] { return quiet.Trouble().empty(); });
-  if (const std::string trouble = quiet.Trouble(); !trouble.empty()) rules.Broken(trouble);
+  AwaitQuiet(world, quiet, rules);
+  LastingFault lasting(cluster, rules, hosts);
+  if (!together && cluster.dice().OneIn(2)) {
+    lasting.Run();
+    AwaitQuiet(world, quiet, rules);
+  }
   for (const auto& host : hosts) {
     if (host->disk().failed_writes() > 0) cluster.Count("hosts whose full disk refused a write");
   }

@@ -13,7 +13,9 @@ if [[ $sim == *hosts* ]]; then
     FORGOTTEN_IS_UNWANTED LEFTOVERS_STAY EVENTS_ALONE OLD_RELEASE_COUNTS SECOND_OF_SLOT_STAYS
     REMOVED_STAYS IMAGE_VOLUMES_TIE_NOTHING NEW_VOLUME_STICKS REMOVED_WRITER_IGNORED
     LOST_VOLUME_STARTS_EMPTY PORTS_ARE_SHARED RESTORE_AWAITS_NO_HOST
-    ADDRESSES_ARE_SHARED ADDRESS_ENDS_WITH_RELEASE)
+    ADDRESSES_ARE_SHARED ADDRESS_ENDS_WITH_RELEASE
+    ENGINE_DOWN_STAYS_READY LIVE_RESTORE_IGNORED BROKEN_HOST_KEEPS_TASKS FULL_DISK_GETS_WORK
+    FAILED_PROBES_IGNORED ONE_PROBE_BLAMES)
 else
   mutants=(NO_FSYNC ACK_BEFORE_QUORUM COMMIT_OLD_TERM STALE_READ_NONCE APPLIED_APART
     DROP_BEFORE_FLUSH WATCH_SKIPS_REVISION LEASE_ENDS_EARLY MARKER_BEFORE_FILES VOTE_FORGOTTEN
@@ -24,6 +26,16 @@ else
     RIGHTS_JUDGED_EARLY NESTED_UNCHECKED WATCH_NOT_JUDGED_AGAIN
     FOREIGN_LOG_TAKEN ANSWERS_NOT_FLUSHED PEERS_NOT_FLUSHED)
 fi
+# These bugs must break their own rule. Any other rule would have caught them by accident.
+declare -A own_rules=(
+  [IMAGE_VOLUMES_TIE_NOTHING]='is placed away from the data of'
+  [NEW_VOLUME_STICKS]='starts on an empty'
+  [ENGINE_DOWN_STAYS_READY]='counts as ready, but does not run'
+  [LIVE_RESTORE_IGNORED]='runs on .* and on|is replaced, although'
+  [BROKEN_HOST_KEEPS_TASKS]='cannot serve, but is not replaced'
+  [FULL_DISK_GETS_WORK]='is placed on the broken host'
+  [FAILED_PROBES_IGNORED]='cannot reach it|reports no problem'
+  [ONE_PROBE_BLAMES]='is replaced, although')
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
@@ -36,6 +48,7 @@ try() {
     grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')
   if [ "$code" -eq 1 ] && [ -n "$rule" ]; then
     seed=$(sed -n 's/^seed \([0-9]*\) failed;.*/\1/p' "$log" | head -1)
+    [[ $rule =~ ${own_rules[$mutant]:-.} ]] || rule="NOT CAUGHT by its own rule, but by: $rule"
   else
     rule="NOT CAUGHT (exit code $code: $(tail -1 "$log"))"
   fi

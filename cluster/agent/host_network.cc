@@ -112,8 +112,8 @@ std::vector<std::string> CheckHostNetwork(const HostNetwork& host, const model::
     if (other == nullptr) return false;
     problems.push_back(absl::StrCat(
         "the subnet ", subnet.Text(), " of ", owner, " overlaps with ", other->subnet.Text(),
-        " on ", other->device, ": remove ", owner,
-        " with `kvctl node rm` and let it join again, or give all hosts another --network"));
+        " on ", other->device, ": give all hosts another --network, or let ", owner,
+        " leave the cluster (`kvagent leave`, `kvctl node rm`) and join again"));
     return true;
   };
   check_overlap(state.host, state.subnet);

@@ -45,6 +45,8 @@ std::map<int32_t, int> PortsOf(int netlink, const std::string& bridge) {
     const auto link = message.As<ifinfomsg>();
     const auto id = message.Number(sizeof link, IFLA_LINK_NETNSID);
     const bool on_bridge = message.Number(sizeof link, IFLA_MASTER) == master;
+    // Keelson's own devices lead to no process, and would be searched for again and again.
+    if (message.Text(sizeof link, IFLA_IFNAME).starts_with("keelson")) return;
     if (id && on_bridge && (link.ifi_flags & kLowerUp) != 0) ports[*id] = link.ifi_index;
   });
   return ports;

@@ -27,7 +27,9 @@ keelson_test(containers_test
        host_network_test.cc
        host_report_test.cc
        publisher_test.cc
+       prune_test.cc
        released_agent_test.cc
+       resolver_test.cc
        start_steps_test.cc
        usage_meter_test.cc
        volumes_test.cc

@@ -128,7 +128,7 @@ def sentinel_fails_over(lab: Lab, count: int) -> str:
     replica = project.the("replica")["state"]["address"]
 
     def redis(*words: str) -> str:
-        return project.kvctl("exec", "replica", "redis-cli", *words).stdout
+        return project.kvctl("exec", "replica", "sh", "-c", " ".join(["redis-cli", *words])).stdout
 
     def sentinels(*words: str) -> list[str]:
         return [redis("-h", one["state"]["address"], "-p", "26379", *words)

@@ -73,8 +73,7 @@ Future<std::vector<ComposeData>> FindComposeData(const Context& context,
                                                  const model::ClusterView& view, AppId app) {
   std::vector<ComposeData> found;
   if (!context.agents.ok() || context.data == nullptr) co_return found;
-  for (const api::HostAddress& host : LiveAgents(view)) {
-    if (!view.hosts().at(host.name).info->engine) continue;
+  for (const api::HostAddress& host : AgentsWithEngine(view)) {
     KEELSON_AWAIT_RESULT(reached, (*context.agents)->Ping(host, kPingTimeout));
     if (!reached.ok()) continue;
     KEELSON_AWAIT_RESULT(mounts,

@@ -81,7 +81,7 @@ class ImagePinner {
   Future<Done> Choose() {
     if (!context_.agents.ok()) co_return context_.agents.status();
     Agents& agents = **context_.agents;
-    KEELSON_AWAIT_VALUE(hosts, SurveyHosts(agents, LiveAgents(view_), NamesToSurvey()));
+    KEELSON_AWAIT_VALUE(hosts, SurveyHosts(agents, AgentsWithEngine(view_), NamesToSurvey()));
     hosts_ = hosts;
     RegistryQueries unresolved;
     for (ServiceImage& one : services_) {

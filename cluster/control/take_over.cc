@@ -39,9 +39,8 @@ Future<std::vector<ComposeContainers>> CheckComposeContainers(const Context& con
   std::vector<ComposeContainers> all;
   if (!context.agents.ok()) co_return all;
   std::vector<Future<ComposeContainers>> checks;
-  for (const auto& [name, host] : view.hosts()) {
-    if (!host.live || !host.info || !host.info->engine) continue;
-    checks.push_back(CheckHost(**context.agents, AgentAddress(name, *host.info), app, policy));
+  for (const api::HostAddress& host : AgentsWithEngine(view)) {
+    checks.push_back(CheckHost(**context.agents, host, app, policy));
   }
   absl::Status failure;
   for (Future<ComposeContainers>& check : checks) {

@@ -23,6 +23,15 @@ std::vector<api::HostAddress> LiveAgents(const model::ClusterView& view) {
   return agents;
 }
 
+std::vector<api::HostAddress> AgentsWithEngine(const model::ClusterView& view) {
+  std::vector<api::HostAddress> agents = LiveAgents(view);
+  std::erase_if(agents, [&view](const api::HostAddress& agent) {
+    const model::HostInfo& info = *view.hosts().at(agent.name).info;
+    return !info.engine || model::HasFailed(info.conditions.engine);
+  });
+  return agents;
+}
+
 std::vector<TaskLocation> LocateTasks(const model::ClusterView& view, const AppId& app,
                                       const std::vector<std::string>& services) {
   std::vector<TaskLocation> tasks;

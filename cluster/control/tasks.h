@@ -41,6 +41,9 @@ api::HostAddress AgentAddress(const std::string& host, const model::HostInfo& in
 // Returns the agents of all live hosts, sorted by name.
 std::vector<api::HostAddress> LiveAgents(const model::ClusterView& view);
 
+// The same without the hosts whose engine is down or unknown, which must not fail a deployment.
+std::vector<api::HostAddress> AgentsWithEngine(const model::ClusterView& view);
+
 // A host may have died a moment ago and still count as live, so callers ping it first.
 inline constexpr absl::Duration kPingTimeout = absl::Seconds(1);
 

@@ -119,6 +119,7 @@ class NetworkProcess {
 
   // On the worker thread.
   void Prepare(const std::string& text, bool is_new);
+  void Save(const std::string& text);
   void Tell(Problems problems);
   void Post(std::function<void()> task) { asio::post(loop_, std::move(task)); }
 
@@ -133,6 +134,8 @@ class NetworkProcess {
   DataPlane data_plane_;                     // of the worker thread
   std::shared_ptr<const DnsNames> current_;  // of the worker thread
   Problems told_;                            // of the worker thread
+  // Of the worker thread: the last saved state. Absent while saving fails.
+  std::optional<std::string> saved_ = std::string();
   DnsServer dns_;
   FrontDoor front_door_;
   std::unique_ptr<LineServer> control_;
@@ -220,6 +223,15 @@ void NetworkProcess::Apply(std::string text, bool is_new) {
   worker_.Add([this, text = std::move(text), is_new] { Prepare(text, is_new); });
 }
 
+// A full disk is no problem of the network: the containers stay reachable, and the agent repeats
+// the state to the next process.
+void NetworkProcess::Save(const std::string& text) {
+  if (saved_ == text) return;
+  const absl::Status status = SaveStateFile(options_.state_file, text);
+  if (!status.ok() && saved_) Log(std::string(ToStd(status.message())));
+  saved_ = status.ok() ? std::optional(text) : std::nullopt;
+}
+
 void NetworkProcess::Prepare(const std::string& text, bool is_new) {
   if (text.empty()) return Post([this] { OnApplied(""); });
   auto state = ParseNetworkState(text);
@@ -229,15 +241,10 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
     const std::string answer = ToJson(JsonValue::Object({{"error", JsonValue::Text(problem)}}));
     return Post([this, answer] { OnApplied(answer); });
   }
-  Problems problems;
-  if (is_new) {
-    const absl::Status saved = SaveStateFile(options_.state_file, text);
-    if (!saved.ok()) problems.emplace_back(ToStd(saved.message()));
-  }
+  if (is_new) Save(text);
   current_ = std::make_shared<DnsNames>(*std::move(state));
   namespaces_.Use(current_);
-  const Problems failed = data_plane_.Mend(current_->state());
-  problems.insert(problems.end(), failed.begin(), failed.end());
+  const Problems problems = data_plane_.Mend(current_->state());
   Tell(problems);
   Post([this, names = current_, problems] { Use(names, problems); });
 }

@@ -26,6 +26,16 @@ TEST(DiskSpaceTest, ADiskWithoutFreeInodesIsFull) {
             "/d has too few free inodes");
 }
 
+TEST(EngineInfoTest, ARootlessEngineIsRecognisedByItsSecurityOptions) {
+  const auto is_rootless = [](const std::string& options) {
+    return engine::InspectSystem()
+        .read({200, R"({"SecurityOptions":[)" + options + "]}"})
+        ->rootless;
+  };
+  EXPECT_TRUE(is_rootless(R"("name=seccomp,profile=builtin","name=rootless")"));
+  EXPECT_FALSE(is_rootless(R"("name=userns")"));
+}
+
 TEST(PeersToProbeTest, AHostProbesTheNextEightHostsThatAreLiveAndHaveATarget) {
   ClusterMaker cluster;
   for (char name = 'a'; name <= 'l'; ++name) {

@@ -108,6 +108,13 @@ class PortsTest(NetProcessTest):
         self.assertIn("ports[0].port", answer["error"])
         self.assertEqual(ask(self.connect()), b"hello")
 
+    def test_a_state_that_cannot_be_saved_is_no_problem_of_the_network(self):
+        self.host.tell(state())
+        os.remove(self.host.folder + "/net.json")
+        os.mkdir(self.host.folder + "/net.json")
+        self.assertNotIn("problems", self.host.tell(state(ports=[published(self.echo.port)])))
+        self.assertEqual(ask(self.connect()), b"hello")
+
     def test_a_new_process_takes_over_and_no_connection_is_refused(self):
         self.host.tell(state(ports=[published(self.echo.port)]))
         kept = self.connect()

@@ -1,6 +1,7 @@
 // Whole agents whose engine, disk or network fails, and what users see of it.
 #include "cluster/control/health.h"
 
+#include "cluster/control/drain.h"
 #include "cluster/control/hosts.h"
 #include "cluster/control/listing.h"
 #include "cluster/control/removal.h"
@@ -67,6 +68,14 @@ TEST_F(HealthTest, AnApplicationCanBeRemovedWhileAnEngineIsDown) {
   hosts_[1]->StopEngine(LiveRestore::kNo);
   Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
   RunUntil([this] { return !rules_.truth().apps().contains(shop_); });
+}
+
+TEST_F(HealthTest, AFirstDeploymentDoesNotAskAHostWhoseEngineIsDown) {
+  hosts_[1]->StopEngine(LiveRestore::kNo);
+  RunUntil([this] { return Reports(*hosts_[1], Kind::kEngine); });
+  agents_.compose_containers["h2"] = {"shop-web-1"};
+  Up(Web("good:1", 2));
+  EXPECT_EQ(Value(DrainHost(context_, "h1", Force::kNo)), DrainStart::kRefusedLastHost);
 }
 
 TEST_F(HealthTest, AWaitingDeploymentReportsAFullDiskAndAvoidsItsHost) {

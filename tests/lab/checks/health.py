@@ -70,6 +70,7 @@ def engine_stops(lab: Lab, _: int) -> str:
             len(ready_on(project, "web")) == 3 and len(ready_on(project, "one")) == 1), 60, 0.5)
         require(set(ready_on(project, "web") + ready_on(project, "one")) <= others, "one has not moved")
         require_in(project.up().stderr, cause)
+        Project(lab, "another", "  idle: {<<: *base, deploy: {replicas: 3}}\n").up()
     finally:
         host.start_engine()
     wait_until("the replaced containers are removed", lambda: len(host.containers()) == 1, 60, 0.5)
@@ -199,4 +200,15 @@ def drain_reaches_rebooted_peer(lab: Lab, _: int) -> str:
     project.kvctl("down")
     news = lab["h1"].news("kvagent")[logged:]
     require("not drained" not in news, f"the drain has failed:\n{news}")
+    return ""
+
+
+@check("readiness-ends", "the wait for a port that never opens names the port, and ends", calm=True)
+def wait_for_port_ends(lab: Lab, _: int) -> str:
+    project = Project(lab, "silent", '  site: {<<: *base, ports: ["18444:443"]}\n')
+    done = project.up(check=False)
+    require(done.returncode == 1, f"up exits with {done.returncode}")
+    require_in(done.stderr, "waiting for port 443 to accept connections")
+    require_in(done.stderr, "port 443 has accepted no connection for 2m")
+    project.kvctl("down")
     return ""

@@ -8,7 +8,6 @@ import shutil
 import socket
 import subprocess
 import sys
-import time
 import unittest
 from typing import Any
 
@@ -59,6 +58,8 @@ class WithHosts(unittest.TestCase):
         cls.addClassCleanup(subprocess.run, ["ip", "-force", "-batch", "-"], text=True, timeout=60,
                             input="".join(f"netns del {PREFIX}{space}\n" for space in spaces))
         make_hosts()
+        # An engine fixes the bridge's address, which would otherwise change with its ports.
+        batch("h1", "link set keelson0 address 02:42:00:00:00:01\n")
         cls.hosts = {number: Host(PROGRAM, before=enter(f"h{number}")) for number in (1, 2)}
         for number, host in cls.hosts.items():
             cls.addClassCleanup(host.close)
@@ -81,9 +82,7 @@ class FirewallTest(WithHosts):
 
     def assert_repaired(self, condition: Any) -> None:
         """The periodic repair comes every 30 seconds, so only an event meets this limit."""
-        begin = time.monotonic()
         wait_until("the network is repaired", condition, seconds=10)
-        print(f"repaired in {time.monotonic() - begin:.2f} s", file=sys.stderr)
 
     def test_containers_are_reachable_again_after_iptables_is_flushed(self) -> None:
         sh("h1", "iptables -F; iptables -X")

@@ -135,7 +135,8 @@ class ResolverTest(WithHosts):
         self.assertEqual(ask("web1", GATEWAY, "wiki.test"), "192.0.2.6")
 
     def test_edns_version_1_gets_badvers(self) -> None:
-        self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=1), "BADVERS")
+        # dnspython 2.3 sends only the version that the flags have.
+        self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=1, ednsflags=1 << 16), "BADVERS")
         self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=0), WEB1)
 
 

@@ -100,9 +100,9 @@ def old_containers_keep_resolving(lab: Lab, count: int) -> str:
     h1.restart_agent()
     wait_until("127.0.0.11 answers", lambda: resolve(app, "plain", "db.", "127.0.0.11"), 30)
     require(resolve(app, "plain", "db."), "the container's own name server fails")
-    wait_until("the fix is pending", lambda: "resolv.conf" in app.kvctl("plan").stdout, 15)
+    wait_until("the fix is pending", lambda: "resolv.conf" in app.kvctl("plan").stderr, 15)
     app.up()
     require(app.the("plain")["state"]["container"] == container, "the container was replaced")
     app.up("--force-recreate")
-    require("resolv.conf" not in app.kvctl("plan").stdout, "the fix is still pending")
+    require("resolv.conf" not in app.kvctl("plan").stderr, "the fix is still pending")
     return "the fix waited for --force-recreate"

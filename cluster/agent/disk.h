@@ -39,7 +39,8 @@ class Disk {
   // Replaces the file atomically for other processes, but a power loss may destroy it.
   virtual absl::Status WriteUnsynced(const std::string& path, std::string_view text) = 0;
   virtual absl::Status MakeDirectory(const std::string& path, const Ownership& owner) = 0;
-  virtual absl::Status MakeLink(const std::string& path, const std::string& target) = 0;
+  virtual absl::Status MakeLink(const std::string& path, const std::string& target,
+                                const Ownership& owner) = 0;
   // Atomic, for files and directories.
   virtual absl::Status Rename(const std::string& from, const std::string& to) = 0;
   // Removes a file or a whole directory, as far as that is possible.

@@ -48,7 +48,7 @@ absl::Status WriteEntry(Disk& disk, const std::string& root, const TreeEntry& it
                                       entry.path);
   }
   const std::string path = absl::StrCat(root, "/", entry.path);
-  if (entry.link) return disk.MakeLink(path, *entry.link);
+  if (entry.link) return disk.MakeLink(path, *entry.link, {.uid = entry.uid, .gid = entry.gid});
   if (!entry.file)
     return disk.MakeDirectory(path, {entry.mode.value_or(0755), entry.uid, entry.gid});
   return disk.Write(path, item.content, {entry.mode.value_or(0644), entry.uid, entry.gid});

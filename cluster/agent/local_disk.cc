@@ -99,9 +99,13 @@ absl::Status LocalDisk::MakeDirectory(const std::string& path, const Ownership& 
   return owned ? absl::OkStatus() : ErrnoStatus(path);
 }
 
-absl::Status LocalDisk::MakeLink(const std::string& path, const std::string& target) {
+absl::Status LocalDisk::MakeLink(const std::string& path, const std::string& target,
+                                 const Ownership& owner) {
   if (absl::Status status = MakeParents(path); !status.ok()) return status;
-  return symlink(target.c_str(), path.c_str()) == 0 ? absl::OkStatus() : ErrnoStatus(path);
+  const bool made =
+      symlink(target.c_str(), path.c_str()) == 0 &&
+      lchown(path.c_str(), static_cast<uid_t>(owner.uid), static_cast<gid_t>(owner.gid)) == 0;
+  return made ? absl::OkStatus() : ErrnoStatus(path);
 }
 
 absl::Status LocalDisk::Rename(const std::string& from, const std::string& to) {

@@ -16,7 +16,8 @@ class LocalDisk final : public Disk {
                      const Ownership& owner) override;
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;
   absl::Status MakeDirectory(const std::string& path, const Ownership& owner) override;
-  absl::Status MakeLink(const std::string& path, const std::string& target) override;
+  absl::Status MakeLink(const std::string& path, const std::string& target,
+                        const Ownership& owner) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   void RemoveAll(const std::string& path) override;
 };

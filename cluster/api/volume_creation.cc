@@ -52,7 +52,10 @@ absl::Status CopyVolume(const engine::Docker& docker, const engine::ActualMount&
     status = engine::RunTool(
         {"cp", "--archive", "--reflink=auto", "--", source.path + "/.", copy->path}, {});
   }
-  if (status.ok()) status = engine::RunTool({"sync", "--file-system", "--", copy->path}, {});
+  // A sync of the whole file system would stall a member of the store on the same disk.
+  if (status.ok()) {
+    status = engine::RunTool({"find", copy->path, "-type", "f,d", "-exec", "sync", "{}", "+"}, {});
+  }
   if (!status.ok()) docker.Run(engine::RemoveVolume(volume.name)).IgnoreError();
   return status;
 }

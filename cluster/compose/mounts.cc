@@ -127,7 +127,7 @@ std::vector<Mount::Place> Mounts::PlacesOf(const std::string& path,
   const bool is_file = entry && entry->kind == Entry::Kind::kFile;
   std::vector<Mount::Place> places;
   if (!is_file) places.push_back({DataName(path)});
-  if (is_file || !entry) places.push_back({DataName(path + "/.file"), last_name(path), true});
+  if (is_file || !entry) places.push_back({DataName(path + ":file"), last_name(path), true});
   std::string subpath;
   for (std::string at = path; last_name(at) != "." && last_name(at) != "..";) {
     // The target of a link is not part of the directory that holds the link.

@@ -34,7 +34,7 @@ TYPED_TEST(DiskTest, AWriteCreatesParentsAndReplacesTheContent) {
 
 TYPED_TEST(DiskTest, ARenameMovesADirectoryWithItsLinks) {
   ASSERT_TRUE(this->disk_.Write(this->At("a/file"), "text", this->owner_).ok());
-  ASSERT_TRUE(this->disk_.MakeLink(this->At("a/link"), "file").ok());
+  ASSERT_TRUE(this->disk_.MakeLink(this->At("a/link"), "file", this->owner_).ok());
   ASSERT_TRUE(this->disk_.Rename(this->At("a"), this->At("b")).ok());
   EXPECT_FALSE(this->disk_.Exists(this->At("a")));
   EXPECT_EQ(this->disk_.Read(this->At("b/link")).value_or(""), "text");

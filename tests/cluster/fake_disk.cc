@@ -67,9 +67,10 @@ absl::Status FakeDisk::MakeDirectory(const std::string& path, const agent::Owner
   return Create(path, {.owner = owner});
 }
 
-absl::Status FakeDisk::MakeLink(const std::string& path, const std::string& target) {
+absl::Status FakeDisk::MakeLink(const std::string& path, const std::string& target,
+                                const agent::Ownership& owner) {
   if (Exists(path)) return absl::FailedPreconditionError(path + ": File exists");
-  return Create(path, {Entry::Kind::kLink, target});
+  return Create(path, {Entry::Kind::kLink, target, owner});
 }
 
 absl::Status FakeDisk::Rename(const std::string& from, const std::string& to) {

@@ -26,7 +26,8 @@ class FakeDisk final : public agent::Disk {
                      const agent::Ownership& owner) override;
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override;
   absl::Status MakeDirectory(const std::string& path, const agent::Ownership& owner) override;
-  absl::Status MakeLink(const std::string& path, const std::string& target) override;
+  absl::Status MakeLink(const std::string& path, const std::string& target,
+                        const agent::Ownership& owner) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
   void RemoveAll(const std::string& path) override;
 

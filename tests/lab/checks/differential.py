@@ -227,7 +227,8 @@ class Trial:
        full=10, brief=1, unit="seeds")
 def same_as_compose(lab: Lab, count: int) -> str:
     lab.user.start_engine()
-    lab.give_image("kinds:1", lab.directory / "image", "ENV PATH=/bin", "VOLUME /m/image", to=lab.user)
+    for machine in (lab.user, lab["h1"]):
+        lab.give_image("kinds:1", lab.directory / "image", "ENV PATH=/bin", "VOLUME /m/image", to=machine)
     chosen = os.environ.get("KEELSON_LAB_SEED")
     seeds = [int(seed) for seed in chosen.split(",")] if chosen else list(range(1, count + 1))
     for seed in seeds:

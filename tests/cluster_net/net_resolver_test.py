@@ -23,11 +23,13 @@ WEB1 = CONTAINERS["web1"][1]
 
 
 def ask(space: str, server: str, name: str, by: Any = dns.query.udp, timeout: float = 10,
-        **options: Any) -> str:
+        edns: int = -1) -> str:
     """Returns the addresses in the answer, or its code if there are none."""
     def exchange() -> str:
+        query = dns.message.make_query(name, "A")
+        query.use_edns(edns)
         try:
-            reply = by(dns.message.make_query(name, "A", **options), server, timeout=timeout)
+            reply = by(query, server, timeout=timeout)
         except (OSError, dns.exception.Timeout):
             return "no answer"
         addresses = " ".join(str(record) for records in reply.answer for record in records)
@@ -135,9 +137,8 @@ class ResolverTest(WithHosts):
         self.assertEqual(ask("web1", GATEWAY, "wiki.test"), "192.0.2.6")
 
     def test_edns_version_1_gets_badvers(self) -> None:
-        # dnspython 2.3 sends only the version that the flags have.
-        self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=1, ednsflags=1 << 16), "BADVERS")
-        self.assertEqual(ask("web1", GATEWAY, "web1", use_edns=0), WEB1)
+        self.assertEqual(ask("web1", GATEWAY, "web1", edns=1), "BADVERS")
+        self.assertEqual(ask("web1", GATEWAY, "web1", edns=0), WEB1)
 
 
 if __name__ == "__main__":

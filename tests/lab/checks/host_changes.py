@@ -131,8 +131,8 @@ def prune_is_harmless(lab: Lab, count: int) -> str:
 def join_again(lab: Lab, host: Host) -> None:
     host.kill("kvagent", signal.SIGTERM)
     host.run("kvagent", "leave", "--engine", host.agent_socket)
-    wait_until("the host's lease has ended",
-               lambda: not lab.kvctl("get", f"/keelson/hosts/{host.name}/live").stdout, 30, pause=0.5)
+    wait_until("the host's lease has ended", lambda: lab.kvctl(
+        "get", f"/keelson/hosts/{host.name}/live", check=False).returncode != 0, 30, pause=0.5)
     lab.kvctl("node", "rm", host.name)
     lab.join(host)
     lab.wait_until_ready()

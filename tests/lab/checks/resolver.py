@@ -4,7 +4,7 @@ from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.machine import USER_ADDRESS, Machine, python_module
-from lab.project import Project, on
+from lab.project import BASE, Project, on
 from lab.released import released_programs
 
 SERVICES = f"""
@@ -103,6 +103,7 @@ def old_containers_keep_resolving(lab: Lab, count: int) -> str:
     wait_until("the fix is pending", lambda: "resolv.conf" in app.kvctl("plan").stderr, 15)
     app.up()
     require(app.the("plain")["state"]["container"] == container, "the container was replaced")
-    app.up("--force-recreate")
+    app.write("compose.yaml", BASE + f"  plain: {{<<: *base, working_dir: /tmp, {on('h1')}}}\n")
+    app.up()
     require("resolv.conf" not in app.kvctl("plan").stderr, "the fix is still pending")
-    return "the fix waited for --force-recreate"
+    return "the fix waited for the service's next change"

@@ -23,8 +23,13 @@ if(KEELSON_WITH_GRPC)
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
     DEPS keelson_client keelson_command_line keelson_subprocess keelson_version keelson_worker_pool
       OpenSSL::SSL PkgConfig::CURL resolv)
+  keelson_library(kvctl_compose
+    SRCS
+      compose/command_line.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
+      compose/project_verbs.cc compose/records.cc compose/reference.cc compose/verbs.cc
+    DEPS kvctl_store)
   add_subdirectory(apps)
-  keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc help.cc run.cc
+  keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc habits.cc help.cc run.cc
     DEPS kvctl_apps kvctl_store)
 
   add_executable(kvctl main.cc)

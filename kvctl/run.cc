@@ -1,5 +1,7 @@
 #include "kvctl/run.h"
 
+#include <algorithm>
+#include <optional>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -7,8 +9,13 @@
 #include "absl/strings/str_replace.h"
 #include "base/nearest.h"
 #include "client/keelson/identity.h"
+#include "kvctl/apps/project_flags.h"
+#include "kvctl/apps/verbs.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/compose/command_line.h"
+#include "kvctl/compose/reference.h"
+#include "kvctl/habits.h"
 #include "kvctl/help.h"
 #include "kvctl/output/text.h"
 
@@ -18,7 +25,7 @@ namespace {
 ExitCode UsageError(const Environment& environment, const std::string& what,
                     const std::string& help) {
   *environment.err << "kvctl: " << what << "\nTry: kvctl " << help << "\n";
-  return kUsage;
+  return environment.dialect == Dialect::kCompose ? kFailed : kUsage;
 }
 
 // The command that `words` begin with, and how many words name it.
@@ -26,6 +33,7 @@ struct Chosen {
   const Command* command = nullptr;
   std::string group = {};  // when only a group was named
   std::vector<std::string> rest = {};
+  size_t position = 0;  // in `rest`, of the first word after the command
 };
 
 // Takes the word at `at` out of `words`.
@@ -42,9 +50,8 @@ std::vector<FlagSpec> LeadingFlags() {
   return flags;
 }
 
-Chosen Choose(std::vector<std::string> words) {
+Chosen ChooseAfter(const std::vector<FlagSpec>& flags, std::vector<std::string> words) {
   Chosen chosen;
-  const std::vector<FlagSpec> flags = LeadingFlags();
   const size_t at = FirstArgument(flags, words);
   if (at >= words.size()) {
     chosen.rest = std::move(words);
@@ -55,19 +62,31 @@ Chosen Choose(std::vector<std::string> words) {
   if (IsGroup(name) && second < words.size()) {
     absl::StrAppend(&name, " ", Take(words, second));
   }
-  // Before the command they are always the global ones.
-  for (size_t i = 0; i < at; ++i) {
-    const std::string flag = words[i].substr(0, words[i].find('='));
-    for (const std::string shared : kSharedFlags) {
-      if (flag == "--" + shared || flag == "-" + shared) {
-        words[i].replace(0, flag.size(), absl::StrCat("--", kClusterPrefix, shared));
-      }
-    }
-  }
+  SpellOutLeadingFlags(at, &words);
+  chosen.position = at;
   chosen.command = FindCommand(name);
   if (chosen.command == nullptr) chosen.group = name;
   chosen.rest = std::move(words);
   return chosen;
+}
+
+// As in Docker Compose, the flags that select a project may come before the command.
+Chosen Choose(const std::vector<std::string>& words) {
+  Chosen chosen = ChooseAfter(LeadingFlags(), words);
+  if (chosen.command != nullptr) return chosen;
+  Chosen after_project = ChooseAfter(WithProjectFlags(LeadingFlags()), words);
+  return after_project.command != nullptr ? after_project : chosen;
+}
+
+// Leaves out the arguments of a program in a container: `kvctl exec db psql -h primary`.
+std::vector<std::string> OwnWords(const Chosen& chosen) {
+  std::vector<std::string> words = chosen.rest;
+  const ComposeVerb* const verb = chosen.command ? FindComposeVerb(chosen.command->name) : nullptr;
+  if (verb == nullptr || !verb->runs_program) return words;
+  std::vector<FlagSpec> flags = chosen.command->flags;
+  for (const FlagSpec& flag : LeadingFlags()) flags.push_back(flag);
+  words.resize(std::min(words.size(), FirstArgument(flags, words) + 2));
+  return words;
 }
 
 bool Contains(const std::vector<std::string>& words, std::initializer_list<const char*> wanted) {
@@ -177,7 +196,7 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
     const std::string what(endpoints.status().message());
     if (absl::IsInvalidArgument(endpoints.status())) return UsageError(environment, what, "--help");
     *environment.err << "kvctl: " << what << "\nName the members with --endpoints instead.\n";
-    return kUnavailable;
+    return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
   }
   if (command.asks_members) RenewIdentity(flags, *endpoints, environment);
   const client::TlsOptions tls = command.asks_members ? TlsOf(flags) : client::TlsOptions();
@@ -209,9 +228,54 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
   return command.run(invocation);
 }
 
+// `chosen` has kvctl's own flags, and then the words after `compose`.
+ExitCode RunCompose(const Chosen& chosen, Environment environment) {
+  environment.dialect = Dialect::kCompose;
+  const auto first = chosen.rest.begin() + static_cast<std::ptrdiff_t>(chosen.position);
+  std::vector<std::string> words = FlagsOfComposeVariables(environment);
+  words.insert(words.end(), first, chosen.rest.end());
+  const auto line = ReadComposeLine(words);
+  if (!line.ok())
+    return UsageError(environment, std::string(line.status().message()), "compose --help");
+  if (line->asks_for_help || line->verb == nullptr) {
+    *environment.out << (line->verb != nullptr ? ComposeVerbHelp(*line->verb) : ComposeOverview());
+    return kOk;
+  }
+  const Command command = CommandOfComposeVerb(*line->verb);
+  words.assign(chosen.rest.begin(), first);
+  words.insert(words.end(), line->words.begin(), line->words.end());
+  const auto flags = ResolveFlags(command, words, environment);
+  if (!flags.ok())
+    return UsageError(environment, std::string(flags.status().message()), "compose --help");
+  return RunCommand(command, *flags, environment);
+}
+
+absl::StatusOr<ParsedFlags> ReadLine(const Command& command, std::vector<std::string> words,
+                                     const Environment& environment) {
+  ReadAmbiguousFlags(command, environment, &words);
+  auto flags = ResolveFlags(command, words, environment);
+  if (!flags.ok()) return flags;
+  const std::string problem = ArgumentProblem(command, flags->arguments().size());
+  if (problem.empty()) return flags;
+  return absl::InvalidArgumentError(absl::StrCat("kvctl ", command.name, " ", problem));
+}
+
+ExitCode RunChosen(const Chosen& chosen, const Environment& environment) {
+  const Command& command = *chosen.command;
+  const auto flags = ReadLine(command, chosen.rest, environment);
+  if (flags.ok()) return RunCommand(command, *flags, environment);
+  if (const std::optional<Command> second = SecondMeaningOf(command)) {
+    const auto second_flags = ReadLine(*second, chosen.rest, environment);
+    if (second_flags.ok()) return RunCommand(*second, *second_flags, environment);
+  }
+  return UsageError(environment, std::string(flags.status().message()), "help " + command.name);
+}
+
 ExitCode RunWords(const std::vector<std::string>& words, const Environment& environment) {
   Chosen chosen = Choose(words);
-  const bool asks_for_help = Contains(chosen.rest, {"--help", "-h", "-help"});
+  if (chosen.command != nullptr && chosen.command->name == "compose")
+    return RunCompose(chosen, environment);
+  const bool asks_for_help = Contains(OwnWords(chosen), {"--help", "-h", "-help"});
   if (chosen.group == "help" || (chosen.command == nullptr && chosen.group.empty())) {
     const bool asked = asks_for_help || chosen.group == "help";
     if (!asked && Contains(chosen.rest, {"--version", "-v", "-version"})) {
@@ -231,15 +295,7 @@ ExitCode RunWords(const std::vector<std::string>& words, const Environment& envi
     return Help({chosen.command != nullptr ? chosen.command->name : chosen.group}, environment);
   }
   if (chosen.command == nullptr) return UnknownCommand(chosen.group, environment);
-  const Command& command = *chosen.command;
-  const std::string help = "help " + command.name;
-  const auto flags = ResolveFlags(command, chosen.rest, environment);
-  if (!flags.ok()) return UsageError(environment, std::string(flags.status().message()), help);
-  const std::string problem = ArgumentProblem(command, flags->arguments().size());
-  if (!problem.empty()) {
-    return UsageError(environment, absl::StrCat("kvctl ", command.name, " ", problem), help);
-  }
-  return RunCommand(command, *flags, environment);
+  return RunChosen(chosen, environment);
 }
 
 }  // namespace

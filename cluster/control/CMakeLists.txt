@@ -58,6 +58,7 @@ keelson_library(keelson_control
 
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_control_adapters
-    SRCS adapters/build_command.cc adapters/grpc_agents.cc adapters/grpc_data.cc adapters/local_workstation.cc adapters/store_authority.cc
+    SRCS adapters/build_command.cc adapters/grpc_agents.cc adapters/grpc_containers.cc
+         adapters/grpc_data.cc adapters/local_workstation.cc adapters/store_authority.cc
     DEPS keelson_control keelson_host_api)
 endif()

@@ -83,7 +83,7 @@ void Attachment::ReportExit(const Container& container) {
   if (!options_.monitored.contains(container.service)) return;
   const bool aborts = options_.abort == Abort::kOnExit ||
                       (options_.abort == Abort::kOnFailure && container.status.exit_code != 0);
-  if (aborts && !aborting_) aborting_ = container;
+  if (aborts && !abort_code_) abort_code_ = container.status.exit_code;
   const std::lock_guard lock(output_->mutex);
   if (options_.on_exit) options_.on_exit(container);
 }
@@ -138,7 +138,7 @@ absl::StatusOr<bool> Attachment::HaveAllStarted(const model::ClusterView& view,
   return running_.size() == options_.started.size();
 }
 
-Future<std::optional<Container>> Attachment::Follow(Rollout rollout) {
+Future<Done> Attachment::Follow(Rollout rollout) {
   if (!context_.agents.ok()) co_return context_.agents.status();
   ClusterPoller poller(context_, options_.app);
   TaskReporter reporter(context_, options_.app);
@@ -152,14 +152,14 @@ Future<std::optional<Container>> Attachment::Follow(Rollout rollout) {
     }
     if (HasBegun(view, rollout)) {
       const bool busy = Poll(view);
-      if (aborting_) break;
+      if (abort_code_) break;
       const auto started = HaveAllStarted(view, rollout);
       // The output of a container that has just failed explains the failure.
       if (!started.ok() && !has_unreported_exit_) co_return started.status();
       if (started.value_or(false) && !busy && !IsReplacing(view)) break;
     }
   }
-  co_return aborting_;
+  co_return Done();
 }
 
 bool Attachment::IsReplacing(const model::ClusterView& view) const {

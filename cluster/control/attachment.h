@@ -34,12 +34,15 @@ class Attachment {
 
   Future<Done> SkipEarlierOutput();
 
-  // Returns the container whose exit calls for an abort, or nothing once all monitored containers
-  // have exited or are gone. Fails if a service cannot start. Future::Cancel ends it.
-  Future<std::optional<Container>> Follow(Rollout rollout);
+  // Returns when an exit calls for an abort, or when all monitored containers have exited or are
+  // gone. Fails if a service cannot start. Future::Cancel ends it.
+  Future<Done> Follow(Rollout rollout);
 
   // Passes on the remaining lines and exits.
   Future<Done> Drain();
+
+  // Returns the code of the exit that has called for an abort, if there was one.
+  std::optional<int64_t> abort_code() const { return abort_code_; }
 
   // Returns the code of the first exit of a container of `service`, if there was one.
   std::optional<int64_t> ExitCodeOf(const std::string& service) const;
@@ -69,7 +72,7 @@ class Attachment {
   const std::shared_ptr<Output> output_;
   std::map<std::string, Followed> followed_;  // by container id
   std::map<std::string, int64_t> exit_codes_;
-  std::optional<Container> aborting_;
+  std::optional<int64_t> abort_code_;
   bool has_unreported_exit_ = false;
   ServiceNames running_;  // those of `started` that have started
 };

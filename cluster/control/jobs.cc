@@ -48,6 +48,7 @@ void ApplyOverrides(const JobRequest& request, model::ServiceSpec* spec) {
     security.cap_drop.push_back(capability);
   }
   model::ProcessSpec* const process = &spec->process;
+  if (request.drop_command) process->command.reset();
   if (!request.command.empty()) process->command = request.command;
   if (request.entrypoint) process->entrypoint = request.entrypoint;
   if (request.user) process->user = *request.user;

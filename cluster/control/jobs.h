@@ -32,6 +32,7 @@ struct JobRequest {
   std::string container_name = {};
   bool publish_ports = false;  // on the job's own host
   bool use_aliases = false;    // the service's names lead to the job, too
+  bool drop_command = false;   // of the service, if `command` is empty
   bool input = true;           // of a job that is not detached
   bool keep = false;           // a job that is not detached stays until RemoveJob, too
   // If set, the service is taken from here instead of from the release; see PrepareJob.

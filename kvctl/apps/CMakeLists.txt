@@ -2,14 +2,20 @@ keelson_library(kvctl_apps
   SRCS
     change_commands.cc
     config_command.cc
+    container_changes.cc
+    container_lists.cc
+    container_records.cc
+    container_streams.cc
     copy_command.cc
     copy_files.cc
     display.cc
     down_command.cc
     events_command.cc
     exec_command.cc
+    foreground.cc
     host_findings.cc
     image_commands.cc
+    job_request.cc
     local_archive.cc
     log_output.cc
     logs_command.cc
@@ -26,7 +32,11 @@ keelson_library(kvctl_apps
     run_command.cc
     scales.cc
     session.cc
+    stats_command.cc
+    target.cc
     up_command.cc
+    up_request.cc
+    verbs.cc
     volume_commands.cc
     why_command.cc
-  DEPS kvctl_store keelson_control_adapters PkgConfig::ARCHIVE)
+  DEPS kvctl_compose kvctl_store keelson_control_adapters PkgConfig::ARCHIVE)

@@ -4,6 +4,8 @@
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/scales.h"
+#include "kvctl/apps/target.h"
+#include "kvctl/compose/verbs.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -15,10 +17,27 @@ ExitCode RunForServices(Invocation& invocation) {
   });
 }
 
-ExitCode RunStop(Invocation& invocation) {
-  return ChangeAndFollow(invocation, [&](const control::Context& context, const model::AppId& app) {
-    return control::StopServices(context, app, invocation.arguments());
-  });
+absl::StatusOr<int> StopAndWait(Session& session) {
+  const auto target = FindTarget(session, session.invocation().arguments());
+  if (!target.ok()) return target.status();
+  const control::Context& context = session.context();
+  const control::ServiceSelection& selection = target->selection;
+  const auto rollout =
+      control::StopServices(context, target->app, target->named, selection.stop_timeout).Get();
+  if (!rollout.ok()) return rollout.status();
+  if (const ExitCode code = FollowRollout(session, *rollout); code != kOk) return code;
+  return CodeOf(
+      Await(session, control::WaitUntilStopped(context, target->app, selection.services)).status());
+}
+
+std::vector<FlagSpec> RefusedRestartFlags() {
+  std::vector<FlagSpec> flags = WithComposeFlags("restart", {});
+  for (FlagSpec& flag : flags) {
+    flag.refusal =
+        "`kvctl restart` replaces containers as an update does; use `kvctl compose restart`";
+    flag.hidden = true;
+  }
+  return flags;
 }
 
 ExitCode RunScale(Invocation& invocation) {
@@ -37,15 +56,16 @@ std::vector<Command> ChangeCommands() {
            .summary = "Stop services, and keep their containers",
            .details = "Stops the named services, or the whole application.\n",
            .examples = "  kvctl stop web\n",
-           .flags = WithProjectFlags({}),
+           .flags = WithProjectFlags(WithComposeFlags("stop", {})),
            .max_arguments = -1,
-           .run = RunStop},
+           .run = RunVerb<StopAndWait>},
           {.name = "start",
            .arguments = "[SERVICE...]",
            .summary = "Start stopped services",
            .details = "Starts the named services, or the whole application.\n",
            .examples = "  kvctl start web\n",
-           .flags = WithProjectFlags({}),
+           .flags = WithProjectFlags(
+               WithComposeFlags("start", {TakenFlag("wait", FlagSpec::Kind::kBool, "true")})),
            .max_arguments = -1,
            .run = RunForServices<control::StartServices>},
           {.name = "restart",
@@ -55,7 +75,7 @@ std::vector<Command> ChangeCommands() {
                       "downtime if old "
                       "and new\ncontainers can run together. Volumes are kept.\n",
            .examples = "  kvctl restart web\n",
-           .flags = WithProjectFlags({}),
+           .flags = WithProjectFlags(RefusedRestartFlags()),
            .max_arguments = -1,
            .run = RunForServices<control::RestartServices>},
           {.name = "scale",
@@ -63,7 +83,7 @@ std::vector<Command> ChangeCommands() {
            .summary = "Run more or fewer containers of a service",
            .details = "The next `kvctl up` restores the numbers in the compose file.\n",
            .examples = "  kvctl scale web=5 worker=2\n",
-           .flags = WithProjectFlags({}),
+           .flags = WithProjectFlags({TakenFlag("no-deps", FlagSpec::Kind::kBool, "true")}),
            .min_arguments = 1,
            .max_arguments = -1,
            .run = RunScale}};

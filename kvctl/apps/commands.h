@@ -24,5 +24,7 @@ std::vector<Command> CopyCommands();
 std::vector<Command> VolumeCommands();
 std::vector<Command> NodeCommands();
 std::vector<Command> AppRoleCommands();
+std::vector<Command> StatsCommands();
+std::vector<Command> ComposeCommands();
 
 }  // namespace keelson::kvctl

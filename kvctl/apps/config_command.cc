@@ -1,49 +1,136 @@
 // config: print the merged compose project.
 #include <filesystem>
 #include <ostream>
+#include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cluster/compose/applied.h"
 #include "cluster/compose/written.h"
+#include "cluster/control/service_changes.h"
+#include "cluster/model/spec_hash.h"
 #include "kvctl/apps/project_flags.h"
+#include "kvctl/apps/verbs.h"
 #include "kvctl/output/yaml.h"
+#include "kvctl/transfer/save_file.h"
 
 namespace keelson::kvctl {
 namespace {
 
-void PrintNames(const compose::Project& project, const char* section, std::ostream& out) {
-  for (const auto& [name, value] : project.model.MembersOf(section)) out << name << "\n";
+std::string NamesIn(const compose::Project& project, const char* section) {
+  std::string names;
+  for (const auto& [name, value] : project.model.MembersOf(section))
+    absl::StrAppend(&names, name, "\n");
+  return names;
 }
 
-void PrintImages(const compose::Project& project, std::ostream& out) {
-  for (const auto& [name, service] : project.model.MembersOf("services")) {
-    out << service.TextOf("image", absl::StrCat(project.name, "-", name)) << "\n";
+// Keeps the named services and their dependencies.
+void KeepServices(const std::vector<std::string>& named, JsonValue* services) {
+  std::vector<std::string> kept = named;
+  for (size_t next = 0; next < kept.size(); ++next) {
+    const JsonValue* const service = services->Find(kept[next]);
+    if (service == nullptr) continue;
+    for (const auto& [name, dependency] : service->MembersOf("depends_on")) {
+      if (!absl::c_linear_search(kept, name)) kept.push_back(name);
+    }
+  }
+  std::erase_if(services->members,
+                [&kept](const auto& member) { return !absl::c_linear_search(kept, member.first); });
+}
+
+void DropUnusedResources(JsonValue* model) {
+  for (const char* section : {"networks", "volumes", "configs", "secrets", "models"}) {
+    std::set<std::string> used;
+    for (const auto& [name, service] : model->MembersOf("services")) {
+      for (const JsonValue* const user : {&service, service.Find("build")}) {
+        if (user == nullptr) continue;
+        for (const auto& [resource, use] : user->MembersOf(section)) used.insert(resource);
+        for (const JsonValue& use : user->ItemsOf(section))
+          used.insert(use.TextOf("source", use.text));
+      }
+    }
+    JsonValue* const all = model->Find(section);
+    if (all == nullptr) continue;
+    std::erase_if(all->members,
+                  [&used](const auto& member) { return !used.contains(member.first); });
+    if (all->members.empty()) model->Remove(section);
   }
 }
 
-void PrintProject(const Invocation& invocation, const compose::Project& project) {
-  std::error_code ignored;
-  const JsonValue file = compose::AsFile(project, std::filesystem::current_path(ignored).string());
+absl::StatusOr<std::string> HashesOf(const Invocation& invocation,
+                                     const compose::Project& project) {
+  const auto package = compose::Pack(project, *compose::DiskFiles(invocation.in()));
+  if (!package.ok()) return package.status();
+  const model::ApplicationSpec& application = package->application;
+  std::set<std::string> names = absl::StrSplit(invocation.flags().String("hash"), ',');
+  if (names.contains("*")) names = control::NamesOfServices(application);
+  std::string lines;
+  for (const std::string& name : names) {
+    const auto service = application.services.find(name);
+    if (service == application.services.end()) {
+      return absl::InvalidArgumentError(absl::StrCat("there is no service \"", name, "\""));
+    }
+    absl::StrAppend(&lines, name, " ", model::ContainerHash(*service->second, application), "\n");
+  }
+  return lines;
+}
+
+std::string ProjectText(const Invocation& invocation, const compose::Project& project) {
   const ParsedFlags& flags = invocation.flags();
-  const bool json =
-      flags.Given("format") ? flags.String("format") == "json" : flags.String("output") == "json";
-  invocation.out() << (json ? ToJson(file) + "\n" : ToYaml(file, YamlStyle::kPlain));
+  std::error_code ignored;
+  std::string directory =
+      invocation.is_compose() ? "" : std::filesystem::current_path(ignored).string();
+  if (flags.Bool("no-path-resolution")) directory = project.directory;
+  const JsonValue file = compose::AsFile(project, directory);
+  return FormatOf(invocation) == "json" ? ToJson(file) + "\n" : ToYaml(file, YamlStyle::kPlain);
+}
+
+absl::StatusOr<std::string> ConfigText(const Invocation& invocation,
+                                       const compose::Project& project) {
+  const ParsedFlags& flags = invocation.flags();
+  for (const char* section : {"services", "volumes", "networks", "models"}) {
+    if (flags.Bool(section)) return NamesIn(project, section);
+  }
+  std::string lines;
+  if (flags.Given("hash")) return HashesOf(invocation, project);
+  if (flags.Bool("profiles")) {
+    for (const std::string& profile : project.profiles) absl::StrAppend(&lines, profile, "\n");
+  } else if (flags.Bool("environment")) {
+    for (const auto& [name, value] : project.variables)
+      absl::StrAppend(&lines, name, "=", value, "\n");
+  } else if (flags.Bool("images")) {
+    for (const auto& [name, service] : project.model.MembersOf("services")) {
+      absl::StrAppend(&lines, service.TextOf("image", absl::StrCat(project.name, "-", name)), "\n");
+    }
+  } else if (!flags.Bool("quiet")) {
+    lines = ProjectText(invocation, project);
+  }
+  return lines;
 }
 
 ExitCode RunConfig(Invocation& invocation) {
-  const auto project = LoadProject(invocation);
-  if (!project.ok()) return invocation.Misused(std::string(project.status().message()));
+  auto project = LoadProject(invocation, invocation.arguments());
+  if (!project.ok()) return Misused(invocation, project.status());
   PrintNotices(invocation, *project);
   const ParsedFlags& flags = invocation.flags();
-  if (flags.Bool("services")) {
-    PrintNames(*project, "services", invocation.out());
-  } else if (flags.Bool("volumes")) {
-    PrintNames(*project, "volumes", invocation.out());
-  } else if (flags.Bool("images")) {
-    PrintImages(*project, invocation.out());
-  } else if (!flags.Bool("quiet")) {
-    PrintProject(invocation, *project);
+  JsonValue& model = project->model;
+  if (!invocation.arguments().empty()) KeepServices(invocation.arguments(), model.Find("services"));
+  if (invocation.is_compose()) {
+    if (!flags.Bool("all-resources")) DropUnusedResources(&model);
+    for (auto& [name, section] : model.members) compose::SortMembers(&section);
   }
-  return kOk;
+  const auto text = ConfigText(invocation, *project);
+  if (!text.ok()) return Misused(invocation, text.status());
+  const std::string& name = flags.String(kOutputFileFlag);
+  if (name.empty()) {
+    invocation.out() << *text;
+    return kOk;
+  }
+  const auto file = SaveFile::Create(name, invocation.out());
+  absl::Status status = file.ok() ? (*file)->Append(*text) : file.status();
+  if (status.ok()) status = (*file)->Commit();
+  return status.ok() ? kOk : invocation.Report(control::Refused(status));
 }
 
 }  // namespace
@@ -51,7 +138,7 @@ ExitCode RunConfig(Invocation& invocation) {
 std::vector<Command> ConfigCommands() {
   return {
       {.name = "config",
-       .arguments = "",
+       .arguments = "[SERVICE...]",
        .summary = "Check compose files, and print the merged project",
        .details =
            R"(Merges all files, resolves variables, profiles, `extends` and `include`, and uses the long forms.
@@ -65,19 +152,8 @@ before the command: kvctl --profile prod config
   kvctl config --profile debug --services       the names of the services that would run
   kvctl config -q && echo good
 )",
-       .flags = WithProjectFlags(
-           {{.name = "services", .help = "print only the names of services", .fallback = "false"},
-            {.name = "volumes", .help = "print only the names of volumes", .fallback = "false"},
-            {.name = "images", .help = "print only the images", .fallback = "false"},
-            {.name = "format",
-             .kind = FlagSpec::Kind::kString,
-             .value_name = "FORMAT",
-             .help = "yaml or json",
-             .choices = {"yaml", "json"}},
-            {.name = "quiet",
-             .help = "print only problems",
-             .fallback = "false",
-             .short_name = "q"}}),
+       .flags = WithProjectFlags(WithComposeFlags("config", {})),
+       .max_arguments = -1,
        .run = RunConfig,
        .asks_members = false}};
 }

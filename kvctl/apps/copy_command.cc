@@ -1,12 +1,37 @@
 // cp: copy files from and to a container, on any host.
-#include "cluster/control/tasks.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/control/containers.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copy_files.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/compose/verbs.h"
 
 namespace keelson::kvctl {
 namespace {
+
+// Docker Compose copies from the first container of a service, but to all of them.
+absl::StatusOr<std::vector<control::TaskLocation>> ContainersToCopy(const Session& session,
+                                                                    const model::ServiceId& service,
+                                                                    bool to_host) {
+  const ParsedFlags& flags = session.invocation().flags();
+  const std::optional<int64_t> slot = SlotOfIndex(flags);
+  const bool all = to_host && !slot && (session.invocation().is_compose() || flags.Bool("all"));
+  const auto containers =
+      control::ListContainers(session.context(), service.app, {service.name}).Get();
+  if (!containers.ok()) return containers.status();
+  std::vector<control::TaskLocation> tasks;
+  for (const control::Container& one : *containers) {
+    if (one.task.slot.service != service && !flags.Bool("all")) continue;
+    if ((slot && one.task.slot.number != *slot) || (!all && !one.unreachable.ok())) continue;
+    if (!one.unreachable.ok()) return one.unreachable;
+    if (all || tasks.empty()) tasks.push_back(one.task);
+  }
+  if (!tasks.empty()) return tasks;
+  return control::Refused(absl::NotFoundError(
+      absl::StrCat("no container of ", service.ToString(), " is available; `kvctl ps -p ",
+                   service.app.str(), "` lists the containers")));
+}
 
 ExitCode RunCopy(Invocation& invocation) {
   const CopyEnd from = ParseCopyEnd(invocation.arguments()[0]);
@@ -21,17 +46,22 @@ ExitCode RunCopy(Invocation& invocation) {
   if (!hosts.ok()) return invocation.Report(hosts.status());
   const bool to_host = !to.owner.empty();
   const CopyEnd& remote = to_host ? to : from;
-  const auto task =
-      control::FindTask(session.context(), {*app, remote.owner}, SlotOfIndex(invocation.flags()))
-          .Get();
-  if (!task.ok()) return invocation.Report(task.status());
-  const absl::Status status =
-      CopyFiles(invocation, **hosts,
-                {.host = task->host,
-                 .place = {.container = task->container, .path = remote.path},
-                 .local = to_host ? from.path : to.path,
-                 .to_host = to_host});
-  return status.ok() ? kOk : invocation.Report(status);
+  const auto tasks = ContainersToCopy(session, {*app, remote.owner}, to_host);
+  if (!tasks.ok()) return invocation.Report(tasks.status());
+  if (tasks->size() > 1 && from.path == "-") {
+    return invocation.Misused("the standard input can go to only one container; add --index");
+  }
+  for (const control::TaskLocation& task : *tasks) {
+    const absl::Status status =
+        CopyFiles(invocation, **hosts,
+                  {.host = task.host,
+                   .place = {.container = task.container, .path = remote.path},
+                   .local = to_host ? from.path : to.path,
+                   .to_host = to_host,
+                   .archive = invocation.flags().Bool("archive")});
+    if (!status.ok()) return invocation.Report(status);
+  }
+  return kOk;
 }
 
 }  // namespace
@@ -48,7 +78,7 @@ directory, and otherwise gets its name. DIRECTORY/. means the contents, and - me
        .examples = "  kvctl cp web:/etc/nginx/nginx.conf .\n"
                    "  kvctl cp ./seed.sql db:/tmp/\n"
                    "  kvctl cp web:/var/log - | tar t\n",
-       .flags = WithProjectFlags({IndexFlag()}),
+       .flags = WithProjectFlags(WithComposeFlags("cp", {})),
        .min_arguments = 2,
        .max_arguments = 2,
        .run = RunCopy}};

@@ -78,17 +78,20 @@ ExitCode RunEvents(Invocation& invocation) {
 }  // namespace
 
 std::vector<Command> EventsCommands() {
-  return {{.name = "events",
-           .arguments = "",
-           .summary = "Print the events of containers, applications and hosts, until Ctrl-C",
-           .details = "Covers all applications, unless -p selects one.\n",
-           .examples = "  kvctl events\n  kvctl events -p shop -o json\n",
-           .flags = {{.name = "project-name",
-                      .kind = FlagSpec::Kind::kString,
-                      .value_name = "NAME",
-                      .help = "print only the events of this application",
-                      .short_name = "p"}},
-           .run = RunEvents}};
+  return {
+      {.name = "events",
+       .arguments = "",
+       .summary = "Print the events of containers, applications and hosts, until Ctrl-C",
+       .details =
+           "Covers all applications, unless -p selects one. With a service, --json, --since or "
+           "--until,\nthis is `kvctl compose events`, which prints the events of the engines.\n",
+       .examples = "  kvctl events\n  kvctl events -p shop -o json\n",
+       .flags = {{.name = "project-name",
+                  .kind = FlagSpec::Kind::kString,
+                  .value_name = "NAME",
+                  .help = "print only the events of this application",
+                  .short_name = "p"}},
+       .run = RunEvents}};
 }
 
 }  // namespace keelson::kvctl

@@ -1,48 +1,44 @@
 // exec: run a program in a container, on any host.
 #include <utility>
 
-#include "cluster/control/tasks.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/remote_terminal.h"
-#include "kvctl/apps/session.h"
+#include "kvctl/apps/target.h"
+#include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
-namespace {
 
-ExitCode RunExec(Invocation& invocation) {
-  const auto words = invocation.TakeProgram();
-  if (!words.ok()) return Misused(invocation, words.status());
-  if (words->empty())
-    return invocation.Misused("the program is missing: kvctl exec SERVICE PROGRAM");
+absl::StatusOr<int> Exec(Session& session) {
+  Invocation& invocation = session.invocation();
+  const auto words = ProgramWords(invocation);
+  if (!words.ok()) return words.status();
+  if (words->empty()) {
+    return absl::InvalidArgumentError("the program is missing: kvctl exec SERVICE PROGRAM");
+  }
   const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
-  Session session(invocation);
+  if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
   const auto hosts = session.Hosts();
-  if (!hosts.ok()) return invocation.Report(hosts.status());
+  if (!hosts.ok()) return hosts.status();
   const ParsedFlags& flags = invocation.flags();
   const model::ServiceId service{*app, invocation.arguments()[0]};
-  const auto task = control::FindTask(session.context(), service, SlotOfIndex(flags)).Get();
-  if (!task.ok()) return invocation.Report(task.status());
-  const bool terminal =
-      invocation.in_is_terminal() && invocation.out_is_terminal() && !flags.Bool("no-tty");
-  const auto program = (*hosts)->Exec(task->host, {.container = task->container,
-                                                   .words = *words,
-                                                   .terminal = terminal,
-                                                   .input = true,
-                                                   .user = flags.String("user"),
-                                                   .directory = flags.String("workdir"),
-                                                   .environment = flags.List("env")});
-  EndProcess(invocation, AttachStreams(invocation, *program, terminal));
+  const auto container =
+      control::FindRunningContainer(session.context(), service, SlotOfIndex(flags)).Get();
+  if (!container.ok()) return container.status();
+  const control::TaskLocation& task = container->task;
+  const api::ProgramOptions options{.container = task.container,
+                                    .words = *words,
+                                    .terminal = WantsTerminal(invocation),
+                                    .input = flags.Bool("interactive"),
+                                    .user = flags.String("user"),
+                                    .directory = flags.String("workdir"),
+                                    .environment = ProgramVariables(invocation)};
+  if (flags.Bool("detach")) {
+    return CodeOf(api::ContainerClient(**hosts, task.host).StartProcess(options));
+  }
+  const auto program = (*hosts)->Exec(task.host, options);
+  EndProcess(invocation, AttachStreams(invocation, *program, options.terminal));
 }
-
-std::vector<FlagSpec> ExecFlags() {
-  std::vector<FlagSpec> flags = ProgramFlags();
-  flags.insert(flags.begin(), IndexFlag());
-  return WithProjectFlags(std::move(flags));
-}
-
-}  // namespace
 
 std::vector<Command> ExecCommands() {
   return {
@@ -50,12 +46,13 @@ std::vector<Command> ExecCommands() {
        .arguments = "SERVICE PROGRAM [ARGUMENT...]",
        .summary = "Run a program in a container on any host",
        .details =
-           "kvctl exits with the program's code. The program gets a terminal if kvctl has one.\n",
+           "kvctl exits with the program's code. The program gets a terminal if kvctl has one. If "
+           "the service\nis still being started, kvctl waits for up to a minute.\n",
        .examples = "  kvctl exec db psql -U postgres\n  kvctl exec --index 2 web sh\n",
-       .flags = ExecFlags(),
+       .flags = WithProjectFlags(WithComposeFlags("exec", {WorkdirFlag()})),
        .min_arguments = 1,
        .max_arguments = -1,
-       .run = RunExec}};
+       .run = RunVerb<Exec>}};
 }
 
 }  // namespace keelson::kvctl

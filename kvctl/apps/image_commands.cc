@@ -1,11 +1,17 @@
-// pull, build: prepare images before `up` needs them.
+// pull, build, push: prepare images before `up` needs them.
 #include <ostream>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/control/image_pinning.h"
 #include "cluster/control/images.h"
+#include "cluster/control/recreation.h"
+#include "cluster/control/service_changes.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -19,37 +25,84 @@ absl::StatusOr<compose::Package> LoadPackageQuietly(const Invocation& invocation
   return compose::Pack(*project, *compose::DiskFiles(invocation.in()));
 }
 
+// Returns the named services, or all. `dependencies` is the switch that adds theirs.
+std::vector<std::string> ServicesOf(const Invocation& invocation, const compose::Package& package,
+                                    const std::string& dependencies) {
+  control::ServiceNames names = control::NamedOrAll(package.application, invocation.arguments());
+  if (invocation.flags().Bool(dependencies))
+    names = control::WithDependencies(package.application, names);
+  return {names.begin(), names.end()};
+}
+
+// Returns the groups of services that are pulled together. A failure affects a whole group.
+std::vector<std::vector<std::string>> PullGroups(const Invocation& invocation,
+                                                 const compose::Package& package) {
+  const ParsedFlags& flags = invocation.flags();
+  std::vector<std::string> services = ServicesOf(invocation, package, "include-deps");
+  if (flags.Bool("ignore-buildable")) {
+    for (const compose::Build& build : package.builds) std::erase(services, build.service);
+  }
+  const bool apart = flags.Bool("ignore-pull-failures") || flags.Bool("no-parallel");
+  std::vector<std::vector<std::string>> groups;
+  for (const std::string& service : services) {
+    if (apart || groups.empty()) groups.emplace_back();
+    groups.back().push_back(service);
+  }
+  return groups;
+}
+
 ExitCode RunPull(Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
   auto package = LoadPackageQuietly(invocation);
   if (!package.ok()) return Misused(invocation, package.status());
-  control::PullRequest request{.package = *std::move(package), .services = invocation.arguments()};
-  if (const std::string& text = invocation.flags().String("policy"); !text.empty()) {
+  control::PullRequest request{.package = *std::move(package)};
+  if (const std::string& text = flags.String("policy"); !text.empty()) {
     const auto policy = control::ParsePullPolicy(text);
     if (!policy.ok()) return Misused(invocation, policy.status());
     request.policy = *policy;
   }
   const Session session(invocation);
-  const auto pulled = control::PullImages(session.context(), std::move(request)).Get();
-  if (!pulled.ok()) return invocation.Report(pulled.status());
-  if (pulled->empty()) invocation.err() << "No selected service has an image in a registry.\n";
-  for (const control::PulledImage& image : *pulled) {
-    invocation.out() << image.service << ": " << image.reference << "\n";
+  bool any = false;
+  for (std::vector<std::string>& group : PullGroups(invocation, request.package)) {
+    request.services = std::move(group);
+    const auto pulled = control::PullImages(session.context(), request).Get();
+    any |= !pulled.ok() || !pulled->empty();
+    const ExitCode code = pulled.ok() ? kOk : invocation.Report(pulled.status());
+    if (code != kOk && !flags.Bool("ignore-pull-failures")) return code;
+    if (code != kOk || flags.Bool("quiet")) continue;
+    for (const control::PulledImage& image : *pulled) {
+      ResultStream(invocation) << image.service << ": " << image.reference << "\n";
+    }
   }
+  if (!any) invocation.err() << "No selected service has an image in a registry.\n";
   return kOk;
+}
+
+control::BuildOptions BuildOptionsOf(const ParsedFlags& flags) {
+  control::BuildOptions options{
+      .arguments = flags.List("build-arg"),
+      .platform = flags.Has("platform") ? flags.String("platform") : "",
+      .no_cache = flags.Bool("no-cache"),
+      .pull = flags.Bool("pull"),
+      .quiet = flags.Bool("quiet") || flags.String("progress") == "quiet"};
+  for (const char* name : {"builder", "ssh", "provenance", "sbom", "memory"}) {
+    if (!flags.Given(name)) continue;
+    for (const std::string& value : flags.List(name))
+      options.flags.push_back(absl::StrCat("--", name, "=", value));
+  }
+  if (flags.Bool("compress")) options.flags.emplace_back("--compress");
+  return options;
 }
 
 ExitCode RunBuild(Invocation& invocation) {
   const auto package = LoadPackageQuietly(invocation);
   if (!package.ok()) return Misused(invocation, package.status());
   const ParsedFlags& flags = invocation.flags();
-  const control::BuildRequest request{.builds = package->builds,
-                                      .services = invocation.arguments(),
-                                      .options = {.arguments = flags.List("build-arg"),
-                                                  .platform = flags.String("platform"),
-                                                  .no_cache = flags.Bool("no-cache"),
-                                                  .pull = flags.Bool("pull"),
-                                                  .quiet = flags.Bool("quiet")},
-                                      .push = flags.Bool("push")};
+  const control::BuildRequest request{
+      .builds = package->builds,
+      .services = ServicesOf(invocation, *package, "with-dependencies"),
+      .options = BuildOptionsOf(flags),
+      .push = flags.Bool("push")};
   const Session session(invocation);
   const auto count = control::BuildImages(session.context(), request).Get();
   if (!count.ok()) return invocation.Report(count.status());
@@ -59,49 +112,53 @@ ExitCode RunBuild(Invocation& invocation) {
 
 }  // namespace
 
+absl::StatusOr<int> PushImages(Session& session) {
+  const Invocation& invocation = session.invocation();
+  const auto package = LoadPackageQuietly(invocation);
+  if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
+  const std::vector<std::string> services = ServicesOf(invocation, *package, "include-deps");
+  const control::Context& context = session.context();
+  for (const compose::Build& build : package->builds) {
+    if (!absl::c_linear_search(services, build.service)) continue;
+    if (build.image == control::DefaultImageName(package->application.name, build.service)) {
+      invocation.err() << build.service << " is skipped: it has no `image` that names a registry\n";
+      continue;
+    }
+    const auto pushed =
+        context.workstation->PushImage(build.image, ReportBuildOutput(context)).Get();
+    const ExitCode code = pushed.ok() ? kOk : invocation.Report(control::Refused(pushed.status()));
+    if (code != kOk && !invocation.flags().Bool("ignore-push-failures")) return code;
+  }
+  return kOk;
+}
+
 std::vector<Command> ImageCommands() {
-  return {{.name = "pull",
-           .arguments = "[SERVICE...]",
-           .summary = "Pull images on the hosts that will run them",
-           .details = "Pulls the current images with the logins of `docker login` on this machine. "
-                      "Running containers\n"
-                      "do not change until the next `kvctl up`.\n",
-           .examples = "  kvctl pull\n  kvctl pull web\n",
-           .flags = WithProjectFlags({{.name = "policy",
-                                       .kind = Kind::kString,
-                                       .value_name = "POLICY",
-                                       .help = "always, or missing: only if no host has the image",
-                                       .choices = {"always", "missing"}}}),
-           .max_arguments = -1,
-           .run = RunPull},
-          {.name = "build",
-           .arguments = "[SERVICE...]",
-           .summary = "Build the images of a compose project",
-           .details = "Runs `docker build` on this machine. The next `kvctl up` sends the images "
-                      "to the hosts, so no\n"
-                      "registry is needed.\n",
-           .examples = "  kvctl build\n  kvctl build --no-cache --build-arg VERSION=2 web\n",
-           .flags = WithProjectFlags(
-               {{.name = "build-arg",
-                 .kind = Kind::kWords,
-                 .value_name = "NAME=VALUE",
-                 .help = "build argument; overrides the compose file"},
-                {.name = "no-cache", .help = "do not use the build cache", .fallback = "false"},
-                {.name = "pull", .help = "pull newer base images", .fallback = "false"},
-                {.name = "push",
-                 .help = "push the images to their registry afterwards",
-                 .fallback = "false"},
-                {.name = "platform",
-                 .kind = Kind::kString,
-                 .value_name = "OS/ARCHITECTURE",
-                 .help = "platform of the hosts, if this machine's differs: linux/arm64"},
-                {.name = "quiet",
-                 .help = "print only errors",
-                 .fallback = "false",
-                 .short_name = "q"}}),
-           .max_arguments = -1,
-           .run = RunBuild,
-           .asks_members = false}};
+  return {
+      {.name = "pull",
+       .arguments = "[SERVICE...]",
+       .summary = "Pull images on the hosts that will run them",
+       .details = "Pulls the current images with the logins of `docker login` on this machine. "
+                  "Running containers\n"
+                  "do not change until the next `kvctl up`.\n",
+       .examples = "  kvctl pull\n  kvctl pull web\n",
+       .flags = WithProjectFlags(WithComposeFlags("pull", {})),
+       .max_arguments = -1,
+       .run = RunPull},
+      {.name = "build",
+       .arguments = "[SERVICE...]",
+       .summary = "Build the images of a compose project",
+       .details = "Runs `docker build` on this machine. The next `kvctl up` sends the images "
+                  "to the hosts, so no\n"
+                  "registry is needed.\n",
+       .examples = "  kvctl build\n  kvctl build --no-cache --build-arg VERSION=2 web\n",
+       .flags = WithProjectFlags(WithComposeFlags(
+           "build", {{.name = "platform",
+                      .kind = Kind::kString,
+                      .value_name = "OS/ARCHITECTURE",
+                      .help = "platform of the hosts, if this machine's differs: linux/arm64"}})),
+       .max_arguments = -1,
+       .run = RunBuild,
+       .asks_members = false}};
 }
 
 }  // namespace keelson::kvctl

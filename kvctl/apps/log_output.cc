@@ -22,40 +22,6 @@ std::string LogName(const TaskLocation& task) {
   return name;
 }
 
-// One thread at a time may use it.
-class LogPrinter {
- public:
-  // The prefixes are as wide as the longest name among `tasks`.
-  LogPrinter(const Invocation& invocation, const LogStyle& style,
-             const std::vector<TaskLocation>& tasks)
-      : out_(invocation.out()), style_(style), colour_(invocation.out_is_terminal()) {
-    for (const TaskLocation& task : tasks) {
-      width_ = std::max(width_, LogName(task).size());
-    }
-  }
-
-  void Print(const TaskLocation& task, const api::LogEntry& entry) {
-    if (style_.prefix) PrintPrefix(LogName(task));
-    if (style_.timestamps) out_ << entry.time << " ";
-    out_ << entry.text << "\n";
-  }
-
- private:
-  void PrintPrefix(const std::string& name) {
-    constexpr int kColours = 6;
-    const int next = 31 + static_cast<int>(colours_.size()) % kColours;
-    if (colour_) out_ << "\x1b[" << colours_.try_emplace(name, next).first->second << "m";
-    out_ << name << std::string(width_ - std::min(width_, name.size()), ' ') << " | ";
-    if (colour_) out_ << "\x1b[0m";
-  }
-
-  std::ostream& out_;
-  const LogStyle style_;
-  const bool colour_;
-  size_t width_ = 0;
-  std::map<std::string, int> colours_;
-};
-
 ExitCode PrintMerged(const Session& session, const std::vector<TaskLocation>& tasks,
                      const api::LogOptions& options, const LogStyle& style) {
   const Invocation& invocation = session.invocation();
@@ -68,12 +34,55 @@ ExitCode PrintMerged(const Session& session, const std::vector<TaskLocation>& ta
     invocation.err() << LogName(task) << " on " << task.host.name
                      << ": its log is missing: " << cause.message() << "\n";
   }
-  LogPrinter printer(invocation, style, tasks);
-  for (const control::LogLine& line : logs->lines) printer.Print(tasks[line.task], line.entry);
+  LogPrinter printer(invocation, style);
+  for (const TaskLocation& task : tasks) printer.Reserve(task);
+  for (const control::LogLine& line : logs->lines)
+    printer.Print(tasks[line.task], line.entry, invocation.out());
   return kOk;
 }
 
 }  // namespace
+
+LogStyle LogStyleOf(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const std::string ansi = flags.Has("ansi") ? flags.String("ansi") : "";
+  const bool suits_output =
+      invocation.out_is_terminal() && !invocation.environment().variables.contains("NO_COLOR");
+  const bool is_refused = ansi == "never" || flags.IsOn("no-ansi") || flags.IsOn("no-color");
+  return {.timestamps = flags.IsOn("timestamps"),
+          .prefix = !flags.IsOn("no-log-prefix"),
+          .colour = !is_refused && (suits_output || ansi == "always")};
+}
+
+std::string LogPrinter::NameOf(const TaskLocation& task) const {
+  if (!is_compose_ || task.removed) return LogName(task);
+  return absl::StrCat(task.slot.service.name, "-",
+                      task.slot.is_global() ? task.host.name : absl::StrCat(task.slot.number));
+}
+
+void LogPrinter::Reserve(const TaskLocation& task) {
+  width_ = std::max(width_, NameOf(task).size() + (is_compose_ ? 1 : 0));
+}
+
+void LogPrinter::Print(const TaskLocation& task, const api::LogEntry& entry, std::ostream& out) {
+  if (style_.slot && task.slot.number != *style_.slot) return;
+  absl::Time time;
+  if (style_.until && absl::ParseTime(absl::RFC3339_full, entry.time, &time, nullptr) &&
+      time > *style_.until) {
+    return;
+  }
+  if (style_.prefix) PrintPrefix(NameOf(task), out);
+  if (style_.timestamps) out << entry.time << " ";
+  out << entry.text << "\n";
+}
+
+void LogPrinter::PrintPrefix(const std::string& name, std::ostream& out) {
+  constexpr int kColours = 6;
+  const int next = 31 + static_cast<int>(colours_.size()) % kColours;
+  if (style_.colour) out << "\x1b[" << colours_.try_emplace(name, next).first->second << "m";
+  out << name << std::string(width_ - std::min(width_, name.size()), ' ') << " | ";
+  if (style_.colour) out << "\x1b[0m";
+}
 
 ExitCode ShowLogs(Session& session, const model::AppId& app,
                   const std::vector<std::string>& services, const api::LogOptions& options,
@@ -82,16 +91,17 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
   const auto tasks = control::FindLogSources(session.context(), app, services).Get();
   if (!tasks.ok()) return invocation.Report(tasks.status());
   if (options.follow) {
-    LogPrinter printer(invocation, style, *tasks);
+    LogPrinter printer(invocation, style);
+    for (const TaskLocation& task : *tasks) printer.Reserve(task);
     const auto print = [&](const TaskLocation& task, const api::LogEntry& entry) {
-      printer.Print(task, entry);
+      printer.Print(task, entry, invocation.out());
       invocation.out().flush();
     };
     const auto ended = session.WaitInterruptibly(
         control::FollowLogs(session.context(), app, services, options, print));
     if (ended) return invocation.Report(ended->status());
     // The streams from the agents cannot be cancelled, and they use the session.
-    EndProcess(invocation, kOk);
+    EndProcess(invocation, invocation.is_compose() ? kComposeInterrupted : kOk);
   }
   return PrintMerged(session, *tasks, options, style);
 }

@@ -1,44 +1,69 @@
 // logs: print the logs of an application's containers, from all hosts.
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/time/clock.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
+#include "kvctl/apps/target.h"
+#include "kvctl/apps/verbs.h"
+#include "kvctl/compose/records.h"
 
 namespace keelson::kvctl {
 namespace {
 
-using Kind = FlagSpec::Kind;
-
-ExitCode RunLogs(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+// Returns nothing if the flags ask for no line at all.
+absl::StatusOr<std::optional<api::LogOptions>> LogOptionsOf(const Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  api::LogOptions options{.follow = flags.Bool("follow"), .tail = flags.Int("tail")};
-  if (flags.Given("since")) {
-    options.since = absl::ToUnixSeconds(absl::Now() - flags.Duration("since"));
+  api::LogOptions options{.follow = flags.Bool("follow")};
+  if (options.follow && (flags.IsOn("previous") || flags.Given("until"))) {
+    return absl::InvalidArgumentError("--previous and --until cannot be combined with --follow");
   }
-  const LogStyle style{.timestamps = flags.Bool("timestamps"),
-                       .prefix = !flags.Bool("no-log-prefix")};
-  if (flags.Bool("previous") && options.follow) {
-    return invocation.Misused("--previous cannot be combined with --follow");
+  if (!flags.String("since").empty()) {
+    const auto since = ParseMoment(flags.String("since"), absl::Now());
+    if (!since.ok()) return since.status();
+    options.since = absl::ToUnixSeconds(*since);
   }
-  Session session(invocation);
-  if (flags.Bool("previous")) {
-    return ShowPreviousLogs(session, *app, invocation.arguments(), options, style);
+  const std::string& tail = flags.String("tail");
+  if (tail != "all" && !absl::SimpleAtoi(tail, &options.tail)) {
+    return absl::InvalidArgumentError("--tail: give a number of lines, or all");
   }
-  return ShowLogs(session, *app, invocation.arguments(), options, style);
-}
-
-// `logs -f` follows, as in Docker, so --file has no short form here.
-std::vector<FlagSpec> LogFlags(std::vector<FlagSpec> own) {
-  std::vector<FlagSpec> flags = WithProjectFlags(std::move(own));
-  for (FlagSpec& flag : flags) {
-    if (flag.name == "file") flag.short_name.clear();
-  }
-  return flags;
+  // To kvctl's own `logs`, 0 means all lines.
+  if (tail == "all" || options.tail != 0 || !invocation.is_compose()) return options;
+  if (!options.follow) return std::nullopt;
+  options.since = absl::ToUnixSeconds(absl::Now());
+  return options;
 }
 
 }  // namespace
+
+absl::StatusOr<int> Logs(Session& session) {
+  const Invocation& invocation = session.invocation();
+  const ParsedFlags& flags = invocation.flags();
+  const auto options = LogOptionsOf(invocation);
+  if (!options.ok()) return options.status();
+  LogStyle style = LogStyleOf(invocation);
+  style.slot = SlotOfIndex(flags);
+  if (!flags.String("until").empty()) {
+    const auto until = ParseMoment(flags.String("until"), absl::Now());
+    if (!until.ok()) return until.status();
+    style.until = *until;
+  }
+  if (!invocation.is_compose()) {
+    const auto app = ProjectName(invocation);
+    if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
+    const auto show = flags.Bool("previous") ? ShowPreviousLogs : ShowLogs;
+    return show(session, *app, invocation.arguments(), **options, style);
+  }
+  const auto target = FindTarget(session, invocation.arguments());
+  if (!target.ok() || !target->deployed || !*options) return CodeOf(target.status());
+  // To Docker Compose, a service without containers is no error.
+  std::vector<std::string> services = target->services();
+  std::erase_if(services, [&](const std::string& name) {
+    return !target->deployed->services.contains(name) && !absl::StrContains(name, "-run-");
+  });
+  return services.empty() ? kOk : ShowLogs(session, target->app, services, **options, style);
+}
 
 std::vector<Command> LogsCommands() {
   return {{.name = "logs",
@@ -51,33 +76,12 @@ std::vector<Command> LogsCommands() {
                "last 2,000\n"
                "lines of removed containers for three days; --previous prints those.\n",
            .examples = "  kvctl logs\n  kvctl logs -f --tail 20 web\n",
-           .flags = LogFlags({{.name = "follow",
-                               .help = "print new lines as they arrive",
-                               .fallback = "false",
-                               .short_name = "f"},
-                              {.name = "previous",
-                               .help = "print the logs of failed and replaced containers instead",
-                               .fallback = "false"},
-                              {.name = "tail",
-                               .kind = Kind::kInt,
-                               .value_name = "LINES",
-                               .help = "print only the last lines of each container; 0 prints all",
-                               .fallback = "0",
-                               .short_name = "n"},
-                              {.name = "since",
-                               .kind = Kind::kDuration,
-                               .value_name = "TIME",
-                               .help = "print only lines younger than this: 10m",
-                               .fallback = "0"},
-                              {.name = "timestamps",
-                               .help = "print the time of each line",
-                               .fallback = "false",
-                               .short_name = "t"},
-                              {.name = "no-log-prefix",
-                               .help = "omit the name of the container",
-                               .fallback = "false"}}),
+           .flags = WithProjectFlags(WithComposeFlags(
+               "logs", {{.name = "previous",
+                         .help = "print the logs of failed and replaced containers instead",
+                         .fallback = "false"}})),
            .max_arguments = -1,
-           .run = RunLogs}};
+           .run = RunVerb<Logs>}};
 }
 
 }  // namespace keelson::kvctl

@@ -11,6 +11,7 @@
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -161,19 +162,23 @@ ExitCode RunPlan(Invocation& invocation) {
   const auto package = LoadPackage(invocation);
   if (!package.ok()) return Misused(invocation, package.status());
   const Session session(invocation);
-  const auto plan =
-      control::PlanDeployment(session.context(), {*package, invocation.arguments()}).Get();
+  return ShowPlan(session, {.package = *package, .services = invocation.arguments()});
+}
+
+}  // namespace
+
+ExitCode ShowPlan(const Session& session, const control::PlanRequest& request) {
+  const Invocation& invocation = session.invocation();
+  const auto plan = control::PlanDeployment(session.context(), request).Get();
   if (!plan.ok()) return invocation.Report(plan.status());
   for (const absl::Status& problem : {plan->secrets, plan->images, plan->compose_containers}) {
     if (!problem.ok()) invocation.err() << problem.message() << "\n";
   }
-  invocation.writer().Show(PlanTable(package->application.name, *plan));
-  PrintPlanNotes(*plan, package->mounts, invocation.err());
+  invocation.writer().Show(PlanTable(request.package.application.name, *plan));
+  PrintPlanNotes(*plan, request.package.mounts, invocation.err());
   session.WarnIfStale();
   return plan->CanRun() ? kOk : kFailed;
 }
-
-}  // namespace
 
 std::vector<Command> PlanCommands() {
   return {

@@ -9,6 +9,7 @@
 #include "cluster/control/image_choice.h"
 #include "cluster/control/take_over.h"
 #include "kvctl/apps/display.h"
+#include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -68,7 +69,7 @@ struct ProgressVisitor {
   }
   void operator()(const control::BuildOutput& event) const { err << event.text; }
   void operator()(const control::ImageBuilt& event) const {
-    invocation.out() << event.service << ": " << event.image << " is built\n";
+    ResultStream(invocation) << event.service << ": " << event.image << " is built\n";
   }
   void operator()(const control::TransferProgress& event) const {
     if (!transfer) transfer.emplace(invocation, ProgressLine::Unit::kBytes);
@@ -111,7 +112,7 @@ struct ProgressVisitor {
   }
   void operator()(const control::VolumeRemoval& event) const {
     if (event.status.ok()) {
-      invocation.out() << event.volume << " on " << event.host << " is removed\n";
+      ResultStream(invocation) << event.volume << " on " << event.host << " is removed\n";
     } else {
       const bool refused = client::OutcomeOf(event.status) == client::Outcome::kFailed;
       err << event.volume << " on " << event.host
@@ -121,10 +122,24 @@ struct ProgressVisitor {
   }
 };
 
+// Warnings and failures are printed whatever the flags are.
+bool IsSilenced(const ParsedFlags& flags, const control::Progress& event) {
+  const bool quiet =
+      flags.IsOn("quiet") || (flags.Has("progress") && flags.String("progress") == "quiet");
+  if (std::holds_alternative<control::BuildOutput>(event))
+    return quiet || flags.IsOn("quiet-build");
+  if (std::holds_alternative<control::TransferProgress>(event))
+    return quiet || flags.IsOn("quiet-pull");
+  return quiet && (std::holds_alternative<control::TaskChanged>(event) ||
+                   std::holds_alternative<control::ServiceWaiting>(event) ||
+                   std::holds_alternative<control::JobWaiting>(event));
+}
+
 }  // namespace
 
 void ProgressPrinter::Print(const control::Progress& event) {
   if (std::holds_alternative<control::UnreadableRecord>(event)) saw_unreadable_record_ = true;
+  if (IsSilenced(invocation_.flags(), event)) return;
   std::visit(ProgressVisitor{invocation_, invocation_.err(), transfer_}, event);
   invocation_.err().flush();
 }

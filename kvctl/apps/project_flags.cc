@@ -1,9 +1,12 @@
 #include "kvctl/apps/project_flags.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <iterator>
 #include <ostream>
 #include <utility>
+
+#include "kvctl/compose/verb_rows.h"
 
 namespace keelson::kvctl {
 
@@ -33,18 +36,17 @@ std::vector<FlagSpec> WithProjectFlags(std::vector<FlagSpec> own) {
        .kind = Kind::kString,
        .value_name = "DIRECTORY",
        .help = "base of relative paths; the default is the first file's directory"}};
+  // `logs -f` follows, as in Docker, so --file has no short form there.
+  for (FlagSpec& flag : flags) {
+    const auto same = [&flag](const FlagSpec& one) { return one.short_name == flag.short_name; };
+    if (std::any_of(own.begin(), own.end(), same)) flag.short_name.clear();
+  }
   flags.insert(flags.end(), std::make_move_iterator(own.begin()),
                std::make_move_iterator(own.end()));
   return flags;
 }
 
-FlagSpec IndexFlag() {
-  return {.name = "index",
-          .kind = Kind::kInt,
-          .value_name = "NUMBER",
-          .help = "replica of the service; 0 selects any",
-          .fallback = "0"};
-}
+FlagSpec IndexFlag() { return rows::Index(); }
 
 std::optional<int64_t> SlotOfIndex(const ParsedFlags& flags) {
   const int64_t index = flags.Int("index");
@@ -53,7 +55,17 @@ std::optional<int64_t> SlotOfIndex(const ParsedFlags& flags) {
 
 absl::StatusOr<compose::Project> LoadProject(const Invocation& invocation,
                                              std::vector<std::string> services) {
-  const ParsedFlags& flags = invocation.flags();
+  return LoadProject(invocation.flags(), invocation.environment(), std::move(services));
+}
+
+bool SelectsProject(const ParsedFlags& flags) {
+  return flags.Given("project-name") || flags.Given("file") || flags.Given("project-directory") ||
+         flags.Given("env-file") || flags.Given("profile");
+}
+
+absl::StatusOr<compose::Project> LoadProject(const ParsedFlags& flags,
+                                             const Environment& environment,
+                                             std::vector<std::string> services) {
   std::error_code ignored;
   compose::Options options{.files = flags.List("file"),
                            .env_files = flags.List("env-file"),
@@ -61,9 +73,9 @@ absl::StatusOr<compose::Project> LoadProject(const Invocation& invocation,
                            .project_name = flags.String("project-name"),
                            .project_directory = flags.String("project-directory"),
                            .current_directory = std::filesystem::current_path(ignored).string(),
-                           .variables = invocation.environment().all_variables};
+                           .variables = environment.all_variables};
   options.services = std::move(services);
-  return compose::Load(options, *compose::DiskFiles(invocation.in()));
+  return compose::Load(options, *compose::DiskFiles(*environment.in));
 }
 
 void PrintNotices(const Invocation& invocation, const compose::Project& project) {
@@ -73,8 +85,18 @@ void PrintNotices(const Invocation& invocation, const compose::Project& project)
 absl::StatusOr<compose::Package> LoadPackage(const Invocation& invocation) {
   const auto project = LoadProject(invocation, invocation.arguments());
   if (!project.ok()) return project.status();
-  PrintNotices(invocation, *project);
-  auto package = compose::Pack(*project, *compose::DiskFiles(invocation.in()));
+  return PackProject(invocation, *project);
+}
+
+absl::StatusOr<compose::Package> PackProject(const Invocation& invocation,
+                                             const compose::Project& project) {
+  PrintNotices(invocation, project);
+  for (const char* name :
+       {"COMPOSE_COMPATIBILITY", "COMPOSE_PARALLEL_LIMIT", "COMPOSE_STATUS_STDOUT"}) {
+    if (!invocation.is_compose() || !project.variables.contains(name)) continue;
+    invocation.err() << "Warning: " << name << " has no effect on a cluster; unset it\n";
+  }
+  auto package = compose::Pack(project, *compose::DiskFiles(invocation.in()));
   if (!package.ok()) return package.status();
   for (const std::string& remark : package->remarks) invocation.err() << remark << "\n";
   return package;
@@ -86,6 +108,9 @@ absl::StatusOr<model::AppId> ProjectName(const Invocation& invocation) {
   const auto project = LoadProject(invocation);
   if (project.ok()) return model::AppId(project->name);
   if (!absl::IsNotFound(project.status())) return project.status();
+  const auto& variables = invocation.environment().all_variables;
+  const auto name = variables.find("COMPOSE_PROJECT_NAME");
+  if (name != variables.end() && !name->second.empty()) return model::AppId(name->second);
   return absl::NotFoundError(
       "there is no compose file here; name the application with -p NAME (`kvctl ls` lists them)");
 }

@@ -9,6 +9,7 @@
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/apps/target.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -71,12 +72,25 @@ void AddTaskRow(const control::TaskSummary& task, Answer* answer, JsonArray* arr
   array->Raw(object.Done());
 }
 
+void KeepTasksOf(const control::ServiceNames& services, control::TaskList* list) {
+  std::erase_if(list->tasks,
+                [&](const auto& task) { return !services.contains(task.slot.service.name); });
+  if (!list->status) return;
+  std::erase_if(list->status->waiting,
+                [&](const auto& one) { return !services.contains(one.service); });
+}
+
 ExitCode RunPs(Invocation& invocation) {
   const auto app = ProjectName(invocation);
   if (!app.ok()) return Misused(invocation, app.status());
   const Session session(invocation);
-  const auto list = control::ListTasks(session.context(), *app).Get();
+  auto list = control::ListTasks(session.context(), *app).Get();
   if (!list.ok()) return invocation.Report(list.status());
+  if (const std::vector<std::string>& named = invocation.arguments(); !named.empty()) {
+    const auto target = FindTarget(session, named);
+    if (!target.ok()) return Conclude(session, target.status());
+    KeepTasksOf(target->selection.services, &*list);
+  }
   Answer answer{.columns = {"SERVICE", "NO", "HOST", "STATUS", "PORTS", "IMAGE"}};
   JsonArray containers;
   for (const control::TaskSummary& task : list->tasks) AddTaskRow(task, &answer, &containers);
@@ -141,12 +155,17 @@ ExitCode RunLs(Invocation& invocation) {
 std::vector<Command> PsCommands() {
   return {
       {.name = "ps",
-       .arguments = "",
+       .arguments = "[SERVICE...]",
        .summary = "List the containers of an application, including those that wait",
        .details = "Uses the compose file in this directory, or -p NAME. A replica that waits shows "
-                  "the reason.\n",
+                  "the reason.\nWith -q, --services, --status, --filter or --format, this is "
+                  "`kvctl compose ps`.\n",
        .examples = "  kvctl ps\n  kvctl ps -p shop -o json\n",
-       .flags = WithProjectFlags({}),
+       .flags = WithProjectFlags({{.name = "all",
+                                   .help = "include containers that do not run, which is always so",
+                                   .fallback = "false",
+                                   .short_name = "a"}}),
+       .max_arguments = -1,
        .default_output = OutputFormat::kTable,
        .run = RunPs},
       {.name = "ls",
@@ -157,7 +176,7 @@ std::vector<Command> PsCommands() {
            "application, which\n"
            "runs although the store does not know it; `kvctl ps -p NAME` explains what to do. The\n"
            "status `degraded` means that the rollout has succeeded, but a replica does not serve "
-           "at present.\n",
+           "at present.\nWith -q, -a, --filter or --format, this is `kvctl compose ls`.\n",
        .examples = "  kvctl ls\n",
        .default_output = OutputFormat::kTable,
        .run = RunLs}};

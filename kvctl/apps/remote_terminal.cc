@@ -67,32 +67,45 @@ void PassInput(api::RemoteProgram& program, bool terminal) {
 
 }  // namespace
 
-std::vector<FlagSpec> ProgramFlags() {
-  return {{.name = "no-tty",
-           .help = "do not allocate a terminal",
-           .fallback = "false",
-           .short_name = "T"},
-          {.name = "user",
-           .kind = Kind::kString,
-           .value_name = "USER",
-           .help = "user that runs the program",
-           .short_name = "u"},
-          {.name = "workdir",
-           .kind = Kind::kString,
-           .value_name = "DIRECTORY",
-           .help = "working directory of the program",
-           .short_name = "w"},
-          {.name = "env",
-           .kind = Kind::kWords,
-           .value_name = "NAME=VALUE",
-           .help = "set an environment variable",
-           .short_name = "e"}};
+FlagSpec WorkdirFlag() {
+  return {.name = "workdir",
+          .kind = Kind::kString,
+          .value_name = "DIRECTORY",
+          .help = "working directory of the program",
+          .short_name = "w"};
+}
+
+absl::StatusOr<std::vector<std::string>> ProgramWords(Invocation& invocation) {
+  if (!invocation.is_compose()) return invocation.TakeProgram();
+  const std::vector<std::string>& arguments = invocation.arguments();
+  return std::vector<std::string>(arguments.begin() + 1, arguments.end());
+}
+
+bool WantsTerminal(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  return invocation.in_is_terminal() && invocation.out_is_terminal() && flags.Bool("tty") &&
+         flags.Bool("interactive") && !flags.Bool("no-tty");
+}
+
+std::vector<std::string> ProgramVariables(const Invocation& invocation) {
+  std::vector<std::string> variables;
+  const auto& own = invocation.environment().all_variables;
+  for (const std::string& variable : invocation.flags().List("env")) {
+    if (!invocation.is_compose() || variable.find('=') != std::string::npos) {
+      variables.push_back(variable);
+    } else if (own.contains(variable)) {
+      variables.push_back(variable + "=" + own.at(variable));
+    }
+  }
+  return variables;
 }
 
 absl::StatusOr<int> AttachStreams(const Invocation& invocation, api::RemoteProgram& program,
                                   bool terminal) {
   const RawTerminal raw(terminal);
-  std::thread([&program, terminal] { PassInput(program, terminal); }).detach();
+  if (invocation.flags().Bool("interactive")) {
+    std::thread([&program, terminal] { PassInput(program, terminal); }).detach();
+  }
   return program.Run([&invocation](std::string_view text, bool error) {
     (error ? invocation.err() : invocation.out()) << text << std::flush;
   });

@@ -1,6 +1,7 @@
 // Connects this process's terminal, or its standard streams, to a program in a container.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -9,8 +10,14 @@
 
 namespace keelson::kvctl {
 
-// --no-tty, --user, --workdir and --env, for commands that run a program in a container.
-std::vector<FlagSpec> ProgramFlags();
+// Returns --workdir. Its -w takes precedence over the global flag of that name.
+FlagSpec WorkdirFlag();
+
+// These read the flags and arguments of `exec` and `run`.
+absl::StatusOr<std::vector<std::string>> ProgramWords(Invocation& invocation);
+bool WantsTerminal(const Invocation& invocation);
+// As in Docker Compose, "-e NAME" passes on the variable of this machine.
+std::vector<std::string> ProgramVariables(const Invocation& invocation);
 
 // Passes input and output until the program ends, and returns its exit code. A thread may remain
 // blocked on the input, so the caller must end the process with EndProcess.

@@ -2,22 +2,45 @@
 
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
 #include "cluster/control/rollout_wait.h"
+#include "cluster/control/service_wait.h"
 #include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {
+namespace {
+
+// As Session::WaitInterruptibly, but fails once --wait-timeout has passed.
+template <typename T>
+std::optional<absl::StatusOr<T>> WaitWithTimeout(Session& session, client::Future<T> future) {
+  const ParsedFlags& flags = session.invocation().flags();
+  const int64_t seconds = flags.Has("wait-timeout") ? flags.Int("wait-timeout") : 0;
+  if (seconds <= 0) return session.WaitInterruptibly(std::move(future));
+  auto timer = session.context().Sleep(absl::Seconds(seconds));
+  const std::function<void()> cancel_timer = timer.Canceller();
+  std::move(timer).Then([cancel = future.Canceller()](const auto& slept) {
+    if (slept.ok()) cancel();
+  });
+  auto result = session.WaitInterruptibly(std::move(future));
+  cancel_timer();
+  if (!result || !absl::IsCancelled(result->status())) return result;
+  return control::Refused(absl::FailedPreconditionError(
+      absl::StrCat("the services are not ready after ", seconds,
+                   " s; the change continues, and `kvctl ps` shows its progress")));
+}
+
+}  // namespace
 
 ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app) {
   invocation.err() << "\nThe change continues in the background; `kvctl ps -p " << app.str()
                    << "` shows its progress.\n";
-  return kUnknown;
+  return invocation.is_compose() ? kComposeInterrupted : kUnknown;
 }
 
 ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
   using Ending = control::RolloutResult::Outcome;
   const Invocation& invocation = session.invocation();
-  const auto waited =
-      session.WaitInterruptibly(control::WaitForRollout(session.context(), rollout));
+  const auto waited = WaitWithTimeout(session, control::WaitForRollout(session.context(), rollout));
   if (!waited) return ReportDetached(invocation, rollout.app);
   if (!waited->ok()) return invocation.Report(waited->status());
   const auto& [outcome, status] = **waited;
@@ -45,6 +68,16 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
         << ", which ran before, does not run either: " << status.stuck << "\n";
   }
   return kFailed;
+}
+
+ExitCode FollowStart(Session& session, const control::Rollout& rollout,
+                     const std::set<std::string>& services) {
+  control::ServiceGoals goals;
+  for (const std::string& name : services) goals[name] = model::Dependency::Condition::kStarted;
+  const auto waited =
+      WaitWithTimeout(session, control::WaitForServices(session.context(), rollout, goals));
+  if (!waited) return ReportDetached(session.invocation(), rollout.app);
+  return waited->ok() ? kOk : session.invocation().Report(waited->status());
 }
 
 ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start) {

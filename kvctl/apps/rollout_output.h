@@ -2,6 +2,8 @@
 #pragma once
 
 #include <functional>
+#include <set>
+#include <string>
 
 #include "cluster/control/application_store.h"
 #include "kvctl/apps/session.h"
@@ -9,7 +11,12 @@
 namespace keelson::kvctl {
 
 // Returns kFailed if the rollout fails or is superseded. Ctrl-C ends only the wait, with kUnknown.
+// The command's --wait-timeout ends it with kFailed.
 ExitCode FollowRollout(Session& session, const control::Rollout& rollout);
+
+// The same, but waits only until the containers of `services` have started.
+ExitCode FollowStart(Session& session, const control::Rollout& rollout,
+                     const std::set<std::string>& services);
 
 using StartChange =
     std::function<client::Future<control::Rollout>(const control::Context&, const model::AppId&)>;
@@ -17,7 +24,7 @@ using StartChange =
 // Starts a change of the application that the flags select, and follows its rollout.
 ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start);
 
-// Says that the change of `app` continues after Ctrl-C. Returns kUnknown.
+// Says that the change of `app` continues after Ctrl-C. Returns the exit code for that.
 ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app);
 
 }  // namespace keelson::kvctl

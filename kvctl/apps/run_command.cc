@@ -1,79 +1,50 @@
 // run, rm: run a program once, in a container like those of a service.
-#include <algorithm>
 #include <ostream>
 #include <utility>
 
-#include "cluster/control/jobs.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/job_request.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/remote_terminal.h"
-#include "kvctl/apps/session.h"
+#include "kvctl/apps/target.h"
+#include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
 namespace {
 
 using JobMode = control::JobRequest::Mode;
 
-std::optional<std::string> IfGiven(const ParsedFlags& flags, const std::string& name) {
-  return flags.Given(name) ? std::optional(flags.String(name)) : std::nullopt;
-}
-
-control::JobRequest JobRequestOf(const Invocation& invocation, const model::AppId& app,
-                                 std::vector<std::string> command) {
-  const ParsedFlags& flags = invocation.flags();
-  control::JobRequest request{.service = {app, invocation.arguments()[0]},
-                              .command = std::move(command),
-                              .user = IfGiven(flags, "user"),
-                              .working_dir = IfGiven(flags, "workdir")};
-  if (flags.Given("entrypoint")) request.entrypoint.emplace(1, flags.String("entrypoint"));
-  if (!flags.Bool("detach")) {
-    const bool terminal =
-        invocation.in_is_terminal() && invocation.out_is_terminal() && !flags.Bool("no-tty");
-    request.mode = terminal ? JobMode::kTerminal : JobMode::kAttached;
+absl::StatusOr<control::TaskLocation> AwaitJobStart(Session& session,
+                                                    const control::JobRequest& request,
+                                                    const control::StartedJob& job) {
+  auto task = Await(session, control::WaitForJobStart(session.context(), job));
+  // A job that has not started would keep trying, or start unobserved.
+  if (!task.ok()) control::RemoveJob(session.context(), job.id).Get().IgnoreError();
+  if (task.ok() && request.publish_ports) {
+    session.invocation().err() << "The ports of the job are open on " << task->host.name << "\n";
   }
-  for (const std::string& variable : flags.List("env")) {
-    const size_t equals = std::min(variable.find('='), variable.size());
-    request.environment.emplace_back(variable.substr(0, equals),
-                                     variable.substr(std::min(equals + 1, variable.size())));
-  }
-  return request;
+  return task;
 }
 
 // Returns the exit code of the job's program.
-absl::StatusOr<int> AttachToJob(Session& session, const control::StartedJob& job, bool terminal) {
+absl::StatusOr<int> AttachToJob(Session& session, const control::JobRequest& request,
+                                const control::StartedJob& job) {
   const auto hosts = session.Hosts();
   if (!hosts.ok()) return hosts.status();
-  const auto waited = session.WaitInterruptibly(control::WaitForJobStart(session.context(), job));
-  if (!waited) return control::Refused(absl::CancelledError("interrupted"));
-  if (!waited->ok()) return waited->status();
-  const control::TaskLocation& task = **waited;
+  const auto task = AwaitJobStart(session, request, job);
+  if (!task.ok()) return task.status();
+  const bool terminal = request.mode == JobMode::kTerminal;
   const api::ProgramOptions options{
-      .container = task.container, .terminal = terminal, .input = true, .attach = true};
+      .container = task->container, .terminal = terminal, .input = request.input, .attach = true};
   // It is never destroyed, because a thread may still wait for input on its behalf.
-  api::RemoteProgram* const program = (*hosts)->Exec(task.host, options).release();
-  return AttachStreams(session.invocation(), *program, terminal);
-}
-
-ExitCode RunRun(Invocation& invocation) {
-  const auto command = invocation.TakeProgram();
-  if (!command.ok()) return Misused(invocation, command.status());
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
-  const control::JobRequest request = JobRequestOf(invocation, *app, *command);
-  Session session(invocation);
-  const auto job = control::StartJob(session.context(), request).Get();
-  if (!job.ok()) return invocation.Report(job.status());
-  if (request.mode != JobMode::kDetached) {
-    const auto code = AttachToJob(session, *job, request.mode == JobMode::kTerminal);
-    // If this fails, the job ends when its lease expires.
-    control::EndAttachedJob(session.context(), *job).Get().IgnoreError();
-    EndProcess(invocation, code);
+  api::RemoteProgram* const program = (*hosts)->Exec(task->host, options).release();
+  std::optional<Stop::Listener> listener;
+  if (session.invocation().is_compose()) {
+    // The container then gets its stop signal, and its exit ends the stream.
+    listener.emplace(session.invocation().stop(),
+                     [&session, &job] { (void)control::RemoveJob(session.context(), job.id); });
   }
-  const std::string& name = job->id.name;
-  invocation.out() << name << "\n";
-  invocation.err() << "`kvctl logs " << name << "` shows its output; `kvctl rm " << name
-                   << "` removes it\n";
-  return kOk;
+  return AttachStreams(session.invocation(), *program, terminal);
 }
 
 ExitCode RunRemove(Invocation& invocation) {
@@ -87,22 +58,46 @@ ExitCode RunRemove(Invocation& invocation) {
   return kOk;
 }
 
-std::vector<FlagSpec> RunFlags() {
-  std::vector<FlagSpec> flags = ProgramFlags();
-  flags.insert(flags.begin(), {.name = "detach",
-                               .help = "do not wait; the container stays until it is removed",
-                               .fallback = "false",
-                               .short_name = "d"});
-  flags.push_back({.name = "entrypoint",
-                   .kind = FlagSpec::Kind::kString,
-                   .value_name = "PROGRAM",
-                   .help = "overrides the entrypoint of the image"});
-  flags.push_back(TakenFlag("rm", FlagSpec::Kind::kBool, "true"));
-  flags.push_back(TakenFlag("no-deps", FlagSpec::Kind::kBool, "true"));
+std::vector<FlagSpec> JobFlags() {
+  std::vector<FlagSpec> flags =
+      WithComposeFlags("run", {WorkdirFlag(), TakenFlag("rm", FlagSpec::Kind::kBool, "true")});
+  // -p names the application, unless its value has a colon (habits.h).
+  for (FlagSpec& flag : flags) {
+    if (flag.name == "publish") flag.short_name.clear();
+  }
   return WithProjectFlags(std::move(flags));
 }
 
 }  // namespace
+
+absl::StatusOr<int> RunJob(Session& session) {
+  Invocation& invocation = session.invocation();
+  auto command = ProgramWords(invocation);
+  if (!command.ok()) return command.status();
+  const auto request = PrepareJobRequest(session, invocation.arguments()[0], *std::move(command));
+  if (!request.ok()) return request.status();
+  const auto job = control::StartJob(session.context(), *request).Get();
+  if (!job.ok()) return job.status();
+  if (request->mode != JobMode::kDetached) {
+    const auto code = AttachToJob(session, *request, *job);
+    // If this fails, the job ends when its lease expires.
+    if (job->lease) control::EndAttachedJob(session.context(), *job).Get().IgnoreError();
+    // The next command of a script may depend on the job's port, name or volumes.
+    if (job->lease && code.ok() && invocation.is_compose()) {
+      const control::ServiceNames names = {job->id.name};
+      control::WaitUntilRemoved(session.context(), job->id.app, names).Get().IgnoreError();
+    }
+    EndProcess(invocation, Conclude(session, code));
+  }
+  if (invocation.is_compose()) {
+    if (const auto task = AwaitJobStart(session, *request, *job); !task.ok()) return task.status();
+  }
+  const std::string& name = job->id.name;
+  invocation.out() << name << "\n";
+  invocation.err() << "`kvctl logs " << name << "` shows its output; `kvctl rm " << name
+                   << "` removes it\n";
+  return kOk;
+}
 
 std::vector<Command> RunCommands() {
   return {
@@ -112,17 +107,22 @@ std::vector<Command> RunCommands() {
        .details =
            R"(The container has the image, files, volumes, networks and environment of the service, but neither its
 ports nor its names. kvctl exits with the program's code, and the container is then removed.
+
+The service is taken from the deployed release. If the release lacks it, or if a flag such as
+--build or --volume needs the compose file, it is taken from that file, and its dependencies are
+deployed first.
 )",
        .examples = "  kvctl run web ./manage.py migrate\n"
                    "  kvctl run -T db pg_dump -h db -U postgres > dump.sql\n",
-       .flags = RunFlags(),
+       .flags = JobFlags(),
        .min_arguments = 1,
        .max_arguments = -1,
-       .run = RunRun},
+       .run = RunVerb<RunJob>},
       {.name = "rm",
        .arguments = "RUN...",
        .summary = "Remove the container of `kvctl run -d`",
-       .details = "Its log is removed with it.\n",
+       .details = "Its log is removed with it. With -f, -s or -v, or without arguments, this is "
+                  "`kvctl compose rm`.\n",
        .examples = "  kvctl rm web-run-5f3a9c01\n",
        .flags = WithProjectFlags({}),
        .min_arguments = 1,

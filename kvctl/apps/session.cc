@@ -41,6 +41,7 @@ Session::Session(Invocation& invocation)
   const std::string directory = IdentityOf(invocation.flags());
   if (directory.empty()) return;
   context_.agents = &agents_.emplace(invocation.client(), client::TlsOfIdentity(directory));
+  context_.containers = &containers_.emplace(invocation.client(), *agents_);
   if (const auto identity = client::LoadIdentity(directory); identity.ok()) {
     context_.user = identity->name;
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/control/adapters/grpc_agents.h"
+#include "cluster/control/adapters/grpc_containers.h"
 #include "cluster/control/adapters/grpc_data.h"
 #include "cluster/control/adapters/local_workstation.h"
 #include "cluster/control/adapters/store_authority.h"
@@ -57,6 +58,7 @@ class Session {
   control::LocalWorkstation workstation_;
   std::optional<control::GrpcAgents> agents_;
   control::GrpcData data_;
+  std::optional<control::GrpcContainers> containers_;
   control::Context context_;
 };
 

@@ -1,66 +1,100 @@
-// up: deploy a compose project.
+// up, create, and Docker Compose's scale: deploy a compose project.
 #include <ostream>
 #include <utility>
 
-#include "cluster/control/deploy.h"
+#include "cluster/control/recreation.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/foreground.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
-#include "kvctl/apps/scales.h"
+#include "kvctl/apps/target.h"
+#include "kvctl/apps/up_request.h"
+#include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
 namespace {
 
 using Kind = FlagSpec::Kind;
 
-absl::StatusOr<control::ImageOptions> ImageOptionsOf(const ParsedFlags& flags) {
-  control::ImageOptions options{.rebuild = flags.Bool("build"),
-                                .may_build = !flags.Bool("no-build")};
-  if (flags.String("pull").empty()) return options;
-  const auto policy = control::ParsePullPolicy(flags.String("pull"));
-  if (!policy.ok()) return policy.status();
-  options.pull_policy = *policy;
-  return options;
+ExitCode ShowDryRun(const Session& session, control::DeployRequest request) {
+  for (const auto& [name, replicas] : request.scale) {
+    const auto service = request.package.application.services.find(name);
+    if (service == request.package.application.services.end()) continue;
+    model::ServiceSpec scaled = *service->second;
+    scaled.deploy.replicas = replicas;
+    service->second = std::move(scaled);
+  }
+  const bool recreate =
+      request.force_recreate || session.invocation().flags().IsOn("renew-anon-volumes");
+  return ShowPlan(session, {.package = std::move(request.package),
+                            .services = request.services,
+                            .force_recreate = recreate,
+                            .scope = request.scope});
 }
 
-absl::StatusOr<control::DeployRequest> DeployRequestOf(const Invocation& invocation) {
-  const ParsedFlags& flags = invocation.flags();
-  auto package = LoadPackage(invocation);
-  if (!package.ok()) return package.status();
-  const auto scale = ParseScales(flags.List("scale"));
-  if (!scale.ok()) return scale.status();
-  const auto images = ImageOptionsOf(flags);
-  if (!images.ok()) return images.status();
-  return control::DeployRequest{.package = *std::move(package),
-                                .services = invocation.arguments(),
-                                .scale = *scale,
-                                .new_volumes = flags.List("new-volume"),
-                                .images = *images,
-                                .compose_containers = flags.Bool("take-over")
-                                                          ? control::ComposePolicy::kTakeOver
-                                                          : control::ComposePolicy::kRefuse};
+// The data goes only after a first deployment has shown that the images and files are available.
+absl::Status RenewAnonymousVolumes(Session& session, control::DeployRequest request) {
+  const model::ApplicationSpec& application = request.package.application;
+  const control::ServiceSelection selection{application.name,
+                                            control::NamedOrAll(application, request.services)};
+  request.start = false;
+  const auto deployed = control::Deploy(session.context(), std::move(request)).Get();
+  if (!deployed.ok()) return deployed.status();
+  return Await(session, control::RemoveContainers(session.context(), selection,
+                                                  control::VolumesToRemove::kAnonymous))
+      .status();
 }
 
-ExitCode RunUp(Invocation& invocation) {
-  auto request = DeployRequestOf(invocation);
-  if (!request.ok()) return Misused(invocation, request.status());
-  Session session(invocation);
-  const auto rollout = control::Deploy(session.context(), *std::move(request)).Get();
-  if (!rollout.ok()) return session.ReportFailedChange(rollout.status());
-  const model::AppId& app = rollout->app;
+// As in Docker Compose, a service whose container has exited runs again.
+absl::Status PrepareDeployment(Session& session, const control::DeployRequest& request,
+                               bool reruns) {
+  if (reruns) {
+    const model::AppId& app = request.package.application.name;
+    const auto prepared = Await(session, control::PrepareRerun(session.context(), app));
+    if (!prepared.ok()) return prepared.status();
+  }
+  const bool renews = session.invocation().flags().IsOn("renew-anon-volumes");
+  return renews ? RenewAnonymousVolumes(session, request) : absl::OkStatus();
+}
+
+absl::StatusOr<int> FollowOwnUp(Session& session, const control::Rollout& rollout) {
+  const Invocation& invocation = session.invocation();
+  const model::AppId& app = rollout.app;
   if (invocation.flags().Bool("detach")) {
-    invocation.out() << app.str() << ": release " << rollout->release << " is on its way\n";
+    invocation.out() << app.str() << ": release " << rollout.release << " is on its way\n";
     return kOk;
   }
-  const ExitCode code = FollowRollout(session, *rollout);
+  const ExitCode code = FollowRollout(session, rollout);
   if (code != kOk) return code;
-  invocation.out() << app.str() << ": release " << rollout->release << " runs\n";
-  return invocation.flags().Bool("attach") ? ShowLogs(session, app, {}, {.follow = true}) : kOk;
+  invocation.out() << app.str() << ": release " << rollout.release << " runs\n";
+  if (!invocation.flags().Bool("attach")) return kOk;
+  return ShowLogs(session, app, {}, {.follow = true}, LogStyleOf(invocation));
 }
 
-std::vector<FlagSpec> UpFlags() {
-  return WithProjectFlags(
+absl::StatusOr<int> DeployInBackground(Session& session, control::DeployRequest request) {
+  const Invocation& invocation = session.invocation();
+  if (invocation.flags().IsOn("dry-run")) return ShowDryRun(session, std::move(request));
+  const absl::Status prepared = PrepareDeployment(session, request, invocation.is_compose());
+  if (!prepared.ok()) return prepared;
+  const control::ServiceNames services =
+      control::SelectedServices(request.package.application, request.services, request.scope);
+  const bool starts = request.start;
+  const auto rollout = control::Deploy(session.context(), std::move(request)).Get();
+  if (!rollout.ok()) return rollout.status();
+  if (!starts) {
+    invocation.err() << rollout->app.str() << ": release " << rollout->release
+                     << " is stored; `start` starts its services\n";
+    return kOk;
+  }
+  if (!invocation.is_compose()) return FollowOwnUp(session, *rollout);
+  if (invocation.flags().IsOn("wait")) return FollowRollout(session, *rollout);
+  return FollowStart(session, *rollout, services);
+}
+
+std::vector<FlagSpec> OwnUpFlags() {
+  return WithProjectFlags(WithComposeFlags(
+      "up",
       {{.name = "detach",
         .help = "do not wait for the rollout",
         .fallback = "false",
@@ -68,10 +102,6 @@ std::vector<FlagSpec> UpFlags() {
        {.name = "attach",
         .help = "follow the logs afterwards; Ctrl-C leaves the containers running",
         .fallback = "false"},
-       {.name = "scale",
-        .kind = Kind::kWords,
-        .value_name = "SERVICE=NUMBER",
-        .help = "number of replicas of a service; overrides the compose file"},
        {.name = "new-volume",
         .kind = Kind::kWords,
         .value_name = "VOLUME",
@@ -81,19 +111,46 @@ std::vector<FlagSpec> UpFlags() {
         .help = "replace the containers that Docker Compose runs for this project on the hosts",
         .fallback = "false"},
        TakenFlag("remove-orphans", Kind::kBool, "true"),
-       TakenFlag("wait", Kind::kBool, "true"),
-       {.name = "build",
-        .help = "rebuild the images of services with a `build`",
-        .fallback = "false"},
-       {.name = "no-build", .help = "build no image, even if no host has it", .fallback = "false"},
-       {.name = "pull",
-        .kind = Kind::kString,
-        .value_name = "POLICY",
-        .help = "when to ask the registry: always, missing (if no host has the image) or never",
-        .choices = {"always", "missing", "never"}}});
+       TakenFlag("wait", Kind::kBool, "true")}));
 }
 
 }  // namespace
+
+absl::StatusOr<int> Up(Session& session) {
+  const Invocation& invocation = session.invocation();
+  const ParsedFlags& flags = invocation.flags();
+  if (const absl::Status status = CheckUpFlags(invocation); !status.ok()) return status;
+  auto request = UpRequestOf(session, invocation.arguments(), flags.List("scale"));
+  if (!request.ok()) return request.status();
+  control::DeployRequest& deploy = request->deploy;
+  deploy.start = !flags.Bool("no-start");
+  if (!RunsInForeground(invocation) || flags.Bool("dry-run")) {
+    return DeployInBackground(session, std::move(deploy));
+  }
+  // A rollback would replace the container whose exit code is wanted by an earlier one.
+  deploy.roll_back = false;
+  const absl::Status prepared = PrepareDeployment(session, deploy, /*reruns=*/true);
+  if (!prepared.ok()) return prepared;
+  return RunInForeground(session, request->project, std::move(deploy));
+}
+
+absl::StatusOr<int> Create(Session& session) {
+  const Invocation& invocation = session.invocation();
+  auto request = UpRequestOf(session, invocation.arguments(), invocation.flags().List("scale"));
+  if (!request.ok()) return request.status();
+  request->deploy.start = false;
+  return DeployInBackground(session, std::move(request->deploy));
+}
+
+absl::StatusOr<int> ScaleFromFile(Session& session) {
+  const std::vector<std::string>& scales = session.invocation().arguments();
+  std::vector<std::string> services;
+  services.reserve(scales.size());
+  for (const std::string& word : scales) services.push_back(word.substr(0, word.find('=')));
+  auto request = UpRequestOf(session, services, scales);
+  if (!request.ok()) return request.status();
+  return DeployInBackground(session, std::move(request->deploy));
+}
 
 std::vector<Command> UpCommands() {
   return {
@@ -110,14 +167,18 @@ Waits until all services are ready, and exits with 0. If a service fails, the ap
 back and the exit code is 1. Ctrl-C ends only the wait, with exit code 5. After a change, only the
 containers that differ are replaced. Clients see no downtime if old and new containers can run
 together.
+
+With --exit-code-from or an --abort-on flag, it follows the logs until a container exits, as `kvctl
+compose up` does, and does not roll back.
 )",
        .examples = R"(  kvctl up
   kvctl up -f compose.yaml -f prod.yaml -p shop
   kvctl up --scale web=3 -d
 )",
-       .flags = UpFlags(),
+       .flags = OwnUpFlags(),
        .max_arguments = -1,
-       .run = RunUp}};
+       .default_output = OutputFormat::kTable,  // of --dry-run
+       .run = RunVerb<Up>}};
 }
 
 }  // namespace keelson::kvctl

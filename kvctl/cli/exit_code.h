@@ -10,6 +10,7 @@ enum ExitCode : int {
   kNotFound = 3,     // the one key, lease, member, user or role asked for does not exist
   kUnavailable = 4,  // nobody answered in time, surely without effect: it may be tried again
   kUnknown = 5,      // a write that may have happened or may yet happen: read before trying again
+  kComposeInterrupted = 130,  // Ctrl-C has ended a command that follows Docker Compose
 };
 
 }  // namespace keelson::kvctl

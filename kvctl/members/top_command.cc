@@ -207,6 +207,8 @@ std::vector<Command> TopCommands() {
            R"(Rates are those of the last interval, and come from each member's /metrics: - where
 it does not serve them on its client port. LAG is in log entries behind the member that is
 furthest; SYNC is the mean time of a sync of the log, CALL that of a call. Ctrl-C ends it.
+
+With a service or with -p NAME, this is `kvctl compose top`, which lists processes.
 )",
        .examples = R"(  kvctl top
   kvctl top --once -o json                    one interval, for a program

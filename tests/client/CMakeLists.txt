@@ -25,6 +25,7 @@ if(KEELSON_WITH_GRPC)
     SRCS
       kvctl_apps_test.cc
       kvctl_completion_test.cc
+      kvctl_compose_test.cc
       kvctl_doctor_test.cc
       kvctl_errors_test.cc
       kvctl_flags_test.cc

@@ -187,6 +187,36 @@ TEST_F(ServicesTest, AJobFromAChangedFileLeavesItsServiceAsItIs) {
   EXPECT_THAT(Running(), ElementsAre("db good:1", "web good:2", "web-run-00000abc good:1"));
 }
 
+TEST_F(ServicesTest, AnAttachmentSkipsOldLinesAndAbortsOnlyAtAFailure) {
+  Up(WebAndDb());
+  std::vector<std::string> seen;
+  const ServiceNames both = {"db", "web"};
+  Attachment attachment(
+      context_,
+      {.app = shop_,
+       .started = both,
+       .monitored = both,
+       .logged = {"web"},
+       .abort = AttachmentOptions::Abort::kOnFailure,
+       .on_line = [&](const Container&, const api::LogEntry& line) { seen.push_back(line.text); },
+       .on_exit =
+           [&](const Container& container) {
+             seen.push_back(absl::StrCat(container.name, " ", container.status.exit_code));
+           }});
+  std::vector<api::LogEntry>& log = agents_.logs[HostOf("web")];
+  log.push_back({"2030-01-01T00:00:01.000000000Z", "old"});
+  Value(attachment.SkipEarlierOutput());
+  auto following = attachment.Follow(Value(Deploy(context_, {.package = WebAndDb()})));
+  ExitAndWait("db", 0);
+  RunUntil([&] { return !seen.empty(); });
+  log.push_back({"2030-01-01T00:00:02.000000000Z", "last words"});
+  Exit("shop-web-1", 3);
+  Value(std::move(following));
+  EXPECT_EQ(attachment.abort_code(), 3);
+  EXPECT_THAT(seen, ElementsAre("shop-db-1 0", "last words", "shop-web-1 3"));
+  EXPECT_EQ(attachment.ExitCodeOf("db"), 0);
+}
+
 TEST_F(ServicesTest, AHostThatDoesNotRespondIsUnknownAndNotZero) {
   Up(Web("good:1", 4));
   containers_.silent = {"h2"};

@@ -32,8 +32,8 @@ OURS = {
 LAYERS = {
     "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["apply", "peer"],
                ["etcd", "lease", "watch"], ["node"], ["api"], ["audit"], ["kvd"]],
-    "kvctl": [["output"], ["cli"], ["locks", "members"], ["keys"], ["access", "transfer"],
-              ["apps"], ["."]],
+    "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
+              ["access", "transfer"], ["apps"], ["."]],
     "cluster": [["model", "net"], ["compose", "content", "engine", "schedule"], ["agent", "api"],
                 ["control"], ["kvagent"]],
 }

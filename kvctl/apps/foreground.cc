@@ -1,0 +1,134 @@
+#include "kvctl/apps/foreground.h"
+
+#include <ostream>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/control/attachment.h"
+#include "cluster/control/recreation.h"
+#include "kvctl/apps/log_output.h"
+#include "kvctl/apps/remote_terminal.h"
+#include "kvctl/apps/target.h"
+
+namespace keelson::kvctl {
+namespace {
+
+using control::AttachmentOptions;
+using control::ServiceNames;
+
+// In kvctl's own `up`, --attach is a switch.
+std::vector<std::string> AttachedByFlag(const Invocation& invocation) {
+  return invocation.is_compose() ? invocation.flags().List("attach") : std::vector<std::string>();
+}
+
+ServiceNames LoggedServices(const Invocation& invocation, const compose::Project& project,
+                            const ServiceNames& named, const ServiceNames& started) {
+  const ParsedFlags& flags = invocation.flags();
+  const std::vector<std::string> attached = AttachedByFlag(invocation);
+  ServiceNames logged(attached.begin(), attached.end());
+  for (const auto& [name, service] : project.model.MembersOf("services")) {
+    const bool is_default = (flags.Bool("attach-dependencies") ? started : named).contains(name);
+    if (attached.empty() && is_default && service.BoolOf("attach", true)) logged.insert(name);
+  }
+  for (const std::string& name : flags.List("no-attach")) logged.erase(name);
+  return logged;
+}
+
+absl::StatusOr<AttachmentOptions> AttachmentOf(const Invocation& invocation,
+                                               const compose::Project& project,
+                                               const control::DeployRequest& request) {
+  const ParsedFlags& flags = invocation.flags();
+  const model::ApplicationSpec& application = request.package.application;
+  const ServiceNames named = control::NamedOrAll(application, request.services);
+  AttachmentOptions options{
+      .app = application.name,
+      .started = control::SelectedServices(application, request.services, request.scope)};
+  options.logged = LoggedServices(invocation, project, named, options.started);
+  options.monitored = invocation.arguments().empty() ? options.logged : named;
+  std::vector<std::string> required = AttachedByFlag(invocation);
+  if (const std::string& source = flags.String("exit-code-from"); !source.empty()) {
+    required.push_back(source);
+    options.monitored.insert(source);
+  }
+  for (const std::string& name : required) {
+    if (options.started.contains(name)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(name, " is not among the services to start"));
+  }
+  if (AbortsOnExit(flags)) {
+    options.abort = flags.Bool("abort-on-container-failure") ? AttachmentOptions::Abort::kOnFailure
+                                                             : AttachmentOptions::Abort::kOnExit;
+  }
+  return options;
+}
+
+// A second Ctrl-C kills the containers.
+absl::Status StopAndDrain(Session& session, const control::ServiceSelection& selection,
+                          control::Attachment& attachment) {
+  absl::Status stopped =
+      Await(session, control::StopInOrder(session.context(), selection)).status();
+  if (stopped == Interrupted()) {
+    stopped = control::KillServices(session.context(), selection, "SIGKILL").Get().status();
+  }
+  return stopped.ok() ? attachment.Drain().Get().status() : stopped;
+}
+
+absl::StatusOr<int> FollowAndStop(Session& session, const control::Rollout& rollout,
+                                  const control::ServiceSelection& selection,
+                                  control::Attachment& attachment) {
+  const Invocation& invocation = session.invocation();
+  const absl::Status followed = Await(session, attachment.Follow(rollout)).status();
+  const bool interrupted = followed == Interrupted();
+  if (!followed.ok() && !interrupted) return followed;
+  if (interrupted || attachment.abort_code()) {
+    invocation.err() << (interrupted ? "Stopping the services; press Ctrl-C again to kill them\n"
+                                     : "Aborting on container exit\n");
+    const absl::Status stopped = StopAndDrain(session, selection, attachment);
+    if (!stopped.ok()) return stopped;
+  }
+  if (interrupted) return kComposeInterrupted;
+  const std::string& source = invocation.flags().String("exit-code-from");
+  if (const auto code = attachment.ExitCodeOf(source)) return static_cast<int>(*code);
+  const int64_t code = attachment.abort_code().value_or(0);
+  if (source.empty() || code != 0) return static_cast<int>(code);
+  return control::Refused(absl::FailedPreconditionError(
+      absl::StrCat(source, " has not run to an exit, so it has no exit code")));
+}
+
+}  // namespace
+
+bool AbortsOnExit(const ParsedFlags& flags) {
+  return flags.Bool("abort-on-container-exit") || flags.Bool("abort-on-container-failure") ||
+         !flags.String("exit-code-from").empty();
+}
+
+absl::Status RunInForeground(Session& session, const compose::Project& project,
+                             control::DeployRequest request) {
+  const Invocation& invocation = session.invocation();
+  auto options = AttachmentOf(invocation, project, request);
+  if (!options.ok()) return options.status();
+  const auto timeout = StopTimeoutOf(invocation.flags());
+  if (!timeout.ok()) return timeout.status();
+  const control::ServiceSelection selection{
+      options->app, control::NamedOrAll(request.package.application, request.services), *timeout};
+  LogPrinter printer(invocation, LogStyleOf(invocation));
+  for (const std::string& service : options->logged)
+    printer.Reserve({{{selection.app, service}, 1}});
+  options->on_line = [&](const control::Container& container, const api::LogEntry& entry) {
+    std::ostream& out = entry.error ? invocation.err() : invocation.out();
+    printer.Print(container.task, entry, out);
+    out.flush();
+  };
+  options->on_exit = [&](const control::Container& container) {
+    invocation.out() << printer.NameOf(container.task) << " exited with code "
+                     << container.status.exit_code << std::endl;
+  };
+  control::Attachment attachment(session.context(), *std::move(options));
+  if (const auto skipped = attachment.SkipEarlierOutput().Get(); !skipped.ok())
+    return skipped.status();
+  const auto rollout = control::Deploy(session.context(), std::move(request)).Get();
+  if (!rollout.ok()) return rollout.status();
+  EndProcess(invocation,
+             Conclude(session, FollowAndStop(session, *rollout, selection, attachment)));
+}
+
+}  // namespace keelson::kvctl

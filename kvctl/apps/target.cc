@@ -1,0 +1,137 @@
+#include "kvctl/apps/target.h"
+
+#include <ostream>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/known_services.h"
+#include "kvctl/apps/project_flags.h"
+
+namespace keelson::kvctl {
+namespace {
+
+bool IsVariableOn(const compose::Project& project, const std::string& name) {
+  const auto found = project.variables.find(name);
+  bool on = false;
+  return found != project.variables.end() && absl::SimpleAtob(found->second, &on) && on;
+}
+
+// Sets the application and the project.
+absl::Status LoadTarget(const Invocation& invocation, Target* target) {
+  const ParsedFlags& flags = invocation.flags();
+  const bool has_name = !flags.String("project-name").empty();
+  if (!has_name || (invocation.is_compose() && flags.Given("file"))) {
+    std::vector<std::string> services;
+    // kvctl's own verbs also accept a service that only the cluster still has.
+    for (const std::string& name : target->named) {
+      if (invocation.is_compose() && !absl::StrContains(name, "-run-")) services.push_back(name);
+    }
+    auto project = LoadProject(invocation, services);
+    if (project.ok()) {
+      target->app = model::AppId(project->name);
+      target->project = *std::move(project);
+      return absl::OkStatus();
+    }
+    if (!absl::IsNotFound(project.status())) {
+      return absl::InvalidArgumentError(project.status().message());
+    }
+  }
+  const auto app = ProjectName(invocation);
+  if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
+  target->app = *app;
+  return absl::OkStatus();
+}
+
+control::ServiceNames DefaultServices(const Invocation& invocation, const Target& target) {
+  const model::ApplicationSpec deployed = target.deployed.value_or(model::ApplicationSpec());
+  if (!invocation.is_compose() || !target.project) return control::NamesOfServices(deployed);
+  control::ServiceNames names;
+  if (RemovesOrphans(invocation, *target.project)) names = OrphansOf(*target.project, deployed);
+  for (const auto& [name, service] : target.project->model.MembersOf("services"))
+    names.insert(name);
+  return names;
+}
+
+}  // namespace
+
+absl::StatusOr<Target> FindTarget(const Session& session, std::vector<std::string> named,
+                                  bool may_be_absent) {
+  const Invocation& invocation = session.invocation();
+  const auto timeout = StopTimeoutOf(invocation.flags());
+  if (!timeout.ok()) return timeout.status();
+  Target target{.named = std::move(named)};
+  if (absl::Status status = LoadTarget(invocation, &target); !status.ok()) return status;
+  const auto view = control::ReadCluster(session.context(), target.app).Get();
+  if (!view.ok()) return view.status();
+  if (const model::Release* const release = control::DesiredRelease(*view, target.app)) {
+    target.deployed = release->application;
+  }
+  if (!invocation.is_compose() || !target.project) {
+    const absl::Status known = control::CheckServicesExist(*view, target.app, target.named);
+    if (!known.ok()) return known;
+  }
+  const bool is_absent = !target.deployed && view->TasksOf(target.app).empty();
+  if (is_absent && !invocation.is_compose() && !may_be_absent) {
+    return control::NoSuchApplication(target.app);
+  }
+  target.selection = {target.app, {target.named.begin(), target.named.end()}, *timeout};
+  if (target.named.empty()) target.selection.services = DefaultServices(invocation, target);
+  return target;
+}
+
+absl::StatusOr<std::optional<int64_t>> StopTimeoutOf(const ParsedFlags& flags) {
+  if (!flags.Has("timeout") || !flags.Given("timeout")) return std::nullopt;
+  constexpr int64_t kYear = int64_t{365} * 24 * 3600;
+  const int64_t seconds = flags.Int("timeout");
+  // To Docker, a negative time means no limit.
+  return seconds < 0 ? kYear : std::min(seconds, kYear);
+}
+
+control::ServiceNames OrphansOf(const compose::Project& project,
+                                const model::ApplicationSpec& deployed) {
+  control::ServiceNames orphans = control::NamesOfServices(deployed);
+  for (const auto& [name, service] : project.model.MembersOf("services")) orphans.erase(name);
+  for (const std::string& name : project.disabled) orphans.erase(name);
+  return orphans;
+}
+
+bool RemovesOrphans(const Invocation& invocation, const compose::Project& project) {
+  const ParsedFlags& flags = invocation.flags();
+  if (!flags.Has("remove-orphans")) return false;
+  if (flags.Given("remove-orphans")) return flags.Bool("remove-orphans");
+  return invocation.is_compose() && IsVariableOn(project, "COMPOSE_REMOVE_ORPHANS");
+}
+
+absl::StatusOr<control::ServiceNames> OrphansToRemove(const Session& session,
+                                                      const compose::Project& project) {
+  const Invocation& invocation = session.invocation();
+  const model::AppId app(project.name);
+  const auto stored = control::ReadApplication(session.context(), app).Get();
+  if (!stored.ok()) return stored.status();
+  if (stored->DesiredRelease() == nullptr) return control::ServiceNames();
+  control::ServiceNames orphans = OrphansOf(project, stored->DesiredRelease()->application);
+  if (RemovesOrphans(invocation, project)) return orphans;
+  if (!orphans.empty() && !IsVariableOn(project, "COMPOSE_IGNORE_ORPHANS")) {
+    invocation.err() << "Warning: " << app.str() << " has services that the compose file lacks: "
+                     << absl::StrJoin(orphans, ", ") << "; --remove-orphans removes them\n";
+  }
+  return control::ServiceNames();
+}
+
+absl::Status Interrupted() { return absl::CancelledError("interrupted"); }
+
+ExitCode Conclude(const Session& session, const absl::StatusOr<int>& code) {
+  const Invocation& invocation = session.invocation();
+  if (code.ok()) return static_cast<ExitCode>(*code);
+  if (code.status() == Interrupted()) {
+    invocation.err() << "\nInterrupted; `kvctl ps` shows the state of the containers.\n";
+    return invocation.is_compose() ? kComposeInterrupted : kUnknown;
+  }
+  if (absl::IsInvalidArgument(code.status())) return Misused(invocation, code.status());
+  return session.ReportFailedChange(code.status());
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,126 @@
+#include "kvctl/apps/up_request.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvctl/apps/foreground.h"
+#include "kvctl/apps/project_flags.h"
+#include "kvctl/apps/scales.h"
+#include "kvctl/apps/target.h"
+
+namespace keelson::kvctl {
+namespace {
+
+absl::Status CheckExclusions(const ParsedFlags& flags) {
+  constexpr std::pair<const char*, const char*> kExclusions[] = {
+      {"force-recreate", "no-recreate"},
+      {"always-recreate-deps", "no-recreate"},
+      {"renew-anon-volumes", "no-recreate"},
+      {"abort-on-container-exit", "abort-on-container-failure"}};
+  for (const auto& [one, other] : kExclusions) {
+    if (!flags.IsOn(one) || !flags.IsOn(other)) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("--", one, " cannot be combined with --", other));
+  }
+  return absl::OkStatus();
+}
+
+// Docker Compose never touches a service that its command line does not select.
+absl::Status ApplyComposeRules(const Session& session, UpRequest* request) {
+  control::DeployRequest& deploy = request->deploy;
+  if (deploy.services.empty()) {
+    for (const auto& [name, spec] : deploy.package.application.services) {
+      deploy.services.push_back(name);
+    }
+  }
+  if (deploy.services.empty()) {
+    return absl::InvalidArgumentError("no service is selected; name one, or enable a --profile");
+  }
+  auto orphans = OrphansToRemove(session, request->project);
+  if (!orphans.ok()) return orphans.status();
+  deploy.scope.removed = *std::move(orphans);
+  deploy.roll_back = false;
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<control::ImageOptions> ImageOptionsOf(const ParsedFlags& flags) {
+  control::ImageOptions options{.rebuild = flags.IsOn("build"),
+                                .may_build = !flags.IsOn("no-build")};
+  const std::string text = flags.Has("pull") ? flags.String("pull") : "";
+  if (text.empty() || text == "policy") return options;
+  const auto policy = control::ParsePullPolicy(text);
+  if (!policy.ok()) return policy.status();
+  options.pull_policy = *policy;
+  return options;
+}
+
+bool RunsInForeground(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  if (flags.Bool("detach") || flags.Bool("no-start")) return false;
+  return invocation.is_compose() ? !flags.Bool("wait") : AbortsOnExit(flags);
+}
+
+absl::Status CheckUpFlags(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const bool names_attached = invocation.is_compose() && flags.Given("attach");
+  if (names_attached && flags.Bool("attach-dependencies")) {
+    return absl::InvalidArgumentError("--attach cannot be combined with --attach-dependencies");
+  }
+  const bool is_unattended =
+      flags.Bool("no-start") || (!invocation.is_compose() && flags.Bool("detach"));
+  if (flags.Given("wait-timeout") && (is_unattended || RunsInForeground(invocation))) {
+    return absl::InvalidArgumentError(
+        "--wait-timeout limits the wait for the services, and these flags have none; use it with "
+        "--wait alone");
+  }
+  if (RunsInForeground(invocation)) return absl::OkStatus();
+  if (AbortsOnExit(flags) || names_attached || flags.Bool("attach-dependencies")) {
+    return absl::InvalidArgumentError(
+        "the flags that attach to containers or await their exit need a run in the foreground, "
+        "which --detach, --wait and --no-start exclude");
+  }
+  if (flags.Given("timeout")) {
+    return absl::InvalidArgumentError(
+        "--timeout applies only to a run in the foreground; a container that is replaced gets its "
+        "`stop_grace_period`, so set that, or run `stop --timeout` first");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
+                                      const std::vector<std::string>& services,
+                                      const std::vector<std::string>& scales) {
+  using Reach = control::DeployScope::Reach;
+  const Invocation& invocation = session.invocation();
+  const ParsedFlags& flags = invocation.flags();
+  if (absl::Status status = CheckExclusions(flags); !status.ok()) return status;
+  auto project = LoadProject(invocation, services);
+  if (!project.ok()) return absl::InvalidArgumentError(project.status().message());
+  auto package = PackProject(invocation, *project);
+  if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
+  const auto scale = ParseScales(scales);
+  if (!scale.ok()) return scale.status();
+  for (const auto& [name, replicas] : *scale) {
+    if (!invocation.is_compose() || package->application.services.contains(name)) continue;
+    return absl::InvalidArgumentError(absl::StrCat("--scale: there is no service \"", name, "\""));
+  }
+  const auto images = ImageOptionsOf(flags);
+  if (!images.ok()) return images.status();
+  UpRequest request{*std::move(project), {.package = *std::move(package), .services = services}};
+  control::DeployRequest& deploy = request.deploy;
+  deploy.scale = *scale;
+  if (flags.Has("new-volume")) deploy.new_volumes = flags.List("new-volume");
+  deploy.force_recreate = flags.IsOn("force-recreate");
+  deploy.images = *images;
+  if (flags.IsOn("take-over")) deploy.compose_containers = control::ComposePolicy::kTakeOver;
+  if (flags.IsOn("no-deps")) deploy.scope.reach = Reach::kWithoutDependencies;
+  deploy.scope.keep_deployed = flags.IsOn("no-recreate");
+  deploy.scope.recreate_dependencies = flags.IsOn("always-recreate-deps");
+  if (!invocation.is_compose()) return request;
+  if (absl::Status status = ApplyComposeRules(session, &request); !status.ok()) return status;
+  return request;
+}
+
+}  // namespace keelson::kvctl

@@ -109,6 +109,7 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   KEELSON_AWAIT_OK(PinImages(context, view, {.options = request.images}, &package));
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
+  ReportIgnoredKeys(context, view, package.application);
   KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), request.new_volumes, &package));
   AddRestartedDependents(package.application, stored.DesiredRelease(), &recreated);
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));

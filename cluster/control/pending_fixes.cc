@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/port_assignment.h"
 #include "cluster/control/released_files.h"
@@ -131,6 +133,26 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
     if (result != *spec) spec = std::move(result);
   }
   return pending;
+}
+
+void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,
+                       const model::ApplicationSpec& application) {
+  constexpr int kHasAnnotations = 24;
+  const auto old = absl::c_find_if(view.hosts(), [](const auto& entry) {
+    const std::optional<model::HostInfo>& info = entry.second.info;
+    const std::string version = info && info->engine ? info->engine->version : "";
+    int major = 0;
+    return absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
+           major < kHasAnnotations;
+  });
+  if (old == view.hosts().end()) return;
+  for (const auto& [name, spec] : application.services) {
+    if (spec->annotations.empty()) continue;
+    context.Report(
+        KeyIgnored{name, absl::StrCat("`annotations` need Docker ", kHasAnnotations,
+                                      " or later, and have no effect on ", old->first,
+                                      " with Docker ", old->second.info->engine->version)});
+  }
 }
 
 }  // namespace keelson::control

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/control/context.h"
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::control {
@@ -22,5 +23,9 @@ struct PendingFix {
 absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
                                                    const std::set<std::string>& recreated,
                                                    model::ApplicationSpec* application);
+
+// Reports KeyIgnored for each key that the engine of some host is too old for.
+void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,
+                       const model::ApplicationSpec& application);
 
 }  // namespace keelson::control

@@ -128,6 +128,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   const auto pinned = co_await std::move(pinning);
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
+  ReportIgnoredKeys(context, view, package.application);
   Plan plan = MakePlan(view, app, package.application, recreated, context.now());
   for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;

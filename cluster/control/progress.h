@@ -31,6 +31,12 @@ struct ImageNotice {
   std::string detail = {};
 };
 
+// A key of a service has no effect on some hosts.
+struct KeyIgnored {
+  std::string service = {};
+  std::string reason = {};
+};
+
 // The name of a service's image now refers to another image than in the current release.
 struct ImageChanged {
   std::string service = {};
@@ -139,9 +145,9 @@ struct VolumeRemoval {
 };
 
 using Progress =
-    std::variant<UnreadableRecord, ImageNotice, ImageChanged, ImagesNotPinned, BuildOutput,
-                 ImageBuilt, TransferProgress, TransferEnded, TakenOver, DataNotice, TaskChanged,
-                 HostTrouble, ServiceWaiting, FailedTaskOutput, JobWaiting, DrainProgress,
-                 TaskMoved, VolumeRemoval>;
+    std::variant<UnreadableRecord, KeyIgnored, ImageNotice, ImageChanged, ImagesNotPinned,
+                 BuildOutput, ImageBuilt, TransferProgress, TransferEnded, TakenOver, DataNotice,
+                 TaskChanged, HostTrouble, ServiceWaiting, FailedTaskOutput, JobWaiting,
+                 DrainProgress, TaskMoved, VolumeRemoval>;
 
 }  // namespace keelson::control

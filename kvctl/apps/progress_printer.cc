@@ -59,6 +59,9 @@ struct ProgressVisitor {
     if (event.kind == Notice::kWouldUpload) err << "will be sent from here";
     err << event.detail << "\n";
   }
+  void operator()(const control::KeyIgnored& event) const {
+    err << event.service << ": " << event.reason << "\n";
+  }
   void operator()(const control::ImageChanged& event) const {
     err << event.service << ": " << event.image << " changes from "
         << control::ShortDigest(event.from) << " to " << control::ShortDigest(event.to) << "\n";

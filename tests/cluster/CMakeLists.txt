@@ -30,7 +30,7 @@ keelson_test(containers_test
        prune_test.cc
        released_agent_test.cc
        resolver_test.cc
-       start_steps_test.cc
+       restarts_test.cc start_steps_test.cc
        usage_meter_test.cc
        volumes_test.cc
   DEPS keelson_agent keelson_content keelson_client_core keelson_fake_engine keelson_harness)

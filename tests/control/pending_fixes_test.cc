@@ -99,6 +99,12 @@ TEST_F(PendingFixesTest, APlanShowsTheReplacementsThatFollowADelay) {
               ElementsAre(replaced, replaced));
 }
 
+TEST_F(PendingFixesTest, AnnotationsAreReportedAsIgnoredIfAnEngineIsTooOld) {
+  Up(Shop(R"("web":{"annotations":{"a":"b"},"image":"good:1"})"));
+  EXPECT_THAT(Reported<KeyIgnored>(),
+              ElementsAre(Field(&KeyIgnored::reason, HasSubstr("Docker 24"))));
+}
+
 TEST_F(PendingFixesTest, ARestartPolicyOverridesRestart) {
   Up(Shop(R"("web":{"deploy":{"restart_policy":{"condition":"on-failure","max_attempts":2}},)"
           R"("image":"good:1","restart":"always"})"));

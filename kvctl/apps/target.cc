@@ -130,7 +130,9 @@ ExitCode Conclude(const Session& session, const absl::StatusOr<int>& code) {
     invocation.err() << "\nInterrupted; `kvctl ps` shows the state of the containers.\n";
     return invocation.is_compose() ? kComposeInterrupted : kUnknown;
   }
-  if (absl::IsInvalidArgument(code.status())) return Misused(invocation, code.status());
+  // A refusal by the store or an agent has an outcome, and may need advice.
+  const bool is_own = client::OutcomeOf(code.status()) == client::Outcome::kUnknown;
+  if (is_own && absl::IsInvalidArgument(code.status())) return Misused(invocation, code.status());
   return session.ReportFailedChange(code.status());
 }
 

@@ -47,7 +47,7 @@ absl::Status Redirect(Commands& commands, Ipv4 address, Ipv4 gateway) {
   setting.WriteAll("1");
   const std::string rules = absl::StrReplaceAll(
       kRedirectRules, {{"GATEWAY", gateway.Text()}, {"ADDRESS", address.Text()}});
-  const absl::Status status = commands.Run({"nft", "-f", "-"}, rules).status();
+  absl::Status status = commands.Run({"nft", "-f", "-"}, rules).status();
   if (!status.ok()) OwnedFd(::open(kSetting, O_WRONLY | O_CLOEXEC)).WriteAll("0");
   return status;
 }

@@ -154,8 +154,12 @@ void KeepDeliveredContent(const model::ClusterView& view, const DataOptions& opt
   if (stored == nullptr || stored->source != spec->source ||
       stored->content.value_or(model::DataContent()).subpath != spec->content->subpath)
     return;
-  spec->tree = stored->tree;
-  if (stored->content) spec->content = stored->content;
+  MountSpec kept = *stored;
+  kept.target = spec->target;
+  kept.read_only = spec->read_only;
+  kept.relabel = spec->relabel;
+  if (!kept.content) kept.content = spec->content;
+  *spec = std::move(kept);
 }
 
 Future<std::shared_ptr<const content::Manifest>> ScanPath(const Context& context,

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -38,6 +39,7 @@ class MemoryFiles : public Files {
       if (!entries.empty() && entries.back().name == name) continue;
       entries.push_back(*Look(path + "/" + name));
     }
+    std::ranges::sort(entries, {}, &Entry::name);
     return entries;
   }
 

@@ -73,8 +73,8 @@ class Differences:
     LOST_WITH_EDIT = ("tmp",)
     # A directory that is emptied keeps its files on the host. The test never deletes this file.
     ALWAYS_THERE = "keep"
-    # These verbs fail if the application does not exist. Compose does nothing and succeeds.
-    NEED_APPLICATION = ("stop", "restart")
+    # kvctl's own verbs exit with 3 if the application does not exist. Compose exits with 0 or 1.
+    NOT_FOUND = {"stop": 3, "restart": 3, "exec": 3}
     # `kvctl down --volumes` removes nothing after a `down`. The test runs `up` between the two.
     VOLUMES_NEED_APPLICATION = True
     # An edit of a file that a container has changed is withheld. Only Keelson's project gets such an
@@ -113,7 +113,7 @@ class Trial:
         """Runs a command on both sides, compares the exit codes, and returns Keelson's result."""
         with ThreadPoolExecutor(2) as pool:
             ours, theirs = pool.map(lambda side: side.run(*words), self.sides)
-        expected = 1 if words[0] in Differences.NEED_APPLICATION and not self.exists else theirs.returncode
+        expected = theirs.returncode if self.exists else Differences.NOT_FOUND.get(words[0], theirs.returncode)
         require(ours.returncode == expected, f"{words} exits with {ours.returncode}, and under Compose with "
                 f"{theirs.returncode}:\n{ours.stderr}\n{theirs.stderr}")
         if words[0] == "exec":

@@ -61,7 +61,7 @@ void CountBytes(std::deque<TarFile>& files, const engine::ImageProgress& progres
 }  // namespace
 
 engine::ByteSource PackLayers(const SavedImage& image, size_t omitted,
-                              engine::ImageProgress progress) {
+                              const engine::ImageProgress& progress) {
   std::deque<TarFile> files = LayerFiles(image, omitted, image.layers().size());
   files.push_back({kConfigFile, image.config().size, image.Open(image.config())});
   files.push_back(ManifestFile(image.layers().size()));

@@ -22,7 +22,7 @@ namespace keelson::api {
 // before compression, and may be null.
 // REQUIRES: `omitted` is at most the number of layers.
 engine::ByteSource PackLayers(const SavedImage& image, size_t omitted,
-                              engine::ImageProgress progress);
+                              const engine::ImageProgress& progress);
 
 // Turns a layer archive into the input of `docker load`, and adds the lowest `added` layers of
 // `base`. The result fails if `packed` fails or ends before its manifest.

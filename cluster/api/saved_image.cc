@@ -21,6 +21,7 @@ using BlobsByName = std::map<std::string, SavedImage::Blob>;
 
 // /tmp is often in memory, and too small for an image.
 std::string SpoolDirectory() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
   const char* const chosen = std::getenv("TMPDIR");
   return chosen != nullptr && *chosen != '\0' ? chosen : "/var/tmp";
 }

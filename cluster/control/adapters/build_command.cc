@@ -17,7 +17,8 @@ struct BuildxFlag {
 std::vector<BuildxFlag> BuildxFlagsOf(const compose::BuildSpec& spec) {
   std::vector<BuildxFlag> flags;
   for (const auto& [name, context] : spec.additional_contexts) {
-    flags.push_back({"additional_contexts", "--build-context", name + "=" + context, true});
+    flags.push_back(
+        {"additional_contexts", "--build-context", absl::StrCat(name, "=", context), true});
   }
   for (const std::string& stage : spec.no_cache_filter) {
     flags.push_back({"no_cache_filter", "--no-cache-filter", stage, true});

@@ -8,7 +8,7 @@ bool IsStale(const Flow& flow, const Subnet& range, const ServiceTargets& target
   const bool exists = service != targets.by_service.end();
   // The flow began while the rules were missing.
   if (flow.reached == flow.requested) return exists;
-  if (!targets.running.contains(flow.reached)) return range.Contains(flow.reached);
+  if (!targets.present.contains(flow.reached)) return range.Contains(flow.reached);
   return !flow.is_tcp && exists && !service->second.empty() &&
          !service->second.contains(flow.reached);
 }

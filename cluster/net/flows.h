@@ -24,7 +24,7 @@ class FlowTable {
   virtual absl::Status DeleteIf(const std::function<bool(const Flow&)>& is_stale) = 0;
 };
 
-// A TCP connection lasts as long as its container runs. Other flows have no end that a container
+// A TCP connection lasts as long as its container exists. Other flows have no end that a container
 // could wait for, so they move as soon as new ones go elsewhere.
 bool IsStale(const Flow& flow, const Subnet& range, const ServiceTargets& targets);
 

@@ -20,9 +20,8 @@ ServiceTargets TargetsOf(const NetworkState& state) {
       if (service.down) targets.down.insert(service.address);
     }
     for (const Member& member : network.members) {
-      if (!member.runs) continue;
-      targets.running.insert(member.address);
-      if (member.service_address)
+      targets.present.insert(member.address);
+      if (member.runs && member.service_address)
         (member.ready ? ready : running)[*member.service_address].insert(member.address);
     }
   }

@@ -20,7 +20,7 @@ struct ServiceTargets {
   // By service address: its ready containers, or the running ones if none is ready.
   std::map<Ipv4, std::set<Ipv4>> by_service = {};
   std::set<Ipv4> down = {};     // service addresses that refuse connections
-  std::set<Ipv4> running = {};  // all containers that run, including those that drain
+  std::set<Ipv4> present = {};  // all containers, including those that drain or are paused
 
   friend bool operator==(const ServiceTargets&, const ServiceTargets&) = default;
 };

@@ -88,15 +88,17 @@ class ServicesTest(unittest.TestCase):
             serve_name(container)
 
     def deploy(self, ready: Sequence[str] = (), starting: Sequence[str] = (), gone: Sequence[str] = (),
-               down: bool = False, address: str = SERVICE, **changes: Any) -> None:
+               paused: Sequence[str] = (), down: bool = False, address: str = SERVICE,
+               **changes: Any) -> None:
         """Gives the service `api` these containers. Others keep running, outside the service."""
         for number, host in self.hosts.items():
             told = {**state(number), **changes}
             shop = told["networks"]["shop"]
             shop["services"] = [{"address": address, "names": ["api"], "down": down}]
+            shop["members"] = [one for one in shop["members"] if one["names"][-1] not in gone]
             for member in shop["members"]:
                 name = member["names"][-1]
-                member["runs"] = name not in gone
+                member["runs"] = name not in paused
                 member["ready"] = name in ready
                 if name in (*ready, *starting):
                     member["service_address"] = address
@@ -155,6 +157,13 @@ class ServicesTest(unittest.TestCase):
         ask(stream)
         self.deploy(["web2"], gone=["db"])
         self.assertRaises(ConnectionResetError, ask, stream)
+
+    def test_a_connection_survives_a_pause_of_its_container(self) -> None:
+        self.deploy(["db"])
+        stream = self.connect("web1")
+        ask(stream)
+        self.deploy(["web2"], paused=["db"])
+        self.assertEqual(ask(stream).split()[0], "db")
 
     def test_a_caller_waits_for_a_container_that_is_about_to_start(self) -> None:
         self.deploy()

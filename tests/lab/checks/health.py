@@ -48,8 +48,9 @@ def dropping(host: Host, hook: str, match: str) -> Iterator[None]:
 
 @check("engine-stopped", "containers that stop with their engine are not ready, and are replaced")
 def engine_stops(lab: Lab, _: int) -> str:
+    # Only the engine of h1 has the name demo:1, which a new application needs.
     project = Project(lab, "engine", WEB + """\
-  one: {<<: *base, restart: always, x-exclusive: true}
+  one: {<<: *base, restart: always, x-exclusive: true, deploy: {placement: {constraints: [node.hostname != h1]}}}
   watch: {<<: *base, deploy: {mode: global}}
 """)
     project.up()

@@ -62,7 +62,8 @@ BROKER = """
         $$JAVA kafka.tools.StorageTool format -t MkU3OEVBNTcwNTJENDM2Qk -c /broker.properties &&
         exec $$JAVA kafka.Kafka /broker.properties
     environment:
-      JAVA: java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp /kafka/*
+      JAVA: java -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
+      CLASSPATH: /kafka/*
     volumes: ["./kafkaN.properties:/broker.properties:ro"]
     healthcheck: {test: "nc 127.0.0.1 9094 </dev/null", interval: 2s, start_period: 5m}
 """

@@ -1,4 +1,4 @@
-"""Runs the same random steps on Keelson and under Docker Compose, and compares what services see.
+"""Runs the same random steps with `kvctl compose` and with Docker Compose, and compares what services see.
 
 KEELSON_LAB_SEED=7 runs that seed alone. The class Differences lists all that may differ.
 """
@@ -23,7 +23,7 @@ services:
     <<: *base
     volumes: ["./state:/m/state", "./note.txt:/m/note.txt:rw", "./conf:/m/conf:ro", "./absent:/m/absent",
               "rows:/m/rows", "/m/a/b", "/m/a_b", "/srv/${NAME}:/m/path"]
-    tmpfs: ["/m/tmp:mode=1777"]
+    tmpfs: ["/m/tmp:mode=755"]
   worker:
     <<: *base
     user: "1234:1234"
@@ -56,11 +56,11 @@ LIST = """cd /m; find . -mindepth 1 | sort | while read -r name; do
 class Side:
     platform: Platform
     project: Path
+    prefix: tuple[str, ...] = ()  # of each command
 
     def run(self, *words: str) -> Done:
-        if words == ("up",):
-            return self.platform.up(self.project, check=False)
-        return self.platform.run(self.project, *words, check=False)
+        waits = ("--wait",) if words == ("up",) else ()
+        return self.platform.run(self.project, *self.prefix, *words, *waits, check=False)
 
 
 class Differences:
@@ -73,10 +73,6 @@ class Differences:
     LOST_WITH_EDIT = ("tmp",)
     # A directory that is emptied keeps its files on the host. The test never deletes this file.
     ALWAYS_THERE = "keep"
-    # kvctl's own verbs exit with 3 if the application does not exist. Compose exits with 0 or 1.
-    NOT_FOUND = {"stop": 3, "restart": 3, "exec": 3}
-    # `kvctl down --volumes` removes nothing after a `down`. The test runs `up` between the two.
-    VOLUMES_NEED_APPLICATION = True
     # An edit of a file that a container has changed is withheld. Only Keelson's project gets such an
     # edit, and `up` must say this.
     WITHHELD = "./{} was not delivered"
@@ -86,7 +82,7 @@ class Trial:
     def __init__(self, lab: Lab, seed: int) -> None:
         self.dice = random.Random(seed)
         self.name = f"diff{seed}"
-        self.keelson = Side(Keelson(lab), lab.directory / "keelson" / self.name)
+        self.keelson = Side(Keelson(lab), lab.directory / "keelson" / self.name, ("compose",))
         self.compose = Side(Compose(lab.user, [lab.user], lab.directory), lab.directory / "compose" / self.name)
         self.sides = (self.keelson, self.compose)
         self.history: list[str] = []
@@ -113,8 +109,7 @@ class Trial:
         """Runs a command on both sides, compares the exit codes, and returns Keelson's result."""
         with ThreadPoolExecutor(2) as pool:
             ours, theirs = pool.map(lambda side: side.run(*words), self.sides)
-        expected = theirs.returncode if self.exists else Differences.NOT_FOUND.get(words[0], theirs.returncode)
-        require(ours.returncode == expected, f"{words} exits with {ours.returncode}, and under Compose with "
+        require(ours.returncode == theirs.returncode, f"{words} exits with {ours.returncode}, and under Compose with "
                 f"{theirs.returncode}:\n{ours.stderr}\n{theirs.stderr}")
         if words[0] == "exec":
             lines = difflib.unified_diff(theirs.stdout.splitlines(), ours.stdout.splitlines(), "Compose",
@@ -206,16 +201,11 @@ class Trial:
         self.empty(Differences.SURVIVES_DOWN)
         self.verb("down")
 
-    def down_with_volumes(self) -> None:
-        if not self.exists and Differences.VOLUMES_NEED_APPLICATION:
-            self.start()
-        self.verb("down", "--volumes")
-
     def run(self) -> None:
         """Each seed takes every kind of step, so that one seed is a useful test."""
         steps: list[Callable[[], object]] = [
             self.write, self.write, self.edit_and_up, self.edit_and_up, self.update, self.down,
-            lambda: self.verb("restart"), lambda: self.verb("stop"), self.down_with_volumes]
+            lambda: self.verb("restart"), lambda: self.verb("stop"), lambda: self.verb("down", "--volumes")]
         self.dice.shuffle(steps)
         for step in (self.start, self.write, *steps, self.edit_and_up):
             step()

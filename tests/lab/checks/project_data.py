@@ -11,6 +11,7 @@ from lab.engines import DEBIAN_12, ENGINES
 from lab.host import AGENT_DATA
 from lab.platforms import compose_program
 from lab.project import BASE, Project, ids, on
+from lab.released import released_programs
 
 
 def sh(project: Project, service: str, script: str) -> str:
@@ -231,4 +232,22 @@ volumes: {{rows: {{}}}}
              for mount in shop.inspect(shop.the("labelled"))["Mounts"]}
     expected = {"/path": {"rw", "z"}, "/data": {"rw", "Z"}, "/conf": {"ro", "z"}}
     require(all(modes[target] == mode for target, mode in expected.items()), f"the engine has {modes}")
+    return ""
+
+
+@check("project-upgrade", "files that the released kvctl has shipped stay until they are edited", calm=True)
+def released_projects_are_continued(lab: Lab, _: int) -> str:
+    site = with_files(Project(lab, "shipped", """
+  site: {<<: *base, volumes: ["./rows:/rows", "./count:/count", "./conf:/conf:ro", "./none:/none", "/a/b", "/a_b"]}
+"""), {"rows/a/b": "1\n", "rows/a.txt": "red\n", "rows/log": "old\n", "count": "0\n", "conf/a": ""})
+    lab.kvctl("up", "--file", site.directory / "compose.yaml", programs=released_programs())
+    sh(site, "site", "echo theirs > /rows/log; rm /rows/a/b; echo shared > /a/b/row")
+    before = ids(site.containers())
+    site.up()
+    require(ids(site.containers()) == before, "an unchanged `up` has replaced the container")
+    site.write("rows/a.txt", "blue\n")
+    site.write("rows/log", "mine\n")
+    require("./rows/log was not delivered" in site.up().stderr, "`up` does not name the withheld edit")
+    expect(site, "site", "echo 1 > /count; ls /rows/a; cat /rows/a.txt /rows/log /count /a_b/row",
+           "blue\ntheirs\n1\nshared")
     return ""

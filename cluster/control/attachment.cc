@@ -17,7 +17,7 @@ namespace keelson::control {
 struct Attachment::Output {
   std::mutex mutex;  // guards the rest, and is held while a callback runs
   std::function<void(const Container&, const api::LogEntry&)> on_line;  // null after the end
-  std::map<std::string, std::string> last_times;  // of the last line, by container id
+  std::map<ContainerKey, std::string> last_times;                       // of the last line
 };
 
 Attachment::Attachment(const Context& context, AttachmentOptions options)
@@ -38,7 +38,7 @@ Future<Done> Attachment::SkipEarlierOutput() {
   KEELSON_AWAIT_VALUE(logs, ReadLogs(context_, tasks, kLastLine));
   const std::lock_guard lock(output_->mutex);
   for (const LogLine& line : logs.lines) {
-    output_->last_times[tasks[line.task].container] = line.entry.time;
+    output_->last_times[KeyOf(tasks[line.task])] = line.entry.time;
   }
   co_return Done();
 }
@@ -56,7 +56,7 @@ bool Attachment::FollowOutput(const Container& container, Followed* followed) {
   std::string after;
   {
     const std::lock_guard lock(output_->mutex);
-    after = output_->last_times[container.task.container];
+    after = output_->last_times[KeyOf(container.task)];
   }
   api::LogOptions options{.follow = true};
   absl::Time since;
@@ -66,7 +66,7 @@ bool Attachment::FollowOutput(const Container& container, Followed* followed) {
   const auto pass_on = [output = output_, container, after](const api::LogEntry& line) {
     const std::lock_guard lock(output->mutex);
     if (!output->on_line || line.time <= after) return output->on_line != nullptr;
-    std::string& last = output->last_times[container.task.container];
+    std::string& last = output->last_times[KeyOf(container.task)];
     last = std::max(last, line.time);
     output->on_line(container, line);
     return true;
@@ -101,7 +101,7 @@ bool Attachment::Poll(const model::ClusterView& view) {
       busy |= counts && !exited && !container.allocation.stopped;
       continue;
     }
-    const auto [entry, is_new] = followed_.try_emplace(container.task.container);
+    const auto [entry, is_new] = followed_.try_emplace(KeyOf(container.task));
     Followed& followed = entry->second;
     const int64_t restarts = std::exchange(followed.restarts, status.restarts);
     // A container that was stopped before the deployment has not run yet.

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "cluster/control/service_wait.h"
 
@@ -48,6 +49,7 @@ class Attachment {
   std::optional<int64_t> ExitCodeOf(const std::string& service) const;
 
  private:
+  using ContainerKey = std::pair<std::string, std::string>;  // host and id
   struct Output;
   struct Followed {
     model::TaskStatus status = {};  // when its latest stream was opened
@@ -58,6 +60,7 @@ class Attachment {
     int polls_since_exit = 0;
   };
 
+  static ContainerKey KeyOf(const TaskLocation& task) { return {task.host.name, task.container}; }
   // Returns whether a monitored container still runs, or has output left.
   bool Poll(const model::ClusterView& view);
   // Returns whether the container's output is complete up to its present state.
@@ -70,7 +73,7 @@ class Attachment {
   const Context& context_;
   const AttachmentOptions options_;
   const std::shared_ptr<Output> output_;
-  std::map<std::string, Followed> followed_;  // by container id
+  std::map<ContainerKey, Followed> followed_;
   std::map<std::string, int64_t> exit_codes_;
   std::optional<int64_t> abort_code_;
   bool has_unreported_exit_ = false;

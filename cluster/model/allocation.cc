@@ -61,6 +61,7 @@ void Describe(Fields<Allocation>& field) {
   field("stopped", &Allocation::stopped);
   field("stop_timeout", &Allocation::stop_timeout);
   field("since", &Allocation::since, kAlways);
+  field("restarted", &Allocation::restarted);
   field("reason", &Allocation::reason);
   field("adopted", &Allocation::adopted);
   field("spec", &Allocation::spec, kRequired);

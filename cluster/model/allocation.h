@@ -59,6 +59,7 @@ struct Allocation {
   bool stopped = false;                      // The container is kept, but does not run.
   std::optional<int64_t> stop_timeout = {};  // In seconds; overrides the grace period.
   Millis since = 0;
+  Millis restarted = 0;     // When a user last started the stopped container; 0 if never.
   std::string reason = {};  // Why the scheduler chose this host.
   // If set, `spec` holds only the public part. The agent has the whole spec in its local state.
   std::optional<Adoption> adopted = {};

@@ -135,7 +135,8 @@ class ServiceReplicas {
       result_.failures.try_emplace(service_.service().name, FailureOf(task));
     }
     if (task.allocation->stopped && !service_.stopped && AwaitsDependencies(slot)) {
-      const auto unmet = UnmetDependency(service_.service(), input_.table, result_.failures);
+      const auto unmet = UnmetDependency(service_.service(), input_.table, input_.rollout.status(),
+                                         result_.failures);
       if (unmet) return Wait(slot, *unmet);
     }
     Update(*task.allocation);
@@ -166,6 +167,7 @@ class ServiceReplicas {
     Cause cause = service_.stopped ? Cause::kStopRequested : Cause::kStartRequested;
     allocation.stopped = service_.stopped;
     if (stored.stopped != service_.stopped) {
+      if (!service_.stopped) allocation.restarted = input_.now;
       allocation.stop_timeout = service_.stopped ? input_.desired.stop_timeout : std::nullopt;
     }
     if (outdated) {
@@ -192,7 +194,8 @@ class ServiceReplicas {
 
   std::optional<std::string> ReasonToWait(const Slot& slot) const {
     if (AwaitsDependencies(slot)) {
-      auto unmet = UnmetDependency(service_.service(), input_.table, result_.failures);
+      auto unmet = UnmetDependency(service_.service(), input_.table, input_.rollout.status(),
+                                   result_.failures);
       if (unmet) return unmet;
       if (AwaitsPreStart(service_, slot)) return "waiting for the pre_start steps of replica 1";
     }

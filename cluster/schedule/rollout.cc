@@ -245,6 +245,7 @@ bool AwaitsPreStart(const ServiceSlots& service, const Slot& slot) {
 }
 
 std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,
+                                           const model::RolloutStatus& rollout,
                                            const std::map<std::string, std::string>& failures) {
   using Until = model::Dependency::Condition;
   for (const auto& [name, dependency] : service.spec->depends_on) {
@@ -255,7 +256,10 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
     }
     const ServiceSlots& other = found->second;
     // A user has stopped the dependency. Only a service that needs its container waits for it.
-    if (other.stopped && !absl::c_linear_search(service.beside, name)) continue;
+    // The stop of a dependency that has failed releases nothing until the next rollout.
+    if (other.stopped && rollout.step != Step::kFailed &&
+        !absl::c_linear_search(service.beside, name))
+      continue;
     const Until until = dependency.condition;
     size_t met = other.complete;
     if (until != Until::kCompleted) met += until == Until::kHealthy ? other.ready : other.running;

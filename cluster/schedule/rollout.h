@@ -82,6 +82,7 @@ bool AwaitsPreStart(const ServiceSlots& service, const Slot& slot);
 // Returns the first `depends_on` entry of `service` that is not met, as the reason for waiting.
 // `failures` has the failure of each service that has one.
 std::optional<std::string> UnmetDependency(const Service& service, const SlotTable& table,
+                                           const model::RolloutStatus& rollout,
                                            const std::map<std::string, std::string>& failures);
 
 }  // namespace keelson::schedule

@@ -49,10 +49,14 @@ Slot* SlotOf(const AppTask& task, ServiceSlots& service) {
   return found != slots.end() && found->host == task.id->host ? &*found : nullptr;
 }
 
-bool IsCurrent(const AppTask& task, const Hashes& hashes, const model::RolloutStatus& rollout) {
+bool IsCurrent(const AppTask& task, const Hashes& hashes, const model::DesiredState& desired,
+               const model::RolloutStatus& rollout) {
   // A container that failed before this rollout began gets a successor.
-  const bool given_up = rollout.step == model::RolloutStatus::Step::kRolling &&
-                        task.allocation->since < rollout.since && task.failed();
+  const model::Millis started = std::max(task.allocation->since, task.allocation->restarted);
+  bool given_up = rollout.step == model::RolloutStatus::Step::kRolling && started < rollout.since &&
+                  task.failed();
+  // Docker Compose keeps a container that is unhealthy but runs.
+  if (given_up && desired.no_rollback_of == desired.release) given_up = !task.status->running;
   const bool same = hashes.Match(*task.allocation) || kMutantOldReleaseCounts;
   return task.held || (same && !given_up);
 }
@@ -164,8 +168,8 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
       continue;
     }
     const bool abandoned = IsAbandoned(task, placement.volumes());
-    SlotTask& added = slot->tasks.emplace_back(
-        SlotTask{task, !abandoned && IsCurrent(task, service.hashes, rollout), abandoned});
+    SlotTask& added = slot->tasks.emplace_back(SlotTask{
+        task, !abandoned && IsCurrent(task, service.hashes, *view.desired, rollout), abandoned});
     added.removable |= abandoned;
   }
   for (auto& [name, service] : table.services) {

@@ -112,6 +112,39 @@ TEST_F(UpdatePolicyTest, AGlobalJobRunsOnEachHostUnlessTheReleasedVersionStoredI
   EXPECT_THAT(cluster_.HostsOf("web"), SizeIs(3));
 }
 
+TEST_F(UpdatePolicyTest, StoppingAMigrationThatHasFailedDoesNotStartItsDependent) {
+  cluster_.fails["migrate"] = 1;
+  Up(Service("migrate", "") + "," +
+     Service("web", "",
+             R"(,"depends_on":{"migrate":{"condition":"service_completed_successfully"}})"));
+  cluster_.Want("shop", {.release = 1, .stopped_services = {"migrate"}});
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.HostsOf("web"), SizeIs(0));
+}
+
+TEST_F(UpdatePolicyTest, AStoppedContainerThatFailsAfterItsStartIsNotRunASecondTime) {
+  Up(Service("web", ""));
+  const auto before = cluster_.IdsOf("web");
+  Edit([](model::DesiredState& desired) { desired.stopped = true; });
+  cluster_.Say(TaskWith("a"), {.phase = model::Phase::kStopped, .container = "c"});
+  Edit([](model::DesiredState& desired) { desired.stopped = false; });
+  cluster_.Say(TaskWith("a"), {.phase = model::Phase::kFailed, .container = "c"});
+  cluster_.Settle();
+  EXPECT_EQ(cluster_.IdsOf("web"), before);
+  EXPECT_EQ(CurrentStep(), Step::kFailed);
+}
+
+TEST_F(UpdatePolicyTest, AnUnchangedUpInComposesMannerKeepsAnUnhealthyContainer) {
+  Up(Service("web", ""));
+  const auto before = cluster_.IdsOf("web");
+  cluster_.Say(TaskWith("a"), {.phase = model::Phase::kRunning,
+                               .running = true,
+                               .health = model::Health::kFailing,
+                               .container = "c"});
+  Edit([](model::DesiredState& desired) { desired.no_rollback_of = desired.release; });
+  EXPECT_EQ(cluster_.IdsOf("web"), before);
+}
+
 TEST_F(UpdatePolicyTest, FurtherReplicasWaitUntilTheFirstHasPassedItsPreStartSteps) {
   Up(Service("web", "", R"(,"pre_start":[{"command":["migrate"]}],"deploy":{"replicas":3})"));
   EXPECT_THAT(cluster_.HostsOf("web"), SizeIs(1));

@@ -69,6 +69,7 @@ volumes:
 # What has to differ, and why.
 BY_DESIGN = {
     r"HostConfig\.(Binds|Mounts)": "two ways to ask for the same, which stands in Mounts",
+    r"HostConfig\.Dns": "the engine's own name server forwards to the cluster's",
     r"Mounts\./etc/resolv\.conf": "names of the cluster",
     r"Config\.(Hostname|Image)": "made up for each, or the same by another name",
     r"Config\.Labels\.(com\.docker\.compose|keelson)\..*": "each tool has its own",

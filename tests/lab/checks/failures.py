@@ -48,7 +48,7 @@ secrets:
 
 @check("failed-release", "a failed release leaves its log and its exit code, and `undo` skips it", calm=True)
 def failed_release(lab: Lab, count: int) -> str:
-    app = Project(lab, "crashing", CRASHING, WHO="first")
+    app = Project(lab, "relapse", CRASHING, WHO="first")
     app.up()
     app.set(WHO="bad")
     failed = app.up(check=False)
@@ -58,8 +58,8 @@ def failed_release(lab: Lab, count: int) -> str:
 
     def names() -> list[str]:
         return [name for name in lab["h2"].docker("ps", "--all", "--format", "{{.Names}}").split()
-                if name.startswith("crashing-")]
-    wait_until("only the first container remains, under its name", lambda: names() == ["crashing-web-1"], 30)
+                if name.startswith("relapse-")]
+    wait_until("only the first container remains, under its name", lambda: names() == ["relapse-web-1"], 30)
     app.set(WHO="second")
     app.up()
     require("this is bad" not in app.kvctl("logs").stdout, "`logs` still shows the failed container")

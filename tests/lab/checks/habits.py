@@ -12,7 +12,7 @@ from lab.project import Project, ids
 
 HABITS = """
   db: {<<: *base, command: nc -ll -p 5432 -e echo row, volumes: ["rows:/rows", "/scratch"]}
-  web: {<<: *base, ports: ["18083:80"], depends_on: [db]}
+  web: {<<: *base, ports: ["18093:80"], depends_on: [db]}
   tool: {<<: *base, profiles: [tools], command: echo done}
 volumes: {rows: {}}
 """
@@ -40,9 +40,9 @@ def short_verbs_accept_habits(lab: Lab, count: int) -> str:
     prints("run --rm tool", "done")
     prints("up -d && kvctl exec -it web echo early", "early")
     prints("--profile tools config --services", "tool")
-    prints("-f compose.yaml ps web -a", "18083")
+    prints("-f compose.yaml ps web -a", "18093")
     prints("-p short ps --format json web", '"Service":"web"')
-    prints("port web 80", ":18083")
+    prints("port web 80", ":18093")
     prints("top db", "nc -ll")
     prints("images", "demo")
     prints("volumes -q", "short_rows")

@@ -43,7 +43,7 @@ volumes:
 
 @check("monitor", "a container that exits within `monitor` fails the release", calm=True)
 def early_exit_fails_the_release(lab: Lab, _: int) -> str:
-    project = Project(lab, "monitored", """
+    project = Project(lab, "watched", """
   worker:
     <<: *base
     command: sh -c 'sleep 3; exit 1'
@@ -85,7 +85,7 @@ def open_port_is_published(lab: Lab, _: int) -> str:
     port = project.kvctl("port", "site", "80").stdout.strip().rpartition(":")[2]
     for host in lab.hosts:
         wait_until(f"{host.name} answers at {port}", lambda: "hello" in host.sh(
-            f"busybox nc -w 2 {host.address} {port} < /dev/null || true"), 20)
+            f"busybox nc -w 2 {host.address} {port} < /dev/null || true").stdout, 20)
     return f"port {port}"
 
 

@@ -58,14 +58,15 @@ def the_manual_works(lab: Lab, _: int) -> str:
     page = Page(str(REPOSITORY / "docs/containers.md"))
     shop = Project(lab, "printed", SHOP)
     join_again(lab, page, shop)
-    for command, expected in {"plan": "web", "up": "", "ps": "db", "why": "h1", "exec": "rows", "cp": ""}.items():
+    for command, expected in {"plan": "web", "up": "", "ps": "db", "why": "h1", "exec": "rows", "cp": "",
+                              "stats": "web"}.items():
         said = run(*typed(shop, page.line(f"kvctl {command}"))).stdout
         require(expected in said, f"kvctl {command} says {said!r}")
     require((shop.directory / "log/web").read_text() == "visited\n", "the copy differs")
-    follow(shop, page.line("kvctl logs"), "visited")
+    follow(shop, page.line("kvctl logs -f"), "visited")
     follow(shop, page.line("kvctl events"), "web", page.line("kvctl scale"))
     shop.write("compose.yaml", (shop.directory / "compose.yaml").read_text().replace("visited", "newer"))
-    for command in ("up", "rebalance", "rollout undo", "down"):
+    for command in ("up", "logs --previous", "rebalance", "rollout undo", "down"):
         run(*typed(shop, page.line(f"kvctl {command}")), timeout=120)
     page.require_all_taken()
     return f"{len(page.taken)} commands"

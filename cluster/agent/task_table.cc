@@ -115,13 +115,12 @@ void TaskTable::Record(const Id& id, const Container& container) {
   Observed& observed = task.observed;
   const std::optional<Container> before = std::exchange(observed.container, container);
   observed.ended_unseen = false;
+  // A short run can begin and end between two inspections.
+  const bool has_exited = before && container.run == Container::Run::kExited;
+  const bool ran_unseen = has_exited && before->started_at != container.started_at;
+  if (ran_unseen) observed.interrupted = observed.stable = false;
   if (!container.Label(engine::kRestartLabel).empty()) {
-    // A short run can begin and end between two inspections.
-    const bool exited =
-        container.run == Container::Run::kExited && before &&
-        (before->run == Container::Run::kRunning || before->started_at != container.started_at);
-    if (exited && before->started_at != container.started_at)
-      observed.interrupted = observed.stable = false;
+    const bool exited = ran_unseen || (has_exited && before->run == Container::Run::kRunning);
     const bool by_itself = task.progress != Task::Progress::kActing || task.starting;
     if (exited && by_itself && !observed.interrupted) CountExit(id, task);
     observed.container->restarts = task.exits;

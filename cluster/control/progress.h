@@ -76,6 +76,7 @@ struct DataNotice {
     kMoreWithheld,  // Further notices of these two kinds are left out.
     kSeparate,      // It has a volume of its own, so a mount of its parent does not show it.
     kNoLongerData,  // No service writes to it any more, so containers get a copy of the local one.
+    kUnmounted,     // `path` is the target at which a service has mounted the volume so far.
     kInPlace,       // `detail` is the directory of Docker Compose that is used instead.
     kThroughStore,  // `detail` is the reason why it cannot be sent to the agents.
     kNotTakenOver,  // `path` is the application, and `detail` a host whose agent is too old.

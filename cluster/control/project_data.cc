@@ -115,6 +115,23 @@ void ReportOddities(const Context& context, const VolumeChoice& choice,
   }
 }
 
+// Under Docker Compose, the mount of a directory above the former one would show the same files.
+void ReportUnmounted(const Context& context, const model::Release& current,
+                     const compose::Package& package) {
+  std::set<std::string> known;
+  for (const Mount& mount : package.mounts) {
+    for (const Mount::Place& place : mount.places) known.insert(place.volume);
+  }
+  for (const auto& [name, spec] : current.application.services) {
+    if (!package.application.services.contains(name)) continue;
+    for (const MountSpec& mount : spec->mounts) {
+      if (mount.type != MountType::kData || !known.insert(mount.source).second) continue;
+      context.Report(DataNotice{DataNotice::Kind::kUnmounted, absl::StrCat(name, ":", mount.target),
+                                mount.source});
+    }
+  }
+}
+
 MountSpec AsData(MountSpec spec, const Mount::Place& place) {
   spec.content = {.subpath = place.subpath, .is_file = place.is_file};
   if (spec.type != MountType::kData) {
@@ -179,6 +196,8 @@ std::vector<DataPath> ChooseDataVolumes(const Context& context, const model::Clu
                                         const DataOptions& options, compose::Package* package) {
   const VolumeChoice choice(view, options, *package);
   ReportOddities(context, choice, package->mounts);
+  if (const model::Release* const current = DesiredRelease(view, package->application.name))
+    ReportUnmounted(context, *current, *package);
   SeparateAnonymousVolumes(view, &package->application);
   std::vector<DataPath> paths;
   for (const Mount& mount : package->mounts) {

@@ -32,6 +32,9 @@ std::string DataNoticeText(const control::DataNotice& notice) {
     case Notice::kNoLongerData:
       return absl::StrCat(path, " is copied from here, because no service writes to it any more; ",
                           "the data that containers have written stays in ", detail);
+    case Notice::kUnmounted:
+      return absl::StrCat("the data at ", path, " stays in its volume ", detail,
+                          ", which no service mounts any more; `kvctl volume cp` copies it");
     case Notice::kInPlace:
       return absl::StrCat(path, " is used in place, at ", detail, "; edit its files there");
     case Notice::kThroughStore:

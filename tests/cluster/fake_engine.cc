@@ -240,7 +240,7 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
   if (verb == "logs") return {200, container.log};
   if (verb == "start") {
     if (Runs(container)) return {304, ""};
-    container.status = "running";
+    container.status = std::exchange(exits_at_start_, false) ? "exited" : "running";
     ++container.starts;
   } else if (verb == "exec") {
     if (!Runs(container)) return ErrorReply(409, "Container " + container.id + " is not running");

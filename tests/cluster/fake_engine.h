@@ -35,6 +35,8 @@ class FakeEngine final : public engine::Link {
 
   // What happens by itself in containers.
   void Exit(const std::string& name, int64_t code);
+  // The next container that is started has exited before any inspection.
+  void ExitAtNextStart() { exits_at_start_ = true; }
   void Print(const std::string& name, const std::string& line);
   void SetHealth(const std::string& name, const std::string& status);
 
@@ -102,6 +104,7 @@ class FakeEngine final : public engine::Link {
   std::vector<std::string> happened_;
   std::vector<std::string> halted_;
   bool away_ = false;
+  bool exits_at_start_ = false;
   bool holds_removals_ = false;
   std::vector<std::pair<engine::Request, client::Promise<engine::Reply>>> held_removals_;
 };

@@ -47,6 +47,19 @@ TEST_F(RestartsTest, OnlyTheAttemptsWithinTheWindowCount) {
   EXPECT_EQ(states_.at("a").phase, model::Phase::kFailed);
 }
 
+TEST_F(RestartsTest, AStoppedContainerThatExitsRightAfterItsStartRunsOnlyOnce) {
+  model::Allocation job = Web("a", R"({"image":"nginx"})");
+  Want({job});
+  job.stopped = true;
+  Want({job});
+  Run(absl::Seconds(5));
+  engine_.ExitAtNextStart();
+  job.stopped = false;
+  Want({job});
+  Run(absl::Seconds(5));
+  EXPECT_EQ(states_.at("a").phase, model::Phase::kComplete);
+}
+
 using PreStartTest = testing::ContainersFixture;
 
 constexpr char kWithStep[] = R"({"image":"nginx","pre_start":[{"command":["migrate"]}]})";

@@ -116,6 +116,14 @@ TEST_F(ProjectDataTest, ReadOnlyPathsAboveAndBelowAWritableOneAreTheSameData) {
   EXPECT_EQ(MountOf("one").content->subpath, "a/b");
 }
 
+TEST_F(ProjectDataTest, AMountThatIsWidenedNamesTheVolumeThatItNoLongerShows) {
+  Store({{"db", "./files/in:/x/in"}});
+  const std::string own = MountOf("db").source;
+  Store({{"db", "./files:/x"}});
+  EXPECT_EQ(Reported<DataNotice>().at(0).kind, DataNotice::Kind::kUnmounted);
+  EXPECT_EQ(Reported<DataNotice>().at(0).detail, own);
+}
+
 TEST_F(ProjectDataTest, APathKeepsItsVolumeWhenAMountAboveItComesOrGoes) {
   Store({{"db", "./files/in:/x"}});
   const std::string own = MountOf("db").source;

@@ -95,6 +95,7 @@ absl::StatusOr<std::vector<std::string>> Directory::List(const std::string& path
   std::vector<std::string> names;
   while (true) {
     errno = 0;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads this stream.
     const dirent* const next = readdir(stream.get());
     if (next == nullptr) break;
     const std::string name = next->d_name;

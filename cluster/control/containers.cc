@@ -175,10 +175,11 @@ std::vector<api::PortBinding> BindingsOf(const Container& container) {
 
 Future<Done> SignalContainers(const Context& context, std::vector<Container> containers,
                               std::string signal) {
-  return CallForEach(context, std::move(containers),
-                     [signal](ContainerAgents& agents, const TaskLocation& task) {
-                       return agents.Signal(task.host, task.container, signal);
-                     });
+  return CallForEach(
+      context, std::move(containers),
+      [signal = std::move(signal)](ContainerAgents& agents, const TaskLocation& task) {
+        return agents.Signal(task.host, task.container, signal);
+      });
 }
 
 Future<Done> SetContainersPaused(const Context& context, std::vector<Container> containers,

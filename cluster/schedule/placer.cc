@@ -110,7 +110,7 @@ Placer::Choice Placer::ChooseByData(const ServicePlan& plan, const Slot& slot,
 // or else the host to which that anchor would go now.
 std::optional<std::string> Placer::ChooseHome() {
   const ServicePlan& anchor = plan_.services.at(plan_.affinity.anchors.front());
-  const std::optional<std::string> data = data_.HostOfDataFor(anchor);
+  std::optional<std::string> data = data_.HostOfDataFor(anchor);
   if (data && cluster_.IsLive(*data) && !cluster_.hosts().at(*data).drained()) return data;
   if (anchor_host_) return anchor_host_;
   const Slot first{.number = 1};

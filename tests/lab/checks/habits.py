@@ -12,7 +12,7 @@ from lab.project import Project, ids
 
 HABITS = """
   db: {<<: *base, command: nc -ll -p 5432 -e echo row, volumes: ["rows:/rows", "/scratch"]}
-  web: {<<: *base, ports: ["18093:80"], depends_on: [db]}
+  web: {<<: *base, command: nc -ll -p 80 -e echo web, ports: ["18093:80"], depends_on: [db]}
   tool: {<<: *base, profiles: [tools], command: echo done}
 volumes: {rows: {}}
 """

@@ -160,7 +160,7 @@ absl::StatusOr<int> WaitForContainers(Session& session) {
                      << one.status.exit_code << "\n";
   }
   if (invocation.flags().Bool("down-project")) {
-    const auto code = RemoveWholeApplication(session, target->app);
+    auto code = RemoveWholeApplication(session, target->app);
     if (code.value_or(1) != 0) return code;
   }
   return static_cast<int>(exited->back().status.exit_code);

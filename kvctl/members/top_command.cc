@@ -101,7 +101,7 @@ Row MakeRow(const Sample& before, const Sample& after, const MemberFacts& one, u
 
 std::string Shown(const std::optional<double>& number, const char* unit = "") {
   if (!number) return "-";
-  return absl::StrFormat(*number < 10 ? "%.1f%s" : "%.0f%s", *number, unit);
+  return absl::StrFormat("%.*f%s", *number < 10 ? 1 : 0, *number, unit);
 }
 
 std::string Known(const std::optional<double>& number) {

@@ -9,7 +9,7 @@ namespace {
 class FailedReleaseTest : public ControlTest {
  protected:
   Rollout DeployBroken() {
-    const Rollout rollout = Value(Deploy(context_, {.package = Web("broken:1")}));
+    Rollout rollout = Value(Deploy(context_, {.package = Web("broken:1")}));
     Finish(rollout);
     return rollout;
   }

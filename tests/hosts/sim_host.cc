@@ -66,6 +66,7 @@ class SimHost::HostSensors final : public agent::Sensors {
         silent.insert(agent::HostSubnet(kRange, number).ProbeAddress());
     }
     std::vector<agent::PingResult> results;
+    results.reserve(targets.size());
     for (const agent::PingTarget& target : targets) {
       results.push_back(silent.contains(target.address) ? agent::PingResult::kNoResponse
                                                         : agent::PingResult::kOk);

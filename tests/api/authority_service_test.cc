@@ -359,6 +359,7 @@ TEST_F(AuthorityServiceTest, ALoginWithAnotherTokenEndsAllEarlierLogins) {
 
 TEST_F(AuthorityServiceTest, OnlyTheLast64LoginsWithOneTokenStayValid) {
   std::vector<CallerCertificate> logins;
+  logins.reserve(65);
   for (int i = 0; i < 65; ++i) logins.push_back(Shown(*Join(0, "ci", NewPrivateKey(), "user:ci")));
   cluster_.RunFor(std::chrono::milliseconds(1100));
   EXPECT_THAT(AdmittedBy(logins[0]), ElementsAre(false, false, false));

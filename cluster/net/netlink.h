@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <cstring>
 #include <functional>
 #include <optional>
 #include <string>
@@ -21,7 +20,7 @@ struct NetlinkMessage {
   template <typename Header>
   Header As() const {
     Header header{};
-    std::memcpy(&header, payload.data(), std::min(payload.size(), sizeof header));
+    payload.copy(reinterpret_cast<char*>(&header), sizeof header);
     return header;
   }
 

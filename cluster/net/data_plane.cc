@@ -24,7 +24,7 @@ DataPlane::DataPlane(Commands& commands, FlowTable& flows, Interfaces interfaces
       interfaces_(std::move(interfaces)),
       engine_(commands, interfaces_) {}
 
-std::vector<std::string> DataPlane::Mend(const NetworkState& state) {
+std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
   std::vector<std::string> problems;
   const BridgePorts bridge = ReadBridgePorts(
       commands_.Run({"ip", "-json", "-details", "link", "show"}, "").value_or(""), interfaces_);

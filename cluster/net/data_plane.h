@@ -23,9 +23,9 @@ class DataPlane {
 
   // Compares what there is with `state` and changes what differs. Goes on after a failure; returns
   // all that failed.
-  std::vector<std::string> Mend(const NetworkState& state);
+  std::vector<std::string> Reconcile(const NetworkState& state);
 
-  // Removes all that Mend made.
+  // Removes all that Reconcile made.
   std::vector<std::string> Remove();
 
  private:

@@ -85,7 +85,7 @@ class NetworkProcess {
         data_plane_(commands(), conntrack_, options.interfaces),
         dns_(loop_, stock_, options.dns_port),
         front_door_(loop_, stock_, options.relay_threads),
-        mend_(loop_, [this] { Mend(); }),
+        reconcile_(loop_, [this] { Reconcile(); }),
         guard_(loop_, [this] { EndOverdue(); }),
         look_for_end_(loop_, [this] { LookForEnd(); }),
         namespaces_(
@@ -112,7 +112,7 @@ class NetworkProcess {
   void GiveTo(ControlClient successor);
   void Leave();
   void LookForEnd();
-  void Mend();
+  void Reconcile();
   void MendSoon();
   void OnMended(const Problems& problems);
   void EndOverdue();
@@ -140,7 +140,7 @@ class NetworkProcess {
   FrontDoor front_door_;
   std::unique_ptr<LineServer> control_;
   std::unique_ptr<KernelWatch> kernel_;
-  Alarm mend_;
+  Alarm reconcile_;
   bool mends_soon_ = false;
   bool mending_ = false;
   std::chrono::steady_clock::time_point mended_at_;
@@ -244,7 +244,7 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
   if (is_new) Save(text);
   current_ = std::make_shared<DnsNames>(*std::move(state));
   namespaces_.Use(current_);
-  const Problems problems = data_plane_.Mend(current_->state());
+  const Problems problems = data_plane_.Reconcile(current_->state());
   Tell(problems);
   Post([this, names = current_, problems] { Use(names, problems); });
 }
@@ -276,7 +276,7 @@ void NetworkProcess::OnApplied(const std::string& answer) {
   }
   // Until a state is in use, clients wait in the sockets that were handed over.
   if (in_use_) stock_.Clear();
-  if (!mends_soon_) mend_.SetIn(kMendEvery);
+  if (!mends_soon_) reconcile_.SetIn(kMendEvery);
   Act(core_.OnApplied(answer));
 }
 
@@ -292,7 +292,7 @@ void NetworkProcess::Leave() {
   Log("another network process has taken over; this one ends with its last connection");
   control_->Stop();
   kernel_.reset();
-  mend_.Cancel();
+  reconcile_.Cancel();
   guard_.Cancel();
   dns_.StopListening();
   front_door_.StopListening();
@@ -307,17 +307,17 @@ void NetworkProcess::LookForEnd() {
 void NetworkProcess::MendSoon() {
   if (std::exchange(mends_soon_, true) || mending_) return;
   const auto wait = mended_at_ + kMinRepairInterval - std::chrono::steady_clock::now();
-  mend_.SetIn(std::chrono::ceil<std::chrono::milliseconds>(wait));
+  reconcile_.SetIn(std::chrono::ceil<std::chrono::milliseconds>(wait));
 }
 
-void NetworkProcess::Mend() {
+void NetworkProcess::Reconcile() {
   if (std::exchange(mending_, true)) return;
   mends_soon_ = false;
   dns_.OpenMissing();
   namespaces_.Resync();
   worker_.Add([this] {
     const Problems problems =
-        current_ != nullptr ? data_plane_.Mend(current_->state()) : Problems();
+        current_ != nullptr ? data_plane_.Reconcile(current_->state()) : Problems();
     if (current_ != nullptr) Tell(problems);
     Post([this, problems] { OnMended(problems); });
   });
@@ -327,7 +327,7 @@ void NetworkProcess::OnMended(const Problems& problems) {
   mending_ = false;
   mended_at_ = std::chrono::steady_clock::now();
   if (core_.phase() == ControlCore::Phase::kLeaving) return;
-  mend_.SetIn(problems.empty() ? kMendEvery : kRetryRepair);
+  reconcile_.SetIn(problems.empty() ? kMendEvery : kRetryRepair);
   if (std::exchange(mends_soon_, false)) MendSoon();
 }
 

@@ -145,9 +145,9 @@ TEST(FirewallTest, NamesOfNetworksAreSafeForNft) {
 TEST(DataPlaneTest, ChangesNothingThatIsRight) {
   FakeKernel kernel;
   DataPlane plane(kernel, kernel, Interfaces());
-  EXPECT_THAT(plane.Mend(ExampleState()), IsEmpty());
+  EXPECT_THAT(plane.Reconcile(ExampleState()), IsEmpty());
   kernel.ran.clear();
-  EXPECT_THAT(plane.Mend(ExampleState()), IsEmpty());
+  EXPECT_THAT(plane.Reconcile(ExampleState()), IsEmpty());
   EXPECT_THAT(kernel.ran, Not(Contains(HasSubstr("nft -f"))));
   EXPECT_THAT(kernel.ran, Not(Contains(HasSubstr("-force"))));
   EXPECT_THAT(kernel.ran, Not(Contains(HasSubstr("-I"))));
@@ -156,12 +156,12 @@ TEST(DataPlaneTest, ChangesNothingThatIsRight) {
 TEST(DataPlaneTest, PutsRulesBackThatSomebodyRemoved) {
   FakeKernel kernel;
   DataPlane plane(kernel, kernel, Interfaces());
-  plane.Mend(ExampleState());
+  plane.Reconcile(ExampleState());
   const std::string whole = kernel.rules;
   kernel.rules.clear();
   kernel.chain = "-N DOCKER-USER\n-A DOCKER-USER -j RETURN\n";
   kernel.ran.clear();
-  plane.Mend(ExampleState());
+  plane.Reconcile(ExampleState());
   EXPECT_EQ(kernel.rules, whole);
   EXPECT_THAT(kernel.ran, Contains(HasSubstr("-I DOCKER-USER -i keelson-vx -o keelson0 -m comment "
                                              "--comment keelson -j ACCEPT\n")));
@@ -173,10 +173,10 @@ TEST(DataPlaneTest, DeletesFlowsThatBeganWhileTheRulesWereMissing) {
   state.networks["shop_default"].services.push_back({service, {"web"}});
   FakeKernel kernel;
   DataPlane plane(kernel, kernel, Interfaces());
-  plane.Mend(state);
+  plane.Reconcile(state);
   kernel.rules.clear();
   kernel.flows.push_back({.requested = service, .reached = service});
-  plane.Mend(state);
+  plane.Reconcile(state);
   EXPECT_THAT(kernel.flows, IsEmpty());
 }
 
@@ -185,7 +185,7 @@ TEST(DataPlaneTest, AFailureDoesNotKeepTheRestFromBeingMended) {
   kernel.broken = "nft -f -";
   kernel.ip.clear();
   DataPlane plane(kernel, kernel, Interfaces());
-  EXPECT_THAT(plane.Mend(ExampleState()), ElementsAre("nft -f -: no"));
+  EXPECT_THAT(plane.Reconcile(ExampleState()), ElementsAre("nft -f -: no"));
   EXPECT_THAT(kernel.ran, Contains(HasSubstr("link add keelson-vx")));
 }
 

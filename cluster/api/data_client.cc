@@ -28,6 +28,7 @@ class ContentSender {
     request_.set_service(offer.delivery.service);
     request_.set_subpath(offer.delivery.content.subpath);
     request_.set_stage(offer.stage);
+    request_.set_preview(offer.preview);
     request_.set_manifest(AddManifest(*offer.files));
     if (offer.released) request_.set_released_manifest(AddManifest(*offer.released));
     for (const auto& file : *offer.files) {
@@ -117,6 +118,7 @@ absl::StatusOr<content::Outcome> SendContent(
   for (int round = 0; round < kMaxRounds; ++round) {
     auto outcome = sender.Offer();
     if (!outcome.ok() || outcome->missing.empty()) return outcome;
+    if (offer.preview && outcome->changes > 0) return outcome;
     if (absl::Status sent = sender.Upload(outcome->missing, progress); !sent.ok()) return sent;
   }
   return absl::AbortedError(

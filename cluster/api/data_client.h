@@ -25,6 +25,8 @@ struct ContentOffer {
   // The files with which release 8a4b631 filled the volume, if it did.
   std::optional<content::Manifest> released = {};
   bool stage = false;  // The host does not have the valid copy of the volume.
+  // The volume does not change, and only the manifest is uploaded.
+  bool preview = false;
 };
 
 // Uploads what the host lacks, and returns what the delivery will do. Aborted if a file no longer

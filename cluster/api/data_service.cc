@@ -15,6 +15,7 @@ absl::StatusOr<content::Outcome> AnswerOffer(content::Store& store, const v1::Of
   const content::Delivery delivery{
       offer.volume(), offer.service(), {.subpath = offer.subpath(), .manifest = offer.manifest()}};
   if (offer.stage()) return store.Stage(delivery);
+  if (offer.preview()) return store.Preview(delivery);
   if (content::IsDigest(offer.released_manifest())) {
     const auto text = store.BlobsOf(offer.volume()).ReadWhole(offer.released_manifest());
     if (absl::IsNotFound(text.status()))

@@ -182,7 +182,7 @@ absl::StatusOr<Outcome> Store::Run(const Delivery& delivery, Mode mode, Keep kee
   Outcome outcome = OutcomeOf(*merge, blobs, content.subpath);
   if (state->mounts.contains(MountKey(delivery))) outcome.last = state->mounts[MountKey(delivery)];
   const bool applies = mode == Mode::kDeliver || (received && outcome.changes > 0);
-  if (!applies || !outcome.missing.empty()) return outcome;
+  if (!applies || mode == Mode::kPreview || !outcome.missing.empty()) return outcome;
   const ApplyOptions options{.mounted = content.subpath,
                              .consumes_blobs = keep == Keep::kIfSmall && IsLarge(*wanted)};
   absl::Status status = Prepare(delivery, *state);
@@ -195,6 +195,10 @@ absl::StatusOr<Outcome> Store::Run(const Delivery& delivery, Mode mode, Keep kee
 
 absl::StatusOr<Outcome> Store::Offer(const Delivery& delivery) {
   return Run(delivery, Mode::kOffer, Keep::kAlways);
+}
+
+absl::StatusOr<Outcome> Store::Preview(const Delivery& delivery) {
+  return Run(delivery, Mode::kPreview, Keep::kAlways);
 }
 
 absl::StatusOr<Outcome> Store::Deliver(const Delivery& delivery, Keep keep) {

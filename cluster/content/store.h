@@ -54,6 +54,8 @@ class Store {
   // Returns what Deliver would do. Makes the changes only if the service has received this manifest
   // before, which is the case after a conflict was resolved: no new container would make them.
   absl::StatusOr<Outcome> Offer(const Delivery& delivery);
+  // The same, but never makes a change.
+  absl::StatusOr<Outcome> Preview(const Delivery& delivery);
   // Returns the blobs that a delivery to an empty volume lacks.
   absl::StatusOr<Outcome> Stage(const Delivery& delivery) const;
 
@@ -76,7 +78,7 @@ class Store {
   struct State;
 
  private:
-  enum class Mode { kOffer, kDeliver };
+  enum class Mode { kPreview, kOffer, kDeliver };
 
   std::string VolumePath(const std::string& volume) const;
   std::string StatePath(const std::string& volume) const;

@@ -155,6 +155,16 @@ TEST_F(ContentStoreTest, AnOfferDeliversAnEditWhoseConflictWasResolved) {
   EXPECT_EQ(Read(volume_ / "x"), "mine");
 }
 
+TEST_F(ContentStoreTest, APreviewCountsAnEditWithoutMakingIt) {
+  Deliver(Send());
+  Write(volume_ / "x", "theirs");
+  Write(local_ / "x", "mine");
+  Deliver(Send());
+  fs::remove(volume_ / "x");
+  EXPECT_EQ(store_.Preview(Send()).value().changes, 1);
+  EXPECT_EQ(Read(volume_ / "x"), "none");
+}
+
 TEST_F(ContentStoreTest, AMountedFileKeepsItsInode) {
   Write(local_ / "count", "a long text");
   Deliver(Send("count"));

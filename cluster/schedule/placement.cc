@@ -7,8 +7,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/strip.h"
 #include "cluster/schedule/eligible.h"
+#include "cluster/schedule/objections.h"
 #include "cluster/schedule/spread.h"
 #include "cluster/schedule/stranded.h"
 
@@ -17,25 +17,6 @@ namespace {
 
 constexpr char kNoCpus[] = "has too few free CPUs";
 constexpr char kNoMemory[] = "has too little free memory";
-
-// "h1, h2 and 40 more"
-std::string SomeOf(const std::vector<std::string>& names) {
-  constexpr size_t kMax = 8;
-  if (names.size() <= kMax) return absl::StrJoin(names, ", ");
-  return absl::StrCat(absl::StrJoin(names.begin(), names.begin() + kMax, ", "), " and ",
-                      names.size() - kMax, " more");
-}
-
-// `predicate` begins with a verb in the singular.
-std::string SentenceAbout(const std::vector<std::string>& hosts, absl::string_view predicate) {
-  constexpr std::pair<const char*, const char*> kPlurals[] = {
-      {"is ", "are "}, {"has ", "have "}, {"does ", "do "}};
-  for (const auto& [singular, plural] : kPlurals) {
-    if (hosts.size() > 1 && absl::ConsumePrefix(&predicate, singular))
-      return absl::StrCat(SomeOf(hosts), " ", plural, predicate);
-  }
-  return absl::StrCat(SomeOf(hosts), " ", predicate);
-}
 
 Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, service.memory); }
 
@@ -240,7 +221,7 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
     return absl::StrCat("the constraint \"", service.invalid_constraints.front(),
                         "\" has neither == nor !=");
   }
-  std::map<std::string, std::vector<std::string>> objections;
+  Objections objections;
   // In a full cluster most hosts lack nothing but room, and many services wait.
   std::vector<std::string>& no_cpus = objections[kNoCpus];
   std::vector<std::string>& no_memory = objections[kNoMemory];
@@ -260,12 +241,7 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
     }
     objections[objection].push_back(name);
   }
-  std::vector<std::string> parts;
-  for (const auto& [objection, names] : objections) {
-    if (!names.empty()) parts.push_back(SentenceAbout(names, objection));
-  }
-  return parts.empty() ? "no host has joined: kvagent --join ENDPOINTS"
-                       : absl::StrJoin(parts, "; ");
+  return DescribeObjections(objections);
 }
 
 std::map<std::string, std::string> Placement::Explain(const model::AppId& app,

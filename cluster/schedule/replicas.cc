@@ -5,21 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/schedule/best_task.h"
 #include "cluster/schedule/mutants.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/writers.h"
 
 namespace keelson::schedule {
 namespace {
-
-// How far a current container has come. The best one of a slot stays.
-enum class Progress { kFailed, kUnreported, kStarting, kDone };
-
-Progress ProgressOf(const AppTask& task) {
-  if (task.status == nullptr) return Progress::kUnreported;
-  if (task.ready() || task.complete()) return Progress::kDone;
-  return task.status->phase == model::Phase::kFailed ? Progress::kFailed : Progress::kStarting;
-}
 
 // Why a slot whose tasks are all unfit needs a new one.
 Cause CauseOfReplacement(const Slot& slot, const Hashes& hashes) {
@@ -61,7 +53,8 @@ class ServiceReplicas {
     // A refused container of an earlier release was never created.
     RemoveIf(slot, Cause::kHostRefused,
              [](const SlotTask& task) { return !task.current && task.refused(); });
-    const SlotTask* const best = BestOf(slot, required);
+    const SlotTask* const best =
+        BestTaskOf(service_, slot, required, input_.now, &result_.decision);
     if (best == nullptr || AnotherHostMayAccept(slot, *best, required)) {
       return Replace(slot, required);
     }
@@ -74,8 +67,8 @@ class ServiceReplicas {
   void RemoveOthers(const Slot& slot, const SlotTask& best) {
     if (kMutantSecondOfSlotStays) return;
     // The successor of an exclusive container starts only when it is alone.
-    const bool settled = ProgressOf(best) == Progress::kDone || service_.stopped ||
-                         service_.service().spec->exclusive;
+    const bool settled =
+        best.ready() || best.complete() || service_.stopped || service_.service().spec->exclusive;
     for (const SlotTask& task : slot.tasks) {
       if (&task == &best) continue;
       // A restored store may bring back a task that must not run beside its successor.
@@ -86,32 +79,6 @@ class ServiceReplicas {
         Wait(slot, absl::StrCat("starting on ", best.id->host));
       }
     }
-  }
-
-  const SlotTask* BestOf(const Slot& slot, const std::optional<std::string>& required) {
-    const SlotTask* best = nullptr;
-    for (const SlotTask& task : slot.tasks) {
-      // A completed container does not run again on another host.
-      const bool is_to_stop = service_.stopped && task.live;
-      if (!task.current || (!task.stays && !task.complete() && !is_to_stop)) continue;
-      if (required && required != task.id->host) continue;
-      if (best == nullptr || IsBetter(task, *best)) best = &task;
-    }
-    return best;
-  }
-
-  // Two containers are equally good after a lost host has returned. Clients keep the older one if
-  // its successor is less than a minute old, and have switched to the successor after that.
-  bool IsBetter(const SlotTask& one, const SlotTask& other) {
-    constexpr model::Millis kSwitchover = 60000;
-    if (one.held != other.held) return one.held;
-    const auto awaited = [](const SlotTask& task) { return task.stays && !task.live; };
-    if (awaited(one) != awaited(other)) return awaited(other);
-    if (ProgressOf(one) != ProgressOf(other)) return ProgressOf(one) > ProgressOf(other);
-    const bool younger = one.id->allocation.revision() > other.id->allocation.revision();
-    const model::Millis switchover = (younger ? one : other).allocation->since + kSwitchover;
-    if (input_.now < switchover) result_.decision.RunAgainAt(switchover);
-    return younger == (input_.now >= switchover);
   }
 
   // A restored store may have the allocation of a service that has been renamed since.

@@ -122,7 +122,10 @@ void Rules::CheckNewVolumes(const model::Allocation& allocation) {
     if (app == truth_.apps().end() || !app->second.desired || !app->second.status) continue;
     const model::RolloutStatus& status = *app->second.status;
     // One decision can both grant the request and end the rollout.
-    if (status.since == allocation.since) continue;
+    if (status.step != model::RolloutStatus::Step::kRolling && status.since == allocation.since) {
+      cluster_.Count("new volumes granted as their rollout ended");
+      continue;
+    }
     const auto request = status.new_volumes.find(name);
     if (status.new_volumes_at == app->second.desired->new_volumes_at &&
         request != status.new_volumes.end() && request->second == model::RolloutStatus::kSpent) {

@@ -1,6 +1,8 @@
 #include "cluster/agent/container_names.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/names.h"
@@ -18,8 +20,8 @@ Task* TaskOfContainer(TaskTable& tasks, const engine::Container& container) {
   return tasks.Find(model::AllocationId(container.Label(engine::kAllocationLabel)));
 }
 
-}  // namespace
-
+// Yields the container that has `name`, if there is one. If that container is being removed, waits
+// for the removal: Docker 20.10 lists a container for ever if it is renamed meanwhile.
 client::Future<std::optional<engine::Container>> FindNameHolder(client::EventLoop loop,
                                                                 engine::Link& link,
                                                                 TaskTable& tasks,
@@ -39,6 +41,8 @@ client::Future<std::optional<engine::Container>> FindNameHolder(client::EventLoo
   co_return absl::AbortedError(absl::StrCat("the previous ", name, " is still being removed"));
 }
 
+// The removal of `holder` does not begin before this has ended.
+// REQUIRES: FindNameHolder has yielded `holder` in this turn of the loop.
 client::Future<Done> RenameAside(engine::Link& link, TaskTable& tasks, engine::Container holder) {
   if (Task* const task = TaskOfContainer(tasks, holder)) task->renaming = true;
   const std::string aside = NameAside(holder.name, holder);
@@ -48,6 +52,28 @@ client::Future<Done> RenameAside(engine::Link& link, TaskTable& tasks, engine::C
   KEELSON_AWAIT_OK(tasks.Refresh(holder.id));
   if (!renamed.ok() && !absl::IsNotFound(renamed.status())) co_return renamed.status();
   co_return Done();
+}
+
+}  // namespace
+
+client::Future<NameClaim> ClaimContainerName(client::EventLoop loop, engine::Link& link,
+                                             TaskTable& tasks,
+                                             const model::Allocation& allocation) {
+  const std::string name = ContainerNameOf(allocation);
+  KEELSON_AWAIT_VALUE(holder, FindNameHolder(loop, link, tasks, name));
+  if (!holder) co_return NameClaim::kFree;
+  const std::string owner = holder->Label(engine::kAllocationLabel);
+  if (owner == allocation.id.str()) {
+    KEELSON_AWAIT_OK(tasks.Refresh(holder->id));
+    co_return NameClaim::kOwn;
+  }
+  if (owner.empty()) {
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("the host has a container named ", name,
+                     " that Keelson does not manage: remove or rename it there"));
+  }
+  KEELSON_AWAIT_OK(RenameAside(link, tasks, *holder));
+  co_return NameClaim::kFree;
 }
 
 bool ShouldRestoreName(const Task& task, const TaskTable& tasks) {

@@ -37,6 +37,7 @@ void Containers::SetEngine(const engine::SystemInfo& system) {
 }
 
 void Containers::MarkInterrupted(const AllocationIds& ids) {
+  rebooted_ = true;
   for (const Id& id : ids) {
     Task& task = tasks_.FindOrAdd(id);
     task.observed.interrupted = task.rebooted = true;
@@ -55,6 +56,11 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
     Task& task = tasks_.FindOrAdd(id);
     if (const auto finished = finished_before_.extract(id)) {
       task.observed.final_exit_code = finished.mapped();
+    }
+    if (started_before_.erase(id) > 0) {
+      // A reboot ends the containers of services, which must then run again.
+      task.observed.may_have_run =
+          allocation.is_job() || (!rebooted_ && MayRunOnlyOnce(*allocation.spec));
     }
     // A stop may have been withdrawn.
     if (!task.desired || task.desired->stopped != allocation.stopped)
@@ -107,7 +113,7 @@ void Containers::Reconcile(const Id& id) {
     parts_.volumes.Adopt(*task->desired, *task->observed.container);
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
-  task->observed.final_exit_code = FinalExitCodeOf(task->observed);
+  UpdateFinalExit(task->desired, task->observed);
   // Only the store can say that a container is no longer desired.
   if (task->desired || source_ == Source::kStore) tasks_.Report(id);
   if (task->progress != Task::Progress::kIdle || !engine_is_up()) return;

@@ -56,6 +56,8 @@ class Containers {
   void MarkInterrupted(const AllocationIds& ids);
   // These containers were ready when the previous agent ended. Call it before the first Resync.
   void MarkReady(const AllocationIds& ids);
+  // These containers may have started under the previous agent. Call it before SetDesired.
+  void MarkStarted(AllocationIds ids) { started_before_ = std::move(ids); }
   // These containers had exited for good, with these codes. Call it before SetDesired.
   void MarkFinished(std::map<Id, int64_t> exit_codes) { finished_before_ = std::move(exit_codes); }
 
@@ -105,6 +107,8 @@ class Containers {
   std::optional<Source> source_;  // of the desired state, once there is one
   AllocationIds unreadable_;
   std::map<Id, int64_t> finished_before_;  // until their tasks are desired
+  AllocationIds started_before_;           // likewise
+  bool rebooted_ = false;
   Engine engine_ = Engine::kNeverSynced;
   absl::Status engine_error_;
   bool live_restore_ = false;  // containers outlive the engine

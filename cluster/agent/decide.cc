@@ -1,5 +1,7 @@
 #include "cluster/agent/decide.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/agent/probed_ports.h"
@@ -35,6 +37,9 @@ bool IsGoneOrGoing(const std::optional<Container>& container) {
 std::string ExitReason(const Container& container) {
   constexpr int64_t kMebibyte = 1 << 20;
   if (!container.error.empty()) return container.error;
+  if (container.exit_code == kUnknownExitCode) {
+    return "the container was removed before its exit was seen, so its outcome is unknown";
+  }
   if (!container.out_of_memory) return absl::StrCat("exited with code ", container.exit_code);
   if (container.memory_limit <= 0) return "out of memory: the host has none left";
   return absl::StrCat("out of memory at ", container.memory_limit / kMebibyte, "M");
@@ -141,8 +146,6 @@ void DescribeContainer(const Container& container, const Observed& observed, boo
   }
 }
 
-}  // namespace
-
 std::optional<int64_t> FinalExitCodeOf(const Observed& observed) {
   if (observed.interrupted) return std::nullopt;
   if (IsGoneOrGoing(observed.container)) return observed.final_exit_code;
@@ -150,6 +153,24 @@ std::optional<int64_t> FinalExitCodeOf(const Observed& observed) {
   if (container.run != Container::Run::kExited || Restarts(container, observed))
     return std::nullopt;
   return container.exit_code;
+}
+
+}  // namespace
+
+bool MayRunOnlyOnce(const model::ServiceSpec& spec) {
+  const model::Restart::Mode mode = RestartOf(spec).mode;
+  return mode != model::Restart::Mode::kAlways && mode != model::Restart::Mode::kUnlessStopped;
+}
+
+void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& observed) {
+  const bool is_job = desired && desired->is_job();
+  if (is_job) observed.interrupted = false;
+  if (!IsGoneOrGoing(observed.container)) {
+    observed.may_have_run = is_job && observed.container->run != Container::Run::kCreated;
+  } else if (std::exchange(observed.may_have_run, false) && !observed.final_exit_code) {
+    observed.final_exit_code = observed.last_exit_code.value_or(kUnknownExitCode);
+  }
+  observed.final_exit_code = FinalExitCodeOf(observed);
 }
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {

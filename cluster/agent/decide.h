@@ -37,8 +37,10 @@ struct Observed {
   bool removed_as_failed = false;  // it had failed when its allocation was deleted
   // The engine reports the exit code 0 once it has restarted a container.
   std::optional<int64_t> last_exit_code = {};
-  // See FinalExitCodeOf. It outlasts the container, which `docker system prune` may remove.
+  // See UpdateFinalExit. It outlasts the container, which `docker system prune` may remove.
   std::optional<int64_t> final_exit_code = {};
+  // The container may have started. If it vanishes before its exit is seen, it is not replaced.
+  bool may_have_run = false;
   // The kernel has no process of the container, and the engine is not there to say why.
   bool ended_unseen = false;
   // The readiness probe has not passed although the container has run for kProbeTimeout.
@@ -49,8 +51,16 @@ struct Observed {
   Usage usage = {};
 };
 
-// Returns the exit code if the container has exited and is not to run again, even if it is gone.
-std::optional<int64_t> FinalExitCodeOf(const Observed& observed);
+// The final exit code of a container that was removed before the agent saw its exit.
+inline constexpr int64_t kUnknownExitCode = -1;
+
+// Whether the container may be meant to run only once: its policy does not restart it after a
+// successful exit.
+bool MayRunOnlyOnce(const model::ServiceSpec& spec);
+
+// Sets `final_exit_code` if the container has exited and is not to run again, and clears it
+// otherwise. A job never runs again, even if a reboot has interrupted it.
+void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& observed);
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed);
 

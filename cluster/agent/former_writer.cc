@@ -1,6 +1,11 @@
 #include "cluster/agent/former_writer.h"
 
+#include <optional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
+#include "cluster/engine/container_api.h"
 #include "cluster/model/volume.h"
 
 namespace keelson::agent {
@@ -24,8 +29,6 @@ bool MayShareItsSlot(const model::Allocation& allocation) {
          spec.deploy.update_config.order == model::UpdateSpec::Order::kStartFirst;
 }
 
-}  // namespace
-
 std::optional<std::string> FormerWriterOf(const model::Allocation& allocation,
                                           const engine::Container& container,
                                           const TaskTable& tasks) {
@@ -39,6 +42,42 @@ std::optional<std::string> FormerWriterOf(const model::Allocation& allocation,
     if (WriteToSameData(container, *other)) return other->name;
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+client::Future<Done> WaitForFormerWriters(client::EventLoop loop, TaskTable& tasks,
+                                          const model::Allocation& allocation,
+                                          const engine::Container& container) {
+  constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
+  Task& task = tasks.Acting(allocation.id);
+  while (task.desired && !task.desired->stopped) {
+    const std::optional<std::string> writer = FormerWriterOf(allocation, container, tasks);
+    if (!writer) {
+      task.starting = true;
+      co_return Done();
+    }
+    tasks.SetActivity(allocation.id, absl::StrCat("waiting for ", *writer,
+                                                  " to stop, which writes to the same data"));
+    KEELSON_AWAIT(loop.Sleep(kPollInterval));
+  }
+  co_return absl::CancelledError("the container is no longer to run");
+}
+
+client::Future<Done> CheckNoComposeContainer(engine::Link& link, model::ServiceId service) {
+  const std::string project = absl::StrCat(engine::kProjectLabel, "=", service.app.str());
+  KEELSON_AWAIT_VALUE(containers, link.Run(engine::ListContainers(project)));
+  for (engine::ContainerSummary& container : containers) {
+    engine::Labels& labels = container.labels;
+    // An image that Compose has built passes on the labels of its service, but has no number.
+    if (labels.contains(engine::kAllocationLabel) || !labels.contains(engine::kNumberLabel) ||
+        labels[engine::kServiceLabel] != service.name)
+      continue;
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("Docker Compose runs this service on the host, as ", container.name,
+                     "; `kvctl up --take-over` replaces that container"));
+  }
+  co_return Done();
 }
 
 }  // namespace keelson::agent

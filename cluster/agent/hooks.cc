@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/engine/container_api.h"
 #include "cluster/engine/exec_api.h"
 
 namespace keelson::agent {
@@ -50,6 +51,23 @@ client::Future<client::Done> RunHooks(engine::Link& link, std::string container,
                           exit_code.value_or(-1), std::move(output));
   }
   co_return client::Done();
+}
+
+client::Future<client::Done> RunPostStart(engine::Link& link, TaskTable& tasks,
+                                          const model::Allocation& allocation) {
+  const std::vector<model::Hook>& hooks = allocation.spec->post_start;
+  Task& task = tasks.Acting(allocation.id);
+  if (hooks.empty() || !task.desired || !task.observed.container) co_return client::Done();
+  const std::string container = task.observed.container->id;
+  tasks.SetActivity(allocation.id, "running the post_start hooks");
+  KEELSON_AWAIT_RESULT(ran, RunHooks(link, container, "post_start", hooks));
+  if (ran.ok() || absl::IsUnavailable(ran.status())) co_return ran;
+  // Noted before the stop, so that the exit is never reported as the container's own.
+  task.observed.failure = Failure{.message = std::string(ran.status().message())};
+  task.observed.interrupted = true;
+  KEELSON_AWAIT(link.Run(engine::StopContainer(container)));
+  KEELSON_AWAIT_OK(tasks.Refresh(container));
+  co_return ran;
 }
 
 }  // namespace keelson::agent

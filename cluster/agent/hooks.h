@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/agent/task_table.h"
 #include "cluster/engine/link.h"
 #include "cluster/model/container_spec.h"
 
@@ -13,6 +14,11 @@ namespace keelson::agent {
 // the end of its output. `link` outlives the future.
 client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
                                       std::vector<model::Hook> hooks);
+
+// Runs the `post_start` hooks. If one fails, the start has failed: the container is stopped, and
+// later started again. REQUIRES: the task is acting, and the references outlive the future.
+client::Future<client::Done> RunPostStart(engine::Link& link, TaskTable& tasks,
+                                          const model::Allocation& allocation);
 
 // The error for a hook that has failed, with the end of its output.
 absl::Status HookFailure(const std::string& hook, int64_t exit_code, std::string output);

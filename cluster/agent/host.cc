@@ -83,6 +83,7 @@ void Host::Start() {
   if (local.subnet != 0) {
     UseSubnet(local.subnet);
     containers_.MarkFinished(local.finished);
+    containers_.MarkStarted(local.running);
     if (desired_.rebooted()) {
       containers_.MarkInterrupted(local.running);
     } else {

@@ -1,5 +1,6 @@
 #include "cluster/agent/host_report.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -44,6 +45,10 @@ void HostReport::SetCondition(ConditionField field, const absl::Status& result) 
 void HostReport::SetFailedPorts(std::vector<model::FailedPort> ports) {
   // A range of thousands of ports may fail as a whole.
   constexpr size_t kMaxPorts = 64;
+  // The ports of other hosts' addresses always fail, and must not displace the real failures.
+  std::stable_partition(ports.begin(), ports.end(), [this](const model::FailedPort& port) {
+    return model::IsExpectedOn(info_, port);
+  });
   if (ports.size() > kMaxPorts) ports.resize(kMaxPorts);
   absl::Status result;
   for (model::FailedPort& port : ports) {

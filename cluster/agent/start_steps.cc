@@ -32,6 +32,7 @@ client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
       &StartSteps::SaveAllocation,    //
       &StartSteps::CheckEngine,       //
+      &StartSteps::CheckCompose,      //
       &StartSteps::CheckVolumes,      //
       &StartSteps::PrepareHostPaths,  //
       &StartSteps::FetchImage,        //
@@ -62,6 +63,7 @@ client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
       &StartSteps::ConnectNetworks,     //
       &StartSteps::AwaitFormerWriters,  //
       &StartSteps::RunPreStart,         //
+      &StartSteps::SaveJobStart,        //
       &StartSteps::AcquireLock,         //
       &StartSteps::GuardLock,           //
       &StartSteps::StartContainer,      //
@@ -94,6 +96,12 @@ StartSteps::Result StartSteps::SaveAllocation(Attempt& /*attempt*/) {
 StartSteps::Result StartSteps::CheckEngine(Attempt& attempt) {
   const absl::Status supported = engine::CheckSupport(attempt.spec, engine_.version);
   if (!supported.ok()) co_return supported;
+  co_return Next::kContinue;
+}
+
+// It precedes the creation of volumes, which a take-over must be able to fill.
+StartSteps::Result StartSteps::CheckCompose(Attempt& attempt) {
+  KEELSON_AWAIT_OK(CheckNoComposeContainer(parts_.link, attempt.allocation.slot.service));
   co_return Next::kContinue;
 }
 
@@ -173,25 +181,11 @@ StartSteps::Result StartSteps::WriteResolvConf(Attempt& attempt) {
   co_return Next::kContinue;
 }
 
-// The slot's previous container may still have the name, and is renamed.
 StartSteps::Result StartSteps::ClaimName(Attempt& attempt) {
   parts_.tasks.SetActivity(attempt.allocation.id, "creating the container");
-  const std::string name = ContainerNameOf(attempt.allocation);
-  KEELSON_AWAIT_VALUE(holder, FindNameHolder(parts_.loop, parts_.link, parts_.tasks, name));
-  if (!holder) co_return Next::kContinue;
-  const std::string owner = holder->Label(engine::kAllocationLabel);
-  if (owner == attempt.allocation.id.str()) {
-    // The previous agent had requested this container just before it ended.
-    KEELSON_AWAIT_OK(parts_.tasks.Refresh(holder->id));
-    co_return Next::kSkipTheRest;
-  }
-  if (owner.empty()) {
-    co_return absl::FailedPreconditionError(
-        absl::StrCat("the host has a container named ", name,
-                     " that Keelson does not manage: remove or rename it there"));
-  }
-  KEELSON_AWAIT_OK(RenameAside(parts_.link, parts_.tasks, *holder));
-  co_return Next::kContinue;
+  KEELSON_AWAIT_VALUE(
+      claim, ClaimContainerName(parts_.loop, parts_.link, parts_.tasks, attempt.allocation));
+  co_return claim == NameClaim::kFree ? Next::kContinue : Next::kSkipTheRest;
 }
 
 StartSteps::Result StartSteps::AcquireLock(Attempt& attempt) {
@@ -226,18 +220,8 @@ StartSteps::Result StartSteps::ConnectNetworks(Attempt& attempt) {
 }
 
 StartSteps::Result StartSteps::AwaitFormerWriters(Attempt& attempt) {
-  constexpr absl::Duration kPollInterval = absl::Milliseconds(50);
-  const model::AllocationId& id = attempt.allocation.id;
-  const std::optional<model::Allocation>& desired = parts_.tasks.Acting(id).desired;
-  while (const auto writer = FormerWriterOf(attempt.allocation, *attempt.container, parts_.tasks)) {
-    parts_.tasks.SetActivity(
-        id, absl::StrCat("waiting for ", *writer, " to stop, which writes to the same data"));
-    KEELSON_AWAIT(parts_.loop.Sleep(kPollInterval));
-    if (!desired || desired->stopped) break;
-  }
-  if (!desired || desired->stopped)
-    co_return absl::CancelledError("the container is no longer to run");
-  parts_.tasks.Acting(id).starting = true;
+  KEELSON_AWAIT_OK(
+      WaitForFormerWriters(parts_.loop, parts_.tasks, attempt.allocation, *attempt.container));
   co_return Next::kContinue;
 }
 
@@ -251,6 +235,16 @@ StartSteps::Result StartSteps::RunPreStart(Attempt& attempt) {
   const PreStart run{parts_.loop,           parts_.link,        parts_.tasks,       parts_.networks,
                      services_.fetch_image, attempt.allocation, *attempt.container, step.options};
   KEELSON_AWAIT_OK(RunPreStartSteps(run));
+  co_return Next::kContinue;
+}
+
+// The local state lists the tasks that are reported as starting. If the container is gone when the
+// next agent starts, only that list keeps the job from running again.
+StartSteps::Result StartSteps::SaveJobStart(Attempt& attempt) {
+  if (!attempt.allocation.is_job()) co_return Next::kContinue;
+  parts_.tasks.Acting(attempt.allocation.id).observed.failure.reset();
+  parts_.tasks.Report(attempt.allocation.id);
+  KEELSON_AWAIT_OK(SaveAllocation(attempt));
   co_return Next::kContinue;
 }
 
@@ -291,22 +285,9 @@ StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
   co_return started.status();
 }
 
-// If a hook fails, the start has failed: the container is stopped and later started again.
 StartSteps::Result StartSteps::RunPostStartHooks(Attempt& attempt) {
-  const std::vector<model::Hook>& hooks = attempt.allocation.spec->post_start;
-  Task& task = parts_.tasks.Acting(attempt.allocation.id);
-  if (hooks.empty() || !task.desired || !task.observed.container) co_return Next::kContinue;
-  const std::string container = task.observed.container->id;
-  parts_.tasks.SetActivity(attempt.allocation.id, "running the post_start hooks");
-  KEELSON_AWAIT_RESULT(ran, RunHooks(parts_.link, container, "post_start", hooks));
-  if (ran.ok()) co_return Next::kContinue;
-  if (absl::IsUnavailable(ran.status())) co_return ran.status();
-  // Noted before the stop, so that the exit is never reported as the container's own.
-  task.observed.failure = Failure{.message = std::string(ran.status().message())};
-  task.observed.interrupted = true;
-  KEELSON_AWAIT(parts_.link.Run(engine::StopContainer(container)));
-  KEELSON_AWAIT_OK(parts_.tasks.Refresh(container));
-  co_return ran.status();
+  KEELSON_AWAIT_OK(RunPostStart(parts_.link, parts_.tasks, attempt.allocation));
+  co_return Next::kContinue;
 }
 
 }  // namespace keelson::agent

@@ -71,6 +71,7 @@ class StartSteps {
 
   Result SaveAllocation(Attempt& attempt);
   Result CheckEngine(Attempt& attempt);
+  Result CheckCompose(Attempt& attempt);
   Result CheckVolumes(Attempt& attempt);
   Result PrepareHostPaths(Attempt& attempt);
   Result FetchImage(Attempt& attempt);
@@ -86,6 +87,7 @@ class StartSteps {
   Result ConnectNetworks(Attempt& attempt);
   Result AwaitFormerWriters(Attempt& attempt);
   Result RunPreStart(Attempt& attempt);
+  Result SaveJobStart(Attempt& attempt);
   Result GuardLock(Attempt& attempt);
   Result StartContainer(Attempt& attempt);
   Result RunPostStartHooks(Attempt& attempt);

@@ -224,7 +224,10 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
   if (path[1] == "json") {
     JsonValue list = JsonValue::Array();
     for (const auto& [id, container] : containers_) {
-      list.items.push_back(JsonValue::Object({{"Id", JsonValue::Text(id)}}));
+      list.items.push_back(
+          JsonValue::Object({{"Id", JsonValue::Text(id)},
+                             {"Names", JsonValue::Texts({"/" + container.name})},
+                             {"Labels", engine::Field(container.body, "Labels")}}));
     }
     return JsonReply(200, list);
   }

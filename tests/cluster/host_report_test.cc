@@ -49,5 +49,13 @@ TEST_F(HostReportTest, AConditionIsWrittenWhenItChangesAndKeepsTheTimeOfItsOutco
   EXPECT_EQ(Published().conditions.engine, (model::Condition{false, "hangs", 3}));
 }
 
+TEST_F(HostReportTest, ManyPortsOfAnotherHostsAddressDoNotHideABlockedPort) {
+  std::vector<model::FailedPort> ports;
+  for (int64_t port = 1000; port < 1100; ++port) ports.push_back({port, "tcp", "192.0.2.1", "no"});
+  ports.push_back({8080, "tcp", "", "held by nginx"});
+  report_.SetFailedPorts(ports);
+  EXPECT_EQ(report_.info().conditions.ports->message, "8080/tcp: held by nginx");
+}
+
 }  // namespace
 }  // namespace keelson

@@ -13,13 +13,47 @@ class PruneTest : public testing::ContainersFixture {
     Want({job_});
     engine_.Exit(kWeb, exit_code);
     SendEvent(kWeb);
-    const engine::Request removal{.method = "DELETE", .path = absl::StrCat("/containers/", kWeb)};
-    ASSERT_TRUE(host_.Finish(engine_.Send(removal)).ok());
+    Prune();
     containers_->Resync();
     Run(absl::Minutes(1));
   }
+  void Prune() {
+    const engine::Request removal{.method = "DELETE", .path = absl::StrCat("/containers/", kWeb)};
+    ASSERT_TRUE(host_.Finish(engine_.Send(removal)).ok());
+  }
+  // The first agent gets no event, and so knows as little as if it were down.
+  void FinishAndPruneUnseen() {
+    Want({job_});
+    engine_.Exit(kWeb, 0);
+    Prune();
+  }
+
+  enum class Rebooted { kNo, kYes };
+  // Replaces `states_` by those of an agent that starts with the local state of the previous one.
+  void StartNextAgent(Rebooted rebooted = Rebooted::kNo) {
+    agent::DesiredAllocations desired(host_.loop, host_.workers, host_.disk,
+                                      {.path = "/plan.json"});
+    desired.SetStatus(job_.id, states_["a"]);
+    const agent::LocalState saved = agent::ReadLocalState(agent::ToJson(desired.local())).value();
+    states_.clear();
+    agent::Containers& next = *agents_.emplace_back(StartAgent(states_));
+    next.MarkFinished(saved.finished);
+    next.MarkStarted(saved.running);
+    if (rebooted == Rebooted::kYes) next.MarkInterrupted(saved.running);
+    next.Resync();
+    Run();
+    next.SetDesired(ById({job_}), Source::kStore);
+    Run();
+  }
+  void ExpectUnknownOutcome() {
+    EXPECT_EQ(engine_.Find(kWeb), nullptr);
+    EXPECT_EQ(states_["a"].phase, model::Phase::kFailed);
+    EXPECT_EQ(states_["a"].exit_code, agent::kUnknownExitCode);
+    EXPECT_THAT(states_["a"].message, ::testing::HasSubstr("its outcome is unknown"));
+  }
 
   model::Allocation job_ = Web("a", R"({"image":"nginx","restart":"no"})");
+  std::vector<std::unique_ptr<agent::Containers>> agents_;
 };
 
 TEST_F(PruneTest, AFinishedJobDoesNotRunAgain) {
@@ -46,18 +80,60 @@ TEST_F(PruneTest, ARestartRunsAPrunedJobAgain) {
 
 TEST_F(PruneTest, TheNextAgentDoesNotRunAFinishedJobEither) {
   FinishAndPrune(0);
-  agent::DesiredAllocations desired(host_.loop, host_.workers, host_.disk, {.path = "/plan.json"});
-  desired.SetStatus(job_.id, states_["a"]);
-  const agent::LocalState saved = agent::ReadLocalState(agent::ToJson(desired.local())).value();
-  std::map<std::string, model::TaskStatus> statuses;
-  const auto next = StartAgent(statuses);
-  next->MarkFinished(saved.finished);
-  next->Resync();
-  Run();
-  next->SetDesired(ById({job_}), Source::kStore);
-  Run();
+  StartNextAgent();
   EXPECT_EQ(engine_.Find(kWeb), nullptr);
-  EXPECT_EQ(statuses["a"].phase, model::Phase::kComplete);
+  EXPECT_EQ(states_["a"].phase, model::Phase::kComplete);
+}
+
+TEST_F(PruneTest, AnExitThatNoAgentSawIsUnknownAndTheContainerRunsAgainOnlyOnRequest) {
+  FinishAndPruneUnseen();
+  StartNextAgent();
+  ExpectUnknownOutcome();
+  StartNextAgent();
+  ExpectUnknownOutcome();
+  for (const bool stopped : {true, false}) {
+    job_.stopped = stopped;
+    agents_.back()->SetDesired(ById({job_}), Source::kStore);
+    Run();
+  }
+  EXPECT_TRUE(states_["a"].running);
+}
+
+TEST_F(PruneTest, AServiceThatAlwaysRestartsIsCreatedAgainAfterAnExitThatNoAgentSaw) {
+  job_ = Web("a", R"({"image":"nginx","restart":"always"})");
+  FinishAndPruneUnseen();
+  StartNextAgent();
+  EXPECT_TRUE(states_["a"].running);
+}
+
+TEST_F(PruneTest, AServiceThatWasPrunedAfterARebootIsCreatedAgain) {
+  FinishAndPruneUnseen();
+  StartNextAgent(Rebooted::kYes);
+  EXPECT_TRUE(states_["a"].running);
+}
+
+TEST_F(PruneTest, AJobOfRunThatWasPrunedAfterARebootDoesNotRunAgain) {
+  job_.document_hash = model::kJobHash;
+  FinishAndPruneUnseen();
+  StartNextAgent(Rebooted::kYes);
+  ExpectUnknownOutcome();
+}
+
+TEST_F(PruneTest, AJobOfRunThatFinishedUnseenBeforeARebootKeepsItsResult) {
+  job_.document_hash = model::kJobHash;
+  Want({job_});
+  engine_.Exit(kWeb, 0);
+  StartNextAgent(Rebooted::kYes);
+  EXPECT_EQ(engine_.Find(kWeb)->starts, 1);
+  EXPECT_EQ(states_["a"].phase, model::Phase::kComplete);
+}
+
+TEST_F(PruneTest, AJobOfRunThatVanishesBetweenTwoResyncsDoesNotRunAgain) {
+  job_.document_hash = model::kJobHash;
+  FinishAndPruneUnseen();
+  containers_->Resync();
+  Run();
+  ExpectUnknownOutcome();
 }
 
 TEST_F(PruneTest, AStoppedContainerWhoseNetworkWasReplacedIsConnectedAgainAndKept) {

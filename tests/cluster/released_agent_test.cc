@@ -1,6 +1,7 @@
 // Today's agent on what the agents of 8a4b631 left behind: tests/released/README.md.
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "base/files.h"
 #include "cluster/agent/containers.h"
 #include "cluster/agent/desired_allocations.h"
@@ -117,6 +118,23 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
     }
   }
 
+  // Applies the two intended changes to a request of the released agent: resolv.conf is writable
+  // if the root file system is, and the engine's name server forwards to the overlay's gateway.
+  JsonValue WithTodaysResolver(JsonValue body) const {
+    JsonValue& host = *body.Find("HostConfig");
+    if (host.TextOf("NetworkMode") == "keelson") {
+      host.Set("Dns", JsonValue::Texts({absl::StrCat("10.210.", local_.subnet, ".1")}));
+    }
+    if (JsonValue* const mounts = host.Find("Mounts")) {
+      for (JsonValue& mount : mounts->items) {
+        if (mount.TextOf("Target") != "/etc/resolv.conf") continue;
+        EXPECT_TRUE(mount.BoolOf("ReadOnly"));
+        if (!host.BoolOf("ReadonlyRootfs")) mount.Remove("ReadOnly");
+      }
+    }
+    return body;
+  }
+
   // Replaces what an engine or the order of creation decides: overlay addresses and container ids.
   static std::string Comparable(JsonValue body, const std::map<std::string, std::string>& names) {
     if (JsonValue* const networking = body.Find("NetworkingConfig")) {
@@ -131,17 +149,6 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
       }
     }
     body.Remove("MacAddress");
-    // Since that release, resolv.conf is writable and the engine's DNS forwards to the gateway.
-    JsonValue& host = *body.Find("HostConfig");
-    if (host.TextOf("NetworkMode") == "keelson") {
-      std::erase_if(host.members, [](const auto& member) { return member.first == "Dns"; });
-    }
-    if (JsonValue* const mounts = host.Find("Mounts")) {
-      for (JsonValue& mount : mounts->items) {
-        if (mount.TextOf("Target") != "/etc/resolv.conf") continue;
-        std::erase_if(mount.members, [](const auto& member) { return member.first == "ReadOnly"; });
-      }
-    }
     // Docker reads these values like missing fields.
     std::erase_if(body.members, [](const auto& member) {
       return member.second == JsonValue::Bool(false) ||
@@ -229,7 +236,7 @@ TEST_P(ReleasedAgentTest, EachAllocationYieldsTheRequestThatTheReleasedAgentSent
     const std::string name = names.at(container.Find("inspect")->TextOf("Id"));
     ASSERT_NE(host_.engine.Find(name), nullptr) << name;
     EXPECT_EQ(Comparable(host_.engine.Find(name)->body, names),
-              Comparable(*container.Find("create_body"), names));
+              Comparable(WithTodaysResolver(*container.Find("create_body")), names));
   }
 }
 

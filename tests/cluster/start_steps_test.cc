@@ -106,6 +106,24 @@ TEST_F(StartStepsTest, AForeignContainerOfTheSameNameIsLeftAlone) {
   EXPECT_TRUE(states_["a"].refused());
 }
 
+TEST_F(StartStepsTest, NothingIsCreatedBesideDockerComposesContainerOfTheService) {
+  engine::Request create{.method = "POST", .path = "/containers/create"};
+  create.query = {{"name", "shop_web_1"}};
+  create.body = R"({"Image":"nginx","HostConfig":{"RestartPolicy":{"Name":"no"}},"Labels":{)"
+                R"("com.docker.compose.project":"shop","com.docker.compose.service":"web",)"
+                R"("com.docker.compose.container-number":"1"}})";
+  ASSERT_TRUE(host_.Finish(engine_.Send(create)).ok());
+  engine_.images().Add("db", *ParseJson(R"({"Volumes":{"/var/lib/db":{}}})"));
+  Want({Web("a", R"({"image":"db"})")});
+  EXPECT_TRUE(states_["a"].refused());
+  EXPECT_THAT(states_["a"].message, HasSubstr("as shop_web_1; `kvctl up --take-over`"));
+  EXPECT_TRUE(engine_.volumes().empty());
+  const engine::Request removal{.method = "DELETE", .path = "/containers/shop_web_1"};
+  ASSERT_TRUE(host_.Finish(engine_.Send(removal)).ok());
+  Run(absl::Seconds(2));
+  EXPECT_TRUE(states_["a"].running);
+}
+
 TEST_F(StartStepsTest, CommandsRunAfterTheStartAndBeforeTheStop) {
   Want({Web("a", R"({"image":"nginx","post_start":[{"command":["warm","up"],"user":"www",)"
                  R"("environment":{"A":"b"},"working_dir":"/srv","privileged":true},)"

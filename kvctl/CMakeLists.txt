@@ -29,7 +29,7 @@ if(KEELSON_WITH_GRPC)
       compose/project_verbs.cc compose/records.cc compose/reference.cc compose/verbs.cc
     DEPS kvctl_store)
   add_subdirectory(apps)
-  keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc habits.cc help.cc run.cc
+  keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc habits.cc help.cc invoke.cc run.cc
     DEPS kvctl_apps kvctl_store)
 
   add_executable(kvctl main.cc)

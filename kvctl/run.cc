@@ -6,27 +6,18 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "base/nearest.h"
-#include "client/keelson/identity.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/verbs.h"
-#include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/compose/command_line.h"
 #include "kvctl/compose/reference.h"
 #include "kvctl/habits.h"
 #include "kvctl/help.h"
-#include "kvctl/output/text.h"
+#include "kvctl/invoke.h"
 
 namespace keelson::kvctl {
 namespace {
-
-ExitCode UsageError(const Environment& environment, const std::string& what,
-                    const std::string& help) {
-  *environment.err << "kvctl: " << what << "\nTry: kvctl " << help << "\n";
-  return environment.dialect == Dialect::kCompose ? kFailed : kUsage;
-}
 
 // The command that `words` begin with, and how many words name it.
 struct Chosen {
@@ -147,16 +138,6 @@ ExitCode Help(const std::vector<std::string>& words, const Environment& environm
   return UnknownCommand(name, environment);
 }
 
-OutputFormat FormatOf(const ParsedFlags& flags, const Command& command) {
-  const std::string& name = flags.String("output");
-  if (name == "json") return OutputFormat::kJson;
-  if (name == "table") return OutputFormat::kTable;
-  if (name == "yaml") return OutputFormat::kYaml;
-  if (name == "fields") return OutputFormat::kFields;
-  if (name == "simple") return OutputFormat::kSimple;
-  return command.default_output;
-}
-
 // Checks how many arguments there are.
 std::string ArgumentProblem(const Command& command, size_t count) {
   if (count < static_cast<size_t>(command.min_arguments)) {
@@ -167,65 +148,6 @@ std::string ArgumentProblem(const Command& command, size_t count) {
   if (command.max_arguments < 0 || count <= static_cast<size_t>(command.max_arguments)) return "";
   return absl::StrCat("takes at most ", command.max_arguments, " arguments, not ", count,
                       " (quote a value that has blanks in it)");
-}
-
-// Where a failure to renew ends the command, its own call says so.
-void RenewIdentity(const ParsedFlags& flags, const std::vector<std::string>& endpoints,
-                   const Environment& environment) {
-  const std::string directory = IdentityOf(flags);
-  if (directory.empty()) return;
-  const auto identity =
-      client::RenewIdentity(directory, endpoints, {.timeout = flags.Duration("dial-timeout")});
-  if (identity.ok()) return;
-  *environment.err << "kvctl: the certificate in " << directory << " could not be renewed: "
-                   << PlainFailure(std::string(identity.status().message())) << "\n";
-}
-
-// The library's names of options as kvctl's.
-std::string InFlags(const std::string& message) {
-  return absl::StrReplaceAll(message, {{"ClientOptions::tls.ca_file", "--cacert"},
-                                       {"ClientOptions::tls.cert_file", "--cert"},
-                                       {"ClientOptions::tls.key_file", "--key"},
-                                       {"tls.key_file", "--key"}});
-}
-
-ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
-                    const Environment& environment) {
-  const auto endpoints = ResolveEndpoints(flags);
-  if (!endpoints.ok()) {
-    const std::string what(endpoints.status().message());
-    if (absl::IsInvalidArgument(endpoints.status())) return UsageError(environment, what, "--help");
-    *environment.err << "kvctl: " << what << "\nName the members with --endpoints instead.\n";
-    return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
-  }
-  if (command.asks_members) RenewIdentity(flags, *endpoints, environment);
-  const client::TlsOptions tls = command.asks_members ? TlsOf(flags) : client::TlsOptions();
-  if (tls.skip_verify) {
-    *environment.err << "kvctl: --insecure-skip-tls-verify believes whoever answers\n";
-  }
-  Credentials who;
-  if (command.asks_members) {
-    auto given = CredentialsOf(flags, {.user = NameOfGlobal(command, "user")}, environment);
-    if (!given.ok()) {
-      return UsageError(environment, std::string(given.status().message()), "--help");
-    }
-    who = *std::move(given);
-  }
-  auto client = client::Client::Create({.endpoints = *endpoints,
-                                        .timeout = flags.Duration("command-timeout"),
-                                        .dial_timeout = flags.Duration("dial-timeout"),
-                                        .tls = tls,
-                                        .user = who.user,
-                                        .password = who.password});
-  if (!client.ok()) {
-    return UsageError(environment, InFlags(std::string(client.status().message())), "--help");
-  }
-  const WriteOptions options{
-      .hex = flags.Bool("hex"),
-      .colour = environment.out_is_terminal && environment.variables.count("NO_COLOR") == 0};
-  const auto writer = MakeWriter(FormatOf(flags, command), options, *environment.out);
-  Invocation invocation(environment, flags, {.client = **client, .endpoints = *endpoints}, *writer);
-  return command.run(invocation);
 }
 
 // `chosen` has kvctl's own flags, and then the words after `compose`.

@@ -22,6 +22,17 @@ JsonValue& MemberOrNew(JsonValue& object, const std::string& name, JsonValue emp
   return found != nullptr ? *found : object.Set(name, std::move(empty));
 }
 
+// Returns the key of the volume `name`. A name that is not a key is a volume's real name.
+std::string DeclareVolume(const std::string& name, Project* project) {
+  JsonValue& volumes = MemberOrNew(project->model, "volumes", JsonValue::Object());
+  if (volumes.Find(name) != nullptr) return name;
+  for (const auto& [key, volume] : volumes.members) {
+    if (volume.TextOf("name") == name) return key;
+  }
+  volumes.Set(name, JsonValue::Object({{"name", JsonValue::Text(name)}}));
+  return name;
+}
+
 }  // namespace
 
 absl::Status AddMount(const std::string& service, const std::string& text,
@@ -37,9 +48,7 @@ absl::Status AddMount(const std::string& service, const std::string& text,
     const Paths paths{.project = project->directory, .base = current_directory};
     mount.Set("source", JsonValue::Text(paths.Of(source)));
   } else if (!source.empty()) {
-    // A name that the file does not declare is the volume's real name.
-    MemberOrNew(MemberOrNew(project->model, "volumes", JsonValue::Object()), source,
-                JsonValue::Object({{"name", JsonValue::Text(source)}}));
+    mount.Set("source", JsonValue::Text(DeclareVolume(source, project)));
   }
   JsonValue& mounts =
       MemberOrNew(ServiceToOverride(service, project), "volumes", JsonValue::Array());

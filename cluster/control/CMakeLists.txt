@@ -12,6 +12,7 @@ keelson_library(keelson_control
     containers.cc
     compose_data.cc
     data_delivery.cc
+    data_preview.cc
     deploy.cc
     discovery_advice.cc
     drain.cc

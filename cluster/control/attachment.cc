@@ -172,7 +172,7 @@ bool Attachment::IsReplacing(const model::ClusterView& view) const {
            const model::Task& task = entry->second;
            return task.allocation && !task.allocation->stopped &&
                   is_monitored(task.allocation->service()) &&
-                  (!task.status || task.status->container.empty());
+                  (!task.status || (task.status->container.empty() && !HasExited(*task.status)));
          });
 }
 

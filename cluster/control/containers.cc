@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -66,6 +67,11 @@ Container DescribeTask(const model::ClusterView& view, const TaskLocation& locat
   return container;
 }
 
+bool IsSuccessor(const TaskLocation& later, const TaskLocation& task) {
+  return later.slot == task.slot && (!task.slot.is_global() || later.host.name == task.host.name) &&
+         later.allocation.revision() > task.allocation.revision();
+}
+
 void ApplyReports(const std::string& host,
                   const absl::StatusOr<std::vector<api::ContainerReport>>& reports,
                   std::vector<Container>* containers) {
@@ -118,15 +124,24 @@ absl::StatusOr<ContainerAgents*> ContainerAgentsOf(const Context& context) {
 std::vector<Container> ContainersIn(const model::ClusterView& view, const AppId& app,
                                     const std::vector<std::string>& services) {
   std::vector<Container> containers;
-  for (const TaskLocation& location : LocateTasks(view, app)) {
+  const std::vector<TaskLocation> tasks = LocateTasks(view, app);
+  for (const TaskLocation& location : tasks) {
     Container container = DescribeTask(view, location);
+    container.has_successor =
+        absl::c_any_of(tasks, [&](const auto& other) { return IsSuccessor(other, location); });
+    if (container.has_successor) {
+      constexpr size_t kShortId = 12;
+      if (container.report.state == "exited") continue;
+      container.name = absl::StrCat(location.container.substr(0, kShortId), "_", container.name);
+    }
     if (services.empty() || absl::c_linear_search(services, container.service) ||
         absl::c_linear_search(services, container.allocation.service())) {
       containers.push_back(std::move(container));
     }
   }
-  absl::c_stable_sort(containers,
-                      [](const Container& a, const Container& b) { return a.name < b.name; });
+  absl::c_stable_sort(containers, [](const Container& a, const Container& b) {
+    return std::tie(a.has_successor, a.name) < std::tie(b.has_successor, b.name);
+  });
   return containers;
 }
 

@@ -23,6 +23,7 @@ struct Container {
   // As the engine reports it. If the engine was not asked, only the fields that the store has.
   api::ContainerReport report = {};
   absl::Status unreachable = {};  // the cause of kUnknownState
+  bool has_successor = false;     // its slot has a later container
 
   bool IsActive() const {
     return report.state == "running" || report.state == "paused" || report.state == "restarting";
@@ -30,7 +31,8 @@ struct Container {
 };
 
 // Returns the containers of `services` and their jobs, sorted by name, without asking an engine. An
-// empty list selects all services.
+// empty list selects all services. The latest container of a slot has the slot's name. An earlier
+// one is listed last, with its id before that name, and only until it exits.
 std::vector<Container> ContainersIn(const model::ClusterView& view, const AppId& app,
                                     const std::vector<std::string>& services = {});
 

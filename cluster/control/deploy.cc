@@ -103,15 +103,17 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
       SelectedServices(package.application, request.services, request.scope);
   ServiceNames recreated = ServicesToRecreate(package.application, request.services,
                                               request.force_recreate, request.scope);
+  const model::Release* const restored = RestoredRelease(view, app);
+  const model::Release* const current = restored != nullptr ? restored : stored.DesiredRelease();
   package.application =
-      SelectServices(package.application, request.services, stored.DesiredRelease(), request.scope);
+      SelectServices(package.application, request.services, current, request.scope);
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   KEELSON_AWAIT_OK(PinImages(context, view, {.options = request.images}, &package));
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);
   KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), request.new_volumes, &package));
-  AddRestartedDependents(package.application, stored.DesiredRelease(), &recreated);
+  AddRestartedDependents(package.application, current, &recreated);
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));
   std::map<model::Replica, model::MoveRequest> moves;
   if (takes_over) {

@@ -16,12 +16,15 @@ namespace {
 // Jobs are often started side by side, and each of their deployments can abort another one.
 Future<Rollout> DeployDependencies(const Context& context, const JobPreparation& preparation) {
   constexpr int kMaxAttempts = 5;
-  const DeployRequest request{
+  DeployRequest request{
       .package = preparation.package,
       .services = {preparation.service},
       .images = preparation.images,
       .scope = {.reach = DeployScope::Reach::kOnlyDependencies, .removed = preparation.removed},
       .roll_back = false};
+  for (const std::string& name : preparation.borrowed_volumes) {
+    request.package.application.volumes.erase(name);
+  }
   KEELSON_AWAIT_OK(PrepareRerun(context, request.package.application.name));
   for (int attempt = 1;; ++attempt) {
     KEELSON_AWAIT_RESULT(rollout, Deploy(context, request));
@@ -35,8 +38,9 @@ bool NeedsDeployment(const StoredApplication& stored, const JobPreparation& prep
   const model::ApplicationSpec& application = preparation.package.application;
   const model::ServiceSpec& spec = *application.services.at(preparation.service);
   return release == nullptr || !spec.depends_on.empty() || !preparation.removed.empty() ||
-         absl::c_any_of(model::VolumesOf(spec, application), [release](const auto& volume) {
-           return !release->application.volumes.contains(volume.first);
+         absl::c_any_of(model::VolumesOf(spec, application), [&](const auto& volume) {
+           return !release->application.volumes.contains(volume.first) &&
+                  !preparation.borrowed_volumes.contains(volume.first);
          });
 }
 

@@ -14,6 +14,8 @@ struct JobPreparation {
   ImageOptions images = {};
   bool start_dependencies = true;
   std::set<std::string> removed = {};  // as in DeployScope
+  // Volumes that only the job mounts. No release lists them, so `down --volumes` keeps them.
+  std::set<std::string> borrowed_volumes = {};
 };
 
 // Deploys the service's dependencies and waits for their conditions. Then it delivers the image and

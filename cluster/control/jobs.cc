@@ -97,6 +97,10 @@ absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& vi
       KEELSON_CHECK(!tasks.empty(), "a task with a container has a location");
       return tasks.front();
     }
+    if (state.phase == model::Phase::kComplete) {
+      return Refused(absl::FailedPreconditionError(
+          absl::StrCat(job.id.name, " has completed, but its container was removed on its host")));
+    }
     if (state.failing()) return absl::FailedPreconditionError(state.message);
     *reason = state.message;
   }

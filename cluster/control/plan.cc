@@ -7,6 +7,7 @@
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/compose_data.h"
+#include "cluster/control/data_preview.h"
 #include "cluster/control/forecast.h"
 #include "cluster/control/image_pinning.h"
 #include "cluster/control/project_data.h"
@@ -79,9 +80,14 @@ void AddPendingResolvers(const model::ClusterView& view, Plan* plan) {
   }
 }
 
+const model::Release* RunningRelease(const model::ClusterView& view, const AppId& app) {
+  const model::Release* const restored = RestoredRelease(view, app);
+  return restored != nullptr ? restored : DesiredRelease(view, app);
+}
+
 Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::ApplicationSpec& spec,
               std::set<std::string> recreated, model::Millis now) {
-  AddRestartedDependents(spec, DesiredRelease(view, app), &recreated);
+  AddRestartedDependents(spec, RunningRelease(view, app), &recreated);
   const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
@@ -116,7 +122,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   const std::set<std::string> recreated = ServicesToRecreate(package.application, request.services,
                                                              request.force_recreate, request.scope);
   package.application = SelectServices(package.application, request.services,
-                                       DesiredRelease(view, app), request.scope);
+                                       RunningRelease(view, app), request.scope);
   // The two checks run in parallel, because each may wait for a host that has just died.
   auto pinning = PinImages(context, view, {.dry_run = true}, &package);
   absl::Status compose_containers;
@@ -129,6 +135,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);
+  KEELSON_AWAIT_OK(PreviewProjectData(context, view, data, &package));
   Plan plan = MakePlan(view, app, package.application, recreated, context.now());
   for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;

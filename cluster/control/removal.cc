@@ -72,7 +72,19 @@ Future<Done> WaitForRemoval(const Context& context, AppId app) {
   }
 }
 
-Future<Done> RemoveVolumesOf(const Context& context, Removal removal) {
+void UseVolumesOfFile(const model::VolumeSpecs& file, UnlistedVolumes unlisted, Removal* removal) {
+  if (!removal->volumes) removal->volumes = Removal::Volumes();
+  model::VolumeSpecs& named = removal->volumes->spec.volumes;
+  for (const auto& [name, volume] : file) named[name].external |= volume.external;
+  for (auto& [name, volume] : named) {
+    volume.external |= unlisted == UnlistedVolumes::kKeep && !file.contains(name);
+  }
+  std::erase_if(removal->volumes->known, [&named](const VolumeCopy& copy) {
+    return named.contains(copy.name) && named.at(copy.name).external;
+  });
+}
+
+Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal) {
   KEELSON_CHECK(removal.volumes.has_value(), "volumes are removed only on request");
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, removal.app));
   std::vector<VolumeCopy>& copies = removal.volumes->known;
@@ -82,8 +94,14 @@ Future<Done> RemoveVolumesOf(const Context& context, Removal removal) {
     });
     if (!is_known) copies.push_back(copy);
   }
-  KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopies(context, std::move(copies)));
-  co_return removed;
+  RemovedVolumes removed{.count = copies.size()};
+  for (const auto& [name, record] : view.resources().volumes()) {
+    const bool is_own = record.kind == model::DataKind::kNamedVolume && !record.removed &&
+                        record.owner.app() == removal.app;
+    if (is_own && !removal.volumes->spec.volumes.contains(name)) removed.unlisted.insert(name);
+  }
+  if (!copies.empty()) KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies)));
+  co_return std::move(removed);
 }
 
 }  // namespace keelson::control

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,19 @@ Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolic
 // deploys the application again. Otherwise fails as ClusterPoller::Next does.
 Future<Done> WaitForRemoval(const Context& context, AppId app);
 
+// What happens to a named volume that only the release has, such as that of a disabled profile.
+enum class UnlistedVolumes { kRemove, kKeep };
+
+// Adds the named volumes of a compose file to the removal, even if the application is not deployed
+// any more. A volume stays if the file or the release calls it external.
+void UseVolumesOfFile(const model::VolumeSpecs& file, UnlistedVolumes unlisted, Removal* removal);
+
+struct RemovedVolumes {
+  size_t count = 0;
+  std::set<std::string> unlisted = {};  // the application's named volumes that the removal lacks
+};
+
 // Reports and fails as RemoveVolumeCopies does. REQUIRES: `removal.volumes` is set.
-Future<Done> RemoveVolumesOf(const Context& context, Removal removal);
+Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal);
 
 }  // namespace keelson::control

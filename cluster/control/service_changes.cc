@@ -5,9 +5,11 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/volumes.h"
+#include "cluster/model/spec_hash.h"
 
 namespace keelson::control {
 namespace {
@@ -51,6 +53,13 @@ ServiceNames LastToStart(const model::ApplicationSpec& application, const Servic
 bool IsKillSignal(const std::string& signal) {
   const std::string name = absl::AsciiStrToUpper(signal);
   return name == "SIGKILL" || name == "KILL" || name == "9";
+}
+
+// The allocation's hash is that of its spec, followed by the number of forced replacements.
+bool AwaitsReplacement(const Container& container, const model::ApplicationSpec& application) {
+  const std::optional<std::string>& hash = container.allocation.container_hash;
+  const model::ServiceSpec& spec = *application.services.at(container.service);
+  return container.has_successor || (hash && !hash->starts_with(ContainerHash(spec, application)));
 }
 
 std::vector<VolumeCopy> VolumesOfServices(const model::ClusterView& view,
@@ -146,6 +155,13 @@ Future<Done> PrepareRerun(const Context& context, AppId app) {
     const bool by_itself = HasExited(container.status) && !container.allocation.stopped;
     (by_itself ? exited : others).insert(service);
   }
+  // `docker system prune` may have removed a container that has completed.
+  for (const auto* const entry : view.TasksOf(selection.app)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || !task.status || !view.IsLive(entry->first.host)) continue;
+    if (task.status->container.empty() && HasExited(*task.status) && !task.allocation->is_job())
+      exited.insert(task.allocation->service());
+  }
   std::erase_if(exited, [&others](const std::string& name) { return others.contains(name); });
   if (exited.empty()) co_return Done();
   selection.services = std::move(exited);
@@ -162,6 +178,28 @@ Future<Rollout> StartInOrder(const Context& context, ServiceSelection selection)
   };
   KEELSON_AWAIT_RESULT(rollout, EditServices(context, selection.app, start));
   co_return rollout;
+}
+
+Future<std::optional<Rollout>> RestartInOrder(const Context& context, ServiceSelection* selection) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, selection->app));
+  const model::Release* const release = DesiredRelease(view, selection->app);
+  if (release == nullptr) co_return NoSuchApplication(selection->app);
+  const ServiceNames selected = std::exchange(selection->services, ServiceNames());
+  for (const Container& container : ContainersIn(view, selection->app)) {
+    const std::string& service = container.allocation.service();
+    if (!selected.contains(service) || !release->application.services.contains(service)) continue;
+    selection->services.insert(service);
+    const bool serves = container.status.running && !container.task.host_is_lost;
+    if (!serves || !AwaitsReplacement(container, release->application)) continue;
+    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "the update of ", service, " has failed or is not complete, and a restart would end the ",
+        "container that still runs; run `up` with a working compose file, or `kvctl rollout "
+        "undo`")));
+  }
+  if (selection->services.empty()) co_return std::optional<Rollout>();
+  KEELSON_AWAIT_OK(StopInOrder(context, *selection));
+  KEELSON_AWAIT_VALUE(rollout, StartInOrder(context, *selection));
+  co_return std::optional<Rollout>(std::move(rollout));
 }
 
 Future<size_t> KillServices(const Context& context, ServiceSelection selection,

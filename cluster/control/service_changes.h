@@ -30,6 +30,11 @@ Future<Done> PrepareRerun(const Context& context, AppId app);
 // Starts the containers, including those that have exited. See WaitForServices.
 Future<Rollout> StartInOrder(const Context& context, ServiceSelection selection);
 
+// Stops the containers of the services that have any, and starts them again. FailedPrecondition if
+// an update has not replaced one of them yet, because that container would never start again.
+// Removes the services without containers from `selection`, and returns nothing if none remains.
+Future<std::optional<Rollout>> RestartInOrder(const Context& context, ServiceSelection* selection);
+
 // Sends the signal to the containers and jobs. After SIGKILL the services count as stopped, so that
 // their restart policy does not apply. Returns the number of containers.
 Future<size_t> KillServices(const Context& context, ServiceSelection selection, std::string signal);

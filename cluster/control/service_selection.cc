@@ -38,6 +38,18 @@ std::set<std::string> SelectedServices(const model::ApplicationSpec& spec,
   return selected;
 }
 
+const model::Release* RestoredRelease(const model::ClusterView& view, const model::AppId& app) {
+  using Step = model::RolloutStatus::Step;
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired || !found->second.status) return nullptr;
+  const model::AppView& records = found->second;
+  const model::RolloutStatus& status = *records.status;
+  const bool is_back = status.step == Step::kRollingBack || status.step == Step::kRolledBack;
+  if (!is_back || status.release != records.desired->release) return nullptr;
+  const auto good = records.releases.find(status.good.value_or(0));
+  return good != records.releases.end() ? &good->second : nullptr;
+}
+
 model::ApplicationSpec SelectServices(model::ApplicationSpec spec,
                                       const std::vector<std::string>& services,
                                       const model::Release* current, const DeployScope& scope) {

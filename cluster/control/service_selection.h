@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/model/app_records.h"
+#include "cluster/model/cluster_view.h"
 
 namespace keelson::control {
 
@@ -22,6 +22,10 @@ struct DeployScope {
 std::set<std::string> SelectedServices(const model::ApplicationSpec& spec,
                                        const std::vector<std::string>& services,
                                        const DeployScope& scope);
+
+// Returns the release that runs because the desired one has been rolled back, or null. A deployment
+// takes its unselected services from that release, so that it does not repeat the failure.
+const model::Release* RestoredRelease(const model::ClusterView& view, const model::AppId& app);
 
 // Takes the selected services from `spec`, and all other services from `current`, which may be
 // null. With an empty list, no service of `current` remains that `spec` lacks.

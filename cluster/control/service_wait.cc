@@ -45,9 +45,10 @@ bool HasFailed(const model::Task& task) {
 }
 
 bool MeetsGoal(const model::Task& task, Goal goal) {
-  if (!task.status || task.status->container.empty() || task.allocation->stopped) return false;
+  if (!task.status || task.allocation->stopped) return false;
   const model::TaskStatus& status = *task.status;
   if (status.phase == Phase::kComplete) return true;
+  if (status.container.empty()) return false;
   if (goal != Goal::kStarted) return goal == Goal::kHealthy && status.ready();
   return status.phase == Phase::kRunning || (HasExited(status) && status.phase == Phase::kFailed) ||
          (status.phase == Phase::kStarting && status.restarts > 0);
@@ -141,6 +142,7 @@ bool IsBeingStarted(const model::ClusterView& view, const ServiceId& service) {
 }  // namespace
 
 bool HasExited(const model::TaskStatus& status) {
+  if (status.phase == Phase::kComplete) return true;  // The container may have been removed since.
   return !status.container.empty() && !status.running && !status.refused() &&
          (status.phase == Phase::kComplete || status.phase == Phase::kFailed ||
           status.phase == Phase::kStopped);
@@ -215,6 +217,8 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
   ClusterPoller poller(context, app);
   KEELSON_AWAIT_VALUE(first, poller.Next());
   std::vector<Container> pending = ContainersIn(first, app, services);
+  // After a failed update, the earlier container keeps running.
+  std::erase_if(pending, [](const Container& one) { return one.has_successor; });
   // Jobs of the past must not decide the exit code.
   if (absl::c_any_of(pending, [](const Container& one) { return !HasExited(one.status); })) {
     std::erase_if(pending, [](const Container& one) {
@@ -237,7 +241,10 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
       }
       const bool restarted = task->second.status->restarts > container.status.restarts;
       container.status = *task->second.status;
-      (restarted || HasExited(container.status) ? exited : running).push_back(std::move(container));
+      const bool has_ended =
+          HasExited(container.status) ||
+          (container.status.container.empty() && container.status.phase == Phase::kFailed);
+      (restarted || has_ended ? exited : running).push_back(std::move(container));
     }
     if (running.empty()) co_return std::move(exited);
     pending = std::move(running);

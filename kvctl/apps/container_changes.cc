@@ -97,16 +97,10 @@ absl::StatusOr<int> RestartContainers(Session& session) {
     services =
         control::WithDependents(*target->deployed, services, control::Dependents::kRestarting);
   }
-  const auto containers = ContainersOf(session, *target);
-  if (!containers.ok()) return containers.status();
-  services.clear();
-  for (const Container& one : *containers) {
-    if (target->deployed->services.contains(one.allocation.service())) services.insert(one.service);
-  }
-  if (services.empty()) return 0;
-  const auto stopped = Await(session, control::StopInOrder(session.context(), target->selection));
-  if (!stopped.ok()) return stopped.status();
-  return StartSelection(session, target->selection);
+  const auto rollout =
+      Await(session, control::RestartInOrder(session.context(), &target->selection));
+  if (!rollout.ok() || !rollout->has_value()) return CodeOf(rollout.status());
+  return FollowStart(session, **rollout, services);
 }
 
 absl::StatusOr<int> KillContainers(Session& session) {

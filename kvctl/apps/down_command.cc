@@ -4,6 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/control/image_pinning.h"
 #include "cluster/control/jobs.h"
+#include "cluster/control/recreation.h"
 #include "cluster/control/removal.h"
 #include "cluster/engine/tool.h"
 #include "kvctl/apps/commands.h"
@@ -15,13 +16,34 @@
 namespace keelson::kvctl {
 namespace {
 
-// Docker Compose finds the volumes of a project that has no containers any more.
-absl::Status RemoveVolumesOfFile(const Session& session, const compose::Project& project) {
-  const auto package = compose::Pack(project, *compose::DiskFiles(session.invocation().in()));
-  if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
-  control::Removal removal{.app = package->application.name};
-  removal.volumes = {package->application};
-  return control::RemoveVolumesOf(session.context(), removal).Get().status();
+int WarnOfUnknownApplication(const Invocation& invocation, const model::AppId& app) {
+  invocation.err() << "Warning: there is no application " << app.str()
+                   << ", so nothing was removed; `kvctl ls` lists the applications, and `kvctl "
+                      "volume ls` the volumes\n";
+  return kOk;
+}
+
+// Like Docker Compose, it also removes the volumes that an earlier `down` has left.
+absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
+                                  control::Removal removal) {
+  using Unlisted = control::UnlistedVolumes;
+  const Invocation& invocation = session.invocation();
+  const bool knows_volumes = removal.volumes || target.project;
+  const bool follows_file = invocation.is_compose() && target.project;
+  control::UseVolumesOfFile(target.project ? VolumesOfFile(*target.project) : model::VolumeSpecs(),
+                            follows_file ? Unlisted::kKeep : Unlisted::kRemove, &removal);
+  const auto removed = control::RemoveVolumesOf(session.context(), removal).Get();
+  if (!removed.ok()) return removed.status();
+  if (!knows_volumes && !removed->unlisted.empty()) {
+    invocation.err() << "Warning: " << absl::StrJoin(removed->unlisted, ", ")
+                     << " may be external and stayed; name the compose file with --file, or use "
+                        "`kvctl volume rm`\n";
+    return kOk;
+  }
+  if (!removal.was_known && removed->count == 0)
+    return WarnOfUnknownApplication(invocation, target.app);
+  ResultStream(invocation) << target.app.str() << " is gone with its volumes\n";
+  return kOk;
 }
 
 absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bool volumes) {
@@ -31,30 +53,18 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
   const auto policy = volumes ? control::VolumePolicy::kRemove : control::VolumePolicy::kKeep;
   const auto removal = control::RemoveApplication(context, app, policy).Get();
   if (!removal.ok()) return removal.status();
-  if (!removal->was_known && volumes && invocation.is_compose() && target.project) {
-    return CodeOf(RemoveVolumesOfFile(session, *target.project));
+  if (removal->was_known) {
+    const auto waited = session.WaitInterruptibly(control::WaitForRemoval(context, app));
+    if (!waited) {
+      const ExitCode code = ReportDetached(invocation, app);
+      if (volumes) invocation.err() << "No volume is removed; repeat the command for that.\n";
+      return code;
+    }
+    if (!waited->ok()) return waited->status();
   }
-  if (!removal->was_known) {
-    invocation.err() << "Warning: there is no application " << app.str()
-                     << ", so nothing was removed; `kvctl ls` lists the applications, and `kvctl "
-                        "volume ls` the volumes\n";
-    return kOk;
-  }
-  const auto waited = session.WaitInterruptibly(control::WaitForRemoval(context, app));
-  if (!waited) {
-    const ExitCode code = ReportDetached(invocation, app);
-    if (removal->volumes)
-      invocation.err() << "No volume is removed; `kvctl volume rm` does that.\n";
-    return code;
-  }
-  if (!waited->ok()) return waited->status();
-  if (removal->volumes) {
-    const auto removed = control::RemoveVolumesOf(context, *removal).Get();
-    if (!removed.ok()) return removed.status();
-  }
-  ResultStream(invocation) << app.str()
-                           << (removal->volumes ? " is gone with its volumes\n"
-                                                : " is gone; its volumes are kept\n");
+  if (volumes) return RemoveVolumes(session, target, *removal);
+  if (!removal->was_known) return WarnOfUnknownApplication(invocation, app);
+  ResultStream(invocation) << app.str() << " is gone; its volumes are kept\n";
   return kOk;
 }
 
@@ -85,8 +95,15 @@ absl::StatusOr<int> RemoveServices(Session& session, const Target& target,
   return CodeOf(removed.status());
 }
 
-absl::Status RemoveImagesOf(const Session& session, const Target& target) {
+absl::Status RemoveImagesOf(const Session& session, Target target) {
   const Invocation& invocation = session.invocation();
+  if (!target.deployed) {
+    if (!target.project) return absl::OkStatus();
+    const auto package = compose::Pack(*target.project, *compose::DiskFiles(invocation.in()));
+    if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
+    target.deployed = package->application;
+    target.selection.services = control::NamedOrAll(package->application, target.named);
+  }
   std::vector<std::string> names;
   for (const auto& [service, spec] : target.deployed->services) {
     const bool is_local = spec->image == control::DefaultImageName(target.app, service);
@@ -110,7 +127,8 @@ absl::Status RemoveImagesOf(const Session& session, const Target& target) {
 absl::StatusOr<int> RemoveTarget(Session& session, const Target& target) {
   const Invocation& invocation = session.invocation();
   const bool volumes = invocation.flags().Bool("volumes");
-  if (!target.deployed && !target.named.empty()) return kOk;
+  if (!target.deployed && !target.named.empty())
+    return WarnOfUnknownApplication(invocation, target.app);
   const bool is_plain = !invocation.is_compose() && target.named.empty();
   if (!target.deployed || (is_plain && !target.selection.stop_timeout)) {
     return RemoveApplication(session, target, volumes);
@@ -137,12 +155,16 @@ absl::StatusOr<int> Down(Session& session) {
   const Invocation& invocation = session.invocation();
   auto target = FindTarget(session, invocation.arguments(), /*may_be_absent=*/true);
   if (!target.ok()) return target.status();
+  // With -p, kvctl's own `down` needs the file only for the names of volumes and images.
+  if (!target->project && invocation.flags().Given("file")) {
+    if (auto project = LoadProject(invocation); project.ok()) target->project = *std::move(project);
+  }
   control::ServiceNames& services = target->selection.services;
   if (target->deployed && !target->named.empty()) {
     services = control::WithDependents(*target->deployed, services, control::Dependents::kAll);
   }
   auto code = RemoveTarget(session, *target);
-  if (code.value_or(1) != 0 || !invocation.flags().Given("rmi") || !target->deployed) return code;
+  if (code.value_or(1) != 0 || !invocation.flags().Given("rmi")) return code;
   return CodeOf(RemoveImagesOf(session, *target));
 }
 

@@ -83,7 +83,8 @@ absl::StatusOr<control::JobRequest> JobRequestOf(const Invocation& invocation,
   for (const std::string& label : flags.List("label")) {
     if (label.find('=') == std::string::npos)
       return absl::InvalidArgumentError("--label: give NAME=VALUE");
-    request.labels.insert(NameAndValue(absl::StrSplit(label, absl::MaxSplits('=', 1))));
+    const NameAndValue parts = absl::StrSplit(label, absl::MaxSplits('=', 1));
+    request.labels[parts.first] = parts.second;
   }
   absl::Status status = ReadEnvironment(invocation, &request);
   status.Update(ReadEntrypoint(invocation, &request));
@@ -109,6 +110,7 @@ absl::StatusOr<model::ApplicationSpec> PrepareFromProject(const Session& session
                                                           compose::Project project) {
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
+  const model::VolumeSpecs own_volumes = VolumesOfFile(project);
   if (absl::Status status = OverrideService(flags, service, &project); !status.ok()) return status;
   auto package = PackProject(invocation, project);
   if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
@@ -116,11 +118,16 @@ absl::StatusOr<model::ApplicationSpec> PrepareFromProject(const Session& session
   if (!images.ok()) return images.status();
   auto orphans = OrphansToRemove(session, project);
   if (!orphans.ok()) return orphans.status();
+  std::set<std::string> borrowed;
+  for (const auto& [name, volume] : package->application.volumes) {
+    if (!own_volumes.contains(name)) borrowed.insert(name);
+  }
   return control::PrepareJob(session.context(), {.package = *std::move(package),
                                                  .service = service,
                                                  .images = *images,
                                                  .start_dependencies = !flags.Bool("no-deps"),
-                                                 .removed = *std::move(orphans)})
+                                                 .removed = *std::move(orphans),
+                                                 .borrowed_volumes = std::move(borrowed)})
       .Get();
 }
 

@@ -1,6 +1,7 @@
 #include "kvctl/apps/target.h"
 
 #include <ostream>
+#include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
@@ -96,6 +97,21 @@ control::ServiceNames OrphansOf(const compose::Project& project,
   for (const auto& [name, service] : project.model.MembersOf("services")) orphans.erase(name);
   for (const std::string& name : project.disabled) orphans.erase(name);
   return orphans;
+}
+
+model::VolumeSpecs VolumesOfFile(const compose::Project& project) {
+  std::set<std::string> mounted;
+  for (const auto& [name, service] : project.model.MembersOf("services")) {
+    for (const JsonValue& mount : service.ItemsOf("volumes")) {
+      if (mount.TextOf("type") == "volume") mounted.insert(mount.TextOf("source"));
+    }
+  }
+  model::VolumeSpecs volumes;
+  for (const auto& [key, volume] : project.model.MembersOf("volumes")) {
+    const bool external = volume.BoolOf("external");
+    if (external || mounted.contains(key)) volumes[volume.TextOf("name", key)].external |= external;
+  }
+  return volumes;
 }
 
 bool RemovesOrphans(const Invocation& invocation, const compose::Project& project) {

@@ -38,6 +38,10 @@ absl::StatusOr<std::optional<int64_t>> StopTimeoutOf(const ParsedFlags& flags);
 control::ServiceNames OrphansOf(const compose::Project& project,
                                 const model::ApplicationSpec& deployed);
 
+// Returns the named volumes that the project's enabled services mount, and all external ones.
+// Unlike compose::Pack, it needs no other file, and sets only `external`.
+model::VolumeSpecs VolumesOfFile(const compose::Project& project);
+
 // Whether --remove-orphans, or else COMPOSE_REMOVE_ORPHANS, asks for their removal.
 bool RemovesOrphans(const Invocation& invocation, const compose::Project& project);
 

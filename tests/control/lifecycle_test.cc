@@ -145,6 +145,31 @@ TEST_F(VolumeTest, ARemovalWithVolumesSparesExternalOnes) {
   EXPECT_THAT(agents_.calls, ElementsAre("remove shop_rows"));
 }
 
+TEST_F(VolumeTest, TheVolumesOfAFileAreRemovedAfterAnEarlierRemoval) {
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  Value(WaitForRemoval(context_, shop_));
+  Removal removal = Value(RemoveApplication(context_, shop_, VolumePolicy::kRemove));
+  UseVolumesOfFile({}, UnlistedVolumes::kRemove, &removal);
+  EXPECT_THAT(Value(RemoveVolumesOf(context_, removal)).unlisted, ::testing::Contains("shop_rows"));
+  EXPECT_THAT(agents_.calls, IsEmpty());
+  UseVolumesOfFile({{"shop_rows", {}}}, UnlistedVolumes::kRemove, &removal);
+  EXPECT_EQ(Value(RemoveVolumesOf(context_, removal)).count, 1U);
+  EXPECT_THAT(agents_.calls, ElementsAre("remove shop_rows"));
+}
+
+TEST_F(VolumeTest, AVolumeStaysIfTheFileLacksItOrEitherSideCallsItExternal) {
+  const Removal removal = Value(RemoveApplication(context_, shop_, VolumePolicy::kRemove));
+  Value(WaitForRemoval(context_, shop_));
+  Removal lacking = removal;
+  UseVolumesOfFile({}, UnlistedVolumes::kKeep, &lacking);
+  Value(RemoveVolumesOf(context_, lacking));
+  Removal swapped = removal;
+  UseVolumesOfFile({{"shop_rows", {.external = true}}, {"shop_more", {}}}, UnlistedVolumes::kRemove,
+                   &swapped);
+  Value(RemoveVolumesOf(context_, swapped));
+  EXPECT_THAT(agents_.calls, IsEmpty());
+}
+
 TEST_F(VolumeTest, ACopyThatItsHostLacksCannotBecomeTheValidOne) {
   EXPECT_TRUE(absl::IsNotFound(Await(UseVolumeCopy(context_, "shop_rows", "h1")).status()));
 }

@@ -124,6 +124,59 @@ TEST_F(ServicesTest, AFailedReleaseStaysIfItMustNotBeRolledBack) {
   EXPECT_EQ(Value(WaitForRollout(context_, rollout)).outcome, RolloutOutcome::kFailed);
 }
 
+TEST_F(ServicesTest, AfterAFailedUpdateEachContainerHasItsOwnName) {
+  Up(Web("good:1"));
+  Finish(Deploy(context_, {.package = Web("broken:1"), .roll_back = false}));
+  const std::vector<Container> both = Containers("web");
+  ASSERT_EQ(both.size(), 2U);
+  EXPECT_EQ(both[0].name, "shop-web-1");
+  EXPECT_EQ(both[0].allocation.spec->image, "broken:1");
+  EXPECT_EQ(both[1].name, both[1].task.container.substr(0, 12) + "_shop-web-1");
+}
+
+TEST_F(ServicesTest, ARestartIsRefusedWhileAnEarlierReleaseServes) {
+  for (const bool roll_back : {false, true}) {
+    Up(Web("good:1"));
+    Finish(Deploy(context_, {.package = Web("broken:1"), .roll_back = roll_back}));
+    ServiceSelection web{shop_, {"web"}};
+    EXPECT_TRUE(absl::IsFailedPrecondition(Await(RestartInOrder(context_, &web)).status()));
+    EXPECT_THAT(Running(), ::testing::Contains("web good:1"));
+  }
+}
+
+TEST_F(ServicesTest, ARestartKeepsAContainerThatWasRecreatedByForce) {
+  Up(WebAndDb());
+  Finish(Deploy(context_, {.package = WebAndDb(), .force_recreate = true}));
+  const std::string before = Containers("web").at(0).task.container;
+  ServiceSelection selection{shop_, {"web", "absent"}};
+  EXPECT_EQ(Finish(Value(RestartInOrder(context_, &selection)).value()),
+            RolloutOutcome::kSucceeded);
+  EXPECT_THAT(selection.services, ElementsAre("web"));
+  EXPECT_EQ(Containers("web").at(0).task.container, before);
+}
+
+TEST_F(ServicesTest, DeployingOneServiceDoesNotRepeatTheRolledBackUpdateOfAnother) {
+  Up(WebAndDb());
+  ASSERT_EQ(Finish(Deploy(context_, {.package = WebAndDb("broken:1")})),
+            RolloutOutcome::kRolledBack);
+  EXPECT_EQ(Finish(Deploy(context_, {.package = WebAndDb("broken:1", "good:2"),
+                                     .services = {"db"},
+                                     .roll_back = false})),
+            RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("db good:2", "web good:2"));
+}
+
+TEST_F(ServicesTest, NoReleaseListsAVolumeThatAJobOnlyBorrows) {
+  const compose::Package package = Shop(
+      R"("web":{"image":"good:1","volumes":[{"source":"theirs","target":"/a","type":"volume"}]})",
+      R"(,"volumes":{"theirs":{}})");
+  const model::ApplicationSpec of_job = Value(
+      PrepareJob(context_, {.package = package, .service = "web", .borrowed_volumes = {"theirs"}}));
+  EXPECT_TRUE(of_job.volumes.contains("theirs"));
+  EXPECT_THAT(Value(ReadApplication(context_, shop_)).DesiredRelease()->application.volumes,
+              IsEmpty());
+}
+
 TEST_F(ServicesTest, AWaitForTheStartFailsIfAnotherUserChangesTheService) {
   const Rollout first = Value(Deploy(context_, {.package = Web("good:1")}));
   Value(Deploy(context_, {.package = Web("good:2")}));

@@ -46,6 +46,7 @@ class ContentSender {
       for (const std::string& digest : part.missing()) outcome.missing.push_back(digest);
       for (const std::string& path : part.conflicts()) outcome.conflicts.push_back(path);
       for (const std::string& path : part.spared()) outcome.spared.push_back(path);
+      for (const std::string& path : part.copies()) outcome.copies.push_back(path);
     }
     if (absl::Status status = ToStatus(stream->Finish(), host_); !status.ok()) return status;
     return outcome;

@@ -44,6 +44,7 @@ void WriteOutcome(const content::Outcome& outcome, grpc::ServerWriter<v1::OfferR
   add(outcome.missing, part.mutable_missing());
   add(outcome.conflicts, part.mutable_conflicts());
   add(outcome.spared, part.mutable_spared());
+  add(outcome.copies, part.mutable_copies());
   writer.Write(part);
 }
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "cluster/api/data_client.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
@@ -65,6 +66,35 @@ absl::Status WithContainer(const Volumes& volumes, const v1::FilesPlace& place,
   return copied;
 }
 
+// Returns the part of `path` below `directory`, and "" if `path` contains the whole directory.
+std::optional<std::string> PartBelow(const std::string& directory, const std::string& path) {
+  if (model::IsAtOrBelow(directory, path)) return "";
+  if (!model::IsAtOrBelow(path, directory)) return std::nullopt;
+  return path.substr(directory.size() + 1);
+}
+
+// A failure does not stop the download, which may be the backup of a full disk.
+void NoteDownload(const Volumes& volumes, const v1::FilesPlace& place) {
+  if (volumes.data.store == nullptr) return;
+  const std::string path(model::WithoutTrailingSlash(
+      std::filesystem::path("/" + place.path()).lexically_normal().string()));
+  if (!place.volume().empty()) {
+    if (DataDirectoryOf(volumes, place.volume()) && content::IsVolumeName(place.volume()))
+      volumes.data.store->NoteFetch(place.volume(), path.substr(1)).IgnoreError();
+    return;
+  }
+  const auto mounts = volumes.docker.Run(engine::ListMounts(place.container()));
+  for (const engine::ActualMount& mount : mounts.value_or(std::vector<engine::ActualMount>())) {
+    const auto source = PartBelow(volumes.data_directory, mount.path);
+    const auto inner = PartBelow(mount.target, path);
+    if (!source || !inner) continue;
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(content::Join(*source, *inner), absl::MaxSplits('/', 1));
+    if (content::IsVolumeName(parts.first))
+      volumes.data.store->NoteFetch(parts.first, parts.second).IgnoreError();
+  }
+}
+
 }  // namespace
 
 absl::Status SendFiles(const Volumes& volumes, const v1::FilesPlace& place,
@@ -74,6 +104,7 @@ absl::Status SendFiles(const Volumes& volumes, const v1::FilesPlace& place,
     bytes.set_data(std::string(part));
     return writer.Write(bytes);
   };
+  NoteDownload(volumes, place);
   return WithContainer(volumes, place, [&](const std::string& container, const std::string& path) {
     return engine::DownloadArchive(volumes.docker, container, path, write);
   });

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "cluster/content/live_copy.h"
 
 namespace keelson::content {
 namespace {
@@ -11,18 +12,6 @@ namespace {
 const Entry* EntryAt(const Manifest& manifest, const std::string& path) {
   const auto found = manifest.find(path);
   return found != manifest.end() ? &found->second : nullptr;
-}
-
-// A file such as .gitkeep does not count.
-bool HasFilesAt(const Manifest& manifest, const std::string& path) {
-  if (const Entry* const own = EntryAt(manifest, path); own != nullptr && !own->is_directory())
-    return true;
-  const std::string prefix = path.empty() ? "" : path + "/";
-  for (auto at = manifest.lower_bound(prefix);
-       at != manifest.end() && at->first.starts_with(prefix); ++at) {
-    if (!at->second.is_directory() && !NameOf(at->first).starts_with('.')) return true;
-  }
-  return false;
 }
 
 class Merger {
@@ -41,6 +30,7 @@ class Merger {
     for (const auto& [path, entry] : input_.wanted) {
       if (absl::Status status = Update(path, entry); !status.ok()) return status;
     }
+    WithholdCopies(input_, directory_, merge_);
     return std::move(merge_);
   }
 
@@ -138,7 +128,7 @@ class Merger {
     }
     const auto can_create = CanCreate(path);
     if (!can_create.ok()) return can_create.status();
-    if (delivered != nullptr || !*can_create) {
+    if (delivered != nullptr || !*can_create || input_.fetched.contains(path)) {
       merge_.conflicts.insert(path);
       return absl::OkStatus();
     }
@@ -183,6 +173,17 @@ class Merger {
 };
 
 }  // namespace
+
+bool HasFilesAt(const Manifest& manifest, const std::string& path) {
+  if (const Entry* const own = EntryAt(manifest, path); own != nullptr && !own->is_directory())
+    return true;
+  const std::string prefix = path.empty() ? "" : path + "/";
+  for (auto at = manifest.lower_bound(prefix);
+       at != manifest.end() && at->first.starts_with(prefix); ++at) {
+    if (!at->second.is_directory() && !NameOf(at->first).starts_with('.')) return true;
+  }
+  return false;
+}
 
 absl::StatusOr<Merge> PlanMerge(const MergeInput& input, const Directory& directory) {
   return Merger(input, directory).Run();

@@ -18,6 +18,8 @@ struct MergeInput {
   const Manifest& wanted;     // of `subpath`
   std::string subpath = {};
   std::set<std::string> mounted = {};  // The subpaths that containers mount.
+  // The files that containers have created and users have downloaded.
+  std::set<std::string> fetched = {};
   // The files on the disk did not come from a delivery, so `wanted` is only compared with them.
   bool is_foreign = false;
 };
@@ -37,7 +39,12 @@ struct Merge {
   std::set<std::string> conflicts = {};
   // Directories that the user has removed or emptied, and that keep all their files.
   std::set<std::string> spared = {};
+  // The conflicts at which the user has another version of live data. Nothing below them changes.
+  std::set<std::string> copies = {};
 };
+
+// Whether there is a file or link at or below `path`. A file such as .gitkeep does not count.
+bool HasFilesAt(const Manifest& manifest, const std::string& path);
 
 absl::StatusOr<Merge> PlanMerge(const MergeInput& input, const Directory& directory);
 

@@ -6,31 +6,24 @@
 #include <set>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/files.h"
 #include "cluster/content/apply.h"
+#include "cluster/content/state.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::content {
 
 namespace fs = std::filesystem;
 
-struct Store::State {
-  std::string delivered = {};  // a manifest of the whole volume
-  // The subpaths whose files are in `delivered`, with a slash in front.
-  std::set<std::string> known = {};
-  // By "SERVICE/SUBPATH": the manifest that the mount received last.
-  std::map<std::string, std::string> mounts = {};
-  std::vector<std::string> history = {};  // the latest manifests, for rollbacks
-  model::Origin origin = {};
-};
-
 void Describe(model::Fields<Store::State>& field) {
   field("delivered", &Store::State::delivered);
   field("known", &Store::State::known);
   field("mounts", &Store::State::mounts);
   field("history", &Store::State::history);
+  field("fetched", &Store::State::fetched);
 }
 
 namespace {
@@ -51,18 +44,6 @@ absl::Status Validate(const Delivery& delivery) {
   return absl::InvalidArgumentError("a mount of " + delivery.volume + " is malformed");
 }
 
-// Returns the manifest with paths that are relative to the volume.
-absl::StatusOr<Manifest> ReadWanted(const Blobs& blobs, const std::string& digest,
-                                    const std::string& subpath) {
-  blobs.Claim(digest);
-  const auto text = blobs.ReadWhole(digest);
-  auto manifest = text.ok() ? ReadManifest(*text) : text.status();
-  if (!manifest.ok() || subpath.empty()) return manifest;
-  Manifest wanted;
-  for (auto& [path, entry] : *manifest) wanted[Join(subpath, path)] = std::move(entry);
-  return wanted;
-}
-
 absl::StatusOr<Merge> PlanDelivery(const Store::State& state, const Manifest& wanted,
                                    const model::DataContent& content, const Directory& volume) {
   const auto delivered = ReadManifest(state.delivered);
@@ -71,6 +52,9 @@ absl::StatusOr<Merge> PlanDelivery(const Store::State& state, const Manifest& wa
   MergeInput input{*delivered, wanted, content.subpath};
   for (const auto& [key, manifest] : state.mounts)
     input.mounted.insert(key.substr(key.find('/') + 1));
+  for (const std::string& escaped : state.fetched) {
+    if (std::string path; absl::CUnescape(escaped, &path)) input.fetched.insert(std::move(path));
+  }
   input.is_foreign = absl::c_none_of(state.known, [&content](const std::string& known) {
     return Contains(known.substr(1), content.subpath);
   });
@@ -85,6 +69,7 @@ Outcome OutcomeOf(const Merge& merge, const Blobs& blobs, const std::string& sub
   };
   for (const std::string& path : merge.conflicts) outcome.conflicts.push_back(relative(path));
   for (const std::string& path : merge.spared) outcome.spared.push_back(relative(path));
+  for (const std::string& path : merge.copies) outcome.copies.push_back(relative(path));
   return outcome;
 }
 
@@ -94,6 +79,10 @@ void NoteDelivery(const Delivery& delivery, const Merge& merge, Store::State& st
   state.delivered = ToText(merge.delivered);
   state.mounts[MountKey(delivery)] = manifest.value_or("");
   if (!manifest) return;
+  std::erase_if(state.fetched, [&merge](const std::string& escaped) {
+    std::string path;
+    return absl::CUnescape(escaped, &path) && merge.delivered.contains(path);
+  });
   state.known.insert("/" + delivery.content.subpath);
   std::erase(state.history, *manifest);
   state.history.push_back(*manifest);
@@ -111,6 +100,17 @@ bool IsLarge(const Manifest& manifest) {
 
 bool IsVolumeName(const std::string& name) {
   return !name.empty() && IsInnerPath(name) && name.find('/') == std::string::npos;
+}
+
+absl::StatusOr<Manifest> ReadWanted(const Blobs& blobs, const std::string& digest,
+                                    const std::string& subpath) {
+  blobs.Claim(digest);
+  const auto text = blobs.ReadWhole(digest);
+  auto manifest = text.ok() ? ReadManifest(*text) : text.status();
+  if (!manifest.ok() || subpath.empty()) return manifest;
+  Manifest wanted;
+  for (auto& [path, entry] : *manifest) wanted[Join(subpath, path)] = std::move(entry);
+  return wanted;
 }
 
 std::string Store::VolumePath(const std::string& volume) const {
@@ -223,12 +223,25 @@ absl::StatusOr<Outcome> Store::Stage(const Delivery& delivery) const {
   return OutcomeOf(merge, blobs, "");
 }
 
+absl::Status Store::MakeMountPoint(const std::string& volume, const std::string& path,
+                                   Entry::Kind kind) {
+  if (!IsInnerPath(path)) return absl::InvalidArgumentError(path + " is outside of " + volume);
+  const std::lock_guard lock(MutexOf(volume));
+  const Directory root(VolumePath(volume));
+  const auto found = root.Stat(path);
+  if (!found.ok() || *found) return found.status();
+  if (kind == Entry::Kind::kDirectory) return MakeDirectories(root, path);
+  if (absl::Status made = MakeDirectories(root, ParentOf(path)); !made.ok()) return made;
+  return root.Put(path, {.kind = kind, .owner = {.mode = 0644}}, std::nullopt,
+                  [](const Sink&) { return absl::OkStatus(); });
+}
+
 absl::Status Store::AssumeDelivered(const std::string& volume, const std::string& manifest) {
   if (const auto valid = ReadManifest(manifest); !valid.ok()) return valid.status();
   const std::lock_guard lock(MutexOf(volume));
   const auto state = Load(volume);
   if (!state.ok() || !state->known.empty()) return state.status();
-  return Save(volume, {.delivered = manifest, .known = {"/"}});
+  return Save(volume, {.delivered = manifest, .known = {"/"}, .fetched = state->fetched});
 }
 
 absl::Status Store::Create(const std::string& volume, const std::optional<std::string>& in_place) {
@@ -253,36 +266,6 @@ void Store::Forget(const std::string& volume) {
   const std::lock_guard lock(MutexOf(volume));
   std::error_code error;
   fs::remove_all(ParentOf(StatePath(volume)), error);
-}
-
-void Store::SweepVolume(const std::string& volume, absl::Time now) {
-  const std::lock_guard lock(MutexOf(volume));
-  const Blobs blobs = BlobsOf(volume);
-  const auto state = Load(volume);
-  const auto names = Directory(blobs.directory()).List("");
-  if (!state.ok() || !names.ok()) return;
-  std::set<std::string> manifests(state->history.begin(), state->history.end());
-  for (const auto& [key, manifest] : state->mounts) manifests.insert(manifest);
-  std::set<std::string> needed = manifests;
-  for (const std::string& digest : manifests) {
-    const auto manifest = IsDigest(digest) ? ReadWanted(blobs, digest, "") : Manifest();
-    if (!manifest.ok() && !absl::IsNotFound(manifest.status())) return;
-    for (const auto& [path, entry] : manifest.value_or(Manifest())) needed.insert(entry.value);
-  }
-  for (const std::string& name : *names) {
-    const std::string path = Join(blobs.directory(), name);
-    struct stat facts {};
-    if (!needed.contains(name) && stat(path.c_str(), &facts) == 0 &&
-        absl::FromTimeT(facts.st_mtime) + kUploadLifetime < now) {
-      unlink(path.c_str());
-    }
-  }
-}
-
-void Store::Sweep(absl::Time now) {
-  const auto volumes = Directory(directory_ + "/content").List("");
-  if (!volumes.ok()) return;
-  for (const std::string& volume : *volumes) SweepVolume(volume, now);
 }
 
 }  // namespace keelson::content

@@ -35,6 +35,7 @@ struct Outcome {
   // As in Merge.
   std::vector<std::string> conflicts = {};
   std::vector<std::string> spared = {};
+  std::vector<std::string> copies = {};
 };
 
 bool IsVolumeName(const std::string& name);
@@ -64,8 +65,16 @@ class Store {
   enum class Keep { kIfSmall, kAlways };
   absl::StatusOr<Outcome> Deliver(const Delivery& delivery, Keep keep);
 
+  // Creates an empty directory or file, unless `path` exists. The engine cannot create a mount
+  // point inside a read-only mount.
+  absl::Status MakeMountPoint(const std::string& volume, const std::string& path, Entry::Kind kind);
+
   // Notes the files with which release 8a4b631 has filled a volume, unless more is known.
   absl::Status AssumeDelivered(const std::string& volume, const std::string& manifest);
+
+  // Notes that a user downloads `path`. If a container deletes one of those files later, no
+  // delivery brings it back.
+  absl::Status NoteFetch(const std::string& volume, const std::string& path);
 
   // Creates a volume that its user fills. With `in_place` the volume is that existing directory,
   // and nothing is ever delivered to it. AlreadyExists if the host has other data of that name.

@@ -1,5 +1,6 @@
 #include "cluster/kvagent/data_agent.h"
 
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -54,6 +55,21 @@ absl::Status DeliverWithPeers(Store& store, const content::Delivery& delivery, S
   return outcome.status();
 }
 
+// Returns the paths in the volume of `outer` on which the container mounts other data.
+std::map<std::string, content::Entry::Kind> MountPointsIn(const model::MountSpec& outer,
+                                                          const model::ServiceSpec& spec) {
+  using Kind = content::Entry::Kind;
+  std::map<std::string, Kind> points;
+  const std::string prefix = std::string(model::WithoutTrailingSlash(outer.target)) + "/";
+  for (const model::MountSpec& inner : spec.mounts) {
+    if (!outer.read_only || !inner.content || !inner.target.starts_with(prefix)) continue;
+    const std::string below(model::WithoutTrailingSlash(inner.target.substr(prefix.size())));
+    points[content::Join(outer.content->subpath, below)] =
+        inner.content->is_file ? Kind::kFile : Kind::kDirectory;
+  }
+  return points;
+}
+
 }  // namespace
 
 client::Future<Done> DataAgent::Deliver(const model::Allocation& allocation,
@@ -61,10 +77,15 @@ client::Future<Done> DataAgent::Deliver(const model::Allocation& allocation,
   const content::Delivery delivery{mount.source, DeliveringService(allocation), *mount.content};
   // A host that joins later gets the files of a global service from the others.
   const auto keep = allocation.slot.is_global() ? Store::Keep::kAlways : Store::Keep::kIfSmall;
-  return parts_.workers.Run([this, delivery, keep, peers = parts_.peers.LivePeers()] {
+  const auto points = MountPointsIn(mount, *allocation.spec);
+  return parts_.workers.Run([this, delivery, keep, points, peers = parts_.peers.LivePeers()] {
     if (!content::IsVolumeName(delivery.volume))
       return absl::InvalidArgumentError(delivery.volume + " is not the name of a volume");
-    return DeliverWithPeers(store_, delivery, keep, parts_.peers.client(), peers);
+    absl::Status status = DeliverWithPeers(store_, delivery, keep, parts_.peers.client(), peers);
+    for (const auto& [path, kind] : points) {
+      if (status.ok()) status = store_.MakeMountPoint(delivery.volume, path, kind);
+    }
+    return status;
   });
 }
 

@@ -228,6 +228,85 @@ TEST_F(ContentStoreTest, ADirectoryThatIsUsedInPlaceIsLeftAlone) {
   EXPECT_TRUE(absl::IsAlreadyExists(store_.Create("shop_rows", "/another")));
 }
 
+TEST_F(ContentStoreTest, ABackupOfWhatContainersHaveWrittenIsNotMergedIntoTheData) {
+  Deliver(Send());
+  Write(volume_ / "global/control", "new");
+  Write(local_ / "global/control", "old");
+  Write(local_ / "base/dropped", "rows");
+  EXPECT_THAT(store_.Offer(Send())->copies, ElementsAre(""));
+  EXPECT_THAT(Deliver(Send()).conflicts, ElementsAre(""));
+  EXPECT_FALSE(fs::exists(volume_ / "base"));
+  EXPECT_THAT(store_.Offer(Send())->copies, ElementsAre(""));
+}
+
+TEST_F(ContentStoreTest, ABinaryFileThatBothSidesHaveChangedWithholdsItsWholeMount) {
+  const std::string binary(1, '\0');
+  for (const char* name : {"main.py", "db/control", "db/table"}) Write(local_ / name, binary + "1");
+  Deliver(Send("db"));
+  Deliver(Send("", "web"));
+  Write(volume_ / "db/control", binary + "3");
+  for (const char* name : {"main.py", "db/control", "db/table"}) Write(local_ / name, binary + "2");
+  EXPECT_THAT(Deliver(Send("", "web")).copies, ElementsAre("db"));
+  EXPECT_EQ(Read(volume_ / "db/table"), binary + "1");
+  EXPECT_EQ(Read(volume_ / "main.py"), binary + "2");
+}
+
+TEST_F(ContentStoreTest, CachesAndLogsThatDifferHoldNoEditBack) {
+  const std::string binary(1, '\0');
+  for (const char* name : {"main.py", "__pycache__/a", ".git/index"}) Write(local_ / name, "1");
+  Deliver(Send());
+  for (const char* name : {"__pycache__/a", ".git/index"}) Write(volume_ / name, binary);
+  Write(volume_ / "log/today", "theirs");
+  for (const char* name : {"main.py", "__pycache__/a", ".git/index", "log/today", "log/earlier"})
+    Write(local_ / name, "2");
+  const Outcome outcome = Deliver(Send());
+  EXPECT_THAT(outcome.copies, IsEmpty());
+  EXPECT_THAT(outcome.conflicts, ElementsAre(".git/index", "__pycache__/a", "log"));
+  EXPECT_EQ(Read(volume_ / "main.py"), "2");
+  EXPECT_EQ(Read(volume_ / "log/earlier"), "none");
+}
+
+TEST_F(ContentStoreTest, ADownloadedFileThatAContainerHasDeletedDoesNotComeBack) {
+  Write(local_ / "keep", "1");
+  Deliver(Send());
+  for (const char* name : {"job1", "job2"}) {
+    Write(volume_ / name, "1");
+    ASSERT_TRUE(store_.NoteFetch("shop_rows", "").ok());
+    Write(local_ / name, "1");
+    fs::remove(volume_ / name);
+  }
+  Write(local_ / "mine", "1");
+  EXPECT_THAT(Deliver(Send()).conflicts, ElementsAre("job1", "job2"));
+  EXPECT_EQ(Read(volume_ / "job1"), "none");
+  EXPECT_EQ(Read(volume_ / "mine"), "1");
+}
+
+TEST_F(ContentStoreTest, ADownloadedFileThatJoinsTheProjectCanBeDeletedAndAddedAgain) {
+  Write(local_ / "keep", "1");
+  Deliver(Send());
+  Write(volume_ / "lock", "1");
+  ASSERT_TRUE(store_.NoteFetch("shop_rows", "lock").ok());
+  Write(local_ / "lock", "1");
+  const Delivery with_file = Send();
+  Deliver(with_file);
+  fs::remove(local_ / "lock");
+  Deliver(Send());
+  Deliver(with_file);
+  EXPECT_EQ(Read(volume_ / "lock"), "1");
+}
+
+TEST_F(ContentStoreTest, AMountPointIsCreatedOnceAndNeverBehindALink) {
+  Deliver(Send());
+  fs::create_symlink(directory_.path(), volume_ / "link");
+  ASSERT_TRUE(store_.MakeMountPoint("shop_rows", "a/b", Entry::Kind::kDirectory).ok());
+  ASSERT_TRUE(store_.MakeMountPoint("shop_rows", "a/file", Entry::Kind::kFile).ok());
+  EXPECT_TRUE(fs::is_directory(volume_ / "a/b"));
+  Write(volume_ / "a/file", "theirs");
+  ASSERT_TRUE(store_.MakeMountPoint("shop_rows", "a/file", Entry::Kind::kFile).ok());
+  EXPECT_EQ(Read(volume_ / "a/file"), "theirs");
+  EXPECT_FALSE(store_.MakeMountPoint("shop_rows", "link/x", Entry::Kind::kDirectory).ok());
+}
+
 TEST(ContentManifestTest, APathThatLeavesTheDirectoryIsRefused) {
   for (const char* path : {"../x", "/x", "a/../../x", "a//b"})
     EXPECT_FALSE(ReadManifest(ToText({{path, Entry()}})).ok()) << path;

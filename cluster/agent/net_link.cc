@@ -13,6 +13,23 @@
 #include "absl/strings/str_cat.h"
 
 namespace keelson::agent {
+namespace {
+
+model::ClusterPort PortAt(int64_t number, const std::string& protocol, const std::string& address) {
+  const bool is_any = address.empty() || address == "::";
+  return {{number, protocol}, is_any ? model::ClusterPort::kAnyAddress : address};
+}
+
+std::set<model::ClusterPort> PublishedPortsOf(const net::NetworkState& state) {
+  std::set<model::ClusterPort> ports;
+  for (const net::PublishedPort& port : state.ports) {
+    const char* const protocol = port.protocol == net::Protocol::kTcp ? "tcp" : "udp";
+    ports.insert(PortAt(port.port, protocol, port.address));
+  }
+  return ports;
+}
+
+}  // namespace
 
 absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::string& line) {
   constexpr timeval kTimeout{.tv_sec = 10, .tv_usec = 0};
@@ -85,6 +102,7 @@ Background NetLink::SendUntilApplied() {
   while (sending_) {
     const int64_t revision = desired_.revision;
     const int64_t store_revision = store_revision_;
+    std::set<model::ClusterPort> ports = PublishedPortsOf(desired_);
     const auto exchange = [socket = socket_, line = net::ToJson(desired_) + "\n"] {
       const auto response = AskOverSocket(socket, line);
       return response.ok() ? net::ParseNetworkReport(*response) : response.status();
@@ -101,6 +119,10 @@ Background NetLink::SendUntilApplied() {
       continue;
     }
     last_response = loop_.Now();
+    for (const net::NetworkReport::FailedPort& failed : report->failed_ports)
+      ports.erase(PortAt(failed.port, failed.protocol, failed.address));
+    // A process that has a problem may have refused the state without trying its ports.
+    if (report->problems.empty()) open_ports_ = std::move(ports);
     const bool is_whole = report->problems.empty() && report->failed_ports.empty();
     repeat_at_ = last_response + absl::Seconds(is_whole ? 20 : 1);
     sending_ = revision != desired_.revision;

@@ -4,10 +4,12 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 
 #include "cluster/agent/background.h"
 #include "cluster/engine/workers.h"
+#include "cluster/model/port_claim.h"
 #include "cluster/net/network_state.h"
 
 namespace keelson::agent {
@@ -29,6 +31,9 @@ class NetLink {
     return applied_store_revision_ >= store_revision;
   }
 
+  // The published ports that the network process has opened, according to its last response.
+  const std::set<model::ClusterPort>& open_ports() const { return open_ports_; }
+
  private:
   Background SendUntilApplied();
   Background RepeatForever();
@@ -40,6 +45,7 @@ class NetLink {
   net::NetworkState desired_;
   int64_t store_revision_ = 0;  // the newest that yields desired_
   std::atomic<int64_t> applied_store_revision_ = 0;
+  std::set<model::ClusterPort> open_ports_;
   bool sending_ = false;
   client::EventLoop::Instant repeat_at_;
   Scope scope_;

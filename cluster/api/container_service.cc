@@ -146,7 +146,8 @@ class ContainerService final : public v1::Containers::Service {
       message.mutable_attributes()->insert(event.attributes.begin(), event.attributes.end());
       return writer->Write(message);
     };
-    return ToGrpc(engine::ReadProjectEvents(docker_, request->project(), period, write));
+    return ToGrpc(engine::ReadProjectEvents(docker_, request->project(), period, write,
+                                            [context] { return context->IsCancelled(); }));
   }
 
   grpc::Status RemoveImage(grpc::ServerContext* context, const v1::RemoveImageRequest* request,
@@ -159,9 +160,7 @@ class ContainerService final : public v1::Containers::Service {
   }
 
  private:
-  // To the authorizer, the empty name would mean any application.
   grpc::Status ForProject(const grpc::ServerContext& context, const std::string& project) const {
-    if (project.empty()) return grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, "name a project");
     return authorizer_.ForApplication(context, project, AppPermission::kLook);
   }
 

@@ -30,7 +30,9 @@ namespace v1 = agents::v1;
 class HostServer::Impl final : public v1::Host::Service {
  public:
   Impl(const HostServerOptions& options, const engine::Docker& docker)
-      : options_(options), docker_(docker), authorizer_(docker, options.check_permission) {}
+      : options_(options),
+        docker_(docker),
+        authorizer_(docker, options.check_permission, options.find_volume_owner) {}
 
   absl::Status Start() {
     grpc::ServerBuilder builder;
@@ -118,15 +120,12 @@ class HostServer::Impl final : public v1::Host::Service {
   grpc::Status RemoveVolume(grpc::ServerContext* context, const v1::RemoveVolumeRequest* request,
                             v1::RemoveVolumeResponse*) override {
     const std::string& name = request->name();
-    // A host path is named "APP/SERVICE/NUMBER:PATH". It is forgotten, and never deleted.
-    const size_t slash = name.find('/');
-    auto refused =
-        slash != std::string::npos
-            ? authorizer_.ForApplication(*context, name.substr(0, slash), AppPermission::kDeploy)
-            : authorizer_.ForVolume(*context, name, AppPermission::kDeploy);
+    auto refused = authorizer_.ForVolume(*context, name, AppPermission::kDeploy);
     if (!refused.ok()) return refused;
+    // A host path is named "APP/SERVICE/NUMBER:PATH". It is forgotten, and never deleted.
+    const bool is_host_path = name.find('/') != std::string::npos;
     const absl::Status removed =
-        slash == std::string::npos ? api::RemoveVolume(HostVolumes(), name) : absl::OkStatus();
+        is_host_path ? absl::OkStatus() : api::RemoveVolume(HostVolumes(), name);
     if (!removed.ok() && !absl::IsNotFound(removed)) return ToGrpc(removed);
     const absl::Status forgotten = options_.forget_volume(name);
     return ToGrpc(forgotten.ok() ? removed : forgotten);
@@ -193,13 +192,23 @@ class HostServer::Impl final : public v1::Host::Service {
     return grpc::Status::OK;
   }
 
+  grpc::Status ListOpenPorts(grpc::ServerContext* context, const v1::ListOpenPortsRequest* request,
+                             v1::ListOpenPortsResponse* response) override {
+    auto refused =
+        authorizer_.ForApplication(*context, request->application(), AppPermission::kLook);
+    if (!refused.ok()) return refused;
+    for (const model::ClusterPort& port : options_.open_ports()) {
+      v1::OpenPort& message = *response->add_ports();
+      message.set_number(port.id.number);
+      message.set_protocol(port.id.protocol);
+      message.set_address(port.address);
+    }
+    return grpc::Status::OK;
+  }
+
  private:
-  // Data directories have no application label, so only admins may access them.
   grpc::Status AuthorizeFiles(const grpc::ServerContext& context,
                               const v1::FilesPlace& place) const {
-    if (const size_t slash = place.volume().find('/'); slash != std::string::npos)  // a host path
-      return authorizer_.ForApplication(context, place.volume().substr(0, slash),
-                                        AppPermission::kExec);
     return place.volume().empty()
                ? authorizer_.ForContainer(context, place.container(), AppPermission::kExec)
                : authorizer_.ForVolume(context, place.volume(), AppPermission::kExec);

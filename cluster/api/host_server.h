@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -14,6 +15,7 @@
 #include "cluster/api/image_handler.h"
 #include "cluster/api/kept_log_handler.h"
 #include "cluster/engine/docker.h"
+#include "cluster/model/port_claim.h"
 
 namespace keelson::api {
 
@@ -22,7 +24,10 @@ struct HostServerOptions {
   client::TlsOptions tls = {};
   // Whether this host's network has applied the store's state at `revision`. Any thread.
   std::function<bool(int64_t revision)> network_has = {};
+  // The published ports on which the host listens. Any thread.
+  std::function<std::set<model::ClusterPort>()> open_ports = {};
   PermissionCheck check_permission = {};
+  VolumeOwnerLookup find_volume_owner = {};
   std::string data_directory = {};  // the parent of the applications' data directories
   DataHandler data = {};
   ImageHandler images = {};

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,7 @@
 #include "cluster/compose/pack.h"
 #include "cluster/model/ids.h"
 #include "cluster/model/kept_log.h"
+#include "cluster/model/port_claim.h"
 
 namespace keelson::control {
 
@@ -63,6 +65,9 @@ class Agents {
                                                                    std::string project) = 0;
 
   virtual Future<Done> RemoveVolume(Address host, std::string name) = 0;
+
+  // Returns the published ports on which `host` listens. Gives up after a short time.
+  virtual Future<std::set<model::ClusterPort>> ListOpenPorts(Address host, AppId app) = 0;
 
   // Returns the removed containers of `app` whose logs ReadLog can still read on `host`.
   virtual Future<std::vector<model::KeptLog>> ListKeptLogs(Address host, AppId app) = 0;

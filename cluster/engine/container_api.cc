@@ -121,7 +121,7 @@ absl::Status ReadLogs(const Docker& docker, const std::string& container, const 
                    {"tail", query.tail > 0 ? std::to_string(query.tail) : "all"}};
   if (query.since > 0) request.query.emplace_back("since", std::to_string(query.since));
   absl::Status received = docker.Receive(
-      request, [&](std::string_view part) { return !is_cancelled() && decoder.Add(part); });
+      request, [&](std::string_view part) { return decoder.Add(part); }, is_cancelled);
   decoder.Finish();
   return received;
 }

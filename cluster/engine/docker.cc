@@ -62,6 +62,7 @@ absl::Status Unreachable(const std::string& socket, absl::string_view why) {
 struct Docker::Transfer {
   std::function<bool(std::string_view)> take = {};
   std::function<size_t(char*, size_t)> give = {};
+  std::function<bool()> is_cancelled = {};
   Reply reply = {};
   std::string api_version = {};
 
@@ -87,6 +88,10 @@ struct Docker::Transfer {
       transfer->api_version = std::string(absl::StripAsciiWhitespace(line.substr(kVersion.size())));
     }
     return line.size();
+  }
+
+  static int OnProgress(void* self, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+    return static_cast<Transfer*>(self)->is_cancelled() ? 1 : 0;
   }
 
   static size_t OnSend(char* space, size_t one, size_t count, void* self) {
@@ -134,10 +139,15 @@ absl::Status Docker::Perform(const Request& request, Transfer* transfer) const {
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
   curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, Transfer::OnHeader);
   curl_easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
+  if (transfer->is_cancelled) {
+    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, Transfer::OnProgress);
+    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, transfer);
+  }
   const CURLcode code = curl_easy_perform(curl);
   if (code == CURLE_OK || code == CURLE_WRITE_ERROR) return absl::OkStatus();
   if (code == CURLE_ABORTED_BY_CALLBACK) {
-    return absl::CancelledError("the upload to the container engine was interrupted");
+    return absl::CancelledError("the request to the container engine was interrupted");
   }
   {
     // Another engine may be there next time.
@@ -205,8 +215,9 @@ absl::StatusOr<Reply> Docker::Call(const Request& request) const {
   return std::move(transfer.reply);
 }
 
-absl::Status Docker::Receive(const Request& request, const ByteSink& sink) const {
-  Transfer transfer{.take = sink};
+absl::Status Docker::Receive(const Request& request, const ByteSink& sink,
+                             const std::function<bool()>& is_cancelled) const {
+  Transfer transfer{.take = sink, .is_cancelled = is_cancelled};
   const absl::Status status = PerformVersioned(request, &transfer);
   return status.ok() ? StatusOf(transfer.reply) : status;
 }

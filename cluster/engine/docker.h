@@ -39,8 +39,10 @@ class Docker {
   // Returns the response, whatever its status is. Unavailable: the engine is unreachable.
   absl::StatusOr<Reply> Call(const Request& request) const;
 
-  // Passes the body of a successful response to `sink` as it arrives.
-  absl::Status Receive(const Request& request, const ByteSink& sink) const;
+  // Passes the body of a successful response to `sink` as it arrives. The transfer ends once
+  // `is_cancelled` returns true, which is checked about once a second while the engine is silent.
+  absl::Status Receive(const Request& request, const ByteSink& sink,
+                       const std::function<bool()>& is_cancelled = nullptr) const;
 
   // Sends the bytes of `source` as the body. If `source` fails, the request is aborted and the
   // error of `source` is returned.

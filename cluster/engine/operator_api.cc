@@ -156,7 +156,8 @@ absl::Status ExportContainer(const Docker& docker, const std::string& container,
 
 absl::Status ReadProjectEvents(const Docker& docker, const std::string& project,
                                const EventPeriod& period,
-                               const std::function<bool(const EngineEvent&)>& take) {
+                               const std::function<bool(const EngineEvent&)>& take,
+                               const std::function<bool()>& is_cancelled) {
   const JsonValue filters =
       JsonValue::Object({{"type", JsonValue::Texts({"container"})},
                          {"label", JsonValue::Texts({absl::StrCat(kProjectLabel, "=", project)})}});
@@ -174,8 +175,8 @@ absl::Status ReadProjectEvents(const Docker& docker, const std::string& project,
                  .action = event->TextOf("Action"),
                  .attributes = ReadLabels(Field(actor, "Attributes"))});
   });
-  return docker.Receive(request,
-                        [&lines](std::string_view part) { return lines.Add(part, false); });
+  return docker.Receive(
+      request, [&lines](std::string_view part) { return lines.Add(part, false); }, is_cancelled);
 }
 
 }  // namespace keelson::engine

@@ -32,9 +32,11 @@ Operation<client::Done> StartExecDetached(const std::string& exec);
 absl::Status ExportContainer(const Docker& docker, const std::string& container,
                              const ByteSink& sink);
 
-// Reports the events of a project's containers until the period ends or `take` returns false.
+// Reports the events of a project's containers until the period ends, `take` returns false or
+// `is_cancelled` returns true.
 absl::Status ReadProjectEvents(const Docker& docker, const std::string& project,
                                const EventPeriod& period,
-                               const std::function<bool(const EngineEvent&)>& take);
+                               const std::function<bool(const EngineEvent&)>& take,
+                               const std::function<bool()>& is_cancelled);
 
 }  // namespace keelson::engine

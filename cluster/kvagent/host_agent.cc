@@ -43,6 +43,28 @@ void LogCollected(int64_t files) {
   Info("deleted unused files from the store", JsonObject().Int("files", files));
 }
 
+// Blocks until `read` has run on the loop. For other threads.
+template <typename Read>
+auto ReadOnLoop(const client::EventLoop& loop, Read read) -> decltype(read()) {
+  using Value = decltype(read());
+  const client::Promise<Value> result(loop);
+  loop.Post([read, result] { result.Set(read()); });
+  return result.GetFuture().Get().value_or(Value());
+}
+
+// The volumes of global services have a record only in the description of each host.
+std::optional<model::Volume> FindVolumeRecord(const model::ClusterView& view,
+                                              const std::string& name) {
+  const auto record = view.resources().volumes().find(name);
+  if (record != view.resources().volumes().end() && !record->second.removed) return record->second;
+  for (const auto& [host_name, host] : view.hosts()) {
+    if (!host.info) continue;
+    const auto own = host.info->volume_records.find(name);
+    if (own != host.info->volume_records.end() && !own->second.removed) return own->second;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
@@ -137,7 +159,12 @@ absl::Status HostAgent::Start() {
       {.address = absl::StrCat("0.0.0.0:", flags_.port),
        .tls = tls_,
        .network_has = [this](int64_t revision) { return network_.HasApplied(revision); },
+       .open_ports = [this] { return ReadOnLoop(loop_, [this] { return network_.open_ports(); }); },
        .check_permission = StorePermissionCheck(client_),
+       .find_volume_owner =
+           [this](const std::string& name) {
+             return ReadOnLoop(loop_, [&] { return FindVolumeRecord(host_.cache().view(), name); });
+           },
        .data_directory = flags_.data_directory + "/data",
        .data = data_.Handler(),
        .images = ImageHandler(),
@@ -150,8 +177,8 @@ absl::Status HostAgent::Start() {
   revoked_ = host_.local_state().revoked;
   server_->callers().Refuse(revoked_);
   // The containers must run even if the metrics port is in use.
-  const absl::Status metrics =
-      ServeMetrics(flags_.metrics_address, [this] { return AwaitMetrics(); });
+  const absl::Status metrics = ServeMetrics(
+      flags_.metrics_address, [this] { return ReadOnLoop(loop_, [this] { return Metrics(); }); });
   if (!metrics.ok()) ProcessLog().Warn("can't serve /metrics", metrics);
   loop_.Post([this] {
     host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
@@ -243,12 +270,6 @@ AgentMetrics HostAgent::Metrics() const {
     metrics.restarts += status.restarts;
   }
   return metrics;
-}
-
-AgentMetrics HostAgent::AwaitMetrics() {
-  const client::Promise<AgentMetrics> metrics(loop_);
-  loop_.Post([this, metrics] { metrics.Set(Metrics()); });
-  return metrics.GetFuture().Get().value_or(AgentMetrics());
 }
 
 void HostAgent::WatchEngine() {

@@ -53,8 +53,7 @@ class HostAgent {
   Background CollectFiles();
   AgentMetrics Metrics() const;
 
-  // On threads of their own.
-  AgentMetrics AwaitMetrics();
+  // On a thread of its own.
   void WatchEngine();
 
   const AgentFlags flags_;

@@ -91,6 +91,15 @@ TEST_F(DockerTest, AnErrorOfTheEngineDiffersFromALostConnection) {
   EXPECT_FALSE(engine::IsEngineError(lost));
 }
 
+TEST_F(DockerTest, AStreamEndsWhenItIsCancelledAlthoughTheEngineIsSilent) {
+  Play({});  // The request after the negotiation gets no response.
+  int checks = 0;
+  const absl::Status status = docker_.Receive(
+      {.path = "/events", .timeout = absl::InfiniteDuration()},
+      [](std::string_view) { return true; }, [&checks] { return ++checks > 1; });
+  EXPECT_TRUE(absl::IsCancelled(status)) << status;
+}
+
 TEST_F(DockerTest, AnArchiveIsUploadedPartByPart) {
   Play({{200, ""}});
   EXPECT_EQ(engine::UploadArchive(docker_, "a", "/srv", SourceOf({"first", "second", ""})),

@@ -39,11 +39,12 @@ class FakeAgents final : public Agents, public FakeSeam {
   std::set<std::string> unreachable;                  // hosts
   std::map<std::string, std::string> registry;        // references by name; other names are refused
   std::map<std::string, absl::Status> pull_failures;  // by host
-  std::map<std::string, absl::Status> removal_failures;                  // by volume
-  std::map<std::string, Names> compose_containers;                       // by host
-  std::map<std::string, std::vector<api::LogEntry>> logs;                // by host
-  std::map<std::string, std::vector<model::KeptLog>> kept_logs;          // by host
-  Names registry_platforms;                                              // of all images
+  std::map<std::string, absl::Status> removal_failures;            // by volume
+  std::map<std::string, Names> compose_containers;                 // by host
+  std::map<std::string, std::vector<api::LogEntry>> logs;          // by host
+  std::map<std::string, std::vector<model::KeptLog>> kept_logs;    // by host
+  std::map<std::string, std::set<model::ClusterPort>> open_ports;  // by host; others are too old
+  Names registry_platforms;                                        // of all images
   std::map<std::string, std::map<std::string, api::FoundImage>> images;  // by host and name
   Names lookups;  // in the registry, each with its expected digest
   Names upload_hosts;
@@ -88,11 +89,17 @@ class FakeAgents final : public Agents, public FakeSeam {
     if (removal_failures.contains(name)) return Reply<Done>(removal_failures[name]);
     return Reply<Done>(Done());
   }
+  Future<std::set<model::ClusterPort>> ListOpenPorts(Address host, AppId) override {
+    using Ports = std::set<model::ClusterPort>;
+    if (!open_ports.contains(host.name)) return Reply<Ports>(absl::UnimplementedError(""));
+    return Reply<Ports>(open_ports[host.name]);
+  }
   Future<std::vector<model::KeptLog>> ListKeptLogs(Address host, AppId) override {
     return Reply<std::vector<model::KeptLog>>(kept_logs[host.name]);
   }
   Future<Done> ReadLog(Address host, std::string, api::LogOptions,
                        std::function<bool(const api::LogEntry&)> on_line) override {
+    if (unreachable.contains(host.name)) return Ping(host, {});
     for (const api::LogEntry& entry : logs[host.name]) on_line(entry);
     return Reply<Done>(Done());
   }

@@ -4,6 +4,7 @@
 #include "cluster/api/image_client.h"
 #include "cluster/api/layer_client.h"
 #include "cluster/api/log_client.h"
+#include "cluster/api/port_client.h"
 #include "cluster/control/adapters/offload.h"
 #include "cluster/engine/logins.h"
 #include "cluster/engine/tool.h"
@@ -77,6 +78,10 @@ Future<std::vector<std::string>> GrpcAgents::RemoveComposeContainers(Address hos
 
 Future<Done> GrpcAgents::RemoveVolume(Address host, std::string name) {
   return Offload(client_, [=, this] { return DoneIfOk(hosts().RemoveVolume(host, name)); });
+}
+
+Future<std::set<model::ClusterPort>> GrpcAgents::ListOpenPorts(Address host, AppId app) {
+  return Offload(client_, [=, this] { return api::ListOpenPortsOn(hosts(), host, app); });
 }
 
 Future<std::vector<model::KeptLog>> GrpcAgents::ListKeptLogs(Address host, AppId app) {

@@ -35,6 +35,7 @@ class GrpcAgents final : public Agents {
   Future<std::vector<std::string>> RemoveComposeContainers(Address host,
                                                            std::string project) override;
   Future<Done> RemoveVolume(Address host, std::string name) override;
+  Future<std::set<model::ClusterPort>> ListOpenPorts(Address host, AppId app) override;
   Future<std::vector<model::KeptLog>> ListKeptLogs(Address host, AppId app) override;
   Future<Done> ReadLog(Address host, std::string container, api::LogOptions options,
                        std::function<bool(const api::LogEntry&)> on_line) override;

@@ -31,6 +31,7 @@ if(KEELSON_WITH_GRPC)
       kvctl_flags_test.cc
       kvctl_golden_test.cc
       kvctl_http_get_test.cc
+      kvctl_images_test.cc
       kvctl_password_test.cc
       kvctl_profile_edit_test.cc
       kvctl_program_test.cc

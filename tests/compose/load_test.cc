@@ -100,6 +100,15 @@ TEST(LoadTest, MountsAndPortsOfTheCommandLineReplaceThoseOfTheFile) {
   EXPECT_EQ(web.ItemsOf("ports")[0].IntOf("target"), 80);
 }
 
+TEST(LoadTest, AMountOfTheCommandLineFindsADeclaredVolumeByItsRealName) {
+  Project project = LoadShop({{"compose.yaml",
+                               "services: {web: {image: a}}\n"
+                               "volumes: {rows: {name: precious, external: true}}\n"}});
+  EXPECT_TRUE(AddMount("web", "precious:/in", "/shop", &project).ok());
+  EXPECT_EQ(At(project.model, "services.web").ItemsOf("volumes").at(0).TextOf("source"), "rows");
+  EXPECT_EQ(Names(project, "volumes"), "rows");
+}
+
 TEST(LoadTest, AServiceThatIsOffNeedNotBeThere) {
   const std::map<std::string, std::string> files = {
       {"compose.yaml",

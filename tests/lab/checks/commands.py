@@ -41,7 +41,7 @@ def files_are_copied(lab: Lab, count: int) -> str:
        "a program runs once, like a service, with its input, its output and its exit code",
        calm=True)
 def programs_run_once(lab: Lab, count: int) -> str:
-    shop = Project(lab, "once", STORE)
+    shop = Project(lab, "oneoff", STORE)
     shop.up()
     said = shop.kvctl("run", "db", "sh", "-c", "cat > /rows/x; cat /rows/x", stdin="hello\n")
     require(said.stdout == "hello\n", f"it says {said.stdout!r}")

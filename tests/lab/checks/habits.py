@@ -72,7 +72,7 @@ def usage_by_service(done: Done) -> dict[str, Any]:
 def stats_cover_all_hosts(lab: Lab, count: int) -> str:
     project = Project(lab, "usage", USAGE)
     project.up()
-    Project(lab, "private", "  idle: *base\n").up()
+    Project(lab, "unseen", "  idle: *base\n").up()
     busy = usage_by_service(lab.kvctl("stats", "-o", "json"))["usage/busy"]
     require(busy["measured"] == 3 and 0.05 < busy["usage"]["cpus"] < 0.6, f"three tenths: {busy}")
     require(busy["usage"]["memory_bytes"] > 0 and busy["usage"]["processes"] >= 3, f"{busy}")
@@ -81,7 +81,7 @@ def stats_cover_all_hosts(lab: Lab, count: int) -> str:
     with authentication(lab, "usage") as people:
         seen = usage_by_service(people["lea"].kvctl("stats", "-o", "json", check=True))
         require(set(seen) == {"usage/busy", "usage/idle"}, f"a user sees {set(seen)}")
-        for words in (("stats", "-p", "private"), ("kill", "-p", "usage", "-s", "HUP"),
+        for words in (("stats", "-p", "unseen"), ("kill", "-p", "usage", "-s", "HUP"),
                       ("pause", "-p", "usage")):
             done = people["lea"].kvctl(*words)
             require(done.returncode == 1 and "permission denied" in done.stderr, f"{done}")

@@ -22,9 +22,22 @@ uint32_t HashOfService(const model::ServiceId& service) {
   return hash;
 }
 
+// A `container_name`, and the `hostname` of an only replica, stand for the service as its aliases
+// do. The `hostname` of several replicas resolves to all of them.
+std::vector<std::string> StableAliasesOf(const std::string& service, const model::ServiceSpec& spec,
+                                         int64_t replicas, std::vector<std::string> aliases) {
+  const auto add = [&](const std::string& name) {
+    if (!name.empty() && name != service && !absl::c_linear_search(aliases, name))
+      aliases.push_back(name);
+  };
+  add(spec.container_name);
+  if (!IsGlobal(spec) && replicas <= 1) add(spec.hostname);
+  return aliases;
+}
+
 // Returns nothing for a service whose names resolve to its containers.
 std::optional<ServiceAddress> AddressRecordOf(const model::ServiceId& service,
-                                              const model::ServiceSpec& spec,
+                                              const model::ServiceSpec& spec, int64_t replicas,
                                               const model::NetworkSpecs& networks) {
   if (spec.deploy.endpoint_mode == model::DeploySpec::EndpointMode::kDnsRoundRobin) return {};
   ServiceAddress record{service.app, service.name};
@@ -32,16 +45,23 @@ std::optional<ServiceAddress> AddressRecordOf(const model::ServiceId& service,
     // The engine resolves the names in a network with a subnet.
     const auto network = networks.find(name);
     if (network == networks.end() || !HasSubnet(network->second))
-      record.networks[name] = attachment.aliases;
+      record.networks[name] = StableAliasesOf(service.name, spec, replicas, attachment.aliases);
   }
   return record.networks.empty() ? std::nullopt : std::optional(record);
 }
 
-bool IsIdle(const std::string& service, const model::ServiceSpec& spec,
-            const model::DesiredState& desired) {
-  if (desired.IsStopped(service)) return true;
+int64_t ScaledReplicasOf(const std::string& service, const model::ServiceSpec& spec,
+                         const model::DesiredState& desired) {
   const auto scale = desired.scale.find(service);
-  return !IsGlobal(spec) && (scale != desired.scale.end() ? scale->second : ReplicasOf(spec)) == 0;
+  return scale != desired.scale.end() ? scale->second : ReplicasOf(spec);
+}
+
+int64_t AllocatedReplicasOf(const model::ServiceId& service, const std::vector<AppTask>& tasks) {
+  std::set<int64_t> slots;
+  for (const AppTask& task : tasks) {
+    if (task.allocation->slot.service == service) slots.insert(task.allocation->slot.number);
+  }
+  return std::ssize(slots);
 }
 
 // By service. The active release decides, then the last good one, and then the containers.
@@ -51,9 +71,11 @@ std::map<std::string, ServiceAddress> DesiredAddresses(const AddressInput& input
     if (release == nullptr) continue;
     for (const auto& [name, spec] : release->application.services) {
       if (records.contains(name)) continue;
-      auto record = AddressRecordOf({input.app, name}, *spec, release->application.networks);
+      const int64_t replicas = ScaledReplicasOf(name, *spec, *input.desired);
+      auto record =
+          AddressRecordOf({input.app, name}, *spec, replicas, release->application.networks);
       if (!record) continue;
-      record->idle = IsIdle(name, *spec, *input.desired);
+      record->idle = input.desired->IsStopped(name) || (!IsGlobal(*spec) && replicas == 0);
       records.emplace(name, *std::move(record));
     }
   }
@@ -64,7 +86,9 @@ std::map<std::string, ServiceAddress> DesiredAddresses(const AddressInput& input
     // A change of `endpoint_mode` replaces no container, so the allocation may be outdated.
     if (input.active != nullptr && input.active->application.services.contains(name) && !task.held)
       continue;
-    auto record = AddressRecordOf(allocation.slot.service, *allocation.spec, allocation.networks);
+    const model::ServiceId& service = allocation.slot.service;
+    auto record = AddressRecordOf(service, *allocation.spec,
+                                  AllocatedReplicasOf(service, input.tasks), allocation.networks);
     if (record) records.emplace(name, *std::move(record));
   }
   return records;

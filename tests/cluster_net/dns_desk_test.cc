@@ -173,6 +173,14 @@ TEST_F(ServiceNamesTest, AReverseLookupGivesANameThatResolvesToTheSameAddress) {
               ElementsAre("PTR shop-db-1.shop_default"));
 }
 
+TEST_F(ServiceNamesTest, AContainerNameOfTheServiceGivesItsAddressAndTasksGivesTheContainer) {
+  shop().members[2].names = {"db", "shop-db-1", "postgres"};
+  shop().services[1].names.emplace_back("postgres");
+  Use();
+  EXPECT_THAT(Ask(shop_, "postgres").records, ElementsAre("A 10.210.0.8"));
+  EXPECT_THAT(Ask(shop_, "tasks.postgres").records, ElementsAre("A 10.210.2.5"));
+}
+
 TEST_F(ServiceNamesTest, TheHostItselfGetsTheAddressesOfContainers) {
   EXPECT_THAT(Ask("10.210.1.1", "db.shop_default").records, ElementsAre("A 10.210.2.5"));
 }

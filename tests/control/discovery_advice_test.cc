@@ -36,6 +36,13 @@ TEST(DiscoveryAdviceTest, SentinelNeedsItForEveryRedisServer) {
               ::testing::ElementsAre("guard: copy,main"));
 }
 
+TEST(DiscoveryAdviceTest, SentinelAlsoNeedsItForServersWithAContainerNameOrAHostname) {
+  EXPECT_THAT(AdviceTexts(R"("guard":{"image":"redis:7",NET,"command":["redis-sentinel","/s.conf"]},
+      "main":{"image":"redis:7",NET,"container_name":"one"},
+      "copy":{"image":"redis:7",NET,"hostname":"two"})"),
+              ::testing::ElementsAre("guard: copy,main"));
+}
+
 TEST(DiscoveryAdviceTest, AnOrdinaryApplicationGetsNoAdvice) {
   EXPECT_THAT(AdviceTexts(R"("proxy":{"image":"nginx",NET}, "queue":{"image":"redis",NET},
       "web":{"image":"a",NET,"deploy":{"replicas":2}})"),

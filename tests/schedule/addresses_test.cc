@@ -47,6 +47,29 @@ TEST_F(AddressesTest, TheRecordIsWrittenBeforeTheFirstContainerAndListsTheNames)
   EXPECT_THAT(RecordOf("web").networks, ElementsAre(Pair("shop_default", ElementsAre("www"))));
 }
 
+TEST_F(AddressesTest, TheContainerNameAndTheHostnameOfAnOnlyReplicaAreNamesOfTheAddress) {
+  Up(Networked("web", "a", R"(,"container_name":"front","hostname":"shop.test")") + "," +
+     Networked("db", "a", R"(,"container_name":"www","hostname":"db")"));
+  EXPECT_THAT(RecordOf("web").networks.at("shop_default"),
+              ElementsAre("www", "front", "shop.test"));
+  EXPECT_THAT(RecordOf("db").networks.at("shop_default"), ElementsAre("www"));
+}
+
+TEST_F(AddressesTest, TheHostnameOfSeveralReplicasIsNoNameOfTheAddress) {
+  Up(Networked("web", "a", R"(,"hostname":"front")") + "," +
+     Networked("watch", "a", R"(,"hostname":"eye","deploy":{"mode":"global"})"));
+  Edit([](model::DesiredState& desired) { desired.scale["web"] = 2; });
+  EXPECT_THAT(RecordOf("web").networks.at("shop_default"), ElementsAre("www"));
+  EXPECT_THAT(RecordOf("watch").networks.at("shop_default"), ElementsAre("www"));
+}
+
+TEST_F(AddressesTest, AnOrphanBringsItsHostnameBackToARestoredStore) {
+  Up(Networked("web", "a", R"(,"hostname":"front")"));
+  RestoreBackupFromBeforeTheShop();
+  cluster_.Settle();
+  EXPECT_THAT(RecordOf("web").networks.at("shop_default"), ElementsAre("www", "front"));
+}
+
 TEST_F(AddressesTest, AnAddressLastsOverUpdatesRollbacksAndTheLossOfAHost) {
   UpAtNumber(7);
   Up(Networked("web", "b"));

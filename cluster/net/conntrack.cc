@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/check.h"
 #include "cluster/net/netlink.h"
 
 namespace keelson::net {
@@ -37,6 +38,18 @@ Flow FlowOf(const NetlinkMessage& entry) {
       .is_open = state >= TCP_CONNTRACK_SYN_SENT && state <= TCP_CONNTRACK_ESTABLISHED};
 }
 
+// Names the entry by its replies, which come from the container. Its original direction and its id
+// are not enough: a new connection from the same port gets both, and leads to another container.
+std::string DeletionOf(const NetlinkMessage& entry) {
+  const auto copy = [&entry](uint16_t type, uint16_t flags) {
+    const std::string_view content = FindAttribute(entry.payload, sizeof(nfgenmsg), type);
+    return content.empty() ? std::string() : MakeAttribute(type | flags, content);
+  };
+  const std::string reply = copy(CTA_TUPLE_REPLY, NLA_F_NESTED);
+  KEELSON_CHECK(!reply.empty(), "a deletion has a tuple; without one it empties the whole table");
+  return ConntrackHeader() + reply + copy(CTA_ZONE, 0) + copy(CTA_ID, 0);
+}
+
 bool ListFlows(int socket, const NetlinkReader& read) {
   return AskNetlink(socket, ConntrackRequest(IPCTNL_MSG_CT_GET), NLM_F_DUMP, ConntrackHeader(),
                     read);
@@ -49,15 +62,15 @@ absl::Status Conntrack::DeleteIf(const std::function<bool(const Flow&)>& is_stal
   if (!socket.ok()) return socket.status();
   std::vector<std::string> stale;
   const auto collect = [&](const NetlinkMessage& entry) {
-    if (is_stale(FlowOf(entry))) stale.emplace_back(entry.payload);
+    if (is_stale(FlowOf(entry))) stale.push_back(DeletionOf(entry));
   };
   if (!ListFlows(socket->get(), collect)) {
     return absl::InternalError(
         "cannot list the kernel's connections; load the kernel module nf_conntrack_netlink");
   }
-  // An entry is deleted by sending it back, which fails only if it has expired in the meantime.
-  for (const std::string& entry : stale) {
-    AskNetlink(socket->get(), ConntrackRequest(IPCTNL_MSG_CT_DELETE), NLM_F_ACK, entry,
+  // A deletion fails only if the entry has expired or was replaced in the meantime.
+  for (const std::string& deletion : stale) {
+    AskNetlink(socket->get(), ConntrackRequest(IPCTNL_MSG_CT_DELETE), NLM_F_ACK, deletion,
                [](const NetlinkMessage&) {});
   }
   return absl::OkStatus();

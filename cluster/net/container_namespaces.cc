@@ -22,6 +22,10 @@
 namespace keelson::net {
 namespace {
 
+constexpr char kCannotEnter[] =
+    "cannot enter the network namespace of a container to set up its name resolution: give "
+    "`kvagent net` the capability CAP_SYS_ADMIN";
+
 std::string NamespacePathOf(pid_t process) { return absl::StrCat("/proc/", process, "/ns/net"); }
 
 ino_t NamespaceInodeOf(pid_t process) {
@@ -96,16 +100,16 @@ bool NetworkNamespace::Enter(const std::function<void()>& work) const {
   return true;
 }
 
-ContainerNamespaces FindContainerNamespaces(const std::string& bridge, const Subnet& subnet,
-                                            const ContainerNamespaces& known) {
+absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& subnet,
+                                       ContainerNamespaces& namespaces) {
   const auto netlink = OpenNetlink(NETLINK_ROUTE, 0);
-  if (!netlink.ok()) return known;
+  if (!netlink.ok()) return netlink.status();
   std::map<int32_t, int> missing = PortsOf(netlink->get(), bridge);
-  ContainerNamespaces found;
-  for (const auto& [address, space] : known) {
-    const auto is_its_port = [port = space.port](const auto& one) { return one.second == port; };
-    if (space.Exists() && std::erase_if(missing, is_its_port) > 0) found[address] = space;
-  }
+  std::erase_if(namespaces, [&missing](const auto& known) {
+    const auto is_its_port = [&known](const auto& one) { return one.second == known.second.port; };
+    return !known.second.Exists() || std::erase_if(missing, is_its_port) == 0;
+  });
+  absl::Status status;
   // /proc lists the lowest ids first, so a container's main process usually precedes the others.
   std::set<ino_t> seen = {0};
   std::error_code error;
@@ -121,14 +125,16 @@ ContainerNamespaces FindContainerNamespaces(const std::string& bridge, const Sub
     if (port == missing.end()) continue;
     const NetworkNamespace space{process, inode, port->second};
     std::optional<Ipv4> address;
-    if (!space.Enter([&] { address = OwnAddressIn(subnet); })) {
+    const bool entered = space.Enter([&] { address = OwnAddressIn(subnet); });
+    if (!entered && !space.Exists()) {
       seen.erase(inode);  // The process has ended, but the namespace may have others.
       continue;
     }
-    if (address) found[*address] = space;
+    if (!entered) status = absl::PermissionDeniedError(kCannotEnter);
+    if (address) namespaces[*address] = space;
     missing.erase(port);
   }
-  return found;
+  return status;
 }
 
 }  // namespace keelson::net

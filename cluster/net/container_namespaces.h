@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "absl/status/status.h"
 #include "cluster/net/ipv4.h"
 
 namespace keelson::net {
@@ -26,9 +27,10 @@ struct NetworkNamespace {
 
 using ContainerNamespaces = std::map<Ipv4, NetworkNamespace>;
 
-// Returns the namespaces that are connected to `bridge`, by their address in `subnet`. Reads /proc
-// only if `known`, the previous result, lacks one of them.
-ContainerNamespaces FindContainerNamespaces(const std::string& bridge, const Subnet& subnet,
-                                            const ContainerNamespaces& known);
+// Sets `namespaces` to those that are connected to `bridge`, by their address in `subnet`. Reads
+// /proc only if one of them is new. Continues after a namespace that the kernel refuses to open,
+// and returns that error.
+absl::Status UpdateContainerNamespaces(const std::string& bridge, const Subnet& subnet,
+                                       ContainerNamespaces& namespaces);
 
 }  // namespace keelson::net

@@ -24,6 +24,8 @@ constexpr size_t kMaxServersAsked = 4;
 // A name server that has not responded is asked last for this long.
 constexpr std::chrono::seconds kDistrust{30};
 constexpr size_t kMaxQuestions = 2000;
+// A container whose own name server is dead, or forwards to this one, leaves room for the others.
+constexpr int kMaxQuestionsOfAsker = 1000;
 
 // Returns a socket that is connected or connecting, or none.
 OwnedFd ConnectToNameserver(NameserverAddress server, DnsDesk::Transport transport) {
@@ -72,6 +74,7 @@ struct DnsForwarder::Exchange {
 struct DnsForwarder::Question {
   std::string query;     // with an id of our own
   std::string asker_id;  // its two bytes
+  Ipv4 asker;
   DnsDesk::Transport transport;
   std::optional<Ipv4> container;  // if the servers are its own
   Done done;                      // null once it has been called
@@ -142,9 +145,15 @@ void DnsForwarder::Use(ContainerNamespaces namespaces) {
 
 void DnsForwarder::Ask(std::string_view query, Ipv4 asker, DnsDesk::Transport transport,
                        Done done) {
-  if (questions_.size() >= kMaxQuestions) return done("");
+  const auto is_its = [asker](const auto& open) { return open.second->asker == asker; };
+  if (questions_.size() >= kMaxQuestions ||
+      (std::ssize(questions_) >= kMaxQuestionsOfAsker &&
+       std::count_if(questions_.begin(), questions_.end(), is_its) >= kMaxQuestionsOfAsker)) {
+    return done("");
+  }
   auto question = std::make_unique<Question>();
   question->query = query;
+  question->asker = asker;
   question->asker_id = query.substr(0, 2);
   // The id is random, and so is the kernel's choice of port, so that answers are hard to forge.
   const uint32_t id = random_();
@@ -231,8 +240,13 @@ void DnsForwarder::Read(uint64_t number, size_t index) {
     if (question.transport == DnsDesk::Transport::kTcp) {
       answer = FramedMessage(exchange.received += *answer);
     }
-    if (!answer || !AnswersQuery(*answer, question.query)) return;
-    exchange.answer = *std::move(answer);
+    if (!answer) return;
+    // The right datagram may follow a wrong one. A stream has only one answer.
+    if (AnswersQuery(*answer, question.query)) {
+      exchange.answer = *std::move(answer);
+    } else if (question.transport == DnsDesk::Transport::kUdp) {
+      return;
+    }
   }
   exchange.End();
   Advance(number);

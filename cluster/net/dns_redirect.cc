@@ -14,12 +14,12 @@
 namespace keelson::net {
 namespace {
 
+constexpr char kRedirectRemoval[] = "table ip keelson-dns\ndelete table ip keelson-dns\n";
+
 // The priority of `output` precedes that of the engine's own rule. A packet from a loopback address
 // can leave only with route_localnet, which would also let other containers reach this one's
 // loopback addresses; `prerouting` prevents that.
-constexpr char kRedirectRules[] = R"(table ip keelson-dns
-delete table ip keelson-dns
-table ip keelson-dns {
+constexpr char kRedirectRules[] = R"(table ip keelson-dns {
 	chain output {
 		type nat hook output priority -110; policy accept;
 		ip daddr 127.0.0.11 udp dport 53 dnat to GATEWAY
@@ -37,19 +37,28 @@ table ip keelson-dns {
 }
 )";
 
-// REQUIRES: the thread is in the container's namespace.
-absl::Status Redirect(Commands& commands, Ipv4 address, Ipv4 gateway) {
+// REQUIRES for these three: the thread is in the container's namespace.
+absl::Status SetRouteLocalnet(const char* value) {
   constexpr char kSetting[] = "/proc/sys/net/ipv4/conf/all/route_localnet";
   const OwnedFd setting(::open(kSetting, O_WRONLY | O_CLOEXEC));
-  if (!setting.ok()) return absl::FailedPreconditionError(absl::StrCat("cannot open ", kSetting));
-  // The setting comes first, because queries would fail between the rules and the setting. It is
-  // withdrawn if the rules that guard it fail.
-  setting.WriteAll("1");
+  if (setting.ok() && setting.WriteAll(value)) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("cannot write ", kSetting));
+}
+
+// The setting comes first, because queries would fail between the rules and the setting. It is
+// withdrawn if the rules that guard it fail.
+absl::Status AddRedirect(Commands& commands, Ipv4 address, Ipv4 gateway) {
+  if (absl::Status set = SetRouteLocalnet("1"); !set.ok()) return set;
   const std::string rules = absl::StrReplaceAll(
       kRedirectRules, {{"GATEWAY", gateway.Text()}, {"ADDRESS", address.Text()}});
-  absl::Status status = commands.Run({"nft", "-f", "-"}, rules).status();
-  if (!status.ok()) OwnedFd(::open(kSetting, O_WRONLY | O_CLOEXEC)).WriteAll("0");
+  absl::Status status = commands.Run({"nft", "-f", "-"}, kRedirectRemoval + rules).status();
+  if (!status.ok()) SetRouteLocalnet("0").IgnoreError();
   return status;
+}
+
+absl::Status RemoveRedirect(Commands& commands) {
+  if (absl::Status set = SetRouteLocalnet("0"); !set.ok()) return set;
+  return commands.Run({"nft", "-f", "-"}, kRedirectRemoval).status();
 }
 
 bool UsesEngineDns(const NetworkState& state, Ipv4 address) {
@@ -60,26 +69,34 @@ bool UsesEngineDns(const NetworkState& state, Ipv4 address) {
 
 }  // namespace
 
-std::vector<std::string> DnsRedirect::Reconcile(const NetworkState& state,
-                                                const ContainerNamespaces& namespaces) {
-  std::vector<std::string> problems;
+absl::Status DnsRedirect::Reconcile(const NetworkState& state,
+                                    const ContainerNamespaces& namespaces) {
+  absl::Status first_failure;
   for (const Ipv4 address : state.local) {
     const auto found = namespaces.find(address);
-    if (found == namespaces.end() || UsesEngineDns(state, address)) continue;
+    if (found == namespaces.end()) continue;
     const NetworkNamespace& space = found->second;
-    if (redirected_[address] == space.port) continue;
+    // A container can get the rule by mistake, while the state still describes its predecessor.
+    const bool wanted = !UsesEngineDns(state, address);
+    const auto known = redirected_.find(address);
+    if (wanted == (known != redirected_.end() && known->second == space.port)) continue;
     absl::Status status;
-    if (!space.Enter([&] { status = Redirect(commands_, address, state.subnet.gateway()); })) {
-      continue;  // The container has ended.
-    }
-    if (status.ok()) {
+    const auto change = [&] {
+      status = wanted ? AddRedirect(commands_, address, state.subnet.gateway())
+                      : RemoveRedirect(commands_);
+    };
+    if (!space.Enter(change)) continue;  // The container has ended.
+    if (!status.ok()) {
+      first_failure.Update(absl::FailedPreconditionError(
+          absl::StrCat("cannot set up the name server 127.0.0.11 in the container at ",
+                       address.Text(), ": ", status.message())));
+    } else if (wanted) {
       redirected_[address] = space.port;
-    } else if (problems.empty()) {
-      problems.push_back(absl::StrCat("cannot redirect 127.0.0.11 in the container at ",
-                                      address.Text(), ": ", status.message()));
+    } else {
+      redirected_.erase(address);
     }
   }
-  return problems;
+  return first_failure;
 }
 
 }  // namespace keelson::net

@@ -7,9 +7,8 @@
 #pragma once
 
 #include <map>
-#include <string>
-#include <vector>
 
+#include "absl/status/status.h"
 #include "cluster/net/container_namespaces.h"
 
 namespace keelson::net {
@@ -22,9 +21,9 @@ class DnsRedirect {
  public:
   explicit DnsRedirect(Commands& commands) : commands_(commands) {}
 
-  // Adds the rule to the state's containers that lack it. Returns the problems.
-  std::vector<std::string> Reconcile(const NetworkState& state,
-                                     const ContainerNamespaces& namespaces);
+  // Adds the rule to the state's containers that lack it, and removes it from those that need the
+  // engine's server. Continues after a failure, and returns the first one.
+  absl::Status Reconcile(const NetworkState& state, const ContainerNamespaces& namespaces);
 
  private:
   Commands& commands_;

@@ -19,6 +19,7 @@ namespace {
 // Rules are written exactly as `iptables -S` lists them.
 using Rules = std::vector<std::string>;
 
+constexpr char kOwnAccept[] = " -m comment --comment keelson -j ACCEPT";
 constexpr char kUserJump[] = "-A FORWARD -j DOCKER-USER";
 constexpr char kFallbackChain[] = "-N KEELSON-FORWARD";
 constexpr char kFallbackJump[] = "-A FORWARD -j KEELSON-FORWARD";
@@ -43,8 +44,7 @@ std::string WithAction(const char* action, const std::string& rule) {
 // The engine drops what crosses its bridges, but consults the chain DOCKER-USER first.
 Rules UserRules(const Interfaces& interfaces) {
   const auto rule = [](const std::string& from, const std::string& to) {
-    return absl::StrCat("-A DOCKER-USER -i ", from, " -o ", to,
-                        " -m comment --comment keelson -j ACCEPT");
+    return absl::StrCat("-A DOCKER-USER -i ", from, " -o ", to, kOwnAccept);
   };
   return {rule(interfaces.vxlan, interfaces.bridge), rule(interfaces.bridge, interfaces.vxlan)};
 }
@@ -77,19 +77,24 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
     if (!status.ok()) problems.emplace_back(ToStd(status.message()));
   };
   const std::string tables = commands_.Run({"nft", "list", "tables"}, "").value_or("");
-  const bool nftables_backend = absl::StrContains(tables, absl::StrCat(" ip ", kEngineTable, "\n"));
-  const Lines listed = ListIptables();
-  engine_uses_iptables_ |=
-      !StartingWith(listed, "-N DOCKER").empty() || Lists(listed, kFallbackChain);
-  engine_uses_iptables_ &= !nftables_backend;
-  const bool flushed = engine_uses_iptables_ && !HasEngineRules(listed);
-  collect(RestoreIptables(MissingUserRules(listed)));
-  collect(RestoreIptables(flushed ? FallbackChanges(listed) : FallbackRemoval(listed)));
-  if (flushed && !state.engine_networks.empty()) {
+  const bool has_engine_table = absl::StrContains(tables, absl::StrCat(" ip ", kEngineTable, "\n"));
+  const Lines listed = ListIptables("filter");
+  if (has_engine_table) {
+    backend_ = Backend::kNftables;
+  } else if (!StartingWith(listed, "-N DOCKER").empty() || Lists(listed, kFallbackChain)) {
+    backend_ = Backend::kIptables;
+  }
+  const bool flushed = backend_ == Backend::kIptables && !HasEngineRules(listed);
+  collect(RestoreIptables("filter", MissingUserRules(listed)));
+  collect(RestoreIptables("filter", flushed ? FallbackChanges(listed) : FallbackRemoval(listed)));
+  if (backend_ == Backend::kIptables)
+    collect(RestoreIptables("raw", MissingRawRules(state.subnet)));
+  const bool lost_table = backend_ == Backend::kNftables && !has_engine_table;
+  if ((flushed || lost_table) && !state.engine_networks.empty()) {
     problems.push_back(absl::StrCat("Docker's firewall rules were removed, and the network ",
                                     state.engine_networks.front(), " needs them: restart Docker"));
   }
-  if (nftables_backend) collect(OpenEngineTable());
+  if (has_engine_table) collect(OpenEngineTable(state.subnet));
   if (absl::StrContains(tables, absl::StrCat(" inet ", kFirewalldTable, "\n"))) {
     collect(JoinFirewalldZone());
   }
@@ -97,25 +102,28 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
 }
 
 void EngineFirewall::Remove() {
-  const Lines listed = ListIptables();
-  Lines commands = FallbackRemoval(listed);
-  const Lines own = UserRules(interfaces_);
-  for (const std::string& rule : listed) {
-    if (Lists(own, rule)) commands.push_back(WithAction("-D", rule));
+  for (const char* const table : {"filter", "raw"}) {
+    const Lines listed = ListIptables(table);
+    Lines commands = FallbackRemoval(listed);
+    for (const std::string& rule : listed) {
+      if (rule.ends_with(kOwnAccept)) commands.push_back(WithAction("-D", rule));
+    }
+    RestoreIptables(table, commands).IgnoreError();
   }
-  RestoreIptables(commands).IgnoreError();
 }
 
 // Without a working iptables, the engine has no rules in it either.
-EngineFirewall::Lines EngineFirewall::ListIptables() {
-  const std::string listed = commands_.Run({"iptables", "-w", "5", "-S"}, "").value_or("");
+EngineFirewall::Lines EngineFirewall::ListIptables(const char* table) {
+  const std::string listed =
+      commands_.Run({"iptables", "-w", "5", "-t", table, "-S"}, "").value_or("");
   return absl::StrSplit(listed, '\n');
 }
 
 // Runs the commands as one transaction.
-absl::Status EngineFirewall::RestoreIptables(const Lines& commands) {
+absl::Status EngineFirewall::RestoreIptables(const char* table, const Lines& commands) {
   if (commands.empty()) return absl::OkStatus();
-  const std::string input = absl::StrCat("*filter\n", absl::StrJoin(commands, "\n"), "\nCOMMIT\n");
+  const std::string input =
+      absl::StrCat("*", table, "\n", absl::StrJoin(commands, "\n"), "\nCOMMIT\n");
   return commands_.Run({"iptables-restore", "-w", "5", "--noflush"}, input).status();
 }
 
@@ -126,6 +134,22 @@ EngineFirewall::Lines EngineFirewall::MissingUserRules(const Lines& listed) cons
     if (!Lists(listed, rule)) commands.push_back(WithAction("-I", rule));
   }
   return commands;
+}
+
+// From version 28, the engine drops packets to a container unless they come from the bridge or from
+// a trusted device. A network that an engine before 28.2 has created trusts no device, even after
+// an upgrade of the engine.
+EngineFirewall::Lines EngineFirewall::MissingRawRules(const Subnet& subnet) {
+  const std::string own =
+      absl::StrCat("-A PREROUTING -d ", subnet.Text(), " -i ", interfaces_.vxlan, kOwnAccept);
+  const std::string trusted = absl::StrCat("/32 -i ", interfaces_.vxlan, " -j ACCEPT");
+  const std::string from_outside = absl::StrCat(" ! -i ", interfaces_.bridge, " ");
+  for (const std::string& rule : StartingWith(ListIptables("raw"), "-A PREROUTING ")) {
+    if (rule == own || rule.ends_with(trusted)) break;
+    if (absl::StrContains(rule, from_outside) && rule.ends_with(" -j DROP"))
+      return {WithAction("-I", own)};
+  }
+  return {};
 }
 
 // After a flush, the creation of any network restores the engine's jumps, but only a restart of
@@ -179,17 +203,23 @@ EngineFirewall::Lines EngineFirewall::FallbackChanges(const Lines& listed) {
 }
 
 // Docker's nftables backend has no chain like DOCKER-USER. It drops what comes to an unpublished
-// port from another device, and the options of an existing network cannot be changed. Docker
-// removes this rule whenever it rewrites the chain, and that event brings the rule back.
-absl::Status EngineFirewall::OpenEngineTable() {
-  const std::string chain = "filter-forward-in__" + interfaces_.bridge;
-  const std::string rule = absl::StrCat("iifname \"", interfaces_.vxlan, "\" accept");
-  const auto listed = commands_.Run({"nft", "list", "chain", "ip", kEngineTable, chain}, "");
-  // The chain exists only as long as the engine's network does.
-  if (!listed.ok() || absl::StrContains(*listed, rule)) return absl::OkStatus();
-  const std::string insertion = absl::StrCat("insert rule ip ", kEngineTable, " ", chain, " ", rule,
-                                             " comment \"keelson\"\n");
-  return commands_.Run({"nft", "-f", "-"}, insertion).status();
+// port from another device, and has the rule that MissingRawRules describes. Docker removes our
+// rules whenever it rewrites a chain, and that event brings them back.
+absl::Status EngineFirewall::OpenEngineTable(const Subnet& subnet) {
+  const std::string accept = absl::StrCat("iifname \"", interfaces_.vxlan, "\" accept");
+  std::string insertions;
+  const auto open_if_it_has = [&](const std::string& chain, const std::string& drop) {
+    const std::string listed =
+        commands_.Run({"nft", "list", "chain", "ip", kEngineTable, chain}, "").value_or("");
+    const std::string rule = absl::StrCat("ip daddr ", subnet.Text(), " ", accept);
+    if (!absl::StrContains(listed, drop) || absl::StrContains(listed, rule)) return;
+    absl::StrAppend(&insertions, "insert rule ip ", kEngineTable, " ", chain, " ", rule,
+                    " comment \"keelson\"\n");
+  };
+  open_if_it_has("filter-forward-in__" + interfaces_.bridge, "drop");
+  open_if_it_has("raw-PREROUTING", absl::StrCat("iifname != \"", interfaces_.bridge, "\""));
+  if (insertions.empty()) return absl::OkStatus();
+  return commands_.Run({"nft", "-f", "-"}, insertions).status();
 }
 
 // The engine puts its bridges into the zone "docker". A zone that the operator has chosen for the

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/net/interfaces.h"
+#include "cluster/net/ipv4.h"
 
 namespace keelson::net {
 
@@ -31,18 +32,21 @@ class EngineFirewall {
  private:
   using Lines = std::vector<std::string>;
 
-  Lines ListIptables();
-  absl::Status RestoreIptables(const Lines& commands);
+  enum class Backend { kUnknown, kIptables, kNftables };
+
+  Lines ListIptables(const char* table);
+  absl::Status RestoreIptables(const char* table, const Lines& commands);
+  Lines MissingRawRules(const Subnet& subnet);
   Lines MissingUserRules(const Lines& listed) const;
   bool HasEngineRules(const Lines& listed) const;
   Lines FallbackRules();
   Lines FallbackChanges(const Lines& listed);
-  absl::Status OpenEngineTable();
+  absl::Status OpenEngineTable(const Subnet& subnet);
   absl::Status JoinFirewalldZone();
 
   Commands& commands_;
   const Interfaces interfaces_;
-  bool engine_uses_iptables_ = false;  // remembered, because a flush removes the evidence
+  Backend backend_ = Backend::kUnknown;  // remembered, because a flush removes the evidence
 };
 
 }  // namespace keelson::net

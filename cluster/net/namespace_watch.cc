@@ -4,8 +4,8 @@
 
 namespace keelson::net {
 
-NamespaceWatch::NamespaceWatch(Commands& commands, std::string bridge, Events events)
-    : bridge_(std::move(bridge)), events_(std::move(events)), redirect_(commands) {}
+NamespaceWatch::NamespaceWatch(Commands& commands, std::string bridge, Found found)
+    : bridge_(std::move(bridge)), found_(std::move(found)), redirect_(commands) {}
 
 void NamespaceWatch::Use(std::shared_ptr<const DnsNames> names) {
   {
@@ -19,19 +19,22 @@ void NamespaceWatch::Resync() {
   if (!queued_.exchange(true)) thread_.Add([this] { RunResync(); });
 }
 
-// A failure is only logged, because the engine's name server then forwards the queries.
+std::optional<std::string> NamespaceWatch::problem() {
+  const std::lock_guard lock(mutex_);
+  return problem_;
+}
+
 void NamespaceWatch::RunResync() {
   queued_ = false;
   std::unique_lock lock(mutex_);
   const std::shared_ptr<const DnsNames> names = names_;
   lock.unlock();
   if (names == nullptr) return;
-  namespaces_ = FindContainerNamespaces(bridge_, names->state().subnet, namespaces_);
-  events_.found(namespaces_);
-  std::vector<std::string> problems = redirect_.Reconcile(names->state(), namespaces_);
-  if (problems == logged_) return;
-  for (const std::string& problem : problems) events_.log(problem);
-  logged_ = std::move(problems);
+  absl::Status status = UpdateContainerNamespaces(bridge_, names->state().subnet, namespaces_);
+  found_(namespaces_);
+  status.Update(redirect_.Reconcile(names->state(), namespaces_));
+  lock.lock();
+  problem_ = status.ok() ? std::nullopt : std::optional<std::string>(status.message());
 }
 
 }  // namespace keelson::net

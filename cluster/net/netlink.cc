@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
@@ -27,6 +28,14 @@ std::string_view FindAttribute(std::string_view payload, size_t header_size, uin
     at += NetlinkAligned(attribute.nla_len);
   }
   return {};
+}
+
+std::string MakeAttribute(uint16_t type, std::string_view content) {
+  const nlattr header{static_cast<uint16_t>(sizeof(nlattr) + content.size()), type};
+  std::string bytes(reinterpret_cast<const char*>(&header), sizeof header);
+  bytes += content;
+  bytes.resize(NetlinkAligned(bytes.size()));
+  return bytes;
 }
 
 std::string_view NetlinkMessage::Text(size_t header_size, uint16_t attribute) const {
@@ -87,9 +96,10 @@ bool AskNetlink(int socket, uint16_t type, uint16_t flags, std::string_view payl
   if (::send(socket, request.data(), request.size(), 0) < 0) return false;
   bool failed = false;
   const bool complete = ReadNetlink(socket, [&](const NetlinkMessage& message) {
-    if (message.type == NLMSG_ERROR) {
-      failed |= message.As<int32_t>() != 0;
-    } else if (message.type != NLMSG_DONE) {
+    // A dump that has failed half-way ends with its error, too.
+    if (message.type == NLMSG_ERROR || message.type == NLMSG_DONE) {
+      failed |= message.As<int32_t>() < 0;
+    } else {
       read(message);
     }
   });

@@ -32,6 +32,9 @@ struct NetlinkMessage {
 // Returns the content of an attribute that follows `header_size` bytes, or an empty view.
 std::string_view FindAttribute(std::string_view payload, size_t header_size, uint16_t wanted);
 
+// Returns the bytes of an attribute, with its padding.
+std::string MakeAttribute(uint16_t type, std::string_view content);
+
 using NetlinkReader = std::function<void(const NetlinkMessage& message)>;
 
 // Returns a non-blocking socket that receives the events of the multicast `groups`, a bit mask.

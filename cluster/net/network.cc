@@ -1,50 +1,41 @@
 #include "cluster/net/network.h"
 
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <csignal>
 #include <memory>
-#include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/json_value.h"
 #include "base/view.h"
 #include "base/worker_pool.h"
 #include "cluster/net/commands.h"
 #include "cluster/net/conntrack.h"
-#include "cluster/net/container_end.h"
 #include "cluster/net/control_core.h"
 #include "cluster/net/data_plane.h"
 #include "cluster/net/dns_server.h"
 #include "cluster/net/events.h"
 #include "cluster/net/front_door.h"
+#include "cluster/net/guard_watch.h"
 #include "cluster/net/hand_over.h"
 #include "cluster/net/kernel_watch.h"
 #include "cluster/net/line_server.h"
 #include "cluster/net/namespace_watch.h"
-#include "cluster/net/port_holder.h"
-#include "cluster/net/probe_target.h"
 #include "cluster/net/program_id.h"
+#include "cluster/net/repair_timer.h"
 #include "cluster/net/state_file.h"
-#include "cluster/net/watchdog.h"
+#include "cluster/net/state_response.h"
+#include "cluster/net/state_saver.h"
 
 namespace keelson::net {
 namespace {
 
-constexpr std::chrono::seconds kMendEvery{30};
-// A change of the kernel's network is repaired at once, but not more often than this.
-constexpr std::chrono::milliseconds kMinRepairInterval{400};
-constexpr std::chrono::seconds kRetryRepair{5};
 constexpr std::chrono::milliseconds kLookForEnd{200};
-constexpr std::chrono::milliseconds kLookAtGuarded{500};
-constexpr int kEndPatienceSeconds = 10;
 
 using Problems = std::vector<std::string>;
 
@@ -55,43 +46,20 @@ void AllowManyFiles() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-std::string AnswerText(int64_t revision, const std::vector<PortProblem>& ports,
-                       const Problems& problems) {
-  JsonValue list = JsonValue::Array();
-  for (const PortProblem& port : ports) {
-    JsonValue& item = list.items.emplace_back(
-        JsonValue::Object({{"port", JsonValue::Int(port.port)},
-                           {"protocol", JsonValue::Text(TextOf(port.protocol))}}));
-    if (!port.address.empty()) item.Set("address", JsonValue::Text(port.address));
-    item.Set("error", JsonValue::Text(Explain(port)));
-  }
-  JsonValue answer =
-      JsonValue::Object({{"revision", JsonValue::Int(revision)}, {"ports", std::move(list)}});
-  if (!problems.empty()) answer.Set("problems", JsonValue::Texts(problems));
-  return ToJson(answer);
-}
-
-// What a process says of itself. One that says something else is to be replaced.
-std::string SelfOf(const NetworkOptions& options) {
-  return ToJson(JsonValue::Object(
-      {{"program", JsonValue::Text(ProgramId())}, {"dns_port", JsonValue::Int(options.dns_port)}}));
-}
-
 class NetworkProcess {
  public:
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
-        core_(SelfOf(options)),
+        core_(DescribeProcess(options.dns_port)),
         data_plane_(commands(), conntrack_, options.interfaces),
         dns_(loop_, stock_, options.dns_port),
         front_door_(loop_, stock_, options.relay_threads),
-        reconcile_(loop_, [this] { Reconcile(); }),
-        guard_(loop_, [this] { EndOverdue(); }),
+        repair_(loop_, [this] { Repair(); }),
+        guard_(loop_, options.guard_file, Logger()),
         look_for_end_(loop_, [this] { LookForEnd(); }),
-        namespaces_(
-            commands(), options.interfaces.bridge,
-            {.found = [this](const auto& found) { Post([this, found] { dns_.Use(found); }); },
-             .log = [this](const std::string& line) { Log(line); }}) {}
+        namespaces_(commands(), options.interfaces.bridge,
+                    [this](const auto& found) { Post([this, found] { dns_.Use(found); }); }),
+        saver_({.write = std::bind_front(SaveStateFile, options.state_file), .log = Logger()}) {}
 
   absl::Status Run();
 
@@ -99,27 +67,25 @@ class NetworkProcess {
   absl::Status Begin();
   absl::Status ListenForAgent();
   Commands& commands() { return options_.commands != nullptr ? *options_.commands : system_; }
-  void WatchKernel();
   void Log(const std::string& line) const {
     if (options_.log) options_.log(line);
+  }
+  std::function<void(const std::string&)> Logger() const {
+    return [this](const std::string& line) { Log(line); };
   }
 
   // On the loop.
   void Act(const ControlSteps& steps);
-  void Apply(std::string text, bool is_new);
   void Use(const std::shared_ptr<const DnsNames>& names, const Problems& problems);
   void OnApplied(const std::string& answer);
   void GiveTo(ControlClient successor);
   void Leave();
   void LookForEnd();
-  void Reconcile();
-  void MendSoon();
-  void OnMended(const Problems& problems);
-  void EndOverdue();
+  void Repair();
 
   // On the worker thread.
   void Prepare(const std::string& text, bool is_new);
-  void Save(const std::string& text);
+  Problems Reconcile();
   void Tell(Problems problems);
   void Post(std::function<void()> task) { asio::post(loop_, std::move(task)); }
 
@@ -134,20 +100,16 @@ class NetworkProcess {
   DataPlane data_plane_;                     // of the worker thread
   std::shared_ptr<const DnsNames> current_;  // of the worker thread
   Problems told_;                            // of the worker thread
-  // Of the worker thread: the last saved state. Absent while saving fails.
-  std::optional<std::string> saved_ = std::string();
   DnsServer dns_;
   FrontDoor front_door_;
   std::unique_ptr<LineServer> control_;
   std::unique_ptr<KernelWatch> kernel_;
-  Alarm reconcile_;
-  bool mends_soon_ = false;
-  bool mending_ = false;
-  std::chrono::steady_clock::time_point mended_at_;
-  Alarm guard_;
+  RepairTimer repair_;
+  GuardWatch guard_;
   bool in_use_ = false;  // names and ports of some state
   Alarm look_for_end_;
   NamespaceWatch namespaces_;
+  StateSaver saver_;
   WorkerPool worker_{{.min_threads = 1}};  // last: its thread uses all of the above
 };
 
@@ -173,8 +135,13 @@ absl::Status NetworkProcess::Begin() {
   } else if (const absl::Status listening = ListenForAgent(); !listening.ok()) {
     return listening;
   }
-  WatchKernel();
-  EndOverdue();
+  kernel_ = std::make_unique<KernelWatch>(
+      loop_, options_.interfaces,
+      KernelWatch::Events{.disturbed = [this] { repair_.RepairSoon(); },
+                          .containers_changed = [this] { namespaces_.Resync(); }});
+  const absl::Status watching = kernel_->Start();
+  if (!watching.ok()) Log(std::string(ToStd(watching.message())));
+  guard_.Start();
   auto last = LoadStateFile(options_.state_file);
   // The agent will tell anew what can't be read.
   if (!last.ok() && !absl::IsNotFound(last.status())) {
@@ -200,36 +167,21 @@ absl::Status NetworkProcess::ListenForAgent() {
   return absl::OkStatus();
 }
 
-void NetworkProcess::WatchKernel() {
-  kernel_ = std::make_unique<KernelWatch>(
-      loop_, options_.interfaces,
-      KernelWatch::Events{.disturbed = [this] { MendSoon(); },
-                          .containers_changed = [this] { namespaces_.Resync(); }});
-  const absl::Status watching = kernel_->Start();
-  if (!watching.ok()) Log(std::string(ToStd(watching.message())));
-}
-
 void NetworkProcess::Act(const ControlSteps& steps) {
   for (const auto& [client, line] : steps.answers) {
     if (control_ != nullptr) control_->Send(client, line);
   }
-  if (steps.begins) Apply(steps.apply, steps.is_new);
-  if (steps.give_sockets != 0) GiveTo(steps.give_sockets);
+  if (steps.begins) {
+    worker_.Add([this, text = steps.apply, is_new = steps.is_new] { Prepare(text, is_new); });
+  }
+  if (steps.give_sockets != 0) {
+    worker_.Add([this, successor = steps.give_sockets] {
+      saver_.Flush();  // The successor starts from the file.
+      Post([this, successor] { GiveTo(successor); });
+    });
+  }
   if (steps.leave) Leave();
   if (steps.end) loop_.stop();
-}
-
-void NetworkProcess::Apply(std::string text, bool is_new) {
-  worker_.Add([this, text = std::move(text), is_new] { Prepare(text, is_new); });
-}
-
-// A full disk is no problem of the network: the containers stay reachable, and the agent repeats
-// the state to the next process.
-void NetworkProcess::Save(const std::string& text) {
-  if (saved_ == text) return;
-  const absl::Status status = SaveStateFile(options_.state_file, text);
-  if (!status.ok() && saved_) Log(std::string(ToStd(status.message())));
-  saved_ = status.ok() ? std::optional(text) : std::nullopt;
 }
 
 void NetworkProcess::Prepare(const std::string& text, bool is_new) {
@@ -238,15 +190,21 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
   if (!state.ok()) {
     const std::string problem(ToStd(state.status().message()));
     Tell({problem});
-    const std::string answer = ToJson(JsonValue::Object({{"error", JsonValue::Text(problem)}}));
-    return Post([this, answer] { OnApplied(answer); });
+    return Post([this, problem] { OnApplied(StateRefusal(problem)); });
   }
-  if (is_new) Save(text);
+  if (is_new) saver_.Save(text);
   current_ = std::make_shared<DnsNames>(*std::move(state));
   namespaces_.Use(current_);
-  const Problems problems = data_plane_.Reconcile(current_->state());
-  Tell(problems);
+  const Problems problems = Reconcile();
+  saver_.AwaitBriefly();
   Post([this, names = current_, problems] { Use(names, problems); });
+}
+
+Problems NetworkProcess::Reconcile() {
+  Problems problems = data_plane_.Reconcile(current_->state());
+  if (auto problem = namespaces_.problem()) problems.push_back(*std::move(problem));
+  Tell(problems);
+  return problems;
 }
 
 // The kernel lets packets through by now, so names and ports may follow.
@@ -258,10 +216,9 @@ void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Pro
   const std::vector<PortProblem> published = front_door_.problems();
   ports.insert(ports.end(), published.begin(), published.end());
   const int64_t revision = names->state().revision;
-  if (ports.empty()) return OnApplied(AnswerText(revision, ports, problems));
-  // Who holds a port takes a search.
+  if (ports.empty()) return OnApplied(StateResponse(revision, ports, problems));
   worker_.Add([this, revision, ports, problems] {
-    const std::string answer = AnswerText(revision, ports, problems);
+    const std::string answer = StateResponse(revision, ports, problems);
     Post([this, answer] { OnApplied(answer); });
   });
 }
@@ -276,11 +233,12 @@ void NetworkProcess::OnApplied(const std::string& answer) {
   }
   // Until a state is in use, clients wait in the sockets that were handed over.
   if (in_use_) stock_.Clear();
-  if (!mends_soon_) reconcile_.SetIn(kMendEvery);
+  repair_.OnStateApplied();
   Act(core_.OnApplied(answer));
 }
 
 void NetworkProcess::GiveTo(ControlClient successor) {
+  if (control_->FdOf(successor) < 0) return;  // It has exited in the meantime.
   std::vector<NamedSocket> sockets = {{kControlSocket, control_->fd()}};
   dns_.AddSockets(sockets);
   front_door_.AddSockets(sockets);
@@ -292,8 +250,8 @@ void NetworkProcess::Leave() {
   Log("another network process has taken over; this one ends with its last connection");
   control_->Stop();
   kernel_.reset();
-  reconcile_.Cancel();
-  guard_.Cancel();
+  repair_.Stop();
+  guard_.Stop();
   dns_.StopListening();
   front_door_.StopListening();
   LookForEnd();
@@ -304,46 +262,16 @@ void NetworkProcess::LookForEnd() {
   look_for_end_.SetIn(kLookForEnd);
 }
 
-void NetworkProcess::MendSoon() {
-  if (std::exchange(mends_soon_, true) || mending_) return;
-  const auto wait = mended_at_ + kMinRepairInterval - std::chrono::steady_clock::now();
-  reconcile_.SetIn(std::chrono::ceil<std::chrono::milliseconds>(wait));
-}
-
-void NetworkProcess::Reconcile() {
-  if (std::exchange(mending_, true)) return;
-  mends_soon_ = false;
+void NetworkProcess::Repair() {
   dns_.OpenMissing();
   namespaces_.Resync();
   worker_.Add([this] {
-    const Problems problems =
-        current_ != nullptr ? data_plane_.Reconcile(current_->state()) : Problems();
-    if (current_ != nullptr) Tell(problems);
-    Post([this, problems] { OnMended(problems); });
+    using Result = RepairTimer::Result;
+    const bool repaired = current_ == nullptr || Reconcile().empty();
+    Post([this, repaired] {
+      repair_.OnFinished(repaired ? Result::kRepaired : Result::kProblemsLeft);
+    });
   });
-}
-
-void NetworkProcess::OnMended(const Problems& problems) {
-  mending_ = false;
-  mended_at_ = std::chrono::steady_clock::now();
-  if (core_.phase() == ControlCore::Phase::kLeaving) return;
-  reconcile_.SetIn(problems.empty() ? kMendEvery : kRetryRepair);
-  if (std::exchange(mends_soon_, false)) MendSoon();
-}
-
-// The agent puts it off while all is well.
-void NetworkProcess::EndOverdue() {
-  guard_.SetIn(kLookAtGuarded);
-  const auto text = LoadStateFile(options_.guard_file);
-  if (!text.ok()) return;
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  const int64_t millis = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-  for (const std::string& container : Overdue(ReadGuardFile(*text), millis)) {
-    if (EndContainer(container)) {
-      Log(absl::StrCat("ended container ", container.substr(0, 12),
-                       ", since another host may have it by now"));
-    }
-  }
 }
 
 // Logs what is new.
@@ -359,35 +287,6 @@ void NetworkProcess::Tell(Problems problems) {
 absl::Status RunNetwork(const NetworkOptions& options) {
   AllowManyFiles();
   return NetworkProcess(options).Run();
-}
-
-bool AwaitEndOfService(const NetworkOptions& options) {
-  const auto running = CallRunning(options.control_socket);
-  if (!running.ok()) return false;
-  const auto self = AskLine(running->get(), kWho);
-  if (!self.ok() || *self != SelfOf(options)) return false;
-  (void)AwaitEnd(running->get(), 0);
-  return true;
-}
-
-absl::Status RemoveNetwork(const NetworkOptions& options) {
-  const auto running = CallRunning(options.control_socket);
-  if (running.ok()) {
-    absl::Status ended = SendLine(running->get(), kEnd);
-    if (ended.ok()) ended = AwaitEnd(running->get(), kEndPatienceSeconds);
-    if (!ended.ok()) return ended;
-  }
-  SystemCommands system;
-  Conntrack conntrack;
-  Commands& commands = options.commands != nullptr ? *options.commands : system;
-  RemoveProbeTarget(commands);
-  DataPlane data_plane(commands, conntrack, options.interfaces);
-  const Problems problems = data_plane.Remove();
-  ::unlink(options.state_file.c_str());
-  ::unlink(options.control_socket.c_str());
-  if (problems.empty()) return absl::OkStatus();
-  return absl::InternalError(
-      absl::StrCat("could not remove all of the network: ", absl::StrJoin(problems, "; ")));
 }
 
 }  // namespace keelson::net

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/json.h"
 #include "base/json_value.h"
 #include "base/view.h"
 #include "cluster/net/resolv_conf.h"
@@ -194,73 +193,6 @@ NetworkState StateReader::Read(const JsonValue& json) {
   return state;
 }
 
-template <typename Item, typename Write>
-std::string ListJson(const std::vector<Item>& items, Write write) {
-  JsonArray list;
-  for (const Item& item : items) list.Raw(write(item));
-  return list.Done();
-}
-
-std::string TextsJson(const std::vector<std::string>& texts) { return ListJson(texts, JsonString); }
-
-std::string HostJson(const RemoteHost& host) {
-  return JsonObject()
-      .Text("address", host.address.Text())
-      .Text("subnet", host.subnet.Text())
-      .SomeInt("mtu", host.mtu)
-      .Text("name", host.name)
-      .Done();
-}
-
-std::string MemberJson(const Member& member) {
-  const auto port_json = [](const MemberPort& port) {
-    return JsonObject()
-        .SomeText("name", port.name)
-        .Int("port", port.port)
-        .Text("protocol", TextOf(port.protocol))
-        .Done();
-  };
-  return JsonObject()
-      .Text("address", member.address.Text())
-      .Raw("names", TextsJson(member.names))
-      .Text("service", member.service)
-      .Bool("ready", member.ready)
-      .Bool("runs", member.runs)
-      .Raw("ports", ListJson(member.ports, port_json))
-      .SomeText("service_address", member.service_address ? member.service_address->Text() : "")
-      .Done();
-}
-
-std::string ServiceJson(const Service& service) {
-  return JsonObject()
-      .Text("address", service.address.Text())
-      .Raw("names", TextsJson(service.names))
-      .Bool("down", service.down)
-      .Done();
-}
-
-std::string PortJson(const PublishedPort& port) {
-  const auto target_json = [](const TargetAddress& target) {
-    return JsonObject().Text("address", target.address.Text()).Int("port", target.port).Done();
-  };
-  return JsonObject()
-      .Int("port", port.port)
-      .Text("protocol", TextOf(port.protocol))
-      .Text("address", port.address)
-      .Bool("proxy_protocol", port.proxy_protocol)
-      .SomeBool("beside_dns", port.beside_dns)
-      .Raw("targets", ListJson(port.targets, target_json))
-      .Done();
-}
-
-std::string DnsJson(const ContainerDns& dns) {
-  return JsonObject()
-      .Text("address", dns.address.Text())
-      .Raw("nameservers", TextsJson(dns.nameservers))
-      .Bool("uses_engine_dns", dns.uses_engine_dns)
-      .Done();
-}
-
 }  // namespace
 
 const char* TextOf(Protocol protocol) { return protocol == Protocol::kTcp ? "tcp" : "udp"; }
@@ -273,46 +205,6 @@ absl::StatusOr<NetworkState> ParseNetworkState(std::string_view json) {
   NetworkState state = reader.Read(*value);
   if (!reader.status().ok()) return reader.status();
   return state;
-}
-
-std::string ToJson(const NetworkState& state) {
-  JsonObject networks;
-  for (const auto& [name, network] : state.networks) {
-    networks.Raw(name, JsonObject()
-                           .Bool("internal", network.internal)
-                           .Raw("names", TextsJson(network.names))
-                           .Raw("members", ListJson(network.members, MemberJson))
-                           .Raw("services", ListJson(network.services, ServiceJson))
-                           .Done());
-  }
-  return JsonObject()
-      .Text("host", state.host)
-      .Text("address", state.address.Text())
-      .Text("subnet", state.subnet.Text())
-      .Int("mtu", state.mtu)
-      .Raw("hosts", ListJson(state.hosts, HostJson))
-      .Text("range", state.range.Text())
-      .Raw("networks", networks.Done())
-      .Raw("local", ListJson(state.local, [](Ipv4 local) { return JsonString(local.Text()); }))
-      .Raw("ports", ListJson(state.ports, PortJson))
-      .Raw("nameservers", TextsJson(state.nameservers))
-      .Raw("container_dns", ListJson(state.container_dns, DnsJson))
-      .Int("vxlan_port", state.vxlan_port)
-      .Raw("engine_networks", TextsJson(state.engine_networks))
-      .Int("revision", state.revision)
-      .Done();
-}
-
-absl::StatusOr<NetworkReport> ParseNetworkReport(std::string_view json) {
-  const auto value = ParseJson(json);
-  if (!value.ok()) return value.status();
-  NetworkReport report{.problems = value->TextsOf("problems")};
-  if (value->Find("error") != nullptr) report.problems.push_back(value->TextOf("error"));
-  for (const JsonValue& port : value->ItemsOf("ports")) {
-    report.failed_ports.push_back({port.IntOf("port"), port.TextOf("error"),
-                                   port.TextOf("protocol"), port.TextOf("address")});
-  }
-  return report;
 }
 
 }  // namespace keelson::net

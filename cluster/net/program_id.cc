@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "absl/strings/escaping.h"
+#include "base/json_value.h"
 #include "base/view.h"
 
 namespace keelson::net {
@@ -51,6 +52,11 @@ std::string ProgramId() {
   std::string id;
   dl_iterate_phdr(ReadObject, &id);
   return id;
+}
+
+std::string DescribeProcess(uint16_t dns_port) {
+  return ToJson(JsonValue::Object(
+      {{"program", JsonValue::Text(ProgramId())}, {"dns_port", JsonValue::Int(dns_port)}}));
 }
 
 }  // namespace keelson::net

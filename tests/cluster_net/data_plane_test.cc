@@ -51,7 +51,7 @@ class FakeKernel final : public Commands, public FlowTable {
     if (command == "nft -s list table ip keelson") return rules;
     if (command == "ip -json -details -batch -") return ip;
     if (command == "bridge -json fdb show dev keelson-vx") return std::string(kFdb);
-    if (command == "iptables -w 5 -S") return chain;
+    if (command == "iptables -w 5 -t filter -S") return chain;
     return std::string();
   }
 

@@ -18,18 +18,27 @@ from net_hosts_test import (CONTAINERS, ENGINE_RULES, PREFIX, batch, inside, mak
 PROGRAM = ""
 DB = CONTAINERS["db"][1]
 
-# Docker 29 with its nftables backend drops what comes to an unpublished port from another device.
+# The structure of Docker 29's table. It drops what comes to an unpublished port from another device,
+# and what comes to a container from a device that the network does not trust.
 ENGINE_CHAIN = "ip docker-bridges filter-forward-in__keelson0"
 ENGINE_CHAIN_RULES = f"""flush chain {ENGINE_CHAIN}
-add rule {ENGINE_CHAIN} ct state established,related accept
-add rule {ENGINE_CHAIN} iifname keelson0 accept
-add rule {ENGINE_CHAIN} drop
+add rule {ENGINE_CHAIN} ct state established,related counter accept
+add rule {ENGINE_CHAIN} iifname keelson0 counter accept
+add rule {ENGINE_CHAIN} counter drop
 """
-ENGINE_TABLE = f"""add table ip docker-bridges
+ENGINE_TABLE = f"""delete table ip filter
+add table ip docker-bridges
 add chain {ENGINE_CHAIN}
+add chain ip docker-bridges raw-PREROUTING {{ type filter hook prerouting priority raw; }}
 add chain ip docker-bridges filter-FORWARD {{ type filter hook forward priority 0; }}
-add rule ip docker-bridges filter-FORWARD oifname keelson0 jump filter-forward-in__keelson0
+add rule ip docker-bridges filter-FORWARD oifname vmap {{ keelson0 : jump filter-forward-in__keelson0 }}
 {ENGINE_CHAIN_RULES}"""
+
+
+def only_from(devices: str) -> str:
+    return ("flush chain ip docker-bridges raw-PREROUTING\n"
+            f"add rule ip docker-bridges raw-PREROUTING ip daddr {DB} iifname != {{ {devices}, }} "
+            "counter drop\n")
 
 
 def enter(space: str) -> list[str]:
@@ -94,7 +103,9 @@ class FirewallTest(WithHosts):
 
     def test_projects_are_apart_again_after_nftables_is_flushed(self) -> None:
         sh("h1", "nft flush ruleset")
-        self.assert_repaired(lambda: "KEELSON-FORWARD" in sh("h1", "nft list ruleset"))
+        # A repair that the flush interrupts restores only the later of these parts.
+        for part in ("table bridge keelson", "KEELSON-FORWARD"):
+            self.assert_repaired(lambda part=part: part in sh("h1", "nft list ruleset"))
         self.assertFalse(connects("blog1", CONTAINERS["web1"][1]))
         self.assertEqual(seen_from("web1", "10.99.0.1"), "10.99.0.11")
         batch("wire", "route add 10.210.1.0/24 via 10.99.0.11\n")
@@ -115,9 +126,23 @@ class FirewallTest(WithHosts):
         self.assertRegex("".join(self.tell(2, engine_networks=["lan"])), "lan .*restart Docker")
 
     def test_the_table_of_the_nftables_backend_lets_other_hosts_in_after_each_rewrite(self) -> None:
-        for rules in ("delete table ip filter\n" + ENGINE_TABLE, ENGINE_CHAIN_RULES):
+        for rules in (ENGINE_TABLE + only_from("keelson0, keelson-vx"), ENGINE_CHAIN_RULES,
+                      only_from("keelson0")):
             sh("h2", "nft -f -", rules)
             self.assert_repaired(lambda: connects("web1", DB))
+
+    def test_the_loss_of_that_table_is_reported_if_a_network_of_the_engine_needs_it(self) -> None:
+        sh("h2", "nft -f -", ENGINE_TABLE)
+        self.assertEqual(self.tell(2, engine_networks=["lan"]), [])
+        sh("h2", "nft flush ruleset")
+        self.assertRegex("".join(self.tell(2, engine_networks=["lan"])), "lan .*restart Docker")
+
+    def test_other_hosts_get_in_although_an_upgraded_engine_does_not_trust_them(self) -> None:
+        sh("h2", f"iptables -t raw -A PREROUTING -d {DB} ! -i keelson0 -j DROP")
+        self.assertEqual(self.tell(2), [])
+        self.assertEqual(seen_from("web1", DB), CONTAINERS["web1"][1])
+        self.tell(2)
+        self.assertEqual(sh("h2", "iptables -t raw -S").count("keelson-vx"), 1)
 
     def test_a_route_that_was_removed_comes_back(self) -> None:
         batch("h1", "route flush dev keelson-vx\n")

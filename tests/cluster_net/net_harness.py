@@ -25,6 +25,7 @@ class Host:
     """The folder of one host, and the processes that serve from it one after the other."""
 
     def __init__(self, program, before=(), options=()):
+        self.program = program
         self.folder = tempfile.mkdtemp(prefix="keelson-net-")
         self.control = self.folder + "/net.sock"
         self.command = [*before, program, "--control", self.control, "--state",

@@ -67,6 +67,10 @@ class NetProcessTest(unittest.TestCase):
         self.addCleanup(self.host.close)
         self.process = self.host.start()
 
+    def await_state_file(self) -> None:
+        """The response to a state does not wait for a slow disk."""
+        wait_until("the state is saved", lambda: os.path.exists(self.host.folder + "/net.json"))
+
     def connect(self, port=PUBLISHED):
         connection = socket.create_connection(("127.0.0.1", port), timeout=10)
         self.addCleanup(connection.close)
@@ -78,6 +82,7 @@ class PortsTest(NetProcessTest):
         answer = self.host.tell(state(ports=[published(self.echo.port)]))
         self.assertEqual(answer, {"revision": 1, "ports": []})
         self.assertEqual(ask(self.connect()), b"hello")
+        self.await_state_file()
         self.process.kill()
         self.process.wait()
         self.host.start()
@@ -110,6 +115,7 @@ class PortsTest(NetProcessTest):
 
     def test_a_state_that_cannot_be_saved_is_no_problem_of_the_network(self):
         self.host.tell(state())
+        self.await_state_file()
         os.remove(self.host.folder + "/net.json")
         os.mkdir(self.host.folder + "/net.json")
         self.assertNotIn("problems", self.host.tell(state(ports=[published(self.echo.port)])))

@@ -3,6 +3,7 @@
 net_resolver_test.py BUILD/bin. Needs root and python3-dnspython; exits with 77 without root.
 """
 
+import contextlib
 import socket
 import subprocess
 import threading
@@ -14,7 +15,7 @@ import dns.rcode
 import dns.rrset
 
 from net_faults_test import WithHosts, connects, enter, main, sh
-from net_harness import wait_until
+from net_harness import Host, wait_until
 from net_hosts_test import CONTAINERS, MTU, PREFIX, batch, inside, state
 
 GATEWAY = "10.210.1.1"
@@ -64,8 +65,9 @@ class ResolverTest(WithHosts):
         for step in (server.close, thread.join, ended.set):
             self.addCleanup(step)
 
-    def start_container(self, space: str) -> None:
+    def start_container(self, space: str, before: Any = lambda: None) -> None:
         """Gives the namespace a process, and connects it to the bridge again as an engine does."""
+        batch("h1", f"link del {space}\n")
         process = subprocess.Popen([*enter(space), "sh", "-c", "echo; exec sleep 600"],
                                    stdout=subprocess.PIPE)
         for step in (process.communicate, process.kill):
@@ -73,7 +75,8 @@ class ResolverTest(WithHosts):
         assert process.stdout is not None
         process.stdout.readline()
         sh(space, "nft flush ruleset")
-        batch("h1", f"link del {space}\nlink add {space} mtu {MTU} type veth peer name eth0 mtu {MTU} "
+        before()
+        batch("h1", f"link add {space} mtu {MTU} type veth peer name eth0 mtu {MTU} "
                     f"netns {PREFIX}{space}\nlink set {space} master keelson0 up\n")
         batch(space, f"address add {CONTAINERS[space][1]}/24 dev eth0\nlink set eth0 up\n"
                      f"route add default via {GATEWAY}\n")
@@ -89,6 +92,39 @@ class ResolverTest(WithHosts):
         for by in (dns.query.udp, dns.query.tcp):
             self.assertEqual(ask("web1", ENGINE, "web1", by), WEB1)
             self.assertEqual(ask("blog1", ENGINE, "web1", by), "SERVFAIL")
+
+    def test_a_redirect_that_fails_is_a_problem_until_it_succeeds(self) -> None:
+        running = self.enterContext(contextlib.ExitStack())
+
+        def occupy_table() -> None:
+            """No other program can change a table for as long as its owner runs."""
+            owner = running.enter_context(subprocess.Popen(
+                [*enter("web1"), "nft", "-i"], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0))
+            assert owner.stdin is not None
+            owner.stdin.write(b"add table ip keelson-dns { flags owner; }\n")
+            wait_until("the table exists", lambda: "keelson-dns" in sh("web1", "nft list tables"))
+        self.start_container("web1", before=occupy_table)
+        problem, = wait_until("the failure is reported", lambda: self.hosts[1].tell(state(1)).get("problems"))
+        self.assertRegex(problem, f"127.0.0.11 in the container at {WEB1}: nft")
+        running.close()
+        wait_until("the problem ends", lambda: "problems" not in self.hosts[1].tell(state(1)))
+        self.assertEqual(ask("web1", ENGINE, "web1"), WEB1)
+
+    def test_a_process_that_may_not_enter_containers_reports_that(self) -> None:
+        container = subprocess.Popen([*enter("blog2"), "sleep", "600"])
+        for step in (container.wait, container.kill):
+            self.addCleanup(step)
+        host = Host(self.hosts[1].program, before=[*enter("h3"), "setpriv", "--bounding-set=-sys_admin"])
+        self.addCleanup(host.close)
+        host.start()
+        problems = wait_until("the failure is reported", lambda: host.tell(state(3)).get("problems"))
+        self.assertRegex("".join(problems), "CAP_SYS_ADMIN")
+
+    def test_the_redirect_is_removed_from_a_container_that_needs_the_engines_names(self) -> None:
+        self.start_container("web1")
+        self.await_redirect("web1")
+        self.tell(1, container_dns=[{"address": WEB1, "uses_engine_dns": True}])
+        wait_until("the redirect is removed", lambda: "keelson-dns" not in sh("web1", "nft list tables"))
 
     def test_the_redirect_does_not_open_the_loopback_addresses_of_a_container(self) -> None:
         self.start_container("web1")
@@ -122,6 +158,25 @@ class ResolverTest(WithHosts):
             self.assertEqual(ask("blog1", GATEWAY, "wiki.test"), "192.0.2.1")
             self.tell(1, container_dns=[{"address": WEB1, "nameservers": ["127.0.0.1"]}])
             self.assertEqual(str(dns.message.from_wire(client.recv(512)).answer[0][0]), "192.0.2.2")
+
+    def test_the_open_queries_of_one_container_do_not_block_those_of_another(self) -> None:
+        self.name_server("h1", "127.0.0.1", "192.0.2.1")
+        self.tell(1, nameservers=["127.0.0.1"],
+                  container_dns=[{"address": WEB1, "nameservers": ["192.0.2.53"]}])
+        query = dns.message.make_query("wiki.test", "A").to_wire()
+        with inside("web1", lambda: socket.socket(type=socket.SOCK_DGRAM)) as client:
+            for _ in range(2100):
+                client.sendto(query, (GATEWAY, 53))
+            self.assertEqual(ask("blog1", GATEWAY, "wiki.test"), "192.0.2.1")
+
+    def test_a_name_server_that_streams_something_else_is_disconnected(self) -> None:
+        self.tell(1, nameservers=["127.0.0.1"])
+        with (inside("h1", lambda: socket.create_server(("127.0.0.1", 53))) as server,
+              inside("blog1", lambda: socket.create_connection((GATEWAY, 53), 10)) as client):
+            dns.query.send_tcp(client, dns.message.make_query("wiki.test", "A"))
+            server.settimeout(10)
+            with server.accept()[0] as stream:
+                self.assertRaises(ConnectionError, stream.sendall, bytes(64 << 20))
 
     def test_a_slow_name_server_is_heard_although_the_next_one_denies_the_name(self) -> None:
         self.name_server("h1", "127.0.0.1", "192.0.2.1", delay=1.5)

@@ -5,6 +5,8 @@ import re
 from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, wait_until
+from lab.engines import DEBIAN_12, UNSTABLE
+from lab.host import REGISTRY
 from lab.platforms import Keelson
 from lab.project import Container, Project, ids, on
 from lab.registry import start_registry
@@ -15,10 +17,13 @@ NAMED = f"""
   web:
     <<: *base
     command: serve
+    hostname: many
     environment: {{VERSION: "$VERSION"}}
     healthcheck: {{test: "wget -qO- 127.0.0.1", interval: 1s}}
     deploy: {{replicas: 3, update_config: {{parallelism: 0}}}}
   peers: {{<<: *base, deploy: {{replicas: 2, endpoint_mode: dnsrr}}}}
+  single: {{<<: *base, container_name: addressed-single, hostname: lone}}
+  direct: {{<<: *base, container_name: addressed-direct, deploy: {{endpoint_mode: dnsrr}}}}
   caller: {{<<: *base, {on("h1")}}}
   stranger: {{<<: *base, networks: [other], {on("h1")}}}
 networks:
@@ -28,6 +33,29 @@ networks:
 TOGETHER = f"""
   web: {{<<: *base, command: serve, restart: always, {on("h1")}}}
   caller: {{<<: *base, restart: always, {on("h1")}}}
+"""
+
+APART = f"""
+  web: {{<<: *base, command: serve, restart: always, {on("h2")}}}
+  caller: {{<<: *base, {on("h1")}}}
+"""
+
+# nginx resolves each name once. It passes one port on to each name.
+UPSTREAMS = {8081: "by-container-name", 8082: "by-hostname"}
+PROXIED = f"""
+  first:
+    <<: *base
+    command: serve
+    environment: {{VERSION: "$VERSION"}}
+    healthcheck: {{test: "netstat -ltn | grep :80", interval: 1s}}
+    container_name: by-container-name
+  second: {{<<: *base, command: serve, environment: {{VERSION: "$VERSION"}}, hostname: by-hostname,
+           healthcheck: {{test: "netstat -ltn | grep :80", interval: 1s}}}}
+  proxy:
+    image: {REGISTRY}/library/nginx:1.22
+    ports: ["8081:8081", "8082:8082"]
+    volumes: ["./nginx.conf:/etc/nginx/conf.d/default.conf:ro"]
+    depends_on: [first, second]
 """
 
 # `graceful` keeps connections open, and `abrupt` exits in the middle of a request. Each has a relay
@@ -88,6 +116,15 @@ def services_keep_their_addresses(lab: Lab, count: int) -> str:
     require(address not in addresses_of(webs), f"`web` gives the container {address}")
     peers = resolve(lab, caller, "peers")
     require(peers == addresses_of(project.containers("peers")), f"`dnsrr` gives {peers}")
+    single, direct = project.the("single"), project.the("direct")
+    stable = resolve(lab, caller, "single")
+    for asker, name, expected in (
+            (caller, "addressed-single", stable), (caller, "lone", stable),
+            (single, "addressed-single", addresses_of([single])),
+            (caller, "addressed-single-1", addresses_of([single])),
+            (caller, "addressed-direct", addresses_of([direct])), (caller, "many", addresses_of(webs))):
+        found = resolve(lab, asker, name)
+        require(found == expected, f"{asker['service']} gets {found} for `{name}`, not {expected}")
     own = resolve(lab, webs[0], "web")
     require(own == addresses_of(webs[:1]), f"a container gets {own} for its own service")
     # One of three requests goes to the container itself.
@@ -119,6 +156,47 @@ def updates_lose_no_request(lab: Lab, count: int) -> str:
     finally:
         answered = visitors.leave()
     return f"{answered} requests"
+
+
+@check("proxy-by-container-name", "nginx reaches a `container_name` and a `hostname` after an update",
+       spoils=True)
+def container_names_outlast_updates(lab: Lab, count: int) -> str:
+    requests = 10
+    start_registry(lab.user)
+    project = Project(lab, "proxied", PROXIED, VERSION="1")
+    project.write("nginx.conf", "".join(
+        f"server {{ listen {port}; location / {{ proxy_pass http://{name}; }} }}\n"
+        for port, name in UPSTREAMS.items()))
+    project.up()
+    urls = {name: lab.pages(port)[0] for port, name in UPSTREAMS.items()}
+    wait_until("nginx passes requests on", lambda: all(
+        "hello" in (lab.get(url) or "") for url in urls.values()), 30)
+    before = ids(project.containers())
+    project.set(VERSION="2")
+    project.up()
+    wait_until("the old containers are gone", lambda: len(project.status()["containers"]) == 3, 30, 0.3)
+    require(before & ids(project.containers()) == ids(project.containers("proxy")),
+            "the update has not replaced exactly the backends")
+    failed = {name: sum("hello" not in (lab.get(url) or "") for _ in range(requests))
+              for name, url in urls.items()}
+    figures = ", ".join(f"{number} of {requests} requests {name} failed" for name, number in failed.items())
+    require(not any(failed.values()), figures)
+    return figures
+
+
+@check("engine-upgrade", "containers reach each other after an upgrade from Docker 20.10 to a current one",
+       engines=(DEBIAN_12,) * 3, spoils=True)
+def upgraded_engine_lets_hosts_in(lab: Lab, count: int) -> str:
+    project = Project(lab, "upgraded", APART)
+    project.up()
+    caller = project.the("caller")
+    lab["h2"].power_off()
+    lab["h2"].engine = UNSTABLE
+    lab["h2"].power_on()
+    wait_until("the new engine drops packets from other devices",
+               lambda: "! -i keelson0 -j DROP" in lab["h2"].sh("iptables -t raw -S").stdout, 90, 0.5)
+    seconds = wait_until("the caller reaches the upgraded host", lambda: pages(lab, caller, "web"), 60, 0.5)
+    return f"reached after {seconds:.1f} s"
 
 
 @check("address-without-quorum", "a service's address works after a reboot without the store",

@@ -1,0 +1,38 @@
+// Decides when the kernel's network is compared with the state again.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "cluster/net/events.h"
+
+namespace keelson::net {
+
+// Loop thread only.
+class RepairTimer {
+ public:
+  enum class Result { kRepaired, kProblemsLeft };
+
+  // `repair` starts a repair. No further one starts until OnFinished is called.
+  RepairTimer(asio::io_context& loop, std::function<void()> repair);
+
+  // Something has changed the kernel's network.
+  void RepairSoon();
+  // A state was applied, which postpones the periodic repair.
+  void OnStateApplied();
+  void OnFinished(Result result);
+  // No repair starts after this call.
+  void Stop();
+
+ private:
+  void Start();
+
+  const std::function<void()> repair_;
+  Alarm alarm_;
+  bool requested_ = false;
+  bool running_ = false;
+  bool stopped_ = false;
+  std::chrono::steady_clock::time_point finished_at_;
+};
+
+}  // namespace keelson::net

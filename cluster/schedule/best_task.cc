@@ -41,4 +41,14 @@ const SlotTask* BestTaskOf(const ServiceSlots& service, const Slot& slot,
   return best;
 }
 
+const SlotTask* PredecessorIn(const Slot& slot) {
+  const SlotTask* youngest = nullptr;
+  for (const SlotTask& task : slot.tasks) {
+    if (task.current || task.abandoned || !task.live || !task.stays || !task.ready()) continue;
+    if (youngest == nullptr || task.id->allocation.revision() > youngest->id->allocation.revision())
+      youngest = &task;
+  }
+  return youngest;
+}
+
 }  // namespace keelson::schedule

@@ -15,4 +15,8 @@ const SlotTask* BestTaskOf(const ServiceSlots& service, const Slot& slot,
                            const std::optional<std::string>& required, model::Millis now,
                            Decision* decision);
 
+// Returns the youngest ready task of an earlier release, or null. It serves until its successor is
+// ready, so the slot needs no other task of an earlier release.
+const SlotTask* PredecessorIn(const Slot& slot);
+
 }  // namespace keelson::schedule

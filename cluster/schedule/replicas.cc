@@ -53,6 +53,12 @@ class ServiceReplicas {
     // A refused container of an earlier release was never created.
     RemoveIf(slot, Cause::kHostRefused,
              [](const SlotTask& task) { return !task.current && task.refused(); });
+    // Releases that overtake each other would otherwise pile up their containers.
+    if (const SlotTask* const predecessor = PredecessorIn(slot)) {
+      RemoveIf(slot, Cause::kReplaced, [predecessor](const SlotTask& task) {
+        return !task.current && task.live && &task != predecessor;
+      });
+    }
     const SlotTask* const best =
         BestTaskOf(service_, slot, required, input_.now, &result_.decision);
     if (best == nullptr || AnotherHostMayAccept(slot, *best, required)) {

@@ -145,6 +145,16 @@ TEST_F(UpdatePolicyTest, AnUnchangedUpInComposesMannerKeepsAnUnhealthyContainer)
   EXPECT_EQ(cluster_.IdsOf("web"), before);
 }
 
+TEST_F(UpdatePolicyTest, ReleasesThatOvertakeEachOtherLeaveOnlyOneOldContainerInASlot) {
+  Up(Service("web", ""));
+  for (const char* image : {"b", "c", "d", "e"}) {
+    cluster_.Obey();
+    cluster_.Up("shop", "{" + Service("web", "", "", image) + "}");
+    cluster_.Step();
+  }
+  EXPECT_THAT(cluster_.ImagesOf("web"), ::testing::UnorderedElementsAre("d", "e"));
+}
+
 TEST_F(UpdatePolicyTest, FurtherReplicasWaitUntilTheFirstHasPassedItsPreStartSteps) {
   Up(Service("web", "", R"(,"pre_start":[{"command":["migrate"]}],"deploy":{"replicas":3})"));
   EXPECT_THAT(cluster_.HostsOf("web"), SizeIs(1));

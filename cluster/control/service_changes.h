@@ -42,9 +42,10 @@ Future<size_t> KillServices(const Context& context, ServiceSelection selection, 
 enum class VolumesToRemove { kNone, kAnonymous, kAlsoNamed };
 
 // Stops and removes the containers. The services stay in the release, and get new containers at
-// their next start. External volumes, and named ones that another container has, are kept.
+// their next start. External volumes, and named ones that another container has, are kept, and
+// so are `kept_volumes`.
 Future<Done> RemoveContainers(const Context& context, ServiceSelection selection,
-                              VolumesToRemove volumes);
+                              VolumesToRemove volumes, std::set<std::string> kept_volumes = {});
 
 // Stops or starts `services` of `application`, and leaves its other services as they are.
 void SetStopped(const model::ApplicationSpec& application, const ServiceNames& services,

@@ -68,6 +68,17 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
   return kOk;
 }
 
+// Returns the named volumes of the release that the compose file protects from --volumes.
+std::set<std::string> ProtectedVolumes(const Invocation& invocation, const Target& target) {
+  if (!target.project) return {};
+  const model::VolumeSpecs file = VolumesOfFile(*target.project);
+  std::set<std::string> names;
+  for (const auto& [name, volume] : target.deployed->volumes) {
+    if (file.contains(name) ? file.at(name).external : invocation.is_compose()) names.insert(name);
+  }
+  return names;
+}
+
 // Removes the containers of the selected services, and their jobs.
 absl::StatusOr<int> RemoveServices(Session& session, const Target& target,
                                    const std::vector<control::Container>& containers) {
@@ -86,7 +97,8 @@ absl::StatusOr<int> RemoveServices(Session& session, const Target& target,
   const auto volumes = invocation.flags().Bool("volumes") ? control::VolumesToRemove::kAlsoNamed
                                                           : control::VolumesToRemove::kNone;
   const auto removed =
-      Await(session, control::RemoveContainers(session.context(), selection, volumes));
+      Await(session, control::RemoveContainers(session.context(), selection, volumes,
+                                               ProtectedVolumes(invocation, target)));
   if (removed.ok() && target.named.empty()) {
     invocation.err() << "Warning: " << target.app.str() << " keeps the services "
                      << absl::StrJoin(remaining, ", ")

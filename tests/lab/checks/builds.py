@@ -138,7 +138,7 @@ def platforms_reach_the_registry(lab: Lab, _: int) -> str:
 def architecture_decides_placement(lab: Lab, _: int) -> str:
     """The image only claims to be for arm64, so it needs no real emulator."""
     reason = "are linux/amd64, but the image is for linux/arm64"
-    shop = Project(lab, "foreign", """
+    shop = Project(lab, "crossbuilt", """
   web: {build: {context: ./source, platforms: [linux/arm64]}, init: true, command: sleep 100000}
 """)
     write_context(shop, BUSYBOX)

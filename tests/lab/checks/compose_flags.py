@@ -73,6 +73,10 @@ def rare_flags_take_effect(lab: Lab, _: int) -> str:
 def down_follows_the_file(lab: Lab, _: int) -> str:
     project = Project(lab, "keeping", KEEPING)
     output_of(project, "up -d && kvctl compose run --rm -v keeping-backup:/b tool true")
+    Project(lab, "keeping", KEEPING.replace("rows: {}", "rows: {name: keeping_rows, external: true}"))
+    output_of(project, "down -v db")
+    require("keeping_rows" in volumes_like(lab, "keeping"), "a volume that has become external is gone")
+    Project(lab, "keeping", KEEPING)
     output_of(project, "down -v")
     left = volumes_like(lab, "keeping")
     require(left == {"keeping_notes", "keeping-backup"}, f"`compose down -v` has left {left}")

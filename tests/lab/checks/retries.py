@@ -35,6 +35,21 @@ volumes: {runs: {}}
     return ""
 
 
+@check("retry-pruned", "`up` runs a job again whose container was removed on its host", calm=True)
+def pruned_job_runs_again(lab: Lab, _: int) -> str:
+    project = Project(lab, "swept", """
+  job: {<<: *base, volumes: ["runs:/v"], command: "sh -c 'echo >> /v/n; wc -l < /v/n'"}
+volumes: {runs: {}}
+""")
+    require(compose(project, "up").returncode == 0, "the first `up` fails")
+    job = project.the("job")
+    lab[job["host"]].docker("rm", job["state"]["container"])
+    wait_until("the agent reports the removal", lambda: not project.the("job")["state"].get("container"), 30)
+    done = compose(project, "up --no-log-prefix")
+    require(done.returncode == 0 and done.stdout.startswith("2\n"), f"the second `up`: {done}")
+    return ""
+
+
 @check("retry-unhealthy", "an unchanged `up` keeps an unhealthy container", calm=True)
 def unhealthy_container_stays(lab: Lab, _: int) -> str:
     project = Project(lab, "ailing", """

@@ -96,7 +96,7 @@ class DataService final : public v1::Data::Service {
                             v1::CreateVolumeResponse*) override {
     const auto slot = model::SlotId::Parse(request->slot());
     if (!slot) return {grpc::StatusCode::INVALID_ARGUMENT, "the request must name a slot"};
-    auto refused = authorizer_.ForApplication(*context, slot->app().str(), AppPermission::kDeploy);
+    auto refused = authorizer_.ForVolumeOf(*context, slot->app().str(), request->name());
     if (!refused.ok()) return refused;
     return ToGrpc(CreateVolumeHere(docker_, handler_, *slot, *request));
   }
@@ -121,7 +121,7 @@ class DataService final : public v1::Data::Service {
       return {grpc::StatusCode::INVALID_ARGUMENT,
               "the request must name an application and one of its directories"};
     }
-    return authorizer_.ForApplication(context, app, AppPermission::kDeploy);
+    return authorizer_.ForVolumeOf(context, app, volume);
   }
 
   const engine::Docker& docker_;

@@ -20,7 +20,9 @@ keelson_library(keelson_control
     explain.cc
     failure_output.cc
     forecast.cc
+    follow_logs.cc
     health.cc
+    reachability.cc
     hosts.cc
     image_builder.cc
     image_choice.cc

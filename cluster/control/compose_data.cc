@@ -42,6 +42,21 @@ std::optional<api::VolumeCreation> VolumeFor(const model::ApplicationSpec& appli
   return volume;
 }
 
+// Returns another host on which the cluster has data of the service that mounts `source`. The
+// service would stay there, and not use Compose's data. Each host of a global service has its own.
+std::optional<std::string> FindRivalHost(const model::ClusterView& view,
+                                         const model::ApplicationSpec& application,
+                                         const api::ComposeMount& source, const std::string& host) {
+  const auto service = application.services.find(source.service);
+  if (service == application.services.end() || IsGlobal(*service->second)) return std::nullopt;
+  const auto record = source.is_volume ? ValidRecordOf(view, source.source) : std::nullopt;
+  if (record && record->host != host) return record->host;
+  for (const TaskLocation& task : LocateTasks(view, application.name, {source.service})) {
+    if (task.host.name != host) return task.host.name;
+  }
+  return std::nullopt;
+}
+
 absl::StatusOr<std::vector<Adoption>> PlanAdoptions(const model::ClusterView& view,
                                                     const model::ApplicationSpec& application,
                                                     const std::vector<ComposeData>& found) {
@@ -49,6 +64,11 @@ absl::StatusOr<std::vector<Adoption>> PlanAdoptions(const model::ClusterView& vi
   std::map<std::string, std::string> hosts;  // by volume
   for (const ComposeData& data : found) {
     for (const api::ComposeMount& source : data.mounts) {
+      if (const auto other = FindRivalHost(view, application, source, data.host.name)) {
+        return Refused(absl::FailedPreconditionError(
+            absl::StrCat(source.container, " on ", data.host.name, " has data of ", source.service,
+                         ", for which ", *other, " has other data; remove one of the two first")));
+      }
       std::optional<api::VolumeCreation> volume = VolumeFor(application, source);
       if (!volume) continue;
       const std::string name = volume->mount.name;

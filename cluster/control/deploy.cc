@@ -86,9 +86,8 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   KEELSON_AWAIT_OK(SealSecrets(context, &package));
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
-  // An application that has releases was taken over before.
-  const bool takes_over =
-      stored.releases.empty() && request.compose_containers == ComposePolicy::kTakeOver;
+  // A host may join later with containers of Docker Compose, or be down during the first take-over.
+  const bool takes_over = request.compose_containers == ComposePolicy::kTakeOver;
   std::vector<ComposeData> of_compose;
   if (takes_over) {
     KEELSON_AWAIT_VALUE(found, FindComposeData(context, view, app));
@@ -120,7 +119,8 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
     KEELSON_AWAIT_OK(AdoptComposeData(context, view, package.application, std::move(of_compose)));
     KEELSON_AWAIT_VALUE(taken_over,
                         CheckComposeContainers(context, view, app, request.compose_containers));
-    moves = MovesToDataOfCompose(package.application, taken_over, view.revision());
+    if (stored.releases.empty())
+      moves = MovesToDataOfCompose(package.application, taken_over, view.revision());
   }
   const auto reset = [&](model::DesiredState& desired, const StoredApplication& before) {
     SetRunState(request, selected, recreated, before.DesiredRelease(), &desired);

@@ -22,18 +22,21 @@ class FailureOutput {
   Future<Done> ReportFailed(const model::ClusterView& view);
 
   // Call it once the rollout has failed. It adds the containers that were restarted, and those that
-  // the scheduler has removed before any view showed their failure.
+  // the scheduler has removed before any view showed their failure. It tries the logs again that
+  // have yielded no line, and reports those that it cannot read.
   Future<Done> ReportRemaining(const model::ClusterView& view);
 
  private:
   using Predicate = bool (*)(const model::TaskStatus&);
 
   std::vector<TaskLocation> TasksOfRelease(const model::ClusterView& view, Predicate counts) const;
-  Future<Done> ReportLastLines(std::vector<TaskLocation> tasks);
+  enum class Attempt { kFirst, kLast };
+  Future<Done> ReportLastLines(std::vector<TaskLocation> tasks, Attempt attempt);
 
   const Context& context_;
   const Rollout rollout_;
   std::set<std::pair<std::string, std::string>> reported_;  // hosts and containers
+  std::vector<TaskLocation> unread_;                        // the first attempt has yielded no line
 };
 
 }  // namespace keelson::control

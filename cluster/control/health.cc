@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "cluster/control/cluster_reader.h"
 
 namespace keelson::control {
@@ -26,19 +25,6 @@ void AddSlotsWithoutTask(const model::ClusterView& view, const AppId& app, SlotH
     if (!slot.is_global() && !view.apps().at(app).jobs.contains(waiting.service))
       slots.try_emplace({slot, ""});
   }
-}
-
-// A host lists the ports of other programs in advance, but reports its own failure to open a port
-// only after the attempt.
-bool MayFailToOpen(const model::ClusterView& view, const model::PortSpec& port) {
-  const std::optional<model::ClusterPort> published = model::ClusterPortOf(port);
-  return published && absl::c_any_of(view.hosts(), [&published](const auto& entry) {
-           const model::HostView& host = entry.second;
-           return host.live && host.info &&
-                  absl::c_any_of(host.info->held_ports, [&published](const model::HeldPort& held) {
-                    return published->id == model::PortId{held.port, held.protocol};
-                  });
-         });
 }
 
 }  // namespace
@@ -67,29 +53,6 @@ ApplicationHealth HealthOf(const model::ClusterView& view, const AppId& app) {
     if (!slot.serves && !health.problem) health.problem = slot.problem;
   }
   return health;
-}
-
-ReachabilityWait::State ReachabilityWait::Check(const model::ClusterView& view) {
-  // A host retries a port after 3 s, and its agent asks for the result every 2 s.
-  constexpr absl::Duration kFaultMayPass = absl::Seconds(8);
-  constexpr absl::Duration kHostsHaveReported = absl::Seconds(3);
-  const client::EventLoop::Instant now = client::EventLoop(context_.client).Now();
-  if (!first_check_) first_check_ = now;
-  const absl::Duration waited = now - *first_check_;
-  bool is_in_doubt = false;
-  for (const auto* const entry : view.TasksOf(app_)) {
-    const model::Task& task = entry->second;
-    if (!task.allocation || task.allocation->is_job() || !task.status || !task.status->ready())
-      continue;
-    const std::optional<model::TaskProblem> problem = model::ProblemOf(view, *task.allocation);
-    if (problem && problem->unreachable) {
-      problem_ = *problem;
-      return waited < kFaultMayPass ? State::kUndecided : State::kUnreachable;
-    }
-    for (const model::PortSpec& port : task.allocation->spec->ports)
-      is_in_doubt = is_in_doubt || MayFailToOpen(view, port);
-  }
-  return is_in_doubt && waited < kHostsHaveReported ? State::kUndecided : State::kReachable;
 }
 
 }  // namespace keelson::control

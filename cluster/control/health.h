@@ -22,23 +22,4 @@ struct ApplicationHealth {
 
 ApplicationHealth HealthOf(const model::ClusterView& view, const AppId& app);
 
-// Decides when the wait for a rollout ends once all its containers are ready. Clients may still be
-// unable to reach them, but such a fault gets a few seconds to pass.
-class ReachabilityWait {
- public:
-  enum class State { kReachable, kUndecided, kUnreachable };
-
-  ReachabilityWait(const Context& context, AppId app) : context_(context), app_(std::move(app)) {}
-
-  State Check(const model::ClusterView& view);
-  // REQUIRES: the last check has returned kUnreachable.
-  const model::TaskProblem& problem() const { return problem_; }
-
- private:
-  const Context& context_;
-  const AppId app_;
-  std::optional<client::EventLoop::Instant> first_check_;
-  model::TaskProblem problem_;
-};
-
 }  // namespace keelson::control

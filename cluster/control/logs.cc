@@ -1,12 +1,10 @@
 #include "cluster/control/logs.h"
 
 #include <algorithm>
-#include <memory>
-#include <mutex>
-#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/application_store.h"
@@ -19,8 +17,10 @@ namespace {
 // Appends to `entries`, which keeps the lines that arrived before a failure.
 Future<Done> ReadOneLog(Agents& agents, TaskLocation task, api::LogOptions options,
                         std::vector<api::LogEntry>* entries) {
+  // A missing log fails the command, so a busy host gets more time than kPingTimeout.
+  constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
   if (task.host_is_lost) co_return absl::UnavailableError("the host is lost");
-  KEELSON_AWAIT_OK(agents.Ping(task.host, kPingTimeout));
+  KEELSON_AWAIT_OK(agents.Ping(task.host, kConnectTimeout));
   const auto append = [entries](const api::LogEntry& entry) {
     entries->push_back(entry);
     return true;
@@ -28,26 +28,6 @@ Future<Done> ReadOneLog(Agents& agents, TaskLocation task, api::LogOptions optio
   KEELSON_AWAIT_RESULT(read, agents.ReadLog(task.host, task.container, options, append));
   co_return read;
 }
-
-// Passes lines on until it is closed. The streams that share it may outlive FollowLogs.
-class LogSink {
- public:
-  explicit LogSink(LogCallback on_line) : on_line_(std::move(on_line)) {}
-
-  bool Write(const TaskLocation& task, const api::LogEntry& entry) {
-    const std::lock_guard lock(mutex_);
-    if (on_line_) on_line_(task, entry);
-    return on_line_ != nullptr;
-  }
-  void Close() {
-    const std::lock_guard lock(mutex_);
-    on_line_ = nullptr;
-  }
-
- private:
-  std::mutex mutex_;  // guards on_line_, and is held while it runs
-  LogCallback on_line_;
-};
 
 bool WasRolledBack(const model::ClusterView& view, const AppId& app) {
   using Step = model::RolloutStatus::Step;
@@ -116,31 +96,11 @@ Future<MergedLogs> ReadLogs(const Context& context, std::vector<TaskLocation> ta
   co_return std::move(logs);
 }
 
-Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::string> services,
-                        api::LogOptions options, LogCallback on_line) {
-  if (!context.agents.ok()) co_return context.agents.status();
-  const auto sink = std::make_shared<LogSink>(std::move(on_line));
-  std::set<std::pair<std::string, std::string>> followed;  // hosts and containers
-  ClusterReader reader(context, app);
-  options.follow = true;
-  while (true) {
-    KEELSON_AWAIT_RESULT(view, reader.Read());
-    // Open streams do not need the store, so they outlast its failure.
-    if (!view.ok() && followed.empty()) co_return view.status();
-    if (view.ok()) {
-      for (const TaskLocation& task : LocateTasks(*view, app, services)) {
-        if (task.host_is_lost || !followed.emplace(task.host.name, task.container).second) continue;
-        (void)(*context.agents)
-            ->ReadLog(task.host, task.container, options,
-                      [sink, task](const api::LogEntry& line) { return sink->Write(task, line); });
-      }
-      options.tail = 0;  // a container that starts later is shown from its first line
-    }
-    KEELSON_AWAIT_RESULT(slept, context.Sleep(absl::Seconds(1)));
-    if (slept.ok()) continue;
-    sink->Close();
-    co_return slept;
-  }
+bool MergedLogs::IsComplete() const {
+  return absl::c_all_of(missing, [](const Missing& log) {
+    return absl::IsNotFound(log.cause) ||
+           absl::StrContains(log.cause.message(), "logging driver does not support reading");
+  });
 }
 
 }  // namespace keelson::control

@@ -22,6 +22,10 @@ struct MergedLogs {
   };
   std::vector<LogLine> lines = {};  // sorted by time
   std::vector<Missing> missing = {};
+
+  // False if a log may exist but could not be read. A removed container without a kept log, and a
+  // logging driver that cannot be read, leave nothing to print.
+  bool IsComplete() const;
 };
 
 // Returns the tasks whose logs can be requested; see LocateTasks. After a rollback, it adds the
@@ -35,18 +39,21 @@ Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId a
 Future<RemovedContainers> FindPreviousLogSources(const Context& context, AppId app,
                                                  std::vector<std::string> services);
 
-// Reads the logs in parallel. A host that does not respond delays the result by kPingTimeout.
+// Reads the logs in parallel. A host that does not respond delays the result by a few seconds.
 // REQUIRES: `options.follow` is false.
 Future<MergedLogs> ReadLogs(const Context& context, std::vector<TaskLocation> tasks,
                             api::LogOptions options);
 
 using LogCallback = std::function<void(const TaskLocation& task, const api::LogEntry& entry)>;
 
-// Passes each line to `on_line`, also from containers that start later, until the future is
-// cancelled. `on_line` runs on any thread, one call at a time, and never after the future is ready.
-// The streams from the agents stay open until their next line arrives, so `context.agents` must
-// live at least that long.
+using MissingLogCallback = std::function<void(const TaskLocation& task, const absl::Status& cause)>;
+
+// Passes each line to `on_line`, also from containers that start or restart later, until the future
+// is cancelled. `on_missing` is called once for each interruption of a log. The callbacks run on
+// any thread, one at a time, and never after the future is ready. The streams from the agents stay
+// open until their next line arrives, so `context.agents` must live at least that long.
 Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::string> services,
-                        api::LogOptions options, LogCallback on_line);
+                        api::LogOptions options, LogCallback on_line,
+                        MissingLogCallback on_missing);
 
 }  // namespace keelson::control

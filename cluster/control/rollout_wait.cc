@@ -7,7 +7,7 @@
 #include "base/await.h"
 #include "cluster/control/cluster_poller.h"
 #include "cluster/control/failure_output.h"
-#include "cluster/control/health.h"
+#include "cluster/control/reachability.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/planner.h"
@@ -106,11 +106,11 @@ Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
       RolloutResult result{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
       const bool is_ready = result.status.step == model::RolloutStatus::Step::kReady;
       if (outcome != Outcome::kSucceeded || !is_ready || stops) co_return result;
-      const ReachabilityWait::State state = reachability.Check(view);
+      KEELSON_AWAIT_VALUE(state, reachability.Check(view));
       if (state == ReachabilityWait::State::kUndecided) continue;
       if (state == ReachabilityWait::State::kUnreachable) {
         result.outcome = Outcome::kUnreachable;
-        result.status.message = reachability.problem().message;
+        result.status.message = reachability.problem();
       }
       co_return result;
     }

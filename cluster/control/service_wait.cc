@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "cluster/control/cluster_poller.h"
+#include "cluster/control/reachability.h"
 #include "cluster/control/task_reporter.h"
 
 namespace keelson::control {
@@ -187,6 +188,9 @@ absl::StatusOr<bool> HasReached(const model::ClusterView& view, const Rollout& r
 Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoals goals) {
   ClusterPoller poller(context, rollout.app);
   TaskReporter reporter(context, rollout.app);
+  ServiceNames services;
+  for (const auto& [service, goal] : goals) services.insert(service);
+  ReachabilityWait reachability(context, rollout.app, services);
   while (!goals.empty()) {
     KEELSON_AWAIT_VALUE(view, poller.Next());
     if (poller.revision() < rollout.revision) continue;  // Without a quorum, a view may be old.
@@ -198,7 +202,12 @@ Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoa
       if (!reached.ok()) co_return reached.status();
       all &= *reached;
     }
-    if (all) break;
+    if (!all) continue;
+    KEELSON_AWAIT_VALUE(state, reachability.Check(view));
+    if (state == ReachabilityWait::State::kReachable) break;
+    if (state == ReachabilityWait::State::kUndecided) continue;
+    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "the containers run, but not all clients can reach them: ", reachability.problem())));
   }
   co_return Done();
 }

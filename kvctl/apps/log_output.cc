@@ -22,23 +22,28 @@ std::string LogName(const TaskLocation& task) {
   return name;
 }
 
-ExitCode PrintMerged(const Session& session, const std::vector<TaskLocation>& tasks,
+void ReportMissingLog(const Invocation& invocation, const TaskLocation& task,
+                      const absl::Status& cause) {
+  invocation.err() << LogName(task) << " on " << task.host.name
+                   << ": its log is missing: " << cause.message() << "\n";
+}
+
+ExitCode PrintMerged(const Session& session, std::vector<TaskLocation> tasks,
                      const api::LogOptions& options, const LogStyle& style) {
   const Invocation& invocation = session.invocation();
+  std::erase_if(tasks, [&style](const TaskLocation& task) { return !style.Selects(task); });
   const auto logs = control::ReadLogs(session.context(), tasks, options).Get();
   if (!logs.ok()) return invocation.Report(logs.status());
   for (const auto& [index, cause] : logs->missing) {
     const TaskLocation& task = tasks[index];
     // The host keeps no empty log.
-    if (task.removed && absl::IsNotFound(cause)) continue;
-    invocation.err() << LogName(task) << " on " << task.host.name
-                     << ": its log is missing: " << cause.message() << "\n";
+    if (!task.removed || !absl::IsNotFound(cause)) ReportMissingLog(invocation, task, cause);
   }
   LogPrinter printer(invocation, style);
   for (const TaskLocation& task : tasks) printer.Reserve(task);
   for (const control::LogLine& line : logs->lines)
     printer.Print(tasks[line.task], line.entry, invocation.out());
-  return kOk;
+  return logs->IsComplete() ? kOk : kFailed;
 }
 
 }  // namespace
@@ -65,7 +70,7 @@ void LogPrinter::Reserve(const TaskLocation& task) {
 }
 
 void LogPrinter::Print(const TaskLocation& task, const api::LogEntry& entry, std::ostream& out) {
-  if (style_.slot && task.slot.number != *style_.slot) return;
+  if (!style_.Selects(task)) return;
   absl::Time time;
   if (style_.until && absl::ParseTime(absl::RFC3339_full, entry.time, &time, nullptr) &&
       time > *style_.until) {
@@ -97,8 +102,11 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
       printer.Print(task, entry, invocation.out());
       invocation.out().flush();
     };
+    const auto report = [&](const TaskLocation& task, const absl::Status& cause) {
+      if (style.Selects(task)) ReportMissingLog(invocation, task, cause);
+    };
     const auto ended = session.WaitInterruptibly(
-        control::FollowLogs(session.context(), app, services, options, print));
+        control::FollowLogs(session.context(), app, services, options, print, report));
     if (ended) return invocation.Report(ended->status());
     // The streams from the agents cannot be cancelled, and they use the session.
     EndProcess(invocation, invocation.is_compose() ? kComposeInterrupted : kOk);
@@ -118,7 +126,8 @@ ExitCode ShowPreviousLogs(Session& session, const model::AppId& app,
   std::vector<TaskLocation> tasks;
   for (const auto& container : removed->containers) tasks.push_back(container.task);
   if (tasks.empty()) invocation.err() << "No log of a removed container was found.\n";
-  return PrintMerged(session, tasks, options, style);
+  const ExitCode code = PrintMerged(session, tasks, options, style);
+  return code == kOk && !removed->silent_hosts.empty() ? kFailed : code;
 }
 
 }  // namespace keelson::kvctl

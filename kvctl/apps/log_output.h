@@ -17,6 +17,10 @@ struct LogStyle {
   bool colour = false;
   std::optional<int64_t> slot = {};      // only the lines of this replica
   std::optional<absl::Time> until = {};  // only earlier lines
+
+  bool Selects(const control::TaskLocation& task) const {
+    return !slot || task.slot.number == *slot;
+  }
 };
 
 // Reads the flags for timestamps, prefixes and colours.
@@ -44,8 +48,9 @@ class LogPrinter {
   std::map<std::string, int> colours_;
 };
 
-// Prints the lines sorted by time, and one line on stderr for each log that cannot be read. With
-// `options.follow`, prints lines as they arrive until Ctrl-C, and then ends the process.
+// Prints the lines sorted by time. Each log that cannot be read gets one line on stderr, and makes
+// the result kFailed. With `options.follow`, prints lines as they arrive until Ctrl-C, and then
+// ends the process.
 ExitCode ShowLogs(Session& session, const model::AppId& app,
                   const std::vector<std::string>& services, const api::LogOptions& options,
                   const LogStyle& style);

@@ -66,22 +66,24 @@ absl::StatusOr<int> Logs(Session& session) {
 }
 
 std::vector<Command> LogsCommands() {
-  return {{.name = "logs",
-           .arguments = "[SERVICE...]",
-           .summary = "Print the logs of an application's containers",
-           .details =
-               "Merges the logs of all hosts by time. Logs on a lost host are reported on stderr.\n"
-               "With -f it continues until Ctrl-C, also across updates.\n\n"
-               "After a rollback, the output includes the containers that failed. Hosts keep the "
-               "last 2,000\n"
-               "lines of removed containers for three days; --previous prints those.\n",
-           .examples = "  kvctl logs\n  kvctl logs -f --tail 20 web\n",
-           .flags = WithProjectFlags(WithComposeFlags(
-               "logs", {{.name = "previous",
-                         .help = "print the logs of failed and replaced containers instead",
-                         .fallback = "false"}})),
-           .max_arguments = -1,
-           .run = RunVerb<Logs>}};
+  return {
+      {.name = "logs",
+       .arguments = "[SERVICE...]",
+       .summary = "Print the logs of an application's containers",
+       .details =
+           "Merges the logs of all hosts by time. If a log cannot be read, as on a lost host, the\n"
+           "command prints the others, names it on stderr, and exits with 1.\n"
+           "With -f it continues until Ctrl-C, also across restarts and updates.\n\n"
+           "After a rollback, the output includes the containers that failed. Hosts keep the "
+           "last 2,000\n"
+           "lines of removed containers for three days; --previous prints those.\n",
+       .examples = "  kvctl logs\n  kvctl logs -f --tail 20 web\n",
+       .flags = WithProjectFlags(WithComposeFlags(
+           "logs", {{.name = "previous",
+                     .help = "print the logs of failed and replaced containers instead",
+                     .fallback = "false"}})),
+       .max_arguments = -1,
+       .run = RunVerb<Logs>}};
 }
 
 }  // namespace keelson::kvctl

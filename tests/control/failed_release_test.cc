@@ -1,4 +1,6 @@
 // What remains of a release that has failed: its logs, and its place in the history.
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/failure_output.h"
 #include "cluster/control/logs.h"
 #include "cluster/control/releases.h"
 #include "tests/control/control_fixture.h"
@@ -49,6 +51,22 @@ TEST_F(FailedReleaseTest, TheLastLinesAreReportedEvenIfTheContainerIsAlreadyGone
   EXPECT_EQ(Value(WaitForRollout(context_, rollout)).outcome, RolloutOutcome::kRolledBack);
   ASSERT_EQ(Reported<FailedTaskOutput>().size(), 1U);
   EXPECT_EQ(Reported<FailedTaskOutput>()[0].line, "panic");
+}
+
+TEST_F(FailedReleaseTest, ALogThatCannotBeReadIsTriedAgainAndThenReportedAsMissing) {
+  const Rollout rollout = DeployBroken();
+  const model::ClusterView view = Value(ReadCluster(context_, shop_));
+  agents_.logs[HostOf("web")] = {{.text = "panic"}};
+  for (const bool recovers : {true, false}) {
+    progress_.clear();
+    FailureOutput output(context_, rollout);
+    agents_.unreachable = {"h1", "h2"};
+    Value(output.ReportFailed(view));
+    if (recovers) agents_.unreachable.clear();
+    Value(output.ReportRemaining(view));
+    ASSERT_EQ(Reported<FailedTaskOutput>().size(), 1U);
+    EXPECT_THAT(Reported<FailedTaskOutput>()[0].line, HasSubstr(recovers ? "panic" : "is missing"));
+  }
 }
 
 TEST_F(FailedReleaseTest, TheLogsIncludeTheFailedContainersUntilTheNextChange) {

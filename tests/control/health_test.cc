@@ -1,10 +1,13 @@
 // Whole agents whose engine, disk or network fails, and what users see of it.
 #include "cluster/control/health.h"
 
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/compose_data.h"
 #include "cluster/control/drain.h"
 #include "cluster/control/hosts.h"
 #include "cluster/control/listing.h"
 #include "cluster/control/removal.h"
+#include "cluster/control/service_wait.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -17,6 +20,12 @@ class HealthTest : public ControlTest {
 
   static compose::Package Exclusive() {
     return Shop(R"("web":{"image":"good:1","restart":"always","x-exclusive":true})");
+  }
+  // A UDP port is not probed, so the test opens no connection.
+  static compose::Package Published(const std::string& address) {
+    return Shop(R"("web":{"image":"good:1","networks":{"shop_default":{}},)"
+                R"("ports":[{"target":80,"published":8080,"protocol":"udp","host_ip":")" +
+                address + R"("}]})");
   }
   sim::SimHost& HostOfWeb() { return *hosts_[HostOf("web") == "h1" ? 0 : 1]; }
   ApplicationHealth Health() const { return HealthOf(rules_.truth(), shop_); }
@@ -96,6 +105,54 @@ TEST_F(HealthTest, ADeploymentFailsIfItsHostsCannotReachEachOther) {
   EXPECT_EQ(Value(ListApplications(context_)).at(0).ready_tasks, 0U);
   hosts_[0]->SetOverlayCut("h2", false);
   EXPECT_EQ(Finish(Deploy(context_, {.package = package})), RolloutOutcome::kSucceeded);
+}
+
+TEST_F(HealthTest, ADeploymentSucceedsOnlyOnceEveryHostHasOpenedItsPort) {
+  const model::ClusterPort port{{8080, "udp"}};
+  agents_.open_ports = {{"h1", {port}}, {"h2", {}}};
+  const Rollout rollout = Value(Deploy(context_, {.package = Published("")}));
+  const RolloutResult result = Value(WaitForRollout(context_, rollout));
+  EXPECT_EQ(result.outcome, RolloutOutcome::kUnreachable);
+  EXPECT_EQ(result.status.message, "h2 has not opened port 8080/udp");
+  auto wait = WaitForRollout(context_, rollout);
+  Pass(std::chrono::seconds(2));
+  agents_.open_ports["h2"] = {port};
+  EXPECT_EQ(Value(std::move(wait)).outcome, RolloutOutcome::kSucceeded);
+}
+
+TEST_F(HealthTest, APortAtOneAddressMustBeOpenOnOneHost) {
+  agents_.open_ports = {{"h1", {}}, {"h2", {}}};
+  const Rollout rollout = Value(Deploy(context_, {.package = Published("192.0.2.1")}));
+  EXPECT_EQ(Value(WaitForRollout(context_, rollout)).status.message,
+            "no host has opened port 8080/udp at 192.0.2.1");
+  agents_.open_ports["h2"] = {{{8080, "udp"}, "192.0.2.1"}};
+  EXPECT_EQ(Finish(rollout), RolloutOutcome::kSucceeded);
+}
+
+TEST_F(HealthTest, AnAgentThatCannotListItsPortsDoesNotFailADeployment) {
+  agents_.open_ports = {{"h1", {{{8080, "udp"}}}}};
+  Up(Published(""));
+}
+
+TEST_F(HealthTest, AWaitForTheStartOfAServiceFailsIfItsPortStaysClosed) {
+  agents_.open_ports = {{"h1", {}}};
+  const Rollout rollout = Value(Deploy(context_, {.package = Published("")}));
+  const ServiceGoals goals = {{"web", model::Dependency::Condition::kStarted}};
+  EXPECT_THAT(Await(WaitForServices(context_, rollout, goals)).status().ToString(),
+              HasSubstr("h1 has not opened port 8080/udp"));
+}
+
+TEST_F(HealthTest, ATakeOverIsRefusedIfTheServiceAlreadyHasItsDataOnAnotherHost) {
+  const compose::Package package = Web("good:1");
+  Up(package);
+  const ComposeData found{
+      .host = {.name = HostOf("web") == "h1" ? "h2" : "h1"},
+      .mounts = {
+          {.container = "shop_web_1", .service = "web", .target = "/rows", .source = "/srv"}}};
+  const model::ClusterView view = Value(ReadCluster(context_, shop_));
+  EXPECT_THAT(
+      Await(AdoptComposeData(context_, view, package.application, {found})).status().ToString(),
+      HasSubstr("for which " + HostOf("web") + " has other data"));
 }
 
 }  // namespace

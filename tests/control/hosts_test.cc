@@ -109,6 +109,27 @@ TEST_F(ObserveTest, LogsAreMergedByTimeAndAnUnreachableHostIsListed) {
   EXPECT_EQ(text, "abc");
   ASSERT_EQ(logs.missing.size(), 1U);
   EXPECT_EQ(tasks[logs.missing[0].task].host.name, "h3");
+  EXPECT_FALSE(logs.IsComplete());
+}
+
+TEST_F(ObserveTest, AFollowedLogReportsAnInterruptionAndResumesAfterItsLastLine) {
+  Up(Web("good:1"));
+  const std::string host = HostOf("web");
+  agents_.logs[host] = {{"1", "a"}};
+  std::string text;
+  auto follow = FollowLogs(
+      context_, shop_, {}, {},
+      [&](const TaskLocation&, const api::LogEntry& line) { text += line.text; },
+      [&](const TaskLocation&, const absl::Status&) { text += "!"; });
+  RunUntil([&text] { return !text.empty(); });
+  agents_.unreachable = {host};
+  cluster_.world().RunUntil(cluster_.world().now() + std::chrono::seconds(10));
+  agents_.unreachable.clear();
+  agents_.logs[host].push_back({"2", "b"});
+  RunUntil([&text] { return text.ends_with("b"); });
+  follow.Cancel();
+  EXPECT_TRUE(absl::IsCancelled(Await(std::move(follow)).status()));
+  EXPECT_EQ(text, "a!b");
 }
 
 TEST_F(ObserveTest, FollowedLogsIncludeContainersThatStartLater) {
@@ -117,7 +138,8 @@ TEST_F(ObserveTest, FollowedLogsIncludeContainersThatStartLater) {
   std::vector<int64_t> slots;
   auto follow = FollowLogs(
       context_, shop_, {}, {},
-      [&](const TaskLocation& task, const api::LogEntry&) { slots.push_back(task.slot.number); });
+      [&](const TaskLocation& task, const api::LogEntry&) { slots.push_back(task.slot.number); },
+      [](const TaskLocation&, const absl::Status& cause) { ADD_FAILURE() << cause; });
   Finish(Scale(context_, shop_, {{"web", 2}}));
   RunUntil([&slots] { return slots.size() >= 2; });
   follow.Cancel();

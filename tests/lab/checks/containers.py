@@ -11,8 +11,8 @@ from typing import Any
 from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, wait_until
-from lab.host import Host
-from lab.project import Project, on
+from lab.host import AGENT_DATA, Host
+from lab.project import Container, Project, on
 
 SERVICES = """
 services:
@@ -69,8 +69,6 @@ volumes:
 # What has to differ, and why.
 BY_DESIGN = {
     r"HostConfig\.(Binds|Mounts)": "two ways to ask for the same, which stands in Mounts",
-    r"HostConfig\.Dns": "the engine's own name server forwards to the cluster's",
-    r"Mounts\./etc/resolv\.conf": "names of the cluster",
     r"Config\.(Hostname|Image)": "made up for each, or the same by another name",
     r"Config\.Labels\.(com\.docker\.compose|keelson)\..*": "each tool has its own",
     r"HostConfig\.LogConfig\.Config\..*": "logs have an end",
@@ -95,6 +93,15 @@ def facts(inspected: dict[str, Any], project: str) -> dict[str, Any]:
                  *flat(mounts, "Mounts")])
 
 
+def resolver_facts(lab: Lab, container: Container, ours: dict[str, Any]) -> dict[str, Any]:
+    """Returns what Keelson adds: the engine's name server forwards to the host's gateway, and the
+    agent writes resolv.conf, which is writable if the root file system is."""
+    subnet = lab.json("node", "inspect", container["host"])["info"]["subnet"]
+    path = f"{AGENT_DATA}/containers/{ours['Config.Labels.keelson.allocation']}/resolv.conf"
+    return {"HostConfig.Dns": [f"10.210.{subnet}.1"],
+            "Mounts./etc/resolv.conf": ("bind", "HostConfig.ReadonlyRootfs" not in ours, path)}
+
+
 @check("same-as-compose",
        "a container is what docker-compose makes of the same service, key by key", calm=True)
 def containers_are_the_same(lab: Lab, count: int) -> str:
@@ -112,6 +119,7 @@ def containers_are_the_same(lab: Lab, count: int) -> str:
             theirs = facts(json.loads(h1.docker("inspect", f"classic_{service}_1"))[0],
                            "classic")
             ours = facts(shop.inspect(shop.the(service)), "same")
+            theirs |= resolver_facts(lab, shop.the(service), ours)
             for key in sorted(theirs.keys() | ours.keys()):
                 compared += 1
                 if theirs.get(key) != ours.get(key) and not any(

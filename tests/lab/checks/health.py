@@ -152,11 +152,11 @@ def overlay_breaks(lab: Lab, _: int) -> str:
 @check("port-held", "up fails if a host cannot open a published port, which opens once it is free")
 def port_is_held(lab: Lab, _: int) -> str:
     host = lab["h2"]
+    project = Project(lab, "held", WEB)
+    # The agent lists the ports of other programs only every 10 s, and `up` must not depend on that.
     host.start("holder", "busybox", "httpd", "-f", "-p", "8080")
     try:
-        wait_until("the host lists the port", lambda: any(
-            held["port"] == 8080 for held in lab.json("node", "inspect", "h2")["info"].get("held_ports", [])), 20, 0.5)
-        project = Project(lab, "held", WEB)
+        wait_until("the program listens", lambda: ":8080 " in host.run("ss", "-Hltn").stdout, 10)
         done = project.up(check=False)
         require(done.returncode == 1, f"up exits with {done.returncode}")
         require_in(done.stderr, "h2 cannot open port 8080/tcp: held by busybox")
@@ -186,6 +186,32 @@ def readiness_is_measured(lab: Lab, _: int) -> str:
     lab[site["host"]].docker("unpause", site["state"]["container"])
     wait_until("the container is ready again", lambda: project.the("site")["ready"], 15)
     project.kvctl("down")
+    return ""
+
+
+@check("agent-down", "`logs` fails while a host's agent is down, and a job that is pruned meanwhile does not run again")
+def agent_is_down(lab: Lab, _: int) -> str:
+    host = lab["h3"]
+    project = Project(lab, "absent", f"""\
+  talk: {{<<: *base, command: sh -c "echo hello; exec sleep 100000", {on("h1")}}}
+  once: {{<<: *base, volumes: ["/srv/once:/runs"], command: sh -c "echo run >> /runs/list; exec sleep 100000", {on("h3")}}}
+""")
+    project.up()
+    container = project.the("once")["state"]["container"]
+    host.kill("kvagent", signal.SIGTERM)
+    try:
+        done = project.kvctl("logs", check=False)
+        require(done.returncode == 1 and "hello" in done.stdout, f"`logs` without a host: {done}")
+        require_in(done.stderr, "once 1 on h3: its log is missing")
+        project.kvctl("logs", "talk")
+        host.docker("stop", container)
+        host.docker("container", "prune", "--force")
+    finally:
+        host.start_agent()
+    wait_until("ps shows the unknown outcome", lambda: "outcome is unknown" in project.kvctl("ps").stdout, 20, 0.5)
+    require(host.path("/srv/once/list").read_text() == "run\n", "the job has run again")
+    project.kvctl("restart", "once")
+    require(host.path("/srv/once/list").read_text() == "run\n" * 2, "a restart has not run the job")
     return ""
 
 

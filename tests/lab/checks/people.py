@@ -5,8 +5,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from lab.check import check
+from lab.checks.project_data import volume_of, with_files
 from lab.cluster import Lab
 from lab.commands import require
+from lab.host import AGENT_DATA
 from lab.project import Project
 
 SHOP = """
@@ -101,3 +103,25 @@ def rights_count(lab: Lab, count: int) -> str:
         left = [one["application"] for one in lab.json("ls")["applications"]]
         require(left == ["foreign"], f"there are {left}")
     return f"{len(expected) * len(people) * 2} attempts"
+
+
+@check("directory-permissions", "the data directories of an application are open to its users, and only to them",
+       calm=True)
+def directories_have_owners(lab: Lab, _: int) -> str:
+    services = '  web: {<<: *base, volumes: ["./rows:/rows"]}\n'
+    shop, other = (with_files(Project(lab, name, services), {"rows/row": name}) for name in ("own", "own_eu"))
+    shop.up()
+    other.up()
+    mine, theirs = volume_of(lab, "own_rows"), volume_of(lab, "own_eu_rows")
+    with authentication(lab, "own") as people:
+        copies = [name for name, person in people.items() for volume in (mine, theirs) if person.kvctl(
+            "volume", "cp", f"{volume}:row", lab.directory / f"{name}-{volume}").returncode == 0]
+        require(copies == ["eve"], f"these users have copied a file: {copies}")
+        require((lab.directory / f"eve-{mine}").read_text() == "own", "eve has copied another file")
+        shop.write("rows/row", "edited")
+        require(people["dan"].does(shop, "up"), "dan cannot deliver an edit")
+        host = lab[shop.the("web")["host"]]
+        require(people["dan"].does(shop, "down"), "dan cannot remove the application")
+        people["dan"].kvctl("volume", "rm", mine, check=True)
+        require(not host.path(f"{AGENT_DATA}/data/{mine}").exists(), "`volume rm` has left the directory")
+    return ""

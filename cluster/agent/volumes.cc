@@ -30,6 +30,15 @@ absl::Status ElsewhereError(const std::string& name, const std::string& host) {
   return absl::FailedPreconditionError(absl::StrCat("the data of ", name, " is on ", host));
 }
 
+// The name of an image's volume /a/b is also that of /a_b.
+const DataMount* OtherTargetOf(const DataMount& mount, const std::vector<DataMount>& data) {
+  const auto found = std::find_if(data.begin(), data.end(), [&mount](const DataMount& other) {
+    return other.kind == DataKind::kAnonymousVolume && other.name == mount.name &&
+           other.path != mount.path;
+  });
+  return found != data.end() ? &*found : nullptr;
+}
+
 // `taken` has the paths whose data must not be replaced by an empty directory, by volume.
 absl::Status PrepareHostPath(Disk& disk, const std::string& path, bool may_create,
                              const std::map<std::string, std::string>& taken) {
@@ -142,6 +151,16 @@ client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, cons
 client::Future<Done> Volumes::Check(const model::Allocation& allocation, const Data& data,
                                     Purpose purpose) {
   for (const DataMount& mount : data) KEELSON_AWAIT_OK(CheckOne(allocation, mount, purpose));
+  for (const DataMount& mount : data) {
+    const DataMount* const twin = OtherTargetOf(mount, data);
+    if (twin == nullptr || purpose != Purpose::kCreate) continue;
+    // Targets that share a volume already keep it, so that neither loses its files.
+    KEELSON_AWAIT_VALUE(exists, Exists(mount));
+    if (exists) continue;
+    co_return absl::FailedPreconditionError(
+        absl::StrCat(mount.path, " and ", twin->path, " would share the volume ", mount.name,
+                     "; list both under the service's `volumes` to keep them apart"));
+  }
   co_return Done();
 }
 

@@ -1,15 +1,16 @@
 #include "cluster/compose/mounts.h"
 
+#include <filesystem>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "base/sha256.h"
+#include "absl/strings/str_split.h"
+#include "cluster/compose/data_places.h"
 #include "cluster/compose/paths.h"
+#include "cluster/compose/sources.h"
 
 namespace keelson::compose {
 namespace {
@@ -56,6 +57,7 @@ JsonValue LongTmpfs(const JsonValue& volume) {
 
 Mounts::Mounts(const Project& project, Files& files, Package* package)
     : project_(project), files_(files), package_(package), shipper_(project.directory, files) {
+  package->name_of_directory = ProjectName(std::filesystem::path(project.directory).filename());
   for (const auto& [name, service] : project.model.MembersOf("services")) {
     for (const JsonValue& volume : service.ItemsOf("volumes")) {
       if (IsBeside(volume)) written_[volume.TextOf("source")] |= !volume.BoolOf("read_only");
@@ -83,7 +85,7 @@ JsonValue Mounts::Of(const std::string& service, const JsonValue& spec,
   for (const char* section : {"configs", "secrets"}) {
     i = 0;
     for (const JsonValue& use : spec.ItemsOf(section)) {
-      add(FileOf(section, use), absl::StrCat(section, ".", i++));
+      add(FileOf(section, use, spec.TextOf("user")), absl::StrCat(section, ".", i++));
     }
   }
   return mounts;
@@ -103,43 +105,6 @@ absl::StatusOr<JsonValue> Mounts::Volume(const std::string& service, const JsonV
   return mount;
 }
 
-// A name for a directory that is data: the same for each `up`, and no volume's.
-std::string Mounts::DataName(const std::string& path) const {
-  constexpr size_t kHashDigits = 6;
-  std::string name;
-  for (const char c : path) {
-    const bool plain = absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '_' || c == '.';
-    if (plain && (c != '.' || !name.empty())) name += c;
-    if (!plain && !name.empty() && name.back() != '-') name += '-';
-  }
-  Sha256 digest;
-  digest.Add(path);
-  return absl::StrCat(project_.name, "_", name.empty() ? "project" : name, "-",
-                      absl::BytesToHexString(digest.Finish()).substr(0, kHashDigits));
-}
-
-// A file's volume is a directory that holds the file. A missing path may have been either.
-std::vector<Mount::Place> Mounts::PlacesOf(const std::string& path,
-                                           const std::optional<Entry>& entry) {
-  const auto last_name = [](const std::string& whole) {
-    return whole.substr(whole.rfind('/') + 1);
-  };
-  const bool is_file = entry && entry->kind == Entry::Kind::kFile;
-  std::vector<Mount::Place> places;
-  if (!is_file) places.push_back({DataName(path)});
-  if (is_file || !entry) places.push_back({DataName(path + ":file"), last_name(path), true});
-  std::string subpath;
-  for (std::string at = path; last_name(at) != "." && last_name(at) != "..";) {
-    // The target of a link is not part of the directory that holds the link.
-    const auto step = files_.Look(PathFrom(project_.directory, at));
-    if (at.find('/') == std::string::npos || (step.ok() && !step->link.empty())) break;
-    subpath = absl::StrCat(last_name(at), subpath.empty() ? "" : "/", subpath);
-    at.erase(at.rfind('/'));
-    places.push_back({DataName(at), subpath, is_file});
-  }
-  return places;
-}
-
 absl::StatusOr<JsonValue> Mounts::Beside(const std::string& service, JsonValue volume) {
   Mount mount{.service = service,
               .target = volume.TextOf("target"),
@@ -151,7 +116,7 @@ absl::StatusOr<JsonValue> Mounts::Beside(const std::string& service, JsonValue v
   if (!entry.ok() && !absl::IsNotFound(entry.status()))
     return Wrong(absl::StrCat(mount.path, ": ", entry.status().message()));
   mount.exists = entry.ok();
-  mount.places = PlacesOf(mount.path, entry.ok() ? std::optional(*entry) : std::nullopt);
+  LocateMount(project_, files_, entry.ok() ? std::optional(*entry) : std::nullopt, &mount);
   const absl::Status shipped =
       entry.ok() ? ShipExisting(*entry, &mount, &volume) : ShipMissing(&mount, &volume);
   if (!shipped.ok() && !absl::IsResourceExhausted(shipped)) return shipped;
@@ -235,7 +200,28 @@ absl::StatusOr<std::string> Mounts::Ship(const std::string& section, const std::
   return shipper_.AddContent(taken->second, secrecy);
 }
 
-absl::StatusOr<JsonValue> Mounts::FileOf(const char* section, const JsonValue& use) {
+// Docker Compose mounts a `file` as it is, and ignores `mode`. A private mode must therefore not
+// lock out the service's user, or else the user who owns the private file.
+void Mounts::SetReader(const JsonValue& source, const std::string& user, JsonValue* mount) {
+  constexpr int64_t kOthersRead = 04;
+  const int64_t mode = mount->IntOf("mode");
+  if (source.TextOf("file").empty() || (mode & kOthersRead) != 0 || mount->Find("uid") != nullptr)
+    return;
+  const auto file = files_.Look(PathFrom(project_.directory, source.TextOf("file")));
+  const std::pair<std::string, std::string> ids = absl::StrSplit(user, ':');
+  int64_t uid = 0;
+  if (!absl::SimpleAtoi(ids.first, &uid) && user != "root" && file.ok() &&
+      (file->mode & kOthersRead) == 0) {
+    uid = file->uid;
+  }
+  if (uid == 0) return;
+  mount->Set("owner", JsonValue::Object({{"mode", JsonValue::Int(mode)},
+                                         {"uid", JsonValue::Int(uid)},
+                                         {"gid", JsonValue::Int(mount->IntOf("gid"))}}));
+}
+
+absl::StatusOr<JsonValue> Mounts::FileOf(const char* section, const JsonValue& use,
+                                         const std::string& user) {
   const std::string name = use.TextOf("source");
   const auto hash = Ship(section, name);
   if (!hash.ok()) return hash.status();
@@ -256,6 +242,7 @@ absl::StatusOr<JsonValue> Mounts::FileOf(const char* section, const JsonValue& u
     }
     mount.Set(owner, JsonValue::Int(id));
   }
+  SetReader(At(At(project_.model, section), name), user, &mount);
   return mount;
 }
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,10 +30,10 @@ class Mounts {
   absl::StatusOr<JsonValue> Beside(const std::string& service, JsonValue volume);
   absl::Status ShipMissing(Mount* mount, JsonValue* volume);
   absl::Status ShipExisting(const Entry& entry, Mount* mount, JsonValue* volume);
-  std::vector<Mount::Place> PlacesOf(const std::string& path, const std::optional<Entry>& entry);
-  absl::StatusOr<JsonValue> FileOf(const char* section, const JsonValue& use);
+  absl::StatusOr<JsonValue> FileOf(const char* section, const JsonValue& use,
+                                   const std::string& user);
+  void SetReader(const JsonValue& source, const std::string& user, JsonValue* mount);
   absl::StatusOr<std::string> Ship(const std::string& section, const std::string& name);
-  std::string DataName(const std::string& path) const;
 
   const Project& project_;
   Files& files_;

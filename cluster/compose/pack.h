@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,8 +50,12 @@ struct Mount {
   std::string target = {};
   std::string path = {};  // as in the model: "./conf"
   std::string type = {};  // "file", "tree" or "data"; a deployment may turn the first two into data
-  std::string local = {};  // the absolute path
+  std::string local = {};      // the absolute path
+  std::string real_path = {};  // `path` without the links that lead to other parts of the project
+  // If `path` has such a link: the volume that release 8a4b631 has used for the directory.
+  std::optional<std::string> link_volume = {};
   bool exists = false;
+  bool is_empty = false;  // It is missing, or has no files other than those like .gitkeep.
   bool is_writable = false;
   std::vector<Place> places = {};       // The path's own volume, and then those of its parents.
   std::vector<std::string> files = {};  // The SHA-256 of each file that is shipped for it.
@@ -62,6 +67,7 @@ struct Package {
   std::vector<Build> builds = {};
   std::vector<Mount> mounts = {};
   std::vector<std::string> remarks = {};  // what its user should know, a line each
+  std::string name_of_directory = {};     // the name that the project has without -p and `name`
 };
 
 // InvalidArgument has all that keeps the project from running here, a line each.

@@ -11,6 +11,7 @@ keelson_library(keelson_control
     cluster_reader.cc
     containers.cc
     compose_data.cc
+    data_checks.cc
     data_delivery.cc
     data_preview.cc
     deploy.cc
@@ -36,6 +37,7 @@ keelson_library(keelson_control
     lifecycle.cc
     listing.cc
     logs.cc
+    nested_volumes.cc
     pending_fixes.cc
     plan.cc
     port_assignment.cc
@@ -55,6 +57,8 @@ keelson_library(keelson_control
     take_over.cc
     task_reporter.cc
     tasks.cc
+    undelivered_edits.cc
+    volume_choice.cc
     volume_creation.cc
     volumes.cc
   DEPS keelson_client_core keelson_compose keelson_content keelson_stored_files keelson_engine keelson_model keelson_schedule)

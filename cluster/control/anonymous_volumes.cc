@@ -23,16 +23,16 @@ std::optional<bool> HasDistinctName(const model::ClusterView& view, const SlotId
   const auto usual = ValidRecordOf(view, model::AnonymousVolumeName(slot, target));
   if (!usual) return std::nullopt;
   // The record of an earlier version's volume names only one of the targets that shared it.
-  return !usual->adopted && usual->path != target;
+  return !usual->adopted && (usual->path != target || usual->owner.service != slot.service);
 }
 
 }  // namespace
 
 void SeparateAnonymousVolumes(const model::ClusterView& view, model::ApplicationSpec* application) {
+  std::set<std::string> taken;  // The services a-b and a_b have the same usual names, too.
   for (auto& [name, shared] : application->services) {
     const SlotId slot{{application->name, name}, IsGlobal(*shared) ? SlotId::kGlobal : 1};
     model::ServiceSpec spec = *shared;
-    std::set<std::string> taken;
     std::vector<model::MountSpec*> fresh;
     for (model::MountSpec& mount : spec.mounts) {
       if (!IsAnonymousMount(mount)) continue;

@@ -7,7 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/data_checks.h"
 #include "cluster/control/forecast.h"
+#include "cluster/control/nested_volumes.h"
 #include "cluster/control/released_files.h"
 #include "cluster/control/tasks.h"
 #include "cluster/model/inventory.h"
@@ -16,6 +18,26 @@ namespace keelson::control {
 namespace {
 
 using model::MountSpec;
+
+// `inner` is relative to the mount.
+absl::Status CopyError(const DataPath& path, const MountSpec& mount, const std::string& inner) {
+  const std::string local = content::Join(path.mount.path, inner);
+  const std::string subpath = content::Join(mount.content->subpath, inner);
+  const auto entry = path.files->find(inner);
+  const bool is_file = entry != path.files->end() && entry->second.is_file();
+  const std::string restore =
+      subpath.empty()
+          ? absl::StrCat("run `kvctl down` and `kvctl volume rm ", path.volume, "`, and try again")
+          : absl::StrCat("stop its services, ",
+                         is_file ? "" : "delete the files in it with `kvctl run`, ",
+                         "and run `kvctl volume cp --archive ", local, is_file ? " " : "/. ",
+                         path.volume, ":", subpath, "`");
+  return Refused(absl::FailedPreconditionError(absl::StrCat(
+      local, " is another version of the data that containers have written to ", path.volume,
+      ", and the two cannot be merged. To keep the containers' data, move the copy out of the "
+      "project. To replace their data with it, ",
+      restore)));
+}
 
 // One use case's uploads. The references outlive it.
 class DataSender {
@@ -26,7 +48,13 @@ class DataSender {
 
   Future<Done> Send(const DataPath& path) {
     const MountSpec* const mount = MountOf(*application_, path);
+    if (path.outer_target) ReportNesting(path, mount != nullptr);
     if (mount == nullptr || !mount->content) co_return Done();
+    if (path.outer_target) {
+      const model::ServiceSpec& spec = *application_->services.at(path.mount.service);
+      const absl::Status together = CheckHostOfNestedVolume(view_, path, spec, new_volumes_);
+      if (!together.ok()) co_return together;
+    }
     if (!context_.agents.ok() || !AllAgentsAreCurrent(view_)) co_return UseStore(path, *mount);
     if (path.files == nullptr) co_return Done();
     KEELSON_AWAIT_VALUE(offer, OfferOf(path, *mount));
@@ -38,6 +66,7 @@ class DataSender {
       offer.stage =
           record && (record->host != host.name || model::IsMissing(view_, path.volume, *record));
       KEELSON_AWAIT_VALUE(outcome, SendTo(host, offer));
+      if (!outcome.copies.empty()) co_return CopyError(path, *mount, outcome.copies.front());
       ReportWithheld(path, DataNotice::Kind::kConflict, outcome.conflicts);
       ReportWithheld(path, DataNotice::Kind::kSpared, outcome.spared);
       is_in_vain = is_in_vain && outcome.changes == 0 &&
@@ -63,6 +92,21 @@ class DataSender {
     return subpath == MountOf(*application_, path)->content->subpath ? stored : nullptr;
   }
 
+  // Release 8a4b631 has kept a directory and one below it in two volumes, without a nested mount.
+  void ReportNesting(const DataPath& path, bool is_mounted) {
+    const std::string& service = path.mount.service;
+    const model::Release* const current = DesiredRelease(view_, application_->name);
+    if (current == nullptr || MountOf(current->application, path) != nullptr) return;
+    const MountSpec* const before = FindMount(current->application, service, *path.outer_target);
+    const MountSpec* const after = FindMount(*application_, service, *path.outer_target);
+    if (before == nullptr || after == nullptr || before->source != after->source) return;
+    if (!is_mounted) {
+      context_.Report(DataNotice{DataNotice::Kind::kNotNested, path.mount.path, service});
+    } else if (before->type == model::MountType::kData && !before->read_only) {
+      context_.Report(DataNotice{DataNotice::Kind::kNested, path.mount.path, before->source});
+    }
+  }
+
   bool IsUnchanged(const DataPath& path, const MountSpec& mount) const {
     const MountSpec* const stored = StoredMount(path);
     return stored != nullptr && stored->content == mount.content &&
@@ -70,9 +114,12 @@ class DataSender {
   }
 
   void KeepStoredContent(const DataPath& path, MountSpec mount, const MountSpec& stored) {
-    mount.tree = stored.tree;
-    mount.mode = stored.mode;
-    mount.content = stored.content;
+    if (!path.outer_target && !IsNestedMount(stored)) {
+      mount.tree = stored.tree;
+      mount.mode = stored.mode;
+      mount.content = stored.content;
+    }
+    mount.content->manifest = stored.content->manifest;
     ReplaceMount(path.mount.service, std::move(mount), application_);
   }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/data_checks.h"
 #include "cluster/control/data_delivery.h"
 #include "cluster/control/service_changes.h"
 #include "cluster/control/shipped_files.h"
@@ -75,9 +76,9 @@ Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, application.name));
   const PinRequest pin{.options = preparation.images, .services = {service}};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
-  const DataOptions options{.keeps_other_services = true};
+  const DataOptions options{.keeps_other_services = true, .only_services = {service}};
   KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
-  std::erase_if(data, [&service](const DataPath& path) { return path.mount.service != service; });
+  ReportOutputOfJob(context, view, application, data);
   const std::vector<std::string> no_new_volumes;
   KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), no_new_volumes, &package));
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));

@@ -74,7 +74,12 @@ struct DataNotice {
     kConflict,      // An edit is not delivered, because a container has changed the file.
     kSpared,        // The directory is empty or absent here, and keeps its files on the host.
     kMoreWithheld,  // Further notices of these two kinds are left out.
-    kSeparate,      // It has a volume of its own, so a mount of its parent does not show it.
+    kSeparate,      // It is a link, and has another volume than its target.
+    kNested,        // Its own volume now hides what the volume `detail` has at that path.
+    kNotNested,     // The service `detail` mounts its parent, and does not see its volume yet.
+    kOfOtherApplication,  // Another application has data for the same path.
+    kEdited,              // The service `detail` still has the former files at the target `path`.
+    kStaysOnHost,         // Only a job writes to it. `detail` is "VOLUME:SUBPATH".
     kNoLongerData,  // No service writes to it any more, so containers get a copy of the local one.
     kUnmounted,     // `path` is the target at which a service has mounted the volume so far.
     kInPlace,       // `detail` is the directory of Docker Compose that is used instead.

@@ -1,6 +1,6 @@
 #include "cluster/control/project_data.h"
 
-#include <set>
+#include <iterator>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -9,8 +9,9 @@
 #include "base/check.h"
 #include "cluster/control/anonymous_volumes.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/data_checks.h"
+#include "cluster/control/nested_volumes.h"
 #include "cluster/control/released_files.h"
-#include "cluster/model/inventory.h"
 
 namespace keelson::control {
 namespace {
@@ -18,119 +19,6 @@ namespace {
 using compose::Mount;
 using model::MountSpec;
 using model::MountType;
-
-// Chooses the volume of each mount. The innermost volume that exists already comes first, so that
-// no change of the compose file leaves data behind. A new volume begins at the outermost mount.
-class VolumeChoice {
- public:
-  VolumeChoice(const model::ClusterView& view, const DataOptions& options,
-               const compose::Package& package)
-      : mounts_(package.mounts) {
-    for (const model::VolumeCopy& copy : model::VolumesIn(view)) {
-      if (!copy.record || !copy.record->removed) existing_.insert(copy.name);
-    }
-    const model::Release* const current = DesiredRelease(view, package.application.name);
-    if (current == nullptr) return;
-    for (const auto& [name, spec] : current->application.services) {
-      const bool stays =
-          options.keeps_other_services && !package.application.services.contains(name);
-      for (const MountSpec& mount : spec->mounts) {
-        if (mount.type != MountType::kData) continue;
-        existing_.insert(mount.source);
-        if (stays && !mount.read_only)
-          other_writers_.push_back({mount.source, mount.content ? mount.content->subpath : ""});
-      }
-    }
-  }
-
-  // Returns nothing for a mount that is shipped as a read-only copy.
-  std::optional<Mount::Place> PlaceOf(const Mount& mount) const {
-    if (!IsData(mount)) return std::nullopt;
-    if (auto existing = ExistingPlaceOf(mount)) return existing;
-    Mount::Place place = mount.places.front();
-    for (const Mount::Place& outer : mount.places) {
-      const auto is_outer = [&](const Mount& other) {
-        return other.places.front().volume == outer.volume && IsData(other);
-      };
-      if (absl::c_any_of(mounts_, is_outer)) place = outer;
-    }
-    return place;
-  }
-
-  std::optional<Mount::Place> ExistingPlaceOf(const Mount& mount) const {
-    for (const Mount::Place& place : mount.places) {
-      if (existing_.contains(place.volume)) return place;
-    }
-    return std::nullopt;
-  }
-
-  // Whether `inner` is the same path as `outer`, or lies below it.
-  static bool Contains(const Mount& outer, const Mount& inner) {
-    return HasPlace(inner, outer.places.front().volume);
-  }
-
- private:
-  static bool HasPlace(const Mount& mount, const std::string& volume) {
-    return absl::c_any_of(mount.places,
-                          [&volume](const Mount::Place& place) { return place.volume == volume; });
-  }
-
-  bool IsData(const Mount& mount) const {
-    const auto writes_to_it = [&](const Mount& writer) {
-      if (!writer.is_writable) return false;
-      const std::optional<Mount::Place> own = ExistingPlaceOf(writer);
-      return Contains(writer, mount) ||
-             (Contains(mount, writer) && (!own || HasPlace(mount, own->volume)));
-    };
-    const auto is_written = [&](const Mount::Place& place) {
-      return absl::c_any_of(other_writers_, [&place](const Mount::Place& writer) {
-        return writer.volume == place.volume && (content::Contains(writer.subpath, place.subpath) ||
-                                                 content::Contains(place.subpath, writer.subpath));
-      });
-    };
-    return mount.type == "data" || absl::c_any_of(mounts_, writes_to_it) ||
-           absl::c_any_of(mount.places, is_written);
-  }
-
-  const std::vector<Mount>& mounts_;
-  std::set<std::string> existing_;
-  std::vector<Mount::Place> other_writers_;
-};
-
-void ReportOddities(const Context& context, const VolumeChoice& choice,
-                    const std::vector<Mount>& mounts) {
-  std::set<std::string> reported;
-  for (const Mount& mount : mounts) {
-    const auto place = choice.PlaceOf(mount);
-    const auto existing = choice.ExistingPlaceOf(mount);
-    if (!reported.insert(mount.path).second || !existing) continue;
-    if (!place && existing->volume == mount.places.front().volume)
-      context.Report(DataNotice{DataNotice::Kind::kNoLongerData, mount.path, existing->volume});
-    const auto hides_it = [&](const Mount& outer) {
-      const auto other = choice.PlaceOf(outer);
-      return VolumeChoice::Contains(outer, mount) && (!other || other->volume != place->volume);
-    };
-    if (place && absl::c_any_of(mounts, hides_it))
-      context.Report(DataNotice{DataNotice::Kind::kSeparate, mount.path, place->volume});
-  }
-}
-
-// Under Docker Compose, the mount of a directory above the former one would show the same files.
-void ReportUnmounted(const Context& context, const model::Release& current,
-                     const compose::Package& package) {
-  std::set<std::string> known;
-  for (const Mount& mount : package.mounts) {
-    for (const Mount::Place& place : mount.places) known.insert(place.volume);
-  }
-  for (const auto& [name, spec] : current.application.services) {
-    if (!package.application.services.contains(name)) continue;
-    for (const MountSpec& mount : spec->mounts) {
-      if (mount.type != MountType::kData || !known.insert(mount.source).second) continue;
-      context.Report(DataNotice{DataNotice::Kind::kUnmounted, absl::StrCat(name, ":", mount.target),
-                                mount.source});
-    }
-  }
-}
 
 MountSpec AsData(MountSpec spec, const Mount::Place& place) {
   spec.content = {.subpath = place.subpath, .is_file = place.is_file};
@@ -162,6 +50,12 @@ std::map<std::string, std::string> VolumesInPlace(const model::ClusterView& view
   return volumes;
 }
 
+// The other hosts of a global service need the files. A host that uses its own ignores them.
+bool NeedsNoFiles(const std::map<std::string, std::string>& in_place, const DataPath& path,
+                  const model::ApplicationSpec& application) {
+  return in_place.contains(path.volume) && !IsGlobal(*application.services.at(path.mount.service));
+}
+
 // A checkout that lacks the path replaces no container.
 void KeepDeliveredContent(const model::ClusterView& view, const DataOptions& options,
                           const AppId& app, const std::string& service, MountSpec* spec) {
@@ -171,6 +65,10 @@ void KeepDeliveredContent(const model::ClusterView& view, const DataOptions& opt
   if (stored == nullptr || stored->source != spec->source ||
       stored->content.value_or(model::DataContent()).subpath != spec->content->subpath)
     return;
+  if (IsNestedMount(*stored) || IsNestedMount(*spec)) {
+    if (stored->content) spec->content->manifest = stored->content->manifest;
+    return;
+  }
   MountSpec kept = *stored;
   kept.target = spec->target;
   kept.read_only = spec->read_only;
@@ -190,14 +88,8 @@ Future<std::shared_ptr<const content::Manifest>> ScanPath(const Context& context
   co_return std::make_shared<const content::Manifest>(*std::move(files));
 }
 
-}  // namespace
-
-std::vector<DataPath> ChooseDataVolumes(const Context& context, const model::ClusterView& view,
-                                        const DataOptions& options, compose::Package* package) {
-  const VolumeChoice choice(view, options, *package);
-  ReportOddities(context, choice, package->mounts);
-  if (const model::Release* const current = DesiredRelease(view, package->application.name))
-    ReportUnmounted(context, *current, *package);
+std::vector<DataPath> ApplyChoice(const model::ClusterView& view, const VolumeChoice& choice,
+                                  compose::Package* package) {
   SeparateAnonymousVolumes(view, &package->application);
   std::vector<DataPath> paths;
   for (const Mount& mount : package->mounts) {
@@ -209,6 +101,35 @@ std::vector<DataPath> ChooseDataVolumes(const Context& context, const model::Clu
     paths.push_back({mount, place->volume});
   }
   return paths;
+}
+
+// Sets the manifest of each path's mount.
+void SetContents(const Context& context, const model::ClusterView& view, const DataOptions& options,
+                 std::vector<DataPath>& paths, model::ApplicationSpec* application) {
+  std::map<std::string, std::string> in_place = VolumesInPlace(view, options, paths);
+  for (DataPath& path : paths) {
+    MountSpec spec = *FindMount(*application, path.mount.service, path.mount.target);
+    if (NeedsNoFiles(in_place, path, *application)) {
+      path.files = nullptr;
+      if (!path.outer_target) spec.tree = compose::kUnreadTree;
+      spec.content->replaces.reset();
+    } else if (path.files == nullptr) {
+      KeepDeliveredContent(view, options, application->name, path.mount.service, &spec);
+    } else {
+      spec.content->manifest = content::DigestOf(content::ToText(*path.files));
+    }
+    ReplaceMount(path.mount.service, std::move(spec), application);
+  }
+  for (const DataPath& path : paths) {
+    if (const auto where = in_place.extract(path.volume))
+      context.Report(DataNotice{DataNotice::Kind::kInPlace, path.mount.path, where.mapped()});
+  }
+}
+
+}  // namespace
+
+void ChooseDataVolumes(const model::ClusterView& view, compose::Package* package) {
+  ApplyChoice(view, VolumeChoice(view, *package, false), package);
 }
 
 const MountSpec* FindMount(const model::ApplicationSpec& application, const std::string& service,
@@ -249,33 +170,35 @@ bool AllAgentsAreCurrent(const model::ClusterView& view) {
 Future<std::vector<DataPath>> ResolveProjectData(const Context& context,
                                                  const model::ClusterView& view,
                                                  DataOptions options, compose::Package* package) {
-  std::vector<DataPath> paths = ChooseDataVolumes(context, view, options, package);
+  model::ApplicationSpec& application = package->application;
+  const VolumeChoice choice(view, *package, options.keeps_other_services);
+  if (absl::Status safe = CheckNewMounts(context, view, choice, options, *package); !safe.ok())
+    co_return safe;
+  ReportUnusedData(context, view, choice, *package);
+  std::vector<DataPath> paths = ApplyChoice(view, choice, package);
+  std::erase_if(paths, [&options](const DataPath& path) {
+    return !options.only_services.empty() && !options.only_services.contains(path.mount.service);
+  });
   KEELSON_CHECK(paths.empty() || context.data != nullptr, "data is read through a seam");
-  std::map<std::string, std::string> in_place = VolumesInPlace(view, options, paths);
+  const std::map<std::string, std::string> in_place = VolumesInPlace(view, options, paths);
   std::map<std::string, std::shared_ptr<const content::Manifest>> scanned;
+  std::vector<DataPath> nested;
   for (DataPath& path : paths) {
     const Mount& mount = path.mount;
-    MountSpec spec = *FindMount(package->application, mount.service, mount.target);
-    if (in_place.contains(path.volume)) {
-      spec.tree = compose::kUnreadTree;
-      spec.content->replaces.reset();
-    } else if (!mount.exists) {
-      KeepDeliveredContent(view, options, package->application.name, mount.service, &spec);
-    } else {
+    if (mount.exists && !NeedsNoFiles(in_place, path, application)) {
       if (!scanned.contains(mount.local)) {
         KEELSON_AWAIT_VALUE(files, ScanPath(context, mount.local));
         scanned[mount.local] = files;
       }
       path.files = scanned[mount.local];
-      spec.content->manifest = content::DigestOf(content::ToText(*path.files));
+      MountSpec spec = *FindMount(application, mount.service, mount.target);
       if (!spec.content->replaces) spec.tree = ReleasedTreeOf(*path.files);
+      ReplaceMount(mount.service, std::move(spec), &application);
     }
-    ReplaceMount(mount.service, std::move(spec), &package->application);
+    absl::c_move(NestInnerVolumes(choice, &path, &application), std::back_inserter(nested));
   }
-  for (const DataPath& path : paths) {
-    if (const auto where = in_place.extract(path.volume))
-      context.Report(DataNotice{DataNotice::Kind::kInPlace, path.mount.path, where.mapped()});
-  }
+  absl::c_move(nested, std::back_inserter(paths));
+  SetContents(context, view, options, paths, &application);
   co_return paths;
 }
 

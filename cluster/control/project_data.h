@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,21 +20,23 @@ struct DataPath {
   compose::Mount mount = {};
   std::string volume = {};
   std::shared_ptr<const content::Manifest> files = {};  // Null if there is nothing to deliver.
+  std::optional<std::string> outer_target = {};  // Set for a nested mount; see nested_volumes.h.
 };
 
 struct DataOptions {
   bool keeps_other_services = false;  // Services that the package lacks stay in the application.
   std::vector<std::string> new_volumes = {};
   std::vector<api::ComposeMount> compose_mounts = {};  // of the containers that are taken over
+  std::set<std::string> only_services = {};  // If not empty, the files of others are not read.
 };
 
 // Turns the mounts that are data into mounts of type kData. A path is data if a service can write
 // to it, to a path above it or to one below it, or if it is too large for the store. Also
-// calls SeparateAnonymousVolumes. Reports DataNotice.
-std::vector<DataPath> ChooseDataVolumes(const Context& context, const model::ClusterView& view,
-                                        const DataOptions& options, compose::Package* package);
+// calls SeparateAnonymousVolumes.
+void ChooseDataVolumes(const model::ClusterView& view, compose::Package* package);
 
-// The same, but also reads the files and sets each mount's manifest. Reports TransferProgress.
+// The same, but also reads the files, sets each mount's manifest, and adds the nested mounts. Fails
+// as CheckNewMounts does. Reports DataNotice and TransferProgress.
 // REQUIRES: `view` and `package` outlive the future.
 Future<std::vector<DataPath>> ResolveProjectData(const Context& context,
                                                  const model::ClusterView& view,

@@ -8,6 +8,7 @@
 #include "cluster/agent/manifest.h"
 #include "cluster/agent/stored_file.h"
 #include "cluster/compose/ship.h"
+#include "cluster/control/nested_volumes.h"
 
 namespace keelson::control {
 namespace {
@@ -85,7 +86,7 @@ Future<std::optional<content::Manifest>> ReadReleasedTree(const Context& context
 }
 
 void UndoDataContent(model::MountSpec* mount) {
-  if (!mount->content) return;
+  if (!mount->content || IsNestedMount(*mount)) return;
   if (mount->content->replaces) {
     mount->type = *mount->content->replaces;
     mount->source = std::exchange(mount->tree, "");
@@ -96,6 +97,7 @@ void UndoDataContent(model::MountSpec* mount) {
 }
 
 void UndoDataContent(model::ServiceSpec* spec) {
+  std::erase_if(spec->mounts, IsNestedMount);
   for (model::MountSpec& mount : spec->mounts) UndoDataContent(&mount);
 }
 

@@ -95,7 +95,7 @@ Future<CreatedVolume> CreateVolume(const Context& context, CreateVolumeRequest r
   if (!context.agents.ok()) co_return context.agents.status();
   compose::Package& package = request.package;
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, package.application.name));
-  ChooseDataVolumes(context, view, {}, &package);
+  ChooseDataVolumes(view, &package);
   auto volume = FindVolumeToCreate(request);
   if (!volume.ok()) co_return volume.status();
   if (absl::Status free = CheckNoCopy(view, volume->mount, request.host); !free.ok())

@@ -10,6 +10,7 @@ keelson_library(kvctl_apps
     copy_files.cc
     display.cc
     down_command.cc
+    edit_warning.cc
     events_command.cc
     exec_command.cc
     foreground.cc

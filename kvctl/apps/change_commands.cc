@@ -1,6 +1,7 @@
 // stop, start, restart, scale: change a deployed application without its compose file.
 #include "cluster/control/lifecycle.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/scales.h"
@@ -12,9 +13,15 @@ namespace {
 
 template <auto kChange>
 ExitCode RunForServices(Invocation& invocation) {
-  return ChangeAndFollow(invocation, [&](const control::Context& context, const model::AppId& app) {
-    return kChange(context, app, invocation.arguments());
-  });
+  const ExitCode code =
+      ChangeAndFollow(invocation, [&](const control::Context& context, const model::AppId& app) {
+        return kChange(context, app, invocation.arguments());
+      });
+  if (code != kOk) return code;
+  const Session session(invocation);
+  if (const auto target = FindTarget(session, invocation.arguments()); target.ok())
+    WarnOfUndeliveredEdits(session, *target);
+  return code;
 }
 
 absl::StatusOr<int> StopAndWait(Session& session) {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/control/jobs.h"
+#include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"
 #include "kvctl/apps/verbs.h"
@@ -79,7 +80,9 @@ absl::StatusOr<int> StartContainers(Session& session) {
   }
   control::ServiceNames& services = target->selection.services;
   services = control::WithDependencies(*target->deployed, services);
-  return StartSelection(session, target->selection);
+  auto code = StartSelection(session, target->selection);
+  if (code.value_or(kFailed) == kOk) WarnOfUndeliveredEdits(session, *target);
+  return code;
 }
 
 absl::StatusOr<int> StopContainers(Session& session) {
@@ -100,7 +103,9 @@ absl::StatusOr<int> RestartContainers(Session& session) {
   const auto rollout =
       Await(session, control::RestartInOrder(session.context(), &target->selection));
   if (!rollout.ok() || !rollout->has_value()) return CodeOf(rollout.status());
-  return FollowStart(session, **rollout, services);
+  const ExitCode code = FollowStart(session, **rollout, services);
+  if (code == kOk) WarnOfUndeliveredEdits(session, *target);
+  return code;
 }
 
 absl::StatusOr<int> KillContainers(Session& session) {

@@ -28,7 +28,23 @@ std::string DataNoticeText(const control::DataNotice& notice) {
       return "further edits were not delivered";
     case Notice::kSeparate:
       return absl::StrCat(path, " stays in its volume ", detail,
-                          ", so the mount of a directory above it does not show its data");
+                          ", so it does not show the data of the directory that it links to");
+    case Notice::kNested:
+      return absl::StrCat(path, " now has the same data in all services; the files that were ",
+                          "written there through a directory above it stay in ", detail);
+    case Notice::kNotNested:
+      return absl::StrCat(detail, " does not see the data in ", path, " until its containers are ",
+                          "replaced; run `kvctl up --force-recreate ", detail, "`");
+    case Notice::kOfOtherApplication:
+      return absl::StrCat(path, " starts with the files that it has here, because applications do ",
+                          "not share data; ", detail, " belongs to another application");
+    case Notice::kEdited:
+      return absl::StrCat("Warning: ", detail, " still has the deployed version of ", path,
+                          ", because only `up` delivers edits; run `kvctl compose up -d ", detail,
+                          "`");
+    case Notice::kStaysOnHost:
+      return absl::StrCat("The files that the job writes to ", path, " stay on its host; `kvctl ",
+                          "volume cp ", detail, " ", path, "` fetches them");
     case Notice::kNoLongerData:
       return absl::StrCat(path, " is copied from here, because no service writes to it any more; ",
                           "the data that containers have written stays in ", detail);

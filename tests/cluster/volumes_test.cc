@@ -165,6 +165,13 @@ TEST_F(AgentVolumesTest, TheVolumeOfAnImageIsReportedWithItsSlot) {
   EXPECT_EQ(Reported().at("shop_web_1_rows").path, "/rows");
 }
 
+TEST_F(AgentVolumesTest, TwoVolumesOfAnImageDoNotBeginUnderOneName) {
+  engine_.images().Add("db", *ParseJson(R"({"Volumes":{"/a/b":{},"/a_b":{}}})"));
+  Want({Web("a", R"({"image":"db"})")});
+  EXPECT_THAT(states_["a"].message, HasSubstr("would share the volume shop_web_1_a_b"));
+  EXPECT_THAT(engine_.volumes(), IsEmpty());
+}
+
 TEST_F(AgentVolumesTest, TheAnonymousVolumeOfAJobGoesWithItsContainer) {
   model::Allocation job = Mounting("a", R"({"type":"volume","target":"/d"})");
   job.document_hash = model::kJobHash;

@@ -19,9 +19,18 @@ class MemoryFiles : public Files {
   // Contents by absolute path; a path that ends with a slash is an empty directory.
   explicit MemoryFiles(std::map<std::string, std::string> files) : files_(std::move(files)) {}
 
+  uint32_t file_mode = 0644;
+  uint32_t file_uid = 0;
+  // The targets of symbolic links, by absolute path. List does not show them.
+  std::map<std::string, std::string> links;
+
   absl::StatusOr<Entry> Look(const std::string& path) override {
+    if (const auto link = links.find(path); link != links.end()) {
+      return Entry{.kind = Entry::Kind::kDirectory, .name = NameOf(path), .link = link->second};
+    }
     if (const auto found = files_.find(path); found != files_.end()) {
-      return Entry{.name = NameOf(path), .size = found->second.size(), .mode = 0644};
+      return Entry{
+          .name = NameOf(path), .size = found->second.size(), .mode = file_mode, .uid = file_uid};
     }
     const auto below = files_.lower_bound(path + "/");
     if (below == files_.end() || !below->first.starts_with(path + "/")) {

@@ -22,7 +22,8 @@ services:
   admin:
     <<: *base
     volumes: ["./state:/m/state", "./note.txt:/m/note.txt:rw", "./conf:/m/conf:ro", "./absent:/m/absent",
-              "rows:/m/rows", "/m/a/b", "/m/a_b", "/srv/${NAME}:/m/path"]
+              "rows:/m/rows", "/m/a/b", "/m/a_b", "/srv/${NAME}:/m/path", "./current:/m/current",
+              "./vault/db:/m/db", "./${BOX}:/m/${BOX}"]
     tmpfs: ["/m/tmp:mode=755"]
   worker:
     <<: *base
@@ -34,6 +35,10 @@ services:
     <<: *base
     user: "1234:1234"
     volumes: ["./conf:/m/conf:ro", "./key.txt:/m/key.txt:ro"]
+  backup:
+    <<: *base
+    profiles: [tools]
+    volumes: ["./vault:/m/vault:ro"]
 volumes:
   rows:
 """
@@ -43,7 +48,8 @@ NAMES = ("one", "two words")
 # By service: where it tries to write, and which path of the project that is. The image declares /m/image.
 TARGETS: dict[str, dict[str, str | None]] = {
     "admin": {"state": "state", "state/shared": "state/shared", "state/deep": "state/deep", "conf": "conf",
-              "note.txt": "note.txt", **dict.fromkeys(("absent", "rows", "a/b", "a_b", "image", "path", "tmp"))},
+              "note.txt": "note.txt", "current": "state/deep",
+              **dict.fromkeys(("absent", "rows", "a/b", "a_b", "image", "path", "tmp", "db", "box/inner"))},
     "worker": {"inbox": "state/inbox", "shared": "state/shared", "note.txt": "note.txt", "key.txt": "key.txt",
                "rows": None, "path": None},
     "reader": {"conf": "conf"},
@@ -88,12 +94,14 @@ class Trial:
         self.history: list[str] = []
         self.written: set[str] = set()  # paths of the project that a container has changed
         self.exists = self.runs = False
+        self.box = "box/inner"
         for side in self.sides:
             for directory in DIRECTORIES:
                 (side.project / directory).mkdir(parents=True)
                 (side.project / directory / Differences.ALWAYS_THERE).write_text("kept\n")
             (side.project / "compose.yaml").write_text(PROJECT)
             (side.project / "conf" / "link").symlink_to(Differences.ALWAYS_THERE)
+            (side.project / "current").symlink_to("state/deep")
         self.set_version()
         for path in (*MOUNTED_FILES, *(f"{directory}/{NAMES[0]}" for directory in DIRECTORIES)):
             self.edit_content(path, self.sides)
@@ -103,7 +111,7 @@ class Trial:
 
     def set_version(self) -> None:
         for side in self.sides:
-            (side.project / ".env").write_text(f"NAME={self.name}\nVERSION={len(self.history)}\n")
+            (side.project / ".env").write_text(f"NAME={self.name}\nBOX={self.box}\nVERSION={len(self.history)}\n")
 
     def both(self, *words: str) -> Done:
         """Runs a command on both sides, compares the exit codes, and returns Keelson's result."""
@@ -111,7 +119,7 @@ class Trial:
             ours, theirs = pool.map(lambda side: side.run(*words), self.sides)
         require(ours.returncode == theirs.returncode, f"{words} exits with {ours.returncode}, and under Compose with "
                 f"{theirs.returncode}:\n{ours.stderr}\n{theirs.stderr}")
-        if words[0] == "exec":
+        if words[0] in ("exec", "run"):
             lines = difflib.unified_diff(theirs.stdout.splitlines(), ours.stdout.splitlines(), "Compose",
                                          "Keelson", n=0, lineterm="")
             require(ours.stdout == theirs.stdout, f"{words[:-3]} differs:\n" + "\n".join(lines))
@@ -195,6 +203,19 @@ class Trial:
         self.history.append("change the environment")
         self.verb("up")
 
+    def widen_or_narrow(self) -> None:
+        self.box = "box" if self.box != "box" else "box/inner"
+        self.history.append(f"mount ./{self.box}")
+        self.update()
+
+    def back_up(self) -> None:
+        """A job mounts the parent of a directory to which a service writes."""
+        self.start()
+        self.history.append("run backup")
+        self.both("exec", "-T", "admin", "sh", "-c", "echo row >> /m/db/table")
+        listing = self.both("run", "--rm", "-T", "backup", "sh", "-c", LIST).stdout
+        require("./vault/db/table" in listing, f"the backup shows {listing!r}")
+
     def down(self) -> None:
         if self.exists:
             self.start()
@@ -205,6 +226,7 @@ class Trial:
         """Each seed takes every kind of step, so that one seed is a useful test."""
         steps: list[Callable[[], object]] = [
             self.write, self.write, self.edit_and_up, self.edit_and_up, self.update, self.down,
+            self.widen_or_narrow, self.widen_or_narrow, self.back_up,
             lambda: self.verb("restart"), lambda: self.verb("stop"), lambda: self.verb("down", "--volumes")]
         self.dice.shuffle(steps)
         for step in (self.start, self.write, *steps, self.edit_and_up):

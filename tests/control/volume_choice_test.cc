@@ -1,0 +1,144 @@
+// No change of a project's mounts or name leaves its data behind.
+#include "cluster/compose/data_places.h"
+#include "tests/control/project_data_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+using VolumeChoiceTest = ProjectDataTest;
+
+TEST_F(VolumeChoiceTest, AWidenedMountShowsTheFormerVolumeAtItsPlace) {
+  Store({{"db", "./files/in:/x/files/in"}});
+  const std::string own = MountOf("db").source;
+  const int64_t release = Store({{"db", "'.:/x'"}});
+  EXPECT_EQ(MountOf("db", 1).source, own);
+  EXPECT_EQ(MountOf("db", 1).target, "/x/files/in");
+  EXPECT_THAT(Reported<DataNotice>(), IsEmpty());
+  EXPECT_FALSE(data_.sent.at("/shop").contains("files/in/c"));
+  EXPECT_TRUE(data_.sent.at("/shop/files/in").contains("c"));
+  EXPECT_EQ(Store({{"db", "'.:/x'"}}), release);
+  Store({{"db", "./files/in:/x/files/in"}});
+  EXPECT_EQ(MountOf("db").source, own);
+}
+
+TEST_F(VolumeChoiceTest, ANarrowedMountShowsItsPartOfTheFormerVolume) {
+  Store({{"db", "./files:/x"}});
+  const std::string outer = MountOf("db").source;
+  Store({{"db", "./files/in:/x"}});
+  EXPECT_EQ(MountOf("db").source, outer);
+  EXPECT_EQ(MountOf("db").content->subpath, "in");
+}
+
+TEST_F(VolumeChoiceTest, ALaterBackupServiceSeesDirectoriesAndFilesThatAreAbsentHere) {
+  data_.files["data/count"] = "0";
+  Store({{"db", "./data/db:/db, ./data/count:/count"}});
+  data_.files.erase("data/count");
+  Store({{"db", "./data/db:/db, ./data/count:/count"}, {"backup", "'./data:/all:ro'"}});
+  EXPECT_EQ(MountOf("backup").type, model::MountType::kData);
+  EXPECT_EQ(MountOf("backup", 1).source, MountOf("db", 0).source);
+  EXPECT_EQ(MountOf("backup", 2).source, MountOf("db", 1).source);
+  EXPECT_TRUE(MountOf("backup", 1).read_only && MountOf("backup", 2).content->is_file);
+}
+
+TEST_F(VolumeChoiceTest, ABackupServiceThatIsDeployedAloneSeesTheDataOfItsWriter) {
+  Store({{"db", "./files/in:/db"}});
+  Store({{"backup", "'./files:/all:ro'"}}, {"backup"});
+  EXPECT_EQ(MountOf("backup", 1).source, MountOf("db").source);
+}
+
+TEST_F(VolumeChoiceTest, AMountOfTheComposeFileGoesBeforeANestedOne) {
+  Store({{"db", "./files/in:/db"}});
+  Store({{"db", "./files/in:/db"}, {"web", "./files:/x, /x/in"}});
+  EXPECT_EQ(Current().services.at("web")->mounts.size(), 2);
+}
+
+TEST_F(VolumeChoiceTest, VolumesOnTwoHostsCannotBeMountedTogether) {
+  Store({{"db", "./files/in:/x, ./files/a:/y"}});
+  Record(MountOf("db", 0).source, "h1");
+  Record(MountOf("db", 1).source, "h2");
+  EXPECT_THAT(RefusalOf({{"all", "./files:/x"}}), HasSubstr("bring the volumes to one host"));
+}
+
+TEST_F(VolumeChoiceTest, AWidenedMountIsRefusedIfThePathOfAVolumeIsUnknown) {
+  Store({{"db", "./files/a+b:/x/a+b"}});
+  Record(MountOf("db").source);
+  EXPECT_THAT(RefusalOf({{"db", "./files:/x"}}), HasSubstr("Mount that directory as well"));
+  Store({{"db", "./files:/x, ./files/a+b:/x/a+b"}});
+}
+
+TEST_F(VolumeChoiceTest, AReleasedServiceGetsANestedMountOnlyWithItsNextChange) {
+  const Mounts project = {{"db", "./files/in:/db"}, {"web", "./files:/x"}};
+  model::ApplicationSpec released = Packed(project).application;
+  for (auto& [name, shared] : released.services) {
+    model::ServiceSpec spec = *shared;
+    spec.pinned = "good@sha256:1";
+    spec.mounts[0].tree =
+        ReleasedTreeOf(Value(data_.Scan(name == "db" ? "/shop/files/in" : "/shop/files", {})));
+    shared = spec;
+  }
+  Value(StoreRelease(context_, shop_, released, [](auto&, const auto&) {}));
+  Store(project);
+  EXPECT_TRUE(model::IsSameDocument(Current(), released));
+  EXPECT_THAT(NoticesOf(DataNotice::Kind::kNotNested), ElementsAre("./files/in web"));
+  Value(Deploy(context_, {.package = Packed(project), .force_recreate = true}));
+  EXPECT_EQ(MountOf("web", 1).source, MountOf("db").source);
+  EXPECT_THAT(NoticesOf(DataNotice::Kind::kNested),
+              ElementsAre("./files/in " + MountOf("web").source));
+}
+
+TEST_F(VolumeChoiceTest, AnEmptyDirectoryThatBecomesReadOnlyKeepsItsData) {
+  Store({{"db", "./uploads:/x"}});
+  const std::string own = MountOf("db").source;
+  Store({{"db", "'./uploads:/x:ro'"}});
+  EXPECT_EQ(MountOf("db").source, own);
+}
+
+TEST_F(VolumeChoiceTest, ALinkInsideTheProjectSharesTheVolumeOfItsTarget) {
+  links_ = {{"/shop/current", "files/in"}, {"/shop/disk", "/mnt/disk"}};
+  Store({{"db", "./current:/a, ./files/in:/b, ./disk:/c"}});
+  EXPECT_EQ(MountOf("db", 0).source, MountOf("db", 1).source);
+  EXPECT_THAT(MountOf("db", 2).source, HasSubstr("shop_disk-"));
+}
+
+TEST_F(VolumeChoiceTest, AVolumeThatIsNamedAfterALinkAlsoServesItsTarget) {
+  Store({{"db", "./current:/a"}});
+  const std::string own = MountOf("db").source;
+  links_ = {{"/shop/current", "files/in"}};
+  Store({{"db", "./current:/a, ./files/in:/b"}});
+  EXPECT_EQ(MountOf("db", 0).source, own);
+  EXPECT_EQ(MountOf("db", 1).source, own);
+}
+
+TEST_F(VolumeChoiceTest, AnotherNameInTheSameDirectoryStartsEmptyOnlyOnRequest) {
+  const Mounts project = {{"db", "./data:/x"}};
+  Store(project);
+  Record(MountOf("db").source);
+  name_ = "other";
+  const std::string fresh = Packed(project).mounts[0].places[0].volume;
+  EXPECT_THAT(RefusalOf(project), HasSubstr("`kvctl up -p other --new-volume " + fresh + "`"));
+  Value(Deploy(context_, {.package = Packed(project), .new_volumes = {fresh}}));
+  Store(project);
+}
+
+TEST_F(VolumeChoiceTest, AnotherNameStartsFromLocalFilesWithANotice) {
+  Store({{"db", "./files:/x"}});
+  Record(MountOf("db").source);
+  name_ = "other";
+  Store({{"db", "./files:/x"}});
+  EXPECT_THAT(NoticesOf(DataNotice::Kind::kOfOtherApplication),
+              ElementsAre("./files " + MountOf("db").source));
+}
+
+TEST_F(VolumeChoiceTest, TheNameOfAVolumeLeadsBackToItsPath) {
+  for (const std::string path : {"./a", "./a-b/c d/e.f", "./.hidden/.x", "../up", "./count"}) {
+    const auto place = Packed({{"db", "'" + path + ":/x'"}}).mounts[0].places[0];
+    const auto root = compose::RootOfVolume("shop", place.volume);
+    ASSERT_TRUE(root) << path;
+    EXPECT_EQ(root->path, path);
+    EXPECT_EQ(root->place.is_file, path == "./count");
+  }
+  EXPECT_FALSE(compose::RootOfVolume("shop", "shop_rows"));
+}
+
+}  // namespace
+}  // namespace keelson::control

@@ -9,7 +9,8 @@ if(KEELSON_WITH_GRPC)
   keelson_library(keelson_host_api
     SRCS authorizer.cc call_status.cc callers.cc exec_session.cc file_calls.cc host_client.cc host_client_files.cc host_server.cc project_calls.cc
          container_client.cc container_service.cc
-         image_calls.cc image_client.cc layer_archive.cc layer_client.cc layer_store.cc saved_image.cc tar_stream.cc log_calls.cc log_client.cc port_client.cc
+         image_calls.cc image_client.cc layer_archive.cc layer_client.cc layer_store.cc
+         outgoing_layers.cc spool_file.cc saved_image.cc tar_stream.cc log_calls.cc log_client.cc port_client.cc
          blob_stream.cc data_client.cc data_service.cc volume_creation.cc
     DEPS keelson_content keelson_agents_proto keelson_client keelson_engine absl::status absl::statusor absl::strings
          absl::time PkgConfig::ARCHIVE)

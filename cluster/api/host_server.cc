@@ -169,7 +169,7 @@ class HostServer::Impl final : public v1::Host::Service {
                          grpc::ServerWriter<v1::GetLayersResponse>* writer) override {
     if (auto refused = Authorizer::ForPeers(*context); !refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
-    return ToGrpc(SendLayers(docker_, *request, *writer));
+    return ToGrpc(SendLayers(docker_, outgoing_layers_, *request, *writer));
   }
 
   grpc::Status PutLayers(grpc::ServerContext* context,
@@ -177,7 +177,7 @@ class HostServer::Impl final : public v1::Host::Service {
                          v1::PutImageResponse* response) override {
     if (auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
-    const auto id = ReceiveLayers(layers_, options_.images, *reader);
+    const auto id = ReceiveLayers(layers_, outgoing_layers_, options_.images, *reader);
     if (id.ok()) response->set_id(*id);
     return ToGrpc(id.status());
   }
@@ -224,6 +224,7 @@ class HostServer::Impl final : public v1::Host::Service {
   const std::unique_ptr<grpc::Service> data_service_ =
       MakeDataService(docker_, authorizer_, callers_, options_.data);
   LayerStore layers_{docker_};
+  OutgoingLayers outgoing_layers_;
   const std::unique_ptr<grpc::Service> containers_ =
       MakeContainerService(docker_, authorizer_, callers_);
   std::unique_ptr<grpc::Server> server_;

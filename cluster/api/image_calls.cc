@@ -5,11 +5,11 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "cluster/api/layer_archive.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/engine/logins.h"
 #include "cluster/engine/registry.h"
@@ -177,7 +177,7 @@ absl::Status FindLayers(LayerStore& store, const v1::FindLayersRequest& request,
 
 // An interrupted upload lacks its manifest, and so loads nothing.
 absl::StatusOr<std::string> ReceiveLayers(
-    LayerStore& store, const ImageHandler& images,
+    LayerStore& store, OutgoingLayers& outgoing, const ImageHandler& images,
     grpc::ServerReaderInterface<v1::PutLayersRequest>& reader) {
   v1::PutLayersRequest first;
   if (!reader.Read(&first) || !first.data().empty()) {
@@ -190,27 +190,26 @@ absl::StatusOr<std::string> ReceiveLayers(
     }
     return "";
   };
-  return LoadAndRecord(store.docker(), images, [&] {
-    return store.Load({first.omitted().begin(), first.omitted().end()}, packed);
-  });
+  const std::vector<std::string> omitted(first.omitted().begin(), first.omitted().end());
+  const auto load = [&](const engine::ByteSource& source) { return store.Load(omitted, source); };
+  return LoadAndRecord(store.docker(), images,
+                       [&] { return outgoing.LoadAndKeep(omitted.size(), packed, load); });
 }
 
-absl::Status SendLayers(const engine::Docker& docker, const v1::GetLayersRequest& request,
+absl::Status SendLayers(const engine::Docker& docker, OutgoingLayers& outgoing,
+                        const v1::GetLayersRequest& request,
                         grpc::ServerWriterInterface<v1::GetLayersResponse>& writer) {
-  const auto image = SavedImage::Save(
-      [&](const engine::ByteSink& sink) { return SendImage(docker, request.name(), sink); });
-  if (!image.ok()) return image.status();
-  if (request.omitted() > image->layers().size()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(request.name(), " has only ", image->layers().size(), " layers"));
-  }
   v1::GetLayersResponse message;
-  const auto packed = PackLayers(*image, request.omitted(), [&message](int64_t done, int64_t all) {
-    message.set_done(done);
-    message.set_all(all);
-  });
+  const auto packed = outgoing.Open(
+      request.name(), request.omitted(),
+      [&](const engine::ByteSink& sink) { return SendImage(docker, request.name(), sink); },
+      [&message](int64_t done, int64_t all) {
+        message.set_done(done);
+        message.set_all(all);
+      });
+  if (!packed.ok()) return packed.status();
   while (true) {
-    auto part = packed();
+    auto part = (*packed)();
     if (!part.ok() || part->empty()) return part.status();
     message.set_data(*std::move(part));
     if (!writer.Write(message)) return absl::CancelledError("the other host has disconnected");

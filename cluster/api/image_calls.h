@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/api/image_handler.h"
 #include "cluster/api/layer_store.h"
+#include "cluster/api/outgoing_layers.h"
 #include "cluster/engine/docker.h"
 #include "proto/agents/host.pb.h"
 
@@ -35,10 +36,11 @@ absl::Status FindLayers(LayerStore& store, const agents::v1::FindLayersRequest& 
 
 // As ReceiveImage, for a layer archive.
 absl::StatusOr<std::string> ReceiveLayers(
-    LayerStore& store, const ImageHandler& images,
+    LayerStore& store, OutgoingLayers& outgoing, const ImageHandler& images,
     grpc::ServerReaderInterface<agents::v1::PutLayersRequest>& reader);
 
-absl::Status SendLayers(const engine::Docker& docker, const agents::v1::GetLayersRequest& request,
+absl::Status SendLayers(const engine::Docker& docker, OutgoingLayers& outgoing,
+                        const agents::v1::GetLayersRequest& request,
                         grpc::ServerWriterInterface<agents::v1::GetLayersResponse>& writer);
 
 }  // namespace keelson::api

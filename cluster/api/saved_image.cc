@@ -1,14 +1,7 @@
 #include "cluster/api/saved_image.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <cerrno>
-#include <cstdlib>
 #include <filesystem>
 #include <map>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -18,20 +11,6 @@ namespace keelson::api {
 namespace {
 
 using BlobsByName = std::map<std::string, SavedImage::Blob>;
-
-// /tmp is often in memory, and too small for an image.
-std::string SpoolDirectory() {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
-  const char* const chosen = std::getenv("TMPDIR");
-  return chosen != nullptr && *chosen != '\0' ? chosen : "/var/tmp";
-}
-
-absl::Status SpoolError() {
-  const std::string reason = std::generic_category().message(errno);
-  return absl::ResourceExhaustedError(absl::StrCat("can't keep a temporary copy of the image in ",
-                                                   SpoolDirectory(), ": ", reason,
-                                                   "; set TMPDIR to another directory"));
-}
 
 // Docker 20.10 writes a layer that occurs twice as a symbolic link.
 absl::StatusOr<BlobsByName> ListBlobs(int descriptor) {
@@ -65,13 +44,13 @@ absl::StatusOr<SavedImage::Blob> FindBlob(const BlobsByName& blobs, const std::s
 }  // namespace
 
 absl::StatusOr<SavedImage> SavedImage::Save(const ImageSaver& save) {
-  std::string path = SpoolDirectory() + "/keelson-image-XXXXXX";
+  auto file = SpoolFile::Create();
+  if (!file.ok()) return file.status();
   SavedImage image;
-  image.file_ = std::make_shared<const OwnedFd>(mkostemp(path.data(), O_CLOEXEC));
-  if (!image.file_->ok() || unlink(path.c_str()) != 0) return SpoolError();
+  image.file_ = *std::move(file);
   absl::Status status;
   const absl::Status saved = save([&](std::string_view part) {
-    if (!image.file_->WriteAll(part)) status = SpoolError();
+    status.Update(image.file_.Append(part));
     return status.ok();
   });
   status.Update(saved);
@@ -81,8 +60,8 @@ absl::StatusOr<SavedImage> SavedImage::Save(const ImageSaver& save) {
 }
 
 absl::Status SavedImage::ReadIndex() {
-  if (lseek(file_->get(), 0, SEEK_SET) != 0) return SpoolError();
-  const auto blobs = ListBlobs(file_->get());
+  const auto descriptor = file_.Rewind();
+  const auto blobs = descriptor.ok() ? ListBlobs(*descriptor) : descriptor.status();
   if (!blobs.ok()) return blobs.status();
   const auto index = FindBlob(*blobs, "manifest.json");
   const auto manifests = index.ok() ? ReadJson(*index) : index.status();
@@ -113,20 +92,6 @@ absl::StatusOr<JsonValue> SavedImage::ReadJson(const Blob& blob) const {
     if (part->empty()) return ParseJson(text);
     text += *part;
   }
-}
-
-engine::ByteSource SavedImage::Open(const Blob& blob) const {
-  return [file = file_, rest = blob]() mutable -> absl::StatusOr<std::string> {
-    constexpr int64_t kPartSize = 256 << 10;
-    std::string part(static_cast<size_t>(std::min(rest.size, kPartSize)), '\0');
-    const ssize_t count = pread(file->get(), part.data(), part.size(), rest.offset);
-    if (count < 0) return SpoolError();
-    if (std::cmp_not_equal(count, part.size())) {
-      return absl::DataLossError("the output of `docker save` ends too early");
-    }
-    rest = {rest.offset + count, rest.size - count};
-    return part;
-  };
 }
 
 }  // namespace keelson::api

@@ -6,12 +6,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "base/owned_fd.h"
+#include "cluster/api/spool_file.h"
 #include "cluster/engine/docker.h"
 
 namespace keelson::api {
@@ -19,7 +18,7 @@ namespace keelson::api {
 // Passes the parts of an image, as `docker save` writes it, to `sink` until that returns false.
 using ImageSaver = std::function<absl::Status(const engine::ByteSink& sink)>;
 
-// Any thread. Copies share the file, which has no name and disappears with its last user.
+// Any thread. Copies share the file.
 class SavedImage {
  public:
   struct Blob {
@@ -27,7 +26,7 @@ class SavedImage {
     int64_t size = 0;
   };
 
-  // The file is in $TMPDIR, or else in /var/tmp. Blocks.
+  // Blocks.
   static absl::StatusOr<SavedImage> Save(const ImageSaver& save);
 
   const Blob& config() const { return config_; }
@@ -35,13 +34,13 @@ class SavedImage {
   // The digests of the uncompressed layers, as the config lists them.
   const std::vector<std::string>& digests() const { return digests_; }
 
-  engine::ByteSource Open(const Blob& blob) const;
+  engine::ByteSource Open(const Blob& blob) const { return file_.Open(blob.offset, blob.size); }
 
  private:
   absl::Status ReadIndex();
   absl::StatusOr<JsonValue> ReadJson(const Blob& blob) const;
 
-  std::shared_ptr<const OwnedFd> file_;
+  SpoolFile file_;
   Blob config_;
   std::vector<Blob> layers_;
   std::vector<std::string> digests_;

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "cluster/api/outgoing_layers.h"
 #include "cluster/api/tar_stream.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -114,6 +115,78 @@ TEST(LayerArchiveTest, ASavedImageThatLacksALayerIsRefused) {
   NamedTexts files = TwoLayers("base", "top");
   files.erase("blobs/2");
   EXPECT_THAT(SavedFrom(TarWith(files)).status().ToString(), HasSubstr("lacks \"blobs/2\""));
+}
+
+class OutgoingLayersTest : public ::testing::Test {
+ protected:
+  // Uploads the image without its lower layer. The engine reads only the first part.
+  void Upload(OutgoingLayers& outgoing, const absl::StatusOr<std::string>& result) const {
+    const auto load = [&result](const engine::ByteSource& packed) {
+      EXPECT_TRUE(packed().ok());
+      return result;
+    };
+    const auto parts = [text = uploaded_]() mutable {
+      const std::string part = text.substr(0, 10);
+      text.erase(0, part.size());
+      return part;
+    };
+    EXPECT_EQ(outgoing.LoadAndKeep(1, parts, load), result);
+  }
+
+  absl::StatusOr<engine::ByteSource> Open(OutgoingLayers& outgoing, size_t omitted) {
+    const auto save = [this](const engine::ByteSink& sink) {
+      ++exports_;
+      sink(TarWith(TwoLayers("base", "exported")));
+      return absl::OkStatus();
+    };
+    return outgoing.Open(id_, omitted, save, [](int64_t, int64_t) {});
+  }
+
+  const std::string id_ = "sha256:" + std::string(64, '1');
+  const std::string uploaded_ = ReadToEnd(PackLayers(ImageWith("base", "top"), 1, nullptr)).value();
+  int exports_ = 0;
+};
+
+TEST_F(OutgoingLayersTest, AnUploadIsPassedOnWithoutAnExport) {
+  OutgoingLayers outgoing;
+  Upload(outgoing, id_);
+  EXPECT_EQ(ReadToEnd(Open(outgoing, 1).value()).value(), uploaded_);
+  EXPECT_EQ(exports_, 0);
+}
+
+TEST_F(OutgoingLayersTest, AHostThatLacksOtherLayersGetsAnExport) {
+  OutgoingLayers outgoing;
+  Upload(outgoing, id_);
+  EXPECT_EQ(FilesOfTar(Open(outgoing, 0).value())["layer-0"], "base");
+}
+
+TEST_F(OutgoingLayersTest, AnUploadThatDidNotLoadIsNotPassedOn) {
+  OutgoingLayers outgoing;
+  Upload(outgoing, absl::DataLossError("the archive is damaged"));
+  EXPECT_EQ(FilesOfTar(Open(outgoing, 1).value())["layer-1"], "exported");
+}
+
+TEST_F(OutgoingLayersTest, AnExpiredUploadIsNotPassedOn) {
+  OutgoingLayers outgoing(std::chrono::milliseconds(0));
+  Upload(outgoing, id_);
+  EXPECT_EQ(FilesOfTar(Open(outgoing, 1).value())["layer-1"], "exported");
+}
+
+TEST_F(OutgoingLayersTest, OnlyRequestsThatOverlapShareAnExport) {
+  OutgoingLayers outgoing;
+  {
+    const engine::ByteSource whole = Open(outgoing, 0).value();
+    const engine::ByteSource upper = Open(outgoing, 1).value();
+    EXPECT_EQ(FilesOfTar(whole).size(), FilesOfTar(upper).size() + 1);
+    EXPECT_EQ(exports_, 1);
+  }
+  EXPECT_TRUE(Open(outgoing, 0).ok());
+  EXPECT_EQ(exports_, 2);
+}
+
+TEST_F(OutgoingLayersTest, ARequestThatOmitsMoreLayersThanTheImageHasIsRefused) {
+  OutgoingLayers outgoing;
+  EXPECT_TRUE(absl::IsInvalidArgument(Open(outgoing, 3).status()));
 }
 
 }  // namespace

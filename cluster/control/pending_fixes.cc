@@ -55,7 +55,9 @@ void EnableAllKeys(Forms* forms) {
       {!spec.deploy.resources.reservations.devices.empty(), "reserved `devices` take effect"},
       {RunsToCompletion(spec), "the service runs as a job"},
       {HasTimedRestarts(spec), "all of `restart_policy` takes effect"}};
-  spec.all_keys = false;
+  // Without platforms, the next deployment could mistake the service for one that release 8a4b631
+  // has stored, and would then hold back a key that the user adds, such as `gpus`.
+  spec.all_keys = spec.image_platforms.empty();
   for (const auto& [used, text] : keys) {
     spec.all_keys |= used;
     if (used) forms->differences.emplace_back(text);

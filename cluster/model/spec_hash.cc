@@ -46,6 +46,8 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
     container.annotations.clear();
     container.deploy.resources.reservations.devices.clear();
   }
+  // The other keys that the flag enables are part of the hash themselves.
+  container.all_keys = RunsToCompletion(spec);
   container.single_host = true;
   container.depends_on.clear();
   container.pull_policy.clear();

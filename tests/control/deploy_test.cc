@@ -33,7 +33,7 @@ TEST_F(DeployTest, AReleaseAppendsPinsAndSealsToTheLoadersDocument) {
             R"({"web":{"image":"good:1","tty":false,"volumes":[)"
             R"({"source":"aa","target":"/a","type":"file"},)"
             R"({"secret":true,"source":"sealed-name","target":"/s","type":"file","sealed":true}],)"
-            R"("x-other":[1.50],"pinned":"good@sha256:1"}}}})");
+            R"("x-other":[1.50],"pinned":"good@sha256:1","all_keys":true}}}})");
   EXPECT_EQ(Stored("/keelson/files/sealed-name/0"), "ciphertext");
   EXPECT_EQ(Stored("/keelson/files/aa/0"), "none");
 }
@@ -46,9 +46,10 @@ TEST_F(DeployTest, SelectedServicesAndTheirDependenciesChangeAndTheOthersFollowA
   Value(Deploy(context_, {.package = next, .services = {"web"}}));
   EXPECT_THAT(
       Stored("/keelson/apps/shop/releases/2"),
-      HasSubstr(R"("services":{"db":{"image":"good:2","pinned":"good@sha256:2"},)"
-                R"("web":{"depends_on":{"db":{}},"image":"good:2","pinned":"good@sha256:2"},)"
-                R"("mail":{"image":"good:1","x-old":1,"pinned":"good@sha256:1"}})"));
+      HasSubstr(
+          R"("services":{"db":{"image":"good:2","pinned":"good@sha256:2","all_keys":true},)"
+          R"("web":{"depends_on":{"db":{}},"image":"good:2","pinned":"good@sha256:2","all_keys":true},)"
+          R"("mail":{"image":"good:1","x-old":1,"pinned":"good@sha256:1","all_keys":true}})"));
 }
 
 TEST_F(DeployTest, AFirstDeploymentOfOneServiceLeavesTheOthersOut) {
@@ -139,7 +140,7 @@ TEST_F(DeployTest, AnImageThatTwoServicesShareIsBuiltAndUploadedOnce) {
   EXPECT_THAT(workstation_.calls, ElementsAre("build own"));
   EXPECT_EQ(std::count(agents_.calls.begin(), agents_.calls.end(), "upload sha256:built"), 1);
   EXPECT_THAT(Stored("/keelson/apps/shop/releases/1"),
-              HasSubstr(R"("b":{"image":"own","pinned":"sha256:built"})"));
+              HasSubstr(R"("b":{"image":"own","pinned":"sha256:built","all_keys":true})"));
 }
 
 TEST_F(DeployTest, AFileThatTheStoreHasIsNotReadAgain) {

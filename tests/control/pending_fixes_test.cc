@@ -82,6 +82,15 @@ TEST_F(PendingFixesTest, KeysThatTheReleasedVersionDroppedWaitForTheNextChange) 
   EXPECT_THAT(StoredWeb().gpus, Not(IsEmpty()));
 }
 
+TEST_F(PendingFixesTest, AddedGpusTakeEffectAtOnceIfTheArchitectureOfTheImageIsUnknown) {
+  Up(Shop(R"("web":{"image":"good:1"})"));
+  ASSERT_THAT(StoredWeb().image_platforms, IsEmpty());
+  const std::string before = TaskOf("web");
+  Up(Shop(R"("web":{"gpus":[{"count":"all"}],"image":"good:1"})"));
+  EXPECT_THAT(StoredWeb().gpus, Not(IsEmpty()));
+  EXPECT_NE(TaskOf("web"), before);
+}
+
 TEST_F(PendingFixesTest, AChangedRestartPolicyChangesTheHashThatOlderContainersHave) {
   UpAsReleased(R"("web":{"deploy":{"restart_policy":{"condition":"any"}},"image":"good:1",)"
                R"("pinned":"good@sha256:1"})");

@@ -111,6 +111,7 @@ class ProjectDataTest : public ControlTest {
       model::ServiceSpec spec = *shared;
       UndoFileOwners(&spec);
       spec.pinned = "good@sha256:1";
+      spec.all_keys = false;
       shared = spec;
     }
     Value(StoreRelease(context_, shop_, application, [](auto&, const auto&) {}));

@@ -18,7 +18,7 @@ TEST(SpecHashTest, KeysThatDoNotMakeTheContainerLeaveTheHashAsItIs) {
        {R"("x-note":"hello")", R"("x-priority":80)", R"("x-tolerations":["gpu"])",
         R"("x-proxy-protocol":true)", R"("pull_policy":"always")", R"("attach":false)",
         R"("depends_on":{"db":{}})", R"("restart":"no")", R"("environment":{})",
-        R"("deploy":{"replicas":3,"update_config":{"parallelism":2}})"}) {
+        R"("all_keys":true)", R"("deploy":{"replicas":3,"update_config":{"parallelism":2}})"}) {
     EXPECT_EQ(HashWith(members), HashWith(R"("tty":false)")) << members;
   }
 }

@@ -34,16 +34,32 @@ def timed_up(shop: Shop, *flags: str) -> float:
     return seconds
 
 
+def change_code(shop: Shop) -> None:
+    with open(shop.directory / "app" / "web.py", "a", encoding="utf-8") as source:
+        source.write("# a change\n")
+
+
+def replace_replicas_together(shop: Shop) -> None:
+    """Makes Keelson replace all replicas of web at once. Compose always does so."""
+    file = shop.directory / "compose.yaml"
+    text = file.read_text(encoding="utf-8")
+    require("{replicas: 2}" in text, f"{file} has no service with two replicas")
+    file.write_text(text.replace("{replicas: 2}", "{replicas: 2, update_config: {parallelism: 0}}"),
+                    encoding="utf-8")
+
+
 def measure(platform: Platform) -> Times:
     shop = Shop(platform)
     times = {"first, with pull and build": timed_up(shop)}
     shop.configure(WEB_WORKERS="3")
     times["after a change of a variable"] = timed_up(shop)
-    with open(shop.directory / "app" / "web.py", "a", encoding="utf-8") as source:
-        source.write("# a change\n")
+    change_code(shop)
     times["after a change of the code"] = timed_up(shop, "--build")
     shop.run("down", "--volumes")
     times["first, with images present"] = timed_up(shop)
+    replace_replicas_together(shop)
+    change_code(shop)
+    times["after a change of the code, with `parallelism: 0`"] = timed_up(shop, "--build")
     return times
 
 

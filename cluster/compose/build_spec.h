@@ -20,6 +20,7 @@ struct BuildSecret {
   std::string id = {};
   std::optional<std::string> file = {};  // An absolute path.
   std::string content = {};              // Of a secret from the environment.
+  friend bool operator==(const BuildSecret&, const BuildSecret&) = default;
 };
 
 struct BuildSpec {
@@ -51,6 +52,8 @@ struct BuildSpec {
 
   model::StringList context_services = {};  // Their images must be built first.
   std::string service_platform = {};        // The service's `platform`.
+
+  friend bool operator==(const BuildSpec&, const BuildSpec&) = default;
 };
 
 // Reads the section of `service`, in the form that Applied returns, and resolves what it refers to.

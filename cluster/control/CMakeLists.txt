@@ -29,6 +29,7 @@ keelson_library(keelson_control
     image_choice.cc
     image_delivery.cc
     image_pinning.cc
+    image_publisher.cc
     image_survey.cc
     images.cc
     job_preparation.cc
@@ -50,6 +51,7 @@ keelson_library(keelson_control
     removed_containers.cc
     rollout_wait.cc
     service_changes.cc
+    service_image.cc
     service_selection.cc
     service_wait.cc
     shipped_files.cc

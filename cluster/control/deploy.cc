@@ -107,7 +107,11 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   package.application =
       SelectServices(package.application, request.services, current, request.scope);
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
-  KEELSON_AWAIT_OK(PinImages(context, view, {.options = request.images}, &package));
+  // If no container can be stopped for it, hosts copy a built image while other services start.
+  const bool copies_later = !takes_over && view.TasksOf(app).empty();
+  const PinRequest pin{.options = request.images,
+                       .delivery = copies_later ? Delivery::kFromRegistries : Delivery::kAll};
+  KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);
@@ -130,6 +134,9 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
     desired.moves.insert(moves.begin(), moves.end());
   };
   KEELSON_AWAIT_RESULT(rollout, StoreRelease(context, app, package.application, reset));
+  if (rollout.ok() && copies_later) {
+    KEELSON_AWAIT_OK(DeliverRemainingImages(context, view, package.application));
+  }
   co_return rollout;
 }
 

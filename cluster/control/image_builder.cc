@@ -1,5 +1,6 @@
 #include "cluster/control/image_builder.h"
 
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -37,8 +38,14 @@ Future<Done> ImageBuilder::Build(const compose::Build& build, BuildOptions optio
     if (!absl::c_linear_search(build.spec.context_services, other.service)) continue;
     KEELSON_AWAIT_OK(Build(other, options));
   }
-  KEELSON_AWAIT_OK(workstation.BuildImage(build, options, ReportBuildOutput(context_)));
-  built_[build.image] = platform;
+  compose::Build merged = build;
+  std::set<std::string> names = {build.image};
+  for (const compose::Build* const other : announced_) {
+    if (other->spec != build.spec || built_.contains(other->image)) continue;
+    if (names.insert(other->image).second) merged.spec.tags.push_back(other->image);
+  }
+  KEELSON_AWAIT_OK(workstation.BuildImage(merged, options, ReportBuildOutput(context_)));
+  for (const std::string& name : names) built_[name] = platform;
   co_return Done();
 }
 

@@ -18,6 +18,10 @@ class ImageBuilder {
   ImageBuilder(const Context& context, const std::vector<compose::Build>& builds,
                std::optional<std::string> hosts_platform);
 
+  // Announces a later call of Build. Announced builds with equal settings run as one, which gives
+  // the image all their names. REQUIRES: `build` is one of `builds`.
+  void Announce(const compose::Build& build) { announced_.push_back(&build); }
+
   // Builds the images of the `service:` contexts of `build`, and then its own. Skips an image
   // that it has built for the same platform. Chooses the platform unless `options` has one.
   Future<Done> Build(const compose::Build& build, BuildOptions options);
@@ -26,6 +30,7 @@ class ImageBuilder {
   const Context& context_;
   const std::vector<compose::Build>& builds_;
   const std::optional<std::string> hosts_platform_;
+  std::vector<const compose::Build*> announced_;
   std::map<std::string, std::string> built_;  // platforms by image name
 };
 

@@ -1,76 +1,95 @@
 #include "cluster/control/image_delivery.h"
 
+#include <deque>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/forecast.h"
 #include "cluster/control/tasks.h"
+#include "cluster/engine/image_name.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
 namespace {
 
-struct HostNeeds {
-  api::HostAddress address = {};
-  std::map<std::string, std::string> platforms = {};  // by image reference
-};
-using NeedsByHost = std::map<std::string, HostNeeds>;
+// A pull occupies one of the agent's worker threads.
+constexpr size_t kMaxPullsPerHost = 4;
 
-NeedsByHost PlannedNeeds(const model::ClusterView& view, const AppId& app,
-                         const model::ApplicationSpec& spec, model::Millis now) {
-  NeedsByHost needs;
-  for (const api::HostAddress& host : LiveAgents(view)) needs[host.name].address = host;
+struct Need {
+  api::HostAddress host = {};
+  model::Shared<model::ServiceSpec> spec = {};  // of a service that is pinned to the image
+  std::string service = {};
+  bool is_for_failover = false;
+};
+using HostAndImage = std::pair<std::string, std::string>;
+using Needs = std::map<HostAndImage, Need>;
+
+Needs PlannedNeeds(const model::ClusterView& view, const AppId& app,
+                   const model::ApplicationSpec& spec, model::Millis now) {
+  std::map<std::string, api::HostAddress> agents;
+  for (const api::HostAddress& host : LiveAgents(view)) agents[host.name] = host;
+  Needs needs;
   const model::ClusterView after = ForecastDeployment(view, app, spec, now);
   for (const auto* const entry : after.TasksOf(app)) {
-    const auto host = needs.find(entry->first.host);
-    if (!entry->second.allocation || host == needs.end()) continue;
-    const model::ServiceSpec& service = *entry->second.allocation->spec;
-    if (service.pinned) host->second.platforms[*service.pinned] = service.platform;
+    const auto host = agents.find(entry->first.host);
+    const std::optional<model::Allocation>& allocation = entry->second.allocation;
+    if (!allocation || !allocation->spec->pinned || host == agents.end()) continue;
+    needs[{host->first, *allocation->spec->pinned}] = {host->second, allocation->spec,
+                                                       allocation->service()};
   }
   return needs;
 }
 
 // Returns the images that other hosts would need if the only host that has them were lost.
-NeedsByHost FailoverNeeds(const model::ClusterView& view, const AppId& app,
-                          const model::ApplicationSpec& spec, const NeedsByHost& planned,
-                          model::Millis now) {
+Needs FailoverNeeds(const model::ClusterView& view, const AppId& app,
+                    const model::ApplicationSpec& spec, const Needs& planned, model::Millis now) {
   std::map<std::string, int> copies;
-  for (const auto& [host, needs] : planned) {
-    for (const auto& [image, platform] : needs.platforms) ++copies[image];
+  for (const auto& [key, need] : planned) ++copies[key.second];
+  std::map<std::string, std::set<std::string>> only_copies;  // by host
+  for (const auto& [key, need] : planned) {
+    if (copies[key.second] == 1) only_copies[key.first].insert(key.second);
   }
-  NeedsByHost spares;
-  for (const auto& [lost, needs] : planned) {
-    const auto is_only_copy = [&copies](const auto& entry) { return copies[entry.first] == 1; };
-    if (absl::c_none_of(needs.platforms, is_only_copy)) continue;
+  Needs spares;
+  for (const auto& [lost, images] : only_copies) {
     model::ClusterView without = view;
     without.Apply(model::LiveKey(lost), nullptr, view.revision() + 1).IgnoreError();
-    for (const auto& [host, then] : PlannedNeeds(without, app, spec, now)) {
-      for (const auto& [image, platform] : then.platforms) {
-        if (copies[image] != 1 || !needs.platforms.contains(image)) continue;
-        spares[host].address = then.address;
-        spares[host].platforms[image] = platform;
-      }
+    for (auto& [key, need] : PlannedNeeds(without, app, spec, now)) {
+      need.is_for_failover = true;
+      if (images.contains(key.second)) spares[key] = need;
     }
   }
   return spares;
 }
 
-// Pulls on several hosts in parallel, and reports the sum of their progress.
+// Returns once the transfers have begun.
+Future<Done> BeginPulls(Agents& agents, const Needs& needs) {
+  std::vector<Future<Done>> pulls;
+  for (const auto& [key, need] : needs) {
+    pulls.push_back(agents.PullImage(need.host, key.second, need.spec->platform, nullptr));
+  }
+  for (Future<Done>& pull : pulls) (void)co_await std::move(pull);
+  co_return Done();
+}
+
+// Pulls in parallel, and reports the sum of the progress.
 class ParallelPull {
  public:
   explicit ParallelPull(const Context& context) : context_(context) {}
 
-  Future<Done> Run(const NeedsByHost& planned) {
+  Future<Done> Run(const Needs& needs) {
+    for (const auto& [key, need] : needs) queues_[key.first].push_back(&need);
     std::vector<Future<Done>> pulls;
-    for (const auto& [host, needs] : planned) pulls.push_back(PullOn(needs));
+    for (auto& [host, queue] : queues_) {
+      for (size_t i = 0; i < kMaxPullsPerHost; ++i) pulls.push_back(PullFrom(queue));
+    }
     for (Future<Done>& pull : pulls) (void)co_await std::move(pull);
     context_.Report(TransferEnded());
+    for (const ImageNotice& warning : warnings_) context_.Report(warning);
     if (hosts_by_failure_.empty()) co_return Done();
     std::vector<std::string> lines;
     for (const auto& [cause, hosts] : hosts_by_failure_) {
@@ -80,26 +99,37 @@ class ParallelPull {
   }
 
  private:
-  using PullKey = std::pair<std::string, std::string>;  // host and image
+  using Queue = std::deque<const Need*>;
 
-  Future<Done> PullOn(const HostNeeds& needs) {
-    for (const auto& entry : needs.platforms) {
-      const PullKey key(needs.address.name, entry.first);
+  Future<Done> PullFrom(Queue& queue) {
+    while (!queue.empty()) {
+      const Need& need = *queue.front();
+      queue.pop_front();
+      const HostAndImage key(need.host.name, *need.spec->pinned);
       const auto on_progress = [this, key](int64_t done, int64_t total) {
         Update(key, {static_cast<uint64_t>(done), static_cast<uint64_t>(total)});
       };
       KEELSON_AWAIT_RESULT(
           pulled,
-          (*context_.agents)->PullImage(needs.address, entry.first, entry.second, on_progress));
-      // A host that has gone, or whose agent is too old, pulls the image when it needs it.
-      const absl::Status& status = pulled.status();
-      if (status.ok() || absl::IsUnavailable(status) || absl::IsUnimplemented(status)) continue;
-      hosts_by_failure_[std::string(status.message())].insert(needs.address.name);
+          (*context_.agents)->PullImage(need.host, key.second, need.spec->platform, on_progress));
+      if (!pulled.ok()) NoteFailure(need, pulled.status());
     }
     co_return Done();
   }
 
-  void Update(const PullKey& key, TransferProgress progress) {
+  void NoteFailure(const Need& need, const absl::Status& status) {
+    if (need.is_for_failover) {
+      warnings_.push_back(
+          {ImageNotice::Kind::kWarning, need.service, need.spec->image,
+           absl::StrCat("has no copy for a failover on ", need.host.name, ": ", status.message())});
+      return;
+    }
+    // A host that has gone, or whose agent is too old, pulls the image when it needs it.
+    if (absl::IsUnavailable(status) || absl::IsUnimplemented(status)) return;
+    hosts_by_failure_[std::string(status.message())].insert(need.host.name);
+  }
+
+  void Update(const HostAndImage& key, TransferProgress progress) {
     transfers_[key] = progress;
     TransferProgress sum;
     bool total_is_known = true;
@@ -113,7 +143,9 @@ class ParallelPull {
   }
 
   const Context& context_;
-  std::map<PullKey, TransferProgress> transfers_;  // used only by the callbacks of the agents
+  std::map<std::string, Queue> queues_;  // by host
+  std::vector<ImageNotice> warnings_;
+  std::map<HostAndImage, TransferProgress> transfers_;  // used only by the callbacks of the agents
   std::map<std::string, std::set<std::string>> hosts_by_failure_;
 };
 
@@ -140,20 +172,37 @@ Future<std::string> UploadImage(const Context& context, std::vector<api::HostAdd
   co_return result;
 }
 
-Future<Done> DeliverImages(const Context& context, const model::ClusterView& view, AppId app,
-                           const model::ApplicationSpec& spec) {
+Future<Done> PrefetchImages(const Context& context, const model::ClusterView& view, AppId app,
+                            const model::ApplicationSpec& spec) {
   KEELSON_CHECK(context.agents.ok(), "images are delivered by agents");
-  const NeedsByHost planned = PlannedNeeds(view, app, spec, context.now());
-  ParallelPull pull(context);
-  KEELSON_AWAIT_OK(pull.Run(planned));
-  const NeedsByHost spares = FailoverNeeds(view, app, spec, planned, context.now());
-  for (const auto& spare : spares) {
-    const HostNeeds& needs = spare.second;
-    for (const auto& entry : needs.platforms) {
-      KEELSON_AWAIT(
-          (*context.agents)->PullImage(needs.address, entry.first, entry.second, nullptr));
+  Needs first;
+  std::map<std::string, size_t> pulls;  // by host
+  for (const auto& [key, need] : PlannedNeeds(view, app, spec, context.now())) {
+    if (!engine::IsImageId(key.second) && ++pulls[key.first] <= kMaxPullsPerHost) first[key] = need;
+  }
+  KEELSON_AWAIT(BeginPulls(**context.agents, first));
+  co_return Done();
+}
+
+Future<Done> DeliverImages(const Context& context, const model::ClusterView& view, AppId app,
+                           const model::ApplicationSpec& spec, Delivery delivery) {
+  KEELSON_CHECK(context.agents.ok(), "images are delivered by agents");
+  const Needs planned = PlannedNeeds(view, app, spec, context.now());
+  Needs awaited;
+  for (const auto& [key, need] : planned) {
+    const Delivery part =
+        engine::IsImageId(key.second) ? Delivery::kRemaining : Delivery::kFromRegistries;
+    if (delivery == Delivery::kAll || delivery == part) awaited[key] = need;
+  }
+  Needs in_background;
+  if (delivery != Delivery::kFromRegistries) {
+    for (const auto& [key, need] : FailoverNeeds(view, app, spec, planned, context.now())) {
+      (engine::IsImageId(key.second) ? awaited : in_background)[key] = need;
     }
   }
+  ParallelPull pull(context);
+  KEELSON_AWAIT_OK(pull.Run(awaited));
+  KEELSON_AWAIT(BeginPulls(**context.agents, in_background));
   co_return Done();
 }
 

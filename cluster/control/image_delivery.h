@@ -1,4 +1,4 @@
-// Transfers images to the hosts that will run them. Both functions report TransferProgress.
+// Transfers images to the hosts that will run them. Reports TransferProgress.
 // REQUIRES: the context has agents, and the arguments that are references outlive the future.
 #pragma once
 
@@ -15,10 +15,24 @@ namespace keelson::control {
 Future<std::string> UploadImage(const Context& context, std::vector<api::HostAddress> hosts,
                                 std::string id);
 
-// Has each host pull the pinned images that it would run if `spec` were deployed. The error has one
-// line for each cause. If only one host needs an image, the host that would replace it also starts
-// to pull, because the registry may be unavailable at the time of a failover.
+// Has each host begin to pull some of the pinned images that it would run if `spec` were deployed.
+// Reports nothing, and leaves failures to DeliverImages, whose pulls join these.
+Future<Done> PrefetchImages(const Context& context, const model::ClusterView& view, AppId app,
+                            const model::ApplicationSpec& spec);
+
+enum class Delivery {
+  kAll,
+  kFromRegistries,  // only the images that a registry has, and no copies for a failover
+  kRemaining,       // all that kFromRegistries leaves out
+};
+
+// Has each host fetch the pinned images that it would run if `spec` were deployed. The error has
+// one line for each cause.
+//
+// If only one host needs an image, the host that would replace it gets a copy too, because the
+// registry may be unavailable at the time of a failover. This function waits for such a copy only
+// if no registry has the image, and reports a warning if the copy fails.
 Future<Done> DeliverImages(const Context& context, const model::ClusterView& view, AppId app,
-                           const model::ApplicationSpec& spec);
+                           const model::ApplicationSpec& spec, Delivery delivery);
 
 }  // namespace keelson::control

@@ -10,60 +10,14 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/image_builder.h"
-#include "cluster/control/image_delivery.h"
+#include "cluster/control/image_publisher.h"
 #include "cluster/control/image_survey.h"
+#include "cluster/control/service_image.h"
 #include "cluster/control/tasks.h"
 #include "cluster/engine/image_name.h"
 
 namespace keelson::control {
 namespace {
-
-// The state of one service on its way to a pinned image.
-struct ServiceImage {
-  std::string service = {};
-  ImageRequest request = {};
-  const compose::Build* build = nullptr;
-  ImageFacts facts = {};
-  ImageChoice choice = {};
-};
-
-absl::StatusOr<PullPolicy> EffectivePolicy(const ImageOptions& options, const std::string& in_file,
-                                           bool has_build) {
-  using Kind = PullPolicy::Kind;
-  auto policy = options.pull_policy ? *options.pull_policy : ParsePullPolicy(in_file);
-  if (options.rebuild && has_build) policy = PullPolicy{Kind::kBuild};
-  if (policy.ok() && policy->kind == Kind::kBuild && !options.may_build) {
-    return PullPolicy{Kind::kMissing};
-  }
-  return policy;
-}
-
-absl::StatusOr<std::vector<ServiceImage>> UnpinnedServices(const PinRequest& request,
-                                                           const compose::Package& package) {
-  std::vector<ServiceImage> services;
-  for (const auto& [name, spec] : package.application.services) {
-    if (spec->pinned) continue;
-    if (!request.services.empty() && !absl::c_linear_search(request.services, name)) continue;
-    ServiceImage one{.service = name};
-    for (const compose::Build& build : package.builds) {
-      if (build.service == name) one.build = &build;
-    }
-    const bool has_build = one.build != nullptr;
-    const auto policy = EffectivePolicy(request.options, spec->pull_policy, has_build);
-    if (!policy.ok()) return policy.status();
-    const std::string& image = spec->image;
-    one.request = {.image = image,
-                   .policy = *policy,
-                   .can_be_built = has_build && request.options.may_build,
-                   .may_be_in_registry =
-                       !has_build || image != DefaultImageName(package.application.name, name)};
-    one.request.prefers_pushed_build = has_build && one.build->spec.platforms.size() > 1;
-    one.request.may_assume_unchanged = request.options.may_assume_unchanged;
-    services.push_back(std::move(one));
-  }
-  return services;
-}
 
 // One run of PinImages.
 class ImagePinner {
@@ -75,29 +29,20 @@ class ImagePinner {
         app_(package.application.name),
         dry_run_(dry_run),
         services_(std::move(services)),
-        builder_(context, package.builds, CommonPlatform(view)) {}
+        publisher_(context, package.builds, CommonPlatform(view)) {}
 
-  // Makes a choice for each service. Fails if no agent can be asked.
+  // Makes each choice that needs no registry. Fails if no agent can be asked.
   Future<Done> Choose() {
     if (!context_.agents.ok()) co_return context_.agents.status();
-    Agents& agents = **context_.agents;
-    KEELSON_AWAIT_VALUE(hosts, SurveyHosts(agents, AgentsWithEngine(view_), NamesToSurvey()));
+    Future<HostImages> survey =
+        SurveyHosts(**context_.agents, AgentsWithEngine(view_), NamesToSurvey());
+    KEELSON_AWAIT_RESULT(local, SurveyWorkstation(context_.workstation, BuildableNames()));
+    KEELSON_AWAIT_VALUE(hosts, std::move(survey));
     hosts_ = hosts;
-    RegistryQueries unresolved;
     for (ServiceImage& one : services_) {
-      one.facts = FactsInCluster(one.request.image);
-      if (one.request.can_be_built) {
-        KEELSON_AWAIT_RESULT(local, workstation().InspectImage(one.request.image));
-        if (local.ok()) one.facts.on_workstation = *local;
-      }
-      one.choice = ChooseImage(one.request, one.facts, context_.now());
-      if (one.choice.action != Action::kAskRegistry) continue;
-      unresolved[one.request.image] = ExpectedDigest(one.facts);
-    }
-    KEELSON_AWAIT_VALUE(resolved, SurveyRegistries(agents, hosts.responding.front(), unresolved));
-    for (ServiceImage& one : services_) {
-      if (one.choice.action != Action::kAskRegistry) continue;
-      one.facts.registry = resolved.at(one.request.image);
+      const std::string& image = one.request.image;
+      one.facts = FactsInCluster(image);
+      if (local.ok() && local->contains(image)) one.facts.on_workstation = local->at(image);
       one.choice = ChooseImage(one.request, one.facts, context_.now());
     }
     co_return Done();
@@ -105,6 +50,12 @@ class ImagePinner {
 
   // Carries out the choices, and writes the references into `spec`.
   Future<Done> Apply(model::ApplicationSpec* spec) {
+    // The builds that are certain run while the registries are asked and the hosts pull.
+    const std::vector<const ServiceImage*> certain = AnnounceBuilds();
+    Future<Done> lookups = AskRegistries(*spec);
+    for (const ServiceImage* const one : certain) KEELSON_AWAIT(Publish(*one));
+    KEELSON_AWAIT_OK(std::move(lookups));
+    AnnounceBuilds();
     std::vector<std::string> failures;
     for (const ServiceImage& one : services_) {
       KEELSON_AWAIT_RESULT(image, Obtain(one));
@@ -112,6 +63,7 @@ class ImagePinner {
         failures.push_back(
             absl::StrCat(one.service, ": ", one.request.image, ": ", image.status().message()));
       } else if (image->has_value()) {
+        ReportChange(one, **image);
         Pin(one, **image, spec);
       } else if (one.choice.action == Action::kUpload) {
         // A plan shows where the workstation's image could run.
@@ -127,9 +79,52 @@ class ImagePinner {
  private:
   using Action = ImageChoice::Action;
 
-  Workstation& workstation() const {
-    KEELSON_CHECK(context_.workstation != nullptr, "images are built on a workstation");
-    return *context_.workstation;
+  static bool IsFromWorkstation(const ServiceImage& one) {
+    return one.choice.action == Action::kBuild || one.choice.action == Action::kUpload;
+  }
+
+  // Returns the services whose image comes from the workstation, as far as that is known.
+  std::vector<const ServiceImage*> AnnounceBuilds() {
+    std::vector<const ServiceImage*> local;
+    for (const ServiceImage& one : services_) {
+      if (dry_run_ || !IsFromWorkstation(one)) continue;
+      if (one.choice.action == Action::kBuild) publisher_.Announce(*one.build);
+      local.push_back(&one);
+    }
+    return local;
+  }
+
+  // Settles the remaining choices. Reports nothing, because a build may be reporting.
+  Future<Done> AskRegistries(model::ApplicationSpec spec) {
+    RegistryQueries queries;
+    for (const ServiceImage& one : services_) {
+      if (one.choice.action != Action::kAskRegistry) continue;
+      queries[one.request.image] = ExpectedDigest(one.facts);
+    }
+    KEELSON_AWAIT_VALUE(resolved,
+                        SurveyRegistries(**context_.agents, hosts_.responding.front(), queries));
+    bool fails = false;
+    for (ServiceImage& one : services_) {
+      if (one.choice.action == Action::kAskRegistry) {
+        one.facts.registry = resolved.at(one.request.image);
+        one.choice = ChooseImage(one.request, one.facts, context_.now());
+      }
+      if (one.choice.action == Action::kUse) Pin(one, one.choice.image, &spec);
+      fails |= one.choice.action == Action::kFail;
+    }
+    if (dry_run_ || fails || absl::c_none_of(services_, IsFromWorkstation)) co_return Done();
+    KEELSON_AWAIT(PrefetchImages(context_, view_, app_, spec));
+    co_return Done();
+  }
+
+  // An image that is built in any case needs no inspection.
+  std::set<std::string> BuildableNames() const {
+    std::set<std::string> names;
+    for (const ServiceImage& one : services_) {
+      const bool rebuilds = one.request.policy.kind == PullPolicy::Kind::kBuild;
+      if (one.request.can_be_built && !rebuilds) names.insert(one.request.image);
+    }
+    return names;
   }
 
   std::set<std::string> NamesToSurvey() const {
@@ -182,26 +177,18 @@ class ImagePinner {
       context_.Report(ImageNotice{kind, one.service, image});
       co_return std::optional<KnownImage>();
     }
-    if (!uploaded_.contains(image)) {
-      KEELSON_AWAIT_VALUE(uploaded, BuildAndUpload(one));
-      uploaded_[image] = std::move(uploaded);
-    }
-    co_return std::optional(uploaded_.at(image));
+    KEELSON_AWAIT_VALUE(published, Publish(one));
+    co_return std::optional(std::move(published));
   }
 
-  Future<KnownImage> BuildAndUpload(const ServiceImage& one) {
+  Future<KnownImage> Publish(const ServiceImage& one) {
     KEELSON_CHECK(one.build != nullptr, "only a service with a build gets a local image");
-    KnownImage image = one.choice.image;
-    if (one.choice.action == Action::kBuild) {
-      const BuildOptions options;
-      KEELSON_AWAIT_OK(builder_.Build(*one.build, options));
-      KEELSON_AWAIT_VALUE(built, workstation().InspectImage(one.request.image));
-      if (HasSameContent(built, one.facts.in_release)) co_return *one.facts.in_release;
-      image = built;
-    }
-    KEELSON_AWAIT_VALUE(id, UploadImage(context_, UploadTargets(one.facts), image.reference));
-    image.reference = id;
-    co_return image;
+    PublishRequest request{.build = one.build,
+                           .name = one.request.image,
+                           .deployed = one.facts.in_release,
+                           .hosts = UploadTargets(one.facts)};
+    if (one.choice.action == Action::kUpload) request.built = one.choice.image;
+    return publisher_.Publish(std::move(request));
   }
 
   // A host with the previous image probably has most layers of the new one, so it comes first.
@@ -224,15 +211,19 @@ class ImagePinner {
     return &*found->second;
   }
 
+  void ReportChange(const ServiceImage& one, const KnownImage& image) const {
+    const model::ServiceSpec* const old = FindPinned(one.service);
+    if (old == nullptr || ShortDigest(*old->pinned) == ShortDigest(image.reference)) return;
+    context_.Report(ImageChanged{one.service, one.request.image, *old->pinned, image.reference});
+  }
+
   void Pin(const ServiceImage& one, const KnownImage& image, model::ApplicationSpec* spec) const {
     model::ServiceSpec pinned = *spec->services.at(one.service);
     pinned.pinned = image.reference;
     pinned.image_platforms = image.platforms;
     const model::ServiceSpec* const old = FindPinned(one.service);
-    if (old != nullptr && ShortDigest(*old->pinned) != ShortDigest(image.reference)) {
-      context_.Report(ImageChanged{one.service, one.request.image, *old->pinned, image.reference});
-    } else if (old != nullptr &&
-               (!old->image_platforms.empty() || RunsOnAllHosts(view_, image.platforms))) {
+    if (old != nullptr && ShortDigest(*old->pinned) == ShortDigest(image.reference) &&
+        (!old->image_platforms.empty() || RunsOnAllHosts(view_, image.platforms))) {
       // An unchanged image gets platforms only if they exclude a host.
       pinned.image_platforms = old->image_platforms;
     }
@@ -244,9 +235,8 @@ class ImagePinner {
   const AppId app_;
   const bool dry_run_;
   std::vector<ServiceImage> services_;
-  ImageBuilder builder_;
+  ImagePublisher publisher_;
   HostImages hosts_;
-  std::map<std::string, KnownImage> uploaded_;  // by name; services may share an image
 };
 
 absl::Status AsImageFailure(const absl::Status& status) {
@@ -274,9 +264,22 @@ Future<Done> PinImages(const Context& context, const model::ClusterView& view, P
   KEELSON_AWAIT_RESULT(pinned, pinner.Apply(&package->application));
   if (!pinned.ok()) co_return AsImageFailure(pinned.status());
   if (request.dry_run) co_return Done();
-  KEELSON_AWAIT_RESULT(delivered, DeliverImages(context, view, app, package->application));
+  KEELSON_AWAIT_RESULT(delivered,
+                       DeliverImages(context, view, app, package->application, request.delivery));
   if (!delivered.ok()) co_return AsImageFailure(delivered.status());
   co_return Done();
+}
+
+Future<Done> DeliverRemainingImages(const Context& context, const model::ClusterView& view,
+                                    const model::ApplicationSpec& spec) {
+  if (!context.agents.ok()) co_return Done();
+  KEELSON_AWAIT_RESULT(delivered,
+                       DeliverImages(context, view, spec.name, spec, Delivery::kRemaining));
+  if (delivered.ok()) co_return Done();
+  const absl::Status status = absl::FailedPreconditionError(
+      absl::StrCat(delivered.status().message(), "\nThe release is stored, and its hosts keep ",
+                   "trying to get the image; `kvctl ps` shows their progress."));
+  co_return client::WithOutcome(status, client::Outcome::kUnknown);
 }
 
 }  // namespace keelson::control

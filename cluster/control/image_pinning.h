@@ -8,6 +8,7 @@
 #include "cluster/compose/pack.h"
 #include "cluster/control/context.h"
 #include "cluster/control/image_choice.h"
+#include "cluster/control/image_delivery.h"
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::control {
@@ -23,6 +24,7 @@ struct PinRequest {
   ImageOptions options = {};
   std::vector<std::string> services = {};  // empty for all
   bool dry_run = false;                    // neither builds nor transfers an image
+  Delivery delivery = Delivery::kAll;
 };
 
 // Pins the services of `package->application` that are not pinned yet, builds their images if
@@ -32,6 +34,11 @@ struct PinRequest {
 // REQUIRES: `view` and `package` outlive the future.
 Future<Done> PinImages(const Context& context, const model::ClusterView& view, PinRequest request,
                        compose::Package* package);
+
+// Completes a run of PinImages with Delivery::kFromRegistries, after the release has been stored.
+// REQUIRES: `view` and `spec` outlive the future.
+Future<Done> DeliverRemainingImages(const Context& context, const model::ClusterView& view,
+                                    const model::ApplicationSpec& spec);
 
 // Returns the image name that a service gets if it has a `build` but no `image`.
 std::string DefaultImageName(const AppId& app, const std::string& service);

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
+#include "base/check.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/tasks.h"
 #include "cluster/engine/image_name.h"
@@ -11,8 +12,6 @@
 
 namespace keelson::control {
 namespace {
-
-using ImagesByName = std::map<std::string, KnownImage>;
 
 KnownImage KnownImageOf(const api::FoundImage& found) {
   KnownImage image{.reference = found.reference, .since = found.named_at};
@@ -77,6 +76,21 @@ Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hos
   }
   if (result.responding.empty()) co_return failure;
   co_return std::move(result);
+}
+
+Future<ImagesByName> SurveyWorkstation(Workstation* workstation, std::set<std::string> names) {
+  KEELSON_CHECK(names.empty() || workstation != nullptr, "images are built on a workstation");
+  std::vector<Future<KnownImage>> inspections;
+  inspections.reserve(names.size());
+  for (const std::string& name : names) inspections.push_back(workstation->InspectImage(name));
+  ImagesByName images;
+  auto name = names.begin();
+  for (Future<KnownImage>& inspection : inspections) {
+    const auto image = co_await std::move(inspection);
+    if (image.ok()) images[*name] = *image;
+    ++name;
+  }
+  co_return std::move(images);
 }
 
 Future<RegistryImages> SurveyRegistries(Agents& agents, api::HostAddress host,

@@ -23,6 +23,11 @@ struct HostImages {
 Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hosts,
                                std::set<std::string> names);
 
+using ImagesByName = std::map<std::string, KnownImage>;
+
+// Returns those of `names` that the workstation has. It is used only if there are names.
+Future<ImagesByName> SurveyWorkstation(Workstation* workstation, std::set<std::string> names);
+
 using RegistryImages = std::map<std::string, api::FoundImage>;
 
 // The names to look up, each with the digest that it probably still has.

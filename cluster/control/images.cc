@@ -26,9 +26,7 @@ Future<Done> BuildOneImage(const Context& context, ImageBuilder& builder,
     options.platform = absl::StrJoin(build.spec.platforms, ",");
   }
   KEELSON_AWAIT_OK(builder.Build(build, options));
-  if (request.push) {
-    KEELSON_AWAIT_OK(context.workstation->PushImage(build.image, ReportBuildOutput(context)));
-  }
+  if (request.push) KEELSON_AWAIT_OK(PushBuild(context, request.app, build));
   co_return Done();
 }
 
@@ -57,6 +55,9 @@ Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest 
 Future<int> BuildImages(const Context& context, BuildRequest request) {
   KEELSON_CHECK(context.workstation != nullptr, "images are built on a workstation");
   ImageBuilder builder(context, request.builds, std::nullopt);
+  for (const compose::Build& build : request.builds) {
+    if (IsSelected(request.services, build.service)) builder.Announce(build);
+  }
   int count = 0;
   for (const compose::Build& build : request.builds) {
     if (!IsSelected(request.services, build.service)) continue;
@@ -70,6 +71,23 @@ Future<int> BuildImages(const Context& context, BuildRequest request) {
     ++count;
   }
   co_return count;
+}
+
+Future<Done> PushBuild(const Context& context, AppId app, const compose::Build& build) {
+  KEELSON_CHECK(context.workstation != nullptr, "images are pushed from a workstation");
+  if (build.image == DefaultImageName(app, build.service)) {
+    context.Report(ImageNotice{ImageNotice::Kind::kWarning, build.service, build.image,
+                               "is not pushed: the service has no `image` that names a registry"});
+    co_return Done();
+  }
+  std::vector<std::string> names = {build.image};
+  for (const std::string& tag : build.spec.tags) {
+    if (!absl::c_linear_search(names, tag)) names.push_back(tag);
+  }
+  for (const std::string& name : names) {
+    KEELSON_AWAIT_OK(context.workstation->PushImage(name, ReportBuildOutput(context)));
+  }
+  co_return Done();
 }
 
 }  // namespace keelson::control

@@ -31,10 +31,16 @@ struct BuildRequest {
   std::vector<std::string> services = {};  // empty for all
   BuildOptions options = {};
   bool push = false;
+  AppId app = {};  // required for a push
 };
 
 // Builds the images on the workstation, one after another, and stops at the first failure. Reports
 // BuildOutput and ImageBuilt. Returns the number of images. Does not use the store.
 Future<int> BuildImages(const Context& context, BuildRequest request);
+
+// Pushes the image under its name and under its `build.tags`, and reports BuildOutput. Skips an
+// image with the default name, which names no registry, and reports an ImageNotice instead.
+// REQUIRES: `build` outlives the future.
+Future<Done> PushBuild(const Context& context, AppId app, const compose::Build& build);
 
 }  // namespace keelson::control

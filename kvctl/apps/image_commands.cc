@@ -4,7 +4,6 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/control/image_pinning.h"
 #include "cluster/control/images.h"
 #include "cluster/control/recreation.h"
 #include "cluster/control/service_changes.h"
@@ -102,7 +101,8 @@ ExitCode RunBuild(Invocation& invocation) {
       .builds = package->builds,
       .services = ServicesOf(invocation, *package, "with-dependencies"),
       .options = BuildOptionsOf(flags),
-      .push = flags.Bool("push")};
+      .push = flags.Bool("push"),
+      .app = package->application.name};
   const Session session(invocation);
   const auto count = control::BuildImages(session.context(), request).Get();
   if (!count.ok()) return invocation.Report(count.status());
@@ -120,12 +120,7 @@ absl::StatusOr<int> PushImages(Session& session) {
   const control::Context& context = session.context();
   for (const compose::Build& build : package->builds) {
     if (!absl::c_linear_search(services, build.service)) continue;
-    if (build.image == control::DefaultImageName(package->application.name, build.service)) {
-      invocation.err() << build.service << " is skipped: it has no `image` that names a registry\n";
-      continue;
-    }
-    const auto pushed =
-        context.workstation->PushImage(build.image, ReportBuildOutput(context)).Get();
+    const auto pushed = control::PushBuild(context, package->application.name, build).Get();
     const ExitCode code = pushed.ok() ? kOk : invocation.Report(control::Refused(pushed.status()));
     if (code != kOk && !invocation.flags().Bool("ignore-push-failures")) return code;
   }

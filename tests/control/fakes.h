@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -111,6 +112,7 @@ class FakeWorkstation final : public Workstation, public FakeSeam {
 
   std::map<std::string, std::string> files;
   KnownImage result{.reference = "sha256:built"};  // of every build
+  std::optional<client::Promise<Done>> build_end;  // If set, the only build waits for it.
 
   Future<std::string> ReadFile(std::string path) override {
     calls.push_back("read " + path);
@@ -124,7 +126,11 @@ class FakeWorkstation final : public Workstation, public FakeSeam {
   Future<Done> BuildImage(compose::Build build, BuildOptions, OutputCallback) override {
     calls.push_back("build " + build.image);
     built_.insert(build.image);
-    return Reply<Done>(Done());
+    for (const std::string& tag : build.spec.tags) {
+      calls.back() += " " + tag;
+      built_.insert(tag);
+    }
+    return build_end ? build_end->GetFuture() : Reply<Done>(Done());
   }
   Future<Done> PushImage(std::string name, OutputCallback) override {
     calls.push_back("push " + name);

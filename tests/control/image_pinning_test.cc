@@ -6,7 +6,10 @@
 namespace keelson::control {
 namespace {
 
+using ::testing::Contains;
+using ::testing::Field;
 using ::testing::Not;
+using ::testing::StartsWith;
 
 class ImagePinningTest : public ControlTest {
  protected:
@@ -19,6 +22,24 @@ class ImagePinningTest : public ControlTest {
     request.package.builds = {{.service = "web", .image = "shop-web"}};
     request.images.rebuild = true;
     Value(Deploy(context_, request));
+  }
+
+  // Returns a request for the services "web", which is built, and "db".
+  DeployRequest BuiltAndPulled() {
+    workstation_.result = {.reference = ImageId('1')};
+    DeployRequest request{.package = Shop(R"("db":{"image":"good:1"},"web":{"image":"shop-web"})")};
+    request.package.builds = {{.service = "web", .image = "shop-web"}};
+    request.images.rebuild = true;
+    return request;
+  }
+
+  // Stores the service "web" with the image good:1, as release 8a4b631 did.
+  void UpAsReleased() {
+    const compose::Package package =
+        Shop(R"("web":{"deploy":{"replicas":1},"image":"good:1","restart":"always",)"
+             R"("pinned":"good@sha256:1"})");
+    const auto no_edit = [](model::DesiredState&, const StoredApplication&) {};
+    Finish(StoreRelease(context_, shop_, package.application, no_edit));
   }
 
   std::string StoredRelease(int number) {
@@ -47,10 +68,92 @@ TEST_F(ImagePinningTest, AChangedBuildGoesToAHostWithThePreviousImage) {
 TEST_F(ImagePinningTest, TheImageOfAServiceContextIsBuiltFirstAndOnce) {
   const std::vector<compose::Build> builds = {
       {.service = "a", .image = "a", .spec = {.context_services = {"base"}}},
-      {.service = "b", .image = "b", .spec = {.context_services = {"base"}}},
+      {.service = "b", .image = "b", .spec = {.target = "b", .context_services = {"base"}}},
       {.service = "base", .image = "base"}};
   Value(BuildImages(context_, {.builds = builds, .services = {"a", "b"}}));
   EXPECT_THAT(workstation_.calls, ElementsAre("build base", "build a", "build b"));
+}
+
+TEST_F(ImagePinningTest, ServicesWithEqualBuildSettingsShareOneBuildAndOneUpload) {
+  compose::Package package =
+      Shop(R"("a":{"image":"shop-a"},"b":{"image":"shop-b"},"c":{"image":"shop-c"})");
+  package.builds = {{.service = "a", .image = "shop-a"},
+                    {.service = "b", .image = "shop-b", .spec = {.target = "other"}},
+                    {.service = "c", .image = "shop-c"}};
+  Value(Deploy(context_, {.package = package}));
+  EXPECT_THAT(workstation_.calls, ElementsAre("build shop-a shop-c", "build shop-b"));
+  EXPECT_THAT(agents_.upload_hosts, ElementsAre("h1"));
+}
+
+TEST_F(ImagePinningTest, ABuildDoesNotTagTheImageOfAServiceThatIsNotSelected) {
+  const std::vector<compose::Build> builds = {{.service = "a", .image = "a"},
+                                              {.service = "b", .image = "b"}};
+  Value(BuildImages(context_, {.builds = builds, .services = {"a"}}));
+  EXPECT_THAT(workstation_.calls, ElementsAre("build a"));
+}
+
+TEST_F(ImagePinningTest, APushCoversTheTagsOfABuildAndSkipsAnImageWithTheDefaultName) {
+  const std::vector<compose::Build> builds = {
+      {.service = "a", .image = "shop-a"},
+      {.service = "b", .image = "me/b:1", .spec = {.tags = {"me/b:latest"}}}};
+  Value(BuildImages(context_, {.builds = builds, .push = true, .app = shop_}));
+  EXPECT_THAT(workstation_.calls, ElementsAre("build shop-a", "build me/b:1 me/b:latest",
+                                              "push me/b:1", "push me/b:latest"));
+  EXPECT_THAT(Reported<ImageNotice>(), ElementsAre(Field(&ImageNotice::service, "a")));
+}
+
+TEST_F(ImagePinningTest, HostsPullWhileAnImageIsBuilt) {
+  workstation_.build_end.emplace(client::EventLoop(client_));
+  Future<Rollout> deployment = Deploy(context_, BuiltAndPulled());
+  RunUntil([this] { return !agents_.calls.empty(); });
+  EXPECT_THAT(agents_.calls, ElementsAre(StartsWith("prefetch good@sha256:1")));
+  workstation_.build_end->Set(Done());
+  Value(std::move(deployment));
+}
+
+TEST_F(ImagePinningTest, AFailedBuildRunsOnceAndStoresNothing) {
+  workstation_.build_end.emplace(client::EventLoop(client_));
+  workstation_.build_end->Set(absl::FailedPreconditionError("docker failed"));
+  EXPECT_EQ(Await(Deploy(context_, BuiltAndPulled())).status().message(),
+            "web: shop-web: docker failed");
+  EXPECT_THAT(workstation_.calls, ElementsAre("build shop-web"));
+  EXPECT_EQ(StoredRelease(1), "none");
+}
+
+TEST_F(ImagePinningTest, ADeploymentWaitsUntilTwoHostsHaveABuiltImage) {
+  DeployBuild(ImageId('1'), "one replica");
+  EXPECT_THAT(agents_.calls, Contains("pull " + ImageId('1') + " on h1"));
+  EXPECT_THAT(agents_.calls, Contains("pull " + ImageId('1') + " on h2"));
+}
+
+TEST_F(ImagePinningTest, AFailedCopyForAFailoverIsAWarning) {
+  agents_.pull_failures["h2"] = absl::InternalError("no space left");
+  DeployBuild(ImageId('1'), "one replica");
+  EXPECT_THAT(
+      Reported<ImageNotice>(),
+      ElementsAre(Field(&ImageNotice::detail, "has no copy for a failover on h2: no space left")));
+}
+
+TEST_F(ImagePinningTest, AFirstReleaseIsStoredBeforeTheHostsCopyItsImage) {
+  agents_.pull_failures["h1"] = absl::InternalError("no space left");
+  workstation_.result = {.reference = ImageId('1')};
+  DeployRequest request{.package = Web("shop-web", 2)};
+  request.package.builds = {{.service = "web", .image = "shop-web"}};
+  const absl::Status status = Await(Deploy(context_, request)).status();
+  EXPECT_THAT(std::string(status.message()),
+              StartsWith("h1: no space left\nThe release is stored"));
+  EXPECT_EQ(client::OutcomeOf(status), client::Outcome::kUnknown);
+  EXPECT_NE(StoredRelease(1), "none");
+}
+
+TEST_F(ImagePinningTest, ARunningApplicationChangesOnlyAfterTheHostsHaveItsImage) {
+  Up(Web("good:1", 2));
+  agents_.pull_failures["h1"] = absl::InternalError("no space left");
+  workstation_.result = {.reference = ImageId('1')};
+  DeployRequest request{.package = Web("shop-web", 2)};
+  request.package.builds = {{.service = "web", .image = "shop-web"}};
+  EXPECT_EQ(Await(Deploy(context_, request)).status().message(), "h1: no space left");
+  EXPECT_EQ(StoredRelease(2), "none");
 }
 
 TEST_F(ImagePinningTest, ASecondDeploymentAsksOnlyWhetherTheDigestHasChanged) {
@@ -73,14 +176,14 @@ TEST_F(ImagePinningTest, APlanNamesTheArchitectureThatNoHostRuns) {
 }
 
 TEST_F(ImagePinningTest, AStoredReleaseIsNotRewrittenForPlatformsThatExcludeNoHost) {
-  Up(Web("good:1"));
+  UpAsReleased();
   agents_.registry_platforms = {"linux/amd64"};
   Up(Web("good:1"));
   EXPECT_EQ(StoredRelease(2), "none");
 }
 
 TEST_F(ImagePinningTest, AContainerThatRunsInAnEmulatorStaysUntilItsServiceChanges) {
-  Up(Web("good:1"));
+  UpAsReleased();
   agents_.registry_platforms = {"linux/arm64"};
   const Plan plan = Value(PlanDeployment(context_, {.package = Web("good:1")}));
   ASSERT_EQ(plan.pending.size(), 1U);

@@ -6,6 +6,7 @@
 #include "cluster/api/log_client.h"
 #include "cluster/api/port_client.h"
 #include "cluster/control/adapters/offload.h"
+#include "cluster/engine/image_name.h"
 #include "cluster/engine/logins.h"
 #include "cluster/engine/tool.h"
 
@@ -40,8 +41,11 @@ Future<api::FoundImage> GrpcAgents::ResolveImage(Address host, std::string name,
 Future<Done> GrpcAgents::PullImage(Address host, std::string reference, std::string platform,
                                    TransferCallback progress) {
   return Offload(client_, [=, this] {
-    const auto login = engine::LoginFor(engine::LoginDirectory(), reference);
-    const api::ImagePull pull{.name = reference, .platform = platform, .login = login.value_or("")};
+    api::ImagePull pull{.name = reference, .platform = platform};
+    // An id has no registry. With a login, the agent would not share the transfer with its own.
+    if (!engine::IsImageId(reference)) {
+      pull.login = engine::LoginFor(engine::LoginDirectory(), reference).value_or("");
+    }
     return DoneIfOk(api::PullImageOn(hosts(), host, pull, [&](int64_t done, int64_t total) {
       if (!progress) return false;
       const std::lock_guard lock(callback_mutex_);

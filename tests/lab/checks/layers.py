@@ -120,6 +120,21 @@ def from_containerd_store(lab: Lab, megabytes: int) -> str:
     return change_one_line(lab, megabytes, CONTAINERD_STORE)
 
 
+@check("layers-spare", "two hosts have the built image of a single replica when `up` returns")
+def a_spare_copy_exists(lab: Lab, _: int) -> str:
+    shop = Project(lab, "single", "  web: {build: ./source, init: true, command: sleep 100000}\n")
+    context = write_context(shop, "FROM scratch\nCOPY root /\nCOPY large /large\nENV PATH=/bin\n")
+    (context / "large").write_bytes(os.urandom(8_000_000))
+    with own_engine(lab):
+        shop.kvctl("build")
+        image = lab.user.docker("inspect", "--format", "{{.Id}}", "single-web").strip()
+        shop.up("--detach")
+        holders = [host.name for host in lab.hosts
+                   if image in host.docker("images", "--all", "--quiet", "--no-trunc")]
+    require(len(holders) >= 2, f"only {holders} have the image")
+    return ""
+
+
 def run_agent(lab: Lab, host: str, programs: Path) -> None:
     lab[host].programs = programs
     lab[host].restart_agent(signal.SIGTERM)

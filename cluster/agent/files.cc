@@ -54,16 +54,18 @@ absl::Status WriteEntry(Disk& disk, const std::string& root, const TreeEntry& it
   return disk.Write(path, item.content, {entry.mode.value_or(0644), entry.uid, entry.gid});
 }
 
-// The directory appears complete or not at all.
-absl::Status WriteTree(Disk& disk, const std::string& path, const Ownership& owner,
-                       const std::vector<TreeEntry>& entries) {
-  const std::string partial = path + ".part";
+// The directory appears complete or not at all. Several containers may need it at once, so each
+// write has a `partial` of its own, and the first one to finish wins.
+absl::Status WriteTree(Disk& disk, const std::string& path, const std::string& partial,
+                       const Ownership& owner, const std::vector<TreeEntry>& entries) {
   disk.RemoveAll(partial);
   absl::Status status = disk.MakeDirectory(partial, owner);
   for (const TreeEntry& entry : entries) {
     if (status.ok()) status = WriteEntry(disk, partial, entry);
   }
-  return status.ok() ? disk.Rename(partial, path) : status;
+  if (status.ok() && !disk.Exists(path)) status = disk.Rename(partial, path);
+  disk.RemoveAll(partial);
+  return disk.Exists(path) ? absl::OkStatus() : status;
 }
 
 absl::Status WriteSecret(Disk& disk, const std::string& path, const std::string& content,
@@ -163,9 +165,9 @@ client::Future<Done> Files::FetchTree(model::MountSpec mount, std::string path) 
       entries.back().content = std::move(content);
     }
   }
-  auto write = [disk = &disk_, path, owner = OwnershipOf(mount), all = std::move(entries)] {
-    return WriteTree(*disk, path, owner, all);
-  };
+  const std::string partial = absl::StrCat(path, ".part", ++tree_writes_);
+  auto write = [disk = &disk_, path, partial, owner = OwnershipOf(mount),
+                all = std::move(entries)] { return WriteTree(*disk, path, partial, owner, all); };
   KEELSON_AWAIT_RESULT(written, workers_.Run(std::move(write)));
   co_return written;
 }

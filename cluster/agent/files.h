@@ -68,6 +68,7 @@ class Files {
   engine::Workers& workers_;
   Disk& disk_;
   const Options options_;
+  int64_t tree_writes_ = 0;  // names the directories that are being written
   int64_t moved_ = 0;        // names the entries of old/
   bool first_sweep_ = true;  // the previous agent may have left entries in old/
 };

@@ -37,7 +37,10 @@ class FilesTest : public ::testing::Test {
   absl::StatusOr<agent::Paths> Fetch(const model::MountSpec& mount,
                                      const std::string& secrets = "/run/secrets") {
     agent::Files files(host_.client, host_.workers, host_.disk, {"/data", secrets});
-    auto paths = files.Fetch({mount});
+    return Await(files.Fetch({mount}));
+  }
+
+  absl::StatusOr<agent::Paths> Await(client::Future<agent::Paths> paths) {
     for (int seconds = 0; seconds < 60 && !paths.IsReady(); ++seconds) {
       for (; answered_ < host_.core.transport->attempts.size(); host_.Advance()) {
         const auto attempt = host_.core.transport->attempts[answered_++];
@@ -104,6 +107,17 @@ TEST_F(FilesTest, ASweepKeepsOnlyDataAndWhatAnAllocationNeeds) {
   for (const std::string& path : stays) EXPECT_TRUE(host_.disk.Exists(path)) << path;
   for (const std::string& path : goes) EXPECT_FALSE(host_.disk.Exists(path)) << path;
   EXPECT_THAT(host_.disk.List("/data/old"), IsEmpty());
+}
+
+TEST_F(FilesTest, TwoContainersThatFetchOneDirectoryAtOnceBothGetAllOfIt) {
+  const model::MountSpec tree = Tree(R"([{"path":"a","file":")" + Store("text") + R"("}])");
+  agent::Files files(host_.client, host_.workers, host_.disk, {"/data", "/run/secrets"});
+  auto first = files.Fetch({tree});
+  auto second = files.Fetch({tree});
+  EXPECT_EQ(Await(std::move(first)).status(), absl::OkStatus());
+  EXPECT_EQ(Await(std::move(second)).status(), absl::OkStatus());
+  EXPECT_EQ(host_.disk.Read("/data/trees/" + tree.source + "/a").value_or(""), "text");
+  EXPECT_EQ(host_.disk.List("/data/trees").size(), 1u);
 }
 
 TEST_F(FilesTest, ASecretIsWrittenToMemoryOnceTheStoreIsBack) {

@@ -35,6 +35,18 @@ client::Txn DeleteHostRecords(const model::ClusterView& view, const std::string&
   return txn;
 }
 
+// A job that has lost its allocation would be placed again, although it may have run.
+Future<Done> DeleteJobsOn(const Context& context, const model::ClusterView& view,
+                          std::string host) {
+  for (const auto* const entry : view.TasksOn(host)) {
+    const std::optional<model::Allocation>& allocation = entry->second.allocation;
+    if (!allocation || !allocation->is_job()) continue;
+    const auto key = client::KeyRange::Key(model::JobKey(allocation->slot.service));
+    KEELSON_AWAIT_OK(context.client.kv().DeleteAsync(key));
+  }
+  co_return Done();
+}
+
 }  // namespace
 
 Future<HostList> ListHosts(const Context& context) {
@@ -123,6 +135,7 @@ Future<HostRemoval> RemoveHost(const Context& context, std::string host, Force f
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
   if (!view.hosts().contains(host)) co_return NoSuchHost(host);
   if (view.IsLive(host) && force == Force::kNo) co_return HostRemoval::kRefusedLive;
+  KEELSON_AWAIT_OK(DeleteJobsOn(context, view, host));
   KEELSON_AWAIT_OK(context.client.kv().CommitAsync(DeleteHostRecords(view, host)));
   KEELSON_AWAIT_RESULT(revoked, context.authority->RevokeCertificate(host));
   if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();

@@ -138,8 +138,15 @@ Future<StartedJob> StartJob(const Context& context, JobRequest request) {
 Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job) {
   ClusterPoller poller(context, job.id.app);
   std::string reported;
+  bool was_listed = false;  // Without a quorum, the first views may be older than the job.
   while (true) {
     KEELSON_AWAIT_VALUE(view, poller.Next());
+    const auto app = view.apps().find(job.id.app);
+    const bool is_listed = app != view.apps().end() && app->second.jobs.contains(job.id.name);
+    if (std::exchange(was_listed, is_listed) && !is_listed) {
+      co_return Refused(absl::AbortedError(
+          absl::StrCat(job.id.name, " or its host was removed before the job was seen to start")));
+    }
     std::string reason;
     const auto task = PollJob(view, job, &reason);
     if (!task.ok()) co_return task.status();

@@ -4,6 +4,7 @@
 #include "cluster/control/drain.h"
 #include "cluster/control/events.h"
 #include "cluster/control/explain.h"
+#include "cluster/control/jobs.h"
 #include "cluster/control/listing.h"
 #include "cluster/control/logs.h"
 #include "cluster/control/rebalance.h"
@@ -66,6 +67,29 @@ TEST_F(HostsTest, AHostIsRemovedWithItsCertificateOnceItIsLost) {
   EXPECT_THAT(authority_.calls, ElementsAre("revoke h2"));
   EXPECT_EQ(Value(ListHosts(context_)).hosts.size(), 1U);
   EXPECT_EQ(rules_.truth().subnets().size(), 1U);
+}
+
+TEST_F(HostsTest, AJobOfARemovedHostDoesNotRunASecondTime) {
+  Value(CordonHost(context_, "h1"));
+  Up(Web("good:1"));
+  const StartedJob job = Value(StartJob(context_, {.service = {shop_, "web"}}));
+  Value(WaitForJobStart(context_, job));
+  Value(UncordonHost(context_, "h1"));
+  hosts_[1]->LosePower();
+  RunUntil([this] { return !rules_.truth().IsLive("h2"); });
+  Value(RemoveHost(context_, "h2", Force::kNo));
+  Value(context_.Sleep(absl::Minutes(1)));
+  EXPECT_EQ(Value(InspectHost(context_, "h1")).containers, 1);
+}
+
+TEST_F(HostsTest, TheWaitForAJobEndsIfTheJobIsRemoved) {
+  Up(Web("good:1"));
+  for (const char* host : {"h1", "h2"}) Value(CordonHost(context_, host));
+  const StartedJob job = Value(StartJob(context_, {.service = {shop_, "web"}}));
+  auto started = WaitForJobStart(context_, job);
+  Value(context_.Sleep(absl::Seconds(5)));
+  Value(RemoveJob(context_, job.id));
+  EXPECT_TRUE(absl::IsAborted(Await(std::move(started)).status()));
 }
 
 TEST_F(HostsTest, ARebalanceMovesTasksToANewHost) {

@@ -58,6 +58,26 @@ bool RestoreGuard::Update(const model::ClusterView& view, bool restored, model::
   return true;
 }
 
+std::vector<std::string> RestoreGuard::Unregistered() const {
+  std::vector<std::string> names;
+  for (const auto& [name, since] : awaited) {
+    if (!peers.contains(name)) names.push_back(name);
+  }
+  return names;
+}
+
+std::optional<std::string> RestoreGuard::FirstAwaited(const model::ClusterView& view) const {
+  if (!awaited.empty()) return awaited.begin()->first;
+  for (const auto& [witness, host] : view.hosts()) {
+    if (!host.live || !host.info) continue;
+    for (const std::string& name : host.info->unregistered_hosts) {
+      const auto other = view.hosts().find(name);
+      if (other == view.hosts().end() || !other->second.info) return name;
+    }
+  }
+  return std::nullopt;
+}
+
 void Describe(model::Fields<RestoreGuard>& field) {
   field("peers", &RestoreGuard::peers);
   field("awaited", &RestoreGuard::awaited);

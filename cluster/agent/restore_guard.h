@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "cluster/model/cluster_view.h"
 
@@ -20,6 +22,13 @@ struct RestoreGuard {
 
   // Call it with each complete view. Returns whether the state has changed.
   bool Update(const model::ClusterView& view, bool restored, model::Millis now);
+
+  // The awaited hosts that the store does not know. The host publishes them, because another host
+  // may never have heard of them.
+  std::vector<std::string> Unregistered() const;
+
+  // Returns a host that may have a volume of which the store does not know.
+  std::optional<std::string> FirstAwaited(const model::ClusterView& view) const;
 
   friend bool operator==(const RestoreGuard&, const RestoreGuard&) = default;
 };

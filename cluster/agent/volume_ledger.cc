@@ -51,6 +51,7 @@ void VolumeLedger::CopyTo(model::HostInfo& info) const {
   info.volumes = state_.volumes;
   info.other_volumes = state_.other_volumes;
   info.volume_records = state_.volume_records;
+  info.unregistered_hosts = state_.restore.Unregistered();
 }
 
 void VolumeLedger::Commit(const LedgerState& before) {
@@ -197,6 +198,7 @@ void VolumeLedger::MarkRemoved(const std::string& name) {
 
 void VolumeLedger::SetListing(std::vector<std::string> volumes,
                               std::vector<std::string> other_volumes) {
+  RefreshGuard();
   const LedgerState before = state_;
   std::sort(volumes.begin(), volumes.end());
   std::sort(other_volumes.begin(), other_volumes.end());
@@ -256,18 +258,30 @@ void VolumeLedger::FollowRecords() {
   if (before) Commit(*before);
 }
 
-const RestoreGuard::Hosts& VolumeLedger::AwaitedHosts() {
-  const bool waits = !state_.restore.awaited.empty() && parts_.view.hosts().contains(host());
-  if (waits && state_.restore.Update(parts_.view, false, options_.now())) file_.MarkChanged();
-  return state_.restore.awaited;
+// The wait for a host also ends with time, without a change of the view.
+void VolumeLedger::RefreshGuard() {
+  if (!state_.restore.awaited.empty() && parts_.view.hosts().contains(host())) UpdateGuard(false);
+}
+
+void VolumeLedger::UpdateGuard(bool restored) {
+  if (state_.restore.Update(parts_.view, restored, options_.now())) file_.MarkChanged();
+  std::vector<std::string> unregistered = state_.restore.Unregistered();
+  if (unregistered == parts_.report.info().unregistered_hosts) return;
+  parts_.report.AmendInfo([&](model::HostInfo& info) { info.unregistered_hosts = unregistered; });
+}
+
+std::optional<std::string> VolumeLedger::AwaitedHost() {
+  RefreshGuard();
+  return state_.restore.FirstAwaited(parts_.view);
 }
 
 void VolumeLedger::OnViewChanged(bool restored) {
+  // A host that counts as having reported must have named the hosts that it awaits.
+  UpdateGuard(restored);
   if (restored || parts_.report.info().reporting_since == 0) {
     parts_.report.AmendInfo(
         [this](model::HostInfo& info) { info.reporting_since = options_.now(); });
   }
-  if (state_.restore.Update(parts_.view, restored, options_.now())) file_.MarkChanged();
   FollowRecords();
   WakeWaiters();
 }

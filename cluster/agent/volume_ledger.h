@@ -79,8 +79,8 @@ class VolumeLedger {
 
   // Call it when the view has changed.
   void OnViewChanged(bool restored);
-  // Returns the hosts that have not reported their volumes since the store was restored.
-  const RestoreGuard::Hosts& AwaitedHosts();
+  // Returns a host that has not reported its volumes since the store was restored.
+  std::optional<std::string> AwaitedHost();
   client::Future<Done> Flush() { return file_.Flush(); }
   // Yields once the store has what this host knows of `name`. Waits while the store is unavailable.
   client::Future<Done> AwaitPublished(std::string name);
@@ -95,6 +95,8 @@ class VolumeLedger {
   // Returns the state that replaces this host's entry, if the store has a later one.
   std::optional<model::Volume> SuccessorOf(const std::string& name, const model::Volume& own) const;
   void FollowRecords();
+  void RefreshGuard();
+  void UpdateGuard(bool restored);
   void WakeWaiters();
   void Prune();
   std::string WithGeneration(const std::string& name) const;

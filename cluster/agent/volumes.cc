@@ -115,12 +115,11 @@ client::Future<Done> Volumes::Delete(const DataMount& mount) {
 }
 
 absl::Status Volumes::MayBegin(const std::string& name) {
-  const RestoreGuard::Hosts& awaited = parts_.ledger.AwaitedHosts();
-  if (awaited.empty() || kMutantRestoreAwaitsNoHost) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the store was restored, and ", awaited.begin()->first,
-                   " has not reported yet whether it has ", name,
-                   "; bring that host back, or remove it with `kvctl node rm`"));
+  const std::optional<std::string> awaited = parts_.ledger.AwaitedHost();
+  if (!awaited || kMutantRestoreAwaitsNoHost) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the store was restored, and ", *awaited, " has not reported yet whether it has ", name,
+      "; bring that host back, or remove it with `kvctl node rm`"));
 }
 
 client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, const DataMount& mount,

@@ -83,6 +83,7 @@ void Describe(Fields<HostInfo>& field) {
   field("conditions", &HostInfo::conditions);
   field("probe_address", &HostInfo::probe_address);
   field("reporting_since", &HostInfo::reporting_since);
+  field("unregistered_hosts", &HostInfo::unregistered_hosts);
   field("other_volumes", &HostInfo::other_volumes);
   field("volume_records", &HostInfo::volume_records);
 }

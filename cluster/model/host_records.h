@@ -98,6 +98,8 @@ struct HostInfo {
   std::vector<int64_t> occupied_subnets = {};
   // When the agent began to report to this store: after its start, or after a restore.
   Millis reporting_since = 0;
+  // The hosts that this one knew before a restore, and that the restored store does not know yet.
+  std::vector<std::string> unregistered_hosts = {};
   HostConditions conditions = {};
   // An address on the host's container bridge that responds to pings. Empty if there is none.
   std::string probe_address = {};

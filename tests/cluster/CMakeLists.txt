@@ -4,6 +4,7 @@ keelson_test(containers_test
        agent_metrics_test.cc
        agent_restart_test.cc
        background_test.cc
+       restore_guard_test.cc
        conditions_test.cc
        content_store_test.cc
        disk_test.cc

@@ -40,6 +40,10 @@ def tour(lab: Lab, _: int) -> str:
        engines=ALL_UNSTABLE)
 @check("contract", "the fake engine of the unit tests responds as a real one does")
 def contract(lab: Lab, _: int) -> str:
+    # An image with a second name, from an earlier check, would only lose a name when it is removed.
+    for name in lab["h1"].docker("inspect", "--format", '{{join .RepoTags " "}}', "demo:1").split():
+        if name != "demo:1":
+            lab["h1"].docker("rmi", name)
     output = run("env", f"KEELSON_TEST_ENGINE={lab['h1'].socket}", lab.programs / "containers_test",
                  "--gtest_filter=EngineContractTest.*").stdout
     require("[       OK ] EngineContractTest." in output, f"no test ran:\n{output}")

@@ -46,7 +46,7 @@ dc up -d && dc exec -T web cat /proc/1/comm
 dc -f compose.yaml -p habits ps --services
 dc ps --format json | each 'it["Name"], it["Service"], it["State"], it["Health"], [p["PublishedPort"] for p in it["Publishers"] or []][:1]'
 dc ps -q web | grep -cE '^[0-9a-f]{64}$'
-dc ps | head -1 | tr -s ' '
+dc ps | sed -n 1p | tr -s ' '
 dc ps web | grep -c Up
 dc ls --format json | each '[(one["Name"], one["Status"]) for one in it]'
 dc images -q | grep -cE '^[0-9a-f]{64}$' >/dev/null

@@ -53,8 +53,9 @@ def logs_come(lab: Lab, count: int) -> str:
     shop.up()
     with away(lab, "h2"):
         begin = time.monotonic()
-        done = shop.kvctl("logs")
+        done = shop.kvctl("logs", check=False)
         took = check_time("logs", begin)
+    require(done.returncode == 1, f"`logs` exits with {done.returncode} although a log is missing")
     require(done.stdout.count("hello") == 2, f"of two living hosts comes {done.stdout!r}")
     lines = [line for line in done.stderr.splitlines() if "h2" in line]
     require(len(lines) == 1, f"not one line about h2, but {done.stderr!r}")

@@ -17,10 +17,8 @@ namespace {
 // Appends to `entries`, which keeps the lines that arrived before a failure.
 Future<Done> ReadOneLog(Agents& agents, TaskLocation task, api::LogOptions options,
                         std::vector<api::LogEntry>* entries) {
-  // A missing log fails the command, so a busy host gets more time than kPingTimeout.
-  constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
   if (task.host_is_lost) co_return absl::UnavailableError("the host is lost");
-  KEELSON_AWAIT_OK(agents.Ping(task.host, kConnectTimeout));
+  KEELSON_AWAIT_OK(agents.Ping(task.host, kPingTimeout));
   const auto append = [entries](const api::LogEntry& entry) {
     entries->push_back(entry);
     return true;

@@ -39,7 +39,7 @@ Future<std::vector<TaskLocation>> FindLogSources(const Context& context, AppId a
 Future<RemovedContainers> FindPreviousLogSources(const Context& context, AppId app,
                                                  std::vector<std::string> services);
 
-// Reads the logs in parallel. A host that does not respond delays the result by a few seconds.
+// Reads the logs in parallel. A host that does not respond delays the result by kPingTimeout.
 // REQUIRES: `options.follow` is false.
 Future<MergedLogs> ReadLogs(const Context& context, std::vector<TaskLocation> tasks,
                             api::LogOptions options);

@@ -41,17 +41,24 @@ trap 'rm -rf "$dir"' EXIT
 
 # try MUTANT: writes its row of the table.
 try() {
-  local mutant=$1 log=$dir/$1.log begin=$SECONDS code=0 seed=- rule
-  # One job runs the seeds in order and ends at the first that fails, naming it.
-  KEELSON_MUTANT=$mutant "$sim" --seeds "$seeds" --jobs 1 >"$log" 2>&1 || code=$?
-  rule=$(grep -m1 -E '^(violation at |[^ ]+:[0-9]+: check failed: )' "$log" |
-    grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')
-  if [ "$code" -eq 1 ] && [ -n "$rule" ]; then
+  local mutant=$1 log=$dir/$1.log begin=$SECONDS code seed=0 rule
+  # If another rule breaks first, the search continues with the next seed.
+  while true; do
+    code=0
+    # One job runs the seeds in order and ends at the first that fails, naming it.
+    KEELSON_MUTANT=$mutant "$sim" --first $((seed + 1)) --seeds $((seeds - seed)) --jobs 1 \
+      >"$log" 2>&1 || code=$?
+    rule=$(grep -m1 -E '^(violation at |[^ ]+:[0-9]+: check failed: )' "$log" |
+      grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')
+    if [ "$code" -ne 1 ] || [ -z "$rule" ]; then
+      seed=- rule="NOT CAUGHT (exit code $code: $(tail -1 "$log"))"
+      break
+    fi
     seed=$(sed -n 's/^seed \([0-9]*\) failed;.*/\1/p' "$log" | head -1)
-    [[ $rule =~ ${own_rules[$mutant]:-.} ]] || rule="NOT CAUGHT by its own rule, but by: $rule"
-  else
-    rule="NOT CAUGHT (exit code $code: $(tail -1 "$log"))"
-  fi
+    [[ ! $rule =~ ${own_rules[$mutant]:-.} ]] || break
+    rule="NOT CAUGHT by its own rule, but by: $rule"
+    [ "${seed:-$seeds}" -lt "$seeds" ] || break
+  done
   printf '%-24s %6s %8d  %.140s\n' "$mutant" "$seed" $((SECONDS - begin)) "$rule" >"$dir/$mutant.row"
 }
 

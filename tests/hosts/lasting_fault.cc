@@ -179,13 +179,17 @@ void LastingFault::CheckMoves(const std::set<model::TaskId>& before) const {
 void LastingFault::CheckNewWork() {
   const std::set<model::TaskId> before = Allocations();
   Finish(control::Scale(context_, model::AppId(kFront), {{"web", 2 * kFrontTasks}}));
-  cluster_.world().RunUntil(cluster_.world().now() + std::chrono::seconds(5));
-  const std::set<model::TaskId> after = Allocations();
-  for (const model::TaskId& id : after) {
-    if (MakesVictimUnfit() && id.host == victim_->name() && !before.contains(id))
-      rules_.Broken(absl::StrCat(id.allocation.str(), " is placed on the broken host ", id.host));
-  }
-  if (after.size() != 2 * kFrontTasks + 1) rules_.Broken("a fault keeps all hosts from new work");
+  // A task on a full host would be replaced at once, so the end state alone does not show it.
+  const auto check_victim = [&] {
+    for (const model::TaskId& id : Allocations()) {
+      if (MakesVictimUnfit() && id.host == victim_->name() && !before.contains(id))
+        rules_.Broken(absl::StrCat(id.allocation.str(), " is placed on the broken host ", id.host));
+    }
+    return false;
+  };
+  cluster_.world().RunUntil(cluster_.world().now() + std::chrono::seconds(5), check_victim);
+  if (Allocations().size() != 2 * kFrontTasks + 1)
+    rules_.Broken("a fault keeps all hosts from new work");
 }
 
 }  // namespace keelson::sim

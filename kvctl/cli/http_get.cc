@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/certificate_chain.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -113,14 +114,13 @@ class CurlRequest {
     const auto or_null = [](const std::string& file) {
       return file.empty() ? nullptr : file.c_str();
     };
-    // By default libcurl would also trust the system's CAs, and a CA that is not a root.
+    // By default libcurl would also trust the system's CAs.
     Set(CURLOPT_CAINFO, or_null(tls_.ca_file));
     Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-    Set(CURLOPT_SSL_OPTIONS, long{CURLSSLOPT_NO_PARTIALCHAIN});
     Set(CURLOPT_SSLCERT, or_null(tls_.cert_file));
     Set(CURLOPT_SSLKEY, or_null(tls_.key_file));
     Set(CURLOPT_SSL_VERIFYPEER, tls_.skip_verify ? 0L : 1L);
-    // OnTlsContext has OpenSSL check the name as a part of the chain. libcurl's own check would
+    // VerifyServer checks the name together with the chain. libcurl's own check would
     // accept an IP address in the common name.
     Set(CURLOPT_SSL_VERIFYHOST, 0L);
     Set(CURLOPT_SSL_CTX_FUNCTION, &OnTlsContext);
@@ -131,11 +131,13 @@ class CurlRequest {
     const auto* const request = static_cast<const CurlRequest*>(self);
     auto* const context = static_cast<SSL_CTX*>(ssl_context);
     if (request->tls_.ca_file.empty()) SSL_CTX_set_default_verify_paths(context);
-    X509_VERIFY_PARAM* const check = SSL_CTX_get0_param(context);
-    const std::string& name = request->name_;
-    const bool set = X509_VERIFY_PARAM_set1_ip_asc(check, name.c_str()) == 1 ||
-                     X509_VERIFY_PARAM_set1_host(check, name.data(), name.size()) == 1;
-    return set ? CURLE_OK : CURLE_SSL_CERTPROBLEM;
+    SSL_CTX_set_cert_verify_callback(context, &VerifyServer, self);
+    return CURLE_OK;
+  }
+
+  static int VerifyServer(X509_STORE_CTX* handshake, void* self) {
+    return VerifyHandshake(handshake, {.host = static_cast<const CurlRequest*>(self)->name_}) ? 1
+                                                                                              : 0;
   }
 
   static size_t OnBody(char* bytes, size_t /*one*/, size_t count, void* answer) {

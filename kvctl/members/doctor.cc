@@ -309,7 +309,7 @@ class Doctor {
         Add(*left > 0 ? Level::kWarning : Level::kFailure, "certificate", one.name(),
             *left > 0 ? absl::StrCat("that of its ", port, " port ends in ", days)
                       : absl::StrCat("that of its ", port, " port ended ", days, " ago"),
-            "put a new one in the place of its file: no restart is needed");
+            "replace the certificate, intermediate or CA that ends first: no restart is needed");
       }
     }
     if (Clean(before) && std::isfinite(first)) {

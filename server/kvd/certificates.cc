@@ -1,13 +1,19 @@
 #include "server/kvd/certificates.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/kvd/auth_flags.h"
 #include "server/kvd/own_certificate.h"
+#include "server/kvd/problems.h"
 #include "server/kvd/secret_file.h"
 #include "server/kvd/tls_flags.h"
 
@@ -97,6 +103,39 @@ absl::StatusOr<Authorities> OpenAuthorities(const KvdFlags& flags, const Logger&
   return authorities;
 }
 
+// Reports all key and certificate files that cannot be read. It opens none: a pipe is read once.
+absl::Status CheckFilesExist(const KvdFlags& flags) {
+  Problems problems;
+  const auto check = [&problems](const char* flag, const std::string& path) {
+    if (path.empty() || access(path.c_str(), R_OK) == 0) return;
+    const std::string cause = std::generic_category().message(errno);
+    problems.Add(absl::FailedPreconditionError(absl::StrCat("--", flag, ": ", path, ": ", cause)));
+  };
+  check("cluster-secret-file", flags.cluster_secret_file);
+  if (HasClientTls(flags)) {
+    check("cert-file", flags.cert_file);
+    check("key-file", flags.key_file);
+    check("trusted-ca-file", flags.trusted_ca_file);
+    check("client-crl-file", flags.client_crl_file);
+  }
+  if (HasPeerTls(flags)) {
+    check("peer-cert-file", flags.peer_cert_file);
+    check("peer-key-file", flags.peer_key_file);
+    check("peer-client-cert-file", flags.peer_client_cert_file);
+    check("peer-client-key-file", flags.peer_client_key_file);
+    // The cluster's own CA replaces this file.
+    if (!HasAuthority(flags) || !flags.peer_cert_file.empty()) {
+      check("peer-trusted-ca-file", flags.peer_trusted_ca_file);
+    }
+    check("peer-crl-file", flags.peer_crl_file);
+  }
+  if (const auto jwt = JwtSettingsOf(flags.auth_token); jwt.ok() && jwt->has_value()) {
+    check("auth-token", (*jwt)->private_file);
+    check("auth-token", (*jwt)->public_file);
+  }
+  return problems.ToStatus();
+}
+
 std::optional<CertificateTime> TimeOf(const std::shared_ptr<TlsContext>& context) {
   if (context == nullptr || context->settings().cert_file == kMadeCert) return std::nullopt;
   const auto material = context->Last();
@@ -109,6 +148,7 @@ std::optional<CertificateTime> Certificates::ClientTime() const { return TimeOf(
 std::optional<CertificateTime> Certificates::PeerTime() const { return TimeOf(peer); }
 
 absl::StatusOr<Certificates> OpenCertificates(const KvdFlags& flags, const Logger& logger) {
+  if (auto status = CheckFilesExist(flags); !status.ok()) return status;
   const auto authorities = OpenAuthorities(flags, logger);
   if (!authorities.ok()) return authorities.status();
   Certificates certificates;

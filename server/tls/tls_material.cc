@@ -9,9 +9,11 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/certificate_chain.h"
 #include "base/check.h"
 #include "base/view.h"
 #include "server/tls/certificate.h"
+#include "server/tls/expiry.h"
 #include "server/tls/pem.h"
 
 namespace keelson::server {
@@ -111,7 +113,7 @@ absl::StatusOr<std::shared_ptr<const TlsMaterial>> TlsMaterial::Make(const TlsSe
     auto made = NewContext(settings);
     if (!made.ok()) return made.status();
     *context = *std::move(made);
-    SSL_CTX_set_app_data(context->get(), material.get());
+    SSL_CTX_set_cert_verify_callback(context->get(), VerifyPeer, material.get());
     absl::Status status = material->Trust(context->get(), settings, texts.ca);
     if (!status.ok()) return status;
   }
@@ -128,10 +130,10 @@ absl::StatusOr<std::shared_ptr<const TlsMaterial>> TlsMaterial::Make(const TlsSe
   const bool asks = settings.client_cert_auth || !settings.ca_file.empty();
   const int needs = settings.certificate_optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_CTX_set_verify(material->server_.get(), asks ? SSL_VERIFY_PEER | needs : SSL_VERIFY_NONE,
-                     Judge);
+                     nullptr);
   SSL_CTX_set_alpn_select_cb(material->server_.get(), ChooseProtocol, nullptr);
   SSL_CTX_set_verify(material->client_.get(),
-                     settings.self_signed ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, Judge);
+                     settings.self_signed ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, nullptr);
   return material;
 }
 
@@ -154,10 +156,11 @@ absl::Status TlsMaterial::Show(SSL_CTX* context, const std::string& cert_file,
     taken = taken && SSL_CTX_add1_chain_cert(context, (*certificates)[i].get()) == 1;
   }
   if (!taken) return InFile(cert_file, absl::InvalidArgumentError(TakeSslError()));
-  const int64_t expires = UnixSecondsOf(X509_get0_notAfter(own));
+  const X509* const first = FirstToExpire(*certificates, cas_);
+  const int64_t expires = UnixSecondsOf(X509_get0_notAfter(first));
   if (expires < expires_) {
     expires_ = expires;
-    lifetime_ = expires - UnixSecondsOf(X509_get0_notBefore(own));
+    lifetime_ = expires - UnixSecondsOf(X509_get0_notBefore(first));
   }
   if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0) {
     worry_ = absl::StrCat(cert_file, ": this certificate has ended, and nobody will believe it");
@@ -165,6 +168,9 @@ absl::Status TlsMaterial::Show(SSL_CTX* context, const std::string& cert_file,
     worry_ =
         absl::StrCat(cert_file, ": the time of this certificate has not begun, and nobody will ",
                      "believe it yet; is this machine's clock right?");
+  } else if (X509_cmp_current_time(X509_get0_notAfter(first)) < 0) {
+    worry_ = absl::StrCat(cert_file, ": the CA or intermediate \"", CommonNameOf(first),
+                          "\" has expired; replace it in this file or in the CA file");
   }
   return absl::OkStatus();
 }
@@ -178,34 +184,43 @@ absl::Status TlsMaterial::Trust(SSL_CTX* context, const TlsSettings& settings,
     SSL_CTX_set_default_verify_paths(context);
     return absl::OkStatus();
   }
-  const auto authorities = CertificatesOf(ca);
+  auto authorities = CertificatesOf(ca);
   if (!authorities.ok()) return InFile(settings.ca_file, authorities.status());
   for (const CertificatePtr& authority : *authorities) {
     X509_STORE_add_cert(store, authority.get());
     // Tells clients that have several certificates which one is wanted.
     SSL_CTX_add_client_CA(context, authority.get());
   }
+  cas_ = *std::move(authorities);
   ERR_clear_error();
   return absl::OkStatus();
 }
 
-// OpenSSL asks for each certificate of a chain that it has found good.
-int TlsMaterial::Judge(int is_good, X509_STORE_CTX* chain) {
-  if (is_good != 1) return 0;
+// Replaces OpenSSL's verification. TlsSession stores the expected host in the connection.
+int TlsMaterial::VerifyPeer(X509_STORE_CTX* handshake, void* material) {
+  const auto* const self = static_cast<const TlsMaterial*>(material);
   const auto* const ssl = static_cast<const SSL*>(
-      X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
-  const auto* const rules =
-      static_cast<const TlsMaterial*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl)));
-  X509* const certificate = X509_STORE_CTX_get_current_cert(chain);
+      X509_STORE_CTX_get_ex_data(handshake, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  ChainRules rules{.usage = SSL_is_server(ssl) == 1 ? ChainRules::Usage::kClient
+                                                    : ChainRules::Usage::kServer};
+  if (const auto* host = static_cast<const std::string*>(SSL_get_app_data(ssl))) rules.host = *host;
+  if (!VerifyHandshake(handshake, std::move(rules))) return 0;
   int fault = X509_V_OK;
-  if (rules->IsRevoked(certificate)) {
+  if (self->HasRevoked(X509_STORE_CTX_get0_chain(handshake)) ||
+      self->HasRevoked(X509_STORE_CTX_get0_untrusted(handshake))) {
     fault = X509_V_ERR_CERT_REVOKED;
-  } else if (X509_STORE_CTX_get_error_depth(chain) == 0 && !rules->IsAllowed(certificate)) {
+  } else if (!self->IsAllowed(X509_STORE_CTX_get0_cert(handshake))) {
     fault = X509_V_ERR_APPLICATION_VERIFICATION;
   }
-  if (fault == X509_V_OK) return 1;
-  X509_STORE_CTX_set_error(chain, fault);
-  return 0;
+  X509_STORE_CTX_set_error(handshake, fault);
+  return fault == X509_V_OK ? 1 : 0;
+}
+
+bool TlsMaterial::HasRevoked(const STACK_OF(X509) * certificates) const {
+  for (int i = 0; i < sk_X509_num(certificates); ++i) {
+    if (IsRevoked(sk_X509_value(certificates, i))) return true;
+  }
+  return false;
 }
 
 bool TlsMaterial::IsRevoked(X509* certificate) const {

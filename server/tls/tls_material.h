@@ -28,7 +28,7 @@ class TlsMaterial {
   SSL_CTX* server() const { return server_.get(); }
   SSL_CTX* client() const { return client_.get(); }
 
-  // When the first of the certificates that are shown ends, in seconds since 1970.
+  // When the first certificate that the port depends on expires (expiry.h), in seconds since 1970.
   int64_t expires() const { return expires_; }
   // For how many seconds that one was made.
   int64_t lifetime() const { return lifetime_; }
@@ -41,10 +41,12 @@ class TlsMaterial {
   absl::Status Show(SSL_CTX* context, const std::string& cert_file, const std::string& cert,
                     const std::string& key_file, const std::string& key);
   absl::Status Trust(SSL_CTX* context, const TlsSettings& settings, const std::string& ca);
-  static int Judge(int is_good, X509_STORE_CTX* chain);
+  static int VerifyPeer(X509_STORE_CTX* handshake, void* material);
+  bool HasRevoked(const STACK_OF(X509) * certificates) const;
   bool IsRevoked(X509* certificate) const;
   bool IsAllowed(X509* certificate) const;
 
+  std::vector<CertificatePtr> cas_;
   std::vector<CrlPtr> revoked_;
   std::vector<std::string> allowed_names_;
   std::vector<std::string> allowed_hosts_;

@@ -85,12 +85,10 @@ bool TlsSession::Begin() {
   const std::string& named = context_->settings().server_name;
   const std::string& host = named.empty() ? host_ : named;
   if (host.empty()) return true;
-  X509_VERIFY_PARAM* const rules = SSL_get0_param(ssl_.get());
-  if (X509_VERIFY_PARAM_set1_ip_asc(rules, host.c_str()) == 1) return true;
-  ERR_clear_error();
-  X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-  return X509_VERIFY_PARAM_set1_host(rules, host.data(), host.size()) == 1 &&
-         SSL_set_tlsext_host_name(ssl_.get(), host.c_str()) == 1;
+  // TlsMaterial::VerifyPeer reads it.
+  SSL_set_app_data(ssl_.get(), const_cast<std::string*>(&host));
+  const std::string announced = WithoutFinalDot(host);
+  return IsIpAddress(host) || SSL_set_tlsext_host_name(ssl_.get(), announced.c_str()) == 1;
 }
 
 void TlsSession::Greet(std::string_view received) {

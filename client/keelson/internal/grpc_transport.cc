@@ -12,6 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/certificate_names.h"
 #include "client/keelson/internal/endpoint_set.h"
 #include "client/keelson/internal/outcome_rules.h"
 #include "client/keelson/internal/tls_credentials.h"
@@ -131,9 +132,6 @@ class Channels {
     arguments_.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
     // Two clients in one process don't share connections, nor each other's backoff.
     arguments_.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    if (!options.tls.server_name.empty()) {
-      arguments_.SetSslTargetNameOverride(options.tls.server_name);
-    }
     arguments_.SetMaxReceiveMessageSize(-1);
     arguments_.SetMaxSendMessageSize(-1);
   }
@@ -146,7 +144,8 @@ class Channels {
     const bool tls = TakeTlsMark(&address);
     if (tls && secure_ == nullptr) secure_ = MakeTlsCredentials(tls_);
     stub = std::make_shared<grpc::GenericStub>(grpc::CreateCustomChannel(
-        TargetOf(address), tls ? secure_ : grpc::InsecureChannelCredentials(), arguments_));
+        TargetOf(address), tls ? secure_ : grpc::InsecureChannelCredentials(),
+        ArgumentsFor(address)));
     return stub;
   }
 
@@ -160,6 +159,18 @@ class Channels {
   }
 
  private:
+  // gRPC would announce a host name with its final dot.
+  grpc::ChannelArguments ArgumentsFor(const std::string& address) const {
+    const std::string host_and_port = address.substr(address.rfind('/') + 1);
+    const std::string host = host_and_port.substr(0, host_and_port.rfind(':'));
+    const std::string& name = tls_.server_name.empty() ? host : tls_.server_name;
+    grpc::ChannelArguments arguments = arguments_;
+    if (!tls_.server_name.empty() || host.ends_with('.')) {
+      arguments.SetSslTargetNameOverride(WithoutFinalDot(name));
+    }
+    return arguments;
+  }
+
   const TlsOptions tls_;
   grpc::ChannelArguments arguments_;
   std::mutex mutex_;                                  // guards what follows

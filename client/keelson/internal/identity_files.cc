@@ -19,6 +19,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/certificate_names.h"
 #include "base/check.h"
 #include "base/sha256.h"
 #include "base/ssl_handles.h"
@@ -37,13 +38,6 @@ std::string TextOf(BIO* bio) {
   char* bytes = nullptr;
   const long size = BIO_get_mem_data(bio, &bytes);
   return std::string(bytes, static_cast<size_t>(size));
-}
-
-std::string CommonName(const X509* certificate) {
-  constexpr int kLongest = 256;
-  char name[kLongest] = "";
-  X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name, kLongest);
-  return name;
 }
 
 std::string KeyDigest(const X509* certificate) {
@@ -122,14 +116,14 @@ absl::StatusOr<CertificateFacts> ReadCertificate(std::string_view pem) {
   const CertificatePtr certificate(PEM_read_bio_X509(Reader(pem).get(), nullptr, nullptr, nullptr));
   ERR_clear_error();
   if (certificate == nullptr) return absl::InvalidArgumentError("holds no certificate in PEM");
-  CertificateFacts facts{.name = CommonName(certificate.get()),
+  CertificateFacts facts{.name = CommonNameOf(certificate.get()),
                          .role = "",
                          .expires = {},
                          .key = KeyDigest(certificate.get())};
   // A manager is named as a host, too.
   for (const char* role : {"host", "manager", "admin", "user"}) {
     const std::string host = absl::StrCat(facts.name, ".", role, ".keelson");
-    if (X509_check_host(certificate.get(), host.data(), host.size(), 0, nullptr) == 1) {
+    if (IsFor(certificate.get(), host)) {
       facts.role = role;
     }
   }

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/files.h"
 #include "client/keelson/internal/identity_files.h"
+#include "client/keelson/internal/server_verifier.h"
 
 namespace keelson::client::internal {
 namespace {
@@ -28,6 +29,7 @@ absl::Status CheckTls(const TlsOptions& options) {
         "ClientOptions::tls.cert_file and tls.key_file need each other: a certificate and its key");
   }
   std::map<std::string, std::string> texts;
+  std::string unreadable;
   for (const auto& [name, path] :
        {std::pair("ca_file", options.ca_file), std::pair("cert_file", options.cert_file),
         std::pair("key_file", options.key_file)}) {
@@ -35,8 +37,9 @@ absl::Status CheckTls(const TlsOptions& options) {
     const auto text = ReadFileContent(path);
     // gRPC would only say that no member can be reached.
     if (!text.ok()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(text.status().message(), " (ClientOptions::tls.", name, ")"));
+      absl::StrAppend(&unreadable, unreadable.empty() ? "" : "; ", text.status().message(),
+                      " (ClientOptions::tls.", name, ")");
+      continue;
     }
     const bool pem =
         absl::StartsWith(*text, kPem) || absl::StrContains(*text, absl::StrCat("\n", kPem));
@@ -49,6 +52,7 @@ absl::Status CheckTls(const TlsOptions& options) {
     }
     texts[name] = *text;
   }
+  if (!unreadable.empty()) return absl::InvalidArgumentError(unreadable);
   if (options.cert_file.empty()) return absl::OkStatus();
   const std::string trouble =
       TroubleOfPair(options.cert_file, texts["cert_file"], options.key_file, texts["key_file"]);
@@ -66,12 +70,12 @@ std::shared_ptr<grpc::ChannelCredentials> MakeTlsCredentials(const TlsOptions& o
   }
   if (!options.ca_file.empty()) grpc_options.watch_root_certs();
   if (!options.cert_file.empty()) grpc_options.watch_identity_key_cert_pairs();
-  if (options.skip_verify) {
-    grpc_options.set_verify_server_certs(false);
-    grpc_options.set_check_call_host(false);
-    grpc_options.set_certificate_verifier(
-        std::make_shared<grpc::experimental::NoOpCertificateVerifier>());
-  }
+  // The verifier replaces gRPC's checks of the chain and the name, which differ from Go's.
+  grpc_options.set_verify_server_certs(false);
+  grpc_options.set_check_call_host(false);
+  grpc_options.set_certificate_verifier(
+      options.skip_verify ? std::make_shared<grpc::experimental::NoOpCertificateVerifier>()
+                          : MakeServerVerifier(options.ca_file));
   return grpc::experimental::TlsCredentials(grpc_options);
 }
 

@@ -110,10 +110,18 @@ absl::Status Judge::MayWriteKeysOf(int64_t lease) const {
   const KeySet* const allowed = AllowedKeys(true, &status);
   if (allowed == nullptr || lease == 0) return status;
   if (allowed->Covers(KeyRange::From(kFirstKey))) return absl::OkStatus();
-  const auto keys = store_.lease_keys(lease);
-  if (!keys.ok()) return keys.status();
-  for (const std::string& key : *keys) {
-    if (status = MayWriteKey(key, nullptr); !status.ok()) return status;
+  // The walk skips the ranges that the caller may write, so its cost does not grow with the lease.
+  // A host's claims are checked one by one, because the permission depends on their values.
+  const KeySet claims = IsHost() ? ClaimsOfHosts() : KeySet();
+  for (std::optional<std::string> from = std::string(kFirstKey); from;) {
+    const auto key = store_.next_lease_key(lease, *from);
+    if (!key.ok() || !key->has_value()) return key.status();
+    if (status = MayWriteKey(**key, nullptr); !status.ok()) return status;
+    const std::string after = **key + '\0';
+    from = allowed->NextOutside(after);
+    if (auto claim = claims.NextInside(after); claim && (!from || *claim < *from)) {
+      from = std::move(claim);
+    }
   }
   return absl::OkStatus();
 }

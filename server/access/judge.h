@@ -33,8 +33,9 @@ namespace keelson::server {
 
 // What has to be looked up in the store. Errors are passed on.
 struct StoreToJudgeBy {
-  // The keys that are attached to a lease.
-  std::function<absl::StatusOr<std::vector<std::string>>(int64_t lease)> lease_keys = nullptr;
+  // The first key of a lease that is not below `from`.
+  std::function<absl::StatusOr<std::optional<std::string>>(int64_t lease, std::string_view from)>
+      next_lease_key = nullptr;
   // The value of a key. Unset: what depends on one is not allowed.
   std::function<absl::StatusOr<std::optional<std::string>>(std::string_view key)> get = nullptr;
 };

@@ -45,4 +45,15 @@ bool KeySet::Covers(const storage::KeyRange& range) const {
   return range.end && *range.end <= *end;
 }
 
+std::optional<std::string> KeySet::NextInside(const std::string& from) const {
+  if (Covers(storage::KeyRange::Single(from))) return from;
+  const auto next = parts_.upper_bound(from);
+  return next == parts_.end() ? std::nullopt : std::optional(next->first);
+}
+
+std::optional<std::string> KeySet::NextOutside(const std::string& from) const {
+  if (!Covers(storage::KeyRange::Single(from))) return from;
+  return std::prev(parts_.upper_bound(from))->second;
+}
+
 }  // namespace keelson::server

@@ -18,6 +18,10 @@ class KeySet {
   // in which no key can lie: whether its first one is.
   bool Covers(const storage::KeyRange& range) const;
 
+  // The first key at or above `from` that is in the set, or that is not; none if there is no such key.
+  std::optional<std::string> NextInside(const std::string& from) const;
+  std::optional<std::string> NextOutside(const std::string& from) const;
+
  private:
   // From begin to end (none: to infinity); none touches another.
   std::map<std::string, std::optional<std::string>> parts_;

@@ -138,13 +138,15 @@ absl::Status Applier::CheckRights(const LogEntry& entry, storage::ApplyBatch& ba
                       .identity = entry.caller().identity(),
                       .role = entry.caller().role(),
                       .member = entry.caller().member()};
-  const auto lease_keys = [&batch](int64_t lease) { return batch.LeaseKeys(lease); };
+  const auto next_lease_key = [&batch](int64_t lease, std::string_view from) {
+    return batch.NextLeaseKey(lease, from);
+  };
   const auto get = [&batch](std::string_view key) -> absl::StatusOr<std::optional<std::string>> {
     const auto found = batch.Get(key);
     if (!found.ok()) return found.status();
     return *found == nullptr ? std::nullopt : std::optional((*found)->value);
   };
-  return Judge(*access_, caller, {lease_keys, get}).May(entry);
+  return Judge(*access_, caller, {next_lease_key, get}).May(entry);
 }
 
 ApplyResult Applier::Apply(const LogEntry& entry, bool want_response, storage::ApplyBatch& batch) {

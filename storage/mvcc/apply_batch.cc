@@ -72,6 +72,11 @@ absl::StatusOr<std::vector<std::string>> ApplyBatch::LeaseKeys(int64_t id) {
   return batch_->LeaseKeys(id);
 }
 
+absl::StatusOr<std::optional<std::string>> ApplyBatch::NextLeaseKey(int64_t id,
+                                                                    std::string_view from) {
+  return batch_->NextLeaseKey(id, from);
+}
+
 void ApplyBatch::PutMeta(std::string_view name, std::string_view value) {
   batch_->PutMeta(name, value);
 }

@@ -119,6 +119,8 @@ class ApplyBatch {
   absl::StatusOr<std::optional<std::string>> GetLease(int64_t id);
   // The keys attached to a lease, ascending.
   absl::StatusOr<std::vector<std::string>> LeaseKeys(int64_t id);
+  // The first of them that is not below `from`. Counts as work, as LeaseKeys does.
+  absl::StatusOr<std::optional<std::string>> NextLeaseKey(int64_t id, std::string_view from);
 
   // Small named blobs (alarms, members, cluster version...).
   void PutMeta(std::string_view name, std::string_view value);

@@ -54,6 +54,7 @@ class Batch : private UndoSource {
   void DeleteLease(int64_t id);
   absl::StatusOr<std::optional<std::string>> GetLease(int64_t id);
   absl::StatusOr<std::vector<std::string>> LeaseKeys(int64_t id);
+  absl::StatusOr<std::optional<std::string>> NextLeaseKey(int64_t id, std::string_view from);
   void PutMeta(std::string_view name, std::string_view value);
   void DeleteMeta(std::string_view name);
   absl::StatusOr<std::optional<std::string>> GetMeta(std::string_view name);

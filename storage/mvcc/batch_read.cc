@@ -171,4 +171,31 @@ absl::StatusOr<std::vector<std::string>> Batch::LeaseKeys(int64_t id) {
   return result;
 }
 
+absl::StatusOr<std::optional<std::string>> Batch::NextLeaseKey(int64_t id, std::string_view from) {
+  const std::string prefix = LeaseRecordKey(id);
+  const std::string start = prefix + std::string(from);
+  std::optional<std::string> next;
+  const RawOverlay::Map& own = attachments_.map();
+  for (auto at = own.lower_bound(start); !next && at != own.end(); ++at) {
+    if (!at->first.starts_with(prefix)) break;
+    if (absl::Status charged = Charge(1); !charged.ok()) return charged;
+    if (at->second.has_value()) next = at->first;
+  }
+  // A committed key counts only if it is below the batch's own.
+  const std::string end =
+      next.value_or(LeaseRecordKey(static_cast<int64_t>(static_cast<uint64_t>(id) + 1)));
+  const rocksdb::Slice upper = ToSlice(end);
+  const auto it = reader_.Iterate(kLeaseKeys, id == -1 && !next ? nullptr : &upper, false);
+  for (it->Seek(ToSlice(start)); it->Valid() && it->key().starts_with(ToSlice(prefix));
+       it->Next()) {
+    if (absl::Status charged = Charge(1); !charged.ok()) return charged;
+    if (attachments_.Find(ToView(it->key())) != nullptr) continue;  // detached by this batch
+    next = std::string(ToView(it->key()));
+    break;
+  }
+  if (!it->status().ok()) return FromRocks(it->status(), core_->db->Describe("lease keys"));
+  if (next) next->erase(0, prefix.size());
+  return next;
+}
+
 }  // namespace keelson::storage

@@ -117,13 +117,14 @@ class Run {
   }
 
   Judge JudgeOfCaller() const {
-    return Judge(machine_.access(), caller_, {.lease_keys = [this](int64_t lease) {
-                   std::vector<std::string> keys;
-                   for (const auto& [key, of] : leases_) {
-                     if (of == lease) keys.push_back(key);
-                   }
-                   return keys;
-                 }});
+    const auto next_key = [this](int64_t lease, std::string_view from) {
+      std::optional<std::string> next;
+      for (const auto& [key, of] : leases_) {
+        if (of == lease && key >= from && (!next || key < *next)) next = key;
+      }
+      return next;
+    };
+    return Judge(machine_.access(), caller_, {.next_lease_key = next_key});
   }
 
   void Take(const etcdserverpb::RangeRequest& request) {

@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/escape.h"
 #include "base/utf8.h"
 #include "base/view.h"
 
@@ -104,7 +105,9 @@ void Logger::Write(LogLevel level, std::string_view caller, std::string_view mes
   std::string line;
   if (format_ == LogFormat::kConsole) {
     line = absl::StrCat(now_(), "\t", name, "\t", ToAbsl(caller), "\t");
-    for (const char c : message) AppendVisible(c, &line);
+    std::string visible;
+    for (const char c : message) AppendVisible(c, &visible);
+    line += EscapeControls(visible);
     if (has_fields) line.append("\t").append(fields);
   } else {
     line = absl::StrCat("{\"level\":\"", name, "\",\"ts\":\"", now_(), "\"");
@@ -116,6 +119,7 @@ void Logger::Write(LogLevel level, std::string_view caller, std::string_view mes
     AppendQuoted(message, &line);
     line.append(has_fields ? "," : "").append(fields.substr(1));
   }
+  line = EscapeJsonControls(line);
   line.push_back('\n');
   sink_(line);
 }

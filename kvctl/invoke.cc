@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "base/escape.h"
 #include "client/keelson/identity.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
@@ -47,7 +48,7 @@ std::string InFlags(const std::string& message) {
 
 ExitCode UsageError(const Environment& environment, const std::string& what,
                     const std::string& help) {
-  *environment.err << "kvctl: " << what << "\nTry: kvctl " << help << "\n";
+  *environment.err << "kvctl: " << EscapeMessage(what) << "\nTry: kvctl " << help << "\n";
   return environment.dialect == Dialect::kCompose ? kFailed : kUsage;
 }
 
@@ -57,7 +58,8 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
   if (!endpoints.ok()) {
     const std::string what(endpoints.status().message());
     if (absl::IsInvalidArgument(endpoints.status())) return UsageError(environment, what, "--help");
-    *environment.err << "kvctl: " << what << "\nName the members with --endpoints instead.\n";
+    *environment.err << "kvctl: " << EscapeMessage(what)
+                     << "\nName the members with --endpoints instead.\n";
     return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
   }
   if (command.asks_members) RenewIdentity(flags, *endpoints, environment);

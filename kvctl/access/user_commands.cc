@@ -20,7 +20,7 @@ ExitCode RunUserAdd(Invocation& invocation) {
   std::string user = invocation.arguments()[0];
   std::string password = flags.String("new-user-password");
   const size_t colon = user.find(':');
-  if (password.empty() && colon != std::string::npos) {
+  if (password.empty() && !flags.Bool("no-password") && colon != std::string::npos) {
     password = user.substr(colon + 1);
     user.resize(colon);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/escape.h"
 
 namespace keelson::kvctl {
 
@@ -14,6 +15,7 @@ size_t DisplayWidth(const std::string& text) {
 
 void Table::Row(std::vector<std::string> cells) {
   KEELSON_CHECK(cells.size() == header_.size(), "a row has a cell for each column");
+  for (std::string& cell : cells) cell = EscapeControls(cell);
   rows_.push_back(std::move(cells));
 }
 

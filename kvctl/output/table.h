@@ -11,7 +11,7 @@ class Table {
  public:
   explicit Table(std::vector<std::string> header) : header_(std::move(header)) {}
 
-  // REQUIRES: as many cells as the header has.
+  // Escapes control characters in the cells. REQUIRES: as many cells as the header has.
   void Row(std::vector<std::string> cells);
 
   // With the header in bold if `colour`. The last column is not padded.

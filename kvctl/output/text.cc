@@ -11,7 +11,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
-#include "base/utf8.h"
+#include "base/escape.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -41,22 +41,7 @@ std::string HexBytes(std::string_view bytes) {
 }
 
 std::string Escaped(std::string_view bytes) {
-  std::string text;
-  while (!bytes.empty()) {
-    const size_t length = Utf8Length(bytes);
-    const auto first = static_cast<uint8_t>(bytes[0]);
-    if (length > 1) {
-      text += bytes.substr(0, length);
-    } else if (length == 1 && first >= 0x20 && first != 0x7f) {
-      text += first == '\\' ? "\\\\" : std::string(1, bytes[0]);
-    } else if (first == '\n' || first == '\r' || first == '\t') {
-      text += first == '\n' ? "\\n" : first == '\r' ? "\\r" : "\\t";
-    } else {
-      absl::StrAppendFormat(&text, "\\x%02x", first);
-    }
-    bytes.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return text;
+  return EscapeControls(absl::StrReplaceAll(std::string(bytes), {{"\\", "\\\\"}}));
 }
 
 std::string Quoted(std::string_view bytes) {
@@ -78,7 +63,7 @@ absl::StatusOr<int64_t> ParseLeaseId(const std::string& text) {
 std::optional<uint64_t> ParseMemberId(const std::string& text) { return ParseId(text); }
 
 std::string PlainFailure(std::string_view message) {
-  std::string text(message);
+  std::string text = EscapeMessage(message);
   // "ipv4:127.0.0.1:1: Connection refused"
   for (const char* family : {"ipv4:", "ipv6:", "unix:"}) {
     const size_t at = text.rfind(family);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/escape.h"
 #include "base/utf8.h"
 #include "base/view.h"
 #include "google/protobuf/io/coded_stream.h"
@@ -141,7 +142,7 @@ size_t AppendSpecial(std::string_view text, std::string* json) {
   } else if (byte < 0x80) {
     absl::StrAppendFormat(json, "\\u%04x", byte);
   } else if (const size_t length = Utf8Length(text); length > 0) {
-    json->append(text.substr(0, length));
+    json->append(EscapeJsonControls(text.substr(0, length)));
     return length;
   } else {
     absl::StrAppendFormat(json, "\\\\x%02x", byte);

@@ -126,7 +126,7 @@ void WarnOfOpenStore(const std::vector<std::string>& environment, KvdFlags* flag
   flags->warnings.insert(
       flags->warnings.begin(),
       absl::StrCat("the store is open to everyone who reaches ", flags->listen_client_urls,
-                   ": this version has no users and passwords, and ignores ",
+                   " unless `kvctl auth enable` was run or clients need certificates: kvd ignores ",
                    absl::StrJoin(asked, ", ")));
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/escape.h"
 #include "base/version.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/inspect_command.h"
@@ -27,7 +28,7 @@ namespace {
 
 // Each line of its message is one of kvd's.
 void PrintError(const absl::Status& status) {
-  std::istringstream lines{std::string(status.message())};
+  std::istringstream lines{keelson::EscapeMessage(std::string(status.message()))};
   for (std::string line; std::getline(lines, line);) {
     std::fprintf(stderr, "kvd: %s\n", line.c_str());
   }

@@ -147,6 +147,7 @@ TEST_F(AuditTest, KeysAreWrittenSoThatNoneLooksLikeAnother) {
     return line.substr(begin, line.find(",\"allowed\"") - begin);
   };
   EXPECT_EQ(key("a\"\n\xc3\xbc"), "\"a\\\"\\u000a\xc3\xbc\"");
+  EXPECT_EQ(key("\xc2\x9b"), R"("\u009b")");
   EXPECT_EQ(key("\xff"), R"("\\xff")");
   EXPECT_EQ(key("\\xff"), R"("\\\\xff")");
   EXPECT_EQ(key(std::string(300, 'k')), "\"" + std::string(256, 'k') + "... (300 bytes)\"");

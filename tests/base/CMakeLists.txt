@@ -1,5 +1,6 @@
 keelson_test(base_test
-  SRCS atomic_file_test.cc bytes_test.cc flag_reader_test.cc json_value_test.cc logger_test.cc
+  SRCS atomic_file_test.cc bytes_test.cc escape_test.cc
+       flag_reader_test.cc json_value_test.cc logger_test.cc
        metrics_text_test.cc nearest_test.cc sealed_text_test.cc sha1_test.cc sha256_test.cc
        subprocess_test.cc text_file_test.cc yaml_test.cc
   DEPS keelson_command_line keelson_harness keelson_logger keelson_metrics_text keelson_subprocess

@@ -55,6 +55,20 @@ TEST_F(KvctlAccessWireTest, ToEnableWithoutRootSaysHowToMakeIt) {
   EXPECT_EQ(Out("get a --print-value-only"), "1\n");
 }
 
+TEST_F(KvctlAccessWireTest, AUserWithoutAPasswordMayHaveAColonInItsName) {
+  EXPECT_EQ(Out("user add system:node --no-password"), "User system:node created\n");
+  EXPECT_EQ(Out("user list"), "system:node\n");
+}
+
+TEST_F(KvctlAccessWireTest, TablesAndErrorsEscapeNamesAndPlainOutputDoesNot) {
+  const std::string name = "r\x1b[2J\xc2\x9b";
+  const std::string escaped = "r\\x1b[2J\\xc2\\x9b";
+  Out("role add " + name);
+  EXPECT_EQ(Out("role list -o table"), "ROLE\n" + escaped + "\n");
+  EXPECT_EQ(Out("role list"), name + "\n");
+  EXPECT_NE(Kvctl(name).err.find(escaped), std::string::npos);
+}
+
 TEST_F(KvctlAccessWireTest, UsersAndRolesLookAsEtcdctlPrintsThem) {
   EXPECT_EQ(Out("user add app:secret"), "User app created\n");
   EXPECT_EQ(Out("user add web --no-password"), "User web created\n");

@@ -138,8 +138,7 @@ TEST_F(KvctlLookTest, ADryRunDeletesNothing) {
 TEST_F(KvctlLookTest, OnATerminalADeletionOfSeveralKeysIsConfirmed) {
   Put("a", "1");
   Put("b", "1");
-  const auto at_a_terminal = [this](const std::vector<std::string>& words,
-                                    const std::string& input) {
+  const auto at_a_terminal = [](const std::vector<std::string>& words, const std::string& input) {
     return RunAtTerminal(words, input, {{"KVCTL_ENDPOINTS", cluster_->endpoints()[0]}});
   };
   const Ran no = at_a_terminal({"del", Key(""), "--prefix"}, "\n");

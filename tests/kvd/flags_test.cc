@@ -223,8 +223,9 @@ TEST(FlagsTest, WhoeverAsksForAPasswordHearsFirstThatTheStoreIsOpen) {
       {"--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://h:2379"},
       {"ETCD_NMAE=x", "ETCD_ROOT_PASSWORD=hunter2", "ALLOW_NONE_AUTHENTICATION=no", "PATH=/bin"});
   EXPECT_THAT(flags.warnings,
-              ElementsAre("the store is open to everyone who reaches http://0.0.0.0:2379: this "
-                          "version has no users and passwords, and ignores ETCD_ROOT_PASSWORD, "
+              ElementsAre("the store is open to everyone who reaches http://0.0.0.0:2379 unless "
+                          "`kvctl auth enable` was run or clients need certificates: kvd ignores "
+                          "ETCD_ROOT_PASSWORD, "
                           "ALLOW_NONE_AUTHENTICATION",
                           "unrecognized environment variable: ETCD_NMAE"));
 }

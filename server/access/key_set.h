@@ -18,7 +18,7 @@ class KeySet {
   // in which no key can lie: whether its first one is.
   bool Covers(const storage::KeyRange& range) const;
 
-  // The first key at or above `from` that is in the set, or that is not; none if there is no such key.
+  // The first key at or above `from` that is inside or outside the set, if there is one.
   std::optional<std::string> NextInside(const std::string& from) const;
   std::optional<std::string> NextOutside(const std::string& from) const;
 

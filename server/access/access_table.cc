@@ -12,6 +12,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
 #include "server/access/ranges.h"
+#include "server/access/record_names.h"
 #include "storage/mvcc/apply_batch.h"
 #include "storage/mvcc/meta_record.h"
 #include "storage/mvcc/mvcc_store.h"
@@ -19,11 +20,11 @@
 namespace keelson::server {
 namespace {
 
+using access_records::kRolePrefix;
+using access_records::kState;
+using access_records::kUserPrefix;
 using v1::AuthChange;
 
-constexpr std::string_view kState = "auth/state";       // an AuthState
-constexpr std::string_view kUserPrefix = "auth/user/";  // + name: a StoredUser
-constexpr std::string_view kRolePrefix = "auth/role/";  // + name: an authpb.Role
 constexpr std::string_view kOpenEnd = {"\0", 1};
 
 template <typename Message>

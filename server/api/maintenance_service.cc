@@ -177,7 +177,18 @@ void MaintenanceService::AddMoves(Methods& methods) {
 }
 
 void MaintenanceService::Snapshot(CallPtr call) {
+  const std::string format(call->context()
+                               .Find("keelson-snapshot-format")
+                               .value_or(archives_by_default_ ? "archive" : "etcd"));
+  if (format != "archive" && format != "etcd") {
+    return Answer(*call, absl::InvalidArgumentError(
+                             "keelson: keelson-snapshot-format must be archive or etcd"));
+  }
   const auto stream = PacedStream::Open(node_.loop(), node_.runner(), std::move(call));
+  if (format == "etcd") {
+    return stream->Begin(
+        std::make_unique<EtcdSnapshotMessages>(node_.View(), node_.store().db_size()), {});
+  }
   node_.MakeCheckpoint([stream](const auto& made) {
     if (!made.ok()) return stream->Fail(absl::UnavailableError(made.status().message()));
     stream->Begin(std::make_unique<SnapshotMessages>(*made), {});

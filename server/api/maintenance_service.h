@@ -1,4 +1,4 @@
-// etcdserverpb.Maintenance, but for Snapshot.
+// etcdserverpb.Maintenance.
 #pragma once
 
 #include <memory>
@@ -15,6 +15,8 @@ class MaintenanceService {
  public:
   explicit MaintenanceService(Node& node) : node_(node) {}
   void AddTo(Methods& methods);
+  // Sends Keelson's archive, not etcd's file, to clients that name no snapshot format.
+  void SendArchivesByDefault() { archives_by_default_ = true; }
 
  private:
   void AddHashes(Methods& methods);
@@ -22,6 +24,7 @@ class MaintenanceService {
   void Status(Call& call);
   void Snapshot(std::shared_ptr<Call> call);
   Node& node_;
+  bool archives_by_default_ = false;
 };
 
 }  // namespace keelson::server

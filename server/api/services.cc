@@ -111,6 +111,8 @@ Methods& Services::methods() { return parts_->methods; }
 
 void Services::GuardAuthorityKeys() { parts_->kv.GuardAuthorityKeys(); }
 
+void Services::SendArchivesByDefault() { parts_->maintenance.SendArchivesByDefault(); }
+
 void Services::EndTurn(absl::FunctionRef<void()> flush_calls) {
   node_.EndTurn();
   if (!kMutantAnswersNotFlushed) flush_calls();

@@ -31,6 +31,8 @@ class Services {
 
   // As KvService::GuardAuthorityKeys.
   void GuardAuthorityKeys();
+  // As MaintenanceService::SendArchivesByDefault.
+  void SendArchivesByDefault();
 
   // Ends a turn of the loop. `flush_calls` writes out the queued answers to clients. Messages to
   // peers that no client waits for leave after them (ARCHITECTURE.md has the measurement).

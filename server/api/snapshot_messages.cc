@@ -40,4 +40,20 @@ absl::StatusOr<MessageSource::Batch> SnapshotMessages::Next() {
   return batch;
 }
 
+absl::StatusOr<MessageSource::Batch> EtcdSnapshotMessages::Next() {
+  const auto bytes = file_.Next();
+  if (!bytes.ok()) return bytes.status();
+  Batch batch;
+  for (std::string_view rest = *bytes; !rest.empty();) {
+    const std::string_view blob = rest.substr(0, SnapshotMessages::kBlobBytes);
+    rest.remove_prefix(blob.size());
+    batch.Add(MessageOf(blob, rest.size() + file_.left_bytes()));
+  }
+  if (file_.done()) {
+    batch.Add(MessageOf(file_.Finish(), 0));
+    batch.last = true;
+  }
+  return batch;
+}
+
 }  // namespace keelson::server

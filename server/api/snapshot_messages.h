@@ -1,10 +1,12 @@
-// Maintenance.Snapshot: the member's state as an archive (storage/snapshot/archive.h), in messages.
+// Maintenance.Snapshot: the member's state in messages, as Keelson's archive
+// (storage/snapshot/archive.h) or as etcd's file (server/etcd).
 #pragma once
 
 #include <memory>
 #include <string_view>
 
 #include "server/api/paced_stream.h"
+#include "server/etcd/etcd_file_stream.h"
 #include "storage/snapshot/archive.h"
 
 namespace keelson::server {
@@ -23,6 +25,18 @@ class SnapshotMessages final : public MessageSource {
 
  private:
   storage::ArchiveWriter archive_;
+};
+
+// The same messages for etcd's file. Holds the view until it is destroyed, and writes no file.
+class EtcdSnapshotMessages final : public MessageSource {
+ public:
+  EtcdSnapshotMessages(storage::ReadViewPtr view, int64_t db_size)
+      : file_(std::move(view), SortMemoryFor(db_size)) {}
+
+  absl::StatusOr<Batch> Next() override;
+
+ private:
+  EtcdFileStream file_;
 };
 
 }  // namespace keelson::server

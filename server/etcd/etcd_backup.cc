@@ -8,12 +8,36 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/sha256.h"
+#include "google/protobuf/io/coded_stream.h"
 #include "proto/etcd/kv.pb.h"
 #include "server/etcd/etcd_keys.h"
 #include "server/etcd/etcd_loader.h"
 
 namespace keelson::server {
 namespace etcd {
+
+std::string ToRecord(const storage::KeyValueRef& pair) {
+  mvccpb::KeyValue message;
+  message.set_key(pair.key.data(), pair.key.size());
+  message.set_create_revision(pair.create_revision);
+  message.set_mod_revision(pair.mod_revision);
+  message.set_version(pair.version);
+  message.set_value(pair.value.data(), pair.value.size());
+  message.set_lease(pair.lease);
+  return message.SerializeAsString();
+}
+
+// Each field that is set takes one byte for its tag and a varint: its number, or its length.
+uint64_t RecordBytes(const storage::KeyValueRef& pair) {
+  uint64_t bytes = pair.key.size() + pair.value.size();
+  for (const int64_t number : {std::ssize(pair.key), std::ssize(pair.value), pair.create_revision,
+                               pair.mod_revision, pair.version, pair.lease}) {
+    if (number == 0) continue;
+    bytes +=
+        1 + google::protobuf::io::CodedOutputStream::VarintSize64(static_cast<uint64_t>(number));
+  }
+  return bytes;
+}
 
 std::string BigEndian(uint64_t number) {
   std::string bytes;

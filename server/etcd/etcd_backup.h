@@ -39,7 +39,8 @@ class EtcdBackup {
   absl::StatusOr<EtcdBackupFacts> Read() const;
 
   // Brings everything into `store`, which is empty: all versions with their revisions, leases,
-  // users and roles. The store is then applied up to the first entry of a log.
+  // users and roles, and Keelson's extras if etcd has not changed the content since they were
+  // written. FailedPrecondition: a later version wrote the extras.
   absl::Status Load(storage::MvccStore& store, const Progress& progress) const;
 
   // Of the database, without the checksum behind it.

@@ -22,6 +22,19 @@ inline constexpr char kScheduledCompaction[] = "scheduledCompactRev";
 inline constexpr char kAuthEnabled[] = "authEnabled";
 inline constexpr char kAuthRevision[] = "authRevision";
 
+// Keelson's own buckets, which etcd ignores, and the keys of the first.
+inline constexpr char kExtras[] = "keelson";
+inline constexpr char kExtraRecords[] = "keelsonMeta";
+inline constexpr char kExtrasDigest[] = "digest";
+inline constexpr char kExtrasFormat[] = "format";
+inline constexpr char kExtrasIndex[] = "index";
+inline constexpr char kExtrasTerm[] = "term";
+inline constexpr uint64_t kExtrasVersion = 1;
+
+// Returns `pair` as a serialized mvccpb.KeyValue, and the size of that.
+std::string ToRecord(const storage::KeyValueRef& pair);
+uint64_t RecordBytes(const storage::KeyValueRef& pair);
+
 // 8 bytes, big endian.
 std::string BigEndian(uint64_t number);
 // 0 if `bytes` are not 8.

@@ -10,12 +10,10 @@
 #include "proto/etcd/kv.pb.h"
 #include "proto/etcd/lease.pb.h"
 #include "server/access/access_table.h"
+#include "server/etcd/content_digest.h"
 
 namespace keelson::server {
 namespace {
-
-// A log begins behind the state, and needs an entry to begin behind.
-constexpr raft::EntryId kApplied{raft::Term(1), raft::Index(1)};
 
 template <typename Message>
 absl::Status Parse(std::string_view bytes, Message* message) {
@@ -35,15 +33,22 @@ absl::Status DoesNotFit(const mvccpb::KeyValue& pair) {
 }  // namespace
 
 absl::Status EtcdLoader::Run() {
+  const auto has_extras = HasCurrentExtras();
+  if (!has_extras.ok()) return has_extras.status();
   if (auto status = ReadCompaction(); !status.ok()) return status;
   batch_ = store_.NewBatch();
+  // GoTo compacts only the revisions that it skips, and a store begins at revision 1.
+  if (compacted_ == 0 || compacted_ == 1) {
+    if (auto status = batch_->SetCompactRevision(compacted_); !status.ok()) return status;
+  }
   absl::Status status = database_.ForEach(
       etcd::kPairs,
       [this](std::string_view key, std::string_view value) { return TakeVersion(key, value); });
+  if (status.ok()) status = ReplayCompactedRevision();
   if (!status.ok()) return status;
   GoTo(std::max(newest_, compacted_) + 1);
   status = LoadLeases();
-  if (status.ok()) status = LoadAccess();
+  if (status.ok()) status = *has_extras ? LoadExtras() : LoadAccess();
   if (!status.ok()) return status;
   return Commit();
 }
@@ -61,7 +66,6 @@ absl::Status EtcdLoader::ReadCompaction() {
 }
 
 absl::Status EtcdLoader::TakeVersion(std::string_view key, std::string_view value) {
-  constexpr uint64_t kAtOnce = 4 << 20;
   const auto at = etcd::ReadRevisionKey(key);
   if (!at) return absl::DataLossError("the backup is damaged: a version has no revision");
   done_ += key.size() + value.size();
@@ -71,13 +75,15 @@ absl::Status EtcdLoader::TakeVersion(std::string_view key, std::string_view valu
   if (auto status = Parse(value, &pair); !status.ok()) return status;
   // A restore that raised the revision has left one without a key.
   if (pair.key().empty()) return absl::OkStatus();
+  if (newest_ == compacted_ && compacted_ > 1) {
+    at_compaction_.emplace_back(*at, std::move(pair));
+    return absl::OkStatus();
+  }
+  if (auto status = ReplayCompactedRevision(); !status.ok()) return status;
   const bool is_old = newest_ <= compacted_;
   if (open_ != newest_) {
     if (!is_old) GoTo(newest_);
-    if (gathered_ > kAtOnce) {
-      if (auto status = Commit(); !status.ok()) return status;
-      batch_ = store_.NewBatch();
-    }
+    if (auto status = CommitIfLarge(); !status.ok()) return status;
     if (!is_old) {
       batch_->BeginRequest();
       open_ = newest_;
@@ -95,6 +101,43 @@ absl::Status EtcdLoader::TakeOld(const etcd::RevisionKey& at, const mvccpb::KeyV
                                 .version = pair.version(),
                                 .lease = pair.lease()};
   return batch_->TakeOver(at.revision, pair.key(), &known);
+}
+
+// A watcher may start at the compaction revision, so its changes are made as a request.
+absl::Status EtcdLoader::ReplayCompactedRevision() {
+  if (at_compaction_.empty()) return absl::OkStatus();
+  const auto changes = std::exchange(at_compaction_, {});
+  // In reverse, so that the first change of a key decides what precedes the request.
+  for (auto change = changes.rbegin(); change != changes.rend(); ++change) {
+    if (auto status = PrepareReplay(change->first, change->second); !status.ok()) return status;
+  }
+  if (const int64_t missing = compacted_ - 1 - batch_->revision(); missing > 0) {
+    batch_->SkipRevisions(missing);
+  }
+  batch_->BeginRequest();
+  for (const auto& [at, pair] : changes) {
+    if (auto status = TakeChange(at, pair); !status.ok()) return status;
+  }
+  batch_->EndRequest();
+  return batch_->SetCompactRevision(compacted_);
+}
+
+// The compaction has removed the version that the change replaced. A placeholder, which no reader
+// can see, lets the store arrive at the same version number and creation revision.
+absl::Status EtcdLoader::PrepareReplay(const etcd::RevisionKey& at, const mvccpb::KeyValue& pair) {
+  const storage::Revision before{compacted_ - 1, 0};
+  if (!at.deleted && pair.version() == 1) {
+    const auto existing = batch_->Get(pair.key());
+    if (!existing.ok() || *existing == nullptr) return existing.status();
+    return batch_->TakeOver(before, pair.key(), nullptr);
+  }
+  const storage::KeyValue placeholder{
+      .key = pair.key(),
+      .value = "",
+      .create_revision = at.deleted ? before.main : pair.create_revision(),
+      .mod_revision = before.main,
+      .version = at.deleted ? 1 : pair.version() - 1};
+  return batch_->TakeOver(before, pair.key(), &placeholder);
 }
 
 absl::Status EtcdLoader::TakeChange(const etcd::RevisionKey& at, const mvccpb::KeyValue& pair) {
@@ -152,9 +195,65 @@ absl::Status EtcdLoader::LoadAccess() {
   return absl::OkStatus();
 }
 
+// Returns 0 if the record is missing.
+absl::StatusOr<uint64_t> EtcdLoader::ExtraNumber(const char* name) const {
+  const auto value = database_.Get(etcd::kExtras, name);
+  if (!value.ok()) return value.status();
+  return etcd::ReadBigEndian(value->value_or(""));
+}
+
+absl::StatusOr<bool> EtcdLoader::HasCurrentExtras() const {
+  const auto stored = database_.Get(etcd::kExtras, etcd::kExtrasDigest);
+  if (!stored.ok()) return stored.status();
+  if (!stored->has_value()) return false;
+  etcd::ContentDigest digest;
+  for (const char* bucket : etcd::kContentBuckets) {
+    absl::Status status =
+        database_.ForEach(bucket, [&](std::string_view key, std::string_view value) {
+          digest.Add(bucket, key, value);
+          return absl::OkStatus();
+        });
+    if (!status.ok()) return status;
+  }
+  if (digest.Finish() != **stored) return false;
+  const auto format = ExtraNumber(etcd::kExtrasFormat);
+  if (!format.ok()) return format.status();
+  if (*format == etcd::kExtrasVersion) return true;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the backup has Keelson's records in format ", *format, ", and this program reads ",
+      etcd::kExtrasVersion, "; restore it with a newer kvd"));
+}
+
+absl::Status EtcdLoader::LoadExtras() {
+  const auto term = ExtraNumber(etcd::kExtrasTerm);
+  if (!term.ok()) return term.status();
+  const auto index = ExtraNumber(etcd::kExtrasIndex);
+  if (!index.ok()) return index.status();
+  if (*index > 0) applied_ = {raft::Term(*term), raft::Index(*index)};
+  return database_.ForEach(etcd::kExtraRecords, [this](std::string_view, std::string_view record) {
+    constexpr size_t kLengthBytes = sizeof(uint64_t);
+    const uint64_t name_bytes = etcd::ReadBigEndian(record.substr(0, kLengthBytes));
+    if (record.size() < kLengthBytes || name_bytes > record.size() - kLengthBytes) {
+      return absl::DataLossError("the backup is damaged: one of Keelson's records is too short");
+    }
+    record.remove_prefix(kLengthBytes);
+    batch_->PutMeta(record.substr(0, name_bytes), record.substr(name_bytes));
+    gathered_ += record.size();
+    return CommitIfLarge();
+  });
+}
+
+absl::Status EtcdLoader::CommitIfLarge() {
+  constexpr uint64_t kAtOnce = 4 << 20;
+  if (gathered_ <= kAtOnce) return absl::OkStatus();
+  if (auto status = Commit(); !status.ok()) return status;
+  batch_ = store_.NewBatch();
+  return absl::OkStatus();
+}
+
 absl::Status EtcdLoader::Commit() {
   constexpr uint64_t kFlushAfter = 64 << 20;
-  const auto committed = batch_->Commit(kApplied);
+  const auto committed = batch_->Commit(applied_);
   batch_ = nullptr;
   gathered_ = 0;
   if (!committed.ok()) return committed.status();

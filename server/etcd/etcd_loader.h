@@ -2,22 +2,22 @@
 //
 //   versions up to the compaction: the newest of each key, as it is
 //      --> changes after it: request by request, so that the store makes the same revisions
-//      --> leases, users and roles
+//      --> leases
+//      --> Keelson's extras if they are current, otherwise etcd's users and roles
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "proto/etcd/kv.pb.h"
 #include "server/etcd/etcd_backup.h"
 #include "server/etcd/etcd_keys.h"
 #include "storage/bolt/bolt_reader.h"
 #include "storage/mvcc/mvcc_store.h"
-
-namespace mvccpb {
-class KeyValue;
-}
 
 namespace keelson::server {
 
@@ -34,22 +34,33 @@ class EtcdLoader {
   absl::Status ReadCompaction();
   absl::Status TakeVersion(std::string_view key, std::string_view value);
   absl::Status TakeOld(const etcd::RevisionKey& at, const mvccpb::KeyValue& pair);
+  absl::Status ReplayCompactedRevision();
+  absl::Status PrepareReplay(const etcd::RevisionKey& at, const mvccpb::KeyValue& pair);
   absl::Status TakeChange(const etcd::RevisionKey& at, const mvccpb::KeyValue& pair);
   // Ends the open request, if there is one, and goes to the revision before `main`.
   void GoTo(int64_t main);
   absl::Status LoadLeases();
   absl::Status LoadAccess();
+  absl::StatusOr<bool> HasCurrentExtras() const;
+  absl::StatusOr<uint64_t> ExtraNumber(const char* name) const;
+  absl::Status LoadExtras();
+  // Commits and begins another batch if this one is large. REQUIRES: no open request.
+  absl::Status CommitIfLarge();
   absl::Status Commit();
 
   const storage::BoltReader& database_;
   storage::MvccStore& store_;
   const EtcdBackup::Progress& progress_;
   std::unique_ptr<storage::ApplyBatch> batch_;
-  int64_t compacted_ = 0;  // 0: never
-  int64_t open_ = 0;       // revision of the open request; 0: there is none
-  int64_t newest_ = 1;     // revision of the last version
-  uint64_t done_ = 0;      // bytes of the database
-  uint64_t gathered_ = 0;  // of these in the batch
+  // A log begins behind the state, and needs an entry to begin behind.
+  raft::EntryId applied_{raft::Term(1), raft::Index(1)};
+  // The changes of the compaction revision, until all of them are read.
+  std::vector<std::pair<etcd::RevisionKey, mvccpb::KeyValue>> at_compaction_;
+  int64_t compacted_ = -1;  // -1: never
+  int64_t open_ = 0;        // revision of the open request; 0: there is none
+  int64_t newest_ = 1;      // revision of the last version
+  uint64_t done_ = 0;       // bytes of the database
+  uint64_t gathered_ = 0;   // of these in the batch
 };
 
 }  // namespace keelson::server

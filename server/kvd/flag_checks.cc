@@ -150,6 +150,7 @@ void CheckFlags(const KvdFlags& flags, const GivenFlags& given, Problems* proble
   for (const auto& status :
        {CheckChoice("initial-cluster-state", flags.initial_cluster_state, "new", "existing"),
         CheckChoice("auto-compaction-mode", flags.auto_compaction_mode, "periodic", "revision"),
+        CheckChoice("snapshot-format", flags.snapshot_format, "etcd", "archive"),
         CheckChoice("log-format", flags.log_format, "json", "console"),
         CheckChoice("metrics", flags.metrics, "basic", "extensive"), CheckTimes(flags),
         CheckFeatureGates(flags.feature_gates), CheckLogLevel(flags.log_level),

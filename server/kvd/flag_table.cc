@@ -75,6 +75,8 @@ constexpr Flag kUpkeep[] = {
      "periodic: keep a time of history; revision: keep a number of revisions"},
     {"auto-compaction-retention", &KvdFlags::auto_compaction_retention,
      "how much: 72h, 1000, a bare number under periodic is hours; 0 = no compaction by itself"},
+    {"snapshot-format", &KvdFlags::snapshot_format,
+     "the file that etcd's clients save: etcd (etcd's own) or archive (Keelson's, faster)"},
     {"watch-progress-notify-interval", &KvdFlags::watch_progress_notify_interval,
      "how often watchers that ask for it hear that nothing happened", true},
     {"corrupt-check-time", &KvdFlags::corrupt_check_time,

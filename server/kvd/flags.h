@@ -50,6 +50,7 @@ struct KvdFlags {
   Time grpc_keepalive_interval = std::chrono::hours(2);
   Time grpc_keepalive_timeout = std::chrono::seconds(20);
 
+  std::string snapshot_format = "etcd";
   std::string auto_compaction_mode = "periodic";
   std::string auto_compaction_retention = "0";
   Time watch_progress_notify_interval = std::chrono::minutes(10);

@@ -185,6 +185,7 @@ class Kvd::Impl {
           return Admit(context.certificate.get(), right);
         },
         static_cast<int>(flags_.bcrypt_cost));
+    if (flags_.snapshot_format == "archive") services_->SendArchivesByDefault();
     Methods& methods = services_->methods();
     if (certificates_.authority != nullptr) ServeAuthority(methods);
     if (flags_.warning_unary_request_duration.count() > 0) {

@@ -34,9 +34,6 @@ absl::StatusOr<int64_t> Convert(storage::FileSystem& fs, const Backup& backup,
 
 absl::StatusOr<int64_t> ConvertToEtcd(storage::FileSystem& fs, const std::string& path,
                                       const std::string& out, const Progress& progress) {
-  if (EtcdBackup::IsOne(fs, path)) {
-    return absl::InvalidArgumentError(absl::StrCat(path, " is a backup of etcd already"));
-  }
   const auto exists = fs.Exists(out);
   if (!exists.ok()) return exists.status();
   if (*exists) return absl::AlreadyExistsError(absl::StrCat(out, " exists already"));

@@ -1,4 +1,4 @@
-// Makes a backup for etcd of a snapshot: the way back.
+// Makes a backup for etcd of a snapshot of either format.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace keelson::server {
 
 // Writes `out`, which must not exist, from the snapshot at `path`. Needs as much room again beside
 // it meanwhile. Returns how many versions of keys it has. Blocking. Errors: InvalidArgument (the
-// file is no snapshot of Keelson), AlreadyExists, DataLoss, ResourceExhausted.
+// file is no snapshot), AlreadyExists, DataLoss, ResourceExhausted.
 absl::StatusOr<int64_t> ConvertToEtcd(
     storage::FileSystem& fs, const std::string& path, const std::string& out,
     const std::function<void(const char* what, uint64_t done, uint64_t total)>& progress);

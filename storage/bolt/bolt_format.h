@@ -15,6 +15,7 @@ inline constexpr size_t kPageHeadBytes = 16;
 inline constexpr size_t kElementBytes = 16;
 inline constexpr size_t kBucketBytes = 16;
 inline constexpr size_t kMetaBytes = 56;  // without its checksum
+inline constexpr size_t kMaxKeyBytes = 32768;
 
 enum PageFlag : uint16_t { kBranch = 1, kLeaf = 2, kMeta = 4, kFreeList = 16 };
 inline constexpr uint32_t kBucketElement = 1;

@@ -1,53 +1,65 @@
-// Writes a file of bbolt, bucket by bucket, from its first byte to its last. README.md has the
-// format.
+// Produces the pages of a bbolt file, bucket by bucket, in the order of the file. README.md has the
+// format and the invariants that bbolt relies on.
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "storage/fs/fs.h"
-
 namespace keelson::storage {
 
-// Blocking. After an error the file is of no use.
+// The facts that the first pages of a file state about the others.
+struct BoltLayout {
+  uint64_t root = 0;   // page of the bucket that lists all buckets
+  uint64_t bytes = 0;  // of the whole file
+  bool operator==(const BoltLayout&) const = default;
+};
+
+// Returns the pages that precede those of a BoltWriter: two meta pages and the free list.
+std::string BoltHead(const BoltLayout& layout);
+
+// Keeps about one page for each level of the tree in memory. One thread at a time.
 class BoltWriter {
  public:
-  // `file` is empty, and outlives it.
-  explicit BoltWriter(File* file) : file_(*file) {}
+  // Ends the current bucket and begins another. REQUIRES: `bucket` is a new name and a valid key.
+  void Begin(std::string bucket);
+  // REQUIRES: the keys of a bucket ascend, and have between 1 and bolt::kMaxKeyBytes bytes.
+  void Add(std::string_view key, std::string_view value);
+  // Completes the last pages. REQUIRES: called once, after the last Add.
+  BoltLayout Finish();
 
-  // The pairs that follow belong to `bucket`. REQUIRES: its name is not empty, and a new one.
-  absl::Status Begin(std::string bucket);
-  // REQUIRES: the keys of a bucket ascend.
-  absl::Status Add(std::string_view key, std::string_view value);
-  // Writes what makes the pages a database. REQUIRES: called once, last. Returns its size.
-  absl::StatusOr<uint64_t> Finish();
+  // Returns the pages that were completed since the last call.
+  std::string TakePages() { return std::exchange(pages_, {}); }
 
  private:
-  using Pair = std::pair<std::string, std::string>;
-  struct Child {
-    std::string first;  // key
-    uint64_t page = 0;
+  struct Element {
+    std::string key;
+    std::string value = {};  // in a leaf
+    uint64_t child = 0;      // in a branch
+    size_t bytes() const;
+  };
+  // The elements of one level that have no page yet. Level 0 holds the leaves.
+  struct Level {
+    std::vector<Element> elements;
+    size_t bytes = 0;
   };
 
-  absl::Status EndBucket();
-  absl::Status WriteLeaf(const std::vector<Pair>& pairs, uint32_t flags);
-  absl::Status WriteBranches();
-  // Writes a page of any size behind those before it.
-  absl::Status WritePage(uint16_t flags, size_t elements, std::string_view content);
-  absl::Status WriteMeta(uint64_t number, uint64_t root);
+  void EndBucket();
+  uint64_t EndTree();
+  void Push(size_t level, Element element);
+  // Writes the first `count` elements of a level as a page, and returns the parent's element.
+  Element WritePage(size_t level, size_t count);
 
-  File& file_;
-  uint64_t next_ = 3;  // page; two meta pages and the free list come first
+  uint64_t next_page_ = 3;  // follows the pages of BoltHead
+  std::string pages_;
   std::string bucket_;
-  std::vector<Pair> pairs_;                              // that wait for their page
-  size_t bytes_ = 0;                                     // which these take
-  std::vector<Child> children_;                          // of the bucket: its written pages
-  std::vector<std::pair<std::string, uint64_t>> roots_;  // of the buckets that are done
+  uint32_t leaf_flags_ = 0;
+  std::deque<Level> levels_ = std::deque<Level>(1);
+  std::map<std::string, uint64_t> roots_;  // of the completed buckets
 };
 
 }  // namespace keelson::storage

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
 namespace keelson::storage {
@@ -89,6 +91,27 @@ absl::StatusOr<std::unique_ptr<SlicedResult<int64_t>>> ViewState::CountAt(KeyRan
 
 std::unique_ptr<LeaseKeyCursor> ViewState::LeaseKeys(int64_t lease) const {
   return MakeLeaseKeyCursor(Share(this), lease);
+}
+
+absl::StatusOr<bool> ViewState::VisitRecords(RecordKind kind, std::string_view prefix,
+                                             const SliceBudget& budget, std::string* next,
+                                             RecordVisitor visit) const {
+  const bool meta = kind == RecordKind::kMeta;
+  const std::string_view family_prefix = meta ? kBlobPrefix : "";
+  const std::string first = std::string(family_prefix).append(prefix);
+  SliceMeter meter(budget, now_micros());
+  const auto it = reader().Iterate(meta ? kMeta : kLeases, nullptr, /*bulk=*/true);
+  for (it->Seek(next->empty() ? first : *next); it->Valid() && it->key().starts_with(first);
+       it->Next()) {
+    if (meter.UsedUp()) {
+      *next = it->key().ToString();
+      return false;
+    }
+    visit(ToView(it->key()).substr(family_prefix.size()), ToView(it->value()));
+    meter.Spend(it->key().size() + it->value().size());
+  }
+  if (auto status = FromRocks(it->status(), db_->Describe("records")); !status.ok()) return status;
+  return true;
 }
 
 absl::StatusOr<std::unique_ptr<HistoryCursor>> ViewState::History(int64_t from_revision,

@@ -89,6 +89,9 @@ struct HashResult {
   int64_t revision = 0;  // hashed up to and including it
 };
 
+// The records that a store holds beside its keys. A lease is named by its id, 8 bytes big endian.
+enum class RecordKind { kMeta, kLease };
+
 class ReadView : public std::enable_shared_from_this<ReadView> {
  public:
   virtual ~ReadView() = default;
@@ -118,6 +121,13 @@ class ReadView : public std::enable_shared_from_this<ReadView> {
 
   // The keys attached to a lease; none for one that does not exist.
   virtual std::unique_ptr<LeaseKeyCursor> LeaseKeys(int64_t lease) const = 0;
+
+  // Shows one slice of the records whose names begin with `prefix`, ascending by name, and returns
+  // whether it was the last. `next` is empty at first, and keeps the position between the calls.
+  using RecordVisitor = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
+  virtual absl::StatusOr<bool> VisitRecords(RecordKind kind, std::string_view prefix,
+                                            const SliceBudget& budget, std::string* next,
+                                            RecordVisitor visit) const = 0;
 
   // Changes from `from_revision` (>= 1) to the view's revision. OutOfRange (compacted) below
   // compact_revision(); exactly at it works and includes deletes. `wanted` (optional) is asked for

@@ -28,6 +28,9 @@ class ViewState : public ReadView {
   absl::StatusOr<std::unique_ptr<SlicedResult<int64_t>>> CountAt(KeyRange range,
                                                                  int64_t revision) const override;
   std::unique_ptr<LeaseKeyCursor> LeaseKeys(int64_t lease) const override;
+  absl::StatusOr<bool> VisitRecords(RecordKind kind, std::string_view prefix,
+                                    const SliceBudget& budget, std::string* next,
+                                    RecordVisitor visit) const override;
   absl::StatusOr<std::unique_ptr<HistoryCursor>> History(int64_t from_revision,
                                                          KeyFilter wanted) const override;
   absl::StatusOr<std::unique_ptr<SlicedResult<HashResult>>> HashKv(int64_t revision) const override;

@@ -1,9 +1,12 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/bytes.h"
 #include "gtest/gtest.h"
+#include "storage/bolt/bolt_format.h"
 #include "storage/bolt/bolt_reader.h"
 #include "storage/bolt/bolt_writer.h"
 #include "storage/fs/faulty_fs.h"
@@ -19,17 +22,16 @@ constexpr char kPath[] = "/db";
 class BoltTest : public ::testing::Test {
  protected:
   std::string Write(const Buckets& buckets) {
-    const auto file = disk_.Open(kPath, OpenMode::kCreateOrTruncate);
-    EXPECT_TRUE(file.ok()) << file.status();
-    BoltWriter writer(file->get());
+    BoltWriter writer;
     for (const auto& [name, pairs] : buckets) {
-      EXPECT_EQ(writer.Begin(name), absl::OkStatus());
-      for (const auto& [key, value] : pairs) EXPECT_EQ(writer.Add(key, value), absl::OkStatus());
+      writer.Begin(name);
+      for (const auto& [key, value] : pairs) writer.Add(key, value);
     }
-    const auto bytes = writer.Finish();
-    EXPECT_TRUE(bytes.ok()) << bytes.status();
-    EXPECT_EQ(*(*file)->Size(), *bytes);
-    return *ReadFile(disk_, kPath, *bytes);
+    const BoltLayout layout = writer.Finish();
+    std::string bytes = BoltHead(layout) + writer.TakePages();
+    EXPECT_EQ(bytes.size(), layout.bytes);
+    EXPECT_EQ(WriteFileDurably(disk_, kPath, bytes), absl::OkStatus());
+    return bytes;
   }
 
   absl::StatusOr<Buckets> Read(const std::string& bytes) {
@@ -64,6 +66,79 @@ TEST_F(BoltTest, WhatWasWrittenIsReadOverSeveralLevelsAndPages) {
   const auto read = Read(Write(buckets));
   ASSERT_TRUE(read.ok()) << read.status();
   EXPECT_EQ(*read, buckets);
+}
+
+// Checks a file against the invariants in storage/bolt/README.md.
+class InvariantCheck {
+ public:
+  explicit InvariantCheck(std::string_view file) : file_(file), uses_(file.size() / kPage) {}
+
+  void Run() {
+    for (const uint64_t meta : {0, 1}) {
+      EXPECT_EQ(At<uint64_t>(meta * kPage + 56), uses_.size());
+      EXPECT_EQ(At<uint64_t>(meta * kPage + 64) % 2, meta);
+      ++uses_[meta];
+    }
+    ++uses_.at(At<uint64_t>(48));  // the free list
+    Visit(At<uint64_t>(32), /*root=*/true);
+    EXPECT_EQ(uses_, std::vector<int>(uses_.size(), 1));
+  }
+
+ private:
+  static constexpr uint64_t kPage = 4096;
+  struct Subtree {
+    std::string_view first_key = {};
+    int height = 0;
+  };
+
+  template <typename Integer>
+  Integer At(uint64_t offset) const {
+    return GetLittle<Integer>(file_.substr(offset).data());
+  }
+
+  Subtree Visit(uint64_t page, bool root) {
+    const uint64_t begin = page * kPage;
+    EXPECT_EQ(At<uint64_t>(begin), page);
+    for (uint64_t i = 0; i <= At<uint32_t>(begin + 12); ++i) ++uses_.at(page + i);
+    const bool leaf = At<uint16_t>(begin + 8) == bolt::kLeaf;
+    const uint64_t count = At<uint16_t>(begin + 10);
+    EXPECT_GE(count, leaf ? (root ? 0u : 1u) : 2u) << "page " << page;
+    Subtree tree;
+    for (uint64_t i = 0; i < count; ++i) {
+      const uint64_t at = begin + 16 + 16 * i;
+      const uint64_t key_at = at + At<uint32_t>(at + (leaf ? 4 : 0));
+      const std::string_view key = file_.substr(key_at, At<uint32_t>(at + (leaf ? 8 : 4)));
+      if (i == 0) tree.first_key = key;
+      if (leaf) {
+        if (At<uint32_t>(at) == bolt::kBucketElement)
+          Visit(At<uint64_t>(key_at + key.size()), true);
+        continue;
+      }
+      const Subtree child = Visit(At<uint64_t>(at + 8), /*root=*/false);
+      EXPECT_EQ(child.first_key, key);
+      if (i == 0) tree.height = child.height + 1;
+      EXPECT_EQ(child.height + 1, tree.height);
+    }
+    return tree;
+  }
+
+  const std::string_view file_;
+  std::vector<int> uses_;  // of each page
+};
+
+// Long keys make trees of several levels from few pairs.
+TEST_F(BoltTest, TreesOfAllSizesKeepTheInvariantsOfBbolt) {
+  for (const auto& [key_bytes, value_bytes] : {std::pair(17, 3950), {900, 0}, {3000, 100}}) {
+    Buckets buckets{{"empty", {}}, {"key", {}}};
+    for (int count = 1; count <= (key_bytes == 17 ? 260 : 100); ++count) {
+      SCOPED_TRACE(absl::StrCat(count, " keys of ", key_bytes, " bytes"));
+      std::string key = absl::StrCat(1000 + count);
+      key.resize(key_bytes);
+      buckets["key"][key] = std::string(value_bytes, 'v');
+      if (count > 100 && count % 123 > 6) continue;  // a branch page holds 123 short keys
+      InvariantCheck(Write(buckets)).Run();
+    }
+  }
 }
 
 TEST_F(BoltTest, OneKeyIsFoundAndAMissingOneIsNone) {

@@ -25,7 +25,7 @@ constexpr char kArchive[] = "/saved.db";
 
 std::string SnapshotOf(NodeCluster& cluster, size_t index) {
   OpenCall call(cluster, index, "/etcdserverpb.Maintenance/Snapshot",
-                etcdserverpb::SnapshotRequest());
+                etcdserverpb::SnapshotRequest(), {{"keelson-snapshot-format", "archive"}});
   EXPECT_TRUE(cluster.RunUntil([&] { return call.over(); }));
   std::string bytes;
   for (size_t i = 0; i < call.messages(); ++i) {

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
+#include "server/etcd/etcd_backup.h"
 #include "storage/snapshot/archive.h"
 #include "storage/snapshot/install.h"
 #include "tests/node/node_cluster.h"
@@ -21,7 +22,7 @@ using std::chrono::seconds;
 
 OpenCall Snapshot(NodeCluster& cluster, size_t index) {
   return OpenCall(cluster, index, "/etcdserverpb.Maintenance/Snapshot",
-                  etcdserverpb::SnapshotRequest());
+                  etcdserverpb::SnapshotRequest(), {{"keelson-snapshot-format", "archive"}});
 }
 
 // Checkpoints that a member holds.
@@ -77,6 +78,43 @@ TEST(SnapshotStreamTest, IsAnArchiveInMessagesThatCountDown) {
   EXPECT_EQ((*archive)->facts().keys, 30);
   EXPECT_EQ((*archive)->facts().manifest.revision, 31);
   EXPECT_TRUE(cluster.RunUntil([&] { return Held(cluster, 0) == 0; }));
+}
+
+TEST(SnapshotStreamTest, AClientThatNamesNoFormatGetsEtcdsFileOfOneRevision) {
+  NodeCluster cluster(1);
+  cluster.WaitForLeader();
+  Load(cluster, 100);
+  OpenCall call(cluster, 0, "/etcdserverpb.Maintenance/Snapshot", etcdserverpb::SnapshotRequest());
+  call.call().SetStuck(true);
+  cluster.RunFor(seconds(5));
+  EXPECT_FALSE(call.over());
+  EXPECT_EQ(Held(cluster, 0), 0u);
+  ASSERT_TRUE(cluster.Put(0, "later", "v").ok());
+  call.call().SetStuck(false);
+  ASSERT_TRUE(cluster.RunUntil([&] { return call.over(); }));
+  ASSERT_EQ(call.status(), absl::OkStatus());
+  std::string bytes;
+  for (size_t i = 0; i < call.messages(); ++i) {
+    const auto message = call.Message<SnapshotResponse>(i);
+    // Released clients take the message after the first with nothing remaining for the checksum.
+    EXPECT_EQ(message.remaining_bytes() == 0, i + 2 >= call.messages());
+    bytes += message.blob();
+  }
+  storage::FaultyFileSystem& disk = cluster.member(0).disk();
+  ASSERT_EQ(storage::WriteFileDurably(disk, "/saved", bytes), absl::OkStatus());
+  const auto backup = server::EtcdBackup::Open(disk, "/saved");
+  ASSERT_TRUE(backup.ok()) << backup.status();
+  EXPECT_EQ((*backup)->Verify({}), absl::OkStatus());
+  EXPECT_EQ((*backup)->Read()->keys, 100);
+}
+
+TEST(SnapshotStreamTest, AnUnknownFormatIsRefused) {
+  NodeCluster cluster(1);
+  cluster.WaitForLeader();
+  OpenCall call(cluster, 0, "/etcdserverpb.Maintenance/Snapshot", etcdserverpb::SnapshotRequest(),
+                {{"keelson-snapshot-format", "tar"}});
+  ASSERT_TRUE(cluster.RunUntil([&] { return call.over(); }));
+  EXPECT_EQ(call.status().code(), absl::StatusCode::kInvalidArgument);
 }
 
 TEST(SnapshotStreamTest, WaitsForASlowClientWhileWritesGoOn) {

@@ -187,7 +187,7 @@ TEST_F(WritePressureTest, ALeaderWhoseFlushNeverEndsHandsOver) {
   const size_t hangs = leader_;
   cluster_->member(hangs).SetSlowDisk(std::chrono::hours(1000));
   OpenCall snapshot(*cluster_, hangs, "/etcdserverpb.Maintenance/Snapshot",
-                    etcdserverpb::SnapshotRequest());
+                    etcdserverpb::SnapshotRequest(), {{"keelson-snapshot-format", "archive"}});
   cluster_->RunFor(milliseconds(1));  // it begins with a flush
   cluster_->member(hangs).SetSlowDisk({});
   std::vector<Writer> writers = {{(hangs + 1) % 3, kLarge, "large/"}};

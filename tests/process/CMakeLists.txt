@@ -64,6 +64,10 @@ if(KEELSON_WITH_GRPC)
     COMMAND ${Python3_EXECUTABLE} tests/process/etcd_backup_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(etcd_backup_test PROPERTIES LABELS process TIMEOUT 120 SKIP_RETURN_CODE 77)
+  add_test(NAME etcd_file_process_test
+    COMMAND ${Python3_EXECUTABLE} tests/process/etcd_file_test.py ${CMAKE_BINARY_DIR}/bin
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(etcd_file_process_test PROPERTIES LABELS process TIMEOUT 120 SKIP_RETURN_CODE 77)
   set_property(GLOBAL APPEND PROPERTY KEELSON_TESTS_process
     examples kvctl kvd kvd_next net_process)
   # kvd of the next version plays the other side of a rolling upgrade.

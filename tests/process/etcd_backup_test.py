@@ -36,7 +36,8 @@ def encode(text: str) -> str:
 class Server:
     """One member of etcd or Keelson, by its JSON gateway."""
 
-    def __init__(self, program: str, directory: Path, ports: list[int]) -> None:
+    def __init__(self, program: str, directory: Path, ports: list[int], *flags: str) -> None:
+        self.flags = flags
         self.program, self.directory = program, directory
         self.client, self.peer = (f"http://127.0.0.1:{port}" for port in ports)
 
@@ -46,7 +47,7 @@ class Server:
                 [self.program, "--name=m1", f"--data-dir={self.directory}",
                  f"--listen-client-urls={self.client}", f"--advertise-client-urls={self.client}",
                  f"--listen-peer-urls={self.peer}", f"--initial-advertise-peer-urls={self.peer}",
-                 f"--initial-cluster=m1={self.peer}"], stdout=log, stderr=log) as process:
+                 f"--initial-cluster=m1={self.peer}", *self.flags], stdout=log, stderr=log) as process:
             try:
                 self.wait(process)
                 yield self

@@ -159,7 +159,7 @@ TEST_F(SnapshotTest, WhoHasSeenMoreThanTheSnapshotIsToldSo) {
   EXPECT_GT(put->header.revision, 1'000'000);
 }
 
-TEST_F(SnapshotTest, WhatEtcdctlSavesIsTheSame) {
+TEST_F(SnapshotTest, WhatEtcdctlSavesIsRestoredToo) {
   if (!FindProgram("etcdctl")) GTEST_SKIP() << "SKIPPED, NOTHING WAS TESTED: no etcdctl";
   Load();
   const CommandResult saved =

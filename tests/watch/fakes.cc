@@ -60,6 +60,11 @@ class FakeCursor final : public storage::HistoryCursor {
 
 class FakeView final : public storage::ReadView {
  public:
+  absl::StatusOr<bool> VisitRecords(storage::RecordKind, std::string_view,
+                                    const storage::SliceBudget&, std::string*,
+                                    RecordVisitor) const override {
+    return absl::UnimplementedError("watchers read no records");
+  }
   FakeView(std::shared_ptr<std::vector<Change>> history, int64_t revision, int64_t compacted,
            std::shared_ptr<bool> broken, std::shared_ptr<int> opened)
       : history_(std::move(history)),

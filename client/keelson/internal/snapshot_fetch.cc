@@ -94,6 +94,7 @@ absl::Status FetchSnapshot(Core& core, const std::string& endpoint,
   }
   const auto inbox = std::make_shared<Inbox>();
   CallStart start{.endpoint = endpoint, .method = "/etcdserverpb.Maintenance/Snapshot"};
+  start.metadata.emplace_back("keelson-snapshot-format", "archive");
   if (call.timeout != absl::ZeroDuration()) start.timeout = call.timeout;
   const std::shared_ptr<Stream> stream =
       core.transport().OpenStream(std::move(start), inbox->Events(inbox));

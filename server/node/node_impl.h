@@ -231,6 +231,7 @@ class Node::Impl {
   bool commit_has_no_room_ = false;  // to be written: nothing is applied meanwhile
   uint64_t sealed_generation_ = 0;   // the newest snapshot that was received
   uint64_t checkpoints_ = 0;
+  std::optional<uint64_t> unwritable_generation_;  // of a store that was opened on a full disk
   std::vector<CheckpointDone> checkpoint_wanted_;  // of what is flushed
   Lifetime lifetime_;
   bool lease_promotion_due_ = false;

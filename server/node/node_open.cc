@@ -109,7 +109,14 @@ absl::Status Node::Impl::OpenStore() {
   if (auto status = storage::CreateDirectoriesDurably(*seams.fs, root); !status.ok()) {
     return status;
   }
+  const bool has_run = !identity.log || identity.log->group > 0;
   auto opened = storage::OpenCurrent(seams.fs, root, StoreOptions());
+  if (absl::IsResourceExhausted(opened.status()) && guard->full() && has_run) {
+    storage::MvccOptions without_writes = StoreOptions();
+    without_writes.metadata_in_memory = true;
+    opened = storage::OpenCurrent(seams.fs, root, without_writes);
+    if (opened.ok()) unwritable_generation_ = opened->generation;
+  }
   if (!opened.ok()) return opened.status();
   machine = MakeMachine(*std::move(opened));
   return machine->Load();
@@ -127,6 +134,7 @@ absl::Status Node::Impl::OpenLog(storage::WalRecovery* found) {
   wal_options.identity = {identity.cluster_id, identity.member.value()};
   wal_options.segment_bytes = options.wal_segment_bytes;
   wal_options.on_demand_bytes = std::min(wal_options.on_demand_bytes, options.wal_segment_bytes);
+  wal_options.append_at_open = true;
   wal_options.random = seams.random;
   if (identity.log && !kMutantForeignLogTaken) {
     wal_options.known = {identity.log->group, MemberPath(options, "identity"), true};

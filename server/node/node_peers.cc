@@ -60,7 +60,7 @@ void Node::Impl::SendHeld() {
 }
 
 void Node::Impl::SendAtOnce(std::vector<raft::Message> messages) {
-  if (network == nullptr) return;
+  if (network == nullptr || wal->repeat_waits()) return;
   for (raft::Message& message : messages) {
     Stamp(&message, seams.loop->BootNanos(), boot_id);
     const raft::NodeId to = message.to;

@@ -83,6 +83,9 @@ void Node::Impl::RetryWhatFoundNoRoom() {
   journal->Retry();
   if (guard->full()) keeper->WantDrop();
   if (!store_switch->installing()) keeper->Retry();
+  if (!guard->full() && unwritable_generation_ == machine->generation() && !keeper->busy()) {
+    keeper->MarkSpent();
+  }
   store_switch->ReopenIfSpent();
 }
 

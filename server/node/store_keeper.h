@@ -59,6 +59,8 @@ class StoreKeeper {
   bool spent() const { return spent_; }
   // A write found out that the store is spent, before a job has told.
   void FoundSpent();
+  // Asks for a replacement of the store without reporting a full disk.
+  void MarkSpent() { spent_ = true; }
   // The node replaces a spent store; until it is done nothing runs here. REQUIRES: free to.
   bool free_to_replace() const { return spent_ && !busy(); }
   void BeginReplacing();

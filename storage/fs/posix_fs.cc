@@ -295,16 +295,17 @@ absl::StatusOr<bool> PosixFileSystem::Exists(const std::string& path) {
   return ErrnoStatus(errno, "stat", path);
 }
 
+// A file system that reports no size, such as ramfs, has room until a write fails.
 absl::StatusOr<uint64_t> PosixFileSystem::FreeBytes(const std::string& path) {
   struct statvfs info;
   if (statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "statvfs", path);
-  return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
+  return info.f_blocks == 0 ? UINT64_MAX : static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
 }
 
 absl::StatusOr<uint64_t> PosixFileSystem::TotalBytes(const std::string& path) {
   struct statvfs info;
   if (statvfs(path.c_str(), &info) != 0) return ErrnoStatus(errno, "statvfs", path);
-  return static_cast<uint64_t>(info.f_blocks) * info.f_frsize;
+  return info.f_blocks == 0 ? UINT64_MAX : static_cast<uint64_t>(info.f_blocks) * info.f_frsize;
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& path) {

@@ -37,6 +37,9 @@ struct MvccOptions {
   bool manual_background = false;
   // Open fails where the directory holds no store instead of creating one.
   bool must_exist = false;
+  // Open writes nothing to the disk, and the first flush or compaction spends the store as a full
+  // disk would (memory_metadata_fs.h). Commits and checkpoints work.
+  bool metadata_in_memory = false;
   // Opens as after PauseCompactions(true). Else RocksDB begins what is due before Open returns.
   bool compactions_paused = false;
   uint64_t block_cache_bytes = 32 << 20;

@@ -9,6 +9,7 @@
 #include "rocksdb/write_batch.h"
 #include "storage/mvcc/checkpoint_mend.h"
 #include "storage/mvcc/manifest_tail.h"
+#include "storage/mvcc/memory_metadata_fs.h"
 #include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
@@ -41,6 +42,12 @@ RocksDb::~RocksDb() {
 absl::StatusOr<std::shared_ptr<RocksDb>> RocksDb::Open(const MvccOptions& options, bool read_only) {
   std::shared_ptr<rocksdb::FileSystem> fs;
   if (options.fs != nullptr) fs = MakeRocksFileSystem(options.fs);
+  if (options.metadata_in_memory) {
+    auto overlay = MakeMemoryMetadataFileSystem(fs != nullptr ? fs : rocksdb::FileSystem::Default(),
+                                                options.dir);
+    if (!overlay.ok()) return overlay.status();
+    fs = *std::move(overlay);
+  }
   auto env = std::make_shared<RocksEnv>(std::move(fs), options.manual_background);
   env->PauseCompactions(options.compactions_paused);
   std::shared_ptr<RocksDb> result(new RocksDb(options, std::move(env)));

@@ -35,6 +35,7 @@ class Recovery {
                     : ReplayUpTo(*chain->links[i].segment, chain->links[i + 1].first.follows);
       if (!status.ok()) return status;
       log_.segments.push_back(chain->links[i].segment);
+      log_.ends.push_back(end_);
     }
     status = CheckEvidence();
     if (!status.ok()) return status;
@@ -152,6 +153,7 @@ class Recovery {
     log_.hard = frame.hard;
     if (frame.resets_log) log_.snapshot_marker = frame.prev;
     log_.last_group = frame;
+    end_ = offset + PadToSector(frame.bytes);
     ++log_.groups;
     log_.bytes += PadToSector(frame.bytes);
     return std::optional<RecordDamage>();
@@ -188,6 +190,7 @@ class Recovery {
   std::vector<std::string>* const notes_;
   std::vector<std::shared_ptr<Segment>> opened_;
   RecoveredLog log_;
+  uint64_t end_ = 0;  // of the last group, in its segment
 };
 
 }  // namespace

@@ -24,6 +24,7 @@ struct DurableEvidence {
 
 struct RecoveredLog {
   std::vector<std::shared_ptr<Segment>> segments;  // of the log, oldest first
+  std::vector<uint64_t> ends;  // for each of them, the offset behind its last group in the log
   std::vector<std::shared_ptr<Segment>> unused;  // spares, and segments whose groups were given up
   LogIndex index;
   raft::HardState hard;  // commit as the log itself knows it

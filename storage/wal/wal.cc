@@ -37,6 +37,7 @@ void Wal::Append(raft::PersistBatch batch) {
     KEELSON_CHECK(!first.IsNone() && terms_.Covers(first.Prev()), "entries follow the log");
     group.prev = {terms_.At(first.Prev()), first.Prev()};
     terms_.TruncateTo(first.Prev());
+    unreplaced_last_ = std::min(unreplaced_last_, first.Prev());
     for (const raft::Entry& entry : batch.entries) terms_.Append(entry.id());
     group.entries = std::move(batch.entries);
   }
@@ -52,6 +53,7 @@ void Wal::SaveSnapshotMarker(EntryId snapshot, const HardState& hard_state) {
   group.needs_write = true;
   group.prev = snapshot;
   terms_.Reset(snapshot);
+  unreplaced_last_ = Index();
   pending_.Absorb(std::move(group));
 }
 
@@ -134,6 +136,7 @@ absl::Status Wal::WriteDone(std::unique_ptr<WalWrite> job) {
     }
     case WalWrite::Outcome::kDurable:
       full_ = false;
+      repeat_waits_ = false;
       Publish(*job);
       return absl::OkStatus();
     default:
@@ -191,6 +194,7 @@ absl::Status Wal::WriteCommit(Index commit) {
 void Wal::Retire(std::shared_ptr<Segment> segment) { released_.push_back(std::move(segment)); }
 
 void Wal::Release(Index index) {
+  if (repeat_waits_) return;
   while (segments_.size() > 1 && index_.IsBehind(segments_.front()->header.sequence, index)) {
     index_.DropSegment(segments_.front()->header.sequence);
     Retire(std::move(segments_.front()));

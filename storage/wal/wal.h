@@ -34,10 +34,12 @@ struct WalOptions {
   WalIdentity identity;
   // Of a full-size segment file. At least 16 KiB, a multiple of 4096.
   uint64_t segment_bytes = 64 << 20;
-  // Of a segment that is made because none is ready (also at every start). Multiple of 4096.
+  // Of a segment that is made because none is ready. Multiple of 4096.
   uint64_t on_demand_bytes = 4 << 20;
   // How many full-size segments are kept ready.
   size_t ready_segments = 2;
+  // Open appends to the last segment if its end is intact. If false, Open always begins a segment.
+  bool append_at_open = false;
   SyncMethod method = SyncMethod::kFdatasync;
   bool direct = false;  // small groups may be written by WalWrite::Start
   // 64 uniform random bits; salts of segments. REQUIRES: set.
@@ -72,12 +74,13 @@ struct WalStats {
 
 class Wal : public raft::LogReader {
  public:
-  // Blocks. Recovers the log in `dir` (made if missing), repeats what wasn't proven durable, begins
-  // a new segment; what it reports is durable. `fs` must outlive the Wal. Errors:
+  // Blocks. Recovers the log in `dir` (made if missing), repeats what wasn't proven durable, and
+  // writes a first group, which waits if the disk is full. What it reports is durable unless
+  // repeat_waits(). `fs` must outlive the Wal. Errors:
   //   DataLoss            damage that is no torn write, a file missing, a failing disk
   //   FailedPrecondition  another member's or cluster's files, a later format, or an older copy of
   //                       the log that WalOptions::known is about
-  //   ResourceExhausted   no room for a new segment: release the reserve file and try again
+  //   ResourceExhausted   no room for a new log: release the reserve file and try again
   static absl::StatusOr<std::unique_ptr<Wal>> Open(FileSystem* fs, std::string dir,
                                                    WalOptions options, WalRecovery* recovery);
   // Drops jobs that were not given back; what they wrote may or may not be found later.
@@ -133,6 +136,9 @@ class Wal : public raft::LogReader {
   const absl::Status& status() const { return status_; }
   // The last write found no space and is waiting.
   bool is_full() const { return full_; }
+  // Open found no space to repeat the last group, which may not be durable. The member must not
+  // send Raft messages until the next write has succeeded.
+  bool repeat_waits() const { return repeat_waits_; }
 
   raft::EntryId base() const { return index_.terms().base(); }
   raft::Index durable_last() const { return index_.last(); }
@@ -147,7 +153,9 @@ class Wal : public raft::LogReader {
   absl::Status Recover(WalRecovery* recovery);
   absl::StatusOr<std::vector<std::string>> SegmentNames();
   absl::StatusOr<PendingGroup> Repetition(const GroupFrame& group);
-  absl::Status BeginNewSegment(const RecoveredLog& log);
+  absl::Status Resume(RecoveredLog& log);
+  absl::StatusOr<bool> ReopenLastSegment(const RecoveredLog& log);
+  absl::Status WriteFirstGroup(const RecoveredLog& log, bool new_segment);
   SegmentPlan PlanSegment(uint64_t file_bytes);
   std::unique_ptr<WalWrite> MakeWrite(PendingGroup group);
   void PlaceWrite(WalWrite* job, bool new_segment);
@@ -167,6 +175,8 @@ class Wal : public raft::LogReader {
   std::unique_ptr<CommitFile> commit_file_;
   absl::Status status_;
   bool full_ = false;
+  bool repeat_waits_ = false;
+  raft::Index unreplaced_last_;  // while the repeat waits, the recovered log is readable up to here
 
   // What is durable.
   LogIndex index_;

@@ -1,4 +1,4 @@
-// The part of Wal that opens a log: recovery, then a new segment with the first group of this life.
+// The part of Wal that opens a log: it recovers the log, and wal_resume.cc makes it writable.
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -90,10 +90,9 @@ absl::Status Wal::Recover(WalRecovery* recovery) {
   segments_.assign(log->segments.begin(), log->segments.end());
   next_sequence_ = log->highest_sequence + 1;
   next_group_ = std::max(log->highest_group, commit_file_->durable()) + 1;
-  status = BeginNewSegment(*log);
+  status = Resume(*log);
   if (!status.ok()) return status;
 
-  for (std::shared_ptr<Segment>& segment : log->unused) Retire(std::move(segment));
   Release(Index());
   recovery->is_new = log->groups == 0;
   recovery->hard_state = hard_;
@@ -103,40 +102,6 @@ absl::Status Wal::Recover(WalRecovery* recovery) {
   recovery->cut_torn_tail = log->cut_torn_tail;
   recovery->commit_may_be_behind = commit_file_->may_be_behind();
   return absl::OkStatus();
-}
-
-// What the unproven group `group` brought, to be written again.
-absl::StatusOr<PendingGroup> Wal::Repetition(const GroupFrame& group) {
-  PendingGroup again;
-  again.resets_log = group.resets_log;
-  again.prev = group.prev;
-  Index next = group.prev.index.Next();
-  while (group.entries > again.entries.size()) {
-    auto entries = Read(next, index_.last().Next(), kMaxGroupBytes);
-    if (!entries.ok()) return entries.status();
-    for (raft::Entry& entry : *entries) again.entries.push_back(std::move(entry));
-    next = again.entries.back().index.Next();
-  }
-  KEELSON_CHECK(again.entries.size() == group.entries, "the last group ends with the last entry");
-  return again;
-}
-
-absl::Status Wal::BeginNewSegment(const RecoveredLog& log) {
-  PendingGroup first;
-  follows_ = log.last_group.number;
-  durable_group_ = log.last_group.number;
-  if (!log.last_is_proven) {
-    auto again = Repetition(log.last_group);
-    if (!again.ok()) return again.status();
-    first = std::move(*again);
-    follows_ = log.last_group.follows;
-    durable_group_ = log.last_group.follows;
-  }
-  std::unique_ptr<WalWrite> job = MakeWrite(std::move(first));
-  PlaceWrite(job.get(), true);
-  absl::Status run = job->Run();
-  absl::Status done = WriteDone(std::move(job));
-  return run.ok() ? done : run;
 }
 
 }  // namespace keelson::storage

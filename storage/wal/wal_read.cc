@@ -48,7 +48,7 @@ absl::StatusOr<std::vector<Entry>> Wal::Read(Index lo, Index hi, size_t max_byte
     return absl::OutOfRangeError(
         absl::StrCat("entry ", lo.value(), " is behind the log's base ", base().index.value()));
   }
-  const Index safe = SafeLast();
+  const Index safe = (repeat_waits_ ? unreplaced_last_ : SafeLast());
   if (lo > safe) {
     return absl::UnavailableError(absl::StrCat("entry ", lo.value(), " is not durable yet"));
   }

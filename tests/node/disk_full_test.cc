@@ -344,11 +344,52 @@ TEST_F(DiskFullTest, AStartOnAFullDiskUsesTheReserveAndTheAlarmOfAFormerLifeClea
   EXPECT_TRUE(cluster.WaitForAlarms(0, "0:NOSPACE"));
   member.Crash();
   Fill(member);
-  EXPECT_TRUE(absl::IsResourceExhausted(member.Start())) << "nothing is left to start with";
   Empty(member);
   ASSERT_TRUE(member.Start().ok());
   EXPECT_EQ(cluster.Get(0, "k/1"), "one");
   EXPECT_TRUE(cluster.WaitForAlarms(0, ""));
+  MustPut(0, "k/2", "two");
+}
+
+TEST_F(DiskFullTest, WithNoByteFreeAMemberStartsAgainAndAgainAndTakesWritesOnceThereIsRoom) {
+  Start(1);
+  NodeCluster& cluster = *cluster_;
+  SimMember& member = cluster.member(0);
+  for (int i = 0; i < 100; ++i) MustPut(0, absl::StrCat("k/", i), std::string(3000, 'a'));
+  MustPut(0, "k/last", "only in the log");
+  ASSERT_GT(cluster.node(0).store().disk_bytes(), 0u);
+  for (int start = 0; start < 5; ++start) {
+    member.Crash();
+    member.disk().SetQuota(0);
+    const absl::Status started = member.Start();
+    ASSERT_TRUE(started.ok()) << started;
+    EXPECT_EQ(cluster.Get(0, "k/0"), std::string(3000, 'a'));
+    EXPECT_EQ(cluster.Get(0, "k/last"), "only in the log");
+    ExpectRefused(0);
+  }
+  member.disk().SetQuota(kDisk);
+  ASSERT_TRUE(cluster.RunUntil([&] { return !Full(0); }, seconds(5)));
+  for (int i = 0; i < 100; ++i) MustPut(0, absl::StrCat("l/", i), std::string(3000, 'b'));
+  member.PowerLoss();
+  ASSERT_TRUE(member.Start().ok());
+  EXPECT_EQ(cluster.Get(0, "k/0"), std::string(3000, 'a'));
+  EXPECT_EQ(cluster.Get(0, "l/99"), std::string(3000, 'b'));
+}
+
+TEST_F(DiskFullTest, AMemberThatCannotEvenOverwriteItsLogServesSerializableReads) {
+  Start(1);
+  NodeCluster& cluster = *cluster_;
+  SimMember& member = cluster.member(0);
+  MustPut(0, "k/1", "one");
+  member.Crash();
+  member.disk().SetCopyOnWrite(true);
+  member.disk().SetQuota(0);
+  const absl::Status started = member.Start();
+  ASSERT_TRUE(started.ok()) << started;
+  cluster.RunFor(seconds(2));
+  EXPECT_EQ(cluster.Get(0, "k/1", /*serializable=*/true), "one");
+  member.disk().SetQuota(kDisk);
+  ASSERT_TRUE(cluster.RunUntil([&] { return !Full(0); }, seconds(5)));
   MustPut(0, "k/2", "two");
 }
 
@@ -414,9 +455,7 @@ class RandomDisks {
     for (size_t i = 0; i < 3; ++i) {
       if (cluster_.member(i).up()) continue;
       const absl::Status status = cluster_.member(i).Start();
-      if (!status.ok()) {
-        EXPECT_TRUE(full_[i] && absl::IsResourceExhausted(status)) << status;
-      }
+      EXPECT_TRUE(status.ok()) << status;
     }
   }
 

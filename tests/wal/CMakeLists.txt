@@ -1,5 +1,5 @@
 keelson_test(wal_test
-  SRCS log_owner_test.cc recovery_table_test.cc wal_faults_test.cc wal_parts_test.cc wal_test.cc
+  SRCS log_owner_test.cc recovery_table_test.cc wal_faults_test.cc wal_parts_test.cc wal_resume_test.cc wal_test.cc
   DEPS keelson_wal
   LABELS fast thread)
 

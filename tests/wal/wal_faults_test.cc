@@ -194,17 +194,13 @@ TEST(WalFaults, ASegmentThatCannotBeRecycledOnAFullCopyOnWriteDiskGivesItsRoomBa
   EXPECT_LT(log.fs.UsedBytes(), before);
 }
 
-TEST(WalFaults, AFullDiskAtTheStartIsToldFromABrokenOne) {
+TEST(WalFaults, ANewLogOnAFullDiskIsToldFromOneOnABrokenDisk) {
   WalHarness log;
-  log.MustOpen();
-  log.AppendRange(1, 1, 1);
-  log.MustWrite();
-  log.wal.reset();
-  log.fs.SetCapacity(log.fs.UsedBytes());
+  log.fs.SetCapacity(8192);
   EXPECT_TRUE(absl::IsResourceExhausted(log.Open()));
   log.fs.SetCapacity(1 << 30);
   log.MustOpen();
-  EXPECT_EQ(log.Ids(), "1/1");
+  EXPECT_TRUE(log.recovery.is_new);
 }
 
 TEST(WalFaults, UpkeepThatFindsNoRoomIsAskedAgain) {

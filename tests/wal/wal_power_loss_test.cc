@@ -202,6 +202,7 @@ class Scenario {
     while (true) {
       if (cut_most_ > 0) log_.fs.CutPowerAfter(faults_() % cut_most_);
       const uint64_t errors_before = errors();
+      log_.options.append_at_open = faults_() % 4 != 0;
       absl::Status status = log_.Open();
       if (status.ok()) break;
       if (log_.fs.power_is_cut()) {

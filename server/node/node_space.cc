@@ -82,10 +82,9 @@ void Node::Impl::RetryWhatFoundNoRoom() {
   commit_has_no_room_ = false;
   journal->Retry();
   if (guard->full()) keeper->WantDrop();
+  // Before the retry, because a flush of this store would report a full disk again.
+  if (!guard->full() && unwritable_generation_ == machine->generation()) keeper->MarkSpent();
   if (!store_switch->installing()) keeper->Retry();
-  if (!guard->full() && unwritable_generation_ == machine->generation() && !keeper->busy()) {
-    keeper->MarkSpent();
-  }
   store_switch->ReopenIfSpent();
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "base/json_items.h"
 #include "base/utf8.h"
 
 namespace keelson {
@@ -94,8 +95,11 @@ absl::StatusOr<std::string> TakeString(std::string_view& text) {
 class Parser {
  public:
   explicit Parser(std::string_view& text) : text_(text) {}
+  Parser(std::string_view& text, std::string_view member, const JsonItemVisitor* visit)
+      : text_(text), member_(member), visit_(visit) {}
 
-  absl::StatusOr<JsonValue> Value(int depth) {
+  // `visited`: if the value is an array, its items go to the visitor.
+  absl::StatusOr<JsonValue> Value(int depth, bool visited = false) {
     SkipBlanks(text_);
     if (depth > kMaxDepth) return Bad("too deep", text_);
     if (text_.empty()) return Bad("a value is missing", text_);
@@ -103,7 +107,7 @@ class Parser {
       case '{':
         return Object(depth);
       case '[':
-        return Array(depth);
+        return Array(depth, visited);
       case '"': {
         auto text = TakeString(text_);
         if (!text.ok()) return text.status();
@@ -127,7 +131,8 @@ class Parser {
       if (!name.ok()) return name.status();
       SkipBlanks(text_);
       if (!Take(text_, ':')) return Bad("a colon is missing", text_);
-      auto member = Value(depth + 1);
+      auto member =
+          Value(depth + 1, visit_ != nullptr && depth == object_depth_ && *name == member_);
       if (!member.ok()) return member;
       value.members.emplace_back(*std::move(name), *std::move(member));
       SkipBlanks(text_);
@@ -136,7 +141,8 @@ class Parser {
     }
   }
 
-  absl::StatusOr<JsonValue> Array(int depth) {
+  absl::StatusOr<JsonValue> Array(int depth, bool visited) {
+    if (depth == 0) object_depth_ = 1;
     JsonValue value{.kind = JsonValue::Kind::kArray};
     text_.remove_prefix(1);
     SkipBlanks(text_);
@@ -144,7 +150,11 @@ class Parser {
     while (true) {
       auto item = Value(depth + 1);
       if (!item.ok()) return item;
-      value.items.push_back(*std::move(item));
+      if (!visited) {
+        value.items.push_back(*std::move(item));
+      } else if (auto status = (*visit_)(*item, depth > 0); !status.ok()) {
+        return status;
+      }
       SkipBlanks(text_);
       if (Take(text_, ']')) return value;
       if (!Take(text_, ',')) return Bad("a comma or ] is missing", text_);
@@ -170,6 +180,9 @@ class Parser {
   }
 
   std::string_view& text_;
+  const std::string_view member_;
+  const JsonItemVisitor* const visit_ = nullptr;
+  int object_depth_ = 0;  // of the objects whose member_ is visited
 };
 
 void AppendJson(const JsonValue& value, std::string* json) {
@@ -304,6 +317,13 @@ std::string ToJson(const JsonValue& value) {
 absl::StatusOr<JsonValue> TakeJson(std::string_view& text) {
   auto value = Parser(text).Value(0);
   SkipBlanks(text);
+  return value;
+}
+
+absl::StatusOr<JsonValue> TakeJsonItems(std::string_view& text, std::string_view member,
+                                        JsonItemVisitor visit) {
+  auto value = Parser(text, member, &visit).Value(0, /*visited=*/true);
+  if (value.ok()) SkipBlanks(text);
   return value;
 }
 

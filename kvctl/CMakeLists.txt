@@ -4,7 +4,7 @@ if(KEELSON_WITH_GRPC)
   # The command line's frame, and the commands of the store.
   keelson_library(kvctl_store
     SRCS
-      cli/addresses.cc cli/discovery.cc cli/flags.cc cli/http_get.cc
+      cli/addresses.cc cli/discovery.cc cli/flags.cc cli/http_get.cc cli/limits.cc
       cli/password.cc cli/profile.cc cli/profile_edit.cc cli/progress.cc cli/report.cc
       cli/settings.cc cli/stop.cc cli/text_input.cc
       output/table.cc output/text.cc output/writer_fields.cc output/writer_json.cc
@@ -12,7 +12,7 @@ if(KEELSON_WITH_GRPC)
       keys/diff_command.cc keys/history_command.cc keys/kv_arguments.cc keys/kv_commands.cc
       keys/lease_commands.cc keys/pages.cc keys/tree_command.cc keys/txn_command.cc keys/txn_text.cc
       keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc
-      transfer/backup_command.cc transfer/mirror_command.cc transfer/save_file.cc
+      transfer/backup_command.cc transfer/mirror_command.cc transfer/preflight.cc transfer/save_file.cc
       transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
       members/doctor.cc members/doctor_command.cc members/endpoint_commands.cc members/load.cc

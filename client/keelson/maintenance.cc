@@ -1,5 +1,6 @@
 #include "client/keelson/maintenance.h"
 
+#include "absl/strings/numbers.h"
 #include "client/keelson/internal/ask.h"
 #include "client/keelson/internal/snapshot_fetch.h"
 
@@ -29,7 +30,14 @@ etcdserverpb::AlarmType ToWire(AlarmType type) {
   return etcdserverpb::NONE;
 }
 
-MemberStatus FromWire(const etcdserverpb::StatusResponse& response) {
+int64_t LimitIn(const internal::Metadata& metadata, std::string_view key) {
+  const std::string* text = internal::Find(metadata, key);
+  int64_t limit = 0;
+  return text != nullptr && absl::SimpleAtoi(*text, &limit) ? limit : 0;
+}
+
+MemberStatus ToMemberStatus(const etcdserverpb::StatusResponse& response,
+                            const internal::Metadata& metadata) {
   return {.header = internal::ToHeader(response.header()),
           .version = response.version(),
           .db_size = response.dbsize(),
@@ -41,7 +49,9 @@ MemberStatus FromWire(const etcdserverpb::StatusResponse& response) {
           .raft_applied_index = response.raftappliedindex(),
           .errors = {response.errors().begin(), response.errors().end()},
           .is_learner = response.islearner(),
-          .storage_version = response.storageversion()};
+          .storage_version = response.storageversion(),
+          .max_request_bytes = LimitIn(metadata, "keelson-max-request-bytes"),
+          .max_txn_ops = LimitIn(metadata, "keelson-max-txn-ops")};
 }
 
 // A question whose result is known already.
@@ -57,11 +67,11 @@ template <typename Response, typename Convert>
 auto AskMember(const std::shared_ptr<internal::Core>& core, const std::string& endpoint,
                const std::string& method, internal::Effect effect,
                const google::protobuf::MessageLite& request, const CallOptions& call,
-               Convert convert) -> Future<decltype(convert(std::declval<Response&>()))> {
+               Convert convert) {
+  using Result = decltype(internal::Converted(convert, std::declval<Response&>(), {}));
   const auto address = internal::ParseEndpoint(endpoint, core->options().tls.wanted());
   if (!address.ok()) {
-    return Ended<decltype(convert(std::declval<Response&>()))>(
-        core, WithOutcome(address.status(), Outcome::kFailed));
+    return Ended<Result>(core, WithOutcome(address.status(), Outcome::kFailed));
   }
   return internal::Ask<Response>(core, "/etcdserverpb.Maintenance/" + method, effect, request, call,
                                  std::move(convert), *address);
@@ -112,7 +122,7 @@ Future<MemberStatus> Maintenance::StatusAsync(const std::string& endpoint,
                                               const CallOptions& call) const {
   return AskMember<etcdserverpb::StatusResponse>(
       core_, endpoint, "Status", internal::Effect::kReads, etcdserverpb::StatusRequest(), call,
-      [](const etcdserverpb::StatusResponse& response) { return FromWire(response); });
+      ToMemberStatus);
 }
 
 absl::StatusOr<MemberStatus> Maintenance::Status(const std::string& endpoint,

@@ -34,6 +34,9 @@ struct MemberStatus {
   std::vector<std::string> errors = {};
   bool is_learner = false;
   std::string storage_version = {};  // empty if the member does not say
+  // The member's --max-request-bytes and --max-txn-ops; 0 if it does not report them.
+  int64_t max_request_bytes = 0;
+  int64_t max_txn_ops = 0;
 
   bool is_leader() const { return leader != 0 && leader == header.member_id; }
 };

@@ -6,6 +6,7 @@
 #include "client/keelson/identity.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/http_get.h"
+#include "kvctl/cli/limits.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/output/text.h"
 
@@ -96,10 +97,6 @@ std::string Advice(const absl::Status& status) {
     return "`kvctl endpoint status` shows which members answer; without a majority of them only "
            "reads from one member work: `kvctl get --serializable`, or --stale-ok, which tells the "
            "age.";
-  }
-  if (absl::StrContains(text, "database space exceeded")) {
-    return "The store is full: delete keys, `kvctl compact` old revisions, then `kvctl alarm "
-           "disarm`.";
   }
   if (absl::StrContains(text, "has been compacted")) {
     return "What was before is gone. Ask for a later revision, or leave --rev out for the present.";
@@ -203,6 +200,8 @@ ExitCode Invocation::Report(const absl::Status& status) const {
   if (absl::StrContains(text, "certificates of the former one are refused")) {
     advice = RenewedNow(*this);
   }
+  const auto limit = ExplainLimit(status, client(), endpoints());
+  if (limit) err() << *limit << "\n";
   if (advice.empty()) advice = Advice(status);
   if (!advice.empty()) err() << advice << "\n";
   const auto& variables = environment().variables;

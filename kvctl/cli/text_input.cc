@@ -4,9 +4,9 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/text_file.h"
@@ -30,6 +30,26 @@ std::string WayOfBackup(std::string_view bytes) {
   return "";
 }
 
+// Reads in blocks, because the standard input is slow byte by byte. The blocks are freed while they
+// are joined: a string that grows would need twice the size of the input.
+std::string ReadAll(std::istream& in) {
+  constexpr std::streamsize kBlockBytes = 1 << 20;
+  std::vector<std::string> blocks;
+  size_t total = 0;
+  while (in.good()) {
+    std::string& block = blocks.emplace_back(kBlockBytes, '\0');
+    block.resize(static_cast<size_t>(in.read(block.data(), kBlockBytes).gcount()));
+    total += block.size();
+  }
+  std::string bytes;
+  bytes.reserve(total);
+  for (std::string& block : blocks) {
+    bytes += block;
+    std::string().swap(block);
+  }
+  return bytes;
+}
+
 absl::Status Bad(const std::string& name, std::string_view what) {
   return absl::InvalidArgumentError(
       absl::StrCat(NameOfInput(name), absl::string_view(what.data(), what.size())));
@@ -51,7 +71,9 @@ absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in)
     file.open(name, std::ios::binary);
     if (!file.is_open()) return Bad(name, std::strerror(errno));
   }
-  std::string bytes(std::istreambuf_iterator<char>(file.is_open() ? file : in), {});
+  std::istream& source = file.is_open() ? file : in;
+  std::string bytes = ReadAll(source);
+  if (source.bad()) return Bad(name, "the input could not be read");
   if (const std::string way = WayOfBackup(bytes); !way.empty()) return Bad(name, way);
   return bytes;
 }

@@ -7,7 +7,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "base/json_items.h"
 #include "kvctl/cli/addresses.h"
+#include "kvctl/cli/limits.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
 #include "proto/keelson/cluster_keys.h"
@@ -81,6 +83,18 @@ class ExportReader {
     return absl::OkStatus();
   }
 
+  absl::Status TakePair(const JsonValue& json) {
+    auto pair = ToPair(json);
+    if (!pair.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("pair ", taken_ + 1, ": ", pair.status().message()));
+    }
+    ++taken_;
+    const absl::Status status = take_(*std::move(pair));
+    refused_ = !status.ok();
+    return status;
+  }
+
   // Whether the last failure was not the text's, but of who took a pair.
   bool refused() const { return refused_; }
 
@@ -103,18 +117,6 @@ class ExportReader {
     if (!number.ok()) return number.status();
     expected_ = *number;
     return absl::OkStatus();
-  }
-
-  absl::Status TakePair(const JsonValue& json) {
-    auto pair = ToPair(json);
-    if (!pair.ok()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("pair ", taken_ + 1, ": ", pair.status().message()));
-    }
-    ++taken_;
-    const absl::Status status = take_(*std::move(pair));
-    refused_ = !status.ok();
-    return status;
   }
 
   absl::FunctionRef<absl::Status(client::KeyValue)> take_;
@@ -149,6 +151,12 @@ absl::StatusOr<KeyMap> ReadKeyMap(const ParsedFlags& flags) {
   return KeyMap{.prefix = prefix, .new_prefix = cut ? "" : prefix};
 }
 
+bool IsIdentityKey(const std::string& key) {
+  return absl::StartsWith(key, cluster_keys::kAuthority) ||
+         absl::StartsWith(key, cluster_keys::kIdentities) ||
+         absl::StartsWith(key, cluster_keys::kRevoked);
+}
+
 absl::Status Putter::Put(const std::string& key, const std::string& value) {
   return Add(key, value.size(), client::Op::Put(key, value));
 }
@@ -158,36 +166,50 @@ absl::Status Putter::Delete(const std::string& key) {
 }
 
 absl::Status Putter::Add(const std::string& key, size_t bytes, client::Op op) {
-  for (const char* own :
-       {cluster_keys::kAuthority, cluster_keys::kIdentities, cluster_keys::kRevoked}) {
-    if (!absl::StartsWith(key, own)) continue;
+  if (IsIdentityKey(key)) {
     ++left_out_;
     return absl::OkStatus();
   }
   const bool there = std::find(keys_.begin(), keys_.end(), key) != keys_.end();
   const size_t size = key.size() + bytes;
-  if (there || keys_.size() == most_ops_ || (bytes_ > 0 && bytes_ + size > kMostBytes)) {
+  if (there || keys_.size() >= most_ops_ || (bytes_ > 0 && bytes_ + size > kMostBytes)) {
     if (auto status = Flush(); !status.ok()) return status;
   }
-  txn_.Then(std::move(op));
+  ops_.push_back(std::move(op));
   keys_.push_back(key);
   bytes_ += size;
   return absl::OkStatus();
 }
 
-absl::Status Putter::Flush() {
-  if (keys_.empty()) return absl::OkStatus();
+absl::Status Putter::Commit(size_t first, size_t count) {
+  client::Txn txn;
+  for (size_t i = first; i < first + count; ++i) txn.Then(ops_[i]);
   absl::Status status;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    status = kv_.Commit(txn_).status();
+    status = kv_.Commit(txn).status();
     const bool again =
         !status.ok() && (client::OutcomeOf(status) == client::Outcome::kUnknown ||
                          absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status));
     if (!again) break;
   }
-  if (!status.ok()) return status;
-  done_ += static_cast<int64_t>(keys_.size());
-  txn_ = {};
+  return status;
+}
+
+absl::Status Putter::Flush() {
+  size_t at_once = ops_.size();
+  for (size_t first = 0; first < ops_.size();) {
+    const size_t count = std::min(at_once, ops_.size() - first);
+    absl::Status status = Commit(first, count);
+    if (count > 1 && (IsTooLarge(status) || HasTooManyOps(status))) {
+      at_once = count / 2;
+      if (HasTooManyOps(status)) most_ops_ = at_once;
+      continue;
+    }
+    if (!status.ok()) return FromTargetCluster(status);
+    first += count;
+    done_ += static_cast<int64_t>(count);
+  }
+  ops_.clear();
   keys_.clear();
   bytes_ = 0;
   return absl::OkStatus();
@@ -233,8 +255,10 @@ absl::Status ReadExport(std::string_view text,
         "there is nothing to import: was it cut off? (an export without keys has a header)");
   }
   for (std::string_view value = text; !value.empty(); value = next_value()) {
-    const auto json = TakeJson(text);
-    if (!json.ok()) return at_line(text, json.status());
+    const auto json = TakeJsonItems(text, "kvs", [&reader](const JsonValue& item, bool is_pair) {
+      return is_pair ? reader.TakePair(item) : reader.Take(item);
+    });
+    if (!json.ok()) return reader.refused() ? json.status() : at_line(text, json.status());
     const absl::Status status = reader.Take(*json);
     if (!status.ok()) return reader.refused() ? status : at_line(value, status);
   }

@@ -28,9 +28,12 @@ struct KeyMap {
 std::vector<FlagSpec> KeyMapFlags();
 absl::StatusOr<KeyMap> ReadKeyMap(const ParsedFlags& flags);
 
-// Writes to a cluster: several changes at once, in transactions that etcd's limits allow. What is
-// told is that the puts were done; done twice they do no harm, so an unknown outcome is tried
-// again. One thread.
+// Whether `key` says who belongs to a cluster. Such keys are not transferred.
+bool IsIdentityKey(const std::string& key);
+
+// Writes to a cluster, several changes in one transaction. A transaction that exceeds the cluster's
+// limits is split. One with an unknown outcome is retried, because a repeated put does no harm.
+// One thread.
 class Putter {
  public:
   // Below etcd's 128 operations of a transaction.
@@ -53,11 +56,12 @@ class Putter {
 
  private:
   absl::Status Add(const std::string& key, size_t bytes, client::Op op);
+  absl::Status Commit(size_t first, size_t count);
 
   client::Kv kv_;
-  const size_t most_ops_;
-  client::Txn txn_;
-  std::vector<std::string> keys_;  // of txn_: a key may be there once
+  size_t most_ops_;
+  std::vector<client::Op> ops_;
+  std::vector<std::string> keys_;  // of ops_: a key may be there once
   size_t bytes_ = 0;
   int64_t done_ = 0;
   int64_t left_out_ = 0;

@@ -1,14 +1,17 @@
 // export and import.
 #include <memory>
+#include <optional>
 #include <ostream>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "kvctl/cli/addresses.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
 #include "kvctl/cli/text_input.h"
 #include "kvctl/keys/pages.h"
+#include "kvctl/transfer/preflight.h"
 #include "kvctl/transfer/save_file.h"
 #include "kvctl/transfer/transfer.h"
 
@@ -66,6 +69,37 @@ class ClusterSink : public Sink {
 
  private:
   Putter putter_;
+  const KeyMap map_;
+};
+
+// Stores nothing, and notes what the pairs demand of a cluster's limits.
+class PreflightSink : public Sink {
+ public:
+  explicit PreflightSink(KeyMap map) : map_(std::move(map)) {}
+  absl::Status Add(const client::KeyValue& pair) override {
+    preflight_.Add(map_.Map(pair.key), pair.value);
+    return absl::OkStatus();
+  }
+  absl::Status End() override { return absl::OkStatus(); }
+
+  // Reports why the pairs cannot be stored in `target`, and returns the exit code for that.
+  std::optional<ExitCode> Refuse(Invocation& invocation, const client::Client& target,
+                                 const std::vector<std::string>& endpoints, bool dry_run) const {
+    const absl::Status status = preflight_.Check(target, endpoints, map_.new_prefix);
+    if (status.ok()) return std::nullopt;
+    // The writes that follow retry these errors, and a dry run needs no cluster.
+    if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) {
+      if (dry_run)
+        invocation.err() << "kvctl: the cluster is not available, so its limits were not checked\n";
+      return std::nullopt;
+    }
+    const ExitCode code = invocation.Report(client::WithOutcome(status, client::Outcome::kFailed));
+    invocation.err() << "Nothing was stored.\n";
+    return code;
+  }
+
+ private:
+  Preflight preflight_;
   const KeyMap map_;
 };
 
@@ -144,6 +178,11 @@ ExitCode ReportTransfer(Invocation& invocation, const absl::Status& status) {
 ExitCode ExportToCluster(Invocation& invocation, const KeyMap& map) {
   const auto other = ConnectTo(invocation, invocation.flags().List("to"), "to-", true);
   if (!other.ok()) return invocation.Misused(std::string(other.status().message()));
+  PreflightSink preflight(map);
+  const auto measured = CopyAll(invocation, invocation.client(), map.prefix, preflight);
+  if (!measured.ok()) return ReportTransfer(invocation, measured.status());
+  const auto endpoints = ReadEndpoints(invocation.flags().List("to"));
+  if (const auto code = preflight.Refuse(invocation, **other, *endpoints, false)) return *code;
   ClusterSink target((*other)->kv(), map);
   const auto tally = CopyAll(invocation, invocation.client(), map.prefix, target);
   if (!tally.ok()) return ReportTransfer(invocation, tally.status());
@@ -196,14 +235,20 @@ ExitCode ImportFile(Invocation& invocation, const std::string& name, const KeyMa
   const std::string& text = *read;
   Tally tally;
   int64_t total = 0;
+  PreflightSink preflight(map);
   const absl::Status checked = ReadExport(text, [&](const client::KeyValue& pair) {
-    if (absl::StartsWith(pair.key, map.prefix)) ++total;
-    return absl::OkStatus();
+    if (!absl::StartsWith(pair.key, map.prefix)) return absl::OkStatus();
+    ++total;
+    return preflight.Add(pair);
   });
   if (!checked.ok()) {
     return invocation.Misused(absl::StrCat(NameOfInput(name), checked.message()));
   }
-  if (invocation.flags().Bool("dry-run")) {
+  const bool dry_run = invocation.flags().Bool("dry-run");
+  const auto refused =
+      preflight.Refuse(invocation, invocation.client(), invocation.endpoints(), dry_run);
+  if (refused) return *refused;
+  if (dry_run) {
     ShowDryRun(invocation, total);
     return kOk;
   }
@@ -239,11 +284,15 @@ ExitCode RunImport(Invocation& invocation) {
   if (from_cluster) {
     const auto other = ConnectTo(invocation, flags.List("from"), "from-", true);
     if (!other.ok()) return invocation.Misused(std::string(other.status().message()));
-    if (flags.Bool("dry-run")) {
-      const auto found = (*other)->kv().Get(client::KeyRange::Prefix(map->prefix),
-                                            {.revision = flags.Int("rev"), .count_only = true});
-      if (!found.ok()) return invocation.Report(found.status());
-      ShowDryRun(invocation, found->count);
+    PreflightSink preflight(*map);
+    const auto measured = CopyAll(invocation, **other, map->prefix, preflight);
+    if (!measured.ok()) return invocation.Report(measured.status());
+    const bool dry_run = invocation.flags().Bool("dry-run");
+    const auto refused =
+        preflight.Refuse(invocation, invocation.client(), invocation.endpoints(), dry_run);
+    if (refused) return *refused;
+    if (dry_run) {
+      ShowDryRun(invocation, measured->pairs);
       return kOk;
     }
     ClusterSink target(invocation.client().kv(), *map);
@@ -316,8 +365,9 @@ speaks etcd's API. The certificates of this command are used for --to, too, unle
            .details =
                R"(FILE (- for the input) is checked before anything is stored, and refused if it is
 empty or cut off. `get -o json` writes such a file, too. Keys that exist are put again, others stay.
-Run again after a failure it goes on. The certificates of this command are used for --from, too,
-unless --from-cacert or --from-cert names others.
+The largest pair and the total size are checked against the cluster's limits before the first
+write. After a failure, the command can be run again. The certificates of this command are used for
+--from, too, unless --from-cacert or --from-cert names others.
 )",
            .examples = R"(  kvctl import all.jsonl
   kvctl import config.json --prefix /config/ --dest-prefix /old/config/

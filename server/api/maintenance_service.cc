@@ -210,6 +210,8 @@ void MaintenanceService::Status(Call& call) {
   response.set_raftappliedindex(status.applied.value());
   response.set_islearner(status.is_learner);
   response.mutable_downgradeinfo();
+  call.AddMetadata("keelson-max-request-bytes", absl::StrCat(node_.options().max_request_bytes));
+  call.AddMetadata("keelson-max-txn-ops", absl::StrCat(node_.options().max_txn_ops));
   if (status.leader.IsNone()) response.add_errors("etcdserver: no leader");
   for (const auto& [member, kind] : node_.facts().AlarmsForClients()) {
     response.add_errors(absl::StrCat(

@@ -60,11 +60,14 @@ TEST(KvctlRunTest, ATransactionWithoutContentIsRefused) {
   }
 }
 
-TEST(KvctlRunTest, ADryImportChecksTheFileAndAsksNobody) {
-  const Ran dry = RunWith({"import", "-", "--dry-run", "--prefix", "a"},
+TEST(KvctlRunTest, ADryImportChecksTheFileWithoutACluster) {
+  const std::string nobody = "unix:" + ::testing::TempDir() + "kvctl-run-test-no-member";
+  const Ran dry = RunWith({"import", "-", "--dry-run", "--prefix", "a", "--endpoints", nobody,
+                           "--command-timeout=200ms"},
                           "\xef\xbb\xbf{\"key\":\"YQ==\"}\r\n{\"key\":\"Yg==\"}\r\n");
   EXPECT_EQ(dry.code, kOk) << dry.err;
   EXPECT_EQ(dry.out, "would import 1 key\n");
+  EXPECT_NE(dry.err.find("its limits were not checked"), std::string::npos) << dry.err;
 }
 
 TEST(KvctlRunTest, FlagsOfEtcdctlAreTakenOrRefusedBeforeAndBehindTheCommand) {

@@ -67,6 +67,20 @@ TEST(ExportTest, LinesThatAToolHasJoinedAreRead) {
   EXPECT_EQ(Read("[" + header + ",{\"key\":\"YQ==\"},{\"key\":\"Yg==\"}]")->size(), 2u);
 }
 
+TEST(ExportTest, ThePairsOfADocumentArriveBeforeItsEndIsParsed) {
+  for (const char* begin : {R"({"kvs":[)", "[", R"([{"kvs":[)"}) {
+    int taken = 0;
+    const absl::Status status =
+        ReadExport(absl::StrCat(begin, R"({"key":"YQ=="},{"ke)"), [&](const client::KeyValue&) {
+          ++taken;
+          return absl::OkStatus();
+        });
+    EXPECT_TRUE(absl::IsInvalidArgument(status)) << status;
+    EXPECT_EQ(taken, 1) << begin;
+  }
+  EXPECT_EQ(Read(R"({"header":{"kvs":[{"key":"YQ=="}]}})")->size(), 0u);
+}
+
 TEST(ExportTest, AFailureToStoreIsNoFailureOfTheText) {
   const absl::Status status = ReadExport("{\"key\":\"YQ==\"}", [](const client::KeyValue&) {
     return absl::InvalidArgumentError("etcdserver: request is too large");

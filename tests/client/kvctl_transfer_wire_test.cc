@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/json_value.h"
+#include "kvctl/transfer/transfer.h"
 #include "tests/client/kvctl_wire_fixture.h"
 #include "tests/harness/temp_dir.h"
 
@@ -85,6 +86,72 @@ TEST_F(KvctlTransferTest, ABadFileChangesNothing) {
   EXPECT_EQ(Kvctl("export").code, kUsage);
   EXPECT_EQ(Kvctl("export /no/such/directory/x").code, kFailed);
   EXPECT_EQ(Kvctl(absl::StrCat("export --to ", Here(), " --prefix=", Key("none"))).code, kOk);
+}
+
+// The fixture's member is the source of transfers; the target has small limits.
+class KvctlLimitsTest : public KvctlTransferTest {
+ protected:
+  void SetUp() override {
+    KvctlTransferTest::SetUp();
+    if (IsSkipped()) return;
+    if (!absl::EndsWith(keelson::testing::FindServerBinary().value_or(""), "kvd")) {
+      GTEST_SKIP() << "SKIPPED, NOTHING WAS TESTED: only kvd reports its limits";
+    }
+    auto target = keelson::testing::TestCluster::Start(
+        {.extra_flags = {"--max-txn-ops=16", "--max-request-bytes=5000",
+                         "--quota-backend-bytes=100000"}});
+    ASSERT_TRUE(target.ok()) << target.status();
+    target_ = *std::move(target);
+  }
+  Ran AtTarget(const std::string& line, const std::string& input = "") {
+    return Kvctl(absl::StrCat("--endpoints=", target_->endpoints()[0], " ", line), input);
+  }
+  static std::string Lines(int pairs, size_t value_bytes) {
+    std::string lines;
+    for (int i = 0; i < pairs; ++i) {
+      lines += PairToJson({.key = absl::StrCat("k", i), .value = std::string(value_bytes, 'v')});
+    }
+    return lines;
+  }
+  void ExpectRefused(const Ran& ran, const std::string& limit) {
+    EXPECT_EQ(ran.code, kFailed) << ran.err;
+    EXPECT_TRUE(absl::StrContains(ran.err, limit)) << ran.err;
+    EXPECT_EQ(AtTarget("export -").out.find("\"key\""), std::string::npos);
+  }
+
+  std::unique_ptr<keelson::testing::TestCluster> target_;
+};
+
+TEST_F(KvctlLimitsTest, APairThatIsTooLargeIsNamedBeforeTheFirstWrite) {
+  const std::string limit = "--max-request-bytes, which is 5000";
+  const std::string big(6000, 'v');
+  const std::string file = Lines(200, 1) + PairToJson({.key = "big", .value = big});
+  ExpectRefused(AtTarget("import -", file), limit);
+  ExpectRefused(AtTarget("import - --dry-run", file), "the key \"big\"");
+  Put("a", "1");
+  Put("big", big);
+  ExpectRefused(AtTarget("import --from " + Here() + " --prefix=" + Key("")), limit);
+  ExpectRefused(Kvctl("export --to " + target_->endpoints()[0] + " --prefix=" + Key("")), limit);
+}
+
+TEST_F(KvctlLimitsTest, AFileAboveTheQuotaIsRefusedAndRaisesNoAlarm) {
+  ExpectRefused(AtTarget("import -", Lines(1000, 1)), "--quota-backend-bytes, which is 100000");
+  EXPECT_EQ(AtTarget("put k v").code, kOk);
+}
+
+TEST_F(KvctlLimitsTest, TransactionsShrinkToTheLimits) {
+  EXPECT_EQ(AtTarget("import -", Lines(130, 1)).out, "imported 130 keys\n");
+  EXPECT_EQ(AtTarget("import -", Lines(20, 2000)).out, "imported 20 keys\n");
+  const std::string stored = AtTarget("export -").out;
+  EXPECT_TRUE(absl::StrContains(stored, "\"count\":130"));
+  EXPECT_GT(stored.size(), 20u * 2000 * 4 / 3);
+}
+
+TEST_F(KvctlLimitsTest, ARefusalOfTheMemberNamesTheLimitAndItsFlag) {
+  ExpectRefused(AtTarget("put k " + std::string(6000, 'v')), "--max-request-bytes, which is 5000");
+  std::string txn = "\n";
+  for (int i = 0; i < 17; ++i) absl::StrAppend(&txn, "put k", i, " v\n");
+  ExpectRefused(AtTarget("txn", txn + "\n\n"), "--max-txn-ops, which is 16");
 }
 
 TEST_F(KvctlTransferTest, AMirrorOnceCopiesAndFollowsToNow) {

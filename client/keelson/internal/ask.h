@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "client/keelson/future.h"
@@ -12,13 +13,22 @@
 
 namespace keelson::client::internal {
 
-// Starts a request; `convert` makes the result of the Response, on the client's thread. `endpoint`
-// pins the request to one member.
+template <typename Response, typename Convert>
+auto Converted(const Convert& convert, Response& response, const Metadata& metadata) {
+  if constexpr (std::is_invocable_v<Convert, Response&, const Metadata&>) {
+    return convert(response, metadata);
+  } else {
+    return convert(response);
+  }
+}
+
+// Starts a request; `convert` makes the result of the Response, on the client's thread. It may
+// take the response's metadata as a second argument. `endpoint` pins the request to one member.
 template <typename Response, typename Convert>
 auto Ask(const std::shared_ptr<Core>& core, std::string method, Effect effect,
          const google::protobuf::MessageLite& request, const CallOptions& call, Convert convert,
          std::string endpoint = "") {
-  using Result = decltype(convert(std::declval<Response&>()));
+  using Result = decltype(Converted(convert, std::declval<Response&>(), {}));
   auto state = std::make_shared<FutureState<Result>>(core->executor());
   StartUnary(core,
              {.method = std::move(method),
@@ -31,7 +41,7 @@ auto Ask(const std::shared_ptr<Core>& core, std::string method, Effect effect,
                if (!answer.ok()) return state->Complete(answer.status());
                absl::StatusOr<Response> response = ParseAnswer<Response>(answer->body);
                if (!response.ok()) return state->Complete(response.status());
-               state->Complete(convert(*response));
+               state->Complete(Converted(convert, *response, answer->metadata));
              });
   return Future<Result>(std::move(state));
 }

@@ -14,6 +14,7 @@
 #include "server/api/write.h"
 #include "server/apply/errors.h"
 #include "server/lease/lease_rules.h"
+#include "server/node/machine.h"
 #include "server/node/node.h"
 
 namespace keelson::server {
@@ -22,9 +23,6 @@ namespace {
 using CallPtr = std::shared_ptr<Call>;
 using etcdserverpb::LeaseGrantRequest;
 using etcdserverpb::LeaseTimeToLiveRequest;
-
-// What a lease counts against the quota.
-constexpr int64_t kLeaseCost = 64;
 
 // One keep-alive stream: requests are answered one by one, in order. Where the client requires a
 // leader it ends once there was none for three election timeouts.

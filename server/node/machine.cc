@@ -104,6 +104,9 @@ absl::Status Machine::Load() {
   if (auto status = access_.Load(*store_); !status.ok()) return status;
   if (auto status = requests_.Load(*store_); !status.ok()) return status;
   request_position_ = requests_.newest();
+  lease_count_ = 0;
+  const auto count = [this](int64_t /*id*/, std::string_view /*record*/) { ++lease_count_; };
+  if (auto status = store_->ForEachLease(count); !status.ok()) return status;
   return facts_.version() > reads_ ? TooOld(facts_.version(), reads_) : absl::OkStatus();
 }
 
@@ -200,6 +203,9 @@ void Machine::Conclude(storage::CommitResult committed, AppliedSlice* slice) {
   slice->changes = std::move(committed.changes);
   slice->revision = committed.revision;
   slice->lease_changes = applier_.TakeLeaseChanges();
+  for (const LeaseChange& change : slice->lease_changes) {
+    if (!change.remaining_seconds) lease_count_ += change.ttl_seconds > 0 ? 1 : -1;
+  }
   request_position_ = requests_.newest();
 }
 

@@ -67,6 +67,9 @@ struct AppliedSlice {
   Duration commit_took{};  // of the write to the store
 };
 
+// What a lease counts towards the quota, in bytes.
+inline constexpr int64_t kLeaseCost = 64;
+
 class Machine {
  public:
   // Applies entries of `self` for their waiting clients. `reads`: the newest log entries that this
@@ -114,6 +117,9 @@ class Machine {
   uint64_t generation() const { return generation_; }  // of the store
   storage::MvccStore& store() { return *store_; }
   const storage::MvccStore& store() const { return *store_; }
+  // The bytes that count towards the quota: keys, their history, and leases. No result of an entry
+  // depends on it, because the quota is checked before a write is proposed.
+  int64_t db_size() const { return store_->db_size() + lease_count_ * kLeaseCost; }
   const ClusterFacts& facts() const { return facts_; }
   const AccessTable& access() const { return access_; }
   // While a large entry runs: as it was before it.
@@ -136,6 +142,7 @@ class Machine {
   AccessTable access_;
   RequestTable requests_;
   uint64_t request_position_ = 0;  // of what is committed to the store
+  int64_t lease_count_ = 0;        // likewise
   Applier applier_;
   std::deque<raft::Entry> queue_;  // an entry leaves it once it is committed to the store
   bool front_is_large_ = false;

@@ -350,6 +350,7 @@ NodeCounters Node::counters() const { return impl_->Counters(); }
 const NodeTimes& Node::times() const { return impl_->times; }
 SlowLog& Node::slow_log() { return impl_->slow_log; }
 storage::MvccStore& Node::store() { return impl_->machine->store(); }
+int64_t Node::db_size() const { return impl_->machine->db_size(); }
 const NodeOptions& Node::options() const { return impl_->options; }
 Runner& Node::runner() { return *impl_->seams.runner; }
 Loop& Node::loop() { return *impl_->seams.loop; }

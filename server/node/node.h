@@ -197,6 +197,8 @@ class Node {
   const NodeTimes& times() const;
   SlowLog& slow_log();
   storage::MvccStore& store();
+  // The bytes that count towards the quota.
+  int64_t db_size() const;
   const NodeOptions& options() const;
   Runner& runner();
   Loop& loop();

@@ -134,7 +134,7 @@ bool Node::Impl::DiskHasRoomFor(int64_t cost) {
 bool Node::Impl::HasSpaceFor(int64_t cost) {
   if (RefusesGrowth() || !DiskHasRoomFor(cost)) return false;
   if (options.quota_bytes < 0) return true;
-  if (machine->store().db_size() + cost < options.quota_bytes) return true;
+  if (machine->db_size() + cost < options.quota_bytes) return true;
   own_entries->RaiseQuotaAlarm();
   return false;
 }

@@ -96,11 +96,10 @@ void OwnEntries::RaiseVersion() {
 void OwnEntries::RaiseQuotaAlarm() {
   if (on_their_way_.contains(Subject::kAlarms)) return;
   SayAlarm(Subject::kAlarms, true, self(), AlarmKind::kNoSpace);
-  env_.logger->Warn(
-      kNodeCaller,
-      "the database space quota is exceeded; writes that grow it "
-      "are refused until keys are deleted and history compacted",
-      {{"quota-bytes", options_.quota_bytes}, {"db-size", env_.machine().store().db_size()}});
+  env_.logger->Warn(kNodeCaller,
+                    "the database space quota is exceeded; writes that grow it "
+                    "are refused until keys are deleted and history compacted",
+                    {{"quota-bytes", options_.quota_bytes}, {"db-size", env_.machine().db_size()}});
 }
 
 void OwnEntries::TellIfDiskIsFull(bool full) {
@@ -121,7 +120,7 @@ void OwnEntries::ClearAlarmsThatPassed() {
   // used up by a single request.
   const auto request = static_cast<int64_t>(options_.max_request_bytes);
   const int64_t room = std::max(quota / 10, std::min(quota / 2, request));
-  const bool below_quota = quota >= 0 && env_.machine().store().db_size() < quota - room;
+  const bool below_quota = quota >= 0 && env_.machine().db_size() < quota - room;
   const raft::Configuration& members = env_.core->configuration();
   for (const auto& [member, kind] : facts().alarms()) {
     const raft::NodeId id(member);

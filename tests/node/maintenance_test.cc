@@ -242,6 +242,34 @@ TEST(QuotaTest, ItsAlarmStaysAsLongAsWhatWasRefusedHasNoRoom) {
   EXPECT_FALSE(has_alarm());
 }
 
+TEST(QuotaTest, LeasesCountUntilTheyEndAlsoAfterARestart) {
+  server::NodeOptions options = NodeCluster::SmallOptions();
+  options.quota_bytes = 1'000;
+  NodeCluster cluster(1, options);
+  cluster.WaitForLeader();
+  const int64_t empty = cluster.node(0).db_size();
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_ttl(20);
+  absl::Status refused;
+  for (int i = 0; i < 20 && refused.ok(); ++i) {
+    refused = cluster.Call(0, "/etcdserverpb.Lease/LeaseGrant", grant).status;
+  }
+  ASSERT_EQ(refused, server::errors::NoSpace());
+  EXPECT_EQ(cluster.node(0).db_size(), empty + int64_t{15} * 64);
+  cluster.RunFor(seconds(3));
+  // After a flush, the restarted member finds the leases in its store and not in its log.
+  ASSERT_TRUE(cluster.node(0).store().StartFlush().value()->Run().ok());
+  cluster.member(0).Crash();
+  ASSERT_TRUE(cluster.member(0).Start().ok());
+  cluster.WaitForLeader();
+  cluster.RunFor(seconds(3));
+  EXPECT_EQ(cluster.node(0).db_size(), empty + int64_t{15} * 64);
+  EXPECT_FALSE(StatusOf(cluster, 0).errors().empty());
+  cluster.RunFor(seconds(30));
+  EXPECT_EQ(cluster.node(0).db_size(), empty);
+  EXPECT_TRUE(cluster.Put(0, "k", "v").ok());
+}
+
 // --- handing leadership over ---
 
 class MoveLeaderTest : public ::testing::Test {

@@ -16,8 +16,8 @@ from pathlib import Path
 
 from etcd_backup_test import SKIPPED, Server, content, deploy, encode, run, same
 
-# The sizes of the values. A branch page holds 123 children, so the first two shapes would leave a
-# single child for the last branch page, with one value and with two values in each leaf.
+# The sizes of the values. A branch page holds 123 children, and these shapes need just a few more
+# than a whole number of such pages.
 SHAPES = [[3950] * 123 + [100], [3950] * 246 + [100, 100]]
 
 

@@ -24,6 +24,7 @@
 #include "server/kvd/http_side.h"
 #include "server/kvd/initial_cluster.h"
 #include "server/kvd/join.h"
+#include "server/kvd/leader_wait.h"
 #include "server/kvd/log_caller.h"
 #include "server/kvd/lookout.h"
 #include "server/kvd/loop_ring.h"
@@ -110,7 +111,7 @@ class Kvd::Impl {
       if (absl::IsFailedPrecondition(status)) AdminToken::Delete(runner_, fs_, flags_.data_dir);
       Quit(status);
     };
-    events.on_ready = [this] { loop_.Post([this] { Serve(); }); };
+    events.on_ready = [this] { loop_.Post([this] { ServeWithLeader(); }); };
     auto node = Node::Open(*options, std::move(seams), std::move(events));
     if (!node.ok()) return node.status();
     node_ = *std::move(node);
@@ -298,6 +299,12 @@ class Kvd::Impl {
     return absl::OkStatus();
   }
 
+  void ServeWithLeader() {
+    WhenLeaderIsKnown(*node_, loop_.Now() + 2 * node_->options().election_timeout, [this] {
+      if (lookout_ != nullptr) Serve();  // else the member is shutting down
+    });
+  }
+
   void Serve() {
     const auto addresses = ClientAddressesOf(flags_);
     if (!addresses.ok()) return Quit(addresses.status());
@@ -311,6 +318,7 @@ class Kvd::Impl {
     if (flags_.reset_auth) ResetAuth();
     logger_.Info(kKvdCaller, "ready to serve client requests");
     TellReady();
+    lookout_->ReportStatus();
   }
 
   // Who can start a member can read its data, too: it may let people in who have lost their way.

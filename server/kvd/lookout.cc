@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/kvd/service_manager.h"
+
 namespace keelson::server {
 namespace {
 
@@ -42,7 +44,14 @@ Lookout::Lookout(Loop& loop, const Logger& logger, Node& node, const AsioPeerNet
 
 Lookout::~Lookout() { loop_.Cancel(timer_); }
 
+void Lookout::ReportStatus() {
+  const bool has_leader = node_.HasLeader();
+  if (has_leader != reported_leader_.value_or(true)) TellServing(has_leader);
+  reported_leader_ = has_leader;
+}
+
 void Lookout::Look() {
+  if (reported_leader_) ReportStatus();
   contacts_.Look(ContactsOf(node_, peers_), loop_.Now());
   compactions_.Look(node_.store().compact_revision(), node_.counters().state_walks);
   timer_ = loop_.After(kPeriod, [this] { Look(); });

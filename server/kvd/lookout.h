@@ -1,6 +1,8 @@
 // Looks at the member twice a second, for what the log should tell of it.
 #pragma once
 
+#include <optional>
+
 #include "server/kvd/compaction_log.h"
 #include "server/kvd/contact_log.h"
 #include "server/node/node.h"
@@ -17,6 +19,9 @@ class Lookout {
   Lookout(const Lookout&) = delete;
   Lookout& operator=(const Lookout&) = delete;
 
+  // From now on, the service manager's status line shows whether the member has a leader.
+  void ReportStatus();
+
  private:
   void Look();
 
@@ -25,6 +30,7 @@ class Lookout {
   const AsioPeerNetwork& peers_;
   ContactLog contacts_;
   CompactionLog compactions_;
+  std::optional<bool> reported_leader_;  // unset before ReportStatus
   Loop::TimerId timer_ = 0;
 };
 

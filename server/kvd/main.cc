@@ -17,6 +17,7 @@
 #include "server/kvd/snapshot_command.h"
 #include "server/loop/open_files.h"
 #include "server/node/node_options.h"
+#include "server/node/removed.h"
 
 // A slice of entries allocates and frees some thousand objects of one size at once. By default a
 // thread keeps 200 of them, and takes a lock for the rest. Older versions do not know the options.
@@ -82,7 +83,7 @@ int main(int argc, char** argv) {
   keelson::server::RaiseOpenFileLimit();
   if (const absl::Status status = RunMember(*flags); !status.ok()) {
     PrintError(status);
-    return 1;
+    return keelson::server::IsMemberRemoved(status) ? 3 : 1;
   }
   return 0;
 }

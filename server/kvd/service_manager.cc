@@ -9,6 +9,11 @@ void TellWaiting() { (void)sd_notify(0, "STATUS=waits for a quorum of the member
 
 void TellReady() { (void)sd_notify(0, "READY=1\nSTATUS=serving clients"); }
 
+void TellServing(bool has_leader) {
+  (void)sd_notify(0, has_leader ? "STATUS=serving clients"
+                                : "STATUS=no leader: serving only serializable reads");
+}
+
 void TellStopping() { (void)sd_notify(0, "STOPPING=1\nSTATUS=handing leadership over"); }
 
 }  // namespace keelson::server

@@ -9,6 +9,9 @@ void TellWaiting();
 // The member serves. Does nothing where no service manager waits for it.
 void TellReady();
 
+// Sets the status line of a member that serves.
+void TellServing(bool has_leader);
+
 // The member is leaving.
 void TellStopping();
 

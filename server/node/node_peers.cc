@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "raft/refusal.h"
 #include "server/node/node_impl.h"
+#include "server/node/removed.h"
 
 namespace keelson::server {
 namespace {
@@ -21,12 +22,12 @@ void Stamp(raft::Message* message, uint64_t boot_nanos, uint64_t boot_id) {
 }
 
 absl::Status Removed(const NodeOptions& options) {
-  return absl::FailedPreconditionError(absl::StrCat(
+  return MarkMemberRemoved(absl::FailedPreconditionError(absl::StrCat(
       "this member has been removed from the cluster; its data directory is of no further use. To "
       "have a member here again: empty --data-dir ",
       options.data_dir,
       ", add it as a new one (kvctl member add), and start it with --initial-cluster-state "
-      "existing"));
+      "existing")));
 }
 
 absl::Status WrongDirectory(const NodeOptions& options, raft::NodeId self) {
@@ -35,7 +36,10 @@ absl::Status WrongDirectory(const NodeOptions& options, raft::NodeId self) {
       "member ", id, " has had another data directory than --data-dir ", options.data_dir,
       ": without that one it may have forgotten its votes and writes. Start it on that one, or "
       "remove it (kvctl member remove ",
-      id, "), empty the directory and add it as a new member (kvctl member add)"));
+      id,
+      "), empty the directory and add it as a new member (kvctl member add); kvctl member "
+      "replace ",
+      id, " removes and adds it"));
 }
 
 }  // namespace

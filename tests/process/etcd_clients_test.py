@@ -327,7 +327,7 @@ def test_etcdctl_membership(cluster, one):
                [[other_url]])
         expect("it is removed, asked itself", "removed from cluster" in cluster.etcdctl(
             "member", "remove", member, members=[joiner]))
-        expect("it stops, and says why", joiner.process.wait(20) == 1 and
+        expect("it stops, and says why", joiner.process.wait(20) == 3 and
                "has been removed from the cluster" in joiner.log_tail())
         expect("three are left", len(list(one.members)) == 3)
         expect("who is unknown is not found", "etcdserver: member not found" in refused(

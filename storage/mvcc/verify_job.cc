@@ -7,6 +7,7 @@
 #include "rocksdb/convenience.h"
 #include "storage/mvcc/jobs.h"
 #include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/verify_files.h"
 
 namespace keelson::storage {
 namespace {
@@ -72,6 +73,18 @@ class Verify : public VerifyJob {
 std::unique_ptr<VerifyJob> MakeVerifyJob(std::shared_ptr<RocksDb> db, uint64_t from,
                                          uint64_t max_bytes) {
   return std::make_unique<Verify>(std::move(db), from, max_bytes);
+}
+
+absl::Status VerifyStoreFiles(FileSystem* fs, const std::string& dir) {
+  MvccOptions options;
+  options.fs = fs;
+  options.dir = dir;
+  options.manual_background = true;
+  options.must_exist = true;
+  options.block_cache_bytes = 1 << 20;
+  absl::StatusOr<std::shared_ptr<RocksDb>> db = RocksDb::Open(options, /*read_only=*/true);
+  if (!db.ok()) return db.status();
+  return Verify(*std::move(db), 0, UINT64_MAX).Run();
 }
 
 }  // namespace keelson::storage

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "storage/mvcc/verify_files.h"
 #include "storage/snapshot/file_checksum.h"
 #include "storage/snapshot/install.h"
 
@@ -45,6 +46,9 @@ class CheckpointJobImpl : public CheckpointJob {
       manifest.files.push_back({name, sum->size, sum->crc32c});
     }
     if (manifest.files.empty()) return absl::DataLossError(absl::StrCat(dir_, " is empty"));
+    // The sums above would certify damaged bytes, too. The blocks are verified after them, so a
+    // bit that flips later no longer matches the manifest.
+    if (absl::Status status = VerifyStoreFiles(fs_, dir_); !status.ok()) return status;
     checkpoint_ = std::make_shared<Checkpoint>(fs_, dir_, std::move(manifest), summary->keys);
     return absl::OkStatus();
   }

@@ -40,7 +40,12 @@ absl::StatusOr<uint64_t> DecodeCurrent(const std::string& path, const std::strin
       EncodeCurrent(generation) == text) {
     return generation;
   }
-  if (text.starts_with("keelson-db ") && !text.starts_with(kCurrentHeader)) {
+  // If the rest is valid in this format, the version number itself is damaged.
+  const bool rest_is_valid =
+      text.size() >= kHeader + kGenerationDigits &&
+      ParseGenerationName(text.substr(kHeader, kGenerationDigits), &generation) &&
+      EncodeCurrent(generation).substr(kHeader) == text.substr(kHeader);
+  if (text.starts_with("keelson-db ") && !text.starts_with(kCurrentHeader) && !rest_is_valid) {
     return absl::FailedPreconditionError(
         absl::StrCat(path, " is of a newer format: start a newer version"));
   }

@@ -7,6 +7,7 @@
 #include "server/apply/errors.h"
 #include "server/node/state_piece.h"
 #include "storage/mvcc/apply_batch.h"
+#include "storage/snapshot/install.h"
 #include "tests/node/node_cluster.h"
 
 namespace keelson::testing {
@@ -160,6 +161,52 @@ TEST_F(StateCheckTest, ADamagedFileIsFoundThoughItsBlocksAreCached) {
   MendFile(ill);
   ASSERT_EQ(cluster_->member(ill).Start(), absl::OkStatus());
   EXPECT_TRUE(cluster_->RunUntil([&] { return cluster_->node(ill).OutOfService(); }));
+}
+
+TEST(DamagedStoreTest, NoCheckpointIsMadeOfADamagedTableFile) {
+  server::NodeOptions options = NodeCluster::SmallOptions();
+  options.corrupt_check_time = Duration(0);
+  options.flush_after_bytes = 1 << 20;
+  NodeCluster cluster(1, options);
+  cluster.WaitForLeader();
+  for (int i = 0; i < 50; ++i) ASSERT_TRUE(cluster.Put(0, absl::StrCat("k", i), "v").ok());
+  const auto checkpoint = [&] {
+    std::optional<absl::Status> result;
+    cluster.member(0).Receive(
+        [&] { cluster.node(0).MakeCheckpoint([&](const auto& made) { result = made.status(); }); });
+    EXPECT_TRUE(cluster.RunUntil([&] { return result.has_value(); }));
+    return result.value_or(absl::UnknownError("no result"));
+  };
+  ASSERT_EQ(checkpoint(), absl::OkStatus());
+  storage::FaultyFileSystem& disk = cluster.member(0).disk();
+  const std::string dir =
+      storage::GenerationDir(cluster.node(0).options().data_dir + "/member/db", 1);
+  const auto names = disk.List(dir);
+  ASSERT_TRUE(names.ok());
+  int tables = 0;
+  for (const std::string& name : *names) {
+    if (!absl::EndsWith(name, ".sst")) continue;
+    ++tables;
+    ASSERT_TRUE(disk.FlipBit(storage::JoinPath(dir, name), 400).ok());
+    EXPECT_TRUE(absl::IsDataLoss(checkpoint())) << name;
+    ASSERT_TRUE(disk.FlipBit(storage::JoinPath(dir, name), 400).ok());
+  }
+  EXPECT_GE(tables, 3);
+  EXPECT_EQ(checkpoint(), absl::OkStatus());
+}
+
+TEST(DamagedStoreTest, EveryFlippedBitOfTheGenerationPointerIsReportedAsDamage) {
+  storage::FaultyFileSystem disk([] { return 1; });
+  ASSERT_TRUE(disk.CreateDirectories("/db").ok());
+  ASSERT_TRUE(storage::SwitchCurrent(&disk, "/db", 7).ok());
+  const std::string path = storage::CurrentPath("/db");
+  const size_t bits = 8 * storage::ReadFile(disk, path, 256).value().size();
+  for (size_t bit = 0; bit < bits; ++bit) {
+    ASSERT_TRUE(disk.FlipBit(path, bit).ok());
+    const absl::Status status = storage::ReadCurrent(disk, "/db").status();
+    EXPECT_TRUE(absl::IsDataLoss(status)) << "bit " << bit << ": " << status;
+    ASSERT_TRUE(disk.FlipBit(path, bit).ok());
+  }
 }
 
 TEST_F(StateCheckTest, OfTwoNobodyIsNamedAndNothingIsWritten) {

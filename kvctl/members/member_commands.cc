@@ -1,4 +1,4 @@
-// member list, add, remove, update, promote; move-leader.
+// member list, add, remove, update, promote, replace; move-leader.
 #include <algorithm>
 #include <ostream>
 
@@ -6,6 +6,7 @@
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/members/member_names.h"
+#include "kvctl/members/replace_command.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -226,7 +227,7 @@ Refused where the voters that work would be no majority without it; a learner ma
       MemberCommand("member promote", "MEMBER", "Let a learner vote", RunMemberPromote);
   promote.details = "Refused until it has caught up with the leader: try again.\n";
   promote.examples = "  kvctl member promote m3\n";
-  return {ListCommand(), add, remove, update, promote, MoveLeaderCommand()};
+  return {ListCommand(), add, remove, update, promote, MemberReplaceCommand(), MoveLeaderCommand()};
 }
 
 }  // namespace keelson::kvctl

@@ -56,7 +56,8 @@ absl::StatusOr<NodeOptions::Joined> FindOneself(const NodeOptions& options,
     return absl::FailedPreconditionError(absl::StrCat(
         "member ", id, " has already been bootstrapped, on another data directory than --data-dir ",
         options.data_dir, "; without that one it may have forgotten its votes: remove it (kvctl ",
-        "member remove ", id, ") and add it as a new member"));
+        "member remove ", id, ") and add it as a new member; kvctl member replace ", id,
+        " does both"));
   }
   return NodeOptions::Joined{said.cluster_id, self->id};
 }

@@ -33,7 +33,8 @@ std::string IfLost(const Identity& identity) {
   }
   return absl::StrCat(
       "If the log is lost, remove member ", Hex(identity.member.value()),
-      " from the cluster and add it again with an empty --data-dir; the only member "
+      " from the cluster and add it again with an empty --data-dir (kvctl member replace); "
+      "the only member "
       "of a cluster begins again with a snapshot (kvd snapshot restore).",
       identity.log ? "" : " If this member has never served, empty --data-dir, and start again.");
 }

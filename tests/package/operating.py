@@ -18,9 +18,12 @@ def settings(page: Page, number: int) -> str:
     return "\n".join([name.replace("m1", f"m{number}"), *own, *lines[4:], ""])
 
 
+def members(machine: Machine) -> list[dict]:
+    return json.loads(machine.run("kvctl", "member", "list", "-o", "json"))["members"]
+
+
 def voters(machine: Machine) -> list[str]:
-    members = json.loads(machine.run("kvctl", "member", "list", "-o", "json"))["members"]
-    return sorted(one.get("name", "") for one in members if not one.get("isLearner"))
+    return sorted(one.get("name", "") for one in members(machine) if not one.get("isLearner"))
 
 
 def start_all(page: Page, machines: list[Machine]) -> None:
@@ -90,13 +93,11 @@ def a_lost_member_is_replaced(page: Page, machines: list[Machine]) -> None:
     first, _, lost = machines
     lost.type("systemctl stop kvd; rm -r /var/lib/keelson/data")
     first.wait_for_store()
-    first.type(page.line("kvctl member remove"))
-    first.type(page.line("kvctl member add"))
+    first.launch("replace", page.line("kvctl member replace"))
+    wait_until(lambda: any(one.get("isLearner") for one in members(first)), "a learner is added")
     lost.type(page.line("echo 'initial-cluster-state"))
     lost.type(page.line("systemctl start"))
-    promote = page.line("kvctl member promote").split()
-    wait_until(lambda: first.answers(*promote), "the new member has caught up")
-    assert voters(first) == ["m1", "m2", "m3"]
+    wait_until(lambda: voters(first) == ["m1", "m2", "m3"], "the new member has caught up and votes")
     lost.wait_for_store()
     assert lost.value("state") == "saved"
 

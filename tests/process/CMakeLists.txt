@@ -41,6 +41,14 @@ if(KEELSON_WITH_GRPC)
     COMMAND ${Python3_EXECUTABLE} tests/process/readme_session_test.py ${CMAKE_BINARY_DIR}/bin
             client/examples/README.md "Run them"
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME request_id_example_test
+    COMMAND ${Python3_EXECUTABLE} tests/process/readme_session_test.py ${CMAKE_BINARY_DIR}/bin
+            docs/reads-and-writes.md "Was my write applied?"
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME member_life_test
+    COMMAND ${Python3_EXECUTABLE} tests/process/member_life_test.py ${CMAKE_BINARY_DIR}/bin
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(request_id_example_test member_life_test PROPERTIES LABELS process TIMEOUT 180)
   add_test(NAME kvd_process_test
     COMMAND ${Python3_EXECUTABLE} tests/process/kvd_process_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -201,8 +201,8 @@ void MaintenanceService::Status(Call& call) {
   node_.FillHeader(response.mutable_header());
   response.set_version(node_.options().api_version);
   response.set_storageversion(kStorageVersion);
-  response.set_dbsize(ShownDbSize(node_.store()));
-  response.set_dbsizeinuse(ShownDbSize(node_.store()));
+  response.set_dbsize(ShownDbSize(node_));
+  response.set_dbsizeinuse(ShownDbSize(node_));
   response.set_dbsizequota(node_.options().quota_bytes);
   response.set_leader(status.leader.value());
   response.set_raftindex(status.commit.value());

@@ -181,8 +181,8 @@ void DiskMetrics(const Node& node, MetricsPage* page) {
 
 void StoreMetrics(Node& node, MetricsPage* page) {
   storage::MvccStore& store = node.store();
-  page->Gauge("etcd_mvcc_db_total_size_in_bytes", ShownDbSize(store));
-  page->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", ShownDbSize(store));
+  page->Gauge("etcd_mvcc_db_total_size_in_bytes", ShownDbSize(node));
+  page->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", ShownDbSize(node));
   page->Gauge("etcd_mvcc_db_open_read_transactions", store.open_views());
   page->Gauge("etcd_debugging_mvcc_keys_total", store.key_count());
   page->Gauge("etcd_debugging_mvcc_current_revision", store.revision());

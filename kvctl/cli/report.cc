@@ -3,6 +3,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/escape.h"
 #include "client/keelson/identity.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/http_get.h"
@@ -203,7 +204,7 @@ ExitCode Invocation::Report(const absl::Status& status) const {
   const auto limit = ExplainLimit(status, client(), endpoints());
   if (limit) err() << *limit << "\n";
   if (advice.empty()) advice = Advice(status);
-  if (!advice.empty()) err() << advice << "\n";
+  if (!advice.empty()) err() << EscapeMessage(advice) << "\n";
   const auto& variables = environment().variables;
   const bool chose_none = !flags().Given("endpoints") && variables.count("KVCTL_ENDPOINTS") == 0;
   if (chose_none && variables.count("ETCDCTL_ENDPOINTS") > 0) {
@@ -213,7 +214,7 @@ ExitCode Invocation::Report(const absl::Status& status) const {
 }
 
 ExitCode Invocation::Misused(const std::string& what) const {
-  err() << "kvctl: " << what << "\n";
+  err() << "kvctl: " << EscapeMessage(what) << "\n";
   return is_compose() ? kFailed : kUsage;
 }
 

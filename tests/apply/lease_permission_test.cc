@@ -5,6 +5,7 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
+#include "proto/keelson/cluster_keys.h"
 #include "server/access/auth_errors.h"
 #include "storage/mvcc/apply_batch.h"
 #include "tests/apply/state_machine.h"
@@ -33,6 +34,7 @@ class LeasePermissionTest : public ::testing::Test {
         grant->mutable_perm()->set_range_end(range.second);
       });
     }
+    batch_ = nullptr;
     for (const int64_t id : {-1, 1, 2}) {
       etcdserverpb::LeaseGrantRequest grant;
       grant.set_id(id);
@@ -40,13 +42,15 @@ class LeasePermissionTest : public ::testing::Test {
       ASSERT_TRUE(machine_.Apply(grant).status.ok());
     }
     Change([](auto& change) { change.mutable_enable(); });
-    batch_ = machine_.store().NewBatch();
   }
 
   void Change(const std::function<void(v1::AuthChange&)>& fill) {
     v1::LogEntry entry;
     fill(*entry.mutable_auth_change());
+    entry.mutable_caller()->set_member(true);
+    batch_ = nullptr;
     ASSERT_EQ(machine_.ApplyEntry(entry).status, absl::OkStatus());
+    batch_ = machine_.store().NewBatch();
   }
 
   absl::Status Put(const std::string& user, const std::string& key, int64_t lease) {
@@ -99,6 +103,29 @@ TEST_F(LeasePermissionTest, APutIsRefusedExactlyIfTheLeaseHasAKeyThatTheUserMayN
       ASSERT_EQ(Put("app", "dd", lease), foreign ? errors::PermissionDenied() : absl::OkStatus());
     }
   }
+}
+
+TEST_F(LeasePermissionTest, AClaimOfAnotherHostIsFoundEvenInsideAPermittedRange) {
+  Change([](auto& change) { change.mutable_user_add()->set_name("h1.host"); });
+  Change([](auto& change) {
+    change.mutable_user_grant_role()->set_user("h1.host");
+    change.mutable_user_grant_role()->set_role("app");
+  });
+  Change([](auto& change) {
+    auto* const grant = change.mutable_role_grant_permission();
+    grant->set_name("app");
+    grant->mutable_perm()->set_permtype(authpb::Permission::READWRITE);
+    grant->mutable_perm()->set_key("/");
+    grant->mutable_perm()->set_range_end("0");
+  });
+  v1::LogEntry entry;
+  entry.mutable_caller()->set_identity("h1");
+  entry.mutable_caller()->set_role("host");
+  entry.mutable_put()->set_key("/a");
+  entry.mutable_put()->set_lease(1);
+  ASSERT_EQ(machine_.applier().Apply(entry, false, *batch_).status, absl::OkStatus());
+  ASSERT_EQ(Put("root", std::string(cluster_keys::kSubnets) + "1", 1), absl::OkStatus());
+  EXPECT_EQ(machine_.applier().Apply(entry, false, *batch_).status, errors::PermissionDenied());
 }
 
 }  // namespace

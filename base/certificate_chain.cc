@@ -3,8 +3,8 @@
 #include <openssl/err.h>
 
 #include <algorithm>
+#include <initializer_list>
 #include <string_view>
-#include <utility>
 
 #include "base/certificate_names.h"
 #include "base/check.h"
@@ -54,6 +54,41 @@ bool AllowsUsage(X509* certificate, ChainRules::Usage usage) {
 bool MaySignCertificates(X509* issuer, bool trusted) {
   if ((X509_get_extension_flags(issuer) & EXFLAG_CA) != 0) return true;
   return trusted && X509_get_version(issuer) == X509_VERSION_1;
+}
+
+bool IsOneOf(int nid, std::initializer_list<int> known) {
+  return std::find(known.begin(), known.end(), nid) != known.end();
+}
+
+bool HasKeyOfGo(const X509* certificate) {
+  const EVP_PKEY* const key = X509_get0_pubkey(certificate);
+  if (key == nullptr) return false;
+  const int type = EVP_PKEY_get_base_id(key);
+  if (type != EVP_PKEY_EC) return IsOneOf(type, {EVP_PKEY_RSA, EVP_PKEY_ED25519});
+  char curve[64] = "";
+  EVP_PKEY_get_group_name(key, curve, sizeof(curve), nullptr);
+  return IsOneOf(OBJ_sn2nid(curve),
+                 {NID_secp224r1, NID_X9_62_prime256v1, NID_secp384r1, NID_secp521r1});
+}
+
+bool HasSignatureOfGo(X509* certificate) {
+  int digest = NID_undef;
+  int key = NID_undef;
+  if (X509_get_signature_info(certificate, &digest, &key, nullptr, nullptr) != 1) return false;
+  return key == NID_ED25519 || IsOneOf(digest, {NID_sha256, NID_sha384, NID_sha512});
+}
+
+// OpenSSL knows more extensions than Go. A critical one that Go does not know must be refused.
+bool HasOnlyCriticalExtensionsOfGo(const X509* certificate) {
+  for (int at = -1; (at = X509_get_ext_by_critical(certificate, 1, at)) >= 0;) {
+    if (!IsOneOf(OBJ_obj2nid(X509_EXTENSION_get_object(X509_get_ext(certificate, at))),
+                 {NID_key_usage, NID_basic_constraints, NID_subject_alt_name, NID_name_constraints,
+                  NID_crl_distribution_points, NID_ext_key_usage, NID_certificate_policies,
+                  NID_policy_constraints, NID_policy_mappings, NID_inhibit_any_policy})) {
+      return false;
+    }
+  }
+  return true;
 }
 
 // A depth-first search that tries trusted issuers first, and so prefers a short chain.
@@ -125,9 +160,16 @@ class ChainSearch {
     X509_VERIFY_PARAM_add0_policy(options, OBJ_nid2obj(NID_any_policy));
     X509_VERIFY_PARAM_set_auth_level(options, rules_.security_level);
     if (X509_verify_cert(check.get()) != 1) return Refuse(X509_STORE_CTX_get_error(check.get()));
-    const bool usable = std::all_of(path_.begin(), path_.end(),
-                                    [this](X509* one) { return AllowsUsage(one, rules_.usage); });
-    return usable || Refuse(X509_V_ERR_INVALID_PURPOSE);
+    for (X509* const one : path_) {
+      if (!AllowsUsage(one, rules_.usage)) return Refuse(X509_V_ERR_INVALID_PURPOSE);
+      if (!HasOnlyCriticalExtensionsOfGo(one))
+        return Refuse(X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION);
+      // The signature on the trusted certificate is not used.
+      if (!HasKeyOfGo(one) || (one != path_.back() && !HasSignatureOfGo(one))) {
+        return Refuse(X509_V_ERR_UNSUPPORTED_SIGNATURE_ALGORITHM);
+      }
+    }
+    return true;
   }
 
   bool Refuse(int error) {

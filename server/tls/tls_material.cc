@@ -26,6 +26,11 @@ absl::Status InFile(const std::string& file, const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat(file, ": ", status.message()));
 }
 
+int64_t LifetimeOf(const X509* certificate) {
+  return UnixSecondsOf(X509_get0_notAfter(certificate)) -
+         UnixSecondsOf(X509_get0_notBefore(certificate));
+}
+
 // A suite of TLS 1.3 names no key exchange; all of them are always on.
 bool IsOf13(const std::string& suite) { return !absl::StrContains(suite, "_WITH_"); }
 
@@ -160,7 +165,8 @@ absl::Status TlsMaterial::Show(SSL_CTX* context, const std::string& cert_file,
   const int64_t expires = UnixSecondsOf(X509_get0_notAfter(first));
   if (expires < expires_) {
     expires_ = expires;
-    lifetime_ = expires - UnixSecondsOf(X509_get0_notBefore(first));
+    // doctor warns later of short-lived certificates. A short-lived CA must not delay the warning.
+    lifetime_ = std::max(LifetimeOf(first), LifetimeOf(own));
   }
   if (X509_cmp_current_time(X509_get0_notAfter(own)) < 0) {
     worry_ = absl::StrCat(cert_file, ": this certificate has ended, and nobody will believe it");

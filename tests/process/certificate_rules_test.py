@@ -3,6 +3,8 @@
 import http.client
 import re
 import shutil
+import signal
+import socket
 import ssl
 import subprocess
 import sys
@@ -15,7 +17,6 @@ from tls_members import TlsMembers  # noqa: E402: the path comes first
 HOST = "m_1.store."
 NAMES = "subjectAltName=DNS:m_1.store,IP:127.0.0.1"
 CA = "basicConstraints=critical,CA:TRUE"
-EC_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 # Without key identifiers, only the signature distinguishes two issuers with one name.
 NO_IDS = "subjectKeyIdentifier=none\nauthorityKeyIdentifier=none\n"
 
@@ -37,6 +38,11 @@ CHAINS = {
     "path-too-long": (False, "deep", [NAMES], ["deep", "last"]),
     "name-not-permitted": (False, "constrained", [NAMES], ["constrained"]),
     "policy-missing": (False, "strict", [NAMES], ["strict"]),
+    "critical-netscape-type": (False, "ca", [NAMES, "nsCertType=critical,client,server"], []),
+    "issuer-with-rsa": (True, "rsa", [NAMES], ["rsa"]),
+    "issuer-with-ed25519": (True, "ed25519", [NAMES], ["ed25519"]),
+    "issuer-with-p384": (True, "P-384", [NAMES], ["P-384"]),
+    "issuer-with-another-curve": (False, "secp256k1", [NAMES], ["secp256k1"]),
     "unknown-critical-extension": (False, "ca", [NAMES, "1.2.3.4=critical,DER:05:00"], []),
 }
 # Whether a certificate with this name is for HOST. The common name is always m_1.store.
@@ -48,15 +54,17 @@ class CertificateRulesTest(TlsMembers):
     def openssl(self, *arguments):
         subprocess.run(["openssl", *arguments], cwd=self.dir, check=True, capture_output=True)
 
-    def issue(self, name, issuer, extensions, shows=(), subject=None, days=300, like=None):
+    def issue(self, name, issuer, extensions, shows=(), subject=None, days=300, like=None,
+              key="P-256", digest=()):
         """Writes NAME.crt and NAME.key. It shares its subject and key with `like`, if given."""
         if like is None:
-            self.openssl("req", *EC_KEY, "-subj", subject or f"/CN={name}",
+            kind = [key] if key in ("rsa", "ed25519") else ["ec", "-pkeyopt", f"ec_paramgen_curve:{key}"]
+            self.openssl("req", "-newkey", *kind, "-nodes", "-subj", subject or f"/CN={name}",
                          "-keyout", f"{name}.key", "-out", f"{name}.csr")
         (self.dir / "extensions").write_text(NO_IDS + "\n".join(extensions))
         signer = ["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key"]
         self.openssl("x509", "-req", "-in", f"{like or name}.csr", "-days", str(days),
-                     "-extfile", "extensions", "-out", f"{name}.crt",
+                     "-extfile", "extensions", "-out", f"{name}.crt", *digest,
                      *(signer if issuer else ["-key", f"{name}.key"]))
         self.bundle(name, [name, *shows])
 
@@ -82,7 +90,12 @@ class CertificateRulesTest(TlsMembers):
         self.issue("deep", "last", [CA])
         self.issue("constrained", "ca", [CA, "nameConstraints=critical,permitted;DNS:example"])
         self.issue("strict", "ca", [CA, "policyConstraints=critical,requireExplicitPolicy:0"])
-        verdicts = {"ended": False}
+        for key in ("rsa", "ed25519", "P-384", "secp256k1"):
+            self.issue(key, "ca", [CA], key=key)
+        verdicts = {"ended": False, "sha224": False, "pss": True}
+        self.issue("sha224", "ca", [NAMES], digest=["-sha224"])
+        self.issue("pss", "rsa", [NAMES], ["rsa"],
+                   digest=["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"])
         self.issue("ended", "ca", [NAMES], days=-1)
         for name, (verdicts[name], issuer, extensions, shows) in CHAINS.items():
             self.issue(name, issuer, extensions, shows)
@@ -138,23 +151,49 @@ class CertificateRulesTest(TlsMembers):
                 self.assertEqual(self.get("m2", name) is not None, verdict, "etcd")
                 self.assertEqual(self.get("m1", name) is not None, verdict, "kvd")
 
+    def grpc_accepts(self, who):
+        """Returns whether kvctl begins to speak HTTP/2 to a server with this certificate."""
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.dir / f"{who}.crt", self.dir / f"{who}.key")
+        context.set_alpn_protocols(["h2"])
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.settimeout(30)
+            self.processes["kvctl"] = subprocess.Popen(
+                [self.binaries / "kvctl", f"--endpoints=https://127.0.0.1:{listener.getsockname()[1]}",
+                 "--cacert=trusted.crt", f"--server-name={HOST}", "--dial-timeout=60s",
+                 "--command-timeout=60s", "get", "k"],
+                cwd=self.dir, env={"HOME": str(self.dir)}, stderr=subprocess.DEVNULL)
+            try:
+                with listener.accept()[0] as plain:
+                    plain.settimeout(30)
+                    with context.wrap_socket(plain, server_side=True) as connection:
+                        return connection.recv(3) == b"PRI"
+            except (ssl.SSLError, ConnectionError):
+                return False
+            finally:
+                self.end("kvctl", signal.SIGKILL)
+
     def test_kvctl_accepts_the_same_certificates_of_servers(self):
         verdicts = self.issue_cases()
         self.issue("shown", "ca", [NAMES])
         self.start_alone(self.binaries / "kvd", "m1", "shown")
         for name, verdict in verdicts.items():
-            for suffix in ("crt", "key"):
-                shutil.copy(self.dir / f"{name}.{suffix}", self.dir / f"shown.{suffix}")
             with self.subTest(name):
-                if verdict:
-                    # doctor reads the status through gRPC, and the metrics through libcurl.
-                    run = self.kvctl("m1", f"--server-name={HOST}", "doctor")
-                    self.assertIn("the first ends in", run.stdout, run.stderr)
-                else:
-                    run = self.kvctl("m1", f"--server-name={HOST}", "--command-timeout=300ms",
-                                     "get", "k")
-                    self.assertNotEqual(run.returncode, 0)
-                    self.assertIn("can't connect over TLS", run.stderr)
+                self.assertEqual(self.grpc_accepts(name), verdict)
+                if not verdict:
+                    continue
+                for suffix in ("crt", "key"):
+                    shutil.copy(self.dir / f"{name}.{suffix}", self.dir / f"shown.{suffix}")
+                # doctor reads the status through gRPC, and the metrics through libcurl.
+                run = self.kvctl("m1", f"--server-name={HOST}", "doctor")
+                self.assertIn("the first ends in", run.stdout, run.stderr)
+
+    def test_kvctl_reaches_etcd_at_a_name_that_ends_in_a_dot(self):
+        self.issue_cas()
+        self.issue("shown", "ca", ["subjectAltName=DNS:localhost,IP:127.0.0.1"])
+        self.start_alone("etcd", "m2", "shown")
+        run = self.kvctl("m2", "--server-name=localhost.", "put", "k", "v")
+        self.assertEqual(run.returncode, 0, run.stderr)
 
     def test_members_accept_such_certificates_of_their_peers(self):
         self.issue_cas()
@@ -201,7 +240,7 @@ class CertificateRulesTest(TlsMembers):
         self.issue("gone", None, [CA], days=-1)
         self.bundle("trusted", ["ca", "gone"])
         self.assertEqual(days_left(), 5)
-        self.assertIn("the first ends in 5 days", self.kvctl("m1", "doctor", who="user").stdout)
+        self.assertIn("client port ends in 4 days", self.kvctl("m1", "doctor", who="user").stdout)
 
     def test_all_missing_files_are_reported_at_once(self):
         flags = [f"--{side}{name}-file" for side in ("", "peer-") for name in ("cert", "key", "trusted-ca")]

@@ -52,6 +52,10 @@ if(KEELSON_WITH_GRPC)
   add_test(NAME kvd_process_test
     COMMAND ${Python3_EXECUTABLE} tests/process/kvd_process_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME bit_flips_test
+    COMMAND ${Python3_EXECUTABLE} tests/process/bit_flips_test.py ${CMAKE_BINARY_DIR}/bin
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(bit_flips_test PROPERTIES LABELS process TIMEOUT 120)
   add_test(NAME two_disks_test
     COMMAND ${Python3_EXECUTABLE} tests/process/two_disks_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

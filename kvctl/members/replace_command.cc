@@ -56,7 +56,7 @@ std::string SuccessorCommand(const client::Member& successor, const MemberList& 
   for (const client::Member& member : members) {
     std::string name = member.id == successor.id ? successor.name : member.name;
     if (name.empty()) name = HexId(member.id);
-    for (const std::string& url : member.peer_urls) cluster.push_back(name + "=" + url);
+    for (const std::string& url : member.peer_urls) cluster.push_back(absl::StrCat(name, "=", url));
   }
   std::string line =
       absl::StrCat("kvd --name ", ShellArgument(successor.name),
@@ -212,7 +212,7 @@ class Replacement {
       if (found == listed->members.end()) return ReplaceRefusal("the new member was removed");
       if (!found->is_learner) break;
       if (found->name.empty()) continue;
-      const absl::Status status = cluster().Promote(successor_.id).status();
+      absl::Status status = cluster().Promote(successor_.id).status();
       if (absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status)) return status;
     }
     invocation_.err() << "Member " << NameAndId(successor_) << " has caught up and votes\n";

@@ -108,8 +108,8 @@ class MemoryMetadataFs : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<rocksdb::FileSystem>> MakeMemoryMetadataFileSystem(
-    std::shared_ptr<rocksdb::FileSystem> disk, const std::string& dir) {
-  auto fs = std::make_shared<MemoryMetadataFs>(std::move(disk), dir);
+    const std::shared_ptr<rocksdb::FileSystem>& disk, const std::string& dir) {
+  auto fs = std::make_shared<MemoryMetadataFs>(disk, dir);
   const absl::Status status = FromRocks(fs->Load(), absl::StrCat("store ", dir, ": open"));
   if (!status.ok()) return status;
   return fs;

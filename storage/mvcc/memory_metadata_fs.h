@@ -16,6 +16,6 @@ namespace keelson::storage {
 
 // Blocks. `dir` is the directory of the store on `disk`.
 absl::StatusOr<std::shared_ptr<rocksdb::FileSystem>> MakeMemoryMetadataFileSystem(
-    std::shared_ptr<rocksdb::FileSystem> disk, const std::string& dir);
+    const std::shared_ptr<rocksdb::FileSystem>& disk, const std::string& dir);
 
 }  // namespace keelson::storage

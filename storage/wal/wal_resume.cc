@@ -11,7 +11,7 @@ absl::Status Wal::Resume(RecoveredLog& log) {
   KEELSON_CHECK(log.ends.size() == segments_.size(), "every segment of the log has an end");
   const absl::StatusOr<bool> appends = ReopenLastSegment(log);
   if (!appends.ok()) return appends.status();
-  const absl::Status written = WriteFirstGroup(log, /*new_segment=*/!*appends);
+  absl::Status written = WriteFirstGroup(log, /*new_segment=*/!*appends);
   const bool waits = absl::IsResourceExhausted(written) && !segments_.empty();
   if (!written.ok() && !waits) return written;
   // Until the last group is durable, the files that it supersedes must stay.
@@ -36,7 +36,7 @@ absl::StatusOr<bool> Wal::ReopenLastSegment(const RecoveredLog& log) {
   absl::StatusOr<bool> unwritten = HasUnwrittenTail(segment, end);
   if (!unwritten.ok() || !*unwritten) return unwritten;
   if (!log.last_is_proven) {
-    const absl::Status status = RewriteGroup(segment, end - PadToSector(log.last_group.bytes), end);
+    absl::Status status = RewriteGroup(segment, end - PadToSector(log.last_group.bytes), end);
     if (absl::IsResourceExhausted(status)) return false;
     if (!status.ok()) return status;
   }

@@ -56,7 +56,7 @@ ControlTest::~ControlTest() {
   };
   run_for(std::chrono::seconds(5));
   loop_->End();
-  for (const auto& host : hosts_) host->KillAgent();
+  for (const auto& host : hosts_) WhenIdle(*host).KillAgent();
   run_for(std::chrono::seconds(1));
 }
 
@@ -69,6 +69,13 @@ void ControlTest::AddHost() {
     const model::ClusterView& view = rules_.truth();
     return view.IsLive(name) && view.hosts().at(name).info && view.hosts().at(name).info->engine;
   });
+}
+
+sim::SimHost& ControlTest::WhenIdle(sim::SimHost& host) {
+  RunUntil([this, &host] {
+    return cluster_.world().now() > host.engine_busy_until() + std::chrono::milliseconds(100);
+  });
+  return host;
 }
 
 void ControlTest::RunUntil(const std::function<bool()>& condition) {

@@ -55,6 +55,9 @@ class ControlTest : public ::testing::Test {
   // Deploys `package`, and expects it to become ready.
   void Up(compose::Package package);
   void AddHost();
+  // Waits until the host's agent has no open request to its engine. An agent that is killed during
+  // a request never frees that request's coroutines, which LeakSanitizer would report.
+  sim::SimHost& WhenIdle(sim::SimHost& host);
 
   // Returns the running containers of all engines as "SERVICE IMAGE", sorted.
   std::vector<std::string> Running() const;

@@ -62,7 +62,7 @@ TEST_F(HealthTest, AContainerThatOutlivesItsEngineStaysReadyAndInPlace) {
 TEST_F(HealthTest, AHostThatBootsWithoutItsEngineWithdrawsItsOldStatuses) {
   Up(Web("good:1"));
   sim::SimHost& first = HostOfWeb();
-  first.LosePower();
+  WhenIdle(first).LosePower();
   first.StopEngine(LiveRestore::kNo);
   first.Boot();
   Pass(std::chrono::seconds(5));

@@ -61,7 +61,7 @@ TEST_F(HostsTest, TheLastHostIsDrainedOnlyByForceAndThenStalls) {
 TEST_F(HostsTest, AHostIsRemovedWithItsCertificateOnceItIsLost) {
   EXPECT_EQ(Value(RemoveHost(context_, "h2", Force::kNo)), HostRemoval::kRefusedLive);
   EXPECT_THAT(authority_.calls, IsEmpty());
-  hosts_[1]->LosePower();
+  WhenIdle(*hosts_[1]).LosePower();
   RunUntil([this] { return !rules_.truth().IsLive("h2"); });
   EXPECT_EQ(Value(RemoveHost(context_, "h2", Force::kNo)), HostRemoval::kRemoved);
   EXPECT_THAT(authority_.calls, ElementsAre("revoke h2"));
@@ -75,7 +75,7 @@ TEST_F(HostsTest, AJobOfARemovedHostDoesNotRunASecondTime) {
   const StartedJob job = Value(StartJob(context_, {.service = {shop_, "web"}}));
   Value(WaitForJobStart(context_, job));
   Value(UncordonHost(context_, "h1"));
-  hosts_[1]->LosePower();
+  WhenIdle(*hosts_[1]).LosePower();
   RunUntil([this] { return !rules_.truth().IsLive("h2"); });
   Value(RemoveHost(context_, "h2", Force::kNo));
   Value(context_.Sleep(absl::Minutes(1)));

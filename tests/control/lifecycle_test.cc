@@ -203,7 +203,7 @@ TEST_F(VolumeTest, ARemovalThatIsNotConfirmedIsUnknownEvenIfALaterOneIsRefused) 
 
 TEST_F(VolumeTest, ARemovalOnALostHostIsRefusedAndNamesTheRemedy) {
   agents_.unreachable = {"h2"};
-  hosts_[1]->KillAgent();
+  WhenIdle(*hosts_[1]).KillAgent();
   RunUntil([this] { return !rules_.truth().IsLive("h2"); });
   const auto removed = Await(RemoveVolumeCopies(context_, Value(ListVolumes(context_))));
   EXPECT_EQ(client::OutcomeOf(removed.status()), client::Outcome::kFailed);

@@ -10,7 +10,7 @@ namespace {
 class WaitTest : public ControlTest {
  protected:
   void KillAgents() {
-    for (const auto& host : hosts_) host->KillAgent();
+    for (const auto& host : hosts_) WhenIdle(*host).KillAgent();
   }
   void Down() {
     Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));

@@ -253,6 +253,7 @@ client::Future<engine::Reply> SimHost::AskEngine(const std::shared_ptr<AgentLoop
                  dice.Between(microseconds(100), milliseconds(40));
   if (absl::EndsWith(request.path, "/stop"))
     when = when + dice.Between(milliseconds(0), std::chrono::seconds(3));
+  engine_busy_until_ = std::max(engine_busy_until_, when);
   cluster_.world().At(
       when, [this, response, boot = boots_, stops = engine_stops_, request = std::move(request)] {
         // The engine finishes what it was asked for, also by an agent that is no more.

@@ -39,6 +39,8 @@ class SimHost {
   void MeetAnotherStore() { ++way_->store; }
   // The engine neither responds nor acts for this time.
   void HangEngine(Duration time) { hangs_until_ = cluster_.world().now() + time; }
+  // Returns when the engine responds to the last of the requests that it has received so far.
+  Instant engine_busy_until() const { return engine_busy_until_; }
   enum class LiveRestore { kNo, kYes };
   // The engine's process ends, and stays away over reboots until StartEngine.
   void StopEngine(LiveRestore live_restore);
@@ -97,6 +99,7 @@ class SimHost {
   int engine_stops_ = 0;
   std::set<std::string> cut_peers_;
   Instant hangs_until_{};
+  Instant engine_busy_until_{};
 };
 
 }  // namespace keelson::sim

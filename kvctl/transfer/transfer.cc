@@ -90,7 +90,7 @@ class ExportReader {
           absl::StrCat("pair ", taken_ + 1, ": ", pair.status().message()));
     }
     ++taken_;
-    const absl::Status status = take_(*std::move(pair));
+    absl::Status status = take_(*std::move(pair));
     refused_ = !status.ok();
     return status;
   }

@@ -101,6 +101,9 @@ absl::StatusOr<std::unique_ptr<EtcdBackup>> EtcdBackup::Open(storage::FileSystem
   auto database = storage::BoltReader::Open(*std::move(again));
   if (!database.ok()) return database.status();
   backup->database_ = *std::move(database);
+  // All files that Keelson writes have the same transaction. Verify and Load report any damage.
+  const auto digest = backup->database_->Get(etcd::kExtras, etcd::kExtrasDigest);
+  if (digest.ok() && digest->has_value()) absl::StrAppend(&backup->mark_, " ", Crc32c(**digest));
   return backup;
 }
 

@@ -138,10 +138,10 @@ EtcdPages::Done EtcdPages::WriteHistory() {
 
 EtcdPages::Done EtcdPages::Visit(RecordKind kind, std::string_view prefix, RecordVisitor visit) {
   absl::Status visited;
-  const Done done = view_->VisitRecords(kind, prefix, {}, &next_record_,
-                                        [&](std::string_view name, std::string_view value) {
-                                          if (visited.ok()) visited = visit(name, value);
-                                        });
+  Done done = view_->VisitRecords(kind, prefix, {}, &next_record_,
+                                  [&](std::string_view name, std::string_view value) {
+                                    if (visited.ok()) visited = visit(name, value);
+                                  });
   if (!visited.ok()) return visited;
   return done;
 }
@@ -165,7 +165,7 @@ EtcdPages::Done EtcdPages::WriteAuthState() {
                                                   state.ParseFromString(std::string(value));
                             return readable ? absl::OkStatus() : storage::UnreadableMeta(name);
                           });
-  if (!done.ok()) return done;
+  if (!done.ok()) return done.status();
   Add(etcd::kAuthEnabled, std::string(1, state.enabled() ? '\1' : '\0'));
   Add(etcd::kAuthRevision, etcd::BigEndian(std::max<uint64_t>(state.revision(), 1)));
   return true;

@@ -198,6 +198,16 @@ TEST_F(EtcdFileTest, ExtrasCountOnlyWhileTheContentIsUnchanged) {
   EXPECT_FALSE(has_extra(FileWith(etcd::kMeta, etcd::kScheduledCompaction, etcd::ToKey({{1, 0}}))));
 }
 
+TEST_F(EtcdFileTest, TwoFilesOfOneSizeHaveDifferentMarks) {
+  const auto mark_after_put = [this] {
+    Request([](auto& batch) { EXPECT_TRUE(batch.Put("k", "v", 0).ok()); });
+    EXPECT_TRUE(Restore(*File()).ok());
+    return (*EtcdBackup::Open(disk_, "/file"))->mark();
+  };
+  const std::string first = mark_after_put();
+  EXPECT_NE(mark_after_put(), first);
+}
+
 TEST_F(EtcdFileTest, ExtrasOfALaterVersionAreRefused) {
   const auto restored = Restore(FileWith(etcd::kExtras, etcd::kExtrasFormat, etcd::BigEndian(2)));
   EXPECT_TRUE(absl::IsFailedPrecondition(restored.status())) << restored.status();

@@ -113,6 +113,7 @@ class ChainSearch {
   std::vector<X509*> TrustedWithSubject(const X509_NAME* name) {
     const auto& found = held_.emplace_back(X509_STORE_CTX_get1_certs(lookup_.get(), name));
     std::vector<X509*> list;
+    list.reserve(static_cast<size_t>(std::max(sk_X509_num(found.get()), 0)));
     for (int i = 0; i < sk_X509_num(found.get()); ++i)
       list.push_back(sk_X509_value(found.get(), i));
     return list;

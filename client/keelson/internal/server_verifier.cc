@@ -33,6 +33,7 @@ class ServerVerifier final : public grpc::experimental::ExternalCertificateVerif
  public:
   explicit ServerVerifier(std::string ca_file) : ca_file_(std::move(ca_file)) {
     // gRPC's own verification honors this variable.
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the library never changes the environment
     const char* const roots = std::getenv("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH");
     if (ca_file_.empty() && roots != nullptr) ca_file_ = roots;
   }

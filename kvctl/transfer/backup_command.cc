@@ -1,4 +1,4 @@
-// backup: snapshots with their time as name, now and then, and the oldest go.
+// backup: saves snapshots under names with their time, and removes the oldest.
 #include <algorithm>
 #include <filesystem>
 #include <ostream>
@@ -6,11 +6,12 @@
 #include <system_error>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
+#include "kvctl/output/text.h"
 #include "kvctl/transfer/save_file.h"
 
 namespace keelson::kvctl {
@@ -18,64 +19,130 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr char kPrefix[] = "keelson-";
-constexpr char kSuffix[] = ".db";
+// Names sort by time, and have no colon, which some file systems refuse.
+constexpr char kBackupNameFormat[] = "keelson-%Y-%m-%dT%H-%M-%E3SZ.db";
 
 std::string NameAt(absl::Time now) {
-  // Names sort by time, also on file systems that take no colon.
-  return absl::StrCat(kPrefix, absl::FormatTime("%Y-%m-%dT%H-%M-%E3SZ", now, absl::UTCTimeZone()),
-                      kSuffix);
+  return absl::FormatTime(kBackupNameFormat, now, absl::UTCTimeZone());
 }
 
-absl::Status Save(const Invocation& invocation, const std::string& endpoint,
-                  const std::string& path) {
+// Whether this command could have chosen `name`.
+bool IsBackupName(absl::string_view name) {
+  absl::Time time;
+  return absl::ConsumePrefix(&name, "keelson-") &&
+         absl::ParseTime("%Y-%m-%dT%H-%M-%E*SZ.db", name, &time, nullptr) &&
+         NameAt(time) == absl::StrCat("keelson-", name);
+}
+
+// Lists the regular files whose names are those of backups followed by `suffix`, oldest first.
+absl::StatusOr<std::vector<fs::path>> ListBackups(const std::string& directory,
+                                                  absl::string_view suffix) {
+  std::vector<fs::path> found;
+  std::error_code error;
+  for (fs::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
+    const std::string name = at->path().filename();
+    absl::string_view stem = name;
+    std::error_code vanished;
+    if (absl::ConsumeSuffix(&stem, suffix) && IsBackupName(stem) &&
+        fs::is_regular_file(at->symlink_status(vanished))) {
+      found.push_back(at->path());
+    }
+  }
+  if (error) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("can't list ", directory, ": ", error.message()));
+  }
+  std::sort(found.begin(), found.end());
+  return found;
+}
+
+// Returns OK if the member has every write that was acknowledged before the call. A learner serves
+// no linearizable read, so it only has to know a leader.
+absl::Status CheckCurrent(const Invocation& invocation, const std::string& endpoint) {
+  const client::Maintenance maintenance = invocation.client().maintenance();
+  const auto status = maintenance.Status(endpoint);
+  if (!status.ok()) return status.status();
+  if (status->leader == 0) return absl::UnavailableError("the member has no leader");
+  if (status->is_learner) return absl::OkStatus();
+  const client::MemberHealth health = maintenance.Health(endpoint);
+  return health.healthy ? absl::OkStatus() : absl::UnavailableError(health.error);
+}
+
+struct SaveResult {
+  absl::Status status;
+  bool is_local_error = false;  // another member would not help
+};
+
+SaveResult Save(const Invocation& invocation, const std::string& endpoint,
+                const std::string& path) {
   const auto file = SaveFile::Create(path);
-  if (!file.ok()) return file.status();
+  if (!file.ok()) return {file.status(), true};
   ProgressLine line(invocation, ProgressLine::Unit::kBytes);
   uint64_t done = 0;
+  absl::Status written;
   // Checks the snapshot against its checksum when the last byte is there.
   const absl::Status status = invocation.client().maintenance().Snapshot(
       endpoint, [&](std::string_view bytes, uint64_t remaining) {
         done += bytes.size();
         line.Show(done, done + remaining);
-        return (*file)->Append(bytes);
+        written = (*file)->Append(bytes);
+        return written;
       });
-  return status.ok() ? (*file)->Commit() : status;
+  if (!status.ok()) return {status, !written.ok()};
+  return {(*file)->Commit(), true};
 }
 
-// Of the first member that gives one.
+// Saves the first member that has a quorum, and reports those that it skips.
 absl::Status SaveFromAny(const Invocation& invocation, const std::string& path) {
   absl::Status status = absl::UnavailableError("there is no endpoint");
   for (const std::string& endpoint : invocation.endpoints()) {
-    status = Save(invocation, endpoint, path);
-    // A full disk is no better with another member.
-    if (status.ok() || !absl::IsUnavailable(status)) return status;
+    status = CheckCurrent(invocation, endpoint);
+    if (status.ok()) {
+      const SaveResult result = Save(invocation, endpoint, path);
+      if (result.status.ok() || result.is_local_error) return result.status;
+      status = result.status;
+    }
+    invocation.err() << "kvctl: skipped " << FailureOf(endpoint, std::string(status.message()))
+                     << "\n";
   }
-  return status;
+  if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
+  return absl::UnavailableError(
+      "no backup was made, because no member with a quorum delivered a snapshot; `kvctl snapshot "
+      "save` also saves a member without a quorum");
 }
 
-// Removes all but the newest `keep` backups; other files in the directory stay.
-absl::Status RemoveOldest(const std::string& directory, size_t keep) {
-  std::vector<fs::path> backups;
-  std::error_code error;
-  for (const fs::directory_entry& entry : fs::directory_iterator(directory, error)) {
-    const std::string name = entry.path().filename();
-    if (absl::StartsWith(name, kPrefix) && absl::EndsWith(name, kSuffix)) {
-      backups.push_back(entry.path());
-    }
+// Removes the oldest backups until `keep` are left. `made` stays, even if the clock was set back.
+absl::Status RemoveOldest(const std::string& directory, const fs::path& made, size_t keep) {
+  auto backups = ListBackups(directory, "");
+  if (!backups.ok()) return backups.status();
+  std::erase_if(*backups, [&](const fs::path& path) { return path.filename() == made.filename(); });
+  for (size_t i = 0; i + keep <= backups->size(); ++i) {
+    std::error_code error;
+    fs::remove((*backups)[i], error);
+    if (!error) continue;
+    return absl::InternalError(absl::StrCat("can't remove the old backup ", (*backups)[i].string(),
+                                            ": ", error.message()));
   }
-  std::sort(backups.begin(), backups.end());
-  for (size_t i = 0; !error && i + keep < backups.size(); ++i) fs::remove(backups[i], error);
-  if (!error) return absl::OkStatus();
-  return absl::InternalError(
-      absl::StrCat("can't remove old backups in ", directory, ": ", error.message()));
+  return absl::OkStatus();
+}
+
+// Frees the space of killed runs. A part that cannot be removed does not prevent a backup.
+void RemoveAbandonedParts(const Invocation& invocation, const std::string& directory) {
+  for (const fs::path& part :
+       ListBackups(directory, kPartSuffix).value_or(std::vector<fs::path>())) {
+    const absl::Status status = RemoveAbandonedPart(part.string());
+    if (!status.ok())
+      invocation.err() << "kvctl: " << part.string()
+                       << " stays: it is in use, or cannot be removed\n";
+  }
 }
 
 absl::Status BackUp(const Invocation& invocation, const std::string& directory, size_t keep) {
-  const std::string path = (fs::path(directory) / NameAt(absl::Now())).string();
-  if (absl::Status status = SaveFromAny(invocation, path); !status.ok()) return status;
-  invocation.out() << path << std::endl;
-  return keep > 0 ? RemoveOldest(directory, keep) : absl::OkStatus();
+  RemoveAbandonedParts(invocation, directory);
+  const fs::path path = fs::path(directory) / NameAt(absl::Now());
+  if (absl::Status status = SaveFromAny(invocation, path.string()); !status.ok()) return status;
+  invocation.out() << path.string() << std::endl;
+  return keep > 0 ? RemoveOldest(directory, path, keep) : absl::OkStatus();
 }
 
 ExitCode RunBackup(Invocation& invocation) {
@@ -108,10 +175,11 @@ std::vector<Command> BackupCommands() {
        .arguments = "DIRECTORY",
        .summary = "Keep backups of the store in a directory",
        .details =
-           R"(Saves a snapshot of the first member that answers under a name with its time, checks it, and prints
-its path. With --every it goes on until it is stopped, and reports a failure on stderr. --keep
-removes the oldest backups once a new one is whole. `kvd snapshot restore FILE` makes a new cluster
-of a backup.
+           R"(Saves a snapshot of the first member that has a quorum as keelson-TIME.db, checks it, and prints its
+path. The command fails if no member has a quorum. With --every it runs until it is stopped, and
+reports failures on stderr. --keep removes the oldest backups once a new one is complete; files with
+other names stay. Each run removes the .part files of killed runs. `kvd snapshot restore FILE` makes
+a new cluster from a backup.
 )",
        .examples =
            R"(  kvctl backup /var/backups/keelson --keep 14             from cron, once a day

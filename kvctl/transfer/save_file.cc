@@ -1,6 +1,7 @@
 #include "kvctl/transfer/save_file.h"
 
 #include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -39,7 +40,24 @@ absl::Status StateOf(const std::ostream& out) {
   return absl::FailedPreconditionError("the output could not be written");
 }
 
+// The writer of a partial file holds this lock. A file system without locks grants it to everyone.
+absl::StatusOr<OwnedFd> LockPart(const std::string& part) {
+  OwnedFd file(open(part.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  if (file.ok() && flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "another process is writing ", part, "; wait until it ends, or choose another name"));
+  }
+  return file;
+}
+
 }  // namespace
+
+absl::Status RemoveAbandonedPart(const std::string& part) {
+  const auto lock = LockPart(part);
+  if (!lock.ok()) return lock.status();
+  if (unlink(part.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
+  return DeviceError("remove", part);
+}
 
 bool IsStandardOutput(const std::string& name) {
   return name == "-" || name == "/dev/stdout" || name == "/dev/fd/1" || name == "/proc/self/fd/1";
@@ -53,9 +71,15 @@ absl::StatusOr<std::unique_ptr<SaveFile>> SaveFile::Create(const std::string& na
     if (!file->device_.ok()) return DeviceError("open", name);
     return file;
   }
-  auto regular = AtomicFile::Create(Followed(name), {.temporary_suffix = ".part"});
+  const std::string path = Followed(name);
+  // AtomicFile replaces the part. Its first writer would then rename an incomplete file.
+  if (const auto unused = LockPart(path + kPartSuffix); !unused.ok()) return unused.status();
+  auto regular = AtomicFile::Create(path, {.temporary_suffix = kPartSuffix});
   if (!regular.ok()) return regular.status();
   file->regular_ = *std::move(regular);
+  auto lock = LockPart(path + kPartSuffix);
+  if (!lock.ok()) return lock.status();
+  file->part_lock_ = *std::move(lock);
   return file;
 }
 

@@ -18,12 +18,19 @@ namespace keelson::kvctl {
 // Whether `name` is "-" or another name of the standard output.
 bool IsStandardOutput(const std::string& name);
 
+// Ends the name of a file until it is complete.
+inline constexpr char kPartSuffix[] = ".part";
+
+// Removes the partial file `part`, which a killed process has left. Returns FailedPrecondition if a
+// running process still writes it, and OK if it does not exist.
+absl::Status RemoveAbandonedPart(const std::string& part);
+
 // Errors name the file.
 class SaveFile {
  public:
   // Writes NAME.part, which Commit makes NAME; dropped before that, it removes the part. Only a
   // regular file is replaced: a pipe or a device gets the bytes as they come. A symbolic link stays
-  // one, and what it leads to is written.
+  // one, and what it leads to is written. Fails while another process saves the same file.
   static absl::StatusOr<std::unique_ptr<SaveFile>> Create(const std::string& name);
   // The same, but writes to `out`, which must outlive it, if `name` is the standard output.
   static absl::StatusOr<std::unique_ptr<SaveFile>> Create(const std::string& name,
@@ -37,6 +44,7 @@ class SaveFile {
   explicit SaveFile(std::string name) : name_(std::move(name)) {}
 
   const std::string name_;
+  OwnedFd part_lock_;  // released after regular_ has removed or renamed the part
   // Exactly one of these receives the bytes.
   std::unique_ptr<AtomicFile> regular_;
   OwnedFd device_;  // or a pipe

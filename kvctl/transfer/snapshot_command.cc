@@ -8,6 +8,15 @@
 namespace keelson::kvctl {
 namespace {
 
+// A member without a quorum is saved, since it may be the last one.
+void WarnWithoutLeader(const Invocation& invocation, const std::string& endpoint) {
+  const auto status = invocation.client().maintenance().Status(endpoint);
+  if (!status.ok() || status->leader != 0) return;
+  invocation.err() << "kvctl: " << endpoint << " has no leader, so the snapshot may lack writes "
+                   << "after revision " << status->header.revision
+                   << "; `kvctl backup` chooses a member with a quorum\n";
+}
+
 ExitCode RunSave(Invocation& invocation) {
   const std::string& name = invocation.arguments()[0];
   const std::vector<std::string>& endpoints = invocation.endpoints();
@@ -43,6 +52,7 @@ ExitCode RunSave(Invocation& invocation) {
   if (!status.ok()) {
     return invocation.Report(client::WithOutcome(status, client::Outcome::kFailed));
   }
+  WarnWithoutLeader(invocation, endpoints[0]);
   if (!to_output) invocation.out() << "Snapshot saved at " << name << "\n";
   return kOk;
 }

@@ -10,6 +10,8 @@ namespace {
 class WaitTest : public ControlTest {
  protected:
   void KillAgents() {
+    // An agent that has just started is still listing the store's records.
+    cluster_.world().RunUntil(cluster_.world().now() + std::chrono::seconds(5), nullptr);
     for (const auto& host : hosts_) WhenIdle(*host).KillAgent();
   }
   void Down() {

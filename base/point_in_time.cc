@@ -102,7 +102,7 @@ absl::StatusOr<absl::Time> ParseAnyForm(std::string_view text, absl::Time now,
 
 absl::StatusOr<absl::Time> ParsePointInTime(std::string_view text, absl::Time now,
                                             absl::TimeZone zone) {
-  const absl::StatusOr<absl::Time> time = ParseAnyForm(text, now, zone);
+  absl::StatusOr<absl::Time> time = ParseAnyForm(text, now, zone);
   const absl::Time end = absl::FromCivil(absl::CivilYear(10000), absl::UTCTimeZone());
   if (!time.ok() || (*time >= absl::UnixEpoch() && *time < end)) return time;
   return BadTime(text, "is not between the years 1970 and 9999");

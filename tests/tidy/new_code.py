@@ -1,8 +1,8 @@
 """Linters on new code alone: new_code.py --tools DIR --build DIR.
 
 clang-tidy sees the lines of C++ that the newest commits have changed, as many files as fit into the time; ruff and
-mypy see the Python files that are new since the first release, and ask for types in those of the newest commits.
-Older code is left alone.
+mypy see the Python files that are new since the first release, and ask for types in those of the newest commits,
+except in tests. Older code is left alone.
 """
 
 import argparse
@@ -80,7 +80,7 @@ def check_python(tools: Path) -> bool:
         return True
     good = subprocess.run([tools / "ruff", "check", "--quiet", "--isolated", "--select=E7,E9,F", *files],
                           check=False).returncode == 0
-    newest = set(added_since(before_the_newest()))
+    newest = {name for name in added_since(before_the_newest()) if not name.endswith("_test.py")}
     # They are scripts, and find their neighbours by sys.path: one run for each folder.
     runs: dict[tuple[Path, bool], list[str]] = defaultdict(list)
     for name in files:

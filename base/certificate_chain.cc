@@ -195,7 +195,8 @@ VerifiedChain VerifyChain(const std::vector<X509*>& shown, X509_STORE* trusted,
   // Rejected candidates leave errors in the thread's queue, which would fail the handshake.
   ERR_set_mark();
   VerifiedChain chain = ChainSearch(shown, trusted, rules).Run();
-  if (chain.error == X509_V_OK && rules.host && !IsFor(shown.front(), *rules.host)) {
+  if (chain.error == X509_V_OK && rules.host && !IsFor(shown.front(), *rules.host) &&
+      !(rules.allow_common_name && IsForByCommonName(shown.front(), *rules.host))) {
     chain = {.error = IsIpAddress(*rules.host) ? X509_V_ERR_IP_ADDRESS_MISMATCH
                                                : X509_V_ERR_HOSTNAME_MISMATCH};
   }

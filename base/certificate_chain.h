@@ -22,6 +22,8 @@ struct ChainRules {
   Usage usage = Usage::kServer;
   // The name or IP address that the certificate must be for.
   std::optional<std::string> host = std::nullopt;
+  // Unlike in Go, the common name may stand for the host if there are no alternative names.
+  bool allow_common_name = false;
   // OpenSSL's scale. Level 2 refuses RSA keys below 2048 bits.
   int security_level = 2;
 };

@@ -85,6 +85,11 @@ bool IsFor(const X509* certificate, const std::string& host) {
   return false;
 }
 
+bool IsForByCommonName(const X509* certificate, const std::string& host) {
+  return X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0 && !IsIpAddress(host) &&
+         MatchesHost(CommonNameOf(certificate), host);
+}
+
 bool IsIpAddress(const std::string& host) { return ParseIpAddress(host).has_value(); }
 
 std::string WithoutFinalDot(std::string host) {

@@ -15,6 +15,9 @@ std::string CommonNameOf(const X509* certificate);
 // end in a dot.
 bool IsFor(const X509* certificate, const std::string& host);
 
+// Returns whether the certificate has no alternative names, and its common name matches `host`.
+bool IsForByCommonName(const X509* certificate, const std::string& host);
+
 bool IsIpAddress(const std::string& host);
 
 // Returns `host` as TLS announces it. Go's servers refuse a name that ends in a dot.

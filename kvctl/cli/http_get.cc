@@ -136,8 +136,9 @@ class CurlRequest {
   }
 
   static int VerifyServer(X509_STORE_CTX* handshake, void* self) {
-    return VerifyHandshake(handshake, {.host = static_cast<const CurlRequest*>(self)->name_}) ? 1
-                                                                                              : 0;
+    const ChainRules rules{.host = static_cast<const CurlRequest*>(self)->name_,
+                           .allow_common_name = true};
+    return VerifyHandshake(handshake, rules) ? 1 : 0;
   }
 
   static size_t OnBody(char* bytes, size_t /*one*/, size_t count, void* answer) {

@@ -188,6 +188,15 @@ class CertificateRulesTest(TlsMembers):
                 run = self.kvctl("m1", f"--server-name={HOST}", "doctor")
                 self.assertIn("the first ends in", run.stdout, run.stderr)
 
+    def test_kvctl_takes_the_common_name_of_a_server_without_alternative_names(self):
+        self.issue_cas()
+        self.issue("other", "ca", [], subject="/CN=other.store")
+        self.assertFalse(self.grpc_accepts("other"))
+        self.issue("shown", "ca", [], subject="/CN=m_1.store")
+        self.start_alone(self.binaries / "kvd", "m1", "shown")
+        run = self.kvctl("m1", f"--server-name={HOST}", "doctor")
+        self.assertIn("the first ends in", run.stdout, run.stderr)
+
     def test_kvctl_reaches_etcd_at_a_name_that_ends_in_a_dot(self):
         self.issue_cas()
         self.issue("shown", "ca", ["subjectAltName=DNS:localhost,IP:127.0.0.1"])

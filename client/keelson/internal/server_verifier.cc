@@ -48,7 +48,8 @@ class ServerVerifier final : public grpc::experimental::ExternalCertificateVerif
       shown.push_back(owned.emplace_back(one).get());
     }
     const grpc::string_ref target = request->target_name();
-    const ChainRules rules{.host = HostOfTarget({target.data(), target.size()})};
+    const ChainRules rules{.host = HostOfTarget({target.data(), target.size()}),
+                           .allow_common_name = true};
     const int error = VerifyChain(shown, Trusted().get(), rules).error;
     ERR_clear_error();
     *result =

@@ -42,18 +42,18 @@ TEST(PointInTime, OtherTextIsRefused) {
   for (const char* text :
        {"", "ago", "10 ago", "10m", "-10m ago", "1 month ago", "yesterday", "17", "infinite-past",
         "2029-02-30", "29-05-06", "25:00", "2029-05-06 07:08 x", "@", "@x"}) {
-    EXPECT_THAT(ParsedTime(text), testing::HasSubstr("is not a time")) << text;
+    EXPECT_THAT(ParsedTime(text), ::testing::HasSubstr("is not a time")) << text;
   }
   for (const char* text : {"1969-12-31", "99999999999999999999w ago", "@999999999999"}) {
-    EXPECT_THAT(ParsedTime(text), testing::HasSubstr("1970 and 9999")) << text;
+    EXPECT_THAT(ParsedTime(text), ::testing::HasSubstr("1970 and 9999")) << text;
   }
 }
 
 TEST(PointInTime, ALocalTimeThatIsSkippedOrRepeatedIsRefused) {
   absl::TimeZone berlin;
   ASSERT_TRUE(absl::LoadTimeZone("Europe/Berlin", &berlin));
-  EXPECT_THAT(ParsedTime("2024-03-31 02:30", berlin), testing::HasSubstr("does not exist"));
-  EXPECT_THAT(ParsedTime("2024-10-27 02:30", berlin), testing::HasSubstr("occurs twice"));
+  EXPECT_THAT(ParsedTime("2024-03-31 02:30", berlin), ::testing::HasSubstr("does not exist"));
+  EXPECT_THAT(ParsedTime("2024-10-27 02:30", berlin), ::testing::HasSubstr("occurs twice"));
 }
 
 TEST(PointInTime, AWholeNumberIsNotATime) {

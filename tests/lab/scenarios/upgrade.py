@@ -168,8 +168,10 @@ class Upgrade:
         file = ("--file", str(self.shop.directory / "compose.yaml"))
         for words in (("ls",), ("node", "ls"), ("volume", "ls"), ("ps", *file), ("plan", *file),
                       ("why", "web", *file), ("rollout", "status", *file)):
-            old, new = (fields_of(json.loads(self.lab.kvctl(*words, "-o", "json", programs=one).stdout))
-                        for one in (self.released, self.today))
+            before, new, after = (
+                fields_of(json.loads(self.lab.kvctl(*words, "-o", "json", programs=one).stdout))
+                for one in (self.released, self.today, self.released))
+            old = before & after  # A replaced container, with its exit code, may go in between.
             require(old and old <= new, f"`kvctl {words[0]} -o json` lacks {sorted(old - new)}")
 
 

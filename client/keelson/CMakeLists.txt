@@ -8,6 +8,7 @@ keelson_library(keelson_client_core
     cluster.cc
     event_loop.cc
     future.cc
+    history.cc
     key_range.cc
     kv.cc
     lease.cc

@@ -116,6 +116,7 @@ std::vector<Command> BackupCommands();
 std::vector<Command> TreeCommands();
 std::vector<Command> DiffCommands();
 std::vector<Command> HistoryCommands();
+std::vector<Command> RevertCommands();
 std::vector<Command> ClaimCommands();
 std::vector<Command> TransferCommands();
 std::vector<Command> MirrorCommands();

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "kvctl/cli/command.h"
+#include "kvctl/keys/at_time.h"
 #include "kvctl/keys/kv_arguments.h"
 #include "kvctl/keys/pages.h"
 #include "kvctl/output/text.h"
@@ -43,6 +44,11 @@ absl::StatusOr<Revisions> ReadRevisions(const ParsedFlags& flags) {
     }
     numbers.push_back(number);
   }
+  const size_t times = flags.List("at").size();
+  if (times > 0 && (times > 2 || !numbers.empty())) {
+    return absl::InvalidArgumentError("give --at once or twice, and without --rev");
+  }
+  if (times > 0) return Revisions{};
   if (numbers.empty() || numbers.size() > 2) {
     return absl::InvalidArgumentError("give --rev once (from there to now) or twice");
   }
@@ -140,6 +146,11 @@ ExitCode RunDiff(Invocation& invocation) {
   const auto range = ReadRange(all ? std::vector<std::string>{""} : flags.arguments(),
                                all || flags.Bool("prefix"), /*from_key=*/false);
   if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  for (const std::string& time : flags.List("at")) {
+    const RevisionOrExit revision = RevisionAtTime(invocation, time);
+    if (const auto* code = std::get_if<ExitCode>(&revision)) return *code;
+    (revisions->from == 0 ? revisions->from : revisions->to) = std::get<int64_t>(revision);
+  }
   const client::Kv kv = invocation.client().kv();
   if (revisions->to == 0) {
     const auto now = kv.Get(*range, {.count_only = true});
@@ -173,11 +184,16 @@ all. The first revision must not be compacted away.
 )",
        .examples = R"(  kvctl diff --rev 100 --rev 120              all keys
   kvctl diff --rev 100 /config/ --prefix --values
+  kvctl diff --at "1h ago" /config/ --prefix
 )",
        .flags = {{.name = "rev",
                   .kind = FlagSpec::Kind::kList,
                   .value_name = "N",
                   .help = "the older revision; again: the newer one (now without)"},
+                 {.name = "at",
+                  .kind = FlagSpec::Kind::kList,
+                  .value_name = "TIME",
+                  .help = "like --rev, with a time such as \"10m ago\""},
                  {.name = "prefix",
                   .help = "every key that begins with KEY (all keys for \"\")",
                   .fallback = "false"},

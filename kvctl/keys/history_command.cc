@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/json.h"
+#include "base/point_in_time.h"
+#include "client/keelson/history.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/output/text.h"
 
@@ -12,8 +14,9 @@ namespace keelson::kvctl {
 namespace {
 
 struct History {
-  std::vector<client::WatchEvent> events = {};  // oldest first
-  int64_t begins = 1;                           // the first revision that is known of
+  std::vector<client::WatchEvent> events = {};   // oldest first
+  int64_t begins = 1;                            // the first revision that is known of
+  std::map<int64_t, client::Stamp> stamps = {};  // by revision
 };
 
 // When a watch that is silent is asked whether it has delivered everything. Not at once: older
@@ -87,24 +90,46 @@ absl::StatusOr<History> ReadHistory(Invocation& invocation, const std::string& k
   }
 }
 
+// An older kvd and etcd have no stamps; their history is shown without.
+absl::Status AddStamps(Invocation& invocation, const std::string& key, History& history) {
+  std::vector<int64_t> revisions;
+  revisions.reserve(history.events.size());
+  for (const client::WatchEvent& event : history.events) revisions.push_back(event.kv.mod_revision);
+  auto stamps = client::History(invocation.client().kv().core()).Stamps(key, revisions);
+  if (stamps.ok()) history.stamps = *std::move(stamps);
+  return absl::IsUnimplemented(stamps.status()) ? absl::OkStatus() : stamps.status();
+}
+
+void ShowStamp(const client::Stamp& stamp, JsonObject& object, std::vector<std::string>& row) {
+  constexpr const char* kKinds[] = {"anonymous", "user", "certificate", "lease-expiry", "member"};
+  const auto index = static_cast<size_t>(stamp.author);
+  const char* const kind = index < std::size(kKinds) ? kKinds[index] : "unknown";
+  object.Text("time", FormatPointInTime(stamp.time))
+      .Raw("author", JsonObject().Text("kind", kind).SomeText("name", stamp.name).Done());
+  row[1] = FormatPointInTime(stamp.time, absl::LocalTimeZone());
+  row[2] = absl::StrCat(kind, stamp.name.empty() ? "" : " ", Escaped(stamp.name));
+}
+
 Answer ToAnswer(const History& history, const std::string& key, bool hex) {
   const auto shown = [hex](const std::string& bytes) {
     return hex ? HexBytes(bytes) : Escaped(bytes);
   };
-  Answer answer{.columns = {"REVISION", "CHANGE", "VERSION", "LEASE", "VALUE"}};
+  Answer answer{.columns = {"REVISION", "TIME", "AUTHOR", "CHANGE", "VERSION", "LEASE", "VALUE"}};
   JsonArray array;
   for (auto event = history.events.rbegin(); event != history.events.rend(); ++event) {
     const bool put = event->type == client::WatchEvent::Type::kPut;
     const client::KeyValue& pair = event->kv;
     absl::StrAppend(&answer.plain, pair.mod_revision, put ? " PUT " : " DELETE",
                     put ? shown(pair.value) : "", "\n");
-    answer.rows.push_back({std::to_string(pair.mod_revision), put ? "put" : "delete",
+    answer.rows.push_back({std::to_string(pair.mod_revision), "", "", put ? "put" : "delete",
                            put ? std::to_string(pair.version) : "",
                            pair.lease == 0 ? "" : LeaseText(pair.lease),
                            put ? shown(pair.value) : ""});
     JsonObject object;
     object.Int("mod_revision", pair.mod_revision).Text("type", put ? "PUT" : "DELETE");
     if (put) object.Int("version", pair.version).Raw("value", JsonBase64(pair.value));
+    const auto stamp = history.stamps.find(pair.mod_revision);
+    if (stamp != history.stamps.end()) ShowStamp(stamp->second, object, answer.rows.back());
     array.Raw(object.SomeInt("lease", pair.lease)
                   .SomeText("lease_hex", pair.lease == 0 ? "" : LeaseText(pair.lease))
                   .Done());
@@ -130,6 +155,9 @@ ExitCode RunHistory(Invocation& invocation) {
     invocation.err() << "kvctl: what was before revision " << history->begins
                      << " has been compacted away\n";
   }
+  if (auto status = AddStamps(invocation, key, *history); !status.ok()) {
+    return invocation.Report(status);
+  }
   invocation.writer().Show(ToAnswer(*history, key, invocation.flags().Bool("hex")));
   return history->events.empty() ? kNotFound : kOk;
 }
@@ -140,7 +168,7 @@ std::vector<Command> HistoryCommands() {
   return {
       {.name = "history",
        .arguments = "KEY",
-       .summary = "Show the versions of a key, the newest first",
+       .summary = "Show the versions of a key with their times and authors",
        .details =
            R"(As far as history goes: a compaction drops what was before it, and stderr says so. Exits with 3 if
 nothing is known of the key.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "kvctl/cli/command.h"
+#include "kvctl/keys/at_time.h"
 #include "kvctl/keys/kv_arguments.h"
 #include "kvctl/output/text.h"
 
@@ -56,6 +57,9 @@ ExitCode RunGet(Invocation& invocation) {
     // A newest answer has no age: without a fall-back it is the asked member's that is meant.
     if (!call.read.stale_ok) arguments->options.serializable = true;
   }
+  const RevisionOrExit revision = ChosenRevision(invocation, arguments->options.serializable);
+  if (const auto* code = std::get_if<ExitCode>(&revision)) return *code;
+  arguments->options.revision = std::get<int64_t>(revision);
   const auto result = invocation.client().kv().Get(arguments->range, arguments->options, call);
   if (!result.ok()) return invocation.Report(result.status());
   const bool told = call.read.stale_ok || call.read.max_age || call.read.min_revision > 0;
@@ -152,6 +156,7 @@ ExitCode RunCompact(Invocation& invocation) {
 
 std::vector<FlagSpec> GetCommandFlags() {
   std::vector<FlagSpec> flags = GetFlags();
+  flags.push_back(AtFlag());
   flags.push_back({.name = "max-age",
                    .kind = Kind::kDuration,
                    .value_name = "TIME",

@@ -10,6 +10,7 @@
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
 #include "kvctl/cli/text_input.h"
+#include "kvctl/keys/at_time.h"
 #include "kvctl/keys/pages.h"
 #include "kvctl/transfer/preflight.h"
 #include "kvctl/transfer/save_file.h"
@@ -112,9 +113,8 @@ struct Tally {
 
 // All pairs of `client` with the prefix, at one revision.
 absl::StatusOr<Tally> CopyAll(Invocation& invocation, const client::Client& client,
-                              const std::string& prefix, Sink& target) {
-  Pages pages(client.kv(), client::KeyRange::Prefix(prefix),
-              {.revision = invocation.flags().Int("rev")});
+                              const std::string& prefix, int64_t revision, Sink& target) {
+  Pages pages(client.kv(), client::KeyRange::Prefix(prefix), {.revision = revision});
   ProgressLine line(invocation, ProgressLine::Unit::kKeys);
   Tally tally;
   for (bool first = true;; first = false) {
@@ -175,16 +175,16 @@ ExitCode ReportTransfer(Invocation& invocation, const absl::Status& status) {
   return code;
 }
 
-ExitCode ExportToCluster(Invocation& invocation, const KeyMap& map) {
+ExitCode ExportToCluster(Invocation& invocation, const KeyMap& map, int64_t revision) {
   const auto other = ConnectTo(invocation, invocation.flags().List("to"), "to-", true);
   if (!other.ok()) return invocation.Misused(std::string(other.status().message()));
   PreflightSink preflight(map);
-  const auto measured = CopyAll(invocation, invocation.client(), map.prefix, preflight);
+  const auto measured = CopyAll(invocation, invocation.client(), map.prefix, revision, preflight);
   if (!measured.ok()) return ReportTransfer(invocation, measured.status());
   const auto endpoints = ReadEndpoints(invocation.flags().List("to"));
   if (const auto code = preflight.Refuse(invocation, **other, *endpoints, false)) return *code;
   ClusterSink target((*other)->kv(), map);
-  const auto tally = CopyAll(invocation, invocation.client(), map.prefix, target);
+  const auto tally = CopyAll(invocation, invocation.client(), map.prefix, revision, target);
   if (!tally.ok()) return ReportTransfer(invocation, tally.status());
   TellOfLeases(invocation, *tally);
   TellOfPeople(invocation, target.left_out());
@@ -200,7 +200,10 @@ ExitCode RunExport(Invocation& invocation) {
   if (to_cluster != flags.arguments().empty()) {
     return invocation.Misused("export: give a FILE (- for the output) or --to");
   }
-  if (to_cluster) return ExportToCluster(invocation, *map);
+  const RevisionOrExit chosen = ChosenRevision(invocation);
+  if (const auto* code = std::get_if<ExitCode>(&chosen)) return *code;
+  const int64_t revision = std::get<int64_t>(chosen);
+  if (to_cluster) return ExportToCluster(invocation, *map, revision);
   if (flags.Given("dest-prefix") || flags.Bool("no-dest-prefix")) {
     return invocation.Misused("export: a file has the keys as they are; import can rename them");
   }
@@ -210,7 +213,7 @@ ExitCode RunExport(Invocation& invocation) {
     return invocation.Report(client::WithOutcome(file.status(), client::Outcome::kFailed));
   }
   TextSink target(*std::move(file), flags.String("format") == "document");
-  const auto tally = CopyAll(invocation, invocation.client(), map->prefix, target);
+  const auto tally = CopyAll(invocation, invocation.client(), map->prefix, revision, target);
   if (!tally.ok()) {
     const bool own = absl::IsFailedPrecondition(tally.status());
     return invocation.Report(own ? client::WithOutcome(tally.status(), client::Outcome::kFailed)
@@ -285,7 +288,8 @@ ExitCode RunImport(Invocation& invocation) {
     const auto other = ConnectTo(invocation, flags.List("from"), "from-", true);
     if (!other.ok()) return invocation.Misused(std::string(other.status().message()));
     PreflightSink preflight(*map);
-    const auto measured = CopyAll(invocation, **other, map->prefix, preflight);
+    const auto measured =
+        CopyAll(invocation, **other, map->prefix, invocation.flags().Int("rev"), preflight);
     if (!measured.ok()) return invocation.Report(measured.status());
     const bool dry_run = invocation.flags().Bool("dry-run");
     const auto refused =
@@ -296,7 +300,8 @@ ExitCode RunImport(Invocation& invocation) {
       return kOk;
     }
     ClusterSink target(invocation.client().kv(), *map);
-    const auto tally = CopyAll(invocation, **other, map->prefix, target);
+    const auto tally =
+        CopyAll(invocation, **other, map->prefix, invocation.flags().Int("rev"), target);
     if (!tally.ok()) return ReportTransfer(invocation, tally.status());
     TellOfLeases(invocation, *tally);
     TellOfPeople(invocation, target.left_out());
@@ -318,6 +323,7 @@ FlagSpec RevisionFlag() {
 std::vector<Command> TransferCommands() {
   std::vector<FlagSpec> export_flags = KeyMapFlags();
   export_flags.push_back(RevisionFlag());
+  export_flags.push_back(AtFlag());
   export_flags.push_back({.name = "format",
                           .kind = Kind::kString,
                           .value_name = "FORMAT",

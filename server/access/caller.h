@@ -12,6 +12,8 @@ struct Caller {
   std::string identity = {};  // a name that the cluster's own authority has certified; "": none
   std::string role = {};      // of that identity
   bool member = false;        // a member, of its own accord
+  // The name in the certificate while authentication is off. It grants no permission.
+  std::string certificate = {};
 
   bool IsSomebody() const { return member || !user.empty() || !identity.empty(); }
 };

@@ -26,7 +26,11 @@ std::optional<std::string_view> TokenOf(const CallContext& context) {
 
 absl::StatusOr<Caller> CallerDesk::Recognise(const CallContext& context) {
   const AccessTable& table = member_.table();
-  if (!table.enabled()) return Caller{};
+  if (!table.enabled()) {
+    const CallerCertificate* const shown = context.certificate.get();
+    if (shown == nullptr) return Caller{};
+    return Caller{.certificate = shown->name.empty() ? shown->common_name : shown->name};
+  }
   if (const auto token = TokenOf(context)) return OfToken(*token);
   if (context.certificate == nullptr) return Caller{};
   const CallerCertificate& certificate = *context.certificate;

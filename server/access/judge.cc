@@ -191,6 +191,11 @@ absl::Status Judge::May(const v1::LogEntry& entry) const {
       return May(entry.delete_range());
     case v1::LogEntry::kTxn:
       return May(entry.txn());
+    case v1::LogEntry::kRevert: {
+      const KeyRange range = KeyRange::Prefix(entry.revert().request().prefix());
+      const absl::Status status = MayWrite(range);
+      return status.ok() ? MayRead(range) : status;
+    }
     case v1::LogEntry::kLeaseGrant:
       return IsSomebody();
     case v1::LogEntry::kLeaseRevoke:

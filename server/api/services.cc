@@ -11,6 +11,7 @@
 #include "server/api/fresh_reads.h"
 #include "server/api/gate.h"
 #include "server/api/health_service.h"
+#include "server/api/history_service.h"
 #include "server/api/kv_service.h"
 #include "server/api/leader_wait.h"
 #include "server/api/lease_service.h"
@@ -60,6 +61,7 @@ struct Services::Parts {
         passwords(loop, node.runner(), node.random(), bcrypt_cost),
         auth(node, passwords),
         kv(node),
+        history(node),
         lease(node),
         cluster(node),
         maintenance(node),
@@ -71,6 +73,7 @@ struct Services::Parts {
         fresh(node),
         leader_wait(node) {
     kv.AddTo(methods);
+    history.AddTo(methods);
     lease.AddTo(methods);
     cluster.AddTo(methods);
     maintenance.AddTo(methods);
@@ -90,6 +93,7 @@ struct Services::Parts {
   Passwords passwords;
   AuthService auth;
   KvService kv;
+  HistoryService history;
   LeaseService lease;
   ClusterService cluster;
   MaintenanceService maintenance;

@@ -1,5 +1,5 @@
 keelson_library(keelson_apply
-  SRCS applier.cc authority_keys.cc cluster_facts.cc compare.cc likely_key.cc range_answer.cc
-       request_id.cc request_table.cc txn.cc validate.cc
+  SRCS applier.cc author.cc authority_keys.cc cluster_facts.cc compare.cc likely_key.cc range_answer.cc
+       request_id.cc request_table.cc revert.cc txn.cc validate.cc
   DEPS keelson_access keelson_proto keelson_mvcc keelson_base absl::status absl::statusor absl::strings
        absl::flat_hash_set)

@@ -13,9 +13,11 @@
 #include "proto/keelson/request.pb.h"
 #include "server/access/judge.h"
 #include "server/access/mutants.h"
+#include "server/apply/author.h"
 #include "server/apply/errors.h"
 #include "server/apply/mutants.h"
 #include "server/apply/request_errors.h"
+#include "server/apply/revert.h"
 #include "server/apply/txn.h"
 #include "server/apply/validate.h"
 #include "storage/mvcc/apply_batch.h"
@@ -202,6 +204,7 @@ ApplyResult Applier::Decide(const LogEntry& entry, bool want_response, storage::
   result.status = CheckAlarms(entry);
   if (!result.status.ok()) return result;
   const size_t lease_changes = lease_changes_.size();
+  SetStamp(entry, batch);
   batch.BeginRequest();
   result.status = Run(entry, want_response, batch, &result);
   if (!result.status.ok()) {
@@ -222,7 +225,7 @@ absl::Status Applier::CheckAlarms(const LogEntry& entry) const {
       entry.has_put() || entry.has_lease_grant() || (entry.has_txn() && HasPut(entry.txn()));
   if (grows && facts_->HasAlarm(AlarmKind::kNoSpace)) return errors::NoSpace();
   const bool writes = grows || entry.has_delete_range() || entry.has_txn() || entry.has_compact() ||
-                      entry.has_lease_revoke();
+                      entry.has_lease_revoke() || entry.has_revert();
   if (writes && facts_->IsClusterCorrupt()) return errors::Corrupt();
   return absl::OkStatus();
 }
@@ -276,6 +279,8 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
       return ChangeAccess(entry, batch, result);
     case LogEntry::kLogin:
       return Login(entry, batch, result);
+    case LogEntry::kRevert:
+      return Revert(entry, batch, result);
     case LogEntry::REQUEST_NOT_SET:
       break;
   }
@@ -298,6 +303,28 @@ absl::Status Applier::Login(const LogEntry& entry, storage::ApplyBatch& batch,
   Respond<etcdserverpb::AuthenticateResponse>(result)->mutable_header()->set_revision(
       batch.revision());
   return access_->CheckLogin(entry.login());
+}
+
+// Stamps begin with the entry that raises the cluster's version, so all members begin alike. An
+// entry without a time gets that of the store.
+void Applier::SetStamp(const LogEntry& entry, storage::ApplyBatch& batch) const {
+  batch.SetStamp({});
+  const int64_t store_ms = batch.time_ms();
+  const uint32_t version = std::max(facts_->version(), entry.cluster_version().version());
+  if (version < kHistoryVersion && store_ms == 0) return;
+  batch.SetStamp({entry.time_ms() > 0 ? entry.time_ms() : store_ms, AuthorOf(entry, *facts_)});
+}
+
+absl::Status Applier::Revert(const LogEntry& entry, storage::ApplyBatch& batch,
+                             ApplyResult* result) {
+  // Attaching a key to a lease needs the same permission as revoking the lease.
+  const auto may_use_lease = [&](int64_t lease) {
+    LogEntry revoke;
+    *revoke.mutable_caller() = entry.caller();
+    revoke.mutable_lease_revoke()->set_id(lease);
+    return CheckRights(revoke, batch);
+  };
+  return ApplyRevert(entry.revert(), may_use_lease, batch, Respond<v1::RevertResponse>(result));
 }
 
 absl::Status Applier::Compact(int64_t revision, storage::ApplyBatch& batch) {

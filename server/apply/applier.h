@@ -94,6 +94,8 @@ class Applier {
   absl::Status ChangeAccess(const v1::LogEntry& entry, storage::ApplyBatch& batch,
                             ApplyResult* result);
   absl::Status Login(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
+  void SetStamp(const v1::LogEntry& entry, storage::ApplyBatch& batch) const;
+  absl::Status Revert(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
   absl::Status Compact(int64_t revision, storage::ApplyBatch& batch);
   absl::Status GrantLease(int64_t id, int64_t ttl, storage::ApplyBatch& batch);
   absl::Status RevokeLease(int64_t id, storage::ApplyBatch& batch);

@@ -9,15 +9,17 @@ namespace keelson::server {
 // 2: LeaseCheckpoint; an alarm CORRUPT of a member takes only that member out of service.
 // 3: RequestId; a forwarded proposal is for one term.
 // 4: Caller, AuthChange, Login.
+// 5: revisions keep the time and the author of their entry; Revert.
 //
 // A new kind, or a new meaning of a field, gets the next number, and is proposed, or means it, only
 // once the cluster's version (ClusterFacts::version) has reached it: then every member reads it.
 inline constexpr uint32_t kFirstEntryVersion = 1;
-inline constexpr uint32_t kEntryVersion = 4;
+inline constexpr uint32_t kEntryVersion = 5;
 inline constexpr uint32_t kOneMemberCorruptVersion = 2;
 inline constexpr uint32_t kLeaseCheckpointVersion = 2;
 inline constexpr uint32_t kForwardTermVersion = 3;
 inline constexpr uint32_t kRequestIdVersion = 3;
 inline constexpr uint32_t kAuthVersion = 4;
+inline constexpr uint32_t kHistoryVersion = 5;
 
 }  // namespace keelson::server

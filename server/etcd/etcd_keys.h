@@ -25,6 +25,7 @@ inline constexpr char kAuthRevision[] = "authRevision";
 // Keelson's own buckets, which etcd ignores, and the keys of the first.
 inline constexpr char kExtras[] = "keelson";
 inline constexpr char kExtraRecords[] = "keelsonMeta";
+inline constexpr char kExtraStamps[] = "keelsonStamps";
 inline constexpr char kExtrasDigest[] = "digest";
 inline constexpr char kExtrasFormat[] = "format";
 inline constexpr char kExtrasIndex[] = "index";

@@ -35,6 +35,7 @@ absl::Status DoesNotFit(const mvccpb::KeyValue& pair) {
 absl::Status EtcdLoader::Run() {
   const auto has_extras = HasCurrentExtras();
   if (!has_extras.ok()) return has_extras.status();
+  has_extras_ = *has_extras;
   if (auto status = ReadCompaction(); !status.ok()) return status;
   batch_ = store_.NewBatch();
   // GoTo compacts only the revisions that it skips, and a store begins at revision 1.
@@ -85,7 +86,7 @@ absl::Status EtcdLoader::TakeVersion(std::string_view key, std::string_view valu
     if (!is_old) GoTo(newest_);
     if (auto status = CommitIfLarge(); !status.ok()) return status;
     if (!is_old) {
-      batch_->BeginRequest();
+      if (auto status = BeginRevision(newest_); !status.ok()) return status;
       open_ = newest_;
     }
   }
@@ -114,7 +115,7 @@ absl::Status EtcdLoader::ReplayCompactedRevision() {
   if (const int64_t missing = compacted_ - 1 - batch_->revision(); missing > 0) {
     batch_->SkipRevisions(missing);
   }
-  batch_->BeginRequest();
+  if (auto status = BeginRevision(compacted_); !status.ok()) return status;
   for (const auto& [at, pair] : changes) {
     if (auto status = TakeChange(at, pair); !status.ok()) return status;
   }
@@ -159,6 +160,23 @@ void EtcdLoader::GoTo(int64_t main) {
   const int64_t first = std::max<int64_t>(compacted_, 1);
   const int64_t missing = std::max(main - 1, first) - batch_->revision();
   if (missing > 0) batch_->SkipRevisions(missing);
+}
+
+absl::Status EtcdLoader::BeginRevision(int64_t revision) {
+  batch_->BeginRequest();
+  if (!has_extras_) return absl::OkStatus();
+  const auto record =
+      database_.Get(etcd::kExtraStamps, etcd::BigEndian(static_cast<uint64_t>(revision)));
+  if (!record.ok()) return record.status();
+  storage::Stamp stamp;
+  if (record->has_value()) {
+    const std::string_view bytes = **record;
+    stamp.time_ms = static_cast<int64_t>(etcd::ReadBigEndian(bytes.substr(0, sizeof(uint64_t))));
+    if (stamp.time_ms <= 0) return absl::DataLossError("the backup is damaged: a time is invalid");
+    stamp.author = bytes.substr(sizeof(uint64_t));
+  }
+  batch_->SetStamp(std::move(stamp));
+  return absl::OkStatus();
 }
 
 absl::Status EtcdLoader::LoadLeases() {

@@ -39,6 +39,8 @@ class EtcdLoader {
   absl::Status TakeChange(const etcd::RevisionKey& at, const mvccpb::KeyValue& pair);
   // Ends the open request, if there is one, and goes to the revision before `main`.
   void GoTo(int64_t main);
+  // Opens the request that makes `revision`, with its time and author if the file has them.
+  absl::Status BeginRevision(int64_t revision);
   absl::Status LoadLeases();
   absl::Status LoadAccess();
   absl::StatusOr<bool> HasCurrentExtras() const;
@@ -56,6 +58,7 @@ class EtcdLoader {
   raft::EntryId applied_{raft::Term(1), raft::Index(1)};
   // The changes of the compaction revision, until all of them are read.
   std::vector<std::pair<etcd::RevisionKey, mvccpb::KeyValue>> at_compaction_;
+  bool has_extras_ = false;
   int64_t compacted_ = -1;  // -1: never
   int64_t open_ = 0;        // revision of the open request; 0: there is none
   int64_t newest_ = 1;      // revision of the last version

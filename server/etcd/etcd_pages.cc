@@ -46,6 +46,7 @@ absl::StatusOr<std::string> EtcdPages::Next() {
                                     {etcd::kRoles, &EtcdPages::WriteRoles},
                                     {etcd::kMeta, &EtcdPages::WriteMeta},
                                     {etcd::kExtraRecords, &EtcdPages::WriteMetaRecords},
+                                    {etcd::kExtraStamps, &EtcdPages::WriteStamps},
                                     {etcd::kExtras, &EtcdPages::WriteLast}};
   const Step& step = kSteps[step_];
   if (bucket_ != step.bucket) Begin(step.bucket);
@@ -212,6 +213,20 @@ EtcdPages::Done EtcdPages::WriteMetaRecords() {
     Add(etcd::BigEndian(meta_records_++), etcd::BigEndian(name.size()).append(name).append(value));
     return absl::OkStatus();
   });
+}
+
+EtcdPages::Done EtcdPages::WriteStamps() {
+  constexpr int kPerSlice = 256;
+  const int64_t first = view_->timeline().first_revision;
+  if (first == 0) return true;
+  next_stamp_ = std::max({next_stamp_, first, view_->compact_revision()});
+  for (int i = 0; i < kPerSlice && next_stamp_ <= view_->revision(); ++i, ++next_stamp_) {
+    const auto stamp = view_->StampOf(next_stamp_);
+    if (!stamp.ok()) return stamp.status();
+    Add(etcd::BigEndian(static_cast<uint64_t>(next_stamp_)),
+        etcd::BigEndian(static_cast<uint64_t>(stamp->time_ms)).append(stamp->author));
+  }
+  return next_stamp_ > view_->revision();
 }
 
 EtcdPages::Done EtcdPages::WriteLast() {

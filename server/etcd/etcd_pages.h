@@ -46,6 +46,7 @@ class EtcdPages {
   Done WriteRoles();
   Done WriteMeta();
   Done WriteMetaRecords();
+  Done WriteStamps();
   Done WriteLast();
 
   void Begin(std::string_view bucket);
@@ -69,6 +70,7 @@ class EtcdPages {
   size_t changes_written_ = 0;
   std::string next_record_;
   uint64_t meta_records_ = 0;
+  int64_t next_stamp_ = 0;    // a revision
   storage::Revision newest_;  // of the last version written
   int64_t versions_ = 0;
   std::optional<storage::BoltLayout> layout_;

@@ -38,6 +38,11 @@ Instant AsioLoop::Now() const {
 
 uint64_t AsioLoop::BootNanos() const { return static_cast<uint64_t>(ReadClock(CLOCK_BOOTTIME)); }
 
+int64_t AsioLoop::WallMillis() const {
+  if (wall_ms_ == 0) wall_ms_ = ReadClock(CLOCK_REALTIME) / 1'000'000;
+  return wall_ms_;
+}
+
 uint64_t AsioLoop::LiveMicros() const {
   return static_cast<uint64_t>(ReadClock(CLOCK_MONOTONIC)) / 1000;
 }
@@ -107,6 +112,7 @@ bool AsioLoop::BeginTurn() {
 void AsioLoop::WaitForWork() {
   ArmTimer();
   now_ = 0;
+  wall_ms_ = 0;
   stage_started_ = 0;
   {
     std::lock_guard lock(mutex_);

@@ -50,6 +50,7 @@ class AsioLoop final : public Loop {
 
   Instant Now() const override;  // read once per turn
   uint64_t BootNanos() const override;
+  int64_t WallMillis() const override;  // read once per turn
   uint64_t LiveMicros() const override;
   TimerId After(Duration delay, std::function<void()> task) override;
   void Cancel(TimerId timer) override;
@@ -90,7 +91,8 @@ class AsioLoop final : public Loop {
   asio::io_context context_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
 
-  mutable int64_t now_ = 0;  // 0: not read yet in this turn
+  mutable int64_t now_ = 0;      // 0: not read yet in this turn
+  mutable int64_t wall_ms_ = 0;  // the same
   bool stopping_ = false;
   uint64_t turns_ = 0;
   BusyPoll busy_poll_;

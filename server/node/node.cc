@@ -26,7 +26,8 @@ std::string EncodeCaller(const Caller* asked_by) {
     caller.set_member(true);
     return caller.SerializeAsString();
   }
-  if (!asked_by->IsSomebody()) return {};
+  if (!asked_by->IsSomebody() && asked_by->certificate.empty()) return {};
+  caller.set_certificate(asked_by->certificate);
   caller.set_user(asked_by->user);
   caller.set_revision(asked_by->revision);
   caller.set_identity(asked_by->identity);
@@ -60,7 +61,10 @@ void Node::Impl::Start(PeerNetwork* peer_network) {
   network_events.on_message = [this](raft::NodeId from, PeerMessage message) {
     OnMessage(from, std::move(message));
   };
-  network_events.on_connected = [this](const PeerHello&) { state_check->OnConnected(); };
+  network_events.on_connected = [this](const PeerHello&) {
+    state_check->OnConnected();
+    cluster_clock.ReportSoon();
+  };
   network_events.on_closed = [this](raft::NodeId peer) { OnClosed(peer); };
   network_events.admit = [this](const PeerHello& peer) { return Admit(peer); };
   network_events.members = [this] { return KnownMembers(); };
@@ -109,10 +113,12 @@ std::shared_ptr<const std::string> Node::Impl::EncodeEntry(uint64_t sequence, Wr
   auto payload = std::make_shared<std::string>();
   const RequestId* const name = asker.id;
   const std::string caller = EncodeCaller(asker.caller);
-  payload->reserve(request.size() + 48 + caller.size() +
+  payload->reserve(request.size() + 56 + caller.size() +
                    (name == nullptr ? 0 : name->text.size() + 32));
   google::protobuf::io::StringOutputStream stream(payload.get());
   CodedOutputStream out(&stream);
+  // If the leader appends the entry in this turn, it need not copy it to add the time.
+  if (core->IsLeader()) out.WriteString(EncodeEntryTime(cluster_clock.NowMs()));
   constexpr uint32_t kLengthDelimited = 2;
   out.WriteTag(v1::LogEntry::kIdFieldNumber << 3 | kLengthDelimited);
   out.WriteVarint32(static_cast<uint32_t>(id.ByteSizeLong()));
@@ -202,9 +208,13 @@ Proposals::Attempt Node::Impl::SendProposal(uint64_t sequence, const Proposals::
   return attempt;
 }
 
+absl::StatusOr<raft::EntryId> Node::Impl::ProposeWithTime(Proposals::Payload payload) {
+  return core->Propose(WithEntryTime(std::move(payload), cluster_clock.NowMs()));
+}
+
 Proposals::Attempt Node::Impl::AppendProposal(const Proposals::Payload& payload) {
   Proposals::Attempt attempt;
-  const auto proposed = core->Propose(payload);
+  const auto proposed = ProposeWithTime(payload);
   if (proposed.ok()) {
     attempt.sent = Proposals::Sent::kAppended;
     attempt.id = *proposed;
@@ -225,7 +235,7 @@ bool Node::Impl::ProposeExpiry(const std::vector<int64_t>& ids) {
   v1::LeaseExpire expire;
   for (const int64_t id : ids) expire.add_id(id);
   const auto payload = EncodeEntry(0, WriteKind::kLeaseExpire, expire.SerializeAsString());
-  return core->Propose(payload).ok();
+  return ProposeWithTime(payload).ok();
 }
 
 bool Node::Impl::ProposeCheckpoints(const std::vector<LeaseCheckpoint>& checkpoints) {
@@ -238,7 +248,7 @@ bool Node::Impl::ProposeCheckpoints(const std::vector<LeaseCheckpoint>& checkpoi
     ++(checkpoint.remaining > 0 ? counters_.leases_checkpointed : counters_.checkpoints_cleared);
   }
   const auto payload = EncodeEntry(0, WriteKind::kLeaseCheckpoint, message.SerializeAsString());
-  return core->Propose(payload).ok();
+  return ProposeWithTime(payload).ok();
 }
 
 void Node::Impl::OnAccessChanged() {
@@ -249,6 +259,8 @@ void Node::Impl::OnFactsChanged() {
   const uint32_t version = std::max(machine->facts().version(), kFirstEntryVersion);
   if (network != nullptr) network->SetRequiredEntryVersion(version);
   LeaveServiceIfCorrupt();
+  // Without waiting for a tick, so that the first writes of a new cluster have times.
+  if (core->IsLeader()) own_entries->RaiseVersion();
 }
 
 void Node::Impl::FillHeader(etcdserverpb::ResponseHeader* header, bool revision) const {

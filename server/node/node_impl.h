@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/core.h"
+#include "server/node/cluster_clock.h"
 #include "server/node/disk_guard.h"
 #include "server/node/freshness.h"
 #include "server/node/held_messages.h"
@@ -89,6 +90,7 @@ class Node::Impl {
   PeerNetwork* network = nullptr;
   SlowLog slow_log;
   NodeTimes times;
+  ClusterClock cluster_clock{seams.loop};
 
   std::unique_ptr<storage::FileLock> lock;
   std::unique_ptr<DiskGuard> guard;
@@ -180,6 +182,7 @@ class Node::Impl {
   void OnAccessChanged();
   Proposals::Attempt SendProposal(uint64_t sequence, const Proposals::Payload& payload);
   Proposals::Attempt AppendProposal(const Proposals::Payload& payload);
+  absl::StatusOr<raft::EntryId> ProposeWithTime(Proposals::Payload payload);
   bool Admits(uint64_t sequence, size_t bytes) const;
   bool MayWait(WriteKind kind, size_t bytes) const;
   bool ProposeExpiry(const std::vector<int64_t>& ids);
@@ -217,6 +220,7 @@ class Node::Impl {
   std::vector<KnownMember> KnownMembers() const;
   void OnRefused(const PeerFault& fault);
   void OnForward(raft::NodeId from, const ForwardProposal& forward);
+  void CompareClocks();
   void UpdatePeers();
   void TellPeers();
   void PartWithRemoved();

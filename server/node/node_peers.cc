@@ -102,6 +102,8 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
     state_check->OnQuestion(from, std::move(*asked));
   } else if (auto* said = std::get_if<StateAnswer>(&message)) {
     state_check->OnAnswer(from, *said);
+  } else if (auto* report = std::get_if<ClockReport>(&message)) {
+    cluster_clock.OnReport(from, report->wall_ms);
   } else if (auto* chunk = std::get_if<SnapshotChunk>(&message)) {
     snapshot_receiver->OnChunk(from, std::move(*chunk));
   } else if (auto* ack = std::get_if<SnapshotChunkAck>(&message)) {
@@ -117,7 +119,7 @@ void Node::Impl::OnForward(raft::NodeId from, const ForwardProposal& forward) {
     return refuse(ForwardRefused::Reason::kNotLeader);
   }
   held_.ClientsWaitAt(from, seams.loop->Now());
-  const auto proposed = core->Propose(forward.payload);
+  const auto proposed = ProposeWithTime(forward.payload);
   if (proposed.ok()) return;
   const auto refusal = raft::RefusalOf(proposed.status());
   if (refusal == raft::Refusal::kTransferring) return refuse(ForwardRefused::Reason::kTransferring);
@@ -166,6 +168,16 @@ std::vector<KnownMember> Node::Impl::KnownMembers() const {
     known.push_back({id, IncarnationOf(id), info.peer_urls});
   }
   return known;
+}
+
+void Node::Impl::CompareClocks() {
+  cluster_clock.Update(core->configuration().voters);
+  if (network == nullptr || machine->facts().version() < kHistoryVersion) return;
+  if (!cluster_clock.TakeReportDue()) return;
+  const int64_t own_ms = seams.loop->WallMillis();
+  for (const auto& [id, info] : core->configuration().members) {
+    if (id != identity.member && network->Send(id, ClockReport{own_ms})) peers_wait_ = true;
+  }
 }
 
 void Node::Impl::UpdatePeers() {

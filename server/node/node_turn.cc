@@ -290,6 +290,7 @@ void Node::Impl::Tick() {
   TickSpace(now);
   TickCheck(now);
   own_entries->Tick(now, caught_up_);
+  CompareClocks();
   journal->Upkeep(LogGrowth());
   WatchStalls();
   PartWithRemoved();

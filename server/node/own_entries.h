@@ -42,6 +42,9 @@ class OwnEntries {
   // This member's name and client URLs, where the cluster does not know them yet.
   void Publish();
 
+  // Raises the cluster's version if all members read a newer one. REQUIRES: this member leads.
+  void RaiseVersion();
+
   // The quota is used up: all members refuse what grows the store.
   void RaiseQuotaAlarm();
   // Whether this member's disk is full is its own to say.
@@ -56,7 +59,6 @@ class OwnEntries {
   void Say(Subject subject, WriteKind kind, const std::string& request, Done done = {});
   void SayAlarm(Subject subject, bool active, uint64_t member, AlarmKind kind);
   void TellVersion();
-  void RaiseVersion();
   void ClearAlarmsThatPassed();
   void CompactIfDue(Instant now);
   const ClusterFacts& facts() const { return env_.machine().facts(); }

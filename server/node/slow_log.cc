@@ -82,6 +82,9 @@ std::string Describe(const v1::LogEntry& entry) {
       return "auth_change";
     case v1::LogEntry::kLogin:
       return "login";
+    case v1::LogEntry::kRevert:
+      return absl::StrCat("revert prefix:", Key(entry.revert().request().prefix()),
+                          " revision:", entry.revert().request().revision());
     case v1::LogEntry::REQUEST_NOT_SET:
       break;
   }

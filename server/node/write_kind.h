@@ -20,6 +20,7 @@ enum class WriteKind : uint32_t {
   kLeaseCheckpoint = 20,
   kAuthChange = 21,
   kLogin = 22,
+  kRevert = 23,
 };
 
 }  // namespace keelson::server

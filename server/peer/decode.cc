@@ -265,6 +265,8 @@ absl::StatusOr<PeerMessage> GetSmall(PeerFrame& frame) {
       return GetStateQuestion(frame.state_question());
     case PeerFrame::kStateAnswer:
       return GetStateAnswer(frame.state_answer());
+    case PeerFrame::kClockReport:
+      return ClockReport{frame.clock_report().wall_ms()};
     default:
       return GetChunkAck(*frame.mutable_snapshot_chunk_ack());
   }
@@ -316,6 +318,7 @@ absl::StatusOr<PeerMessage> DecodeFrame(std::string_view bytes) {
     case PeerFrame::kMemberAnswer:
     case PeerFrame::kStateQuestion:
     case PeerFrame::kStateAnswer:
+    case PeerFrame::kClockReport:
     case PeerFrame::kSnapshotChunkAck:
       return body.empty() ? GetSmall(frame) : Bad("stray bytes");
     default:

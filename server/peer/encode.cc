@@ -206,6 +206,10 @@ class Encoder {
     to->set_hash(from.hash);
   }
 
+  void operator()(const ClockReport& from) {
+    frame_.mutable_clock_report()->set_wall_ms(from.wall_ms);
+  }
+
   void operator()(SnapshotChunk& from) {
     auto* to = frame_.mutable_snapshot_chunk();
     to->set_stream(from.stream);

@@ -99,9 +99,14 @@ struct SnapshotChunkAck {
   std::string reason;  // for kRefused
 };
 
+// The sender's wall clock, in milliseconds since 1970.
+struct ClockReport {
+  int64_t wall_ms = 0;
+};
+
 using PeerMessage = std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion,
                                  LeaseAnswer, MemberQuestion, MemberAnswer, StateQuestion,
-                                 StateAnswer, SnapshotChunk, SnapshotChunkAck>;
+                                 StateAnswer, ClockReport, SnapshotChunk, SnapshotChunkAck>;
 
 // Which of the three connections to a peer a message takes.
 enum class PeerChannel : uint8_t {

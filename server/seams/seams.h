@@ -34,6 +34,10 @@ class Loop {
   // Nanoseconds of a clock that counts suspended time too (CLOCK_BOOTTIME); stamps freshness.
   virtual uint64_t BootNanos() const = 0;
 
+  // Milliseconds since 1970 (CLOCK_REALTIME). It can jump in both directions, so it must not
+  // measure durations. May be cached for the current turn of the loop.
+  virtual int64_t WallMillis() const = 0;
+
   // Microseconds of a monotonic clock, read now; bounds the time of slices. Any thread.
   virtual uint64_t LiveMicros() const = 0;
 

@@ -10,6 +10,10 @@ ApplyBatch::~ApplyBatch() = default;
 
 void ApplyBatch::Expect(std::span<const std::string_view> keys) const { batch_->Expect(keys); }
 
+void ApplyBatch::SetStamp(Stamp stamp) { batch_->SetStamp(std::move(stamp)); }
+
+int64_t ApplyBatch::time_ms() const { return batch_->time_ms(); }
+
 void ApplyBatch::BeginRequest() { batch_->BeginRequest(); }
 
 int64_t ApplyBatch::EndRequest() { return batch_->EndRequest(); }

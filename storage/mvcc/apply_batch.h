@@ -33,6 +33,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/types.h"
+#include "storage/mvcc/stamp.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::storage {
@@ -62,6 +63,11 @@ class ApplyBatch {
   // Names keys that the next requests will probably write, so that their versions come into the
   // processor's cache side by side instead of one after the other. Changes no result.
   void Expect(std::span<const std::string_view> keys) const;
+
+  // Sets the time and the author of the next requests. A time before that of the store is raised.
+  void SetStamp(Stamp stamp);
+  // The time that a revision made now gets; 0 if no request has carried a time.
+  int64_t time_ms() const;
 
   void BeginRequest();
   // Returns the store's revision after the request: one more than before iff it changed a key.

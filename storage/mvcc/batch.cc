@@ -67,8 +67,18 @@ void Batch::KeepRequest() {
   meta_.Keep();
 }
 
+void Batch::NoteStamp() {
+  const int64_t next = state_.revision + 1;
+  state_.timeline.Advance(stamp_.time_ms, next, sub_ > 0);
+  if (sub_ == 0) return;
+  if (stamp_.time_ms != 0) stamp_.time_ms = state_.timeline.time_ms;
+  const bool differs = stamps_.empty() ? stamp_.time_ms != 0 : stamps_.back().second != stamp_;
+  if (differs) stamps_.emplace_back(next, stamp_);
+}
+
 int64_t Batch::EndRequest() {
   KEELSON_CHECK(request_open_, "a request ends once");
+  NoteStamp();
   state_.revision = revision();
   KeepRequest();
   return state_.revision;
@@ -228,12 +238,14 @@ absl::Status Batch::SetCompactRevision(int64_t revision) {
   KEELSON_CHECK(dropped >= state_.dropped_bytes, "what is dropped stays dropped");
   state_.compact_revision = revision;
   state_.dropped_bytes = dropped;
+  state_.timeline.Compact(stamp_.time_ms, revision);
   return absl::OkStatus();
 }
 
 void Batch::SkipRevisions(int64_t revisions) {
   KEELSON_CHECK(!request_open_ && revisions > 0, "revisions are skipped between requests");
   state_.revision += revisions;
+  state_.timeline.first_revision = 0;
   state_.compact_revision = state_.revision;
   state_.dropped_bytes = state_.undo_bytes;
 }

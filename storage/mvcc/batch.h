@@ -1,6 +1,7 @@
 // What is behind ApplyBatch: an overlay over the committed state.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,8 @@ class Batch : private UndoSource {
   ~Batch() override;
 
   void Expect(std::span<const std::string_view> keys) const { core_->recent.Prefetch(keys); }
+  void SetStamp(Stamp stamp) { stamp_ = std::move(stamp); }
+  int64_t time_ms() const { return std::max(stamp_.time_ms, state_.timeline.time_ms); }
   void BeginRequest();
   int64_t EndRequest();
   void AbortRequest();
@@ -98,6 +101,7 @@ class Batch : private UndoSource {
   absl::Status VisitAttachments(rocksdb::Iterator* it, std::string_view prefix, LeaseKeyMap* keys);
   void MoveAttachment(std::string_view key, int64_t from, int64_t to);
   void KeepRequest();
+  void NoteStamp();
 
   size_t GuessEncodedBytes() const;
   absl::Status StopHoldingIfMuch(size_t batch_bytes);
@@ -123,6 +127,10 @@ class Batch : private UndoSource {
   std::vector<PendingChange> pending_;  // in revision order
   // Keys that TakeOver has brought (1) or removed (-1), for the counts.
   std::vector<std::pair<std::string, int>> taken_over_;
+
+  Stamp stamp_;  // of the next requests
+  // Each holds from its revision up to that of the next one.
+  std::vector<std::pair<int64_t, Stamp>> stamps_;
 
   uint64_t work_ = 0;
   uint64_t limit_ = UINT64_MAX;  // of work_

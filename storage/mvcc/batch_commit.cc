@@ -99,12 +99,18 @@ void Batch::EncodeChanges(rocksdb::WriteBatch* out) {
   std::string key;
   std::string value;
   rocksdb::ColumnFamilyHandle* undo = core_->db->family(kUndo);
+  const Stamp* stamp = nullptr;
+  auto next_stamp = stamps_.begin();
   for (const PendingChange& pending : pending_) {
+    if (next_stamp != stamps_.end() && next_stamp->first == pending.change.rev.main) {
+      stamp = next_stamp->second.time_ms != 0 ? &next_stamp->second : nullptr;
+      ++next_stamp;
+    }
     key.clear();
     value.clear();
     AppendUndoKey(pending.change.rev, &key);
     EncodeUndo(pending.change.deleted, pending.bytes_before, pending.change.now->key,
-               pending.previous.get(), &value);
+               pending.previous.get(), &value, pending.change.rev.sub == 0 ? stamp : nullptr);
     out->Put(undo, key, value);
     NoteSuperseded(pending);
   }

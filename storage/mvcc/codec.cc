@@ -9,7 +9,8 @@ namespace {
 constexpr uint8_t kDeleted = 1;      // in latest and undo: the version is a tombstone
 constexpr uint8_t kHasPrevious = 2;  // undo only
 constexpr uint8_t kChangeDeleted = 4;
-constexpr uint8_t kKnownFlags = kDeleted | kHasPrevious | kChangeDeleted;
+constexpr uint8_t kStamped = 8;
+constexpr uint8_t kKnownFlags = kDeleted | kHasPrevious | kChangeDeleted | kStamped;
 constexpr uint64_t kMaxJumps = 64;  // one per bit of a chain's length
 
 void AppendSigned(int64_t value, std::string* out) {
@@ -183,13 +184,19 @@ bool DecodeVersionHead(std::string_view bytes, VersionHead* head) {
 }
 
 void EncodeUndo(bool change_deleted, uint64_t bytes_before, std::string_view key,
-                const Version* previous, std::string* out) {
+                const Version* previous, std::string* out, const Stamp* stamp) {
   uint8_t flags = change_deleted ? kChangeDeleted : 0;
+  if (stamp != nullptr) flags |= kStamped;
   if (previous != nullptr) flags |= kHasPrevious | (previous->deleted() ? kDeleted : 0);
   out->push_back(static_cast<char>(flags));
   AppendVarint(bytes_before, out);
   AppendVarint(key.size(), out);
   out->append(key);
+  if (stamp != nullptr) {
+    AppendSigned(stamp->time_ms, out);
+    AppendVarint(stamp->author.size(), out);
+    out->append(stamp->author);
+  }
   if (previous != nullptr) AppendVersionBody(*previous, previous->jumps.empty() ? 0 : 1, out);
 }
 
@@ -204,6 +211,14 @@ bool TakeUndoHead(std::string_view* bytes, UndoHead* head, uint8_t* flags) {
   bytes->remove_prefix(key_size);
   head->change_deleted = (*flags & kChangeDeleted) != 0;
   head->previous_live = (*flags & (kHasPrevious | kDeleted)) == kHasPrevious;
+  head->time_ms = 0;
+  head->author = {};
+  if ((*flags & kStamped) == 0) return true;
+  uint64_t author_size = 0;
+  if (!TakeSigned(bytes, &head->time_ms) || !TakeVarint(bytes, &author_size)) return false;
+  if (author_size > bytes->size()) return false;
+  head->author = bytes->substr(0, author_size);
+  bytes->remove_prefix(author_size);
   return true;
 }
 
@@ -234,13 +249,16 @@ bool EncodeUndoWithoutPrevious(std::string_view undo, int64_t main, std::string*
   Revision mod;
   if (!TakeUndoHead(&body, &head, &flags) || (flags & kHasPrevious) == 0) return false;
   if (!TakeRevision(&body, &mod) || mod.main >= main) return false;
-  EncodeUndo(head.change_deleted, head.bytes_before, head.key, nullptr, out);
+  const Stamp stamp{head.time_ms, std::string(head.author)};
+  EncodeUndo(head.change_deleted, head.bytes_before, head.key, nullptr, out,
+             stamp.time_ms != 0 ? &stamp : nullptr);
   return true;
 }
 
 std::string EncodeState(const StoreState& state) {
   std::string out;
-  AppendVarint(kFormatVersion, &out);
+  const Timeline& timeline = state.timeline;
+  AppendVarint(timeline.time_ms == 0 ? kFirstFormatVersion : kFormatVersion, &out);
   AppendVarint(state.applied.term.value(), &out);
   AppendVarint(state.applied.index.value(), &out);
   AppendSigned(state.revision, &out);
@@ -248,6 +266,11 @@ std::string EncodeState(const StoreState& state) {
   AppendVarint(state.live_bytes, &out);
   AppendVarint(state.undo_bytes, &out);
   AppendVarint(state.dropped_bytes, &out);
+  if (timeline.time_ms == 0) return out;
+  AppendSigned(timeline.time_ms, &out);
+  AppendSigned(timeline.held_from, &out);
+  AppendSigned(timeline.first_revision, &out);
+  AppendSigned(timeline.first_ms, &out);
   return out;
 }
 
@@ -255,13 +278,20 @@ bool DecodeState(std::string_view bytes, StoreState* state, uint32_t* version) {
   uint64_t format = 0, term = 0, index = 0;
   if (!TakeVarint(&bytes, &format)) return false;
   *version = static_cast<uint32_t>(format);
-  if (format != kFormatVersion) return false;
+  if (format < kFirstFormatVersion || format > kFormatVersion) return false;
+  Timeline& timeline = state->timeline = {};
+  const auto take_timeline = [&] {
+    return format == kFirstFormatVersion ||
+           (TakeSigned(&bytes, &timeline.time_ms) && TakeSigned(&bytes, &timeline.held_from) &&
+            TakeSigned(&bytes, &timeline.first_revision) && TakeSigned(&bytes, &timeline.first_ms));
+  };
   if (!TakeVarint(&bytes, &term) || !TakeVarint(&bytes, &index)) return false;
   state->applied = {raft::Term(term), raft::Index(index)};
   return TakeSigned(&bytes, &state->revision) && TakeSigned(&bytes, &state->compact_revision) &&
          TakeVarint(&bytes, &state->live_bytes) && TakeVarint(&bytes, &state->undo_bytes) &&
-         TakeVarint(&bytes, &state->dropped_bytes) && bytes.empty() && state->revision >= 1 &&
-         state->compact_revision <= state->revision && state->dropped_bytes <= state->undo_bytes;
+         TakeVarint(&bytes, &state->dropped_bytes) && take_timeline() && bytes.empty() &&
+         state->revision >= 1 && state->compact_revision <= state->revision &&
+         state->dropped_bytes <= state->undo_bytes;
 }
 
 }  // namespace keelson::storage

@@ -1,4 +1,4 @@
-// Byte formats of what the store keeps in RocksDB. Format version 1; see README.md.
+// Byte formats of what the store keeps in RocksDB. See README.md.
 //
 // Decoders check every length; they return false on bytes that are not of this format.
 #pragma once
@@ -9,11 +9,14 @@
 #include <string_view>
 
 #include "raft/types.h"
+#include "storage/mvcc/stamp.h"
 #include "storage/mvcc/version.h"
 
 namespace keelson::storage {
 
-inline constexpr uint32_t kFormatVersion = 1;
+// A store has the first format until a request carries a time.
+inline constexpr uint32_t kFirstFormatVersion = 1;
+inline constexpr uint32_t kFormatVersion = 2;
 
 // --- keys --------------------------------------------------------------------------------------
 // undo: main (8 bytes, big endian), sub (4 bytes, big endian): byte order is revision order.
@@ -58,7 +61,7 @@ struct UndoRecord {
   std::optional<Version> previous;  // nullopt: the key did not exist; depth is not kept
 };
 void EncodeUndo(bool change_deleted, uint64_t bytes_before, std::string_view key,
-                const Version* previous, std::string* out);
+                const Version* previous, std::string* out, const Stamp* stamp = nullptr);
 bool DecodeUndo(std::string_view bytes, UndoRecord* record);
 // The same record without the version that it replaced, for a compaction at revision `main`. False
 // where there is none, or where it is of that revision itself and so the value of another change.
@@ -69,6 +72,8 @@ struct UndoHead {
   bool previous_live = false;
   uint64_t bytes_before = 0;
   std::string_view key;
+  int64_t time_ms = 0;  // 0: the record has no stamp.
+  std::string_view author;
 };
 bool DecodeUndoHead(std::string_view bytes, UndoHead* head);
 
@@ -80,6 +85,7 @@ struct StoreState {
   uint64_t live_bytes = 0;     // logical bytes of all existing pairs
   uint64_t undo_bytes = 0;     // of all undo records ever written
   uint64_t dropped_bytes = 0;  // of those at or below the compaction revision
+  Timeline timeline = {};
   uint64_t db_size() const { return live_bytes + undo_bytes - dropped_bytes; }
   bool operator==(const StoreState&) const = default;
 };

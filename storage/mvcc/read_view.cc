@@ -71,6 +71,21 @@ absl::StatusOr<std::unique_ptr<RangeCursor>> ViewState::Range(KeyRange range,
   return MakeRangeCursor(Share(this), std::move(range), revision, options.keys_only);
 }
 
+absl::StatusOr<Stamp> ViewState::StampOf(int64_t revision) const {
+  KEELSON_CHECK(revision >= 1, "history begins at revision 1");
+  if (absl::Status status = CheckRevision(revision); !status.ok()) return status;
+  const int64_t first = state_.timeline.first_revision;
+  if (first == 0 || revision < first) return Stamp();
+  const RecordReader records = reader();
+  const auto bytes = db_->Get(records.read_options(), kUndo, UndoKey({revision, 0}));
+  if (!bytes.ok()) return bytes.status();
+  UndoHead head;
+  if (!*bytes || !DecodeUndoHead(**bytes, &head) || head.time_ms == 0) {
+    return records.Damaged("the time of a revision is missing or damaged");
+  }
+  return Stamp{head.time_ms, std::string(head.author)};
+}
+
 absl::StatusOr<int64_t> ViewState::Count(const KeyRange& range) const {
   return CountKeys(*db_, reader().read_options(), *counts_, range);
 }

@@ -21,6 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/types.h"
+#include "storage/mvcc/stamp.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::storage {
@@ -135,6 +136,10 @@ class ReadView : public std::enable_shared_from_this<ReadView> {
   using KeyFilter = std::function<bool(std::string_view key)>;
   virtual absl::StatusOr<std::unique_ptr<HistoryCursor>> History(int64_t from_revision,
                                                                  KeyFilter wanted = {}) const = 0;
+
+  virtual Timeline timeline() const = 0;
+  // The time and the author of `revision` (>= 1). The time is 0 if it is not known.
+  virtual absl::StatusOr<Stamp> StampOf(int64_t revision) const = 0;
 
   // Hash over the logical content up to `revision` (<= 0: the view's): the same on every member
   // with the same compaction revision, whatever was physically removed.

@@ -35,6 +35,9 @@ class ViewState : public ReadView {
                                                          KeyFilter wanted) const override;
   absl::StatusOr<std::unique_ptr<SlicedResult<HashResult>>> HashKv(int64_t revision) const override;
 
+  Timeline timeline() const override { return state_.timeline; }
+  absl::StatusOr<Stamp> StampOf(int64_t revision) const override;
+
   RecordReader reader() const {
     return RecordReader(db_.get(), snapshot_, &held_.versions(), state_.revision);
   }

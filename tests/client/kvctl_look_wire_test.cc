@@ -80,7 +80,7 @@ TEST_F(KvctlLookTest, HistoryHasEachVersionAndDeletion) {
   const int64_t again = Put("a", "again");
   EXPECT_EQ(Kvctl("history @a -o simple --limit 2").out,
             absl::StrCat(again, " PUT again\n", gone, " DELETE\n"));
-  EXPECT_EQ(Kvctl("history @a").out.find("REVISION  CHANGE  VERSION"), 0u);
+  EXPECT_EQ(Kvctl("history @a").out.find("REVISION  TIME  "), 0u);
   EXPECT_EQ(Kvctl("history @nothing").code, kNotFound);
 }
 

@@ -22,6 +22,7 @@ class FakeLoop final : public Loop {
  public:
   Instant Now() const override { return now_; }
   uint64_t BootNanos() const override { return static_cast<uint64_t>(now_.nanos); }
+  int64_t WallMillis() const override { return now_.nanos / 1'000'000; }
   uint64_t LiveMicros() const override {
     live_ahead_ += step_;
     return static_cast<uint64_t>((now_ + live_ahead_).nanos) / 1000;

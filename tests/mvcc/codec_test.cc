@@ -89,9 +89,9 @@ TEST(MvccCodecTest, StateComesBackAndANewerFormatIsNamed) {
   ASSERT_TRUE(DecodeState(bytes, &decoded, &version));
   EXPECT_EQ(decoded, state);
   EXPECT_EQ(decoded.db_size(), 1200u);
-  bytes[0] = 2;
+  bytes[0] = kFormatVersion + 1;
   EXPECT_FALSE(DecodeState(bytes, &decoded, &version));
-  EXPECT_EQ(version, 2u);
+  EXPECT_EQ(version, kFormatVersion + 1);
 }
 
 TEST(MvccCodecTest, CutOrRandomBytesAreRefusedOrDecodedButNeverReadBeyond) {

@@ -4,7 +4,7 @@ keelson_library(keelson_node_cluster
   DEPS keelson_sim_cluster GTest::gtest)
 
 keelson_test(node_test
-  SRCS auto_compactor_test.cc fresh_reads_test.cc freshness_test.cc disk_full_test.cc election_test.cc endpoints_test.cc error_texts_test.cc
+  SRCS auto_compactor_test.cc fresh_reads_test.cc freshness_test.cc disk_full_test.cc election_test.cc endpoints_test.cc entry_time_test.cc error_texts_test.cc
        held_messages_test.cc identity_test.cc journal_test.cc lagging_peer_test.cc
        lease_desk_test.cc lock_test.cc log_tie_test.cc member_change_test.cc membership_test.cc
        maintenance_test.cc named_writes_test.cc queues_test.cc reads_test.cc slow_log_test.cc

@@ -85,6 +85,7 @@ class Dumper {
   void operator()(const StateAnswer& m) {
     Say("state!", m.sequence, static_cast<int>(m.outcome), m.hash);
   }
+  void operator()(const ClockReport& m) { Say("clock", m.wall_ms); }
   void operator()(const SnapshotChunk& m) {
     Say("chunk", m.stream, m.snapshot, m.term, m.manifest, m.file, m.offset, m.last, m.data);
   }
@@ -173,6 +174,7 @@ std::vector<PeerMessage> OneOfEveryKind() {
       kBig, raft::Index(kBig), 8, {StatePiece::Kind::kPairs, 7, 0, "a", std::string("b\0", 2)}});
   all.push_back(StateQuestion{
       2, raft::Index(1), INT64_MAX, {StatePiece::Kind::kChanges, INT64_MAX, 3, "", std::nullopt}});
+  all.push_back(ClockReport{INT64_MAX});
   all.push_back(StateAnswer{kBig, StateAnswer::Outcome::kHashed, UINT32_MAX});
   all.push_back(StateAnswer{3, StateAnswer::Outcome::kCannot, 0});
   all.push_back(SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "manifest", 0, 0, "", false});

@@ -16,6 +16,7 @@
 #include "proto/grpc/reflection_v1alpha.pb.h"
 #include "proto/keelson/access.pb.h"
 #include "proto/keelson/authority.pb.h"
+#include "proto/keelson/history.pb.h"
 #include "proto/keelson/secrets.pb.h"
 #include "tests/differential/http_client.h"
 

@@ -4,7 +4,7 @@ keelson_library(keelson_sim_cluster
 
 keelson_batches(batches keelson_sim
   early_loss.cc fresh_reader.cc kv_client.cc lease_client.cc liveness.cc lost_entry.cc main.cc named_writer.cc nemesis.cc network_faults.cc process_faults.cc
-  reconfigurer.cc rights_client.cc run_seed.cc watch_client.cc wrong_directory.cc)
+  reconfigurer.cc rights_client.cc run_seed.cc stamp_check.cc watch_client.cc wrong_directory.cc)
 add_executable(keelson_sim ${batches})
 target_link_libraries(keelson_sim PRIVATE keelson_sim_cluster)
 # A campaign runs for hours.

@@ -11,6 +11,7 @@
 #include "tests/sim/liveness.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/reconfigurer.h"
+#include "tests/sim/stamp_check.h"
 
 namespace keelson::sim {
 namespace {
@@ -131,6 +132,7 @@ void Settle(SimCluster& cluster, const Clients& clients, Reconfigurer& reconfigu
                      left->up() ? raft::Describe(left->node().configuration()) : "it is down"));
   }
   if (!AllAlike(cluster)) truth.Violated("the members don't come to rest alike after the faults");
+  CheckStamps(cluster);
   if (cluster.SomeRefuseGrowth()) truth.Violated("a member finds no room where there is some");
   for (const auto& writer : clients.named) {
     if (!writer->settled()) truth.Violated("nobody says what became of a named write");

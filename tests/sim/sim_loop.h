@@ -38,6 +38,10 @@ class SimLoop final : public server::Loop {
     constexpr int64_t kMillion = 1000000;
     return Instant{static_cast<int64_t>(boot_nanos) * kMillion / (kMillion + clock_ppm_) - 2000};
   }
+  int64_t WallMillis() const override {
+    return wall_offset_ms_ + static_cast<int64_t>(BootNanos() / 1'000'000);
+  }
+  void StepWallClock(int64_t ms) { wall_offset_ms_ += ms; }
   uint64_t LiveMicros() const override { return BootNanos() / 1000; }
   TimerId After(Duration delay, std::function<void()> task) override;
   void Cancel(TimerId timer) override;
@@ -56,6 +60,8 @@ class SimLoop final : public server::Loop {
 
   World& world_;
   const int64_t clock_ppm_;
+  // The members' wall clocks differ by seconds, so the clock of a new leader may be behind.
+  int64_t wall_offset_ms_ = 1'900'000'000'000 + 4 * clock_ppm_;
   std::function<void()> hook_;
   std::shared_ptr<char> alive_ = std::make_shared<char>();
   TimerId last_timer_ = 0;

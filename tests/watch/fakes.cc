@@ -96,6 +96,8 @@ class FakeView final : public storage::ReadView {
     return std::make_unique<FakeCursor>(history_, from, revision_, compacted_, std::move(wanted),
                                         broken_);
   }
+  storage::Timeline timeline() const override { return {}; }
+  absl::StatusOr<storage::Stamp> StampOf(int64_t) const override { return Unused(); }
   absl::StatusOr<std::unique_ptr<storage::SlicedResult<storage::HashResult>>> HashKv(
       int64_t) const override {
     return Unused();

@@ -90,11 +90,14 @@ if(KEELSON_WITH_GRPC)
   add_executable(kvd_next next_kvd.cc)
   target_link_libraries(kvd_next PRIVATE keelson_kvd)
   set_target_properties(kvd_next PROPERTIES KEELSON_STATIC_ROCKSDB ON)
+  add_test(NAME history_process_test
+    COMMAND ${Python3_EXECUTABLE} tests/process/history_test.py ${CMAKE_BINARY_DIR}/bin
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME rolling_upgrade_test
     COMMAND ${Python3_EXECUTABLE} tests/process/rolling_upgrade_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(readme_session_test kvd_process_test two_disks_test tls_process_test identity_process_test users_process_test cluster_smoke rolling_upgrade_test
-    certificate_rules_process_test examples_test PROPERTIES LABELS process TIMEOUT 120)
+    certificate_rules_process_test history_process_test examples_test PROPERTIES LABELS process TIMEOUT 120)
   # The longest start first.
   set_tests_properties(error_texts_test identity_process_test metrics_test PROPERTIES COST 30)
 endif()

@@ -13,6 +13,7 @@ keelson_library(keelson_command_line SRCS flag_reader.cc DEPS keelson_base)
 keelson_library(keelson_logger SRCS logger.cc DEPS keelson_base)
 keelson_library(keelson_metrics_text SRCS metrics_text.cc DEPS keelson_base)
 keelson_library(keelson_point_in_time SRCS point_in_time.cc DEPS keelson_base absl::time)
+keelson_library(keelson_record_file SRCS record_file.cc DEPS keelson_base)
 keelson_library(keelson_subprocess SRCS spawn.cc subprocess.cc DEPS keelson_base absl::time)
 keelson_library(keelson_worker_pool SRCS worker_pool.cc DEPS keelson_base Threads::Threads)
 

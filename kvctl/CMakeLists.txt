@@ -13,6 +13,8 @@ if(KEELSON_WITH_GRPC)
       keys/lease_commands.cc keys/pages.cc keys/tree_command.cc keys/txn_command.cc keys/txn_text.cc
       keys/at_time.cc keys/revert_command.cc
       keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc
+      transfer/backup_directory.cc transfer/backup_follower.cc transfer/backup_verify_command.cc
+      transfer/change_file.cc transfer/log_poller.cc
       transfer/backup_command.cc transfer/mirror_command.cc transfer/preflight.cc transfer/save_file.cc
       transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
@@ -22,7 +24,7 @@ if(KEELSON_WITH_GRPC)
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc
       access/profile_commands.cc access/role_commands.cc access/user_commands.cc
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
-    DEPS keelson_client keelson_command_line keelson_point_in_time keelson_subprocess keelson_version keelson_worker_pool
+    DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_subprocess keelson_version keelson_worker_pool
       OpenSSL::SSL PkgConfig::CURL resolv)
   keelson_library(kvctl_compose
     SRCS

@@ -91,11 +91,20 @@ std::string BashScript() {
                   ") return ;;\n  esac\n");
   absl::StrAppend(&script, "  if [ -z \"$words\" ]; then\n    case $name in\n      \"\") words=\"",
                   absl::StrJoin(NextWords(""), " "), "\" ;;\n");
+  // A group may also be a command with flags. Its members come first, since the first match counts.
+  std::vector<const Command*> commands;
+  for (const Command& command : AllCommands()) commands.insert(commands.begin(), &command);
   for (const std::string& group : Groups()) {
-    absl::StrAppend(&script, "      \"", group, "\") words=\"",
-                    absl::StrJoin(NextWords(group), " "), "\" ;;\n");
+    std::vector<std::string> words = NextWords(group);
+    for (const Command* command : commands) {
+      if (command->name != group) continue;
+      for (const std::string& flag : FlagWords(command->flags)) words.push_back(flag);
+    }
+    absl::StrAppend(&script, "      \"", group, "\") words=\"", absl::StrJoin(words, " "),
+                    "\" ;;\n");
   }
-  for (const Command& command : AllCommands()) {
+  for (const Command* listed : commands) {
+    const Command& command = *listed;
     if (command.flags.empty()) continue;
     absl::StrAppend(&script, "      \"", command.name, "\"|\"", command.name, " \"*) words=\"",
                     absl::StrJoin(FlagWords(command.flags), " "), "\" ;;\n");

@@ -50,7 +50,9 @@ Chosen ChooseAfter(const std::vector<FlagSpec>& flags, std::vector<std::string> 
   }
   std::string name = Take(words, at);
   const size_t second = at + FirstArgument(flags, {words.begin() + at, words.end()});
-  if (IsGroup(name) && second < words.size()) {
+  // After a group that is also a command, such as `backup`, the next word may be an argument.
+  if (IsGroup(name) && second < words.size() &&
+      (FindCommand(name) == nullptr || FindCommand(name + " " + words[second]) != nullptr)) {
     absl::StrAppend(&name, " ", Take(words, second));
   }
   SpellOutLeadingFlags(at, &words);

@@ -4,6 +4,7 @@ keelson_library(keelson_client_core
   SRCS
     access.cc
     authority.cc
+    backup_log.cc
     client.cc
     cluster.cc
     event_loop.cc

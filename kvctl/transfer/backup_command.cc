@@ -1,60 +1,23 @@
 // backup: saves snapshots under names with their time, and removes the oldest.
-#include <algorithm>
 #include <filesystem>
 #include <ostream>
 #include <string>
-#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
 #include "kvctl/output/text.h"
+#include "kvctl/transfer/backup_directory.h"
+#include "kvctl/transfer/backup_follower.h"
+#include "kvctl/transfer/backup_verify_command.h"
 #include "kvctl/transfer/save_file.h"
 
 namespace keelson::kvctl {
 namespace {
 
 namespace fs = std::filesystem;
-
-// Names sort by time, and have no colon, which some file systems refuse.
-constexpr char kBackupNameFormat[] = "keelson-%Y-%m-%dT%H-%M-%E3SZ.db";
-
-std::string NameAt(absl::Time now) {
-  return absl::FormatTime(kBackupNameFormat, now, absl::UTCTimeZone());
-}
-
-// Whether this command could have chosen `name`.
-bool IsBackupName(absl::string_view name) {
-  absl::Time time;
-  return absl::ConsumePrefix(&name, "keelson-") &&
-         absl::ParseTime("%Y-%m-%dT%H-%M-%E*SZ.db", name, &time, nullptr) &&
-         NameAt(time) == absl::StrCat("keelson-", name);
-}
-
-// Lists the regular files whose names are those of backups followed by `suffix`, oldest first.
-absl::StatusOr<std::vector<fs::path>> ListBackups(const std::string& directory,
-                                                  absl::string_view suffix) {
-  std::vector<fs::path> found;
-  std::error_code error;
-  for (fs::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
-    const std::string name = at->path().filename();
-    absl::string_view stem = name;
-    std::error_code vanished;
-    if (absl::ConsumeSuffix(&stem, suffix) && IsBackupName(stem) &&
-        fs::is_regular_file(at->symlink_status(vanished))) {
-      found.push_back(at->path());
-    }
-  }
-  if (error) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("can't list ", directory, ": ", error.message()));
-  }
-  std::sort(found.begin(), found.end());
-  return found;
-}
 
 // Returns OK if the member has every write that was acknowledged before the call. A learner serves
 // no linearizable read, so it only has to know a leader.
@@ -111,38 +74,12 @@ absl::Status SaveFromAny(const Invocation& invocation, const std::string& path) 
       "save` also saves a member without a quorum");
 }
 
-// Removes the oldest backups until `keep` are left. `made` stays, even if the clock was set back.
-absl::Status RemoveOldest(const std::string& directory, const fs::path& made, size_t keep) {
-  auto backups = ListBackups(directory, "");
-  if (!backups.ok()) return backups.status();
-  std::erase_if(*backups, [&](const fs::path& path) { return path.filename() == made.filename(); });
-  for (size_t i = 0; i + keep <= backups->size(); ++i) {
-    std::error_code error;
-    fs::remove((*backups)[i], error);
-    if (!error) continue;
-    return absl::InternalError(absl::StrCat("can't remove the old backup ", (*backups)[i].string(),
-                                            ": ", error.message()));
-  }
-  return absl::OkStatus();
-}
-
-// Frees the space of killed runs. A part that cannot be removed does not prevent a backup.
-void RemoveAbandonedParts(const Invocation& invocation, const std::string& directory) {
-  for (const fs::path& part :
-       ListBackups(directory, kPartSuffix).value_or(std::vector<fs::path>())) {
-    const absl::Status status = RemoveAbandonedPart(part.string());
-    if (!status.ok())
-      invocation.err() << "kvctl: " << part.string()
-                       << " stays: it is in use, or cannot be removed\n";
-  }
-}
-
 absl::Status BackUp(const Invocation& invocation, const std::string& directory, size_t keep) {
-  RemoveAbandonedParts(invocation, directory);
-  const fs::path path = fs::path(directory) / NameAt(absl::Now());
-  if (absl::Status status = SaveFromAny(invocation, path.string()); !status.ok()) return status;
-  invocation.out() << path.string() << std::endl;
-  return keep > 0 ? RemoveOldest(directory, path, keep) : absl::OkStatus();
+  RemoveAbandonedParts(directory);
+  const std::string path = BackupPathAt(directory, absl::Now());
+  if (absl::Status status = SaveFromAny(invocation, path); !status.ok()) return status;
+  invocation.out() << path << std::endl;
+  return keep > 0 ? RemoveOldestBackups(directory, path, keep) : absl::OkStatus();
 }
 
 ExitCode RunBackup(Invocation& invocation) {
@@ -153,6 +90,12 @@ ExitCode RunBackup(Invocation& invocation) {
   if (!fs::is_directory(directory)) {
     return invocation.Misused(
         absl::StrCat("backup: ", directory, " is no directory; make it first"));
+  }
+  if (invocation.flags().Bool("follow")) {
+    return FollowCluster(invocation,
+                         {.directory = directory,
+                          .every = every > absl::ZeroDuration() ? every : absl::InfiniteDuration(),
+                          .keep = static_cast<size_t>(keep)});
   }
   Event ended;
   const Stop::Listener listener(invocation.stop(), [&ended] { ended.Set(); });
@@ -180,12 +123,18 @@ path. The command fails if no member has a quorum. With --every it runs until it
 reports failures on stderr. --keep removes the oldest backups once a new one is complete; files with
 other names stay. Each run removes the .part files of killed runs. `kvd snapshot restore FILE` makes
 a new cluster from a backup.
+
+With --follow the command runs until it is stopped, and adds each change to the last full backup
+within a second. `kvd snapshot restore DIRECTORY --at REVISION|TIME|latest` then restores any moment
+since. `kvctl backup verify DIRECTORY` tests the backups.
 )",
        .examples =
            R"(  kvctl backup /var/backups/keelson --keep 14             from cron, once a day
   kvctl backup /var/backups/keelson --every 1h --keep 48  as a service
+  kvctl backup /var/backups/keelson --follow --every 24h --keep 7
 )",
-       .flags = {{.name = "every",
+       .flags = {{.name = "follow", .help = "add each change to the last full backup"},
+                 {.name = "every",
                   .kind = FlagSpec::Kind::kDuration,
                   .value_name = "TIME",
                   .help = "go on, with so much time between two backups",
@@ -197,7 +146,8 @@ a new cluster from a backup.
                   .fallback = "0"}},
        .min_arguments = 1,
        .max_arguments = 1,
-       .run = RunBackup}};
+       .run = RunBackup},
+      BackupVerifyCommand()};
 }
 
 }  // namespace keelson::kvctl

@@ -40,23 +40,16 @@ absl::Status StateOf(const std::ostream& out) {
   return absl::FailedPreconditionError("the output could not be written");
 }
 
-// The writer of a partial file holds this lock. A file system without locks grants it to everyone.
-absl::StatusOr<OwnedFd> LockPart(const std::string& part) {
-  OwnedFd file(open(part.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
-  if (file.ok() && flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "another process is writing ", part, "; wait until it ends, or choose another name"));
-  }
-  return file;
-}
-
 }  // namespace
 
-absl::Status RemoveAbandonedPart(const std::string& part) {
-  const auto lock = LockPart(part);
-  if (!lock.ok()) return lock.status();
-  if (unlink(part.c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
-  return DeviceError("remove", part);
+// A file system without locks grants the lock to every process.
+absl::StatusOr<OwnedFd> LockForWriting(const std::string& path) {
+  OwnedFd file(open(path.c_str(), O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+  if (file.ok() && flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "another process is writing ", path, "; wait until it ends, or choose another name"));
+  }
+  return file;
 }
 
 bool IsStandardOutput(const std::string& name) {
@@ -73,11 +66,11 @@ absl::StatusOr<std::unique_ptr<SaveFile>> SaveFile::Create(const std::string& na
   }
   const std::string path = Followed(name);
   // AtomicFile replaces the part. Its first writer would then rename an incomplete file.
-  if (const auto unused = LockPart(path + kPartSuffix); !unused.ok()) return unused.status();
+  if (const auto unused = LockForWriting(path + kPartSuffix); !unused.ok()) return unused.status();
   auto regular = AtomicFile::Create(path, {.temporary_suffix = kPartSuffix});
   if (!regular.ok()) return regular.status();
   file->regular_ = *std::move(regular);
-  auto lock = LockPart(path + kPartSuffix);
+  auto lock = LockForWriting(path + kPartSuffix);
   if (!lock.ok()) return lock.status();
   file->part_lock_ = *std::move(lock);
   return file;

@@ -21,9 +21,9 @@ bool IsStandardOutput(const std::string& name);
 // Ends the name of a file until it is complete.
 inline constexpr char kPartSuffix[] = ".part";
 
-// Removes the partial file `part`, which a killed process has left. Returns FailedPrecondition if a
-// running process still writes it, and OK if it does not exist.
-absl::Status RemoveAbandonedPart(const std::string& part);
+// Takes the lock that the writer of a partial file or a change file holds. Returns
+// FailedPrecondition if another process has it, and no descriptor if the file cannot be opened.
+absl::StatusOr<OwnedFd> LockForWriting(const std::string& path);
 
 // Errors name the file.
 class SaveFile {

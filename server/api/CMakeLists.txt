@@ -6,9 +6,9 @@ keelson_library(keelson_gateway
        absl::statusor absl::strings absl::str_format)
 
 keelson_library(keelson_api
-  SRCS auth_service.cc authority_admin.cc authority_service.cc authority_state.cc claim.cc cluster_service.cc election_service.cc fresh_reads.cc fresh_watch.cc fresh_wish.cc gate.cc hash_reader.cc
+  SRCS auth_service.cc authority_admin.cc authority_service.cc authority_state.cc backup_service.cc claim.cc cluster_service.cc election_service.cc fresh_reads.cc fresh_watch.cc fresh_wish.cc gate.cc hash_reader.cc
        health_checks.cc health_service.cc history_service.cc http_endpoints.cc kv_service.cc leader_observer.cc leader_wait.cc
        lease_keys_reader.cc lease_service.cc local_client.cc lock_service.cc long_answer.cc
        maintenance_service.cc paced_stream.cc permit.cc pair_encoding.cc range_messages.cc range_reader.cc
        reflection_service.cc secret_keys.cc secrets_service.cc services.cc snapshot_messages.cc stored_json.cc txn_reader.cc watch_service.cc write.cc
-  DEPS keelson_gateway keelson_access keelson_passwords keelson_point_in_time keelson_node keelson_watch keelson_lease keelson_apply keelson_tls keelson_proto)
+  DEPS keelson_gateway keelson_access keelson_passwords keelson_point_in_time keelson_backup keelson_node keelson_watch keelson_lease keelson_apply keelson_tls keelson_proto)

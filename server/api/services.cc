@@ -6,6 +6,7 @@
 #include "server/access/judge.h"
 #include "server/access/passwords.h"
 #include "server/api/auth_service.h"
+#include "server/api/backup_service.h"
 #include "server/api/cluster_service.h"
 #include "server/api/election_service.h"
 #include "server/api/fresh_reads.h"
@@ -77,6 +78,7 @@ struct Services::Parts {
     lease.AddTo(methods);
     cluster.AddTo(methods);
     maintenance.AddTo(methods);
+    AddBackupService(node, methods);
     auth.AddTo(methods);
     node.OnAccessChange([this] { watch.JudgeAgain(); });
     lock.AddTo(methods);

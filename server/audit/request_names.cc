@@ -103,6 +103,8 @@ constexpr AuditRow kRows[] = {
     {"/keelson.v1.History/Revert",
      Kind::kChange,
      {Name{1, "prefix"}, Name{2, "revision", Form::kNumber}, Name{3, "dry_run", Form::kNumber}}},
+    {"/keelson.v1.Backup/ReadLog", Kind::kRead},
+    {"/keelson.v1.Backup/HashState", Kind::kRead},
     {"/keelson.v1.Secrets/Seal", Kind::kChange},
     {"/keelson.v1.Secrets/Open", Kind::kChange, {Name{1, "secret"}}},
     {"/grpc.health.v1.Health/Check", Kind::kRead},

@@ -1,6 +1,6 @@
 keelson_sanitize_quickly()
 keelson_library(keelson_kvd
-  SRCS admin_token.cc auth_flags.cc client_port.cc compaction_log.cc config_file.cc contact_log.cc debug_vars.cc flag_checks.cc flag_sources.cc
+  SRCS admin_token.cc auth_flags.cc backup_commands.cc client_port.cc compaction_log.cc config_file.cc contact_log.cc debug_vars.cc flag_checks.cc flag_sources.cc
        flag_table.cc flag_urls.cc flag_value.cc flags.cc http_side.cc initial_cluster.cc inspect_command.cc join.cc
        certificates.cc own_certificate.cc kvd.cc lookout.cc metrics.cc monitor.cc observed.cc problems.cc process_stats.cc
        request_stats.cc secret_file.cc service_manager.cc snapshot_command.cc start_line.cc tls_flags.cc users.cc

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <cstdlib>
 #include <map>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "base/flag_reader.h"
 #include "base/logger.h"
 #include "server/etcd/etcd_backup.h"
+#include "server/kvd/backup_commands.h"
 #include "server/kvd/flag_checks.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/initial_cluster.h"
@@ -38,10 +40,16 @@ kvd snapshot status FILE [-o table|json|simple]
 kvd snapshot convert FILE OUT
     Writes a backup for etcd from a snapshot of Keelson; `etcdutl snapshot restore` restores it.
 
+kvd snapshot verify FILE [--scratch-dir DIR]
+    Restores a backup of Keelson with its changes below DIR (default: $TMPDIR or /var/tmp), compares
+    it with the recorded hash, removes it, and prints JSON. `kvctl backup verify` runs this.
+
 kvd snapshot restore FILE --data-dir DIR [flags]
     Makes the data directory of a member of a new cluster, with all keys, their history, leases,
     users and roles. Run it for each member, with the same file and the same --initial-cluster, then
     start them with the same flags.
+      --at REVISION|TIME|latest           the moment to restore from `kvctl backup --follow`;
+                                          FILE may then be the directory of the backups
       --name NAME                         this member's name (default "default")
       --initial-cluster NAME=URL,...      all members (default "default=http://localhost:2380")
       --initial-advertise-peer-urls URL   this member's (default "http://localhost:2380")
@@ -255,6 +263,8 @@ absl::StatusOr<RestoreOptions> RestoreOptionsOf(const Flags& flags) {
   for (const auto& [name, value] : flags.values) {
     if (Has(kMemberFlags, name)) {
       for_member.push_back(absl::StrCat("--", name, "=", value));
+    } else if (name == "at") {
+      continue;  // RunRestore reads it
     } else if (name == "bump-revision") {
       bump = value;
     } else if (Has(kSwitches, name) && (value == "true" || value == "false")) {
@@ -279,6 +289,13 @@ absl::Status RunRestore(const Flags& flags) {
   auto options = RestoreOptionsOf(flags);
   if (!options.ok()) return options.status();
   storage::PosixFileSystem fs;
+  if (const auto at = flags.values.find("at"); at != flags.values.end()) {
+    auto backup = OpenBackupAt(fs, options->archive, at->second);
+    if (!backup.ok()) return backup.status();
+    options->backup = *std::move(backup);
+  } else if (auto status = CheckRestoreWithoutMoment(fs, options->archive); !status.ok()) {
+    return status;
+  }
   absl::StatusOr<Restored> restored;
   {
     ProgressLine line;
@@ -305,6 +322,22 @@ absl::Status RunRestore(const Flags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status RunVerify(const Flags& flags) {
+  const char* const temporary = std::getenv("TMPDIR");
+  std::string scratch = temporary != nullptr && *temporary != '\0' ? temporary : "/var/tmp";
+  for (const auto& [name, value] : flags.values) {
+    if (name != "scratch-dir") {
+      return absl::InvalidArgumentError(absl::StrCat("verify has no flag --", name));
+    }
+    scratch = value;
+  }
+  storage::PosixFileSystem fs;
+  const auto report = VerifyBackup(fs, flags.files[0], scratch);
+  if (!report.ok()) return absl::DataLossError(report.status().message());
+  std::printf("%s\n", report->c_str());
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 int RunSnapshotCommand(const std::vector<std::string>& arguments) {
@@ -313,9 +346,9 @@ int RunSnapshotCommand(const std::vector<std::string>& arguments) {
     std::fputs(kUsage, stdout);
     return kDone;
   }
-  if (verb != "status" && verb != "restore" && verb != "convert") {
-    std::fprintf(stderr, "kvd: snapshot status, restore or convert, not \"%s\"\n%s", verb.c_str(),
-                 kUsage);
+  if (verb != "status" && verb != "restore" && verb != "convert" && verb != "verify") {
+    std::fprintf(stderr, "kvd: snapshot status, restore, verify or convert, not \"%s\"\n%s",
+                 verb.c_str(), kUsage);
     return kMisused;
   }
   const std::vector<std::string> rest(arguments.begin() + 1, arguments.end());
@@ -327,6 +360,7 @@ int RunSnapshotCommand(const std::vector<std::string>& arguments) {
   if (!flags.ok()) return Report(flags.status());
   const absl::Status status = verb == "status"    ? RunStatus(*flags)
                               : verb == "convert" ? RunConvert(*flags)
+                              : verb == "verify"  ? RunVerify(*flags)
                                                   : RunRestore(*flags);
   return status.ok() ? kDone : Report(status);
 }

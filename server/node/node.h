@@ -220,6 +220,14 @@ class Node {
   void MakeCheckpoint(
       std::function<void(absl::StatusOr<std::shared_ptr<const storage::Checkpoint>>)> done);
 
+  // The entry before the first one that the log still has.
+  raft::EntryId log_base() const;
+  // Returns applied entries from `from` on: at least one, and otherwise up to `max_bytes`. Errors
+  // are those of raft::LogReader. REQUIRES: `from` is applied.
+  absl::StatusOr<std::vector<raft::Entry>> ReadAppliedLog(raft::Index from, size_t max_bytes);
+  // Lifts NodeOptions::keep_log_entries, for a continuous backup. keep_log_bytes still applies.
+  void KeepLongLog();
+
   // Hands leadership to `target` and calls `done` once it leads, or with the error that a client is
   // to see; see LeaderMoves.
   void MoveLeader(raft::NodeId target, LeaderMoves::Done done);

@@ -133,6 +133,14 @@ absl::StatusOr<raft::Message> Node::Impl::OfferSnapshot(raft::NodeId peer,
   return core->OfferSnapshot(peer, std::move(meta));
 }
 
+raft::EntryId Node::log_base() const { return impl_->wal->base(); }
+
+absl::StatusOr<std::vector<raft::Entry>> Node::ReadAppliedLog(raft::Index from, size_t max_bytes) {
+  return impl_->wal->Read(from, impl_->machine->applied().Next(), max_bytes);
+}
+
+void Node::KeepLongLog() { impl_->options.keep_log_entries = UINT64_MAX; }
+
 void Node::Impl::AfterInstall(const raft::SnapshotMeta& meta) {
   ++counters_.snapshots_installed;
   core->SnapshotInstalled(meta);

@@ -124,7 +124,8 @@ absl::StatusOr<Restored> RestoreMember(FileSystem& fs, const RestoreOptions& opt
   if (auto status = CheckFree(fs, "data-dir", dir); !status.ok()) return status;
   NodeOptions staged = options.member;
   staged.data_dir = JoinPath(dir, kStaging);
-  const auto backup = Backup::Open(fs, options.archive);
+  absl::StatusOr<std::shared_ptr<const Backup>> backup = options.backup;
+  if (options.backup == nullptr) backup = Backup::Open(fs, options.archive);
   if (!backup.ok()) return backup.status();
   staged.restored_from = absl::StrCat((*backup)->mark(), " ", options.bump_revision);
   const std::string mark = JoinPath(staged.data_dir, kLogMark);

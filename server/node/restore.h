@@ -10,10 +10,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/node/backup.h"
 #include "server/node/node_options.h"
 #include "server/seams/seams.h"
 #include "storage/fs/fs.h"
@@ -22,6 +24,7 @@ namespace keelson::server {
 
 struct RestoreOptions {
   std::string archive;
+  std::shared_ptr<const Backup> backup = nullptr;  // if set, used instead of `archive`
   // Names, members, token, directories; and for tests the sizes. REQUIRES: a new cluster.
   NodeOptions member;
   // For RocksDB; null: its own.

@@ -64,10 +64,12 @@ if(KEELSON_WITH_GRPC)
       COMMAND ${Python3_EXECUTABLE} tests/process/${name}_test.py ${CMAKE_BINARY_DIR}/bin
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   endforeach()
-  add_test(NAME backup_process_test
-    COMMAND ${Python3_EXECUTABLE} tests/process/backup_test.py ${CMAKE_BINARY_DIR}/bin
-    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(backup_process_test PROPERTIES LABELS process TIMEOUT 120)
+  foreach(name backup continuous_backup)
+    add_test(NAME ${name}_process_test
+      COMMAND ${Python3_EXECUTABLE} tests/process/${name}_test.py ${CMAKE_BINARY_DIR}/bin
+      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    set_tests_properties(${name}_process_test PROPERTIES LABELS process TIMEOUT 240)
+  endforeach()
   add_test(NAME cluster_smoke
     COMMAND ${Python3_EXECUTABLE} deploy/cluster.py --smoke --bin ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

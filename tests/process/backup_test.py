@@ -41,16 +41,20 @@ class Members:
         self.clients = [f"http://127.0.0.1:{port}" for port in ports[:3]]
         self.peers = [f"http://127.0.0.1:{port}" for port in ports[3:]]
 
-    def start(self, i):
+    def start(self, i, *flags):
         members = ",".join(f"m{n}={url}" for n, url in enumerate(self.peers))
-        log = self.stack.enter_context(open(self.root / f"m{i}.log", "ab"))
+        log = self.stack.enter_context(open(self.root / f"m{i}.log", "wb"))
         self.processes[i] = self.stack.enter_context(subprocess.Popen(
             [BIN / "kvd", f"--name=m{i}", f"--data-dir={self.root}/m{i}",
              f"--listen-client-urls={self.clients[i]}",
              f"--advertise-client-urls={self.clients[i]}", f"--listen-peer-urls={self.peers[i]}",
-             f"--initial-advertise-peer-urls={self.peers[i]}", f"--initial-cluster={members}"],
+             f"--initial-advertise-peer-urls={self.peers[i]}", f"--initial-cluster={members}",
+             *flags],
             stdout=log, stderr=log))
         self.stack.callback(self.processes[i].kill)
+
+    def wait_until_ready(self, i):
+        wait_until(lambda: "ready to serve" in (self.root / f"m{i}.log").read_text(), "it serves")
 
     def kill(self, i):
         self.processes[i].kill()

@@ -16,6 +16,7 @@
 #include "proto/grpc/reflection_v1alpha.pb.h"
 #include "proto/keelson/access.pb.h"
 #include "proto/keelson/authority.pb.h"
+#include "proto/keelson/backup.pb.h"
 #include "proto/keelson/history.pb.h"
 #include "proto/keelson/secrets.pb.h"
 #include "tests/differential/http_client.h"
@@ -34,6 +35,7 @@ const MethodDescriptor& MethodOf(std::string rpc) {
       v3electionpb::LeaderRequest::descriptor(),
       v1::MayRequest::descriptor(),
       v1::TrustRequest::descriptor(),
+      v1::ReadLogRequest::descriptor(),
       v1::SealRequest::descriptor(),
       grpc::health::v1::HealthCheckRequest::descriptor(),
       grpc::reflection::v1::ServerReflectionRequest::descriptor(),

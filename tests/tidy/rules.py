@@ -31,7 +31,7 @@ OURS = {
 # of lower layers. Each subfolder needs a place; "." stands for the files of the folder itself.
 LAYERS = {
     "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["apply", "peer"],
-               ["etcd", "lease", "watch"], ["node"], ["api"], ["audit"], ["kvd"]],
+               ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "transfer"], ["apps"], ["."]],
     "cluster": [["model", "net"], ["compose", "content", "engine", "schedule"], ["agent", "api"],

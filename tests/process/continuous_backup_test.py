@@ -1,0 +1,290 @@
+"""`kvctl backup --follow`, `kvd snapshot restore --at` and `kvctl backup verify`.
+
+Run from the repository's root: continuous_backup_test.py BIN. KEELSON_RESTORE_MOMENTS=100 restores
+more moments, and KEELSON_SEED repeats a run.
+"""
+
+import contextlib
+import json
+import os
+import resource
+import shutil
+import signal
+import struct
+import subprocess
+import tempfile
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from backup_model import SEED, Model, call, encode, read_state
+from backup_test import BIN, Members, kvctl, wait_until
+
+MOMENTS = int(os.environ.get("KEELSON_RESTORE_MOMENTS", "8"))
+FULL_BACKUP = "\n/"  # a line of the follower's output that is a path
+
+
+class Follower:
+    def __init__(self, stack, endpoints, directory, *flags):
+        self.directory = directory
+        self.log = Path(tempfile.mkdtemp(dir=directory.parent)) / "log"
+        output = stack.enter_context(open(self.log, "wb"))
+        self.process = stack.enter_context(subprocess.Popen(
+            [BIN / "kvctl", "--endpoints", ",".join(endpoints), "backup", directory, "--follow",
+             *flags], stdout=output, stderr=output, restore_signals=False))  # ignores SIGXFSZ
+        stack.callback(self.process.kill)
+
+    def wait_for(self, text):
+        wait_until(lambda: text in "\n" + self.log.read_text(), text)
+
+    def wait_until_stored(self, value):
+        wait_until(lambda: value.encode() in newest_changes(self.directory).read_bytes(), value)
+
+    def stop(self):
+        self.process.terminate()
+        assert self.process.wait(60) == 0, self.log.read_text()
+
+
+def newest_changes(directory):
+    return max(directory.glob("*.changes"))
+
+
+def restore(source, at, root):
+    """Returns the state of a member that was restored, or the message of the refusal."""
+    with tempfile.TemporaryDirectory(dir=root) as scratch, contextlib.ExitStack() as stack:
+        member = Members(Path(scratch), stack, 31670)
+        member.peers = member.peers[:1]
+        ran = subprocess.run(
+            [BIN / "kvd", "snapshot", "restore", source, "--at", at, "--name=m0",
+             f"--data-dir={scratch}/m0", f"--initial-cluster=m0={member.peers[0]}",
+             f"--initial-advertise-peer-urls={member.peers[0]}"],
+            capture_output=True, text=True, timeout=60, check=False)
+        if ran.returncode != 0:
+            return ran.stderr
+        member.start(0)
+        member.wait_until_ready(0)
+        return read_state(member.clients[0])
+
+
+def verify(members, source):
+    ran = kvctl(members.clients, "backup", "verify", source, "-o", "json")
+    reports = json.loads(ran.stdout)
+    assert (ran.returncode == 0) == all(report["ok"] for report in reports), ran
+    return reports
+
+
+def random_moments_equal_the_model_across_a_killed_follower_and_member(members, model, directory):
+    def change(follower, rounds):
+        for _ in range(rounds):
+            for _ in range(4):
+                model.random.choice([model.change_keys, model.change_keys, model.change_users])()
+            follower.wait_until_stored(model.put("marker"))
+            now = datetime.now(UTC) + timedelta(milliseconds=2)  # the follower rounds times up
+            model.record(now.isoformat(timespec="milliseconds"))
+
+    follower = Follower(members.stack, members.clients, directory)
+    follower.wait_for(FULL_BACKUP)
+    change(follower, MOMENTS // 4 + 2)
+    follower.process.kill()
+    follower.process.wait()
+    with open(newest_changes(directory), "ab") as changes:
+        changes.write(b"torn")
+    model.put("while no follower runs")
+    follower = Follower(members.stack, members.clients, directory, "--every=1s")
+    follower.wait_for(FULL_BACKUP)
+    members.kill(0)
+    wait_until(lambda: kvctl(members.clients[2:], "endpoint", "health").returncode == 0, "a leader")
+    follower.wait_until_stored(model.put("after the fail-over"))
+    follower.stop()
+    follower = Follower(members.stack, members.clients, directory)
+    expiries = model.let_leases_expire()
+    change(follower, MOMENTS // 4 + 2)
+    follower.stop()
+    model.record("latest")
+    times = [at for at in model.moments if ":" in at]
+    revisions = [at for at in model.moments if at.isdigit()]
+    for at in [*model.random.sample(times, MOMENTS // 2), *expiries[:2], "latest",
+               *model.random.sample(revisions, MOMENTS // 2)]:
+        found = restore(directory, at, members.root)
+        assert found == model.moments[at], (at, found, model.moments[at])
+
+
+def a_moment_outside_of_the_backups_is_refused_with_their_range(members, model, directory):
+    last = model.state["revision"]
+    for at in (str(last + 1), "2001-01-01T00:00:00Z", "2999-01-01T00:00:00Z"):
+        refusal = restore(directory, at, members.root)
+        assert "is not covered" in refusal and f" to {last}, from " in refusal, refusal
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def replace_in_records(changes, old, new):
+    """Changes the content and keeps the checksums valid."""
+    data, offset = bytearray(changes.read_bytes().replace(old, new)), 0
+    while offset < len(data):
+        (size,) = struct.unpack_from("<I", data, offset)
+        head = struct.pack("<II", size, crc32c(data[offset + 12:offset + 12 + size]))
+        data[offset:offset + 12] = head + struct.pack("<I", crc32c(head + struct.pack("<Q", offset)))
+        offset += 12 + size
+    changes.write_bytes(data)
+
+
+def verify_finds_keys_and_users_that_differ_from_the_recorded_hash(members, model, directory):
+    call(model.url, "auth/user/add", name="verified", options={"no_password": True})
+    model.state["users"]["verified"] = set()
+    value = model.put("hashed")
+    follower = Follower(members.stack, members.clients, directory)
+    follower.wait_until_stored(value)
+    newest = newest_changes(directory).with_suffix("")
+    wait_until(lambda: verify(members, newest)[0].get("compared_revision") ==
+               model.state["revision"], "the hashes match")
+    follower.stop()
+    assert {path.stat().st_mode & 0o777 for path in directory.iterdir()} == {0o600}
+    for old, differs in ((value, "keys"), ("verified", "users and roles")):
+        copied = Path(shutil.copytree(directory, directory.with_name(differs)))
+        replace_in_records(newest_changes(copied), old.encode(), old.upper().encode())
+        assert f"restored {differs} differ" in verify(members, copied / newest.name)[0]["error"]
+
+
+def a_follower_loses_nothing_while_it_cannot_write(members, model, directory):
+    follower = Follower(members.stack, members.clients, directory)
+    follower.wait_until_stored(model.put("before"))
+    limits = resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE)
+    room = newest_changes(directory).stat().st_size + 5
+    resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE, (room, limits[1]))
+    value = model.put("without room")
+    follower.wait_for("falling behind: can't write")
+    resource.prlimit(follower.process.pid, resource.RLIMIT_FSIZE, limits)
+    follower.wait_until_stored(value)
+    follower.stop()
+    assert restore(directory, "latest", members.root) == model.state
+
+
+def a_follower_leaves_a_member_that_hangs(members, model, directory):
+    members.start(0)
+    members.wait_until_ready(0)
+    follower = Follower(members.stack, members.clients, directory)
+    follower.wait_until_stored(model.put("before"))
+    members.processes[0].send_signal(signal.SIGSTOP)
+    wait_until(lambda: kvctl(members.clients[2:], "endpoint", "health").returncode == 0, "a leader")
+    follower.wait_until_stored(model.put("while a member hangs"))
+    follower.stop()
+    members.kill(0)
+
+
+def a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup(members, _, directory):
+    directory = directory.with_name("gap")
+    directory.mkdir()
+    single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31710)
+    single.peers, url = single.peers[:1], single.clients[0]
+
+    def fill_a_segment_and_flush():
+        for _ in range(22):
+            call(url, "kv/put", key=encode("large"), value=encode("x" * 1000000))
+        assert kvctl([url], "snapshot", "save", single.root / "flushed.db").returncode == 0
+
+    def follow(expected):
+        follower = Follower(members.stack, [url], directory)
+        follower.wait_for(expected)
+        if "gap" in expected:
+            follower.wait_for(FULL_BACKUP)
+        call(url, "kv/put", key=encode("marker"), value=encode(f"after {expected}"))
+        follower.wait_until_stored(f"after {expected}")
+        follower.stop()
+        return len(list(directory.glob("*.db")))
+
+    single.start(0, "--snapshot-catchup-entries=1")
+    single.wait_until_ready(0)
+    assert follow(FULL_BACKUP) == 1
+    fill_a_segment_and_flush()
+    assert follow("continuing") == 1
+    single.kill(0)
+    single.start(0, "--snapshot-catchup-entries=1")
+    single.wait_until_ready(0)
+    fill_a_segment_and_flush()
+    assert follow("the backup has a gap") == 2
+    assert [report["ok"] for report in verify(single, directory)] == [True, True]
+
+
+def damage_fails_verify_and_leaves_earlier_moments(members, model, directory):
+    copied = Path(shutil.copytree(directory, directory.with_name("damaged")))
+    changes = newest_changes(copied)
+    value, _, revision = model.state["keys"]["marker"]
+    changes.write_bytes(changes.read_bytes().replace(value.encode(), value.upper().encode()))
+    assert "is damaged" in verify(members, changes.with_suffix(""))[0]["error"]
+    for at in ("latest", str(revision)):
+        assert "is damaged" in restore(copied, at, members.root)
+    earlier = str(model.state["keys"]["after the fail-over"][2])
+    assert restore(copied, earlier, members.root) == model.moments[earlier]
+    follower = Follower(members.stack, members.clients, copied, "--keep=1")
+    follower.wait_for("is damaged; taking a new full backup")
+    follower.wait_for(FULL_BACKUP)
+    follower.stop()
+    assert len(list(copied.iterdir())) == 4 and changes.exists(), list(copied.iterdir())
+
+
+def a_second_follower_is_refused_and_keep_spares_the_followed_backup(members, model, directory):
+    follower = Follower(members.stack, members.clients, directory)
+    follower.wait_until_stored(model.put("followed"))
+    ran = kvctl(members.clients, "backup", directory, "--follow")
+    assert ran.returncode == 1 and "another `kvctl backup --follow`" in ran.stderr, ran
+    ran = kvctl(members.clients[1:], "backup", directory, "--keep=1")
+    assert ran.returncode == 0 and len(list(directory.iterdir())) == 3, ran
+    assert verify(members, ran.stdout.strip())[0]["compared_revision"] == model.state["revision"]
+    follower.wait_until_stored(model.put("followed"))
+    follower.stop()
+
+
+def a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none(members, _, directory):
+    directory = directory.with_name("wiped")
+    directory.mkdir()
+    single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31690)
+    single.peers = single.peers[:1]
+    for key in ("old", "new"):
+        single.start(0)
+        single.wait_until_ready(0)
+        Model(single.clients[0]).put(key)
+        follower = Follower(members.stack, single.clients[:1], directory, "--keep=1")
+        follower.wait_for(FULL_BACKUP)
+        follower.stop()
+        single.kill(0)
+        shutil.rmtree(single.root / "m0")
+    follower.wait_for("the cluster was restored or replaced")
+    assert "name one instead of the directory" in restore(directory, "2", members.root)
+    assert list(restore(min(directory.glob("*.db")), "2", members.root)["keys"]) == ["old"]
+    assert list(restore(directory, "latest", members.root)["keys"]) == ["new"]
+
+
+def main():
+    print(f"KEELSON_SEED={SEED}", flush=True)
+    with tempfile.TemporaryDirectory() as root, contextlib.ExitStack() as stack:
+        members = Members(Path(root), stack, 31650)
+        for i in range(3):
+            members.start(i)
+        # Users can be added once the cluster's version is known.
+        wait_until(lambda: kvctl(members.clients, "role", "add", "first").returncode == 0, "roles")
+        model = Model(members.clients[2])
+        model.state["roles"]["first"] = set()
+        directory = Path(root) / "backups"
+        directory.mkdir()
+        for scenario in (random_moments_equal_the_model_across_a_killed_follower_and_member,
+                         a_moment_outside_of_the_backups_is_refused_with_their_range,
+                         damage_fails_verify_and_leaves_earlier_moments,
+                         verify_finds_keys_and_users_that_differ_from_the_recorded_hash,
+                         a_follower_loses_nothing_while_it_cannot_write,
+                         a_follower_leaves_a_member_that_hangs,
+                         a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup,
+                         a_second_follower_is_refused_and_keep_spares_the_followed_backup,
+                         a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none):
+            scenario(members, model, directory)
+            print("ok:", scenario.__name__.replace("_", " "), flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -61,9 +61,10 @@ class SegmentReader {
   // Whether any sector of the area that [begin, end) touches does.
   absl::StatusOr<bool> TouchesOldContent(uint64_t begin, uint64_t end);
 
- private:
   // The bytes [offset, offset + size). REQUIRES: they are within the file.
   absl::StatusOr<std::string_view> Get(uint64_t offset, size_t size);
+
+ private:
   absl::Status LoadTable();
 
   const Segment* const segment_;

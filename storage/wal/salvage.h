@@ -1,0 +1,42 @@
+// Reads what is intact in a log that recovery has refused: README.md, "Salvage".
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "raft/entry.h"
+#include "raft/ready.h"
+#include "storage/wal/recovery.h"
+
+namespace keelson::storage {
+
+// One index of a salvaged log.
+struct SalvagedEntry {
+  raft::Entry entry;  // the term is none if it is unknown
+  bool intact = false;
+};
+
+struct SalvagedLog {
+  raft::HardState hard;
+  // The front is the log's base, whose content is not needed. The back is the last entry.
+  std::deque<SalvagedEntry> entries;
+  std::set<std::string> damaged_files;  // paths
+  uint64_t highest_group = 0;
+  uint64_t highest_sequence = 0;
+
+  // Whether all entries after the base are intact.
+  bool IsComplete() const;
+};
+
+// Reads the segments `names` of plan.dir and changes nothing. The base of the result lies after
+// all damaged entries up to `applied`, which the store holds durably. Returns DataLoss if the term,
+// the vote or the end of the log is unknown.
+absl::StatusOr<SalvagedLog> SalvageLog(const SegmentPlan& plan,
+                                       const std::vector<std::string>& names,
+                                       const DurableEvidence& evidence, raft::EntryId applied);
+
+}  // namespace keelson::storage

@@ -34,6 +34,11 @@ void Core::SnapshotInstalled(const SnapshotMeta& meta) { impl_->SnapshotInstalle
 void Core::SnapshotInstallFailed() { impl_->SnapshotInstallFailed(); }
 absl::Status Core::TransferLeadership(NodeId target) { return impl_->TransferLeadership(target); }
 absl::Status Core::Compact(Index first_kept) { return impl_->Compact(first_kept); }
+void Core::SetPromisedLog(EntryId last) { impl_->SetPromisedLog(last); }
+void Core::Restore(EntryId prev, std::vector<Entry> entries, Index commit) {
+  impl_->Restore({.prev = prev, .entries = std::move(entries), .commit = commit});
+}
+void Core::EndTerm() { impl_->EndTerm(); }
 
 bool Core::HasReady() const { return impl_->HasReady(); }
 Ready Core::TakeReady() { return impl_->TakeReady(); }

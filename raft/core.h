@@ -98,6 +98,15 @@ class Core {
   // REQUIRES: first_kept <= applied + 1. Errors: those of LogReader::TermAt; then nothing changed.
   absl::Status Compact(Index first_kept);
 
+  // For a member that lost the end of its log to damage. While the log is behind `last`, the member
+  // does not campaign, and it votes as if its log ended with `last`. None ends that.
+  void SetPromisedLog(EntryId last);
+  // Appends entries that this member held before, and commits those up to `commit`. Does nothing
+  // unless the log ends with `prev` and is behind the promised one.
+  void Restore(EntryId prev, std::vector<Entry> entries, Index commit);
+  // Enters the next term, so that the leader steps down and its successor examines this log again.
+  void EndTerm();
+
   // Output --------------------------------------------------------------------------------------
 
   // Whether TakeReady may have something (it may still be empty).

@@ -30,6 +30,7 @@ bool Core::Impl::MayDecide() const {
 // A member whose disk hangs could not make its vote durable: it leaves elections to others.
 bool Core::Impl::MayCampaign() const {
   return MayDecide() && !OwnIdentityRefused() && !installing_.has_value() &&
+         log_.last() >= promised_ &&
          disk_.StalledTicks(now_) < static_cast<uint64_t>(options_.election_ticks);
 }
 
@@ -158,6 +159,11 @@ void Core::Impl::BecomeFollower(Term term, NodeId leader, StepDown reason) {
   follower->leader = leader;
 }
 
+void Core::Impl::EndTerm() {
+  dirty_ = true;
+  BecomeFollower(term_.Next(), NodeId(), StepDown::kHigherTerm);
+}
+
 void Core::Impl::LeaveLeadership(Leader& leader, StepDown reason) {
   out_.stepped_down = reason;
   const Index first = std::max(log_.commit(), leader.term_start).Next();
@@ -199,7 +205,7 @@ void Core::Impl::YieldTo(NodeId other, const VoteRequest& request) {
 }
 
 void Core::Impl::Handle(NodeId from, Term term, const VoteRequest& request) {
-  const bool up_to_date = request.last >= log_.last();
+  const bool up_to_date = request.last >= std::max(log_.last(), promised_);
   if (request.pre) {
     const bool grant = term > term_ && up_to_date && !HearsLeader() && !OwnIdentityRefused();
     Message answer = Make(from, VoteResponse{.pre = true, .granted = grant});

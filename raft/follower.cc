@@ -100,6 +100,17 @@ bool Core::Impl::AppendNew(const AppendRequest& request) {
   return true;
 }
 
+void Core::Impl::Restore(const AppendRequest& own) {
+  auto* follower = std::get_if<Follower>(&role_);
+  if (follower == nullptr || installing_.has_value()) return;
+  if (log_.last() != own.prev || log_.last() >= promised_ || !IsWellFormed(term_, own)) return;
+  dirty_ = true;
+  const bool appended = AppendNew(own);
+  KEELSON_CHECK(appended, "entries after the end of the log conflict with nothing");
+  CommitAsFollower(std::min(own.commit, log_.last().index));
+  follower->verified = std::max(follower->verified, log_.commit());
+}
+
 void Core::Impl::TruncateAfter(EntryId keep) {
   KEELSON_CHECK(keep.index >= log_.commit(), "a leader contradicts a committed entry");
   log_.TruncateAfter(keep);

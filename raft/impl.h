@@ -39,6 +39,9 @@ class Core::Impl {
   void SnapshotInstallFailed();
   absl::Status TransferLeadership(NodeId target);
   absl::Status Compact(Index first_kept);
+  void SetPromisedLog(EntryId last) { promised_ = last; }
+  void Restore(const AppendRequest& own);
+  void EndTerm();
   bool HasReady() const { return dirty_; }
   Ready TakeReady();
 
@@ -168,6 +171,7 @@ class Core::Impl {
   Term term_;
   NodeId vote_;
   Log log_;
+  EntryId promised_;  // where the log ended before it was damaged
   DiskQueue disk_;
   ConfigHistory configs_;
   Role role_;

@@ -31,6 +31,8 @@ PeerChannel ChannelOf(const PeerMessage& message) {
     PeerChannel operator()(const ClockReport&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateAnswer&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const MemberAnswer&) const { return PeerChannel::kUrgent; }
+    PeerChannel operator()(const EntriesRequest&) const { return PeerChannel::kUrgent; }
+    PeerChannel operator()(const EntriesResponse&) const { return PeerChannel::kBulk; }
     PeerChannel operator()(const SnapshotChunk&) const { return PeerChannel::kSnapshot; }
     PeerChannel operator()(const SnapshotChunkAck&) const { return PeerChannel::kSnapshot; }
   };

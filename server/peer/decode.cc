@@ -230,8 +230,25 @@ absl::StatusOr<PeerMessage> GetMemberAnswer(const v1::PeerMemberAnswer& from) {
   return to;
 }
 
+EntriesRequest Get(const v1::PeerEntriesRequest& from) {
+  return {from.boot_id(), raft::Index(from.first()), Get(from.anchor())};
+}
+
+absl::StatusOr<PeerMessage> GetEntriesResponse(const v1::PeerEntriesResponse& from,
+                                               std::string_view body) {
+  EntriesResponse to{.request = Get(from.request()), .prev = Get(from.entries().prev())};
+  if (!GetEnum(from.outcome(), EntriesResponse::Outcome::kAbsent, to.outcome)) return Bad("outcome");
+  const absl::Status status =
+      GetEntries(from.entries(), to.request.anchor.term.value(), body, to.entries);
+  if (!status.ok()) return status;
+  return to;
+}
+
 absl::StatusOr<PeerMessage> GetSmall(PeerFrame& frame) {
   switch (frame.body_case()) {
+    case PeerFrame::kEntriesRequest:
+      if (frame.entries_request().anchor().term() == 0) return Bad("an anchor without a term");
+      return Get(frame.entries_request());
     case PeerFrame::kForwardRefused: {
       ForwardRefused to{.sequence = frame.forward_refused().sequence(),
                         .term = raft::Term(frame.forward_refused().term())};
@@ -311,6 +328,9 @@ absl::StatusOr<PeerMessage> DecodeFrame(std::string_view bytes) {
       return GetProposal(frame.forward_proposal(), body);
     case PeerFrame::kSnapshotChunk:
       return GetChunk(*frame.mutable_snapshot_chunk(), body);
+    case PeerFrame::kEntriesResponse:
+      return GetEntriesResponse(frame.entries_response(), body);
+    case PeerFrame::kEntriesRequest:
     case PeerFrame::kForwardRefused:
     case PeerFrame::kLeaseQuestion:
     case PeerFrame::kLeaseAnswer:

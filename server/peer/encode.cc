@@ -34,6 +34,12 @@ void Put(const raft::FreshnessEcho& from, v1::PeerEcho* to) {
   to->set_commit(from.commit.value());
 }
 
+void Put(const EntriesRequest& from, v1::PeerEntriesRequest* to) {
+  to->set_boot_id(from.boot_id);
+  to->set_first(from.first.value());
+  Put(from.anchor, to->mutable_anchor());
+}
+
 // What follows the header.
 struct Body {
   std::vector<std::shared_ptr<const std::string>> shared;
@@ -78,6 +84,21 @@ class Encoder {
     to->set_commit(from.commit.value());
     if (!from.read.IsNone()) Put(from.read, to->mutable_read());
     if (!from.echo.stamp.IsNone()) Put(from.echo, to->mutable_echo());
+    PutEntries(from, to);
+  }
+
+  void operator()(const EntriesRequest& from) { Put(from, frame_.mutable_entries_request()); }
+
+  void operator()(EntriesResponse& from) {
+    auto* to = frame_.mutable_entries_response();
+    Put(from.request, to->mutable_request());
+    to->set_outcome(static_cast<uint32_t>(from.outcome));
+    Put(from.prev, to->mutable_entries()->mutable_prev());
+    PutEntries(from, to->mutable_entries());
+  }
+
+  template <typename Message>
+  void PutEntries(Message& from, v1::PeerAppendRequest* to) {
     const int count = static_cast<int>(from.entries.size());
     to->mutable_entry_term()->Reserve(count);
     to->mutable_entry_type()->Reserve(count);

@@ -104,9 +104,28 @@ struct ClockReport {
   int64_t wall_ms = 0;
 };
 
+// Requests copies of damaged log entries: those from `first` on, out of a log that contains
+// `anchor`. A member of an older version ignores the request.
+struct EntriesRequest {
+  uint64_t boot_id = 0;  // of the requester
+  raft::Index first{};
+  raft::EntryId anchor{};
+
+  friend bool operator==(const EntriesRequest&, const EntriesRequest&) = default;
+};
+
+struct EntriesResponse {
+  // kAbsent: the member certainly holds no entry of the anchor's term at `first`.
+  enum class Outcome : uint8_t { kUnknown = 0, kFound = 1, kAbsent = 2 };
+  EntriesRequest request{};
+  Outcome outcome = Outcome::kUnknown;
+  raft::EntryId prev{};                // kFound: the entry before `first`
+  std::vector<raft::Entry> entries{};  // kFound: empty if the copy of `first` is damaged, too
+};
+
 using PeerMessage = std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion,
                                  LeaseAnswer, MemberQuestion, MemberAnswer, StateQuestion,
-                                 StateAnswer, ClockReport, SnapshotChunk, SnapshotChunkAck>;
+StateAnswer, ClockReport, SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse>;
 
 // Which of the three connections to a peer a message takes.
 enum class PeerChannel : uint8_t {

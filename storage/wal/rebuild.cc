@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "storage/wal/salvage.h"
+#include "storage/wal/set_aside.h"
 
 namespace keelson::storage {
 namespace {
@@ -68,6 +68,34 @@ absl::Status WriteRebuiltSegment(FileSystem& fs, const std::string& path, std::s
   return status.ok() ? fs.SyncDirectory(ParentDirectory(path)) : status;
 }
 
+// Moves the entries from the first damaged one on out of `log`, together with what an unfinished
+// earlier repair has set aside.
+absl::Status SetEndAside(FileSystem& fs, const std::string& dir, WalIdentity identity,
+                         const std::string& cause, SalvagedLog* log) {
+  auto earlier = ReadSetAside(fs, dir, identity);
+  if (!earlier.ok()) return earlier.status();
+  const raft::EntryId last = log->entries.back().entry.id();
+  const auto damaged = std::find_if(log->entries.begin() + 1, log->entries.end(),
+                                    [](const SalvagedEntry& entry) { return !entry.intact; });
+  SetAside aside{.promised = {last.term.IsNone() ? log->hard.term : last.term, last.index},
+                 .commit = std::min(log->hard.commit, last.index),
+                 .cause = cause,
+                 .entries = {damaged - 1, log->entries.end()}};
+  log->entries.erase(damaged, log->entries.end());
+  if (earlier->has_value()) {
+    SetAside& before = **earlier;
+    aside.promised = std::max(aside.promised, before.promised);
+    aside.commit = std::max(aside.commit, before.commit);
+    const SalvagedEntry* kept = before.Find(last.index);
+    if (kept != nullptr && !last.term.IsNone() && kept->entry.id() == last) {
+      while ((kept = before.Find(kept->entry.index.Next())) != nullptr) {
+        aside.entries.push_back(*kept);
+      }
+    }
+  }
+  return WriteSetAside(fs, dir, identity, aside);
+}
+
 // Removes the old segments, but keeps the newest damaged ones under other names.
 absl::Status RemoveOldSegments(FileSystem& fs, const std::string& dir,
                                const std::vector<std::string>& names, const SalvagedLog& log) {
@@ -94,7 +122,7 @@ absl::Status RemoveOldSegments(FileSystem& fs, const std::string& dir,
 }  // namespace
 
 absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions& options,
-                        raft::EntryId applied) {
+                        const RebuildOptions& rebuild) {
   const auto names = fs.List(dir);
   if (!names.ok()) return names.status();
   std::vector<std::string> segments;
@@ -111,15 +139,22 @@ absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions
   plan.fs = &fs;
   plan.dir = dir;
   plan.identity = options.identity;
-  const auto log = SalvageLog(plan, segments, evidence, applied);
+  auto log = SalvageLog(plan, segments, evidence, rebuild.applied);
   if (!log.ok()) return log.status();
   if (log->damaged_files.empty()) {
     return absl::DataLossError(absl::StrCat("the log in '", dir, "' has no damaged record"));
   }
-  if (!log->IsComplete() || log->entries.front().entry.index > applied.index) {
+  if (log->entries.front().entry.index > rebuild.applied.index ||
+      !(log->IsComplete() || (rebuild.may_fetch && rebuild.may_fetch(*log)))) {
     return absl::DataLossError(
         absl::StrCat("the log in '", dir, "' has lost entries that the store does not hold"));
   }
+  if (*commit != nullptr) log->hard.commit = std::max(log->hard.commit, (*commit)->commit());
+  if (!log->IsComplete()) {
+    const absl::Status kept = SetEndAside(fs, dir, options.identity, rebuild.cause, &*log);
+    if (!kept.ok()) return kept;
+  }
+  log->hard.commit = std::min(log->hard.commit, log->entries.back().entry.index);
   SegmentHeader header;
   header.identity = options.identity;
   header.sequence = log->highest_sequence + 1;
@@ -131,19 +166,20 @@ absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions
 
 absl::StatusOr<std::unique_ptr<Wal>> OpenOrRebuildLog(FileSystem* fs, const std::string& dir,
                                                       const WalOptions& options,
-                                                      raft::EntryId applied, WalRecovery* found) {
+                                                      RebuildOptions rebuild, WalRecovery* found) {
   auto wal = Wal::Open(fs, dir, options, found);
   // WalDamage begins its message with these words. A failing disk is not tried again.
   const std::string damage(wal.status().message());
   if (!absl::IsDataLoss(wal.status()) || !damage.starts_with("log segment '")) return wal;
-  const absl::Status rebuilt = RebuildLog(*fs, dir, options, applied);
+  rebuild.cause = CauseOf(wal.status());
+  const absl::Status rebuilt = RebuildLog(*fs, dir, options, rebuild);
   if (absl::IsResourceExhausted(rebuilt)) return rebuilt;
   if (!rebuilt.ok()) {
     return absl::DataLossError(
         absl::StrCat(damage, " (the log cannot be rebuilt: ", CauseOf(rebuilt), ")"));
   }
   auto reopened = Wal::Open(fs, dir, options, found);
-  found->notes.push_back(absl::StrCat("rebuilt the damaged log without losing data: ",
+  found->notes.push_back(absl::StrCat("rebuilt the damaged log: ",
                                       CauseOf(wal.status()), "; the damaged file is kept as *",
                                       kEvidenceSuffix, "; check the disk"));
   return reopened;

@@ -1,23 +1,34 @@
 // Replaces a damaged log by its salvaged content: README.md, "Salvage".
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
 #include "absl/status/status.h"
+#include "storage/wal/salvage.h"
 #include "storage/wal/wal.h"
 
 namespace keelson::storage {
 
-// Rebuilds the log in `dir` if no entry after `applied` is lost, and if term and vote are known.
-// The store must hold `applied` durably. Otherwise returns DataLoss and changes nothing.
-// Blocks. REQUIRES: the log is not open.
+struct RebuildOptions {
+  // The last entry that the store holds durably.
+  raft::EntryId applied{};
+  // Returns whether peers may supply the damaged entries of this log. Unset means no.
+  std::function<bool(const SalvagedLog&)> may_fetch = nullptr;
+  std::string cause{};  // for SetAside::cause
+};
+
+// Rebuilds the log in `dir`. If entries after `applied` are damaged, the new log ends before the
+// first one, and the rest is set aside (set_aside.h). Returns DataLoss and changes nothing if term
+// or vote are unknown, or if such entries cannot be fetched. Blocks. REQUIRES: the log is not open.
 absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions& options,
-                        raft::EntryId applied);
+                        const RebuildOptions& rebuild);
 
 // Wal::Open, which rebuilds a damaged log if it can and reports that in found->notes.
+// The caller must honour what ReadSetAside returns afterwards.
 absl::StatusOr<std::unique_ptr<Wal>> OpenOrRebuildLog(FileSystem* fs, const std::string& dir,
                                                       const WalOptions& options,
-                                                      raft::EntryId applied, WalRecovery* found);
+                                                      RebuildOptions rebuild, WalRecovery* found);
 
 }  // namespace keelson::storage

@@ -39,6 +39,19 @@ class Salvage {
     return ReadEntries(group, reader);
   }
 
+  // Terms never fall along a log, and never exceed the member's term.
+  void InferTerms() {
+    for (auto known = log_.entries.begin(); known != log_.entries.end();) {
+      const auto next = std::find_if(known + 1, log_.entries.end(),
+                                     [](const SalvagedEntry& e) { return !e.entry.term.IsNone(); });
+      const raft::Term term = next == log_.entries.end() ? log_.hard.term : next->entry.term;
+      if (term == known->entry.term) {
+        std::for_each(known, next, [term](SalvagedEntry& e) { e.entry.term = term; });
+      }
+      known = next;
+    }
+  }
+
   // Moves the base past the damaged entries that the store holds.
   absl::Status DropAppliedDamage() {
     raft::Index base = first();
@@ -127,6 +140,7 @@ class Salvage {
       EndAt(id.index);
       SalvagedEntry& found = At(id.index);
       found.entry = {id.term, id.index, view.head.type, view.head.content_checksum};
+      found.has_head = true;
       found.intact = !damage.has_value();
       if (found.intact) found.entry.payload = std::make_shared<const std::string>(view.payload);
       if (found.intact) ++intact;
@@ -175,6 +189,7 @@ absl::StatusOr<SalvagedLog> SalvageLog(const SegmentPlan& plan,
     }
     if (auto status = salvage.Replay(group, *reader); !status.ok()) return status;
   }
+  salvage.InferTerms();
   if (auto status = salvage.DropAppliedDamage(); !status.ok()) return status;
   return log;
 }

@@ -17,6 +17,7 @@ namespace keelson::storage {
 // One index of a salvaged log.
 struct SalvagedEntry {
   raft::Entry entry;  // the term is none if it is unknown
+  bool has_head = false;  // type and checksum are known
   bool intact = false;
 };
 

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <cstdlib>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -57,6 +59,117 @@ TEST(LogRebuildTest, AMemberRefusesToStartIfADamagedEntryIsOnlyInTheLog) {
   EXPECT_TRUE(absl::IsDataLoss(started));
   EXPECT_THAT(started.ToString(), ::testing::HasSubstr(".wal' at offset "));
   EXPECT_THAT(started.ToString(), ::testing::HasSubstr("entries that the store does not hold"));
+}
+
+std::string ValueOf(int entry) { return absl::StrCat("value-", entry); }
+
+void PutFour(NodeCluster& cluster) {
+  const size_t leader = cluster.WaitForLeader();
+  for (int e = 0; e < 4; ++e) ASSERT_TRUE(cluster.Put(leader, absl::StrCat(e), ValueOf(e)).ok());
+  ASSERT_TRUE(cluster.WaitForRest());
+}
+
+void ExpectRepaired(NodeCluster& cluster, size_t member) {
+  EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.LogLines(member, "repaired the").empty(); }));
+}
+
+// Bit 4 * member + entry of `damaged` damages that copy.
+void RunMatrixCase(unsigned damaged) {
+  SCOPED_TRACE(absl::StrCat("case and seed ", damaged));
+  NodeCluster cluster(3, NodeCluster::SmallOptions(), damaged);
+  PutFour(cluster);
+  for (int m = 0; m < 3; ++m) cluster.member(m).Crash();
+  for (int m = 0; m < 3; ++m) {
+    for (int e = 0; e < 4; ++e) {
+      if ((damaged >> (4 * m + e) & 1) != 0) DamageLogAt(cluster.member(m), ValueOf(e));
+    }
+    ASSERT_EQ(cluster.member(m).Start(), absl::OkStatus());
+  }
+  if ((damaged & damaged >> 4 & damaged >> 8) != 0) {
+    ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.LogLines(0, "a backup").empty(); }));
+    for (int m = 0; m < 3; ++m) EXPECT_EQ(cluster.node(m).status().leader_changes, 0U);
+    return;
+  }
+  cluster.WaitForLeader();
+  for (int m = 0; m < 3; ++m) {
+    if ((damaged >> 4 * m & 15) != 0) ExpectRepaired(cluster, m);
+    for (int e = 0; e < 4; ++e) EXPECT_EQ(cluster.Get(m, absl::StrCat(e)), ValueOf(e));
+  }
+  EXPECT_THAT(cluster.fatals(), ::testing::IsEmpty());
+}
+
+TEST(LogRepairTest, FourEntriesOnThreeMembersAreRepairedIfEachHasOneIntactCopy) {
+  const unsigned step = std::getenv("KEELSON_EVERY_BIT") != nullptr ? 1 : 117;
+  for (unsigned damaged = 1; damaged <= 4096; damaged += step) RunMatrixCase(damaged % 4096);
+}
+
+TEST(LogRepairTest, AFollowerFetchesAnEntryWithoutAnElectionAndStartsAgain) {
+  NodeCluster cluster(3);
+  PutFour(cluster);
+  const size_t ill = (cluster.WaitForLeader() + 1) % 3;
+  const raft::Term term = cluster.node(ill).status().term;
+  cluster.member(ill).Crash();
+  DamageLogAt(cluster.member(ill), ValueOf(1));
+  ASSERT_EQ(cluster.member(ill).Start(), absl::OkStatus());
+  ExpectRepaired(cluster, ill);
+  EXPECT_TRUE(cluster.Put(ill, "k", "v").ok());
+  EXPECT_EQ(cluster.node(ill).status().term, term);
+  cluster.member(ill).PowerLoss();
+  ASSERT_EQ(cluster.member(ill).Start(), absl::OkStatus());
+  EXPECT_EQ(cluster.Get(ill, "1"), ValueOf(1));
+  EXPECT_EQ(cluster.LogLines(ill, "the log is damaged").size(), 1U);
+}
+
+TEST(LogRepairTest, AMemberUnderRepairDoesNotElectAMemberThatLacksTheEntry) {
+  NodeCluster cluster(3);
+  PutFour(cluster);
+  const size_t leader = cluster.WaitForLeader();
+  const size_t ill = (leader + 1) % 3;
+  const size_t behind = (leader + 2) % 3;
+  cluster.member(behind).Crash();
+  ASSERT_TRUE(cluster.Put(leader, "k", "acknowledged").ok());
+  cluster.member(leader).Crash();
+  cluster.member(ill).Crash();
+  DamageLogAt(cluster.member(ill), "acknowledged");
+  ASSERT_EQ(cluster.member(behind).Start(), absl::OkStatus());
+  for (int start = 0; start < 2; ++start) {
+    cluster.member(ill).PowerLoss();
+    ASSERT_EQ(cluster.member(ill).Start(), absl::OkStatus());
+    EXPECT_FALSE(cluster.RunUntil([&] { return cluster.node(behind).HasLeader(); }));
+  }
+  ASSERT_EQ(cluster.member(leader).Start(), absl::OkStatus());
+  ExpectRepaired(cluster, ill);
+  cluster.WaitForLeader();
+  EXPECT_EQ(cluster.Get(behind, "k"), "acknowledged");
+}
+
+TEST(LogRepairTest, AnEntryThatThePeersHaveCompactedComesInASnapshot) {
+  NodeCluster cluster(3);
+  PutFour(cluster);
+  const size_t leader = cluster.WaitForLeader();
+  const size_t ill = (leader + 1) % 3;
+  cluster.member(ill).Crash();
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(cluster.Put(leader, "k", std::string(4000, 'x')).ok());
+  DamageLogAt(cluster.member(ill), ValueOf(1));
+  ASSERT_EQ(cluster.member(ill).Start(), absl::OkStatus());
+  ExpectRepaired(cluster, ill);
+  EXPECT_EQ(cluster.node(ill).counters().snapshots_installed, 1U);
+  EXPECT_EQ(cluster.Get(ill, "1"), ValueOf(1));
+}
+
+TEST(LogRepairTest, ADamagedEntryThatNoOtherVoterHasIsDropped) {
+  NodeCluster cluster(2);
+  PutFour(cluster);
+  const size_t leader = cluster.WaitForLeader();
+  cluster.member(1 - leader).Crash();
+  ASSERT_FALSE(cluster.Put(leader, "k", "never committed").ok());
+  cluster.member(leader).Crash();
+  DamageLogAt(cluster.member(leader), "never committed");
+  for (int m = 0; m < 2; ++m) ASSERT_EQ(cluster.member(m).Start(), absl::OkStatus());
+  ExpectRepaired(cluster, leader);
+  cluster.WaitForLeader();
+  EXPECT_EQ(cluster.Get(leader, "k"), "-");
+  EXPECT_EQ(cluster.Get(leader, "3"), ValueOf(3));
 }
 
 }  // namespace

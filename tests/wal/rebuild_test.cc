@@ -50,7 +50,7 @@ class DamagedLog {
   }
   absl::StatusOr<std::unique_ptr<Wal>> Open() { return Wal::Open(&fs, "/log", options_, &found_); }
   absl::Status Rebuild(uint64_t applied) {
-    return RebuildLog(fs, "/log", options_, {Term(applied == 0 ? 0 : 1), Index(applied)});
+    return RebuildLog(fs, "/log", options_, {.applied = {Term(applied == 0 ? 0 : 1), Index(applied)}});
   }
 
   void ExpectAllAfter(uint64_t base) {

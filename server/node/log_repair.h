@@ -1,0 +1,83 @@
+// Fetches damaged log entries from peers, and serves intact ones to them (README.md, "When the log
+// is damaged"). Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/logger.h"
+#include "raft/core.h"
+#include "server/seams/beside.h"
+#include "server/seams/peer_network.h"
+#include "storage/wal/set_aside.h"
+#include "storage/wal/wal.h"
+
+namespace keelson::server {
+
+// The core reads the log through this class, which thereby finds damage while the member runs.
+class LogRepair : public raft::LogReader {
+ public:
+  struct Environment {
+    Runner* runner = nullptr;
+    const Logger* logger = nullptr;
+    storage::FileSystem* fs = nullptr;
+    storage::Wal* wal = nullptr;
+    std::string dir;  // of the log
+    uint64_t boot_id = 0;
+    int election_ticks = 0;
+    std::function<void(raft::NodeId, PeerMessage)> send;
+    std::function<void(const absl::Status&)> on_failed;
+  };
+
+  LogRepair(Environment environment, std::optional<storage::SetAside> aside);
+
+  // REQUIRES: called once, before the core has had any input.
+  void Start(raft::Core* core);
+  void Tick();
+  // Sees every message. Returns whether the message belongs to log repair.
+  bool OnMessage(raft::NodeId from, const PeerMessage& message);
+
+  // The file and offset of the damage that is being repaired, if any.
+  std::optional<std::string> damage() const;
+  // The commit index of the log before it was damaged.
+  raft::Index promised_commit() const { return aside_ ? aside_->commit : raft::Index(); }
+
+  absl::StatusOr<std::vector<raft::Entry>> Read(raft::Index lo, raft::Index hi,
+                                                size_t max_bytes) override;
+  absl::StatusOr<raft::Term> TermAt(raft::Index index) override;
+
+ private:
+  void TickSetAside();
+  void TickUnreadable();
+  void RestoreIntactEntries();
+  std::optional<EntriesRequest> NextRequest();
+  void AskPeers();
+  void OnResponse(raft::NodeId from, const EntriesResponse& response);
+  void FillSetAside(const EntriesResponse& response);
+  bool NoOtherVoterHas(raft::Index index);
+  void Finish(const char* message);
+
+  Environment environment_;
+  raft::Core* core_ = nullptr;
+  Lifetime lifetime_;
+  std::set<raft::NodeId> heard_;  // the shortened log may not know all members
+  int idle_ticks_ = 0;            // since the repair last made progress
+
+  // Damage that the start found.
+  std::optional<storage::SetAside> aside_;
+  raft::Term start_term_;
+  raft::EntryId last_seen_;         // the end of the log at the last progress
+  std::set<raft::NodeId> lacking_;  // peers that do not have the entry after last_seen_
+  bool finishing_ = false;
+
+  // Damage that a read found.
+  absl::Status read_error_;
+  std::set<raft::Index> unreadable_;  // where failed reads began
+  std::vector<raft::Entry> fetched_;  // consecutive; replaces the disk for apply
+};
+
+}  // namespace keelson::server

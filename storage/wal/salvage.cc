@@ -58,10 +58,11 @@ class Salvage {
     for (raft::Index i = base.Next(); i <= std::min(last(), applied_.index); i = i.Next()) {
       if (!At(i).intact) base = i;
     }
+    if (base == first()) return absl::OkStatus();
     while (base < std::min(last(), applied_.index) && At(base).entry.term.IsNone()) {
       base = base.Next();
     }
-    if (base > first() && At(base).entry.term.IsNone()) {
+    if (At(base).entry.term.IsNone()) {  // only at the applied index or at the end
       // A store that came as a snapshot may contradict entries that the log has not committed.
       if (base != applied_.index || log_.hard.commit < base) {
         return absl::DataLossError("the term of a damaged entry is unknown");

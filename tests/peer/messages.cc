@@ -86,6 +86,12 @@ class Dumper {
     Say("state!", m.sequence, static_cast<int>(m.outcome), m.hash);
   }
   void operator()(const ClockReport& m) { Say("clock", m.wall_ms); }
+  void operator()(const EntriesRequest& m) { Say("entries?", m.boot_id, m.first, m.anchor); }
+  void operator()(const EntriesResponse& m) {
+    (*this)(m.request);
+    Say("entries!", static_cast<int>(m.outcome));
+    (*this)(raft::AppendRequest{.prev = m.prev, .entries = m.entries});
+  }
   void operator()(const SnapshotChunk& m) {
     Say("chunk", m.stream, m.snapshot, m.term, m.manifest, m.file, m.offset, m.last, m.data);
   }
@@ -181,6 +187,13 @@ std::vector<PeerMessage> OneOfEveryKind() {
   all.push_back(
       SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "", 3, kBig, std::string(9999, 'd'), true});
   all.push_back(SnapshotChunkAck{kBig, 123456, SnapshotChunkAck::State::kRefused, "no room"});
+  const EntriesRequest request{kBig, raft::Index(5), Id(3, 9)};
+  all.push_back(request);
+  all.push_back(EntriesResponse{request,
+                                EntriesResponse::Outcome::kFound,
+                                Id(2, 4),
+                                {raft::MakeEntry(Id(3, 5), raft::EntryType::kNormal,
+                                                 std::make_shared<const std::string>("copy"))}});
   return all;
 }
 

@@ -17,6 +17,7 @@
 #include "server/node/journal.h"
 #include "server/node/leader_moves.h"
 #include "server/node/lease_desk.h"
+#include "server/node/log_repair.h"
 #include "server/node/machine.h"
 #include "server/node/membership_desk.h"
 #include "server/node/node.h"
@@ -95,6 +96,7 @@ class Node::Impl {
   std::unique_ptr<storage::FileLock> lock;
   std::unique_ptr<DiskGuard> guard;
   std::unique_ptr<storage::Wal> wal;
+  std::unique_ptr<LogRepair> log_repair;
   std::unique_ptr<raft::Core> core;
   std::unique_ptr<Machine> machine;
   std::unique_ptr<Journal> journal;
@@ -132,6 +134,10 @@ class Node::Impl {
   void LoadLeases();
   LeaseDesk::Environment LeaseEnvironment();
   MembershipDesk::Environment MembershipEnvironment();
+
+  // node_log_repair.cc
+  absl::StatusOr<std::unique_ptr<storage::Wal>> OpenOrRebuildLog(
+      const storage::WalOptions& wal_options, storage::WalRecovery* found);
 
   // node_tie.cc
   absl::Status TieLog();

@@ -157,7 +157,7 @@ absl::Status Node::Impl::OpenLog(storage::WalRecovery* found) {
            {"chosen", probe->best == storage::SyncMethod::kDsync ? "O_DSYNC" : "fdatasync"}});
     }
   }
-  auto opened = storage::Wal::Open(seams.fs, dir, std::move(wal_options), found);
+  auto opened = OpenOrRebuildLog(wal_options, found);
   if (!opened.ok()) return opened.status();
   wal = *std::move(opened);
   if (found->cut_torn_tail) ++counters_.torn_log_tails_cut;
@@ -265,7 +265,9 @@ absl::Status Node::Impl::MakeCore(const storage::WalRecovery& found) {
   if (auto status = raft::ValidateOptions(core_options); !status.ok()) return status;
   if (auto status = raft::ValidateInitialState(*state); !status.ok()) return status;
   ready_at_ = std::max(state->hard_state.commit, state->applied);
-  core = std::make_unique<raft::Core>(std::move(core_options), *std::move(state), wal.get());
+  core = std::make_unique<raft::Core>(std::move(core_options), *std::move(state), log_repair.get());
+  log_repair->Start(core.get());
+  ready_at_ = std::max(ready_at_, log_repair->promised_commit());
   return absl::OkStatus();
 }
 

@@ -75,7 +75,7 @@ void Node::Impl::SendAtOnce(std::vector<raft::Message> messages) {
 }
 
 void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
-  if (stopped_) return;
+  if (stopped_ || log_repair->OnMessage(from, message)) return;
   if (auto* raft_message = std::get_if<raft::Message>(&message)) {
     if (std::holds_alternative<raft::SnapshotOffer>(raft_message->body)) {
       return snapshot_receiver->OnOffer(from, std::move(*raft_message));

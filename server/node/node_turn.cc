@@ -280,6 +280,8 @@ void Node::Impl::Tick() {
   leases->Tick(core->IsLeader() && core->HasQuorumContact());
   membership->Tick(leaderless_since_);
   snapshot_sender->Tick();
+  log_repair->Tick();
+  if (stopped_) return;
   if (!has_leader) {
     const int per_timeout = static_cast<int>(options.election_timeout / options.heartbeat);
     if (++leaderless_ticks_ == 3 * per_timeout) {

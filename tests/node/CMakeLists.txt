@@ -13,6 +13,10 @@ keelson_test(node_test
        ${CMAKE_SOURCE_DIR}/tests/snapshot/snapshot_harness.cc
   DEPS keelson_node_cluster TIMEOUT 240)
 
+keelson_test(log_repair_test
+  SRCS log_rebuild_test.cc
+  DEPS keelson_node_cluster TIMEOUT 240)
+
 keelson_test(machine_test
   SRCS disk_guard_test.cc machine_test.cc store_keeper_test.cc
   DEPS keelson_store_harness keelson_node keelson_fs)

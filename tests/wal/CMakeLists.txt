@@ -4,7 +4,7 @@ keelson_test(wal_test
   LABELS fast thread)
 
 keelson_test(wal_crash_test
-  SRCS wal_bitflip_test.cc wal_power_loss_test.cc
+  SRCS rebuild_test.cc wal_bitflip_test.cc wal_power_loss_test.cc
   DEPS keelson_wal
   TIMEOUT 300)
 

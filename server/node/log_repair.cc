@@ -33,7 +33,7 @@ void LogRepair::Start(raft::Core* core) {
 
 std::optional<std::string> LogRepair::damage() const {
   if (aside_) return aside_->cause;
-  if (!unreadable_.empty()) return ToStd(read_error_.message());
+  if (!unreadable_.empty()) return std::string(read_error_.message());
   return std::nullopt;
 }
 

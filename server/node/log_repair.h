@@ -1,5 +1,5 @@
-// Fetches damaged log entries from peers, and serves intact ones to them (README.md, "When the log
-// is damaged"). Loop thread only.
+// Fetches damaged log entries from peers, and serves intact ones to them (storage/wal/REPAIR.md).
+// Loop thread only.
 #pragma once
 
 #include <cstdint>

@@ -237,7 +237,8 @@ EntriesRequest Get(const v1::PeerEntriesRequest& from) {
 absl::StatusOr<PeerMessage> GetEntriesResponse(const v1::PeerEntriesResponse& from,
                                                std::string_view body) {
   EntriesResponse to{.request = Get(from.request()), .prev = Get(from.entries().prev())};
-  if (!GetEnum(from.outcome(), EntriesResponse::Outcome::kAbsent, to.outcome)) return Bad("outcome");
+  if (!GetEnum(from.outcome(), EntriesResponse::Outcome::kAbsent, to.outcome))
+    return Bad("outcome");
   const absl::Status status =
       GetEntries(from.entries(), to.request.anchor.term.value(), body, to.entries);
   if (!status.ok()) return status;

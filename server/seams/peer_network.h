@@ -123,9 +123,10 @@ struct EntriesResponse {
   std::vector<raft::Entry> entries{};  // kFound: empty if the copy of `first` is damaged, too
 };
 
-using PeerMessage = std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion,
-                                 LeaseAnswer, MemberQuestion, MemberAnswer, StateQuestion,
-StateAnswer, ClockReport, SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse>;
+using PeerMessage =
+    std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion, LeaseAnswer,
+                 MemberQuestion, MemberAnswer, StateQuestion, StateAnswer, ClockReport,
+                 SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse>;
 
 // Which of the three connections to a peer a message takes.
 enum class PeerChannel : uint8_t {

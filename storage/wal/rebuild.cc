@@ -50,7 +50,8 @@ std::string EncodeRebuiltSegment(const SalvagedLog& log, SegmentHeader header) {
   frame.hard = log.hard;
   std::string file(kStampOffset, '\0');
   AppendStampSector(header.salt, frame.number, &file);
-  for (size_t next = 1, before = 0; next != before; frame.durable = frame.follows = frame.number++) {
+  for (size_t next = 1, before = 0; next != before;
+       frame.durable = frame.follows = frame.number++) {
     before = std::exchange(next, AppendRebuiltGroup(log, next, frame, header.salt, &file));
   }
   header.area_bytes = file.size() - kAreaOffset;
@@ -179,9 +180,9 @@ absl::StatusOr<std::unique_ptr<Wal>> OpenOrRebuildLog(FileSystem* fs, const std:
         absl::StrCat(damage, " (the log cannot be rebuilt: ", CauseOf(rebuilt), ")"));
   }
   auto reopened = Wal::Open(fs, dir, options, found);
-  found->notes.push_back(absl::StrCat("rebuilt the damaged log: ",
-                                      CauseOf(wal.status()), "; the damaged file is kept as *",
-                                      kEvidenceSuffix, "; check the disk"));
+  found->notes.push_back(absl::StrCat("rebuilt the damaged log: ", CauseOf(wal.status()),
+                                      "; the damaged file is kept as *", kEvidenceSuffix,
+                                      "; check the disk"));
   return reopened;
 }
 

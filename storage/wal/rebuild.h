@@ -1,4 +1,4 @@
-// Replaces a damaged log by its salvaged content: README.md, "Salvage".
+// Replaces a damaged log by its salvaged content: REPAIR.md.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// Reads what is intact in a log that recovery has refused: README.md, "Salvage".
+// Reads what is intact in a log that recovery has refused: REPAIR.md.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace keelson::storage {
 
 // One index of a salvaged log.
 struct SalvagedEntry {
-  raft::Entry entry;  // the term is none if it is unknown
+  raft::Entry entry;      // the term is none if it is unknown
   bool has_head = false;  // type and checksum are known
   bool intact = false;
 };

@@ -127,7 +127,8 @@ bool ParseSegmentFileName(std::string_view name, uint64_t* sequence) {
   if (name.substr(kSequenceDigits) != kSegmentSuffix) return false;
   const std::string digits(name.substr(0, kSequenceDigits));
   // Sequence 0 names the file of set_aside.h.
-  return absl::SimpleHexAtoi(digits, sequence) && *sequence != 0 && SegmentFileName(*sequence) == name;
+  return absl::SimpleHexAtoi(digits, sequence) && *sequence != 0 &&
+         SegmentFileName(*sequence) == name;
 }
 
 absl::Status WalDamage(const Segment& segment, uint64_t offset, const std::string& what) {

@@ -1,4 +1,4 @@
-// The end of a damaged log, from its first damaged entry on: README.md, "Salvage".
+// The end of a damaged log, from its first damaged entry on: REPAIR.md.
 #pragma once
 
 #include <deque>

@@ -50,7 +50,8 @@ class DamagedLog {
   }
   absl::StatusOr<std::unique_ptr<Wal>> Open() { return Wal::Open(&fs, "/log", options_, &found_); }
   absl::Status Rebuild(uint64_t applied) {
-    return RebuildLog(fs, "/log", options_, {.applied = {Term(applied == 0 ? 0 : 1), Index(applied)}});
+    return RebuildLog(fs, "/log", options_,
+                      {.applied = {Term(applied == 0 ? 0 : 1), Index(applied)}});
   }
 
   void ExpectAllAfter(uint64_t base) {
@@ -131,9 +132,9 @@ TEST(LogRebuild, KeepsTheTwoNewestDamagedFiles) {
     log.Flip(kAreaOffset + 20);
     ASSERT_EQ(log.Rebuild(0), absl::OkStatus());
   }
-  EXPECT_EQ(*log.fs.List("/log"),
-            (std::vector<std::string>{SegmentFileName(3) + ".damaged",
-                                      SegmentFileName(4) + ".damaged", SegmentFileName(5), "commit"}));
+  EXPECT_EQ(*log.fs.List("/log"), (std::vector<std::string>{SegmentFileName(3) + ".damaged",
+                                                            SegmentFileName(4) + ".damaged",
+                                                            SegmentFileName(5), "commit"}));
   log.ExpectAllAfter(0);
 }
 

@@ -30,6 +30,8 @@ class ConfigHistory {
   bool CommitTo(Index commit);
   // A snapshot replaced the log.
   void Reset(At committed);
+  // Replaces the committed one only.
+  void SetCommitted(const At& committed) { history_.front() = committed; }
 
  private:
   std::deque<At> history_;  // ascending, never empty, the first is committed

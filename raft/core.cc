@@ -32,6 +32,7 @@ absl::StatusOr<Message> Core::OfferSnapshot(NodeId peer, SnapshotMeta meta) {
 void Core::SnapshotSent(NodeId peer, bool ok) { impl_->SnapshotSent(peer, ok); }
 void Core::SnapshotInstalled(const SnapshotMeta& meta) { impl_->SnapshotInstalled(meta); }
 void Core::SnapshotInstallFailed() { impl_->SnapshotInstallFailed(); }
+bool Core::LearnConfiguration(const SnapshotMeta& meta) { return impl_->LearnConfiguration(meta); }
 absl::Status Core::TransferLeadership(NodeId target) { return impl_->TransferLeadership(target); }
 absl::Status Core::Compact(Index first_kept) { return impl_->Compact(first_kept); }
 void Core::SetPromisedLog(EntryId last) { impl_->SetPromisedLog(last); }

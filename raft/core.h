@@ -89,6 +89,10 @@ class Core {
   void SnapshotInstalled(const SnapshotMeta& meta);
   void SnapshotInstallFailed();
 
+  // A member that lost its state machine starts with an empty configuration. Takes the one of a
+  // peer's committed state, if none is known and its entry is committed here. Returns whether it did.
+  bool LearnConfiguration(const SnapshotMeta& meta);
+
   // Leader: hands over to `target` (none = the voter that is furthest). Proposals are refused until
   // it ends, at most one election timeout later. Errors: Refusal. Transfer to itself aborts a
   // running one.

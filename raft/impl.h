@@ -37,6 +37,7 @@ class Core::Impl {
   void SnapshotSent(NodeId peer, bool ok);
   void SnapshotInstalled(const SnapshotMeta& meta);
   void SnapshotInstallFailed();
+  bool LearnConfiguration(const SnapshotMeta& meta);
   absl::Status TransferLeadership(NodeId target);
   absl::Status Compact(Index first_kept);
   void SetPromisedLog(EntryId last) { promised_ = last; }

@@ -82,6 +82,15 @@ void Core::Impl::SnapshotInstallFailed() {
   installing_.reset();
 }
 
+bool Core::Impl::LearnConfiguration(const SnapshotMeta& meta) {
+  if (!configs_.committed().configuration.members.empty()) return false;
+  if (meta.configuration_index > log_.commit()) return false;
+  if (!ValidateConfiguration(meta.configuration).ok()) return false;
+  dirty_ = true;
+  configs_.SetCommitted({meta.configuration_index, meta.configuration});
+  return true;
+}
+
 absl::Status Core::Impl::Compact(Index first_kept) {
   KEELSON_CHECK(!first_kept.IsNone() && first_kept <= applied_.Next(),
                 "entries not yet applied would be dropped");

@@ -44,6 +44,7 @@ std::string Encode(const Identity& identity) {
     log.set_directory(identity.log->wal_dir);
     log.set_group(identity.log->group);
     log.set_store_generation(identity.log->store_generation);
+    log.set_alone(identity.log->alone);
   }
   if (!identity.initial_configuration.members.empty()) {
     message.set_initial_configuration(raft::EncodeConfiguration(identity.initial_configuration));
@@ -81,7 +82,7 @@ absl::StatusOr<Identity> Decode(std::string_view bytes, const std::string& path)
   identity.token = message.initial_cluster_token();
   if (message.has_log()) {
     const v1::LogTie& log = message.log();
-    identity.log = LogTie{log.directory(), log.group(), log.store_generation()};
+    identity.log = LogTie{log.directory(), log.group(), log.store_generation(), log.alone()};
   }
   if (!message.initial_configuration().empty()) {
     auto configuration = raft::DecodeConfiguration(message.initial_configuration());

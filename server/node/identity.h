@@ -22,6 +22,7 @@ struct LogTie {
   std::string wal_dir;  // NodeOptions::wal_dir of the last start
   uint64_t group = 0;   // the log holds it (storage::Wal::durable_group); 0: not begun yet
   uint64_t store_generation = 0;  // whose applied entries the log covers
+  bool alone = false;             // the cluster had no other member
 
   friend bool operator==(const LogTie&, const LogTie&) = default;
 };

@@ -61,9 +61,10 @@ void Node::Impl::Start(PeerNetwork* peer_network) {
   network_events.on_message = [this](raft::NodeId from, PeerMessage message) {
     OnMessage(from, std::move(message));
   };
-  network_events.on_connected = [this](const PeerHello&) {
+  network_events.on_connected = [this](const PeerHello& peer) {
     state_check->OnConnected();
     cluster_clock.ReportSoon();
+    repair->OnConnected(peer.id);
   };
   network_events.on_closed = [this](raft::NodeId peer) { OnClosed(peer); };
   network_events.admit = [this](const PeerHello& peer) { return Admit(peer); };
@@ -77,7 +78,7 @@ void Node::Impl::Start(PeerNetwork* peer_network) {
 }
 
 void Node::Impl::TellReadyIfDue() {
-  if (told_ready_ || machine->applied() < ready_at_) return;
+  if (told_ready_ || Detached() || machine->applied() < ready_at_) return;
   caught_up_ = true;
   // Clients find a member by what the cluster tells of it.
   if (machine->facts().FindMember(identity.member.value()) == nullptr)
@@ -156,6 +157,8 @@ void Node::Impl::Write(WriteKind kind, std::string_view request, WriteDone done,
   absl::Status refusal;
   if (stopped_) {
     refusal = errors::Stopped();
+  } else if (Detached()) {
+    refusal = errors::Corrupt();
   } else if (request.size() > options.max_request_bytes) {
     refusal = errors::RequestTooLarge();
   } else if (asker.id != nullptr && machine->facts().version() < kRequestIdVersion) {
@@ -177,6 +180,7 @@ void Node::Impl::Write(WriteKind kind, std::string_view request, WriteDone done,
 
 void Node::Impl::ChangeMember(MemberChange change, MembershipDesk::Done done) {
   if (stopped_) return done(errors::Stopped(), raft::NodeId());
+  if (Detached()) return done(errors::Corrupt(), raft::NodeId());
   membership->Ask(std::move(change), std::move(done));
 }
 
@@ -374,6 +378,7 @@ void Node::FillHeader(etcdserverpb::ResponseHeader* header, bool revision) const
 bool Node::HasSpaceFor(int64_t cost) { return impl_->HasSpaceFor(cost); }
 bool Node::RefusesGrowth() const { return impl_->RefusesGrowth(); }
 bool Node::OutOfService() const { return impl_->OutOfService(); }
+bool Node::Detached() const { return impl_->Detached(); }
 void Node::MakeCheckpoint(
     std::function<void(absl::StatusOr<std::shared_ptr<const storage::Checkpoint>>)> done) {
   impl_->MakeCheckpoint(std::move(done));

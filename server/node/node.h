@@ -214,6 +214,8 @@ class Node {
   bool RefusesGrowth() const;
   // This member's data is known to be wrong: what it would tell of keys is not to be trusted.
   bool OutOfService() const;
+  // Not even its users, roles and alarms are current, since it applies nothing or replays its log.
+  bool Detached() const;
 
   // Flushes, and calls `done` with a frozen copy of what is applied here. It holds files: let it go
   // soon, and where blocking does no harm (Runner::Lane::kStore).

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
 #include "server/apply/errors.h"
@@ -19,11 +18,6 @@ constexpr uint64_t kVerifyRate = 16 << 20;
 
 Duration PauseAfter(uint64_t bytes) {
   return std::chrono::milliseconds(std::max(bytes, kVerifyBytes) * 1000 / kVerifyRate);
-}
-
-// Whether the disk gave nothing, not other bytes. The store's errors carry RocksDB's words.
-bool IsReadError(const absl::Status& status) {
-  return absl::StrContains(status.message(), "IO error: ");
 }
 
 }  // namespace
@@ -53,13 +47,16 @@ void Node::Impl::MakeStateCheck() {
 }
 
 void Node::Impl::TickCheck(Instant now) {
-  state_check->Tick(now, caught_up_ && core->IsLeader() && core->HasQuorumContact());
+  state_check->Tick(now,
+                    caught_up_ && !OutOfService() && core->IsLeader() && core->HasQuorumContact());
   VerifyFiles(now);
+  TickRepair(now);
   TellOwnDamage();
 }
 
 void Node::Impl::VerifyFiles(Instant now) {
-  if (options.corrupt_check_time == Duration(0) || verifying_ || damaged_ || now < verify_due_) {
+  if (options.corrupt_check_time == Duration(0) || verifying_ || repair->damaged() ||
+      now < verify_due_) {
     return;
   }
   verifying_ = true;
@@ -75,14 +72,14 @@ void Node::Impl::VerifyFiles(Instant now) {
         const Duration pause = PauseAfter(job->bytes());
         verify_due_ = seams.loop->Now() +
                       (verify_next_ == 0 ? std::max(options.corrupt_check_time, pause) : pause);
-        if (absl::IsDataLoss(status) && same_store) OnDamage(status);
+        if ((absl::IsDataLoss(status) || absl::IsNotFound(status)) && same_store) OnDamage(status);
       });
 }
 
 void Node::Impl::OnDamage(const absl::Status& status) {
-  if (damaged_ || stopped_) return;
-  if (IsReadError(status)) return Fatal(status);
-  damaged_ = true;
+  if (repair->damaged() || stopped_) return;
+  if (!IsStoreDamage(status)) return Fatal(status);
+  repair->Begin(std::string(ToStd(status.message())));
   seams.logger->Error(
       kNodeCaller, "this member's data is damaged",
       {{"member", Hex(identity.member.value())}, {"error", ToStd(status.message())}});
@@ -92,7 +89,7 @@ void Node::Impl::OnDamage(const absl::Status& status) {
 
 // Until the cluster knows it.
 void Node::Impl::TellOwnDamage() {
-  if (damaged_ && caught_up_) own_entries->RaiseCorrupt(identity.member);
+  if (repair->damaged() && caught_up_ && !Detached()) own_entries->RaiseCorrupt(identity.member);
 }
 
 void Node::Impl::OnDifference(const std::vector<raft::NodeId>& wrong) {
@@ -113,18 +110,16 @@ void Node::Impl::OnDifference(const std::vector<raft::NodeId>& wrong) {
 }
 
 bool Node::Impl::OutOfService() const {
-  return damaged_ || machine->facts().IsOutOfService(identity.member.value());
+  return repair->phase() != StoreRepair::Phase::kHealthy ||
+         machine->facts().IsOutOfService(identity.member.value());
 }
 
 void Node::Impl::LeaveServiceIfCorrupt() {
   if (std::exchange(left_service_, OutOfService()) || !left_service_) return;
-  const std::string id = Hex(identity.member.value());
-  seams.logger->Error(
-      kNodeCaller,
-      absl::StrCat("this member's data is corrupt: it serves no client any more, its vote and its "
-                   "log count on. Remove it (kvctl member remove ",
-                   id, "), empty --data-dir ", options.data_dir,
-                   ", and add it as a new member (kvctl member add)"));
+  for (const raft::PeerStatus& peer : core->View().peers) snapshot_sender->OnClosed(peer.id);
+  snapshot_sender->DropKept();
+  repair_sender->EndReign();
+  repair_sender->DropKept();
   watches->EndAll(errors::Corrupt());
 }
 

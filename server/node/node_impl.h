@@ -29,6 +29,7 @@
 #include "server/node/snapshot_sender.h"
 #include "server/node/state_check.h"
 #include "server/node/store_keeper.h"
+#include "server/node/store_repair.h"
 #include "server/node/store_switch.h"
 #include "server/node/write_limits.h"
 #include "server/seams/beside.h"
@@ -65,6 +66,8 @@ class Node::Impl {
 
   // node_check.cc: damaged and differing states.
   bool OutOfService() const;
+  // Committed entries do not reach the store, or it has not caught up with them again.
+  bool Detached() const { return feed_ != Feed::kLive; }
 
   // node_turn.cc: what follows from inputs.
   void EndTurn();
@@ -117,6 +120,8 @@ class Node::Impl {
   std::unique_ptr<StateCheck> state_check;
   std::unique_ptr<OwnEntries> own_entries;
   std::unique_ptr<StoreSwitch> store_switch;
+  std::unique_ptr<StoreRepair> repair;
+  std::unique_ptr<SnapshotSender> repair_sender;  // to damaged peers
 
  private:
   // node_open.cc
@@ -153,6 +158,8 @@ class Node::Impl {
   std::string StoreRoot() const;
   storage::MvccOptions StoreOptions() const;
   void StartCheckpoint();
+  absl::StatusOr<raft::SnapshotMeta> MetaOf(const storage::SnapshotManifest& manifest) const;
+  void MakeRepairSender(SnapshotSender::Environment sending, const SnapshotSender::Limits& limits);
   absl::StatusOr<raft::Message> OfferSnapshot(raft::NodeId peer,
                                               const storage::SnapshotManifest& manifest);
   void MakeStoreSwitch();
@@ -181,6 +188,20 @@ class Node::Impl {
   void TellOwnDamage();
   void OnDifference(const std::vector<raft::NodeId>& wrong);
   void LeaveServiceIfCorrupt();
+
+  // node_repair.cc
+  enum class Feed { kLive, kDetached, kReplaying };
+  absl::Status OpenPlaceholder(const absl::Status& damage);
+  void MakeRepair(const RepairRecord& record);
+  void OnStoreFailed(const absl::Status& status);
+  void Detach();
+  void TakeCommitted(std::vector<raft::Entry> entries);
+  void AfterRepairSwitch();
+  void FeedFromLog();
+  bool OnRepairOffer(const raft::SnapshotMeta& meta, uint64_t generation);
+  void OnRepairMessage(raft::NodeId from, const RepairMessage& message);
+  bool IsDamagedPeer(raft::NodeId peer) const;
+  void TickRepair(Instant now);
 
   // node.cc
   void TellReadyIfDue();
@@ -215,6 +236,7 @@ class Node::Impl {
   Instant Live() const;
   void PromoteLeasesIfDue(const AppliedSlice& slice);
   void OnFlushed(raft::EntryId applied);
+  void DropLog(raft::Index drop);
   void WatchStalls();
   void Fatal(const absl::Status& status);
 
@@ -233,8 +255,12 @@ class Node::Impl {
   void PromoteLearners(Instant now);
 
   raft::SoftState soft_state_;
-  raft::Index ready_at_;    // recovered commit: serve once it is applied
-  bool caught_up_ = false;  // with ready_at_
+  Feed feed_ = Feed::kLive;
+  raft::Index handed_out_;   // the last committed entry that the core has handed out
+  absl::Status lost_store_;  // why a placeholder stands in for the store
+  std::map<raft::NodeId, Instant> damaged_peers_;  // when each reported it last
+  raft::Index ready_at_;                           // recovered commit: serve once it is applied
+  bool caught_up_ = false;                         // with ready_at_
   bool told_ready_ = false;
   bool started_ = false;
   bool stopped_ = false;
@@ -246,7 +272,6 @@ class Node::Impl {
   Lifetime lifetime_;
   bool lease_promotion_due_ = false;
   bool peers_wait_ = false;    // more than commit notices was said to them since the last flush
-  bool damaged_ = false;       // the disk gave other bytes than were written
   bool left_service_ = false;  // its clients were told
   bool verifying_ = false;     // files are being read
   uint64_t verify_next_ = 0;

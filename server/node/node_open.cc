@@ -83,7 +83,11 @@ absl::Status Node::Impl::OpenOnFullDisk() {
 }
 
 absl::Status Node::Impl::OpenLogAndStore() {
-  if (auto status = OpenStore(); !status.ok()) return status;
+  const auto record = LoadRepairRecord(*seams.fs, options.data_dir);
+  if (!record.ok()) return record.status();
+  absl::Status store = OpenStore();
+  if (IsStoreDamage(store)) store = OpenPlaceholder(store);
+  if (!store.ok()) return store;
   storage::WalRecovery found;
   if (auto status = OpenLog(&found); !status.ok()) return status;
   if (options.force_new_cluster) {
@@ -95,6 +99,7 @@ absl::Status Node::Impl::OpenLogAndStore() {
   if (auto status = wal->WriteCommit(ready_at_); !status.ok()) return status;
   WarnOfIgnoredFlags();
   MakeParts();
+  MakeRepair(*record);
   seams.logger->Info(kNodeCaller, "recovered",
                      {{"applied-index", machine->applied().value()},
                       {"committed-index", ready_at_.value()},
@@ -174,13 +179,16 @@ absl::Status Node::Impl::OpenLog(storage::WalRecovery* found) {
         " holds no log although the store has applied entries; its votes are lost: remove "
         "this member from the cluster and add it again with an empty --data-dir"));
   }
-  if (found->base.index > applied.index) {
-    return absl::DataLossError(absl::StrCat(
+  if (found->base.index > applied.index && lost_store_.ok()) {
+    const absl::Status too_old = absl::DataLossError(absl::StrCat(
         dir, ": the log begins after entry ", found->base.index.value(),
         " but the store ends at entry ", applied.index.value(),
         "; restore the store, or remove this member and add it again with an empty --data-dir"));
+    if (auto status = OpenPlaceholder(too_old); !status.ok()) return status;
   }
-  return FinishSnapshotInstall(found);
+  if (lost_store_.ok()) return FinishSnapshotInstall(found);
+  const bool hopeless = identity.log && identity.log->alone && !found->base.index.IsNone();
+  return hopeless || options.force_new_cluster ? lost_store_ : absl::OkStatus();
 }
 
 // A crash between the switch to an installed snapshot and its marker in the log leaves a log that
@@ -225,8 +233,10 @@ absl::StatusOr<raft::InitialState> Node::Impl::RecoverState(const storage::WalRe
   state.hard_state = found.hard_state;
   state.base = found.base;
   state.last = found.last;
-  state.applied = machine->applied();
-  if (machine->store().configuration().empty()) {
+  state.applied = lost_store_.ok() ? machine->applied() : found.base.index;
+  if (!lost_store_.ok() && !found.base.index.IsNone()) {
+    state.configuration = {};  // unknown, as for a member that joins
+  } else if (machine->store().configuration().empty()) {
     state.configuration = identity.initial_configuration;
   } else {
     const auto stored = DecodeAppliedConfiguration(machine->store().configuration());
@@ -331,7 +341,7 @@ void Node::Impl::MakeParts() {
                         "a store job found the disk full: the store is to be reopened");
     guard->FoundNoSpace();
   };
-  keeper_events.on_failed = [this](const absl::Status& status) { Fatal(status); };
+  keeper_events.on_failed = [this](const absl::Status& status) { OnStoreFailed(status); };
   keeper = std::make_unique<StoreKeeper>(
       [this]() -> storage::MvccStore& { return machine->store(); }, seams.loop, seams.runner,
       options.flush_after_bytes, options.manual_background, std::move(keeper_events));

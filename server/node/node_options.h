@@ -100,6 +100,11 @@ struct NodeOptions {
   // never. Large stores take longer.
   Duration corrupt_check_time = std::chrono::seconds(3);
 
+  // A member that has needed so many repairs of its store stays out of service. The count restarts
+  // after `forget_repairs_after` of uninterrupted service.
+  uint32_t max_store_repairs = 3;
+  Duration forget_repairs_after = std::chrono::hours(24);
+
   // Of longer leases the log is told what is left, so often.
   Duration lease_checkpoint_every = std::chrono::minutes(5);
 

@@ -76,6 +76,7 @@ void Node::Impl::SendAtOnce(std::vector<raft::Message> messages) {
 
 void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
   if (stopped_ || log_repair->OnMessage(from, message)) return;
+  if (repair->damaged()) repair->OnConnected(from);
   if (auto* raft_message = std::get_if<raft::Message>(&message)) {
     if (std::holds_alternative<raft::SnapshotOffer>(raft_message->body)) {
       return snapshot_receiver->OnOffer(from, std::move(*raft_message));
@@ -99,15 +100,24 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
   } else if (auto* outcome = std::get_if<MemberAnswer>(&message)) {
     membership->OnAnswer(*outcome);
   } else if (auto* asked = std::get_if<StateQuestion>(&message)) {
-    state_check->OnQuestion(from, std::move(*asked));
+    if (repair->damaged() || Detached()) {
+      network->Send(from, StateAnswer{asked->sequence, StateAnswer::Outcome::kCannot});
+    } else {
+      state_check->OnQuestion(from, std::move(*asked));
+    }
   } else if (auto* said = std::get_if<StateAnswer>(&message)) {
     state_check->OnAnswer(from, *said);
+    repair->OnAnswer(from, *said);
   } else if (auto* report = std::get_if<ClockReport>(&message)) {
     cluster_clock.OnReport(from, report->wall_ms);
+  } else if (auto* about_repair = std::get_if<RepairMessage>(&message)) {
+    OnRepairMessage(from, *about_repair);
   } else if (auto* chunk = std::get_if<SnapshotChunk>(&message)) {
+    if (chunk->repair) repair->OnChunk();
     snapshot_receiver->OnChunk(from, std::move(*chunk));
   } else if (auto* ack = std::get_if<SnapshotChunkAck>(&message)) {
     snapshot_sender->OnAck(from, *ack);
+    repair_sender->OnAck(from, *ack);
   }
 }
 
@@ -133,6 +143,8 @@ void Node::Impl::OnClosed(raft::NodeId peer) {
   core->ConnectionClosed(peer);
   proposals->ConnectionLost(peer);
   snapshot_sender->OnClosed(peer);
+  repair_sender->OnClosed(peer);
+  repair->OnMessage(peer, RepairMessage{RepairMessage::Kind::kRefused});
 }
 
 // By what is committed: a removal that is not may be taken back, and whoever is refused as removed

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "raft/config_codec.h"
+#include "server/apply/errors.h"
 #include "server/node/log_caller.h"
 #include "server/node/node_impl.h"
 #include "storage/snapshot/install.h"
@@ -46,6 +47,28 @@ void Node::Impl::MakeStoreSwitch() {
   store_switch = std::make_unique<StoreSwitch>(std::move(environment));
 }
 
+// The offer has no term, so that no core takes its sender for the leader.
+void Node::Impl::MakeRepairSender(SnapshotSender::Environment sending,
+                                  const SnapshotSender::Limits& limits) {
+  sending.boot_id = ~boot_id;  // the streams of the two senders have different numbers
+  sending.send = [send = sending.send](raft::NodeId to, PeerMessage message) {
+    if (auto* chunk = std::get_if<SnapshotChunk>(&message)) chunk->repair = true;
+    return send(to, std::move(message));
+  };
+  sending.offer = [this](
+                      raft::NodeId peer,
+                      const storage::SnapshotManifest& manifest) -> absl::StatusOr<raft::Message> {
+    auto meta = MetaOf(manifest);
+    if (!meta.ok()) return meta.status();
+    return raft::Message{identity.member, peer, raft::Term(), identity.incarnation,
+                         raft::SnapshotOffer{*std::move(meta)}};
+  };
+  sending.finished = [this](raft::NodeId peer, bool ok) {
+    if (!ok) network->Send(peer, RepairMessage{RepairMessage::Kind::kRefused});
+  };
+  repair_sender = std::make_unique<SnapshotSender>(std::move(sending), limits);
+}
+
 void Node::Impl::MakeSnapshotParts() {
   MakeStoreSwitch();
   const auto send = [this](raft::NodeId to, PeerMessage message) {
@@ -72,6 +95,7 @@ void Node::Impl::MakeSnapshotParts() {
   limits.bytes_per_second = options.snapshot_bytes_per_second;
   limits.no_progress = 10 * options.election_timeout;
   limits.retry_after = options.election_timeout;
+  MakeRepairSender(sending, limits);
   snapshot_sender = std::make_unique<SnapshotSender>(std::move(sending), limits);
 
   SnapshotReceiver::Environment receiving;
@@ -81,10 +105,14 @@ void Node::Impl::MakeSnapshotParts() {
   receiving.root = StoreRoot();
   receiving.send = send;
   receiving.offer = [this](raft::NodeId from, raft::Message offer, uint64_t generation) {
+    if (store_switch->installing()) return false;  // a repair is switching the store
     sealed_generation_ = generation;
     core->Step(from, std::move(offer));
     Pump();
     return store_switch->installing();
+  };
+  receiving.repair_offer = [this](const raft::SnapshotMeta& meta, uint64_t generation) {
+    return OnRepairOffer(meta, generation);
   };
   snapshot_receiver = std::make_unique<SnapshotReceiver>(std::move(receiving));
 }
@@ -101,6 +129,11 @@ void Node::Impl::MakeCheckpoint(CheckpointDone done) {
 }
 
 void Node::Impl::StartCheckpoint() {
+  if (OutOfService()) {
+    for (const CheckpointDone& done : std::exchange(checkpoint_wanted_, {}))
+      done(errors::Corrupt());
+    return;
+  }
   std::shared_ptr<storage::CheckpointJob> job =
       storage::StartCheckpoint(machine->store(), seams.fs, StoreRoot(), ++checkpoints_);
   RunBeside(
@@ -116,8 +149,8 @@ void Node::Impl::StartCheckpoint() {
       });
 }
 
-absl::StatusOr<raft::Message> Node::Impl::OfferSnapshot(raft::NodeId peer,
-                                                        const storage::SnapshotManifest& manifest) {
+absl::StatusOr<raft::SnapshotMeta> Node::Impl::MetaOf(
+    const storage::SnapshotManifest& manifest) const {
   raft::SnapshotMeta meta;
   meta.last = manifest.id;
   if (manifest.configuration.empty()) {
@@ -130,7 +163,14 @@ absl::StatusOr<raft::Message> Node::Impl::OfferSnapshot(raft::NodeId peer,
     meta.configuration = *std::move(configuration);
     meta.configuration_index = stored->index;
   }
-  return core->OfferSnapshot(peer, std::move(meta));
+  return meta;
+}
+
+absl::StatusOr<raft::Message> Node::Impl::OfferSnapshot(raft::NodeId peer,
+                                                        const storage::SnapshotManifest& manifest) {
+  auto meta = MetaOf(manifest);
+  if (!meta.ok()) return meta.status();
+  return core->OfferSnapshot(peer, *std::move(meta));
 }
 
 raft::EntryId Node::log_base() const { return impl_->wal->base(); }
@@ -144,9 +184,16 @@ void Node::KeepLongLog() { impl_->options.keep_log_entries = UINT64_MAX; }
 void Node::Impl::AfterInstall(const raft::SnapshotMeta& meta) {
   ++counters_.snapshots_installed;
   core->SnapshotInstalled(meta);
+  handed_out_ = meta.last.index;
+  feed_ = Feed::kLive;
+  lost_store_ = absl::OkStatus();
+  repair->Replayed();
   proposals->LogSkipped();
   LoadLeases();
   OnFactsChanged();
+  // A store that differed may have been at a later revision.
+  if (repair->damaged())
+    watches->Restart(machine->store().revision(), machine->store().compact_revision());
   watches->ResetStore(machine->store().revision(), machine->store().compact_revision());
   OnAccessChanged();
   snapshot_receiver->Installed();

@@ -85,7 +85,7 @@ void Node::Impl::RetryWhatFoundNoRoom() {
   // Before the retry, because a flush of this store would report a full disk again.
   if (!guard->full() && unwritable_generation_ == machine->generation()) keeper->MarkSpent();
   if (!store_switch->installing()) keeper->Retry();
-  store_switch->ReopenIfSpent();
+  if (feed_ != Feed::kDetached) store_switch->ReopenIfSpent();
 }
 
 void Node::Impl::TickSpace(Instant now) {
@@ -158,6 +158,7 @@ void Node::Impl::HandOverIfUnfit(Instant now) {
   const raft::PeerStatus* best = nullptr;
   for (const raft::PeerStatus& peer : view.peers) {
     const bool takes_over = view.configuration.IsVoter(peer.id) && peer.recently_active &&
+                            !IsDamagedPeer(peer.id) &&
                             !machine->facts().HasAlarm(peer.id.value(), AlarmKind::kDiskFull) &&
                             !machine->facts().HasAlarm(peer.id.value(), AlarmKind::kCorrupt);
     if (takes_over && (best == nullptr || peer.match > best->match)) best = &peer;

@@ -18,7 +18,8 @@ absl::Status Node::Impl::TieLog() {
   }
   Identity tied = identity;
   tied.forced = identity.forced || options.force_new_cluster;
-  tied.log = LogTie{options.wal_dir, wal->durable_group(), machine->generation()};
+  tied.log = LogTie{options.wal_dir, wal->durable_group(), machine->generation(),
+                    core->configuration().members.size() == 1};
   const absl::Status status = SaveIdentity(*seams.fs, options.data_dir, tied);
   // On a full disk the file stays as it was: what it says of the log is true, only older. That
   // there is none yet would be wrong.
@@ -36,7 +37,8 @@ void Node::Impl::NoteLogLater() {
 }
 
 void Node::Impl::NoteLog() {
-  const LogTie now{options.wal_dir, wal->durable_group(), machine->generation()};
+  const LogTie now{options.wal_dir, wal->durable_group(), machine->generation(),
+                   core->configuration().members.size() == 1};
   if (identity.log == now) return NoteLogLater();
   identity.log = now;
   RunBeside(

@@ -29,6 +29,7 @@ void Node::Impl::EndTurn() {
   if (peers_wait_) FlushPeers();
   journal->Kick();
   ApplySome();
+  if (!stopped_) FeedFromLog();
   if (stopped_) return;
   reads->Serve(machine->applied(), seams.loop->Now());
   const bool served = revision_waits.Serve(machine->store().revision());
@@ -76,10 +77,7 @@ void Node::Impl::TakeReady(raft::Ready ready) {
   } else {
     KEELSON_CHECK(ready.messages_after_persist.empty(), "such messages come with a batch");
   }
-  if (!ready.committed.empty()) {
-    commit_times_.Note(ready.committed.back().index, seams.loop->Now());
-    machine->Enqueue(std::move(ready.committed));
-  }
+  if (!ready.committed.empty()) TakeCommitted(std::move(ready.committed));
   for (const raft::ReadState& read : ready.read_states) {
     reads->Confirmed(read.context, read.index, seams.loop->Now());
   }
@@ -149,8 +147,8 @@ void Node::Impl::OnSoftState(const raft::SoftState& state) {
 
 // While a store takes the place of another one nothing is applied.
 bool Node::Impl::MayApply() const {
-  return machine->has_work() && !store_switch->installing() && !keeper->spent() &&
-         !commit_has_no_room_ && !StoreIsBehind();
+  return machine->has_work() && feed_ != Feed::kDetached && !store_switch->installing() &&
+         !keeper->spent() && !commit_has_no_room_ && !StoreIsBehind();
 }
 
 // Too much is in memory only: apply waits for the flush that runs. One that finds no room on the
@@ -166,7 +164,7 @@ void Node::Impl::ApplySome() {
   if (!machine->front_is_large()) {
     auto slice = machine->ApplySlice(options.apply);
     if (absl::IsResourceExhausted(slice.status())) return keeper->FoundSpent();
-    if (!slice.ok()) return Fatal(slice.status());
+    if (!slice.ok()) return OnStoreFailed(slice.status());
     if (!slice->ids.empty()) Applied(*std::move(slice), begin);
   }
   if (machine->front_is_large() && !stopped_ && !store_switch->installing()) StartLarge();
@@ -193,7 +191,7 @@ void Node::Impl::AfterLarge(Instant begin) {
     keeper->FoundSpent();
     return keeper->LetGo();
   }
-  if (!slice.ok()) return Fatal(slice.status());
+  if (!slice.ok()) return OnStoreFailed(slice.status());
   Applied(*std::move(slice), begin);
   if (!stopped_) keeper->LetGo();
 }
@@ -252,7 +250,7 @@ void Node::Impl::Answer(AppliedSlice& slice, Instant begin, Instant end) {
 }
 
 void Node::Impl::PromoteLeasesIfDue(const AppliedSlice& slice) {
-  if (!lease_promotion_due_) return;
+  if (!lease_promotion_due_ || Detached()) return;
   for (const raft::EntryId& id : slice.ids) {
     if (id.term != soft_state_.term) continue;
     lease_promotion_due_ = false;
@@ -291,7 +289,7 @@ void Node::Impl::Tick() {
   }
   TickSpace(now);
   TickCheck(now);
-  own_entries->Tick(now, caught_up_);
+  if (!Detached()) own_entries->Tick(now, caught_up_);
   CompareClocks();
   journal->Upkeep(LogGrowth());
   WatchStalls();
@@ -314,7 +312,11 @@ void Node::Impl::OnFlushed(raft::EntryId applied) {
   const uint64_t by_count =
       applied.index.value() - std::min(applied.index.value(), options.keep_log_entries);
   const uint64_t by_bytes = wal->LastBeyond(options.keep_log_bytes).value();
-  const raft::Index drop(std::min(std::max(by_count, by_bytes), applied.index.value()));
+  if (repair->holds_log()) return;
+  DropLog(raft::Index(std::min(std::max(by_count, by_bytes), applied.index.value())));
+}
+
+void Node::Impl::DropLog(raft::Index drop) {
   if (drop.Next() <= core->first_index()) return;
   if (!core->Compact(drop.Next()).ok()) return;  // nothing changed: tried again at the next flush
   wal->Release(drop);

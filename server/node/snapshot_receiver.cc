@@ -52,10 +52,12 @@ void SnapshotReceiver::OnChunk(raft::NodeId from, SnapshotChunk chunk) {
   if (installing_) return;
   if (!chunk.manifest.empty()) {
     // Of a leader of the past: it has ended the transfer, or hears soon that it may.
-    if (chunk.term < term_) return;
+    if (chunk.term < term_ && !chunk.repair) return;
     Drop();
     from_ = from;
-    term_ = chunk.term;
+    if (!chunk.repair) term_ = chunk.term;
+    repair_ = chunk.repair;
+    mismatches_ = 0;
     stream_ = chunk.stream;
     pending_manifest_ = std::move(chunk.manifest);
     if (!job_out_) Begin();
@@ -107,7 +109,7 @@ void SnapshotReceiver::WriteNext() {
         if (!pending_manifest_.empty()) return Begin();
         if (receiver_ != written) return;
         const bool again = status.message().find(storage::kChecksumText) != std::string::npos;
-        if (!status.ok() && !again) return Refuse(status);
+        if (!status.ok() && (!again || ++mismatches_ > 3)) return Refuse(status);
         Ack(SnapshotChunkAck::State::kContinue);
         WriteNext();
       });
@@ -136,7 +138,10 @@ void SnapshotReceiver::Seal() {
 void SnapshotReceiver::Sealed(const absl::StatusOr<uint64_t>& generation) {
   if (!generation.ok()) {
     if (offered_) Refuse(generation.status());
-  } else if (offered_ && env_.offer(from_, std::move(offer_), *generation)) {
+  } else if (offered_ && repair_ &&
+             env_.repair_offer(std::get<raft::SnapshotOffer>(offer_.body).meta, *generation)) {
+    Installed();
+  } else if (offered_ && !repair_ && env_.offer(from_, std::move(offer_), *generation)) {
     installing_ = true;
     return;
   } else {

@@ -36,6 +36,8 @@ class SnapshotReceiver {
     // Steps the offer into the core; true when the core wants it installed. Then the receiver keeps
     // still until Installed.
     std::function<bool(raft::NodeId from, raft::Message offer, uint64_t generation)> offer;
+    // The end of a stream that a repair asked for. Returns whether the repair took the generation.
+    std::function<bool(const raft::SnapshotMeta&, uint64_t generation)> repair_offer;
   };
 
   explicit SnapshotReceiver(Environment environment);
@@ -68,6 +70,8 @@ class SnapshotReceiver {
   ReceiverPtr receiver_;
   raft::Message offer_;
   bool offered_ = false;
+  bool repair_ = false;  // of this stream
+  int mismatches_ = 0;   // files of this stream that arrived with a wrong checksum
   bool job_out_ = false;
   bool installing_ = false;
 };

@@ -61,6 +61,11 @@ void StoreKeeper::ReplacingFailed() {
 void StoreKeeper::Replaced() {
   if (std::exchange(replacing_, false)) busy_ = false;
   spent_ = false;
+  if (std::exchange(failed_, false)) {
+    flush_wanted_ = true;
+    std::move(in_this_flush_.begin(), in_this_flush_.end(), std::back_inserter(after_flush_));
+    in_this_flush_.clear();
+  }
   flushing_bytes_ = 0;
   drop_wanted_ = true;  // what was dropped on the former one may be there again
   AfterApply();
@@ -124,9 +129,9 @@ void StoreKeeper::Finished(const absl::Status& status) {
     FoundSpent();
   } else if (!status.ok()) {
     failed_ = true;
-    return events_.on_failed(status);
+    events_.on_failed(status);
   }
-  if (!busy_ && !failed_) StartNext();
+  if (!busy_) StartNext();
 }
 
 void StoreKeeper::LetGo() {
@@ -135,10 +140,10 @@ void StoreKeeper::LetGo() {
 }
 
 void StoreKeeper::StartNext() {
-  if (failed_ || held_) return;
+  if (held_) return;
   auto free_tasks = std::exchange(when_free_, {});
   for (auto& task : free_tasks) task();
-  if (busy_ || spent_) return;
+  if (busy_ || spent_ || failed_) return;
   const bool drop_first = storage::kMutantDropBeforeFlush && drop_wanted_;
   if (flush_wanted_ && !drop_first && events_.has_room(store_().flush_bytes())) {
     StartFlush();

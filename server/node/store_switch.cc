@@ -66,6 +66,37 @@ void StoreSwitch::Finish(const raft::SnapshotMeta& meta, storage::OpenedStore op
   env_.on_installed(meta);
 }
 
+void StoreSwitch::Substitute(storage::OpenedStore store, std::function<void()> done) {
+  KEELSON_CHECK(!installing_, "one install at a time");
+  installing_ = true;
+  env_.keeper->WhenFree([this, held = std::make_shared<storage::OpenedStore>(std::move(store)),
+                         done = std::move(done)] { SwitchToSubstitute(held, done); });
+}
+
+void StoreSwitch::SwitchToSubstitute(const std::shared_ptr<storage::OpenedStore>& store,
+                                     const std::function<void()>& done) {
+  RunBeside(
+      *env_.runner, Runner::Lane::kStore, lifetime_,
+      [fs = env_.fs, root = env_.root, generation = store->generation] {
+        return storage::SwitchCurrent(fs, root, generation);
+      },
+      [this, store, done](const absl::Status& status) {
+        if (absl::IsResourceExhausted(status)) {
+          env_.guard->FoundNoSpace();
+          env_.loop->After(kTryAgainAfter, lifetime_.IfAlive([this, store, done] {
+            SwitchToSubstitute(store, done);
+          }));
+          return;
+        }
+        if (!status.ok()) return env_.on_failed(status);
+        auto old = machine().Replace(std::move(*store));
+        if (!old.ok()) return env_.on_failed(old.status());
+        Retire(*std::move(old));
+        installing_ = false;
+        done();
+      });
+}
+
 // A flush or compaction that found the disk full has spent the store: it can be read, not written.
 void StoreSwitch::ReopenIfSpent() {
   if (lifetime_.ended() || !env_.keeper->free_to_replace() || installing_) return;

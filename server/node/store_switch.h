@@ -62,6 +62,12 @@ class StoreSwitch {
   void Install(const raft::SnapshotMeta& meta, uint64_t generation);
   bool installing() const { return installing_; }
 
+  // Puts a store in place that lies within the log; the caller replays the rest after `done`.
+  // REQUIRES: not installing(), and nothing is applied meanwhile.
+  void Substitute(storage::OpenedStore store, std::function<void()> done);
+  // Removes the files of a store that is not in use, once its last view is gone.
+  void Retire(storage::OpenedStore store);
+
   // Call it often: it begins once nothing runs on the store and the disk has a little room.
   void ReopenIfSpent();
 
@@ -74,7 +80,8 @@ class StoreSwitch {
   void Finish(const raft::SnapshotMeta& meta, storage::OpenedStore opened);
   void Replay();
   void TakeSuccessor();
-  void Retire(storage::OpenedStore store);
+  void SwitchToSubstitute(const std::shared_ptr<storage::OpenedStore>& store,
+                          const std::function<void()>& done);
   Machine& machine() const { return **env_.machine; }
 
   Environment env_;

@@ -29,6 +29,7 @@ PeerChannel ChannelOf(const PeerMessage& message) {
     PeerChannel operator()(const MemberQuestion&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateQuestion&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const ClockReport&) const { return PeerChannel::kUrgent; }
+    PeerChannel operator()(const RepairMessage&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateAnswer&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const MemberAnswer&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const EntriesRequest&) const { return PeerChannel::kUrgent; }

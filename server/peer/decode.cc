@@ -179,6 +179,7 @@ absl::StatusOr<PeerMessage> GetChunk(v1::PeerSnapshotChunk& from, std::string_vi
   to.offset = from.offset();
   to.data = body;
   to.last = from.last();
+  to.repair = from.repair();
   return to;
 }
 
@@ -281,6 +282,12 @@ absl::StatusOr<PeerMessage> GetSmall(PeerFrame& frame) {
       return GetMemberAnswer(frame.member_answer());
     case PeerFrame::kStateQuestion:
       return GetStateQuestion(frame.state_question());
+    case PeerFrame::kRepair: {
+      RepairMessage to{.at_least = raft::Index(frame.repair().at_least())};
+      if (!GetEnum(frame.repair().kind(), RepairMessage::Kind::kRefused, to.kind))
+        return Bad("repair");
+      return to;
+    }
     case PeerFrame::kStateAnswer:
       return GetStateAnswer(frame.state_answer());
     case PeerFrame::kClockReport:
@@ -340,6 +347,7 @@ absl::StatusOr<PeerMessage> DecodeFrame(std::string_view bytes) {
     case PeerFrame::kStateQuestion:
     case PeerFrame::kStateAnswer:
     case PeerFrame::kClockReport:
+    case PeerFrame::kRepair:
     case PeerFrame::kSnapshotChunkAck:
       return body.empty() ? GetSmall(frame) : Bad("stray bytes");
     default:

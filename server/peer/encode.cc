@@ -231,6 +231,12 @@ class Encoder {
     frame_.mutable_clock_report()->set_wall_ms(from.wall_ms);
   }
 
+  void operator()(const RepairMessage& from) {
+    auto* to = frame_.mutable_repair();
+    to->set_kind(static_cast<uint32_t>(from.kind));
+    to->set_at_least(from.at_least.value());
+  }
+
   void operator()(SnapshotChunk& from) {
     auto* to = frame_.mutable_snapshot_chunk();
     to->set_stream(from.stream);
@@ -240,6 +246,7 @@ class Encoder {
     to->set_file(from.file);
     to->set_offset(from.offset);
     to->set_last(from.last);
+    to->set_repair(from.repair);
     to->set_length(static_cast<uint32_t>(from.data.size()));
     to->set_checksum(Crc32c(from.data));
     body_.Share(std::make_shared<const std::string>(std::move(from.data)));

@@ -88,7 +88,8 @@ struct SnapshotChunk {
   uint32_t file = 0;       // index into the manifest
   uint64_t offset = 0;
   std::string data;
-  bool last = false;  // nothing follows in this stream
+  bool last = false;    // nothing follows in this stream
+  bool repair = false;  // the receiver asked for it; the sender need not be the leader
 };
 
 struct SnapshotChunkAck {
@@ -123,10 +124,17 @@ struct EntriesResponse {
   std::vector<raft::Entry> entries{};  // kFound: empty if the copy of `first` is damaged, too
 };
 
+// Between a member whose store is damaged and its peers.
+struct RepairMessage {
+  enum class Kind : uint8_t { kDamaged = 0, kRequest = 1, kAccepted = 2, kRefused = 3 };
+  Kind kind = Kind::kDamaged;
+  raft::Index at_least{};  // kRequest: the state must include this entry
+};
+
 using PeerMessage =
     std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion, LeaseAnswer,
                  MemberQuestion, MemberAnswer, StateQuestion, StateAnswer, ClockReport,
-                 SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse>;
+                 SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse, RepairMessage>;
 
 // Which of the three connections to a peer a message takes.
 enum class PeerChannel : uint8_t {

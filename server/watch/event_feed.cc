@@ -66,6 +66,12 @@ void EventFeed::ResetStore(int64_t revision, int64_t compact_revision) {
   ring_.Reset(revision + 1);
 }
 
+void EventFeed::Restart(int64_t revision, int64_t compact_revision) {
+  published_ = revision;
+  compacted_ = compact_revision;
+  ring_.Reset(revision + 1);
+}
+
 EventFeed::State EventFeed::Advance(const std::shared_ptr<WatchGroup>& group, int64_t until,
                                     int64_t* units, Batch::Receiver* receiver) {
   for (;;) {

@@ -64,6 +64,7 @@ class EventFeed {
   void Publish(std::span<const storage::Change> changes, int64_t revision, bool wanted);
   void OnCompacted(int64_t compact_revision);
   void ResetStore(int64_t revision, int64_t compact_revision);
+  void Restart(int64_t revision, int64_t compact_revision);
 
   // Takes the group on, to `until` (exclusive) at least where that is possible.
   State Advance(const std::shared_ptr<WatchGroup>& group, int64_t until, int64_t* units,

@@ -36,6 +36,7 @@ class WatchHub::Impl final : public Batch::Receiver {
   void Publish(std::span<const storage::Change> changes, int64_t revision);
   void OnCompacted(int64_t compact_revision);
   void ResetStore(int64_t revision, int64_t compact_revision);
+  void Restart(int64_t revision, int64_t compact_revision);
   void Deliver();
   WatchCounters counters() const;
 

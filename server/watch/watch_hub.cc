@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "server/apply/errors.h"
 #include "server/watch/hub_impl.h"
 
@@ -48,6 +49,12 @@ void WatchHub::Impl::OnCompacted(int64_t compact_revision) {
 void WatchHub::Impl::ResetStore(int64_t revision, int64_t compact_revision) {
   feed_.ResetStore(revision, compact_revision);
   Schedule();
+}
+
+void WatchHub::Impl::Restart(int64_t revision, int64_t compact_revision) {
+  KEELSON_CHECK(watchers_ == 0, "watchers never see a store go back");
+  feed_.Restart(revision, compact_revision);
+  live_ = std::make_shared<WatchGroup>(/*is_live=*/true, revision + 1, Priorities());
 }
 
 void WatchHub::Impl::Deliver() {
@@ -104,6 +111,9 @@ void WatchHub::Publish(std::span<const storage::Change> changes, int64_t revisio
 void WatchHub::OnCompacted(int64_t revision) { impl_->OnCompacted(revision); }
 void WatchHub::ResetStore(int64_t revision, int64_t compact_revision) {
   impl_->ResetStore(revision, compact_revision);
+}
+void WatchHub::Restart(int64_t revision, int64_t compact_revision) {
+  impl_->Restart(revision, compact_revision);
 }
 void WatchHub::Deliver() { impl_->Deliver(); }
 void WatchHub::OnNoLeaderFor3Timeouts() { impl_->EndIf(errors::NoLeader(), true); }

@@ -115,6 +115,8 @@ class WatchHub {
   // one. Watchers keep their place: those behind `compact_revision` are cancelled as compacted,
   // the others go on from the new history. REQUIRES: neither revision goes back.
   void ResetStore(int64_t revision, int64_t compact_revision);
+  // Like ResetStore, but the new store may be older. REQUIRES: no watcher exists.
+  void Restart(int64_t revision, int64_t compact_revision);
 
   // --- from the node ---
 

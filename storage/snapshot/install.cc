@@ -253,6 +253,15 @@ absl::StatusOr<uint64_t> SealReceived(SnapshotReceiver& receiver) {
   return BecomeGeneration(fs, root, dir);
 }
 
+absl::StatusOr<uint64_t> SealEmptyGeneration(FileSystem* fs, const std::string& root,
+                                             MvccOptions options) {
+  options.dir = JoinPath(root, "empty");
+  absl::Status status = fs->RemoveAll(options.dir);
+  if (status.ok()) status = MvccStore::Open(options).status();
+  if (!status.ok()) return status;
+  return BecomeGeneration(fs, root, options.dir);
+}
+
 absl::Status SwitchCurrent(FileSystem* fs, const std::string& root, uint64_t generation) {
   KEELSON_CHECK(generation >= 1, "generations count from 1");
   return WriteFileDurably(*fs, CurrentPath(root), EncodeCurrent(generation));

@@ -56,6 +56,10 @@ absl::StatusOr<OpenedStore> OpenCurrent(FileSystem* fs, const std::string& root,
 // the new generation.
 absl::StatusOr<uint64_t> SealReceived(SnapshotReceiver& receiver);
 
+// Step 1 for a store without any entry.
+absl::StatusOr<uint64_t> SealEmptyGeneration(FileSystem* fs, const std::string& root,
+                                             MvccOptions options);
+
 // Step 2. REQUIRES: the generation was sealed.
 absl::Status SwitchCurrent(FileSystem* fs, const std::string& root, uint64_t generation);
 

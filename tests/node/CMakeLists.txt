@@ -9,7 +9,7 @@ keelson_test(node_test
        lease_desk_test.cc lock_test.cc log_tie_test.cc member_change_test.cc membership_test.cc
        maintenance_test.cc named_writes_test.cc queues_test.cc reads_test.cc slow_log_test.cc
        snapshot_receiver_test.cc snapshot_sender_test.cc etcd_file_test.cc restore_test.cc room_comes_back_test.cc snapshot_stream_test.cc
-       start_test.cc state_check_test.cc state_questions_test.cc stop_test.cc range_stream_test.cc watch_call_test.cc write_pressure_test.cc
+       start_test.cc state_check_test.cc state_questions_test.cc stop_test.cc store_repair_test.cc range_stream_test.cc watch_call_test.cc write_pressure_test.cc
        ${CMAKE_SOURCE_DIR}/tests/snapshot/snapshot_harness.cc
   DEPS keelson_node_cluster TIMEOUT 240)
 

@@ -22,7 +22,9 @@ namespace errors = server::errors;
 class StateCheckTest : public ::testing::Test {
  protected:
   void Start(size_t members) {
-    cluster_ = std::make_unique<NodeCluster>(members);
+    server::NodeOptions options = NodeCluster::SmallOptions();
+    options.max_store_repairs = 0;  // store_repair_test.cc has the repairs
+    cluster_ = std::make_unique<NodeCluster>(members, options);
     leader_ = cluster_->WaitForLeader();
     for (int i = 0; i < 50; ++i) {
       ASSERT_TRUE(cluster_->Put(leader_, absl::StrCat("k", i), "v").ok());

@@ -44,6 +44,7 @@ KINDS = {
     "OPTIONS": "db/*/OPTIONS-*",
     "IDENTITY": "db/*/IDENTITY",
 }
+STORE_KINDS = {"pointer", "table", "MANIFEST", "CURRENT", "OPTIONS", "IDENTITY"}
 
 
 def encode(data):
@@ -162,7 +163,13 @@ class BitFlipsTest(unittest.TestCase):
         damaged = self.random.sample(NAMES, count)
         with self.subTest(flips=[self.flip(name, kind) for name in damaged]):
             self.start_all()
+            began = time.monotonic()
             found = self.outcomes()
+            while kind in STORE_KINDS and found[damaged[0]] != "served":
+                self.assertLess(time.monotonic() - began, DEADLINE, found)
+                time.sleep(0.05)
+                found = self.outcomes()
+            print(f"{kind}: settled after {time.monotonic() - began:.1f} s")
             for name in set(NAMES) - set(damaged):
                 self.assertEqual(found[name], "served", name)
             return [found[name] for name in damaged]

@@ -26,6 +26,7 @@ server::NodeOptions SmallOptions(Dice& dice) {
   options.lease_checkpoint_every = milliseconds(500);
   options.note_log_every = milliseconds(20 + dice.Below(2000));
   options.probe_sync_method = false;
+  options.max_store_repairs = 1000;
   options.requests.requests = 2 + dice.Below(40);
   options.snapshot_chunk_bytes = 512 + dice.Below(4096);
   options.snapshot_window_bytes = 4096;
@@ -130,6 +131,7 @@ void SimCluster::Tell(Moment moment, SimMember& member) {
 // Whatever age a member tells goes by it: what had been acknowledged by then is here.
 void SimCluster::CheckAnchor(SimMember& member) {
   const std::optional<uint64_t> anchor = member.node().FreshnessAnchor();
+  if (member.node().OutOfService()) return;
   if (!anchor || std::exchange(anchors_[member.id()], *anchor) == *anchor) return;
   const int64_t acknowledged = truth_.AcknowledgedBy(member.loop().TimeOf(*anchor));
   const int64_t revision = member.node().store().revision();
@@ -178,10 +180,19 @@ void SimCluster::OnTurn(SimMember& member, const raft::StateView& before,
   if (after_turn_) after_turn_(member, now);
 }
 
-// No disk here gives other bytes than were written, so states that differ are a bug.
+// Only one disk gives other bytes than were written, so any other wrong state is a bug.
 void SimCluster::CheckState(SimMember& member) {
   const server::Node& node = member.node();
-  if (!node.OutOfService() && !node.facts().HasAlarm(server::AlarmKind::kCorrupt)) return;
+  if (&member == damaged_member && std::exchange(out_of_service_, node.OutOfService()) &&
+      !out_of_service_) {
+    Count("stores repaired");
+  }
+  bool wrong = node.OutOfService() && &member != damaged_member;
+  for (const auto& [id, kind] : node.facts().alarms()) {
+    const bool damaged = damaged_member != nullptr && damaged_member->id().value() == id;
+    wrong = wrong || (kind == server::AlarmKind::kCorrupt && !damaged);
+  }
+  if (!wrong) return;
   truth_.Violated(absl::StrCat(member.name(), " knows of a member whose state is wrong"));
 }
 

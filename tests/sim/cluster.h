@@ -81,6 +81,9 @@ class SimCluster {
   bool applies_one_by_one() const { return options_.apply.entries == 1; }
   std::function<void(SimMember&, std::span<const storage::Change>)> on_applied_too;
 
+  // The only member whose store is ever damaged; null while there is none.
+  SimMember* damaged_member = nullptr;
+
   void Count(const std::string& what, uint64_t by = 1) { counters_[what] += by; }
   const std::map<std::string, uint64_t>& counters() const { return counters_; }
   // Adds what disks, network and running processes have counted. Once, at the end.
@@ -125,6 +128,7 @@ class SimCluster {
   std::map<raft::NodeId, raft::Term>
       committed_in_;  // the last reign in which each led and committed
   std::map<raft::NodeId, raft::Term> timed_leases_in_;  // the same for timing leases
+  bool out_of_service_ = false;                         // damaged_member, at its last turn
   Instant leases_timed_since_;
   std::vector<std::unique_ptr<SimMember>> members_;
 };

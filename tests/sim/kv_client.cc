@@ -126,7 +126,9 @@ void KvClient::End(const OperationPtr& operation, const absl::Status& status) {
   operation->call = nullptr;  // it holds the operation
   if (status.ok()) ++operations_;
   if (!status.ok()) {
-    if (!IsExpected(status)) cluster_.truth().Violated("an error came back: " + status.ToString());
+    const bool damage = absl::IsDataLoss(status) && cluster_.damaged_member != nullptr;
+    if (!IsExpected(status) && !damage)
+      cluster_.truth().Violated("an error came back: " + status.ToString());
     cluster_.Count(MayHaveHappened(status) ? "unknown outcomes" : "refused or failed calls");
     if (!operation->value.empty() && !MayHaveHappened(status)) {
       cluster_.truth().MustNotHappen(operation->value);

@@ -57,6 +57,7 @@ class Nemesis {
   void SlowDisk();
   void FillDisk(SimMember& member);
   void FailSyncs();
+  void DamageStore();
   void LieInAmbush();
   void LosePowerAfterCompaction();
   void EndAtSwitchOfStore();

@@ -1,6 +1,7 @@
 // Faults of processes and disks.
 #include <utility>
 
+#include "storage/snapshot/install.h"
 #include "tests/sim/nemesis.h"
 
 namespace keelson::sim {
@@ -26,6 +27,7 @@ void Nemesis::AddProcessFaults() {
   Add("power loss after a compaction", [this] { LosePowerAfterCompaction(); });
   Add("end at a switch of the store", [this] { EndAtSwitchOfStore(); });
   Add("wrong directory", [this] { wrong_directory_.Strike(Any(), Between(5, 2000)); });
+  Add("damaged store", [this] { DamageStore(); });
   Add("ambush", [this] { LieInAmbush(); });
 }
 
@@ -90,6 +92,29 @@ void Nemesis::FailSyncs() {
   }
   if (!dice().OneIn(2)) return;
   Later(Between(20, 400), [this] { PowerLossOfAll(); });
+}
+
+// A bit flips in any file of a store, while its member runs or before it starts again. It is always
+// the same member, so that a healthy state is left.
+void Nemesis::DamageStore() {
+  if (cluster_.damaged_member == nullptr) cluster_.damaged_member = &Any();
+  SimMember& member = *cluster_.damaged_member;
+  if (!member.up() || cluster_.Current().size() < 3) return;
+  storage::FaultyFileSystem& disk = member.disk();
+  const std::string root = member.options().data_dir + "/member/db";
+  const auto generation = storage::ReadCurrent(disk, root);
+  if (!generation.ok()) return;
+  const std::string dir = storage::GenerationDir(root, *generation);
+  const auto names = disk.List(dir);
+  if (!names.ok() || names->empty()) return;
+  const std::string path = dice().OneIn(6)
+                               ? storage::CurrentPath(root)
+                               : storage::JoinPath(dir, (*names)[dice().Below(names->size())]);
+  const auto bytes = storage::ReadFile(disk, path, 64 << 20);
+  if (!bytes.ok() || bytes->empty()) return;
+  if (!disk.FlipBit(path, dice().Below(8 * bytes->size())).ok()) return;
+  cluster_.Count("bits flipped in a store");
+  if (dice().OneIn(2)) Crash(member);
 }
 
 // Something happens to a member at, or a little after, the next moment of some kind.

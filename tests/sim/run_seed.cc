@@ -69,7 +69,7 @@ struct Clients {
 bool AllAlike(SimCluster& cluster) {
   raft::Index applied;
   for (SimMember* const member : cluster.Current()) {
-    if (!member->up()) return false;
+    if (!member->up() || member->node().OutOfService()) return false;
     const auto status = member->node().status();
     if (status.leader.IsNone() || status.applied != status.last) return false;
     if (applied.IsNone()) applied = status.applied;

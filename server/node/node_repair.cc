@@ -1,0 +1,155 @@
+// The node's side of a repair: running without a usable store, and being the source for a peer.
+#include <utility>
+
+#include "base/view.h"
+#include "proto/keelson/entry.pb.h"
+#include "server/apply/errors.h"
+#include "server/node/log_caller.h"
+#include "server/node/node_impl.h"
+
+namespace keelson::server {
+
+// An empty store stands in. CURRENT and the damaged files stay until a good store is verified.
+absl::Status Node::Impl::OpenPlaceholder(const absl::Status& damage) {
+  machine = nullptr;
+  lost_store_ = damage;
+  feed_ = Feed::kDetached;
+  if (auto status = storage::ReleaseGeneration(seams.fs, StoreRoot(), 0); !status.ok()) {
+    return status;
+  }
+  auto opened = storage::OpenGeneration(seams.fs, StoreRoot(), 0, StoreOptions());
+  if (!opened.ok()) return opened.status();
+  machine = MakeMachine(*std::move(opened));
+  return machine->Load();
+}
+
+void Node::Impl::MakeRepair(const RepairRecord& record) {
+  StoreRepair::Environment environment;
+  environment.loop = seams.loop;
+  environment.runner = seams.runner;
+  environment.logger = seams.logger;
+  environment.fs = seams.fs;
+  environment.random = seams.random;
+  environment.root = StoreRoot();
+  environment.store_options = StoreOptions();
+  environment.core = core.get();
+  environment.store_switch = store_switch.get();
+  environment.generation = [this] { return machine->generation(); };
+  environment.send = [this](raft::NodeId to, PeerMessage message) {
+    peers_wait_ = true;
+    return network != nullptr && !stopped_ && network->Send(to, std::move(message));
+  };
+  environment.on_switching = [this] { Detach(); };
+  environment.on_switched = [this] { AfterRepairSwitch(); };
+  environment.clear_alarm = [this](std::function<void(bool)> done) {
+    v1::AlarmChange change;
+    change.set_member(identity.member.value());
+    change.set_alarm(etcdserverpb::CORRUPT);
+    Write(WriteKind::kAlarm, change.SerializeAsString(),
+          [done = std::move(done)](const ApplyResult& result) { done(result.status.ok()); });
+  };
+  environment.on_failed = [this](const absl::Status& status) { Fatal(status); };
+  repair = std::make_unique<StoreRepair>(options, std::move(environment), record);
+  handed_out_ = core->applied();
+  if (!lost_store_.ok()) repair->Begin(std::string(ToStd(lost_store_.message())));
+}
+
+void Node::Impl::OnStoreFailed(const absl::Status& status) {
+  if (!IsStoreDamage(status)) return Fatal(status);
+  Detach();
+  OnDamage(status);
+}
+
+// Committed entries stay in the log only. Votes and acknowledgements go on.
+void Node::Impl::Detach() {
+  feed_ = Feed::kDetached;
+  core->Applied(handed_out_);
+  proposals->FailAll(errors::TimedOut());
+  reads->FailAll(errors::Corrupt());
+  if (lease_table->primary()) leases->OnDemoted();
+}
+
+void Node::Impl::TakeCommitted(std::vector<raft::Entry> entries) {
+  handed_out_ = entries.back().index;
+  if (feed_ == Feed::kDetached) core->Applied(handed_out_);
+  if (feed_ != Feed::kLive) return;
+  commit_times_.Note(handed_out_, seams.loop->Now());
+  machine->Enqueue(std::move(entries));
+}
+
+void Node::Impl::AfterRepairSwitch() {
+  feed_ = Feed::kReplaying;
+  lost_store_ = absl::OkStatus();
+  proposals->FailAll(errors::TimedOut());
+  LoadLeases();
+  watches->Restart(machine->store().revision(), machine->store().compact_revision());
+  OnFactsChanged();
+  OnAccessChanged();
+  keeper->Replaced();
+}
+
+// The member is attached again only when its store is at least as new as before.
+void Node::Impl::FeedFromLog() {
+  if (feed_ != Feed::kReplaying || machine->backlog() > 0 || store_switch->installing()) return;
+  const bool caught_up = machine->applied() >= core->applied();
+  if (machine->applied() < handed_out_) {
+    auto entries = wal->Read(machine->applied().Next(), handed_out_.Next(),
+                             caught_up ? SIZE_MAX : options.apply.bytes);
+    if (!entries.ok()) return Fatal(entries.status());
+    machine->Enqueue(*std::move(entries));
+  }
+  if (!caught_up) return;
+  feed_ = Feed::kLive;
+  core->Applied(machine->applied());
+  lease_promotion_due_ = core->IsLeader();
+  repair->Replayed();
+  TellReadyIfDue();
+}
+
+// Returns whether the repair has taken the generation.
+bool Node::Impl::OnRepairOffer(const raft::SnapshotMeta& meta, uint64_t generation) {
+  if (core->LearnConfiguration(meta)) TellPeers();
+  return repair->OnReceived(generation);
+}
+
+void Node::Impl::OnRepairMessage(raft::NodeId from, const RepairMessage& message) {
+  using Kind = RepairMessage::Kind;
+  if (message.kind == Kind::kAccepted || message.kind == Kind::kRefused) {
+    return repair->OnMessage(from, message);
+  }
+  damaged_peers_[from] = seams.loop->Now();
+  const ClusterFacts& facts = machine->facts();
+  // The alarm of a member that the cluster does not know yet would stop the writes of all.
+  const bool known =
+      facts.FindMember(from.value()) != nullptr && facts.version() >= kOneMemberCorruptVersion;
+  if (core->IsLeader() && !Detached() && known) own_entries->RaiseCorrupt(from);
+  if (message.kind != Kind::kRequest) return;
+  const bool fit = !OutOfService() && caught_up_ && !facts.HasAlarm(0, AlarmKind::kCorrupt) &&
+                   machine->applied() >= message.at_least && core->configuration().IsMember(from);
+  network->Send(from, RepairMessage{fit ? Kind::kAccepted : Kind::kRefused});
+  peers_wait_ = true;
+  if (fit) repair_sender->Send(from, std::max(message.at_least, machine->applied()));
+}
+
+bool Node::Impl::IsDamagedPeer(raft::NodeId peer) const {
+  const auto heard = damaged_peers_.find(peer);
+  return heard != damaged_peers_.end() &&
+         seams.loop->Now() - heard->second < 2 * options.election_timeout;
+}
+
+void Node::Impl::TickRepair(Instant now) {
+  const bool named = machine->facts().IsOutOfService(identity.member.value());
+  if (named && caught_up_ && repair->phase() == StoreRepair::Phase::kHealthy &&
+      machine->applied() >= repair->record().cleared_at) {
+    repair->Begin("the cluster has raised the alarm CORRUPT for this member");
+  }
+  repair->Tick(now, guard->full());
+  repair_sender->Tick();
+  LeaveServiceIfCorrupt();
+  // A store that is never flushed would let the log grow without a bound.
+  if (feed_ == Feed::kDetached && !repair->holds_log() && !store_switch->installing()) {
+    DropLog(std::min(wal->LastBeyond(4 * options.keep_log_bytes), core->applied()));
+  }
+}
+
+}  // namespace keelson::server

@@ -1,0 +1,225 @@
+#include "server/node/store_repair.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/view.h"
+#include "server/node/log_caller.h"
+
+namespace keelson::server {
+namespace {
+
+using RecordState = RepairRecord::State;
+
+// In election timeouts.
+constexpr int kRepairTimeout = 12;
+constexpr int kAuditTimeout = 3;
+constexpr int kWaitForPeers = 3;
+
+}  // namespace
+
+StoreRepair::StoreRepair(const NodeOptions& options, Environment environment, RepairRecord record)
+    : options_(options), env_(std::move(environment)), record_(record), since_(env_.loop->Now()) {
+  if (record_.state == RecordState::kReplaced) phase_ = Phase::kClearing;
+  if (damaged()) phase_ = FirstPhase();
+}
+
+StoreRepair::Phase StoreRepair::FirstPhase() const {
+  return record_.repairs < options_.max_store_repairs ? Phase::kSearching : Phase::kStaysOut;
+}
+
+void StoreRepair::Enter(Phase phase, Duration timeout) {
+  phase_ = phase;
+  deadline_ = env_.loop->Now() + timeout;
+}
+
+void StoreRepair::Save() {
+  RunBeside(
+      *env_.runner, Runner::Lane::kStore, lifetime_,
+      [fs = env_.fs, dir = options_.data_dir, record = record_] {
+        return SaveRepairRecord(*fs, dir, record);
+      },
+      [this](const absl::Status& status) {
+        if (!status.ok() && !absl::IsResourceExhausted(status)) env_.on_failed(status);
+      });
+}
+
+void StoreRepair::Begin(const std::string& cause) {
+  if (damaged()) return;
+  record_.state = RecordState::kDamaged;
+  since_ = env_.loop->Now();
+  asked_ = raft::NodeId();
+  Enter(FirstPhase());
+  Save();
+  has_evidence_ = true;
+  RunBeside(*env_.runner, Runner::Lane::kStore,
+            [fs = env_.fs, dir = options_.data_dir, root = env_.root, cause] {
+              KeepEvidence(*fs, dir, root, cause).IgnoreError();
+            });
+  env_.logger->Error(kNodeCaller, "the store needs a repair; the member serves no clients",
+                     {{"cause", cause}, {"evidence", DamageDirectory(options_.data_dir)}});
+}
+
+void StoreRepair::Tick(Instant now, bool disk_full) {
+  if (disk_full && std::exchange(has_evidence_, false)) {
+    RunBeside(*env_.runner, Runner::Lane::kStore,
+              [fs = env_.fs, dir = options_.data_dir] { RemoveEvidence(*fs, dir).IgnoreError(); });
+  }
+  if (damaged()) Announce(now);
+  if (phase_ == Phase::kFetching && now >= deadline_) Reject("the transfer makes no progress");
+  if (phase_ == Phase::kSearching && now >= deadline_) AskNext(now);
+  if (phase_ == Phase::kVerifying && candidate_) TrySwitch(now);
+  if (phase_ == Phase::kClearing) ClearAlarm();
+  const bool proven = phase_ == Phase::kHealthy && now - since_ > options_.forget_repairs_after;
+  if (proven && std::exchange(record_.repairs, 0) > 0) Save();
+}
+
+void StoreRepair::Announce(Instant now) {
+  for (const auto& [id, info] : env_.core->configuration().members) {
+    if (id != env_.core->id()) peers_.insert(id);
+  }
+  if (now < announce_at_) return;
+  announce_at_ = now + options_.election_timeout / 2;
+  for (const raft::NodeId peer : peers_) {
+    env_.send(peer, RepairMessage{RepairMessage::Kind::kDamaged});
+  }
+  if (phase_ != Phase::kStaysOut || now < complain_at_) return;
+  complain_at_ = now + std::chrono::minutes(10);
+  env_.logger->Error(
+      kNodeCaller,
+      absl::StrCat("the store is damaged after ", record_.repairs,
+                   " recent repairs, so the member stays out of service. Check its disk and "
+                   "memory, then replace the member (kvctl member remove, kvctl member add), or "
+                   "delete ",
+                   DamageDirectory(options_.data_dir), " and restart it to allow more repairs"));
+}
+
+void StoreRepair::AskNext(Instant now) {
+  const raft::Index base = env_.core->first_index().Prev();
+  deadline_ = now + options_.election_timeout;
+  for (auto next = peers_.upper_bound(asked_); next != peers_.end(); ++next) {
+    asked_ = *next;
+    if (env_.send(asked_, RepairMessage{RepairMessage::Kind::kRequest, base})) return;
+  }
+  asked_ = raft::NodeId();
+  const bool alone = env_.core->configuration().members.size() == 1;
+  if (!alone && now - since_ < kWaitForPeers * options_.election_timeout) return;
+  if (base.IsNone()) {
+    env_.logger->Warn(kNodeCaller, "no peer sends its state; rebuilding the store from the log");
+    return Open(
+        [fs = env_.fs, root = env_.root, options = env_.store_options] {
+          return storage::SealEmptyGeneration(fs, root, options);
+        },
+        /*audit=*/false);
+  }
+  if (now < complain_at_) return;
+  complain_at_ = now + std::chrono::minutes(1);
+  env_.logger->Error(kNodeCaller,
+                     "the store cannot be repaired: no healthy peer is reachable, and the log is "
+                     "not complete. Start a healthy member, or restore the cluster from a backup "
+                     "(kvd snapshot restore)");
+}
+
+void StoreRepair::OnMessage(raft::NodeId from, const RepairMessage& message) {
+  if (from != asked_ || (phase_ != Phase::kSearching && phase_ != Phase::kFetching)) return;
+  if (message.kind == RepairMessage::Kind::kRefused) Enter(Phase::kSearching);
+  if (message.kind == RepairMessage::Kind::kAccepted) OnChunk();
+}
+
+void StoreRepair::OnChunk() {
+  if (phase_ != Phase::kSearching && phase_ != Phase::kFetching) return;
+  Enter(Phase::kFetching, kRepairTimeout * options_.election_timeout);
+}
+
+bool StoreRepair::OnReceived(uint64_t generation) {
+  if (phase_ != Phase::kSearching && phase_ != Phase::kFetching) return false;
+  Open([generation] { return generation; }, /*audit=*/true);
+  return true;
+}
+
+void StoreRepair::Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit) {
+  using Opened = absl::StatusOr<storage::OpenedStore>;
+  Enter(Phase::kVerifying, kRepairTimeout * options_.election_timeout);
+  RunBeside(
+      *env_.runner, Runner::Lane::kStore, lifetime_,
+      [fs = env_.fs, root = env_.root, options = env_.store_options, generation]() -> Opened {
+        const auto number = generation();
+        if (!number.ok()) return number.status();
+        Opened made = storage::OpenGeneration(fs, root, *number, options);
+        if (!made.ok()) storage::ReleaseGeneration(fs, root, *number).IgnoreError();
+        return made;
+      },
+      [this, audit](Opened opened) {
+        if (!opened.ok()) return Reject(std::string(ToStd(opened.status().message())));
+        candidate_ = *std::move(opened);
+        if (!audit) return;
+        audit_ = std::make_unique<StateAudit>(
+            StateAudit::Environment{env_.loop, env_.runner, env_.send,
+                                    kAuditTimeout * options_.election_timeout},
+            candidate_->store->View(), peers_, env_.random());
+      });
+}
+
+void StoreRepair::OnAnswer(raft::NodeId from, const StateAnswer& answer) {
+  if (audit_ != nullptr) audit_->OnAnswer(from, answer);
+}
+
+// The state must lie within the committed part of the log, so the log needs no change.
+void StoreRepair::TrySwitch(Instant now) {
+  if (audit_ != nullptr) {
+    audit_->Tick(now);
+    if (!audit_->result()) return;
+    if (!audit_->result()->ok()) return Reject(std::string(ToStd(audit_->result()->message())));
+    audit_ = nullptr;
+    Enter(Phase::kVerifying, kRepairTimeout * options_.election_timeout);
+  }
+  const raft::Index index = candidate_->store->applied().index;
+  if (index.Next() < env_.core->first_index() || candidate_->generation < env_.generation()) {
+    return Reject("the log has moved past the received state");
+  }
+  if (index > env_.core->View().handed_out || env_.store_switch->installing()) {
+    if (now >= deadline_) Reject("the log does not reach the received state");
+    return;
+  }
+  Enter(Phase::kSwitching);
+  env_.on_switching();
+  env_.store_switch->Substitute(*std::exchange(candidate_, std::nullopt), [this] { Switched(); });
+}
+
+void StoreRepair::Switched() {
+  record_.state = RecordState::kReplaced;
+  ++record_.repairs;
+  Save();
+  Enter(Phase::kReplaying);
+  env_.on_switched();
+}
+
+void StoreRepair::Replayed() {
+  if (phase_ == Phase::kReplaying) Enter(Phase::kClearing);
+}
+
+void StoreRepair::Reject(const std::string& why) {
+  env_.logger->Warn(kNodeCaller, "an attempt to repair the store failed", {{"why", why}});
+  audit_ = nullptr;
+  if (candidate_) env_.store_switch->Retire(*std::exchange(candidate_, std::nullopt));
+  Enter(Phase::kSearching, options_.election_timeout);
+}
+
+// The entry is proposed even if no alarm is known here, so that it follows any that was raised.
+void StoreRepair::ClearAlarm() {
+  if (std::exchange(clearing_, true)) return;
+  env_.clear_alarm([this, repairs = record_.repairs](bool cleared) {
+    clearing_ = false;
+    if (!cleared || phase_ != Phase::kClearing || repairs != record_.repairs) return;
+    record_.state = RecordState::kHealthy;
+    record_.cleared_at = env_.core->applied();
+    Save();
+    Enter(Phase::kHealthy);
+    const Duration took = env_.loop->Now() - std::exchange(since_, env_.loop->Now());
+    env_.logger->Info(
+        kNodeCaller, "the store is repaired; the member serves clients again",
+        {{"took-ms", took.count() / 1000000}, {"repairs", uint64_t{record_.repairs}}});
+  });
+}
+
+}  // namespace keelson::server

@@ -1,0 +1,165 @@
+// A member whose store is damaged, or differs, repairs it and returns by itself.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "server/node/repair_record.h"
+#include "storage/mvcc/apply_batch.h"
+#include "storage/snapshot/install.h"
+#include "tests/node/node_cluster.h"
+
+namespace keelson::testing {
+namespace {
+
+class StoreRepairTest : public ::testing::Test {
+ protected:
+  // With `drop_log`, the logs no longer begin at entry 1, so only a peer can help.
+  void Start(size_t members, bool drop_log = true) {
+    server::NodeOptions options = NodeCluster::SmallOptions();
+    options.wal_segment_bytes = 16 << 10;
+    options.flush_after_bytes = 16 << 10;
+    options.keep_log_entries = drop_log ? 5 : 5000;
+    cluster_ = std::make_unique<NodeCluster>(members, options);
+    leader_ = cluster_->WaitForLeader();
+    ill_ = (leader_ + 1) % members;
+    for (int i = 0; i < 60; ++i) {
+      ASSERT_TRUE(cluster_->Put(leader_, absl::StrCat("k", i), value_).ok());
+    }
+    ASSERT_TRUE(cluster_->WaitForRest());
+    ASSERT_EQ(cluster_->node(ill_).core().first_index() > raft::Index(1), drop_log);
+  }
+  std::string Root(size_t index) {
+    return cluster_->member(index).options().data_dir + "/member/db";
+  }
+  // Flips a bit in each file of the store whose name contains `kind`.
+  void Flip(size_t index, const std::string& kind) {
+    storage::FaultyFileSystem& disk = cluster_->member(index).disk();
+    if (kind == "pointer") {
+      ASSERT_TRUE(disk.FlipBit(Root(index) + "/CURRENT", 130).ok());
+      return;
+    }
+    const std::string dir =
+        storage::GenerationDir(Root(index), storage::ReadCurrent(disk, Root(index)).value());
+    const std::vector<std::string> names = disk.List(dir).value();
+    for (const std::string& name : names) {
+      if (!absl::StrContains(name, kind)) continue;
+      ASSERT_TRUE(disk.FlipBit(storage::JoinPath(dir, name), 100).ok());
+    }
+  }
+  void RestartWith(size_t index, const std::string& kind) {
+    cluster_->member(index).Crash();
+    Flip(index, kind);
+    ASSERT_EQ(cluster_->member(index).Start(), absl::OkStatus());
+  }
+  void Tamper(size_t index) {
+    storage::MvccStore& store = cluster_->node(index).store();
+    auto batch = store.NewBatch();
+    batch->BeginRequest();
+    ASSERT_TRUE(batch->Put("k7", "w", 0).ok());
+    batch->EndRequest();
+    ASSERT_TRUE(batch->Commit(store.applied(), std::nullopt).ok());
+  }
+  void ExpectRepair(size_t index, size_t count = 1) {
+    ASSERT_TRUE(cluster_->RunUntil([&] {
+      return cluster_->LogLines(index, "the store is repaired").size() == count;
+    })) << ::testing::PrintToString(cluster_->LogLines(index, "repair"));
+    EXPECT_EQ(cluster_->Get(index, "k7"), value_);
+    EXPECT_EQ(cluster_->Get(index, "k59"), value_);
+    EXPECT_TRUE(cluster_->Put(index, "after", "1").ok());
+    EXPECT_THAT(cluster_->fatals(), ::testing::IsEmpty());
+  }
+
+  const std::string value_ = std::string(1000, 'v');
+  std::unique_ptr<NodeCluster> cluster_;
+  size_t leader_ = 0;
+  size_t ill_ = 0;
+};
+
+TEST_F(StoreRepairTest, AFollowerWithDamagedTablesReturnsAndKeepsTheEvidence) {
+  Start(3);
+  Flip(ill_, ".sst");
+  ASSERT_NO_FATAL_FAILURE(ExpectRepair(ill_));
+  EXPECT_TRUE(cluster_->WaitForAlarms(leader_, ""));
+  const std::string dir = server::DamageDirectory(cluster_->member(ill_).options().data_dir);
+  EXPECT_TRUE(cluster_->member(ill_).disk().Exists(dir + "/store/cause").value());
+}
+
+TEST_F(StoreRepairTest, ALeaderThatDiffersReturns) {
+  Start(3);
+  Tamper(leader_);
+  ExpectRepair(leader_);
+}
+
+TEST_F(StoreRepairTest, DamageThatIsFoundAtTheStartIsRepaired) {
+  for (const char* kind : {"pointer", "CURRENT", "MANIFEST", ".sst"}) {
+    SCOPED_TRACE(kind);
+    Start(3);
+    ASSERT_NO_FATAL_FAILURE(RestartWith(ill_, kind));
+    ASSERT_NO_FATAL_FAILURE(ExpectRepair(ill_));
+  }
+}
+
+TEST_F(StoreRepairTest, TwoMembersWithoutAStoreTakeTheStateOfTheThird) {
+  Start(3);
+  RestartWith(leader_, "pointer");
+  RestartWith(ill_, "pointer");
+  ExpectRepair(leader_);
+  ExpectRepair(ill_);
+}
+
+TEST_F(StoreRepairTest, ThreeMembersWithoutAStoreServeNothingAndNameTheBackup) {
+  Start(3);
+  for (size_t i = 0; i < 3; ++i) RestartWith(i, "pointer");
+  cluster_->RunFor(std::chrono::seconds(15));
+  for (size_t i = 0; i < 3; ++i) {
+    EXPECT_TRUE(cluster_->node(i).OutOfService());
+    EXPECT_THAT(cluster_->LogLines(i, "kvd snapshot restore"), ::testing::SizeIs(1));
+  }
+}
+
+TEST_F(StoreRepairTest, AnOnlyMemberRebuildsItsStoreFromACompleteLog) {
+  Start(1, /*drop_log=*/false);
+  RestartWith(0, "pointer");
+  ExpectRepair(0);
+}
+
+TEST_F(StoreRepairTest, AnOnlyMemberWithoutACompleteLogDoesNotStart) {
+  Start(1);
+  cluster_->member(0).Crash();
+  Flip(0, "pointer");
+  EXPECT_TRUE(absl::IsDataLoss(cluster_->member(0).Start()));
+}
+
+TEST_F(StoreRepairTest, TheFourthDamageKeepsAMemberOutAlsoAfterARestart) {
+  Start(3);
+  for (size_t count = 1; count <= 3; ++count) {
+    RestartWith(ill_, "pointer");
+    ASSERT_NO_FATAL_FAILURE(ExpectRepair(ill_, count));
+  }
+  Tamper(ill_);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->LogLines(ill_, "stays out").empty(); }));
+  cluster_->RunFor(std::chrono::seconds(1));
+  cluster_->member(ill_).Crash();
+  ASSERT_EQ(cluster_->member(ill_).Start(), absl::OkStatus());
+  cluster_->RunFor(std::chrono::seconds(15));
+  EXPECT_TRUE(cluster_->node(ill_).OutOfService());
+}
+
+TEST_F(StoreRepairTest, APowerLossAtAnyPointOfARepairIsSurvived) {
+  for (uint64_t changes = 0; changes < 150; changes += 15) {
+    SCOPED_TRACE(changes);
+    Start(3);
+    RestartWith(ill_, "pointer");
+    SimMember& member = cluster_->member(ill_);
+    member.disk().CutPowerAfter(changes);
+    cluster_->RunUntil([&] { return member.disk().power_is_cut(); }, std::chrono::seconds(3));
+    member.PowerLoss();
+    ASSERT_EQ(member.Start(), absl::OkStatus());
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->node(ill_).OutOfService(); }));
+    EXPECT_EQ(cluster_->Get(ill_, "k7"), value_);
+  }
+}
+
+}  // namespace
+}  // namespace keelson::testing

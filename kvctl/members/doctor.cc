@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "kvctl/members/doctor_repairs.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -42,6 +43,7 @@ class Doctor {
     Disk();
     Quota();
     Alarms();
+    for (Finding& finding : DiagnoseRepairs(members_)) findings_.push_back(std::move(finding));
     Versions();
     Reads();
     Clocks();
@@ -227,8 +229,11 @@ class Doctor {
       const bool space = alarm.type == client::AlarmType::kNoSpace;
       Add(Level::kFailure, "alarm", NameOf(alarm.member_id), client::AlarmTypeName(alarm.type),
           space ? "make room (delete, `kvctl compact`, `kvctl defrag`), then `kvctl alarm disarm`"
-                : "its data differ from the others': `kvctl member remove` it, wipe it, and add it "
-                  "anew");
+          : alarm.member_id == 0
+              ? "the members' data differ and no majority agrees: keep the member that is right "
+                "(`kvctl endpoint hashkv`), replace the others, then `kvctl alarm disarm`"
+              : "its data is damaged or differs, and it repairs itself; if the alarm stays, read "
+                "its log, or run `kvctl member replace`");
     }
     if (alarms_.empty()) Fine("alarm", "no alarm is raised");
     for (const MemberFacts& one : members_) {

@@ -150,7 +150,6 @@ class BackupFollower {
     if (page->entries_size() == 0 && !mark_is_due && !must_mark) return absl::OkStatus();
     v1::ChangeRecord record;
     record.mutable_page()->Swap(page);
-    record.mutable_page()->set_received_ms(absl::ToUnixMillis(now) + 1);  // rounded up
     if (auto status = AppendToCurrent(record); !status.ok()) return status;
     mark_due_ = now + kIdleMarkEvery;
     if (next_ == nullptr) return absl::OkStatus();

@@ -67,7 +67,9 @@ void AuthorityService::CreateToken(const CallPtr& call, const v1::CreateTokenReq
 void AuthorityService::List(const CallPtr& call) {
   WhenCurrent(call, [this, call] {
     v1::ListIdentitiesResponse response;
-    for (auto& one : state_->List(*node_.View())) *response.add_identities() = std::move(one);
+    auto identities = state_->List(*node_.View());
+    if (!identities.ok()) return Answer(*call, identities.status());
+    for (auto& one : *identities) *response.add_identities() = std::move(one);
     Answer(*call, response);
   });
 }

@@ -13,6 +13,7 @@
 #include "absl/strings/strip.h"
 #include "base/sha256.h"
 #include "server/api/methods.h"
+#include "server/apply/errors.h"
 #include "server/node/node.h"
 #include "server/tls/certificate.h"
 #include "server/tls/pem.h"
@@ -94,16 +95,18 @@ void AuthorityService::LookLater() {
 
 void AuthorityService::CatchUp(std::function<void()> done) {
   storage::ReadViewPtr view = node_.View();
-  if (AuthorityState::RevisionIn(*view) == state_->revision()) return done();
+  const bool current = state_->loaded() && AuthorityState::RevisionIn(*view) == state_->revision();
+  // During a repair the store may go back to before a revocation.
+  if (current || node_.Detached()) return done();
   const auto next = std::make_shared<AuthorityState>();
   RunBeside(
       node_.runner(), Runner::Lane::kJson, lifetime_,
       [&authority = authority_, next, view = std::move(view)] {
         next->Load(*view);
-        if (next->keys() != authority.keys()) authority.Use(next->keys());
+        if (next->loaded() && next->keys() != authority.keys()) authority.Use(next->keys());
       },
       [this, next, done = std::move(done)] {
-        Take(next);
+        if (next->loaded()) Take(next);
         done();
       });
 }
@@ -122,6 +125,7 @@ bool AuthorityService::IsRefused(const CallerCertificate& certificate) const {
 
 absl::Status AuthorityService::Admit(const CallerCertificate* certificate, Right right) const {
   if (certificate == nullptr || right == Right::kOpen) return absl::OkStatus();
+  if (!state_->loaded()) return errors::Corrupt();
   if (state_->IsRevoked(certificate->key)) {
     return absl::UnauthenticatedError(
         absl::StrCat("keelson: the certificate of ", certificate->name,

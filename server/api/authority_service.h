@@ -46,15 +46,15 @@ class AuthorityService {
   absl::Status Admit(const CallerCertificate* certificate, Right right) const;
   // Whether the certificate is revoked, or of an authority that is distrusted.
   bool IsRefused(const CallerCertificate& certificate) const;
+  // Calls `done` once this member goes by what the store says now.
+  void CatchUp(std::function<void()> done);
 
  private:
   using CallPtr = std::shared_ptr<Call>;
 
   void LookLater();
-  // Calls `done` once this member goes by what the store says now.
-  void CatchUp(std::function<void()> done);
   void Take(const std::shared_ptr<const AuthorityState>& next);
-  // The same, linearizably; answers with the error if that is not possible.
+  // Like CatchUp, but linearizably; answers with the error if that is not possible.
   void WhenCurrent(const CallPtr& call, std::function<void()> done);
 
   // Writes what `make` returns, which reads the present state; again if somebody else has changed

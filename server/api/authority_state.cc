@@ -22,11 +22,13 @@ void Delete(const std::string& key, etcdserverpb::TxnRequest* transaction) {
 }
 
 // All pairs below `prefix`. There are as many as the cluster has hosts and people.
-std::vector<storage::KeyValuePtr> All(const storage::ReadView& view, std::string_view prefix) {
+absl::StatusOr<std::vector<storage::KeyValuePtr>> All(const storage::ReadView& view,
+                                                      std::string_view prefix) {
   std::vector<storage::KeyValuePtr> pairs;
   const auto cursor = view.Range(storage::KeyRange::Prefix(prefix));
-  while (cursor.ok() && !(*cursor)->done()) {
-    if (!(*cursor)->Next({}, &pairs).ok()) break;
+  if (!cursor.ok()) return cursor.status();
+  while (!(*cursor)->done()) {
+    if (auto status = (*cursor)->Next({}, &pairs); !status.ok()) return status;
   }
   return pairs;
 }
@@ -39,10 +41,13 @@ int64_t AuthorityState::RevisionIn(const storage::ReadView& view) {
 }
 
 void AuthorityState::Load(const storage::ReadView& view) {
-  revision_ = RevisionIn(view);
   const auto stored = view.Get(kAuthorityKey);
+  const auto all_revoked = All(view, kRevokedKeys);
+  if (!stored.ok() || !all_revoked.ok()) return;
+  loaded_ = true;
+  revision_ = *stored != nullptr ? (*stored)->mod_revision : 0;
   v1::AuthorityKeys keys;
-  if (stored.ok() && *stored != nullptr && ReadStored(codec_, (*stored)->value, &keys)) {
+  if (*stored != nullptr && ReadStored(codec_, (*stored)->value, &keys)) {
     keys_.generation = std::max<uint32_t>(keys.generation(), 1);
     keys_.revocations = keys.revocations();
     keys_.longest_seconds = keys.longest_seconds();
@@ -50,7 +55,7 @@ void AuthorityState::Load(const storage::ReadView& view) {
       keys_.former.push_back({former.generation(), former.until(), former.distrusted()});
     }
   }
-  for (const auto& pair : All(view, kRevokedKeys)) {
+  for (const auto& pair : *all_revoked) {
     v1::RevokedKey revoked;
     if (!ReadStored(codec_, pair->value, &revoked)) continue;
     const std::string key = pair->key.substr(kRevokedKeys.size());
@@ -70,9 +75,12 @@ absl::StatusOr<std::optional<StoredIdentity>> AuthorityState::Find(const storage
   return found;
 }
 
-std::vector<v1::JoinedIdentity> AuthorityState::List(const storage::ReadView& view) const {
+absl::StatusOr<std::vector<v1::JoinedIdentity>> AuthorityState::List(
+    const storage::ReadView& view) const {
+  const auto pairs = All(view, kIdentityKeys);
+  if (!pairs.ok()) return pairs.status();
   std::vector<v1::JoinedIdentity> identities;
-  for (const auto& pair : All(view, kIdentityKeys)) {
+  for (const auto& pair : *pairs) {
     if (!ReadStored(codec_, pair->value, &identities.emplace_back())) identities.pop_back();
   }
   return identities;

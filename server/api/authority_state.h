@@ -32,9 +32,11 @@ struct StoredIdentity {
 // As of one moment. Any thread, once loaded.
 class AuthorityState {
  public:
-  // What `view` says. A value that can't be read counts as one that is not there. Takes long where
+  // What `view` says. A value that can't be parsed counts as one that is not there. Takes long where
   // many keys are revoked.
   void Load(const storage::ReadView& view);
+  // False if the store could not be read: the revoked keys are then unknown.
+  bool loaded() const { return loaded_; }
 
   // Changes with whatever Load reads; 0 where nothing was ever written.
   static int64_t RevisionIn(const storage::ReadView& view);
@@ -47,7 +49,7 @@ class AuthorityState {
 
   absl::StatusOr<std::optional<StoredIdentity>> Find(const storage::ReadView& view,
                                                      const std::string& name) const;
-  std::vector<v1::JoinedIdentity> List(const storage::ReadView& view) const;
+  absl::StatusOr<std::vector<v1::JoinedIdentity>> List(const storage::ReadView& view) const;
 
   // Parts of transactions.
   void Store(const v1::JoinedIdentity& identity, etcdserverpb::TxnRequest* transaction) const;
@@ -65,6 +67,7 @@ class AuthorityState {
  private:
   const JsonCodec codec_;
   ClusterAuthority::Keys keys_;
+  bool loaded_ = false;
   int64_t revision_ = 0;
   absl::flat_hash_set<std::string> revoked_;
   std::vector<std::pair<std::string, int64_t>> revoked_until_;  // key of the store, time

@@ -89,6 +89,7 @@ absl::Status ReadLogPage(Node& node, const v1::ReadLogRequest& request,
   if (*result != v1::ReadLogResponse::PAGE) return absl::OkStatus();
   v1::LogPage* const page = response->mutable_page();
   *page->mutable_next() = request.after();
+  page->set_time_ms(node.ClusterTimeMs());
   absl::Status status = FillPage(node, raft::Index(request.after().last().index() + 1), page);
   if (page->next().last().index() == node.status().applied.value()) {
     page->set_revision(node.store().revision());

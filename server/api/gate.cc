@@ -48,7 +48,10 @@ absl::Status CheckCall(Node& node, const CallContext& context, Right right) {
   if (!TakesRequestId(context.method) && context.Find(kRequestIdKey)) {
     return errors::NoRequestIdHere();
   }
-  if (node.Detached()) return errors::Corrupt();
+  // The members, users and roles of a detached store are outdated.
+  if (node.Detached() && context.method != "/etcdserverpb.Maintenance/Status") {
+    return errors::Corrupt();
+  }
   if (node.OutOfService() && !ServedOutOfService(context.method)) return errors::Corrupt();
   if (RequiresLeader(context) && !node.HasLeader()) return errors::NoLeader();
   return CheckCallerHas(node, context, right);

@@ -6,12 +6,16 @@
 #include "absl/strings/str_cat.h"
 #include "base/record_file.h"
 #include "proto/keelson/backup_files.h"
+#include "raft/entry.h"
+#include "server/node/cluster_clock.h"
 #include "storage/snapshot/archive.h"
 
 namespace keelson::server {
 namespace {
 
 constexpr size_t kSha256Bytes = 32;
+// A follower that runs writes a mark at least once a second.
+constexpr absl::Duration kMaxMarkAge = absl::Seconds(2);
 
 absl::StatusOr<std::string> ReadBytesAt(const storage::File& file, uint64_t offset, size_t size) {
   const auto file_size = file.Size();
@@ -57,6 +61,7 @@ class ChainScanner {
   }
 
   absl::Status AddPage(const v1::LogPage& page) {
+    const absl::Time page_time = absl::FromUnixMillis(page.time_ms());
     for (const v1::BackupEntry& entry : page.entries()) {
       if (entry.index() != ++index_) {
         return absl::DataLossError(absl::StrCat("entry ", index_, " is missing"));
@@ -64,28 +69,31 @@ class ChainScanner {
       if (index_ == chain_.base.index.value() && entry.term() != chain_.base.term.value()) {
         return absl::DataLossError("the changes are from another history than the full backup");
       }
+      if (index_ > chain_.base.index.value() && !passed_time_) NoteTime(entry, page_time);
     }
     chain_.last_index = std::max(chain_.last_index, index_);
-    if (index_ < chain_.base.index.value()) return absl::OkStatus();
-    const Chain::Mark mark{index_, page.revision(), absl::FromUnixMillis(page.received_ms())};
-    // If the clock was set back, the first pass through the time counts.
-    passed_time_ = passed_time_ || mark.time > time_;
-    if (std::exchange(follows_mark_, false)) chain_.changed_after_mark = page.entries_size() > 0;
-    if (page.revision() == 0) return absl::OkStatus();
-    if (!chain_.first) chain_.first = mark;
-    chain_.last = mark;
-    if (passed_time_) return absl::OkStatus();
-    chain_.mark_at_time = mark;
-    chain_.changed_after_mark = false;
-    follows_mark_ = true;
+    if (index_ < chain_.base.index.value() || page.revision() == 0) return absl::OkStatus();
+    chain_.last = {index_, page.revision(), page_time};
+    if (!chain_.first) chain_.first = chain_.last;
     return absl::OkStatus();
+  }
+
+  // If the clock was set back, the first pass through the time counts, as it does in the store. A
+  // request without a time was appended between the last mark and its own page.
+  void NoteTime(const v1::BackupEntry& entry, absl::Time page_time) {
+    if (entry.type() == static_cast<uint32_t>(raft::EntryType::kNormal)) {
+      const int64_t time_ms = DecodeEntryTime(entry.payload());
+      passed_time_ = (time_ms != 0 ? absl::FromUnixMillis(time_ms) : page_time) > time_;
+      chain_.time_is_unknown =
+          passed_time_ && time_ms == 0 && (!chain_.last || time_ - chain_.last->time > kMaxMarkAge);
+    }
+    if (!passed_time_) chain_.index_at_time = index_;
   }
 
   Chain& chain_;
   const absl::Time time_;
   uint64_t index_ = 0;  // of the last entry so far
   bool passed_time_ = false;
-  bool follows_mark_ = false;
   std::string sha256_;
 };
 
@@ -128,7 +136,8 @@ absl::StatusOr<Chain> ScanChain(storage::FileSystem& fs, const std::string& path
   const Chain full{.path = path,
                    .base = facts.manifest.id,
                    .base_revision = facts.manifest.revision,
-                   .last_index = facts.manifest.id.index.value()};
+                   .last_index = facts.manifest.id.index.value(),
+                   .index_at_time = facts.manifest.id.index.value()};
   Chain chain = full;
   ChainScanner scanner(&chain, time);
   const std::string changes = path + backup_files::kChangesSuffix;

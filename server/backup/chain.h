@@ -39,10 +39,10 @@ struct Chain {
   std::optional<v1::StateHash> hash = {};  // the last one from `base` on
   absl::Status damage = {};                // if not OK, the other fields end before it
 
-  // For the time that was passed to ScanChain: the last mark up to it, and whether the record after
-  // that mark has entries.
-  std::optional<Mark> mark_at_time = {};
-  bool changed_after_mark = false;
+  // For the time that was passed to ScanChain: the entry before the first later one.
+  uint64_t index_at_time = 0;
+  // A leader that records no times may have appended entries around that time.
+  bool time_is_unknown = false;
 
   int64_t last_revision() const { return last ? last->revision : base_revision; }
 };

@@ -10,9 +10,6 @@
 namespace keelson::server {
 namespace {
 
-// A follower that runs writes a mark at least once a second.
-constexpr absl::Duration kMaxMarkAge = absl::Seconds(2);
-
 // Oldest first. A full backup that cannot be opened is a chain that has only `path` and `damage`.
 absl::StatusOr<std::vector<Chain>> ScanChains(storage::FileSystem& fs, const std::string& path,
                                               absl::Time time) {
@@ -82,15 +79,13 @@ absl::StatusOr<Moment> MomentIn(const Chain& chain, const NumberOrTime& at) {
     return Moment{chain, chain.last ? chain.last->index : chain.base.index.value(), *revision};
   }
   const absl::Time time = std::get<absl::Time>(at);
-  if (!chain.mark_at_time || !chain.last || time > chain.last->time) return absl::NotFoundError("");
-  const Chain::Mark& mark = *chain.mark_at_time;
-  if (!chain.changed_after_mark || time - mark.time <= kMaxMarkAge) {
-    return Moment{.chain = chain, .last_index = mark.index};
+  if (!chain.first || !chain.last || time < chain.first->time || time > chain.last->time) {
+    return absl::NotFoundError("");
   }
+  if (!chain.time_is_unknown) return Moment{.chain = chain, .last_index = chain.index_at_time};
   return absl::OutOfRangeError(
-      absl::StrCat("the backup was not following the cluster at ", FormatPointInTime(time),
-                   ". It has the changes, but not their times: give --at a revision. At ",
-                   FormatPointInTime(mark.time), " the revision was ", mark.revision));
+      absl::StrCat("the changes around ", FormatPointInTime(time),
+                   " have no times, because an older kvd was the leader: give --at a revision"));
 }
 
 }  // namespace

@@ -56,8 +56,10 @@ absl::StatusOr<std::unique_ptr<Backup>> OpenBackupAt(storage::FileSystem& fs,
   auto moment = FindMoment(fs, path, target);
   if (!moment.ok()) return absl::FailedPreconditionError(moment.status().message());
   std::string source = moment->chain.path;
-  const auto& mark = target ? moment->chain.mark_at_time : moment->chain.last;
-  if (mark) absl::StrAppend(&source, " with its changes up to ", FormatPointInTime(mark->time));
+  if (!target && moment->chain.last) {
+    absl::StrAppend(&source, " with its changes up to ",
+                    FormatPointInTime(moment->chain.last->time));
+  }
   std::fprintf(stderr, "restoring from %s\n", source.c_str());
   return OpenMoment(fs, *std::move(moment), RecordedHash::kIgnore);
 }

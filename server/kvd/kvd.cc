@@ -301,11 +301,13 @@ class Kvd::Impl {
 
   void ServeWithLeader() {
     WhenLeaderIsKnown(*node_, loop_.Now() + 2 * node_->options().election_timeout, [this] {
-      if (lookout_ != nullptr) Serve();  // else the member is shutting down
+      // The log, or a repair, may have brought revocations since the store was opened.
+      authority_ != nullptr ? authority_->CatchUp([this] { Serve(); }) : Serve();
     });
   }
 
   void Serve() {
+    if (lookout_ == nullptr) return;  // the member is shutting down
     const auto addresses = ClientAddressesOf(flags_);
     if (!addresses.ok()) return Quit(addresses.status());
     for (const ClientAddress& address : *addresses) {

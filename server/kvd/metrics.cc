@@ -88,6 +88,14 @@ void ServerMetrics(const Node& node, MetricsPage* page) {
   }
 }
 
+void RepairMetrics(const RepairStatus& repair, MetricsPage* page) {
+  page->Gauge("keelson_store_damaged", repair.store_damaged ? 1 : 0);
+  page->Gauge("keelson_store_repairs_exhausted", repair.stays_out ? 1 : 0);
+  page->Gauge("keelson_store_recent_repairs", repair.recent_store_repairs);
+  page->Gauge("keelson_log_damaged", repair.log_damaged ? 1 : 0);
+  page->Counter("keelson_log_damages_found_total", repair.log_damages);
+}
+
 // etcd's feature gates: 1 for what this server always does, whatever --feature-gates says.
 void FeatureMetrics(MetricsPage* page) {
   struct Feature {
@@ -338,6 +346,7 @@ void WantFiguresOfMetrics(const Methods& methods, CallTimes* times) {
 std::string MetricsText(const MetricsSources& sources) {
   MetricsPage page;
   ServerMetrics(sources.node, &page);
+  RepairMetrics(sources.node.repair_status(), &page);
   FeatureMetrics(&page);
   HealthMetrics(sources.health, &page);
   ConnectionMetrics(sources.front_end, &page);

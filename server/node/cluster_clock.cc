@@ -52,6 +52,13 @@ std::string EncodeEntryTime(int64_t time_ms) {
   return field;
 }
 
+int64_t DecodeEntryTime(std::string_view entry) {
+  if (!entry.starts_with(kEntryTimeTag)) return 0;
+  entry.remove_prefix(1);
+  uint64_t time_ms = 0;
+  return TakeVarint(&entry, &time_ms) ? static_cast<int64_t>(time_ms) : 0;
+}
+
 std::shared_ptr<const std::string> WithEntryTime(std::shared_ptr<const std::string> entry,
                                                  int64_t time_ms) {
   std::string stamped = EncodeEntryTime(time_ms);

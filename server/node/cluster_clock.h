@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "raft/core.h"
@@ -50,6 +51,9 @@ class ClusterClock {
 
 // Returns the encoded field LogEntry.time_ms. It is the first field of an entry.
 std::string EncodeEntryTime(int64_t time_ms);
+
+// Returns the time of an encoded entry, or 0 if it has none.
+int64_t DecodeEntryTime(std::string_view entry);
 
 // Returns the encoded entry with this time. Copies it only if it has no time or another one.
 std::shared_ptr<const std::string> WithEntryTime(std::shared_ptr<const std::string> entry,

@@ -8,6 +8,7 @@
 #include "raft/quorum.h"
 #include "server/node/entry_lookup.h"
 #include "server/node/log_caller.h"
+#include "server/node/mutants.h"
 
 namespace keelson::server {
 namespace {
@@ -17,24 +18,21 @@ constexpr int kReportRepairAfter = 10;
 
 }  // namespace
 
-LogRepair::LogRepair(Environment environment, std::optional<storage::SetAside> aside)
-    : environment_(std::move(environment)), aside_(std::move(aside)) {}
+LogRepair::LogRepair(Environment environment, std::optional<storage::SetAside> aside, bool rebuilt)
+    : environment_(std::move(environment)),
+      damages_found_(rebuilt || aside ? 1 : 0),
+      aside_(std::move(aside)) {}
 
 void LogRepair::Start(raft::Core* core) {
   core_ = core;
   if (!aside_) return;
   core_->SetPromisedLog(aside_->promised);
+  if (kMutantDamagedEntriesCut) return Finish("cut the log");
   start_term_ = core_->term();
   environment_.logger->Warn(kNodeCaller, "the log is damaged; fetching entries from other members",
                             {{"error", aside_->cause},
                              {"intact-index", core_->last().index.value()},
                              {"last-index", aside_->promised.index.value()}});
-}
-
-std::optional<std::string> LogRepair::damage() const {
-  if (aside_) return aside_->cause;
-  if (!unreadable_.empty()) return std::string(read_error_.message());
-  return std::nullopt;
 }
 
 void LogRepair::Tick() {
@@ -155,7 +153,7 @@ void LogRepair::OnResponse(raft::NodeId from, const EntriesResponse& response) {
   if (core_->last() != before) return AskPeers();
   if (response.outcome != EntriesResponse::Outcome::kAbsent) return;
   lacking_.insert(from);
-  if (NoOtherVoterHas(response.request.first)) {
+  if (NoOtherVoterHas(response.request.first) || kMutantOneDenialDropsEntry) {
     Finish("repaired the log by dropping damaged entries that were never committed");
   }
 }
@@ -220,6 +218,7 @@ absl::StatusOr<std::vector<raft::Entry>> LogRepair::Read(raft::Index lo, raft::I
   }
   if (!copies.empty()) return copies;
   if (std::exchange(read_error_, entries.status()) != entries.status()) {
+    ++damages_found_;
     environment_.logger->Warn(kNodeCaller, "cannot read the log; using other copies of the entries",
                               {{"error", ToStd(read_error_.message())}});
   }

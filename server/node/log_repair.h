@@ -33,7 +33,7 @@ class LogRepair : public raft::LogReader {
     std::function<void(const absl::Status&)> on_failed;
   };
 
-  LogRepair(Environment environment, std::optional<storage::SetAside> aside);
+  LogRepair(Environment environment, std::optional<storage::SetAside> aside, bool rebuilt);
 
   // REQUIRES: called once, before the core has had any input.
   void Start(raft::Core* core);
@@ -41,8 +41,9 @@ class LogRepair : public raft::LogReader {
   // Sees every message. Returns whether the message belongs to log repair.
   bool OnMessage(raft::NodeId from, const PeerMessage& message);
 
-  // The file and offset of the damage that is being repaired, if any.
-  std::optional<std::string> damage() const;
+  // Whether the member waits for copies of damaged entries.
+  bool damaged() const { return aside_ || !unreadable_.empty(); }
+  uint64_t damages_found() const { return damages_found_; }
   // The commit index of the log before it was damaged.
   raft::Index promised_commit() const { return aside_ ? aside_->commit : raft::Index(); }
 
@@ -65,7 +66,8 @@ class LogRepair : public raft::LogReader {
   raft::Core* core_ = nullptr;
   Lifetime lifetime_;
   std::set<raft::NodeId> heard_;  // the shortened log may not know all members
-  int idle_ticks_ = 0;            // since the repair last made progress
+  uint64_t damages_found_;
+  int idle_ticks_ = 0;  // since the repair last made progress
 
   // Damage that the start found.
   std::optional<storage::SetAside> aside_;

@@ -40,4 +40,32 @@ inline constexpr bool kMutantForeignLogTaken = true;
 KEELSON_DEFINE_MUTANT(kMutantForeignLogTaken, "FOREIGN_LOG_TAKEN");
 #endif
 
+// A log is cut at its first damaged entry.
+#ifdef KEELSON_MUTANT_DAMAGED_ENTRIES_CUT
+inline constexpr bool kMutantDamagedEntriesCut = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantDamagedEntriesCut, "DAMAGED_ENTRIES_CUT");
+#endif
+
+// A damaged entry is dropped as soon as one peer lacks it.
+#ifdef KEELSON_MUTANT_ONE_DENIAL_DROPS_ENTRY
+inline constexpr bool kMutantOneDenialDropsEntry = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantOneDenialDropsEntry, "ONE_DENIAL_DROPS_ENTRY");
+#endif
+
+// The empty store that stands in for a lost one is used like a real one.
+#ifdef KEELSON_MUTANT_LOST_STORE_SERVES
+inline constexpr bool kMutantLostStoreServes = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantLostStoreServes, "LOST_STORE_SERVES");
+#endif
+
+// The entries after a received state are not applied to it.
+#ifdef KEELSON_MUTANT_REPAIR_SKIPS_LOG
+inline constexpr bool kMutantRepairSkipsLog = true;
+#else
+KEELSON_DEFINE_MUTANT(kMutantRepairSkipsLog, "REPAIR_SKIPS_LOG");
+#endif
+
 }  // namespace keelson::server

@@ -79,6 +79,15 @@ struct NodeStatus {
   Duration log_write_for{};  // how long the write under way to the log has taken; 0: there is none
 };
 
+// Damage of this member's own data (docs/repair.md).
+struct RepairStatus {
+  bool store_damaged = false;  // until the member has returned to service
+  bool stays_out = false;      // it has needed too many repairs
+  uint32_t recent_store_repairs = 0;
+  bool log_damaged = false;  // entries are being fetched
+  uint64_t log_damages = 0;  // found since the start
+};
+
 // What a process has met since its start, for monitoring and for tests that must have met it.
 struct NodeCounters {
   uint64_t snapshots_sent = 0;
@@ -194,6 +203,9 @@ class Node {
   const raft::Configuration& configuration() const;
   NodeStatus status() const;
   NodeCounters counters() const;
+  RepairStatus repair_status() const;
+  // Milliseconds since 1970; not before the time of any applied entry.
+  int64_t ClusterTimeMs() const;
   const NodeTimes& times() const;
   SlowLog& slow_log();
   storage::MvccStore& store();

@@ -77,7 +77,7 @@ void Node::Impl::VerifyFiles(Instant now) {
 }
 
 void Node::Impl::OnDamage(const absl::Status& status) {
-  if (repair->damaged() || stopped_) return;
+  if (repair->found_damage() || stopped_) return;
   if (!IsStoreDamage(status)) return Fatal(status);
   repair->Begin(std::string(ToStd(status.message())));
   seams.logger->Error(
@@ -89,7 +89,8 @@ void Node::Impl::OnDamage(const absl::Status& status) {
 
 // Until the cluster knows it.
 void Node::Impl::TellOwnDamage() {
-  if (repair->damaged() && caught_up_ && !Detached()) own_entries->RaiseCorrupt(identity.member);
+  if (repair->found_damage() && caught_up_ && !Detached())
+    own_entries->RaiseCorrupt(identity.member);
 }
 
 void Node::Impl::OnDifference(const std::vector<raft::NodeId>& wrong) {

@@ -69,6 +69,9 @@ class Node::Impl {
   // Committed entries do not reach the store, or it has not caught up with them again.
   bool Detached() const { return feed_ != Feed::kLive; }
 
+  // node_repair.cc
+  RepairStatus RepairState() const;
+
   // node_turn.cc: what follows from inputs.
   void EndTurn();
   void SendWrites();

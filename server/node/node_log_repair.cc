@@ -50,7 +50,8 @@ absl::StatusOr<std::unique_ptr<storage::Wal>> Node::Impl::OpenOrRebuildLog(
     if (network != nullptr && network->Send(to, std::move(message))) peers_wait_ = true;
   };
   environment.on_failed = [this](const absl::Status& status) { Fatal(status); };
-  log_repair = std::make_unique<LogRepair>(std::move(environment), *std::move(aside));
+  log_repair =
+      std::make_unique<LogRepair>(std::move(environment), *std::move(aside), found->rebuilt);
   return opened;
 }
 

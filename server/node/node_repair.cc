@@ -5,6 +5,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "server/apply/errors.h"
 #include "server/node/log_caller.h"
+#include "server/node/mutants.h"
 #include "server/node/node_impl.h"
 
 namespace keelson::server {
@@ -13,7 +14,7 @@ namespace keelson::server {
 absl::Status Node::Impl::OpenPlaceholder(const absl::Status& damage) {
   machine = nullptr;
   lost_store_ = damage;
-  feed_ = Feed::kDetached;
+  if (!kMutantLostStoreServes) feed_ = Feed::kDetached;
   if (auto status = storage::ReleaseGeneration(seams.fs, StoreRoot(), 0); !status.ok()) {
     return status;
   }
@@ -51,7 +52,8 @@ void Node::Impl::MakeRepair(const RepairRecord& record) {
   environment.on_failed = [this](const absl::Status& status) { Fatal(status); };
   repair = std::make_unique<StoreRepair>(options, std::move(environment), record);
   handed_out_ = core->applied();
-  if (!lost_store_.ok()) repair->Begin(std::string(ToStd(lost_store_.message())));
+  if (!lost_store_.ok() && !kMutantLostStoreServes)
+    repair->Begin(std::string(ToStd(lost_store_.message())));
 }
 
 void Node::Impl::OnStoreFailed(const absl::Status& status) {
@@ -79,6 +81,7 @@ void Node::Impl::TakeCommitted(std::vector<raft::Entry> entries) {
 
 void Node::Impl::AfterRepairSwitch() {
   feed_ = Feed::kReplaying;
+  if (kMutantRepairSkipsLog) feed_ = Feed::kLive;
   lost_store_ = absl::OkStatus();
   proposals->FailAll(errors::TimedOut());
   LoadLeases();
@@ -117,18 +120,29 @@ void Node::Impl::OnRepairMessage(raft::NodeId from, const RepairMessage& message
   if (message.kind == Kind::kAccepted || message.kind == Kind::kRefused) {
     return repair->OnMessage(from, message);
   }
-  damaged_peers_[from] = seams.loop->Now();
   const ClusterFacts& facts = machine->facts();
-  // The alarm of a member that the cluster does not know yet would stop the writes of all.
-  const bool known =
-      facts.FindMember(from.value()) != nullptr && facts.version() >= kOneMemberCorruptVersion;
-  if (core->IsLeader() && !Detached() && known) own_entries->RaiseCorrupt(from);
-  if (message.kind != Kind::kRequest) return;
+  if (message.kind == Kind::kDamaged) {
+    damaged_peers_[from] = seams.loop->Now();
+    // The alarm of a member that the cluster does not know yet would stop the writes of all.
+    const bool known =
+        facts.FindMember(from.value()) != nullptr && facts.version() >= kOneMemberCorruptVersion;
+    if (core->IsLeader() && !Detached() && known) own_entries->RaiseCorrupt(from);
+    return;
+  }
   const bool fit = !OutOfService() && caught_up_ && !facts.HasAlarm(0, AlarmKind::kCorrupt) &&
                    machine->applied() >= message.at_least && core->configuration().IsMember(from);
   network->Send(from, RepairMessage{fit ? Kind::kAccepted : Kind::kRefused});
   peers_wait_ = true;
   if (fit) repair_sender->Send(from, std::max(message.at_least, machine->applied()));
+}
+
+RepairStatus Node::Impl::RepairState() const {
+  using Phase = StoreRepair::Phase;
+  return {.store_damaged = repair->phase() != Phase::kHealthy,
+          .stays_out = repair->phase() == Phase::kStaysOut,
+          .recent_store_repairs = repair->record().repairs,
+          .log_damaged = log_repair->damaged(),
+          .log_damages = log_repair->damages_found()};
 }
 
 bool Node::Impl::IsDamagedPeer(raft::NodeId peer) const {
@@ -138,10 +152,9 @@ bool Node::Impl::IsDamagedPeer(raft::NodeId peer) const {
 }
 
 void Node::Impl::TickRepair(Instant now) {
-  const bool named = machine->facts().IsOutOfService(identity.member.value());
-  if (named && caught_up_ && repair->phase() == StoreRepair::Phase::kHealthy &&
-      machine->applied() >= repair->record().cleared_at) {
-    repair->Begin("the cluster has raised the alarm CORRUPT for this member");
+  if (const absl::Status damage = machine->store().damage(); !damage.ok()) OnDamage(damage);
+  if (caught_up_ && !Detached()) {
+    repair->OnAlarm(machine->facts().IsOutOfService(identity.member.value()));
   }
   repair->Tick(now, guard->full());
   repair_sender->Tick();
@@ -151,5 +164,7 @@ void Node::Impl::TickRepair(Instant now) {
     DropLog(std::min(wal->LastBeyond(4 * options.keep_log_bytes), core->applied()));
   }
 }
+
+RepairStatus Node::repair_status() const { return impl_->RepairState(); }
 
 }  // namespace keelson::server

@@ -1,4 +1,5 @@
 // The node's side of snapshots: checkpoints for others, and putting a received one in place.
+#include <algorithm>
 #include <utility>
 
 #include "raft/config_codec.h"
@@ -179,6 +180,10 @@ absl::StatusOr<std::vector<raft::Entry>> Node::ReadAppliedLog(raft::Index from, 
   return impl_->wal->Read(from, impl_->machine->applied().Next(), max_bytes);
 }
 
+int64_t Node::ClusterTimeMs() const {
+  return std::max(impl_->cluster_clock.NowMs(), impl_->machine->store().View()->timeline().time_ms);
+}
+
 void Node::KeepLongLog() { impl_->options.keep_log_entries = UINT64_MAX; }
 
 void Node::Impl::AfterInstall(const raft::SnapshotMeta& meta) {
@@ -192,9 +197,9 @@ void Node::Impl::AfterInstall(const raft::SnapshotMeta& meta) {
   LoadLeases();
   OnFactsChanged();
   // A store that differed may have been at a later revision.
-  if (repair->damaged())
-    watches->Restart(machine->store().revision(), machine->store().compact_revision());
-  watches->ResetStore(machine->store().revision(), machine->store().compact_revision());
+  const storage::MvccStore& store = machine->store();
+  if (repair->damaged()) watches->Restart(store.revision(), store.compact_revision());
+  watches->ResetStore(store.revision(), store.compact_revision());
   OnAccessChanged();
   snapshot_receiver->Installed();
   seams.logger->Info(

@@ -32,7 +32,8 @@ void StateAudit::Hash(const std::shared_ptr<PieceHash>& hash) {
 void StateAudit::Ask(const PieceHash& hash) {
   piece_ = hash.piece();
   hash_ = hash.hash();
-  lead_ = 0;
+  agreeing_ = differing_ = 0;
+  compacted_ = false;
   deadline_ = env_.loop->Now() + env_.timeout;
   const StateQuestion question{++sequence_, view_->applied().index, view_->revision(), piece_};
   for (const raft::NodeId peer : peers_) {
@@ -44,9 +45,11 @@ void StateAudit::Ask(const PieceHash& hash) {
 void StateAudit::OnAnswer(raft::NodeId from, const StateAnswer& answer) {
   if (answer.sequence != sequence_ || awaited_.erase(from) == 0) return;
   if (answer.outcome == StateAnswer::Outcome::kHashed) {
-    lead_ += answer.hash == hash_ ? 1 : -1;
+    ++(answer.hash == hash_ ? agreeing_ : differing_);
   } else if (answer.outcome == StateAnswer::Outcome::kOtherRevision) {
-    --lead_;
+    ++differing_;
+  } else if (answer.compacted) {
+    compacted_ = true;
   } else {
     peers_.erase(from);
   }
@@ -60,7 +63,7 @@ void StateAudit::Tick(Instant now) {
 }
 
 void StateAudit::Judge() {
-  if (lead_ <= 0) {
+  if (agreeing_ <= differing_ && !(compacted_ && differing_ == 0)) {
     result_ = absl::AbortedError("the other members do not confirm the received state");
     return;
   }

@@ -2,7 +2,9 @@
 //
 // The transfer's checksums only prove that the state is the source's. If the source differs
 // unnoticed, a copy would turn its state into the majority's. So every piece needs more peers that
-// agree than peers that differ. A peer that cannot hash a piece is not asked again. Loop thread.
+// agree than peers that differ. A peer that cannot hash a piece is not asked again. A piece
+// that the peers have compacted meanwhile passes; otherwise a large state would never pass in a
+// cluster that compacts often. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -46,7 +48,9 @@ class StateAudit {
   uint64_t sequence_;
   StatePiece piece_;
   uint32_t hash_ = 0;
-  int lead_ = 0;  // peers that agree, less those that differ
+  int agreeing_ = 0;
+  int differing_ = 0;
+  bool compacted_ = false;  // at a peer
   Instant deadline_;
   std::optional<absl::Status> result_;
   Lifetime lifetime_;

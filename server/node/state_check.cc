@@ -187,39 +187,46 @@ void StateCheck::GoOn(Instant now) {
 
 void StateCheck::OnQuestion(raft::NodeId from, StateQuestion question) {
   const Instant now = environment_.loop->Now();
-  pending_ = Pending{from, std::move(question), now + limits_.answer_within};
+  std::erase_if(pending_, [from](const Pending& earlier) { return earlier.from == from; });
+  pending_.push_back({from, std::move(question), now + limits_.answer_within});
   AnswerPending(now);
 }
 
 // A member that lags answers once it has applied as much.
 void StateCheck::AnswerPending(Instant now) {
-  if (!pending_ || answering_) return;
-  const storage::ReadViewPtr view = environment_.view();
-  const bool behind = view->applied().index < pending_->question.applied;
-  if (behind && now < pending_->until) return;
-  const Pending asked = *std::exchange(pending_, std::nullopt);
+  for (auto next = pending_.begin(); next != pending_.end() && !answering_;) {
+    const storage::ReadViewPtr view = environment_.view();
+    if (view->applied().index < next->question.applied && now < next->until) {
+      ++next;
+      continue;
+    }
+    const Pending asked = std::move(*next);
+    next = pending_.erase(next);
+    Answer(asked, view);
+  }
+}
+
+void StateCheck::Answer(const Pending& asked, const storage::ReadViewPtr& view) {
+  using Outcome = StateAnswer::Outcome;
+  const uint64_t sequence = asked.question.sequence;
+  const auto reply = [this, to = asked.from](const StateAnswer& answer) {
+    environment_.send(to, answer);
+  };
+  if (view->applied().index < asked.question.applied) return reply({sequence, Outcome::kBehind});
   const bool same_point = view->applied().index == asked.question.applied;
-  if (behind) return Reply(asked.from, asked.question.sequence, StateAnswer::Outcome::kBehind);
   if (view->revision() < asked.question.piece.revision ||
       (same_point && view->revision() != asked.question.revision)) {
-    return Reply(asked.from, asked.question.sequence, StateAnswer::Outcome::kOtherRevision);
+    return reply({sequence, Outcome::kOtherRevision});
   }
   answering_ = true;
   Hash(std::make_shared<PieceHash>(view, asked.question.piece),
-       [this, asked](const absl::Status& status, const PieceHash& hash) {
+       [this, reply, sequence](const absl::Status& status, const PieceHash& hash) {
          answering_ = false;
-         const uint64_t sequence = asked.question.sequence;
-         if (status.ok()) {
-           return Reply(asked.from, sequence, StateAnswer::Outcome::kHashed, hash.hash());
-         }
-         Reply(asked.from, sequence, StateAnswer::Outcome::kCannot);
+         reply(status.ok()
+                   ? StateAnswer{sequence, Outcome::kHashed, hash.hash()}
+                   : StateAnswer{sequence, Outcome::kCannot, 0, absl::IsOutOfRange(status)});
          if (absl::IsDataLoss(status)) environment_.on_damage(status);
        });
-}
-
-void StateCheck::Reply(raft::NodeId to, uint64_t sequence, StateAnswer::Outcome outcome,
-                       uint32_t hash) {
-  environment_.send(to, StateAnswer{sequence, outcome, hash});
 }
 
 }  // namespace keelson::server

@@ -104,7 +104,7 @@ class StateCheck {
   void GoOn(Instant now);
   void Reset();
   void AnswerPending(Instant now);
-  void Reply(raft::NodeId to, uint64_t sequence, StateAnswer::Outcome outcome, uint32_t hash = 0);
+  void Answer(const Pending& asked, const storage::ReadViewPtr& view);
 
   const Environment environment_;
   const Limits limits_;
@@ -129,8 +129,8 @@ class StateCheck {
   std::optional<Instant> differs_since_;
   uint64_t walks_ = 0;
 
-  // As a member that is asked.
-  std::optional<Pending> pending_;
+  // As a member that is asked: by the leader, and by members that verify a received state.
+  std::vector<Pending> pending_;  // at most one for each of them
   bool answering_ = false;
 };
 

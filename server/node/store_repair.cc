@@ -45,12 +45,29 @@ void StoreRepair::Save() {
 }
 
 void StoreRepair::Begin(const std::string& cause) {
-  if (damaged()) return;
+  if (found_damage()) return;
+  by_alarm_ = false;
+  if (!damaged()) LeaveService(cause);
+  Save();
+}
+
+void StoreRepair::OnAlarm(bool raised) {
+  // Below `cleared_at`, the member is replaying the alarm of an earlier repair.
+  if (raised && phase_ == Phase::kHealthy && env_.core->applied() >= record_.cleared_at) {
+    by_alarm_ = true;
+    LeaveService("the cluster has raised the alarm CORRUPT for this member");
+  } else if (!raised && by_alarm_ && (phase_ == Phase::kSearching || phase_ == Phase::kStaysOut)) {
+    record_.state = RecordState::kHealthy;
+    Enter(Phase::kHealthy);
+    env_.logger->Warn(kNodeCaller, "the alarm was disarmed; the member serves without a repair");
+  }
+}
+
+void StoreRepair::LeaveService(const std::string& cause) {
   record_.state = RecordState::kDamaged;
   since_ = env_.loop->Now();
   asked_ = raft::NodeId();
   Enter(FirstPhase());
-  Save();
   has_evidence_ = true;
   RunBeside(*env_.runner, Runner::Lane::kStore,
             [fs = env_.fs, dir = options_.data_dir, root = env_.root, cause] {
@@ -81,7 +98,7 @@ void StoreRepair::Announce(Instant now) {
   if (now < announce_at_) return;
   announce_at_ = now + options_.election_timeout / 2;
   for (const raft::NodeId peer : peers_) {
-    env_.send(peer, RepairMessage{RepairMessage::Kind::kDamaged});
+    if (found_damage()) env_.send(peer, RepairMessage{RepairMessage::Kind::kDamaged});
   }
   if (phase_ != Phase::kStaysOut || now < complain_at_) return;
   complain_at_ = now + std::chrono::minutes(10);
@@ -89,8 +106,7 @@ void StoreRepair::Announce(Instant now) {
       kNodeCaller,
       absl::StrCat("the store is damaged after ", record_.repairs,
                    " recent repairs, so the member stays out of service. Check its disk and "
-                   "memory, then replace the member (kvctl member remove, kvctl member add), or "
-                   "delete ",
+                   "memory, then replace the member (kvctl member replace), or delete ",
                    DamageDirectory(options_.data_dir), " and restart it to allow more repairs"));
 }
 
@@ -199,7 +215,7 @@ void StoreRepair::Replayed() {
 }
 
 void StoreRepair::Reject(const std::string& why) {
-  env_.logger->Warn(kNodeCaller, "an attempt to repair the store failed", {{"why", why}});
+  env_.logger->Warn(kNodeCaller, "an attempt to repair the store failed", {{"error", why}});
   audit_ = nullptr;
   if (candidate_) env_.store_switch->Retire(*std::exchange(candidate_, std::nullopt));
   Enter(Phase::kSearching, options_.election_timeout);

@@ -57,8 +57,11 @@ class StoreRepair {
   // `options` outlive it.
   StoreRepair(const NodeOptions& options, Environment environment, RepairRecord record);
 
-  // The store is damaged, or differs. Does nothing if that is known.
+  // The member has found damage in its store. Does nothing if that is known.
   void Begin(const std::string& cause);
+  // Whether the cluster has an alarm CORRUPT for this member. The alarm begins a repair. If an
+  // operator disarms it while no transfer runs, that repair ends.
+  void OnAlarm(bool raised);
   void Tick(Instant now, bool disk_full);
   void OnConnected(raft::NodeId peer) { peers_.insert(peer); }
   void OnMessage(raft::NodeId from, const RepairMessage& message);
@@ -71,10 +74,13 @@ class StoreRepair {
   Phase phase() const { return phase_; }
   const RepairRecord& record() const { return record_; }
   bool damaged() const { return record_.state == RepairRecord::State::kDamaged; }
+  // The cluster does not know of such damage unless the member reports it.
+  bool found_damage() const { return damaged() && !by_alarm_; }
   // The log must not be dropped: a received state may need all of it.
   bool holds_log() const { return phase_ >= Phase::kFetching && phase_ <= Phase::kSwitching; }
 
  private:
+  void LeaveService(const std::string& cause);
   void Announce(Instant now);
   void AskNext(Instant now);
   void Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit);
@@ -99,6 +105,7 @@ class StoreRepair {
   std::optional<storage::OpenedStore> candidate_;
   std::unique_ptr<StateAudit> audit_;
   bool clearing_ = false;  // the entry is on its way
+  bool by_alarm_ = false;  // the log holds the alarm, so the record on disk does not say "damaged"
   bool has_evidence_ = true;
   Lifetime lifetime_;
 };

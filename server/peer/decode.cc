@@ -217,9 +217,15 @@ absl::StatusOr<PeerMessage> GetStateQuestion(const v1::PeerStateQuestion& from) 
 }
 
 absl::StatusOr<PeerMessage> GetStateAnswer(const v1::PeerStateAnswer& from) {
-  StateAnswer to{.sequence = from.sequence(), .hash = from.hash()};
+  StateAnswer to{.sequence = from.sequence(), .hash = from.hash(), .compacted = from.compacted()};
   if (!GetEnum(from.outcome(), StateAnswer::Outcome::kOtherRevision, to.outcome))
     return Bad("answer");
+  return to;
+}
+
+absl::StatusOr<PeerMessage> GetRepair(const v1::PeerRepair& from) {
+  RepairMessage to{.at_least = raft::Index(from.at_least())};
+  if (!GetEnum(from.kind(), RepairMessage::Kind::kRefused, to.kind)) return Bad("repair");
   return to;
 }
 
@@ -282,12 +288,8 @@ absl::StatusOr<PeerMessage> GetSmall(PeerFrame& frame) {
       return GetMemberAnswer(frame.member_answer());
     case PeerFrame::kStateQuestion:
       return GetStateQuestion(frame.state_question());
-    case PeerFrame::kRepair: {
-      RepairMessage to{.at_least = raft::Index(frame.repair().at_least())};
-      if (!GetEnum(frame.repair().kind(), RepairMessage::Kind::kRefused, to.kind))
-        return Bad("repair");
-      return to;
-    }
+    case PeerFrame::kRepair:
+      return GetRepair(frame.repair());
     case PeerFrame::kStateAnswer:
       return GetStateAnswer(frame.state_answer());
     case PeerFrame::kClockReport:

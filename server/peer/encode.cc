@@ -225,6 +225,7 @@ class Encoder {
     to->set_sequence(from.sequence);
     to->set_outcome(static_cast<uint32_t>(from.outcome));
     to->set_hash(from.hash);
+    to->set_compacted(from.compacted);
   }
 
   void operator()(const ClockReport& from) {

@@ -76,7 +76,8 @@ struct StateAnswer {
   enum class Outcome : uint8_t { kHashed = 0, kBehind = 1, kCannot = 2, kOtherRevision = 3 };
   uint64_t sequence = 0;
   Outcome outcome = Outcome::kHashed;
-  uint32_t hash = 0;  // kHashed
+  uint32_t hash = 0;       // kHashed
+  bool compacted = false;  // kCannot: the piece is in the compacted history
 };
 
 // One piece of a snapshot. The first piece carries the manifest and no data.

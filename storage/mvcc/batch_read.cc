@@ -4,7 +4,6 @@
 #include "base/check.h"
 #include "storage/mvcc/batch.h"
 #include "storage/mvcc/read_view.h"
-#include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
 
@@ -66,7 +65,7 @@ absl::Status Batch::Walk(const KeyRange& range, Visit visit) {
     it->Next();
   }
   if (!more.ok()) return more.status();
-  return FromRocks(it->status(), core_->db->Describe("range"));
+  return core_->db->CheckRead(it->status(), "range");
 }
 
 absl::StatusOr<std::vector<KeyValuePtr>> Batch::Range(const KeyRange& range, int64_t at,
@@ -143,7 +142,7 @@ absl::Status Batch::StoredLeaseKeys(int64_t id, std::string_view prefix, LeaseKe
   absl::Status status = VisitAttachments(lease_keys_.get(), prefix, keys);
   if (!status.ok()) return status;
   if (!lease_keys_->status().IsIncomplete()) {
-    return FromRocks(lease_keys_->status(), core_->db->Describe("lease keys"));
+    return core_->db->CheckRead(lease_keys_->status(), "lease keys");
   }
   work_ = work_before;
   keys->clear();
@@ -153,7 +152,7 @@ absl::Status Batch::StoredLeaseKeys(int64_t id, std::string_view prefix, LeaseKe
   auto it = reader_.Iterate(kLeaseKeys, id == -1 ? nullptr : &upper, false);
   status = VisitAttachments(it.get(), prefix, keys);
   if (!status.ok()) return status;
-  return FromRocks(it->status(), core_->db->Describe("lease keys"));
+  return core_->db->CheckRead(it->status(), "lease keys");
 }
 
 absl::StatusOr<std::vector<std::string>> Batch::LeaseKeys(int64_t id) {
@@ -193,7 +192,7 @@ absl::StatusOr<std::optional<std::string>> Batch::NextLeaseKey(int64_t id, std::
     next = std::string(ToView(it->key()));
     break;
   }
-  if (!it->status().ok()) return FromRocks(it->status(), core_->db->Describe("lease keys"));
+  if (!it->status().ok()) return core_->db->CheckRead(it->status(), "lease keys");
   if (next) next->erase(0, prefix.size());
   return next;
 }

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "rocksdb/write_batch.h"
 #include "storage/mvcc/codec.h"
-#include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
 namespace {
@@ -42,7 +41,7 @@ absl::Status ScanHeads(const RocksDb& db, rocksdb::ReadOptions read, const KeyRa
     }
     if (!visit(ToView(it->key()), head.deleted)) break;
   }
-  return FromRocks(it->status(), db.Describe("scan"));
+  return db.CheckRead(it->status(), "scan");
 }
 
 }  // namespace
@@ -148,7 +147,7 @@ absl::Status CountIndex::LoadBuckets(const RocksDb& db, int64_t revision) {
     total_ += static_cast<int64_t>(count);
   }
   if (begins.empty()) Clear();
-  return FromRocks(it->status(), db.Describe("read counts"));
+  return db.CheckRead(it->status(), "read counts");
 }
 
 absl::Status CountIndex::Rebuild(const RocksDb& db) {

@@ -8,7 +8,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
-#include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -43,7 +42,7 @@ class Hash : public SlicedResult<HashResult> {
       if (!status.ok()) return status;
       meter.Spend(it->value().size());
     }
-    absl::Status status = FromRocks(it->status(), reader_.db().Describe("hash"));
+    absl::Status status = reader_.db().CheckRead(it->status(), "hash");
     if (!status.ok()) return status;
     return HashResult{crc_, view_->compact_revision(), revision_};
   }

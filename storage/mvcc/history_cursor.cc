@@ -11,7 +11,6 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
-#include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -63,7 +62,7 @@ class HistoryCursorImpl : public HistoryCursor {
     }
     scanned_all_ = true;
     next_ = {view_->revision() + 1, 0};
-    return FromRocks(it->status(), reader_.db().Describe("history"));
+    return reader_.db().CheckRead(it->status(), "history");
   }
 
   absl::Status Take(Revision rev, std::string_view bytes) {
@@ -176,7 +175,7 @@ class CountByHistory : public SlicedResult<int64_t> {
       }
       meter.Spend(head.key.size());
     }
-    absl::Status status = FromRocks(it->status(), reader_.db().Describe("history"));
+    absl::Status status = reader_.db().CheckRead(it->status(), "history");
     if (!status.ok()) return status;
     KEELSON_CHECK(count_ >= 0, "counting back ends at a count");
     return count_;

@@ -1,7 +1,6 @@
 // The keys of a lease, read slice by slice as those of a range are (range_cursor.cc).
 #include <utility>
 
-#include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -34,7 +33,7 @@ class LeaseKeyCursorImpl : public LeaseKeyCursor {
       meter.Spend(key.size());
     }
     done_ = true;
-    return FromRocks(it->status(), reader_.db().Describe("lease keys"));
+    return reader_.db().CheckRead(it->status(), "lease keys");
   }
 
   bool done() const override { return done_; }

@@ -99,7 +99,7 @@ class StoreImpl : public MvccStore {
       }
       visit(id, ToView(it->value()));
     }
-    return FromRocks(it->status(), db().Describe("leases"));
+    return db().CheckRead(it->status(), "leases");
   }
 
   absl::StatusOr<std::optional<std::string>> GetMeta(std::string_view name) const override {
@@ -114,7 +114,7 @@ class StoreImpl : public MvccStore {
     for (it->Seek(prefix); it->Valid() && it->key().starts_with(prefix); it->Next()) {
       visit(ToView(it->key()).substr(kBlobPrefix.size()), ToView(it->value()));
     }
-    return FromRocks(it->status(), db().Describe("meta"));
+    return db().CheckRead(it->status(), "meta");
   }
 
   uint64_t unflushed_bytes() const override { return core_.unflushed_bytes - core_.spared_bytes; }
@@ -139,6 +139,7 @@ class StoreImpl : public MvccStore {
   std::unique_ptr<VerifyJob> StartVerify(uint64_t from, uint64_t max_bytes) override {
     return MakeVerifyJob(core_.db, from, max_bytes);
   }
+  absl::Status damage() const override { return core_.db->damage(); }
 
   std::unique_ptr<BackgroundJob> StartCheckpoint(const std::string& dir) override {
     return MakeCheckpointJob(core_.db, dir);

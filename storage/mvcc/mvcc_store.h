@@ -125,6 +125,8 @@ class MvccStore {
   // Checks files, from where the last job's next() says (0: from the first), until `max_bytes` are
   // read.
   virtual std::unique_ptr<VerifyJob> StartVerify(uint64_t from, uint64_t max_bytes) = 0;
+  // The first damaged or missing file that any read has met; OK if there was none.
+  virtual absl::Status damage() const = 0;
   // Hard-links the flushed files into `dir` (must not exist; same file system). The result's index
   // is what the checkpoint's own meta says.
   virtual std::unique_ptr<BackgroundJob> StartCheckpoint(const std::string& dir) = 0;

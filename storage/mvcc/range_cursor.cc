@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -70,7 +69,7 @@ class RangeCursorImpl : public RangeCursor {
       meter.Spend(*bytes);
     }
     done_ = true;
-    return FromRocks(it->status(), view_->reader().db().Describe("range"));
+    return view_->reader().db().CheckRead(it->status(), "range");
   }
 
   // Shows the pair that counts, if there is one; returns the bytes that were looked at.

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "storage/mvcc/rocks_fs.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -125,7 +124,7 @@ absl::StatusOr<bool> ViewState::VisitRecords(RecordKind kind, std::string_view p
     visit(ToView(it->key()).substr(family_prefix.size()), ToView(it->value()));
     meter.Spend(it->key().size() + it->value().size());
   }
-  if (auto status = FromRocks(it->status(), db_->Describe("records")); !status.ok()) return status;
+  if (auto status = db_->CheckRead(it->status(), "records"); !status.ok()) return status;
   return true;
 }
 

@@ -5,7 +5,6 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "storage/mvcc/rocks_fs.h"
 
 namespace keelson::storage {
 
@@ -18,7 +17,7 @@ absl::StatusOr<VersionPtr> RecordReader::ReadLatest(std::string_view key) const 
   rocksdb::PinnableSlice value;
   const rocksdb::Status status = db_->db().Get(read_, db_->family(kLatest), ToSlice(key), &value);
   if (status.IsNotFound()) return VersionPtr();
-  if (!status.ok()) return FromRocks(status, db_->Describe("read latest"));
+  if (!status.ok()) return db_->CheckRead(status, "read latest");
   auto version = std::make_shared<Version>();
   if (!DecodeVersion(ToView(value), key, version.get())) {
     return Damaged(
@@ -38,7 +37,7 @@ absl::StatusOr<VersionPtr> RecordReader::ReadUndo(Revision superseded_by, std::s
                         " of key ", absl::CEscape(std::string(key)), " ", std::string(problem));
   };
   if (status.IsNotFound()) return Damaged(name("is missing"));
-  if (!status.ok()) return FromRocks(status, db_->Describe("read undo"));
+  if (!status.ok()) return db_->CheckRead(status, "read undo");
   UndoRecord record;
   if (!DecodeUndo(ToView(value), &record)) return Damaged(name("is damaged"));
   if (record.key != key) return Damaged(name("belongs to another key"));

@@ -128,7 +128,7 @@ absl::StatusOr<std::optional<std::string>> RocksDb::Get(const rocksdb::ReadOptio
   std::string value;
   const rocksdb::Status status = db_->Get(read, families_[family], ToSlice(key), &value);
   if (status.IsNotFound()) return std::nullopt;
-  if (!status.ok()) return FromRocks(status, Describe("read"));
+  if (!status.ok()) return CheckRead(status, "read");
   return value;
 }
 
@@ -137,6 +137,21 @@ absl::StatusOr<std::optional<std::string>> RocksDb::GetFlushed(Family family,
   rocksdb::ReadOptions read;
   read.read_tier = rocksdb::kPersistedTier;
   return Get(read, family, key);
+}
+
+// A missing table file is DataLoss, too: apply would take NotFound for the result of a request.
+absl::Status RocksDb::CheckRead(const rocksdb::Status& status, std::string_view what) const {
+  if (status.ok()) return absl::OkStatus();
+  if (!status.IsCorruption() && !status.IsPathNotFound()) return FromRocks(status, Describe(what));
+  absl::Status damage = absl::DataLossError(absl::StrCat(Describe(what), ": ", status.ToString()));
+  const std::lock_guard lock(mutex_);
+  damage_.Update(damage);
+  return damage;
+}
+
+absl::Status RocksDb::damage() const {
+  const std::lock_guard lock(mutex_);
+  return damage_;
 }
 
 absl::Status RocksDb::Write(rocksdb::WriteBatch* batch) {

@@ -51,6 +51,10 @@ class RocksDb {
   // From the files alone: what a crash now would leave.
   absl::StatusOr<std::optional<std::string>> GetFlushed(Family family, std::string_view key) const;
 
+  // Converts the status of a read, and remembers the first damage that a read has met.
+  absl::Status CheckRead(const rocksdb::Status& status, std::string_view what) const;
+  absl::Status damage() const;
+
   absl::Status Write(rocksdb::WriteBatch* batch);
 
   // Runs after the database was closed, on the thread that let go last.
@@ -78,7 +82,8 @@ class RocksDb {
   std::shared_ptr<rocksdb::Cache> cache_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families_{};
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
+  mutable absl::Status damage_;     // under mutex_
   std::function<void()> released_;  // under mutex_
 };
 

@@ -141,7 +141,11 @@ absl::StatusOr<OpenedStore> OpenGeneration(FileSystem* fs, const std::string& ro
   KEELSON_CHECK(options.fs == nullptr || options.fs == fs, "one disk for both");
   options.dir = GenerationDir(root, generation);
   // Only the first generation begins empty; every other one was received or copied.
-  options.must_exist = generation > 1;
+  // RocksDB would delete the tables of a store whose own file CURRENT is missing.
+  const auto is_table = [](const std::string& name) { return name.ends_with(".sst"); };
+  const auto names = fs->List(options.dir);
+  options.must_exist =
+      generation > 1 || (names.ok() && std::any_of(names->begin(), names->end(), is_table));
   absl::StatusOr<std::unique_ptr<MvccStore>> store = MvccStore::Open(options);
   if (!store.ok()) return store.status();
   return OpenedStore{*std::move(store), generation};

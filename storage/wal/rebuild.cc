@@ -180,6 +180,7 @@ absl::StatusOr<std::unique_ptr<Wal>> OpenOrRebuildLog(FileSystem* fs, const std:
         absl::StrCat(damage, " (the log cannot be rebuilt: ", CauseOf(rebuilt), ")"));
   }
   auto reopened = Wal::Open(fs, dir, options, found);
+  found->rebuilt = true;
   found->notes.push_back(absl::StrCat("rebuilt the damaged log: ", CauseOf(wal.status()),
                                       "; the damaged file is kept as *", kEvidenceSuffix,
                                       "; check the disk"));

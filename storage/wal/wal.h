@@ -58,6 +58,7 @@ struct WalRecovery {
   // The last snapshot that replaced the log, if its marker is still there.
   std::optional<raft::EntryId> snapshot_marker;
   bool cut_torn_tail = false;  // a write that power loss tore was dropped; it was never acked
+  bool rebuilt = false;        // the log was damaged (rebuild.h)
   bool commit_may_be_behind = false;  // the commit file was missing or damaged
   std::vector<std::string> notes;     // for the operator's log
 };

@@ -177,5 +177,19 @@ TEST(DoctorTest, ACertificateIsToldOfAMonthBeforeItEnds) {
   EXPECT_EQ(found(-3).evidence, "that of its client port ended 3 days ago");
 }
 
+TEST(DoctorRepairTest, ARepairIsAFailureWhileItLastsAndAWarningAfterwards) {
+  const auto diagnose = [](const char* metrics) {
+    std::vector<MemberFacts> members = Three();
+    members[1].metrics = Metrics::Parse(metrics);
+    return Of(Diagnose(members, {}), "repair");
+  };
+  EXPECT_EQ(diagnose("keelson_store_damaged 1\n").level, Level::kFailure);
+  EXPECT_EQ(diagnose("keelson_log_damaged 1\n").level, Level::kFailure);
+  EXPECT_EQ(diagnose("keelson_store_recent_repairs 1\n").level, Level::kWarning);
+  EXPECT_EQ(diagnose("keelson_log_damages_found_total 2\n").level, Level::kWarning);
+  const Finding out = diagnose("keelson_store_damaged 1\nkeelson_store_repairs_exhausted 1\n");
+  EXPECT_NE(out.advice.find("kvctl member replace m2"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace keelson::kvctl

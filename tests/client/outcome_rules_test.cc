@@ -52,6 +52,15 @@ TEST(OutcomeRulesTest, AWriteThatWaitedForALoginInVainMayBeSentAgain) {
   EXPECT_TRUE(MayRetry(Effect::kWrites, end));
 }
 
+TEST(OutcomeRulesTest, ACallThatADamagedMemberRefusesGoesToAnotherMember) {
+  const CallEnd end =
+      End(absl::StatusCode::kDataLoss, "etcdserver: corrupt cluster", Reach::kAnswered);
+  EXPECT_EQ(Judge(Effect::kWrites, end), Outcome::kFailed);
+  EXPECT_TRUE(MayRetry(Effect::kWrites, end));
+  EXPECT_TRUE(MayRetry(Effect::kReads, end));
+  EXPECT_TRUE(BlamesEndpoint(end));
+}
+
 TEST(OutcomeRulesTest, AUserThatIsMadeTooEarlyIsMadeAgain) {
   const CallEnd end = End(absl::StatusCode::kUnavailable,
                           "keelson: users and roles are taken once all members run a version that "

@@ -35,7 +35,11 @@ class StateQuestionsTest : public ::testing::Test {
     env.boot_id = boot_id;
     env.view = [this] { return store_.store->View(); };
     env.send = [this](raft::NodeId, const PeerMessage& message) {
-      questions_.push_back(std::get<StateQuestion>(message));
+      if (std::holds_alternative<StateAnswer>(message)) {
+        answers_.push_back(std::get<StateAnswer>(message).sequence);
+      } else {
+        questions_.push_back(std::get<StateQuestion>(message));
+      }
       return true;
     };
     env.configuration = [this]() -> const raft::Configuration& { return configuration_; };
@@ -84,7 +88,8 @@ class StateQuestionsTest : public ::testing::Test {
   raft::Configuration configuration_;
   std::unique_ptr<StateCheck> check_;
   std::vector<StateQuestion> questions_;
-  int whole_walks_ = 0;  // questions that began one
+  std::vector<uint64_t> answers_;  // their sequences
+  int whole_walks_ = 0;            // questions that began one
 };
 
 TEST_F(StateQuestionsTest, AnAnswerToTheProcessBeforeCountsForNothing) {
@@ -97,6 +102,17 @@ TEST_F(StateQuestionsTest, AnAnswerToTheProcessBeforeCountsForNothing) {
   EXPECT_EQ(questions_.size(), 4u) << "it still waits";
   AnswerWrongly(questions_.back().sequence);
   EXPECT_EQ(questions_.size(), 6u) << "they differ: the same piece again";
+}
+
+TEST_F(StateQuestionsTest, QuestionsOfSeveralMembersAreAllAnswered) {
+  Lead(/*boot_id=*/7);
+  StateQuestion question = questions_[0];
+  for (const uint64_t id : {2, 3, 4}) {
+    question.sequence = id;
+    check_->OnQuestion(raft::NodeId(id), question);
+  }
+  RunFor(milliseconds(500));
+  EXPECT_EQ(answers_, (std::vector<uint64_t>{2, 3, 4}));
 }
 
 TEST_F(StateQuestionsTest, WhatStaysAsItWasIsComparedWholeNowAndThen) {

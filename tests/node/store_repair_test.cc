@@ -15,8 +15,8 @@ namespace {
 class StoreRepairTest : public ::testing::Test {
  protected:
   // With `drop_log`, the logs no longer begin at entry 1, so only a peer can help.
-  void Start(size_t members, bool drop_log = true) {
-    server::NodeOptions options = NodeCluster::SmallOptions();
+  void Start(size_t members, bool drop_log = true,
+             server::NodeOptions options = NodeCluster::SmallOptions()) {
     options.wal_segment_bytes = 16 << 10;
     options.flush_after_bytes = 16 << 10;
     options.keep_log_entries = drop_log ? 5 : 5000;
@@ -60,6 +60,20 @@ class StoreRepairTest : public ::testing::Test {
     batch->EndRequest();
     ASSERT_TRUE(batch->Commit(store.applied(), std::nullopt).ok());
   }
+  void SetAlarm(size_t index, bool raised) {
+    etcdserverpb::AlarmRequest alarm;
+    alarm.set_action(raised ? etcdserverpb::AlarmRequest::ACTIVATE
+                            : etcdserverpb::AlarmRequest::DEACTIVATE);
+    alarm.set_alarm(etcdserverpb::CORRUPT);
+    alarm.set_memberid(cluster_->member(index).id().value());
+    ASSERT_TRUE(cluster_->Call(leader_, "/etcdserverpb.Maintenance/Alarm", alarm).ok());
+  }
+  static server::NodeOptions WithoutChecks() {
+    server::NodeOptions options = NodeCluster::SmallOptions();
+    options.corrupt_check_time = Duration(0);
+    options.block_cache_bytes = 1;
+    return options;
+  }
   void ExpectRepair(size_t index, size_t count = 1) {
     ASSERT_TRUE(cluster_->RunUntil([&] {
       return cluster_->LogLines(index, "the store is repaired").size() == count;
@@ -83,6 +97,57 @@ TEST_F(StoreRepairTest, AFollowerWithDamagedTablesReturnsAndKeepsTheEvidence) {
   EXPECT_TRUE(cluster_->WaitForAlarms(leader_, ""));
   const std::string dir = server::DamageDirectory(cluster_->member(ill_).options().data_dir);
   EXPECT_TRUE(cluster_->member(ill_).disk().Exists(dir + "/store/cause").value());
+}
+
+TEST_F(StoreRepairTest, AReadThatMeetsDamageBeginsTheRepair) {
+  Start(3, /*drop_log=*/true, WithoutChecks());
+  Flip(ill_, ".sst");
+  etcdserverpb::RangeRequest all;
+  all.set_key("k");
+  all.set_range_end("l");
+  ASSERT_TRUE(absl::IsDataLoss(cluster_->Call(ill_, "/etcdserverpb.KV/Range", all).status));
+  ExpectRepair(ill_);
+}
+
+TEST_F(StoreRepairTest, AStateThatOnlyItsSourceConfirmsIsRejected) {
+  Start(3, /*drop_log=*/true, WithoutChecks());
+  Tamper((leader_ + 2) % 3);
+  RestartWith(ill_, "pointer");
+  ASSERT_TRUE(
+      cluster_->RunUntil([&] { return cluster_->LogLines(ill_, "do not confirm").size() > 1; }));
+  EXPECT_TRUE(cluster_->node(ill_).OutOfService());
+}
+
+TEST_F(StoreRepairTest, TheTablesOfAStoreWithoutItsFileCurrentAreNotDeleted) {
+  Start(1);
+  cluster_->member(0).Crash();
+  storage::FaultyFileSystem& disk = cluster_->member(0).disk();
+  const std::string dir = storage::GenerationDir(Root(0), 1);
+  const auto tables = [&] {
+    std::vector<std::string> names = disk.List(dir).value();
+    std::erase_if(names, [](const std::string& name) { return !name.ends_with(".sst"); });
+    return names;
+  };
+  const std::vector<std::string> before = tables();
+  ASSERT_TRUE(disk.Remove(dir + "/CURRENT").ok());
+  EXPECT_FALSE(cluster_->member(0).Start().ok());
+  EXPECT_EQ(tables(), before);
+}
+
+TEST_F(StoreRepairTest, AnAlarmThatAnOperatorRaisesReplacesTheStore) {
+  Start(3);
+  SetAlarm(ill_, true);
+  ExpectRepair(ill_);
+}
+
+TEST_F(StoreRepairTest, ADisarmedAlarmEndsARepairThatCannotSucceed) {
+  Start(1);
+  SetAlarm(0, true);
+  ASSERT_TRUE(
+      cluster_->RunUntil([&] { return !cluster_->LogLines(0, "cannot be repaired").empty(); }));
+  SetAlarm(0, false);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->node(0).OutOfService(); }));
+  EXPECT_EQ(cluster_->Get(0, "k7"), value_);
 }
 
 TEST_F(StoreRepairTest, ALeaderThatDiffersReturns) {
@@ -143,7 +208,7 @@ TEST_F(StoreRepairTest, TheFourthDamageKeepsAMemberOutAlsoAfterARestart) {
   cluster_->member(ill_).Crash();
   ASSERT_EQ(cluster_->member(ill_).Start(), absl::OkStatus());
   cluster_->RunFor(std::chrono::seconds(15));
-  EXPECT_TRUE(cluster_->node(ill_).OutOfService());
+  EXPECT_TRUE(cluster_->node(ill_).repair_status().stays_out);
 }
 
 TEST_F(StoreRepairTest, APowerLossAtAnyPointOfARepairIsSurvived) {

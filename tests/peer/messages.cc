@@ -83,8 +83,9 @@ class Dumper {
         m.piece.revision, m.piece.first_revision, m.piece.begin, m.piece.end.value_or("-"));
   }
   void operator()(const StateAnswer& m) {
-    Say("state!", m.sequence, static_cast<int>(m.outcome), m.hash);
+    Say("state!", m.sequence, static_cast<int>(m.outcome), m.hash, m.compacted);
   }
+  void operator()(const RepairMessage& m) { Say("repair", static_cast<int>(m.kind), m.at_least); }
   void operator()(const ClockReport& m) { Say("clock", m.wall_ms); }
   void operator()(const EntriesRequest& m) { Say("entries?", m.boot_id, m.first, m.anchor); }
   void operator()(const EntriesResponse& m) {
@@ -93,7 +94,8 @@ class Dumper {
     (*this)(raft::AppendRequest{.prev = m.prev, .entries = m.entries});
   }
   void operator()(const SnapshotChunk& m) {
-    Say("chunk", m.stream, m.snapshot, m.term, m.manifest, m.file, m.offset, m.last, m.data);
+    Say("chunk", m.stream, m.snapshot, m.term, m.manifest, m.file, m.offset, m.last, m.data,
+        m.repair);
   }
   void operator()(const SnapshotChunkAck& m) {
     Say("ack", m.stream, m.received_bytes, static_cast<int>(m.state), m.reason);
@@ -182,7 +184,9 @@ std::vector<PeerMessage> OneOfEveryKind() {
       2, raft::Index(1), INT64_MAX, {StatePiece::Kind::kChanges, INT64_MAX, 3, "", std::nullopt}});
   all.push_back(ClockReport{INT64_MAX});
   all.push_back(StateAnswer{kBig, StateAnswer::Outcome::kHashed, UINT32_MAX});
-  all.push_back(StateAnswer{3, StateAnswer::Outcome::kCannot, 0});
+  all.push_back(StateAnswer{3, StateAnswer::Outcome::kCannot, 0, true});
+  all.push_back(RepairMessage{RepairMessage::Kind::kRequest, raft::Index(kBig)});
+  all.push_back(SnapshotChunk{.stream = 1, .manifest = "manifest", .repair = true});
   all.push_back(SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "manifest", 0, 0, "", false});
   all.push_back(
       SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "", 3, kBig, std::string(9999, 'd'), true});

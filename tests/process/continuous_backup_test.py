@@ -73,13 +73,20 @@ def verify(members, source):
 
 
 def random_moments_equal_the_model_across_a_killed_follower_and_member(members, model, directory):
+    def record_now():
+        now = datetime.now(UTC)
+        at = now.isoformat(timespec="milliseconds")
+        model.record(at)
+        wait_until(lambda: datetime.now(UTC) > now + timedelta(milliseconds=1), "a new millisecond")
+        return at
+
     def change(follower, rounds):
         for _ in range(rounds):
             for _ in range(4):
                 model.random.choice([model.change_keys, model.change_keys, model.change_users])()
-            follower.wait_until_stored(model.put("marker"))
-            now = datetime.now(UTC) + timedelta(milliseconds=2)  # the follower rounds times up
-            model.record(now.isoformat(timespec="milliseconds"))
+            value = model.put("marker")
+            record_now()
+            follower.wait_until_stored(value)
 
     follower = Follower(members.stack, members.clients, directory)
     follower.wait_for(FULL_BACKUP)
@@ -88,6 +95,8 @@ def random_moments_equal_the_model_across_a_killed_follower_and_member(members, 
     follower.process.wait()
     with open(newest_changes(directory), "ab") as changes:
         changes.write(b"torn")
+    model.put("while no follower runs")
+    unfollowed = record_now()
     model.put("while no follower runs")
     follower = Follower(members.stack, members.clients, directory, "--every=1s")
     follower.wait_for(FULL_BACKUP)
@@ -102,7 +111,7 @@ def random_moments_equal_the_model_across_a_killed_follower_and_member(members, 
     model.record("latest")
     times = [at for at in model.moments if ":" in at]
     revisions = [at for at in model.moments if at.isdigit()]
-    for at in [*model.random.sample(times, MOMENTS // 2), *expiries[:2], "latest",
+    for at in [*model.random.sample(times, MOMENTS // 2), *expiries[:2], unfollowed, "latest",
                *model.random.sample(revisions, MOMENTS // 2)]:
         found = restore(directory, at, members.root)
         assert found == model.moments[at], (at, found, model.moments[at])

@@ -3,7 +3,7 @@ keelson_library(keelson_sim_cluster
   DEPS keelson_api keelson_node keelson_server_peer_codec)
 
 keelson_batches(batches keelson_sim
-  early_loss.cc fresh_reader.cc kv_client.cc lease_client.cc liveness.cc lost_entry.cc main.cc named_writer.cc nemesis.cc network_faults.cc process_faults.cc
+  early_loss.cc fresh_reader.cc kv_client.cc lease_client.cc liveness.cc log_damage.cc lost_entry.cc main.cc named_writer.cc nemesis.cc network_faults.cc process_faults.cc
   reconfigurer.cc rights_client.cc run_seed.cc stamp_check.cc watch_client.cc wrong_directory.cc)
 add_executable(keelson_sim ${batches})
 target_link_libraries(keelson_sim PRIVATE keelson_sim_cluster)

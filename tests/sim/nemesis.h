@@ -11,6 +11,7 @@
 
 #include "tests/sim/cluster.h"
 #include "tests/sim/early_loss.h"
+#include "tests/sim/log_damage.h"
 #include "tests/sim/lost_entry.h"
 #include "tests/sim/wrong_directory.h"
 
@@ -58,6 +59,8 @@ class Nemesis {
   void FillDisk(SimMember& member);
   void FailSyncs();
   void DamageStore();
+  void DamageLogs();
+  void DamageSecondCopy();
   void LieInAmbush();
   void LosePowerAfterCompaction();
   void EndAtSwitchOfStore();
@@ -88,6 +91,7 @@ class Nemesis {
   LostEntry lost_entry_;
   EarlyLoss early_loss_;
   WrongDirectory wrong_directory_;
+  LogDamage log_damage_{cluster_};
   Links unseated_;  // the cuts around the leader that was unseated last
 };
 

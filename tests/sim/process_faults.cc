@@ -28,6 +28,8 @@ void Nemesis::AddProcessFaults() {
   Add("end at a switch of the store", [this] { EndAtSwitchOfStore(); });
   Add("wrong directory", [this] { wrong_directory_.Strike(Any(), Between(5, 2000)); });
   Add("damaged store", [this] { DamageStore(); });
+  Add("damaged log", [this] { DamageLogs(); });
+  Add("damaged second copy", [this] { DamageSecondCopy(); });
   Add("ambush", [this] { LieInAmbush(); });
 }
 
@@ -115,6 +117,27 @@ void Nemesis::DamageStore() {
   if (!disk.FlipBit(path, dice().Below(8 * bytes->size())).ok()) return;
   cluster_.Count("bits flipped in a store");
   if (dice().OneIn(2)) Crash(member);
+}
+
+void Nemesis::DamageLogs() {
+  log_damage_.Strike(dice().OneIn(3) ? cluster_.Current() : std::vector<SimMember*>{&Any()});
+}
+
+// The leader commits with one follower of two, and goes away. That follower's copy is damaged, and
+// the other follower, which lacks the entries, is all that it can reach.
+void Nemesis::DamageSecondCopy() {
+  SimMember* const leader = cluster_.Leader();
+  std::vector<SimMember*> followers = cluster_.Current();
+  std::erase(followers, leader);
+  if (leader == nullptr || followers.size() != 2) return;
+  if (dice().OneIn(2)) std::swap(followers[0], followers[1]);
+  const Duration apart = Between(100, 600);
+  CutFor(Around(*followers[1], true, true), apart + milliseconds(10));
+  KeepQuiet(apart + Between(0, 4000));
+  Later(apart, [this, leader, victim = followers[0]] {
+    CutFor(Around(*leader, true, true), Between(2000, 5000));
+    log_damage_.Strike({victim});
+  });
 }
 
 // Something happens to a member at, or a little after, the next moment of some kind.

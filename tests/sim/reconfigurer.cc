@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "tests/sim/log_damage.h"
 
 namespace keelson::sim {
 namespace {
@@ -162,7 +163,7 @@ Reconfigurer::Changes Reconfigurer::Draw(const raft::Configuration& now) {
 // now and under every change under way, and if all of them know the disk that was there.
 bool Reconfigurer::MayLoseDisk(const SimMember& victim, const raft::Configuration& now) const {
   const uint64_t incarnation = now.IncarnationOf(victim.id());
-  if (incarnation == 0) return false;
+  if (incarnation == 0 || SomeLogIsUnderRepair(cluster_)) return false;
   for (auto& member : cluster_.members()) {
     if (member.get() == &victim || member->retired()) continue;
     // One that was removed and has not heard of it may take the empty disk for the lost one.

@@ -9,6 +9,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/liveness.h"
+#include "tests/sim/log_damage.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/reconfigurer.h"
 #include "tests/sim/stamp_check.h"
@@ -202,7 +203,8 @@ SeedResult RunSeed(uint64_t seed) {
     world.RunUntil(world.now() + std::chrono::milliseconds(20));
   }
   nemesis.Stop();
-  if (cluster.dice().OneIn(2)) {
+  // The only intact copy of an entry may be outside the core.
+  if (cluster.dice().OneIn(2) && !SomeLogIsUnderRepair(cluster)) {
     reconfigurer.Pause();
     RunCoreAlone(cluster);
   }

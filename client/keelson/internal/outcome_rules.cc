@@ -58,6 +58,11 @@ bool IsLearner(const absl::Status& status) {
          status.message() == "etcdserver: rpc not supported for learner";
 }
 
+// The member is out of service, or has met damage in its store. Other members are not affected.
+bool IsDamagedMember(const CallEnd& end) {
+  return end.reach == Reach::kAnswered && absl::IsDataLoss(end.status);
+}
+
 }  // namespace
 
 // etcd 3.4 to 3.7:
@@ -94,6 +99,7 @@ bool IsTooOld(const absl::Status& status) {
 bool MayRetry(Effect effect, const CallEnd& end) {
   if (end.status.ok()) return false;
   if (NeverLeft(end) || IsLearner(end.status) || IsTooEarlyForUsers(end.status)) return true;
+  if (IsDamagedMember(end)) return true;
   if (effect == Effect::kWrites) return false;
   if (IsTooOld(end.status)) return true;
   switch (end.status.code()) {
@@ -111,7 +117,8 @@ bool MayRetry(Effect effect, const CallEnd& end) {
 bool BlamesEndpoint(const CallEnd& end) {
   if (end.status.ok()) return false;
   if (end.reach != Reach::kAnswered) return end.status.code() != absl::StatusCode::kCancelled;
-  return end.status.code() == absl::StatusCode::kUnavailable || IsLearner(end.status);
+  return end.status.code() == absl::StatusCode::kUnavailable || IsLearner(end.status) ||
+         IsDamagedMember(end);
 }
 
 absl::Status StatusOfAttempt(absl::StatusCode code, absl::string_view text) {

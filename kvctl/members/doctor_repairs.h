@@ -1,0 +1,13 @@
+// What the members' metrics show of damage to their data, and of its repair.
+#pragma once
+
+#include <vector>
+
+#include "kvctl/members/doctor.h"
+
+namespace keelson::kvctl {
+
+// Returns nothing for healthy members, and for members that have no such metrics.
+std::vector<Finding> DiagnoseRepairs(const std::vector<MemberFacts>& members);
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,115 @@
+#include "tests/sim/log_damage.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "absl/strings/str_cat.h"
+#include "base/bytes.h"
+#include "base/check.h"
+#include "server/node/log_directory.h"
+#include "storage/wal/wal_format.h"
+
+namespace keelson::sim {
+
+bool SomeLogIsUnderRepair(SimCluster& cluster) {
+  return std::any_of(cluster.members().begin(), cluster.members().end(), [](const auto& member) {
+    const std::string set_aside =
+        storage::JoinPath(server::LogDirectory(member->options()), "0000000000000000.wal");
+    return !member->retired() && member->disk().Exists(set_aside).value_or(true);
+  });
+}
+
+bool LogDamage::MayStrike(SimMember& victim) {
+  constexpr uint64_t kRoomToRebuild = 32 << 20;
+  const auto is_wiped = [](const auto& member) { return member->wiped() && !member->retired(); };
+  return victim.up() && victim.disk().FreeBytes("/").value_or(0) > kRoomToRebuild &&
+         std::none_of(cluster_.members().begin(), cluster_.members().end(), is_wiped) &&
+         cluster_.ledger().Decide([&victim](raft::NodeId id) { return id != victim.id(); });
+}
+
+// The offsets are those of a frame in storage/wal/README.md.
+std::vector<LogDamage::Group> LogDamage::GroupsOf(SimMember& member) {
+  const std::string dir = server::LogDirectory(member.options());
+  const std::vector<std::string> names = member.disk().List(dir).value();
+  std::vector<Group> groups;
+  for (const std::string& name : names) {
+    if (!name.ends_with(".wal")) continue;
+    const std::string path = storage::JoinPath(dir, name);
+    const std::string file = storage::ReadFile(member.disk(), path, 64 << 20).value();
+    for (size_t at = storage::kAreaOffset; at + storage::kFrameBytes <= file.size();
+         at += storage::kWalSectorBytes) {
+      const char* const frame = file.data() + at;
+      const auto entries = GetLittle<uint32_t>(frame + 12);
+      if (GetLittle<uint32_t>(frame + 4) != storage::kFrameTag || entries == 0) continue;
+      const auto prev = GetLittle<uint64_t>(frame + 72);
+      const uint64_t bytes = std::min<uint64_t>(GetLittle<uint32_t>(frame + 8), file.size() - at);
+      groups.push_back({path, at, bytes, GetLittle<uint64_t>(frame + 16), prev, prev + entries});
+    }
+  }
+  std::stable_sort(groups.begin(), groups.end(),
+                   [](const Group& a, const Group& b) { return a.number > b.number; });
+  return groups;
+}
+
+void LogDamage::Strike(const std::vector<SimMember*>& victims) {
+  const auto may_strike = [this](SimMember* victim) { return MayStrike(*victim); };
+  if (SomeLogIsUnderRepair(cluster_) || !std::all_of(victims.begin(), victims.end(), may_strike)) {
+    return;
+  }
+  Dice& dice = cluster_.dice();
+  std::vector<Group> damaged;
+  for (SimMember* const victim : victims) {
+    // A write that is not synced may be torn as well as damaged, which no repair could tell apart.
+    victim->PowerLoss();
+    victim->disk().Repair();
+    std::vector<Group> groups = GroupsOf(*victim);
+    std::erase_if(groups, [&damaged](const Group& group) {
+      return std::any_of(damaged.begin(), damaged.end(), [&group](const Group& other) {
+        return group.prev < other.last && other.prev < group.last;
+      });
+    });
+    if (groups.empty()) {
+      cluster_.StartLater(*victim, std::chrono::milliseconds(5));
+      continue;
+    }
+    // The newest entries are in no store yet.
+    const size_t among = dice.OneIn(4) ? groups.size() : std::min<size_t>(groups.size(), 4);
+    damaged.push_back(groups[dice.Below(among)]);
+    // A lost frame takes entries of earlier groups with it.
+    const bool burst = victims.size() == 1 && dice.OneIn(3);
+    FlipAndStart(*victim, damaged.back(), burst ? 2 + dice.Below(20) : 1);
+  }
+}
+
+void LogDamage::FlipAndStart(SimMember& member, const Group& group, uint64_t flips) {
+  std::vector<uint64_t> bits(flips);
+  for (uint64_t& bit : bits) bit = 8 * group.offset + cluster_.dice().Below(8 * group.bytes);
+  const auto flip = [&] {
+    for (const uint64_t bit : bits) {
+      KEELSON_CHECK(member.disk().FlipBit(group.path, bit).ok(), "the segment is there");
+    }
+  };
+  const auto segment = [&] { return storage::ReadFile(member.disk(), group.path, 64 << 20); };
+  cluster_.world().Tell(absl::StrCat(member.name(), ": ", flips, " bits flip in entries ",
+                                     group.prev + 1, " to ", group.last));
+  flip();
+  const std::string damaged = segment().value().substr(group.offset, group.bytes);
+  const absl::Status started = member.Start();
+  // The old content of a recycled segment is no part of the log until the log's end reaches it.
+  const auto now = segment();
+  if (now.ok() && now->find(damaged, group.offset) == group.offset) flip();
+  if (started.ok()) {
+    cluster_.ledger().OnStart(member.name(), member.node().core());
+    const server::RepairStatus repair = member.node().repair_status();
+    if (repair.log_damages == 0) return;
+    return cluster_.Count(repair.log_damaged ? "damaged logs that needed a peer"
+                                             : "damaged logs rebuilt without a peer");
+  }
+  if (!absl::IsDataLoss(started)) {
+    cluster_.truth().Violated(absl::StrCat(member.name(), " does not start: ", started.ToString()));
+  }
+  cluster_.Count("starts refused for a damaged log");
+  cluster_.StartLater(member, std::chrono::milliseconds(50));
+}
+
+}  // namespace keelson::sim

@@ -1,0 +1,44 @@
+// Flips bits in the logs of stopped members, and starts them again.
+//
+// Every entry keeps an intact copy: members are damaged in different entries, no repair is under
+// way, and no disk is lost meanwhile. A member may refuse to start; it then gets its bits back.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/sim/cluster.h"
+
+namespace keelson::sim {
+
+// Whether a member, running or not, still lacks entries of its damaged log.
+bool SomeLogIsUnderRepair(SimCluster& cluster);
+
+class LogDamage {
+ public:
+  explicit LogDamage(SimCluster& cluster) : cluster_(cluster) {}
+
+  // Does nothing unless the other members could do without each of `victims`.
+  void Strike(const std::vector<SimMember*>& victims);
+
+ private:
+  // One write of the log, with the entries after `prev` up to `last`.
+  struct Group {
+    std::string path;
+    uint64_t offset = 0;
+    uint64_t bytes = 0;
+    uint64_t number = 0;
+    uint64_t prev = 0;
+    uint64_t last = 0;
+  };
+
+  bool MayStrike(SimMember& victim);
+  // Returns the groups with entries, the newest first.
+  static std::vector<Group> GroupsOf(SimMember& member);
+  void FlipAndStart(SimMember& member, const Group& group, uint64_t flips);
+
+  SimCluster& cluster_;
+};
+
+}  // namespace keelson::sim

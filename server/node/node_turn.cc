@@ -191,8 +191,7 @@ void Node::Impl::AfterLarge(Instant begin) {
     keeper->FoundSpent();
     return keeper->LetGo();
   }
-  if (!slice.ok()) return OnStoreFailed(slice.status());
-  Applied(*std::move(slice), begin);
+  slice.ok() ? Applied(*std::move(slice), begin) : OnStoreFailed(slice.status());
   if (!stopped_) keeper->LetGo();
 }
 

@@ -207,6 +207,7 @@ void StoreRepair::Switched() {
   ++record_.repairs;
   Save();
   Enter(Phase::kReplaying);
+  env_.logger->Info(kNodeCaller, "replaced the damaged store; applying the newer entries of the log");
   env_.on_switched();
 }
 

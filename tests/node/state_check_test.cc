@@ -81,12 +81,13 @@ class StateCheckTest : public ::testing::Test {
     ASSERT_TRUE(cluster_->WaitForAlarms(other, absl::StrCat(ill, ":CORRUPT")));
     EXPECT_THAT(cluster_->Get(ill, "k1", /*serializable=*/true), HasSubstr("corrupt cluster"));
     EXPECT_EQ(cluster_->Put(ill, "k1", "x").status, errors::Corrupt());
-    EXPECT_THAT(cluster_->LogLines(ill, "kvctl member replace"), SizeIs(1));
     ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->Put(other, "k2", "x").ok(); }));
     EXPECT_EQ(cluster_->Get(other, "k2"), "x");
     ASSERT_TRUE(cluster_->RunUntil([&] {
       return !cluster_->node(ill).status().is_leader && cluster_->node(ill).HasLeader();
     }));
+    cluster_->RunFor(seconds(1));
+    EXPECT_THAT(cluster_->LogLines(ill, "kvctl member replace"), SizeIs(1));
     EXPECT_THAT(cluster_->fatals(), IsEmpty());
   }
 

@@ -112,6 +112,7 @@ TEST_F(StoreRepairTest, AReadThatMeetsDamageBeginsTheRepair) {
 TEST_F(StoreRepairTest, AStateThatOnlyItsSourceConfirmsIsRejected) {
   Start(3, /*drop_log=*/true, WithoutChecks());
   Tamper((leader_ + 2) % 3);
+  ASSERT_TRUE(cluster_->Put(leader_, "k8", "x").ok());
   RestartWith(ill_, "pointer");
   ASSERT_TRUE(
       cluster_->RunUntil([&] { return cluster_->LogLines(ill_, "do not confirm").size() > 1; }));

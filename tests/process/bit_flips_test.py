@@ -1,8 +1,9 @@
 """A flipped bit in any file of a data directory is never served: bit_flips_test.py BIN.
 
 Run from the repository's root. Each case restores the directories of a killed cluster, flips one
-bit on one member or on all three, and starts the cluster. Every member must then serve the
-acknowledged data, refuse to start, or return errors. The members without damage must serve.
+bit on one member or on all three, and starts the cluster while a client writes to all members.
+A member must repair itself and serve all acknowledged writes, or refuse to start. It may refuse only
+for damage to its identity or its log, and it may wait only if an entry is damaged on all members.
 
 KEELSON_BIT_FLIPS=N tries N places in each kind of file, on one member and on all three. Without
 it, three cases run. KEELSON_BIT_FLIPS_SEED repeats the choice of cases and places.
@@ -19,6 +20,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 import urllib.error
@@ -31,7 +33,6 @@ import cluster as deploy  # noqa: E402: the path comes first
 BIN = Path(sys.argv.pop(1)).resolve()
 DEADLINE = 30
 NAMES = ["m1", "m2", "m3"]
-DATA_LOSS = 15  # the gRPC code
 KINDS = {
     "identity": "identity",
     "log": "wal/*.wal",
@@ -44,7 +45,7 @@ KINDS = {
     "OPTIONS": "db/*/OPTIONS-*",
     "IDENTITY": "db/*/IDENTITY",
 }
-STORE_KINDS = {"pointer", "table", "MANIFEST", "CURRENT", "OPTIONS", "IDENTITY"}
+MAY_STOP = {"identity", "owner", "log"}
 
 
 def encode(data):
@@ -100,26 +101,37 @@ class BitFlipsTest(unittest.TestCase):
             self.model[key] = value
         return revision
 
-    def outcome_of(self, name):
+    def write_until(self, done, written):
+        number = 0
+        while not done.wait(0.002):
+            number += 1
+            key = encode(b"w%06d" % number)
+            if "header" in (self.call(NAMES[number % 3], "put", 0.5, key=key, value=key) or {}):
+                written[key] = key
+
+    def outcome_of(self, name, written):
         """Checks what the member serves. Returns None while its outcome is open."""
         code = self.processes[name].poll()
+        log = (self.dir / f"{name}.log").read_text(errors="replace")
         if code is not None:
-            last_line = (self.dir / f"{name}.log").read_text(errors="replace").splitlines()[-1]
+            last_line = log.splitlines()[-1]
             self.assertGreater(code, 0, last_line)
             self.assertIn(str(self.dir / "live" / name), last_line, "the error names no file")
             return "stopped"
-        response = self.call(name, "range", 0.5, key=encode(b"k"), range_end=encode(b"l"))
+        acknowledged = {**self.model, **written}
+        response = self.call(name, "range", 0.5, key=encode(b"k"), range_end=encode(b"x"))
         if response is None or "code" in response:
-            return "refused reads" if response and response["code"] == DATA_LOSS else None
+            return "waits" if "no reachable member has an intact copy" in log else None
         served = {pair["key"]: pair["value"] for pair in response.get("kvs", [])}
-        self.assertTrue(served == self.model, f"{name} serves other data than was acknowledged")
-        return "served"
+        self.assertTrue(acknowledged.items() <= served.items(), f"{name} lacks acknowledged data")
+        self.assertTrue(all(served[key] == key for key in served.keys() - acknowledged.keys()))
+        return "repaired" if re.search("is repaired|rebuilt the damaged", log) else "served"
 
-    def outcomes(self):
+    def outcomes(self, written=None):
         deadline = time.monotonic() + DEADLINE
         while True:
-            found = {name: self.outcome_of(name) for name in NAMES}
-            if list(found.values()).count("stopped") >= 2:
+            found = {name: self.outcome_of(name, written or {}) for name in NAMES}
+            if sum(outcome in ("stopped", "waits") for outcome in found.values()) >= 2:
                 return {name: outcome or "without a quorum" for name, outcome in found.items()}
             if all(found.values()):
                 return found
@@ -162,16 +174,19 @@ class BitFlipsTest(unittest.TestCase):
                        check=True)
         damaged = self.random.sample(NAMES, count)
         with self.subTest(flips=[self.flip(name, kind) for name in damaged]):
+            done, written = threading.Event(), {}
+            writer = threading.Thread(target=self.write_until, args=(done, written))
             self.start_all()
-            began = time.monotonic()
-            found = self.outcomes()
-            while kind in STORE_KINDS and found[damaged[0]] != "served":
-                self.assertLess(time.monotonic() - began, DEADLINE, found)
-                time.sleep(0.05)
-                found = self.outcomes()
-            print(f"{kind}: settled after {time.monotonic() - began:.1f} s")
-            for name in set(NAMES) - set(damaged):
-                self.assertEqual(found[name], "served", name)
+            writer.start()
+            try:
+                self.outcomes(written)
+            finally:
+                done.set()
+                writer.join()
+            found = self.outcomes(written)
+            for name in NAMES:
+                may_stop = kind in MAY_STOP and name in damaged
+                self.assertTrue(found[name] in ("served", "repaired") or may_stop, found)
             return [found[name] for name in damaged]
         return ["FAILED"]
 

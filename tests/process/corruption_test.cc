@@ -1,5 +1,5 @@
 // One member's data goes wrong: a byte of a file on its disk, or a value that no checksum covers.
-// It is named and out of service within seconds, while the others serve.
+// It leaves service within seconds and repairs itself, while the others serve.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -38,13 +38,7 @@ class CorruptionTest : public ::testing::Test {
     for (int i = 0; i < 50; ++i) {
       ASSERT_TRUE(client_->kv().Put(absl::StrCat("big/", i), std::string(1 << 20, 'v')).ok());
     }
-    ill_ = MemberId(kIll);
     ASSERT_TRUE(WaitUntil(absl::Seconds(20), [this] { return !BiggestTable().empty(); }));
-  }
-  uint64_t MemberId(int index) {
-    const auto status = client_->maintenance().Status(cluster_->member(index).endpoint());
-    EXPECT_TRUE(status.ok()) << status.status();
-    return status.ok() ? status->header.member_id : 0;
   }
   // Of the ill member; empty while there is none.
   std::string BiggestTable() {
@@ -75,35 +69,30 @@ class CorruptionTest : public ::testing::Test {
     (*db)->env().RunFlushes();
   }
 
-  void ExpectOnlyTheIllOutOfService(absl::Time since) {
+  void ExpectRepair(absl::Time since) {
     ServerProcess& ill = cluster_->member(kIll);
-    const auto out_of_service = [&] {
-      return absl::StrContains(ill.LogTail(16000), "it serves no client any more");
+    const auto logged = [&ill](const char* text) {
+      return WaitUntil(absl::Seconds(60),
+                       [&] { return absl::StrContains(ill.LogTail(64000), text); });
     };
-    ASSERT_TRUE(WaitUntil(absl::Seconds(10), out_of_service)) << ill.LogTail();
+    ASSERT_TRUE(logged("the store needs a repair")) << ill.LogTail();
     std::cout << "out of service after " << absl::Now() - since << "\n";
-    const auto alarmed = [&] {
-      const auto alarms = client_->maintenance().Alarms();
-      return alarms.ok() && alarms->alarms.size() == 1 && alarms->alarms[0].member_id == ill_ &&
-             alarms->alarms[0].type == client::AlarmType::kCorrupt;
-    };
-    EXPECT_TRUE(WaitUntil(absl::Seconds(5), alarmed));
-    EXPECT_TRUE(ill.IsRunning()) << "its vote and its log count on";
-    const auto got = ClientOf({ill.endpoint()})->kv().Get(client::KeyRange::Key("big/2"));
-    EXPECT_EQ(got.status().message(), "etcdserver: corrupt cluster");
-    EXPECT_TRUE(client_->kv().Put("after", "1").ok());
-    EXPECT_TRUE(client_->kv().Get(client::KeyRange::Key("big/1")).ok());
-    for (const int index : {0, 2}) {
-      EXPECT_EQ(cluster_->member(index).WaitHealthy(absl::Seconds(5)), absl::OkStatus());
-    }
+    const auto of_all = ClientOf({ill.endpoint(), cluster_->member(0).endpoint()});
+    EXPECT_TRUE(of_all->kv().Get(client::KeyRange::Key("big/1")).ok());
+    EXPECT_TRUE(of_all->kv().Put("during", "1").ok());
+    ASSERT_TRUE(logged("the store is repaired")) << ill.LogTail();
+    const auto got = ClientOf({ill.endpoint()})->kv().Get(client::KeyRange::Key("big/1"));
+    ASSERT_TRUE(got.ok()) << got.status();
+    EXPECT_TRUE(got->kvs.at(0).value == std::string(1 << 20, 'v'));
+    EXPECT_TRUE(client_->maintenance().Alarms().value().alarms.empty());
+    EXPECT_TRUE(fs::exists(Data() + "/member/damaged/store/cause"));
   }
 
   std::unique_ptr<TestCluster> cluster_;
   std::unique_ptr<client::Client> client_;
-  uint64_t ill_ = 0;
 };
 
-TEST_F(CorruptionTest, AByteOfAFileThatFlipsIsFoundByItsChecksum) {
+TEST_F(CorruptionTest, AByteOfAFileThatFlipsIsFoundByItsChecksumAndRepaired) {
   // A file that is still being written would hide it.
   std::string path;
   ASSERT_TRUE(WaitUntil(absl::Seconds(20), [&] {
@@ -119,16 +108,16 @@ TEST_F(CorruptionTest, AByteOfAFileThatFlipsIsFoundByItsChecksum) {
   file.put(static_cast<char>(byte ^ 1));
   file.close();
   ASSERT_TRUE(file.good());
-  ASSERT_NO_FATAL_FAILURE(ExpectOnlyTheIllOutOfService(since));
+  ASSERT_NO_FATAL_FAILURE(ExpectRepair(since));
 }
 
-TEST_F(CorruptionTest, AValueThatDiffersIsFoundByTheOthers) {
+TEST_F(CorruptionTest, AValueThatDiffersIsFoundByTheOthersAndRepaired) {
   cluster_->member(kIll).Stop();
   ASSERT_NO_FATAL_FAILURE(ChangeValue("big/1"));
   const absl::Time since = absl::Now();
   ASSERT_EQ(cluster_->member(kIll).Start(), absl::OkStatus());
   ASSERT_EQ(cluster_->member(kIll).WaitListening(absl::Seconds(20)), absl::OkStatus());
-  ASSERT_NO_FATAL_FAILURE(ExpectOnlyTheIllOutOfService(since));
+  ASSERT_NO_FATAL_FAILURE(ExpectRepair(since));
 }
 
 }  // namespace

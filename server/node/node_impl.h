@@ -203,6 +203,7 @@ class Node::Impl {
   void FeedFromLog();
   bool OnRepairOffer(const raft::SnapshotMeta& meta, uint64_t generation);
   void OnRepairMessage(raft::NodeId from, const RepairMessage& message);
+  void OnSnapshotChunk(raft::NodeId from, SnapshotChunk chunk);
   bool IsDamagedPeer(raft::NodeId peer) const;
   void TickRepair(Instant now);
 

@@ -180,15 +180,17 @@ absl::Status Node::Impl::OpenLog(storage::WalRecovery* found) {
         "this member from the cluster and add it again with an empty --data-dir"));
   }
   if (found->base.index > applied.index && lost_store_.ok()) {
-    const absl::Status too_old = absl::DataLossError(absl::StrCat(
-        dir, ": the log begins after entry ", found->base.index.value(),
-        " but the store ends at entry ", applied.index.value(),
-        "; restore the store, or remove this member and add it again with an empty --data-dir"));
+    const absl::Status too_old = absl::DataLossError(
+        absl::StrCat(dir, ": the log begins after entry ", found->base.index.value(),
+                     " but the store ends at entry ", applied.index.value()));
     if (auto status = OpenPlaceholder(too_old); !status.ok()) return status;
   }
   if (lost_store_.ok()) return FinishSnapshotInstall(found);
   const bool hopeless = identity.log && identity.log->alone && !found->base.index.IsNone();
-  return hopeless || options.force_new_cluster ? lost_store_ : absl::OkStatus();
+  if (!hopeless && !options.force_new_cluster) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      lost_store_.message(),
+      "; no other member can repair the store: restore a backup (kvd snapshot restore)"));
 }
 
 // A crash between the switch to an installed snapshot and its marker in the log leaves a log that

@@ -113,8 +113,7 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
   } else if (auto* about_repair = std::get_if<RepairMessage>(&message)) {
     OnRepairMessage(from, *about_repair);
   } else if (auto* chunk = std::get_if<SnapshotChunk>(&message)) {
-    if (chunk->repair) repair->OnChunk();
-    snapshot_receiver->OnChunk(from, std::move(*chunk));
+    OnSnapshotChunk(from, std::move(*chunk));
   } else if (auto* ack = std::get_if<SnapshotChunkAck>(&message)) {
     snapshot_sender->OnAck(from, *ack);
     repair_sender->OnAck(from, *ack);

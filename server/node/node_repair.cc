@@ -136,6 +136,12 @@ void Node::Impl::OnRepairMessage(raft::NodeId from, const RepairMessage& message
   if (fit) repair_sender->Send(from, std::max(message.at_least, machine->applied()));
 }
 
+void Node::Impl::OnSnapshotChunk(raft::NodeId from, SnapshotChunk chunk) {
+  if (repair->TakesChunk(chunk)) return snapshot_receiver->OnChunk(from, std::move(chunk));
+  network->Send(from, SnapshotChunkAck{chunk.stream, 0, SnapshotChunkAck::State::kRefused,
+                                       "the member does not need this state now"});
+}
+
 RepairStatus Node::Impl::RepairState() const {
   using Phase = StoreRepair::Phase;
   return {.store_damaged = repair->phase() != Phase::kHealthy,
@@ -153,6 +159,8 @@ bool Node::Impl::IsDamagedPeer(raft::NodeId peer) const {
 
 void Node::Impl::TickRepair(Instant now) {
   if (const absl::Status damage = machine->store().damage(); !damage.ok()) OnDamage(damage);
+  if (feed_ == Feed::kDetached && !repair->damaged())
+    repair->Begin("the store has failed during its repair");
   if (caught_up_ && !Detached()) {
     repair->OnAlarm(machine->facts().IsOutOfService(identity.member.value()));
   }

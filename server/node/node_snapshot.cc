@@ -192,7 +192,7 @@ void Node::Impl::AfterInstall(const raft::SnapshotMeta& meta) {
   handed_out_ = meta.last.index;
   feed_ = Feed::kLive;
   lost_store_ = absl::OkStatus();
-  repair->Replayed();
+  repair->OnSnapshotInstalled(machine->store().View());
   proposals->LogSkipped();
   LoadLeases();
   OnFactsChanged();

@@ -53,6 +53,9 @@ void SnapshotReceiver::OnChunk(raft::NodeId from, SnapshotChunk chunk) {
   if (!chunk.manifest.empty()) {
     // Of a leader of the past: it has ended the transfer, or hears soon that it may.
     if (chunk.term < term_ && !chunk.repair) return;
+    if (receiver_ != nullptr && chunk.repair != repair_) {
+      Ack(SnapshotChunkAck::State::kRefused, "another transfer has begun");
+    }
     Drop();
     from_ = from;
     if (!chunk.repair) term_ = chunk.term;

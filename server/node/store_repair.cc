@@ -1,5 +1,6 @@
 #include "server/node/store_repair.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,6 +16,8 @@ using RecordState = RepairRecord::State;
 constexpr int kRepairTimeout = 12;
 constexpr int kAuditTimeout = 3;
 constexpr int kWaitForPeers = 3;
+constexpr int kWaitForLeader = 2;
+constexpr int kMaxAuditPause = 60;
 
 }  // namespace
 
@@ -84,8 +87,9 @@ void StoreRepair::Tick(Instant now, bool disk_full) {
   }
   if (damaged()) Announce(now);
   if (phase_ == Phase::kFetching && now >= deadline_) Reject("the transfer makes no progress");
-  if (phase_ == Phase::kSearching && now >= deadline_) AskNext(now);
-  if (phase_ == Phase::kVerifying && candidate_) TrySwitch(now);
+  if (phase_ == Phase::kSearching && now >= std::max(deadline_, leader_sends_until_)) AskNext(now);
+  if (audit_ != nullptr) TickAudit(now);
+  if (audit_ == nullptr && candidate_) TrySwitch(now);
   if (phase_ == Phase::kClearing) ClearAlarm();
   const bool proven = phase_ == Phase::kHealthy && now - since_ > options_.forget_repairs_after;
   if (proven && std::exchange(record_.repairs, 0) > 0) Save();
@@ -128,7 +132,7 @@ void StoreRepair::AskNext(Instant now) {
         },
         /*audit=*/false);
   }
-  if (now < complain_at_) return;
+  if (now < complain_at_ || now - offered_at_ < kRepairTimeout * options_.election_timeout) return;
   complain_at_ = now + std::chrono::minutes(1);
   env_.logger->Error(kNodeCaller,
                      "the store cannot be repaired: no healthy peer is reachable, and the log is "
@@ -137,20 +141,37 @@ void StoreRepair::AskNext(Instant now) {
 }
 
 void StoreRepair::OnMessage(raft::NodeId from, const RepairMessage& message) {
-  if (from != asked_ || (phase_ != Phase::kSearching && phase_ != Phase::kFetching)) return;
-  if (message.kind == RepairMessage::Kind::kRefused) Enter(Phase::kSearching);
-  if (message.kind == RepairMessage::Kind::kAccepted) OnChunk();
-}
-
-void StoreRepair::OnChunk() {
-  if (phase_ != Phase::kSearching && phase_ != Phase::kFetching) return;
+  if (from != asked_ || !AwaitsState()) return;
+  if (message.kind == RepairMessage::Kind::kRefused) return Enter(Phase::kSearching);
+  offered_at_ = env_.loop->Now();
   Enter(Phase::kFetching, kRepairTimeout * options_.election_timeout);
 }
 
+bool StoreRepair::TakesChunk(const SnapshotChunk& chunk) {
+  if (!AwaitsState()) return !chunk.repair;
+  const Instant now = offered_at_ = env_.loop->Now();
+  if (!chunk.repair) {
+    leader_sends_until_ = now + kWaitForLeader * options_.election_timeout;
+    Enter(Phase::kSearching);
+    return true;
+  }
+  if (now < leader_sends_until_) return false;
+  Enter(Phase::kFetching, kRepairTimeout * options_.election_timeout);
+  return true;
+}
+
 bool StoreRepair::OnReceived(uint64_t generation) {
-  if (phase_ != Phase::kSearching && phase_ != Phase::kFetching) return false;
+  if (!AwaitsState()) return false;
   Open([generation] { return generation; }, /*audit=*/true);
   return true;
+}
+
+void StoreRepair::OnSnapshotInstalled(storage::ReadViewPtr view) {
+  Replayed();
+  if (!AwaitsState() && phase_ != Phase::kVerifying) return;
+  DropCandidate();
+  Enter(Phase::kVerifying);
+  Audit(std::move(view));
 }
 
 void StoreRepair::Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit) {
@@ -165,30 +186,47 @@ void StoreRepair::Open(std::function<absl::StatusOr<uint64_t>()> generation, boo
         if (!made.ok()) storage::ReleaseGeneration(fs, root, *number).IgnoreError();
         return made;
       },
-      [this, audit](Opened opened) {
+      [this, audit, attempt = attempt_](Opened opened) {
+        if (attempt != attempt_) {
+          if (opened.ok()) env_.store_switch->Retire(*std::move(opened));
+          return;
+        }
         if (!opened.ok()) return Reject(std::string(ToStd(opened.status().message())));
         candidate_ = *std::move(opened);
-        if (!audit) return;
-        audit_ = std::make_unique<StateAudit>(
-            StateAudit::Environment{env_.loop, env_.runner, env_.send,
-                                    kAuditTimeout * options_.election_timeout},
-            candidate_->store->View(), peers_, env_.random());
+        if (audit) Audit(candidate_->store->View());
       });
+}
+
+void StoreRepair::Audit(storage::ReadViewPtr view) {
+  audit_ = std::make_unique<StateAudit>(
+      StateAudit::Environment{env_.loop, env_.runner, env_.send,
+                              kAuditTimeout * options_.election_timeout},
+      std::move(view), peers_, env_.random());
 }
 
 void StoreRepair::OnAnswer(raft::NodeId from, const StateAnswer& answer) {
   if (audit_ != nullptr) audit_->OnAnswer(from, answer);
 }
 
+void StoreRepair::TickAudit(Instant now) {
+  audit_->Tick(now);
+  const std::optional<absl::Status> result = audit_->result();
+  if (!result) return;
+  audit_ = nullptr;
+  if (!result->ok()) {
+    Reject(std::string(ToStd(result->message())));
+    // Each attempt transfers the whole state.
+    Enter(Phase::kSearching,
+          std::min(++failed_audits_, kMaxAuditPause) * options_.election_timeout);
+  } else if (candidate_) {
+    Enter(Phase::kVerifying, kRepairTimeout * options_.election_timeout);
+  } else {
+    CountRepair(Phase::kClearing);
+  }
+}
+
 // The state must lie within the committed part of the log, so the log needs no change.
 void StoreRepair::TrySwitch(Instant now) {
-  if (audit_ != nullptr) {
-    audit_->Tick(now);
-    if (!audit_->result()) return;
-    if (!audit_->result()->ok()) return Reject(std::string(ToStd(audit_->result()->message())));
-    audit_ = nullptr;
-    Enter(Phase::kVerifying, kRepairTimeout * options_.election_timeout);
-  }
   const raft::Index index = candidate_->store->applied().index;
   if (index.Next() < env_.core->first_index() || candidate_->generation < env_.generation()) {
     return Reject("the log has moved past the received state");
@@ -199,16 +237,19 @@ void StoreRepair::TrySwitch(Instant now) {
   }
   Enter(Phase::kSwitching);
   env_.on_switching();
-  env_.store_switch->Substitute(*std::exchange(candidate_, std::nullopt), [this] { Switched(); });
+  env_.store_switch->Substitute(*std::exchange(candidate_, std::nullopt), [this] {
+    CountRepair(Phase::kReplaying);
+    env_.on_switched();
+  });
 }
 
-void StoreRepair::Switched() {
+void StoreRepair::CountRepair(Phase next) {
   record_.state = RecordState::kReplaced;
   ++record_.repairs;
+  failed_audits_ = 0;
   Save();
-  Enter(Phase::kReplaying);
-  env_.logger->Info(kNodeCaller, "replaced the damaged store; applying the newer entries of the log");
-  env_.on_switched();
+  Enter(next);
+  env_.logger->Info(kNodeCaller, "replaced the damaged store; catching up with the log");
 }
 
 void StoreRepair::Replayed() {
@@ -217,9 +258,14 @@ void StoreRepair::Replayed() {
 
 void StoreRepair::Reject(const std::string& why) {
   env_.logger->Warn(kNodeCaller, "an attempt to repair the store failed", {{"error", why}});
+  DropCandidate();
+  Enter(Phase::kSearching, options_.election_timeout);
+}
+
+void StoreRepair::DropCandidate() {
+  ++attempt_;
   audit_ = nullptr;
   if (candidate_) env_.store_switch->Retire(*std::exchange(candidate_, std::nullopt));
-  Enter(Phase::kSearching, options_.election_timeout);
 }
 
 // The entry is proposed even if no alarm is known here, so that it follows any that was raised.

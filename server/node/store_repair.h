@@ -66,7 +66,10 @@ class StoreRepair {
   void OnConnected(raft::NodeId peer) { peers_.insert(peer); }
   void OnMessage(raft::NodeId from, const RepairMessage& message);
   void OnAnswer(raft::NodeId from, const StateAnswer& answer);
-  void OnChunk();
+  // Returns false for a chunk of a repair that is not needed, or that would interrupt the leader.
+  bool TakesChunk(const SnapshotChunk& chunk);
+  // A snapshot of the leader has replaced the store. It counts as the repair if it passes the audit.
+  void OnSnapshotInstalled(storage::ReadViewPtr view);
   // Takes over a sealed generation, or returns false.
   bool OnReceived(uint64_t generation);
   void Replayed();
@@ -84,13 +87,17 @@ class StoreRepair {
   void Announce(Instant now);
   void AskNext(Instant now);
   void Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit);
+  void Audit(storage::ReadViewPtr view);
+  void TickAudit(Instant now);
   void TrySwitch(Instant now);
-  void Switched();
+  void CountRepair(Phase next);
+  void DropCandidate();
   void Reject(const std::string& why);
   void ClearAlarm();
   void Save();
   void Enter(Phase phase, Duration timeout = {});
   Phase FirstPhase() const;
+  bool AwaitsState() const { return phase_ == Phase::kSearching || phase_ == Phase::kFetching; }
 
   const NodeOptions& options_;
   const Environment env_;
@@ -98,10 +105,14 @@ class StoreRepair {
   Phase phase_ = Phase::kHealthy;
   Instant since_;  // the damage was found, or the member returned
   Instant deadline_;
+  Instant offered_at_{INT64_MIN / 2};  // a peer last offered its state
+  Instant leader_sends_until_;
   Instant announce_at_;
   Instant complain_at_;
   raft::NodeSet peers_;  // that have connected; the configuration may be lost with the store
   raft::NodeId asked_;
+  uint64_t attempt_ = 0;
+  int failed_audits_ = 0;
   std::optional<storage::OpenedStore> candidate_;
   std::unique_ptr<StateAudit> audit_;
   bool clearing_ = false;  // the entry is on its way

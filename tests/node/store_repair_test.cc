@@ -166,6 +166,19 @@ TEST_F(StoreRepairTest, DamageThatIsFoundAtTheStartIsRepaired) {
   }
 }
 
+TEST_F(StoreRepairTest, AMemberThatAlsoLagsReceivesTheStateOnce) {
+  Start(3);
+  cluster_->member(ill_).Crash();
+  for (int i = 0; i < 60; ++i) ASSERT_TRUE(cluster_->Put(leader_, "later", value_).ok());
+  RestartWith(ill_, "pointer");
+  ASSERT_NO_FATAL_FAILURE(ExpectRepair(ill_));
+  EXPECT_EQ(cluster_->node(ill_).counters().snapshots_installed, 1U);
+  EXPECT_THAT(cluster_->LogLines(ill_, "cannot be repaired"), ::testing::IsEmpty());
+  size_t sent = 0;
+  for (size_t i = 0; i < 3; ++i) sent += cluster_->LogLines(i, "sent database snapshot").size();
+  EXPECT_EQ(sent, 1U);
+}
+
 TEST_F(StoreRepairTest, TwoMembersWithoutAStoreTakeTheStateOfTheThird) {
   Start(3);
   RestartWith(leader_, "pointer");

@@ -59,14 +59,15 @@ class CoreAlone {
     for (size_t i = candidates.size(); i > 1; --i) {
       std::swap(candidates[i - 1], candidates[dice.Below(i)]);
     }
-    const auto decides = [this] {
-      return cluster_.ledger().Decide([this](raft::NodeId id) {
+    const auto decides = [this](const SimMember* without = nullptr) {
+      return cluster_.ledger().Decide([&](raft::NodeId id) {
         const SimMember* const member = cluster_.Find(id);
-        return member != nullptr && InCore(*member);
+        return member != nullptr && member != without && InCore(*member);
       });
     };
     for (SimMember* const member : candidates) {
-      if (decides() && !dice.OneIn(6)) break;
+      // A damaged store can be repaired only from a member that has all that is committed.
+      if (decides(cluster_.damaged_member) && !dice.OneIn(6)) break;
       core_.push_back(member);
     }
     if (!decides()) cluster_.truth().Violated("the cluster was left without a quorum of disks");

@@ -80,6 +80,14 @@ void WrongDirectory::Strike(SimMember& member, Duration later) {
   if (what.empty()) return cluster_.StartLater(member, later);
   if (what == kOldLog || what == kOldData) backups_.erase(&member);
   const absl::Status started = member.Start();
+  if (started.ok() && what == kOldData && member.node().OutOfService()) {
+    // Its store is too old for its log. Only one member may depend on the others' stores.
+    if (cluster_.damaged_member != &member || cluster_.Current().size() < 3) {
+      member.Crash();
+      member.next_options() = right;
+      return cluster_.StartLater(member, later);
+    }
+  }
   if (started.ok() && what == kOldData) {
     cluster_.Count("starts on an older data directory");
     cluster_.ledger().OnStart(member.name(), member.node().core());

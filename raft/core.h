@@ -90,7 +90,7 @@ class Core {
   void SnapshotInstallFailed();
 
   // A member that lost its state machine starts with an empty configuration. Takes the one of a
-  // peer's committed state, if none is known and its entry is committed here. Returns whether it did.
+  // peer's committed state, if none is known and its entry is committed here; then returns true.
   bool LearnConfiguration(const SnapshotMeta& meta);
 
   // Leader: hands over to `target` (none = the voter that is furthest). Proposals are refused until

@@ -67,6 +67,10 @@ std::string AdviceOnUsers(absl::string_view text) {
   return "";
 }
 
+constexpr char kLoginNeedsMajority[] =
+    "A login with a password needs a majority of the members, and a client certificate does not. "
+    "`kvctl endpoint status` shows which members answer.";
+
 std::string Advice(const absl::Status& status) {
   const absl::string_view text = status.message();
   if (absl::StrContains(text, "leader transfer took too long")) {
@@ -93,6 +97,7 @@ std::string Advice(const absl::Status& status) {
     return "A voter is down or was just started: `kvctl endpoint status --cluster` shows which. "
            "Remove one that is lost for good before you add another, or add that with --learner.";
   }
+  if (absl::StrContains(text, "no login at ")) return kLoginNeedsMajority;
   if (absl::StrContains(text, "no leader") || absl::IsDeadlineExceeded(status) ||
       absl::IsUnavailable(status)) {
     return "`kvctl endpoint status` shows which members answer; without a majority of them only "
@@ -100,7 +105,8 @@ std::string Advice(const absl::Status& status) {
            "age.";
   }
   if (absl::StrContains(text, "has been compacted")) {
-    return "What was before is gone. Ask for a later revision, or leave --rev out for the present.";
+    return "The store no longer has that history. Ask for a later moment; a continuous backup may "
+           "still have it (`kvd snapshot restore --at`).";
   }
   if (absl::StrContains(text, "is a future revision")) {
     return "The store has not come that far: `kvctl get KEY -o fields` shows its revision.";

@@ -1,5 +1,6 @@
 // history.
 #include <algorithm>
+#include <deque>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -14,7 +15,7 @@ namespace keelson::kvctl {
 namespace {
 
 struct History {
-  std::vector<client::WatchEvent> events = {};   // oldest first
+  std::deque<client::WatchEvent> events = {};    // oldest first
   int64_t begins = 1;                            // the first revision that is known of
   std::map<int64_t, client::Stamp> stamps = {};  // by revision
 };
@@ -32,21 +33,21 @@ absl::StatusOr<client::WatchBatch> NextOf(client::Watcher& watcher, absl::Time d
   }
 }
 
-// Collects the events from the watch's start on: up to the key's present pair, or where it has none
-// up to the revision at which it had none.
-absl::Status Collect(const client::GetResult& now, absl::Duration timeout, client::Watcher& watcher,
-                     History& history) {
-  const absl::Time deadline = absl::Now() + timeout;
+// Collects the events from the watch's start on: up to the key's present pair, or if `now` has none
+// up to its revision. With a `limit`, older events are dropped on the way.
+absl::Status Collect(const client::GetResult& now, absl::Duration timeout, size_t limit,
+                     client::Watcher& watcher, History& history) {
   const int64_t last = now.kvs.empty() ? now.header.revision : now.kvs[0].mod_revision;
   const auto ready = watcher.WaitReady(timeout);
   if (!ready.ok()) return ready.status();
   while (true) {
-    auto batch = NextOf(watcher, deadline);
+    auto batch = NextOf(watcher, absl::Now() + timeout);
     if (!batch.ok()) return batch.status();
     if (batch->is_progress() && batch->header.revision >= last) return absl::OkStatus();
     for (client::WatchEvent& event : batch->events) {
       if (event.kv.mod_revision > last) return absl::OkStatus();
       history.events.push_back(std::move(event));
+      if (limit > 0 && history.events.size() > limit + 1) history.events.pop_front();
     }
     const bool ends = !now.kvs.empty() && !history.events.empty() &&
                       history.events.back().kv.mod_revision >= last;
@@ -62,15 +63,17 @@ absl::Status AddFirst(const client::Kv& kv, const std::string& key, History& his
   const bool known = !history.events.empty() && !first->kvs.empty() &&
                      history.events[0].kv.mod_revision <= first->kvs[0].mod_revision;
   if (!first->kvs.empty() && !known) {
-    history.events.insert(history.events.begin(), {.kv = first->kvs[0]});
+    history.events.push_front({.kv = first->kvs[0]});
   }
   return absl::OkStatus();
 }
 
 absl::StatusOr<History> ReadHistory(Invocation& invocation, const std::string& key) {
   const client::Kv kv = invocation.client().kv();
-  const auto range = client::KeyRange::Key(key);
-  const auto now = kv.Get(range);
+  const bool prefix = invocation.flags().Bool("prefix");
+  const auto limit = static_cast<size_t>(invocation.flags().Int("limit"));
+  const auto range = prefix ? client::KeyRange::Prefix(key) : client::KeyRange::Key(key);
+  const auto now = kv.Get(range, {.count_only = prefix});
   if (!now.ok()) return now.status();
   // Where the beginning is, only the refusal of an earlier one says; it may move on meanwhile.
   History history;
@@ -78,26 +81,34 @@ absl::StatusOr<History> ReadHistory(Invocation& invocation, const std::string& k
     history.events.clear();
     const auto watcher = invocation.client().Watch(range, history.begins);
     const absl::Status status =
-        Collect(*now, invocation.flags().Duration("command-timeout"), *watcher, history);
+        Collect(*now, invocation.flags().Duration("command-timeout"), limit, *watcher, history);
     const int64_t compacted = watcher->compact_revision();
     if (absl::IsOutOfRange(status) && compacted >= history.begins) {
       history.begins = std::max(compacted, history.begins + 1);
       continue;
     }
     if (!status.ok()) return client::WithOutcome(status, client::Outcome::kFailed);
+    if (prefix) return history;
     if (auto first = AddFirst(kv, key, history); !first.ok()) return first;
     return history;
   }
 }
 
 // An older kvd and etcd have no stamps; their history is shown without.
-absl::Status AddStamps(Invocation& invocation, const std::string& key, History& history) {
-  std::vector<int64_t> revisions;
-  revisions.reserve(history.events.size());
-  for (const client::WatchEvent& event : history.events) revisions.push_back(event.kv.mod_revision);
-  auto stamps = client::History(invocation.client().kv().core()).Stamps(key, revisions);
-  if (stamps.ok()) history.stamps = *std::move(stamps);
-  return absl::IsUnimplemented(stamps.status()) ? absl::OkStatus() : stamps.status();
+absl::Status AddStamps(Invocation& invocation, History& history) {
+  std::map<std::string, std::vector<int64_t>> revisions;  // by the first key that each changed
+  int64_t last = 0;
+  for (const client::WatchEvent& event : history.events) {
+    if (std::exchange(last, event.kv.mod_revision) == event.kv.mod_revision) continue;
+    revisions[event.kv.key].push_back(last);
+  }
+  for (const auto& [key, of_key] : revisions) {
+    auto stamps = client::History(invocation.client().kv().core()).Stamps(key, of_key);
+    if (absl::IsUnimplemented(stamps.status())) break;
+    if (!stamps.ok()) return stamps.status();
+    history.stamps.merge(*stamps);
+  }
+  return absl::OkStatus();
 }
 
 void ShowStamp(const client::Stamp& stamp, JsonObject& object, std::vector<std::string>& row) {
@@ -110,26 +121,34 @@ void ShowStamp(const client::Stamp& stamp, JsonObject& object, std::vector<std::
   row[2] = absl::StrCat(kind, stamp.name.empty() ? "" : " ", Escaped(stamp.name));
 }
 
-Answer ToAnswer(const History& history, const std::string& key, bool hex) {
-  const auto shown = [hex](const std::string& bytes) {
+Answer ToAnswer(const History& history, const std::string& key, const ParsedFlags& flags) {
+  constexpr size_t kTableValueBytes = 200;
+  const bool prefix = flags.Bool("prefix");
+  const auto shown = [hex = flags.Bool("hex")](const std::string& bytes) {
     return hex ? HexBytes(bytes) : Escaped(bytes);
   };
   Answer answer{.columns = {"REVISION", "TIME", "AUTHOR", "CHANGE", "VERSION", "LEASE", "VALUE"}};
+  if (prefix) answer.columns.insert(answer.columns.begin() + 4, "KEY");
   JsonArray array;
   for (auto event = history.events.rbegin(); event != history.events.rend(); ++event) {
     const bool put = event->type == client::WatchEvent::Type::kPut;
     const client::KeyValue& pair = event->kv;
-    absl::StrAppend(&answer.plain, pair.mod_revision, put ? " PUT " : " DELETE",
-                    put ? shown(pair.value) : "", "\n");
-    answer.rows.push_back({std::to_string(pair.mod_revision), "", "", put ? "put" : "delete",
-                           put ? std::to_string(pair.version) : "",
-                           pair.lease == 0 ? "" : LeaseText(pair.lease),
-                           put ? shown(pair.value) : ""});
+    absl::StrAppend(&answer.plain, pair.mod_revision, put ? " PUT" : " DELETE",
+                    prefix ? " " + shown(pair.key) : "", put ? " " + shown(pair.value) : "", "\n");
+    std::vector<std::string>& row = answer.rows.emplace_back(std::vector<std::string>{
+        std::to_string(pair.mod_revision), "", "", put ? "put" : "delete",
+        put ? std::to_string(pair.version) : "", pair.lease == 0 ? "" : LeaseText(pair.lease),
+        shown(pair.value.substr(0, kTableValueBytes)) +
+            (pair.value.size() > kTableValueBytes ? "..." : "")});
     JsonObject object;
     object.Int("mod_revision", pair.mod_revision).Text("type", put ? "PUT" : "DELETE");
+    if (prefix) {
+      row.insert(row.begin() + 4, shown(pair.key));
+      object.Raw("key", JsonBase64(pair.key));
+    }
     if (put) object.Int("version", pair.version).Raw("value", JsonBase64(pair.value));
     const auto stamp = history.stamps.find(pair.mod_revision);
-    if (stamp != history.stamps.end()) ShowStamp(stamp->second, object, answer.rows.back());
+    if (stamp != history.stamps.end()) ShowStamp(stamp->second, object, row);
     array.Raw(object.SomeInt("lease", pair.lease)
                   .SomeText("lease_hex", pair.lease == 0 ? "" : LeaseText(pair.lease))
                   .Done());
@@ -155,10 +174,13 @@ ExitCode RunHistory(Invocation& invocation) {
     invocation.err() << "kvctl: what was before revision " << history->begins
                      << " has been compacted away\n";
   }
-  if (auto status = AddStamps(invocation, key, *history); !status.ok()) {
+  if (auto status = AddStamps(invocation, *history); !status.ok()) {
     return invocation.Report(status);
   }
-  invocation.writer().Show(ToAnswer(*history, key, invocation.flags().Bool("hex")));
+  invocation.writer().Show(ToAnswer(*history, key, invocation.flags()));
+  if (history->events.empty() && key.ends_with('/') && !invocation.flags().Bool("prefix")) {
+    invocation.err() << "kvctl: this key has no history; --prefix shows the keys below it\n";
+  }
   return history->events.empty() ? kNotFound : kOk;
 }
 
@@ -171,15 +193,17 @@ std::vector<Command> HistoryCommands() {
        .summary = "Show the versions of a key with their times and authors",
        .details =
            R"(As far as history goes: a compaction drops what was before it, and stderr says so. Exits with 3 if
-nothing is known of the key.
+nothing is known of the key. The table shows the first 200 bytes of a value.
 )",
        .examples = R"(  kvctl history greeting
   kvctl history greeting --limit 3 -o json
+  kvctl history /config/ --prefix --limit 20
 )",
        .flags = {{.name = "limit",
                   .kind = FlagSpec::Kind::kInt,
                   .value_name = "N",
-                  .help = "the newest N only"}},
+                  .help = "the newest N only"},
+                 {.name = "prefix", .help = "the changes of all keys that begin with KEY"}},
        .min_arguments = 1,
        .max_arguments = 1,
        .default_output = OutputFormat::kTable,

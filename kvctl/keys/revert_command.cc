@@ -61,15 +61,17 @@ Answer RevertAnswer(const RevertResult& result, int64_t target, const ParsedFlag
   return answer;
 }
 
-std::string RevertSummary(const RevertResult& result, int64_t target, bool dry_run) {
+std::string RevertSummary(const RevertResult& result, int64_t target, const ParsedFlags& flags) {
   if (result.refused) {
     return "nothing was changed, because the keys marked with ! had leases that have ended. Add "
            "--ended-leases skip to leave these keys as they are, or --ended-leases detach to "
            "restore them without a lease.";
   }
-  if (dry_run) {
-    return absl::StrCat("this dry run changed nothing. To make exactly these changes, use --to ",
-                        target, " --if-unchanged-since ", result.previous_revision, ".");
+  if (flags.Bool("dry-run")) {
+    return absl::StrCat(
+        "this dry run changed nothing. To make exactly these changes, use --to ", target,
+        " --if-unchanged-since ", result.previous_revision,
+        flags.Given("ended-leases") ? " --ended-leases " + flags.String("ended-leases") : "", ".");
   }
   if (result.revision == result.previous_revision) return "no key needed a change.";
   return absl::StrCat("revision ", result.revision, " reverted the keys to revision ", target,
@@ -91,7 +93,7 @@ ExitCode RunRevert(Invocation& invocation) {
   const auto result = history.Revert(invocation.arguments()[0], *target, *options);
   if (!result.ok()) return invocation.Report(result.status());
   invocation.writer().Show(RevertAnswer(*result, *target, flags));
-  invocation.err() << "kvctl: " << RevertSummary(*result, *target, options->dry_run) << "\n";
+  invocation.err() << "kvctl: " << RevertSummary(*result, *target, flags) << "\n";
   return result->refused ? kFailed : kOk;
 }
 
@@ -99,34 +101,35 @@ ExitCode RunRevert(Invocation& invocation) {
 
 std::vector<Command> RevertCommands() {
   using Kind = FlagSpec::Kind;
-  return {{.name = "revert",
-           .arguments = "PREFIX",
-           .summary = "Give all keys below a prefix their earlier values, atomically",
-           .details =
-               R"(Prints + for a key that is created again, ~ for one that gets its old value, and - for one that
+  return {
+      {.name = "revert",
+       .arguments = "PREFIX",
+       .summary = "Give all keys below a prefix their earlier values, atomically",
+       .details =
+           R"(Prints + for a key that is created again, ~ for one that gets its old value, and - for one that
 is deleted. All changes form one new revision, so a revert can be undone. The prefix may hold up to
 100,000 keys, and the changes up to 32 MiB. A prefix that covers /keelson/ is refused.
 )",
-           .examples = R"(  kvctl revert /config/ --to "10m ago" --dry-run
+       .examples = R"(  kvctl revert /config/ --to "10m ago" --dry-run
   kvctl revert /config/ --to 120
 )",
-           .flags = {{.name = "to",
-                      .kind = Kind::kString,
-                      .value_name = "REVISION|TIME",
-                      .help = "a revision, or a time such as \"10m ago\""},
-                     {.name = "dry-run", .help = "only print the changes", .fallback = "false"},
-                     {.name = "ended-leases",
-                      .kind = Kind::kString,
-                      .value_name = "HOW",
-                      .help = "for keys whose lease has ended: refuse, skip or detach",
-                      .fallback = "refuse"},
-                     {.name = "if-unchanged-since",
-                      .kind = Kind::kInt,
-                      .value_name = "N",
-                      .help = "fail if a key below PREFIX differs from revision N"}},
-           .min_arguments = 1,
-           .max_arguments = 1,
-           .run = RunRevert}};
+       .flags = {{.name = "to",
+                  .kind = Kind::kString,
+                  .value_name = "REVISION|TIME",
+                  .help = "a revision, or a time such as \"10m ago\""},
+                 {.name = "dry-run", .help = "only print the changes", .fallback = "false"},
+                 {.name = "ended-leases",
+                  .kind = Kind::kString,
+                  .value_name = "HOW",
+                  .help = "for keys whose lease has ended: refuse, skip or detach",
+                  .fallback = "refuse"},
+                 {.name = "if-unchanged-since",
+                  .kind = Kind::kInt,
+                  .value_name = "N",
+                  .help = "fail if a key below PREFIX differs from revision N"}},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .run = RunRevert}};
 }
 
 }  // namespace keelson::kvctl

@@ -65,8 +65,8 @@ absl::Status SaveFromAny(const Invocation& invocation, const std::string& path) 
       if (result.status.ok() || result.is_local_error) return result.status;
       status = result.status;
     }
-    invocation.err() << "kvctl: skipped " << FailureOf(endpoint, std::string(status.message()))
-                     << "\n";
+    invocation.err() << "kvctl: skipped a member: "
+                     << FailureOf(endpoint, std::string(status.message())) << "\n";
   }
   if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
   return absl::UnavailableError(
@@ -79,7 +79,7 @@ absl::Status BackUp(const Invocation& invocation, const std::string& directory, 
   const std::string path = BackupPathAt(directory, absl::Now());
   if (absl::Status status = SaveFromAny(invocation, path); !status.ok()) return status;
   invocation.out() << path << std::endl;
-  return keep > 0 ? RemoveOldestBackups(directory, path, keep) : absl::OkStatus();
+  return keep > 0 ? RemoveOldestBackups(directory, path, keep, invocation.err()) : absl::OkStatus();
 }
 
 ExitCode RunBackup(Invocation& invocation) {

@@ -194,7 +194,8 @@ class BackupFollower {
     const size_t keep = std::exchange(keep_, options_.keep);
     const absl::Status removed =
         keep == 0 ? absl::OkStatus()
-                  : RemoveOldestBackups(options_.directory, current_->full_backup(), keep);
+                  : RemoveOldestBackups(options_.directory, current_->full_backup(), keep,
+                                        invocation_.err());
     if (!removed.ok()) Say(std::string(removed.message()));
     invocation_.out() << current_->full_backup() << std::endl;
   }

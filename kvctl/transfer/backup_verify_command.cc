@@ -12,6 +12,7 @@
 #include "kvctl/cli/command.h"
 #include "kvctl/output/table.h"
 #include "kvctl/transfer/backup_directory.h"
+#include "proto/keelson/backup_files.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -115,14 +116,16 @@ ExitCode RunBackupVerify(Invocation& invocation) {
   const std::string& named = invocation.arguments()[0];
   std::error_code error;
   const bool is_directory = std::filesystem::is_directory(named, error);
-  const auto paths = is_directory ? ListBackups(named) : std::vector<std::string>{named};
+  const auto paths = is_directory ? ListBackupsWithMissing(named) : std::vector<std::string>{named};
   if (!paths.ok()) return invocation.Report(paths.status());
   std::vector<VerifiedBackup> backups;
   for (const std::string& path : *paths) {
     if (invocation.err_is_terminal()) invocation.err() << "verifying " << path << std::endl;
     backups.push_back(VerifyOneBackup(invocation, path));
     // --keep may have removed it meanwhile.
-    if (is_directory && !std::filesystem::exists(path, error)) backups.pop_back();
+    const bool exists = std::filesystem::exists(path, error) ||
+                        std::filesystem::exists(path + backup_files::kChangesSuffix, error);
+    if (is_directory && !exists) backups.pop_back();
   }
   if (backups.empty()) {
     return invocation.Report(

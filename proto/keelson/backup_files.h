@@ -26,4 +26,10 @@ inline bool IsFullBackupName(std::string_view name) {
   return true;
 }
 
+// Returns the name of the full backup to which a file belongs, or nothing for any other file.
+inline std::string_view FullBackupOf(std::string_view name) {
+  if (name.ends_with(kChangesSuffix)) name.remove_suffix(sizeof(kChangesSuffix) - 1);
+  return IsFullBackupName(name) ? name : std::string_view();
+}
+
 }  // namespace keelson::backup_files

@@ -32,8 +32,8 @@ struct StoredIdentity {
 // As of one moment. Any thread, once loaded.
 class AuthorityState {
  public:
-  // What `view` says. A value that can't be parsed counts as one that is not there. Takes long where
-  // many keys are revoked.
+  // What `view` says. A value that can't be parsed counts as one that is not there. Takes long
+  // where many keys are revoked.
   void Load(const storage::ReadView& view);
   // False if the store could not be read: the revoked keys are then unknown.
   bool loaded() const { return loaded_; }

@@ -7,6 +7,7 @@
 #include "base/record_file.h"
 #include "proto/keelson/backup_files.h"
 #include "raft/entry.h"
+#include "server/etcd/etcd_backup.h"
 #include "server/node/cluster_clock.h"
 #include "storage/snapshot/archive.h"
 
@@ -130,9 +131,11 @@ absl::Status ReadChanges(storage::FileSystem& fs, const std::string& path,
 }
 
 absl::StatusOr<Chain> ScanChain(storage::FileSystem& fs, const std::string& path, absl::Time time) {
+  if (EtcdBackup::IsOne(fs, path)) return Chain{.path = path, .is_etcd_file = true};
   const auto archive = storage::ArchiveReader::Open(&fs, path);
   if (!archive.ok()) return archive.status();
   const storage::ArchiveFacts& facts = (*archive)->facts();
+  if (!facts.has_checksum) return absl::DataLossError(path + " is cut short");
   const Chain full{.path = path,
                    .base = facts.manifest.id,
                    .base_revision = facts.manifest.revision,

@@ -28,8 +28,9 @@ struct Chain {
     absl::Time time = {};
   };
 
-  std::string path = {};    // of the full backup
-  raft::EntryId base = {};  // the last entry that the full backup contains
+  std::string path = {};      // of the full backup
+  bool is_etcd_file = false;  // It has no changes, and the fields below are not set.
+  raft::EntryId base = {};    // the last entry that the full backup contains
   int64_t base_revision = 0;
   std::optional<int64_t> series = {};  // absent without a change file
   // The first and the last mark from `base` on. Both are set, or neither.

@@ -21,8 +21,9 @@ absl::StatusOr<std::vector<Chain>> ScanChains(storage::FileSystem& fs, const std
   }
   std::vector<Chain> chains;
   for (const std::string& name : *names) {
-    if (!backup_files::IsFullBackupName(name)) continue;
-    const std::string full = storage::JoinPath(path, name);
+    const std::string_view full_name = backup_files::FullBackupOf(name);
+    const std::string full = storage::JoinPath(path, full_name);
+    if (full_name.empty() || (!chains.empty() && chains.back().path == full)) continue;
     auto chain = ScanChain(fs, full, time);
     chains.push_back(chain.ok() ? *std::move(chain)
                                 : Chain{.path = full, .damage = chain.status()});
@@ -35,6 +36,7 @@ std::string DescribeChains(const std::vector<Chain>& chains) {
   std::string text;
   for (const Chain& chain : chains) {
     absl::StrAppend(&text, "\n  ", chain.path, ":");
+    if (chain.is_etcd_file) absl::StrAppend(&text, " in etcd's format; restore it without --at");
     if (chain.base_revision > 0) {
       absl::StrAppend(&text, " revisions ", chain.base_revision, " to ", chain.last_revision());
     }

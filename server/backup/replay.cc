@@ -213,7 +213,7 @@ class BackupAtMoment final : public Backup {
 absl::StatusOr<std::unique_ptr<Backup>> OpenMoment(storage::FileSystem& fs, Moment moment,
                                                    RecordedHash recorded_hash) {
   auto full = Backup::Open(fs, moment.chain.path);
-  if (!full.ok()) return full.status();
+  if (!full.ok() || moment.chain.is_etcd_file) return full;
   return std::make_unique<BackupAtMoment>(fs, *std::move(full), std::move(moment), recorded_hash);
 }
 

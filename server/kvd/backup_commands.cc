@@ -29,7 +29,8 @@ absl::StatusOr<std::string> VerifyChainIn(storage::FileSystem& fs, const Chain& 
   const auto hash = HashState(opened->store->View());
   if (!hash.ok()) return hash.status();
   JsonObject result;
-  result.Int("first_revision", chain.base_revision).Int("last_revision", hash->revision());
+  result.Int("first_revision", chain.is_etcd_file ? hash->revision() : chain.base_revision)
+      .Int("last_revision", hash->revision());
   if (chain.first && chain.last) {
     result.Text("first_time", FormatPointInTime(chain.first->time));
     result.Text("last_time", FormatPointInTime(chain.last->time));
@@ -60,7 +61,8 @@ absl::StatusOr<std::unique_ptr<Backup>> OpenBackupAt(storage::FileSystem& fs,
     absl::StrAppend(&source, " with its changes up to ",
                     FormatPointInTime(moment->chain.last->time));
   }
-  std::fprintf(stderr, "restoring from %s\n", source.c_str());
+  if (!moment->chain.series) source += ", which has no change file";
+  std::fprintf(stderr, "restoring from %s; give all members the same --at\n", source.c_str());
   return OpenMoment(fs, *std::move(moment), RecordedHash::kIgnore);
 }
 

@@ -41,7 +41,7 @@ kvd snapshot convert FILE OUT
     Writes a backup for etcd from a snapshot of Keelson; `etcdutl snapshot restore` restores it.
 
 kvd snapshot verify FILE [--scratch-dir DIR]
-    Restores a backup of Keelson with its changes below DIR (default: $TMPDIR or /var/tmp), compares
+    Restores a backup with its changes below DIR (default: $TMPDIR or /var/tmp), compares
     it with the recorded hash, removes it, and prints JSON. `kvctl backup verify` runs this.
 
 kvd snapshot restore FILE --data-dir DIR [flags]

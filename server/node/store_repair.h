@@ -68,7 +68,7 @@ class StoreRepair {
   void OnAnswer(raft::NodeId from, const StateAnswer& answer);
   // Returns false for a chunk of a repair that is not needed, or that would interrupt the leader.
   bool TakesChunk(const SnapshotChunk& chunk);
-  // A snapshot of the leader has replaced the store. It counts as the repair if it passes the audit.
+  // The leader's snapshot has replaced the store. It counts as the repair if it passes the audit.
   void OnSnapshotInstalled(storage::ReadViewPtr view);
   // Takes over a sealed generation, or returns false.
   bool OnReceived(uint64_t generation);

@@ -60,12 +60,13 @@ HandshakeVerdict JudgeCommon(const PeerIdentity& self, const v1::PeerHandshake& 
                              HandshakeVerdict verdict, const AdmitPeer& admit) {
   const std::string member = absl::StrCat("member ", Hex(other.from()));
   if (other.cluster_id() != self.cluster_id) {
-    return Refuse(
-        std::move(verdict), PeerRefusal::kOtherCluster,
-        absl::StrCat(member, " belongs to cluster ", Hex(other.cluster_id()), ", this is cluster ",
-                     Hex(self.cluster_id),
-                     ": compare --initial-cluster and --initial-cluster-token of both; who joins "
-                     "starts on an empty --data-dir with --initial-cluster-state existing"));
+    return Refuse(std::move(verdict), PeerRefusal::kOtherCluster,
+                  absl::StrCat(member, " belongs to cluster ", Hex(other.cluster_id()),
+                               ", this is cluster ", Hex(self.cluster_id),
+                               ": compare --initial-cluster and --initial-cluster-token of both, "
+                               "and after a restore its file and --at; "
+                               "a member that joins starts on an empty --data-dir with "
+                               "--initial-cluster-state existing"));
   }
   const uint32_t version = std::min(other.max_version(), kMaxPeerVersion);
   if (version < std::max(other.min_version(), kMinPeerVersion)) {

@@ -45,9 +45,10 @@ absl::Status SnapshotReceiver::Prepare() {
   absl::StatusOr<uint64_t> free = fs_->FreeBytes(root_);
   if (!free.ok()) return free.status();
   if (*free < manifest_.total_bytes() + kSpareBytes) {
-    return absl::ResourceExhaustedError(absl::StrCat("a snapshot of ", manifest_.total_bytes(),
-                                                     " bytes does not fit into ", root_, " with ",
-                                                     *free, " bytes free: make room on that disk"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("a snapshot of ", manifest_.total_bytes(), " bytes does not fit into ", root_,
+                     " with ", *free, " bytes free; it needs ",
+                     manifest_.total_bytes() + kSpareBytes, ": make room on that disk"));
   }
   status = fs_->CreateDirectories(dir);
   if (status.ok()) status = WriteFileDurably(*fs_, manifest_path, encoded);

@@ -6,6 +6,7 @@ Run from the repository's root.
 import contextlib
 import fcntl
 import json
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -121,6 +122,22 @@ def a_member_without_a_quorum_is_skipped_by_backup_and_named_by_snapshot_save(me
     assert json.loads(status)["totalKey"] == 1, status
 
 
+def keep_spares_the_last_backup_of_a_cluster_that_was_emptied(members, directory):
+    single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31640)
+    single.peers, url = single.peers[:1], single.clients[:1]
+    single.start(0)
+    wait_until(lambda: kvctl(url, "put", "precious", "1").returncode == 0, "it serves")
+    precious = back_up(url, directory, "--keep=1")
+    single.kill(0)
+    shutil.rmtree(single.root / "m0")
+    single.start(0)
+    single.wait_until_ready(0)
+    for _ in range(3):
+        ran = kvctl(url, "backup", directory, "--keep=1")
+    assert names(directory) == {precious.name, Path(ran.stdout.strip()).name}, names(directory)
+    assert "restored or replaced" in ran.stderr, ran
+
+
 def main():
     with tempfile.TemporaryDirectory() as root, contextlib.ExitStack() as stack:
         members = Members(Path(root), stack, 31610)
@@ -129,6 +146,7 @@ def main():
         wait_until(lambda: kvctl(members.clients, "endpoint", "health").returncode == 0,
                    "the members serve")
         for scenario in (keep_removes_only_older_backups_and_never_the_new_one,
+                         keep_spares_the_last_backup_of_a_cluster_that_was_emptied,
                          the_part_of_a_killed_run_is_removed_and_that_of_a_running_one_stays,
                          a_snapshot_is_not_saved_over_one_that_is_being_saved,
                          a_member_without_a_quorum_is_skipped_by_backup_and_named_by_snapshot_save):

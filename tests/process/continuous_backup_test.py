@@ -238,6 +238,27 @@ def damage_fails_verify_and_leaves_earlier_moments(members, model, directory):
     assert len(list(copied.iterdir())) == 4 and changes.exists(), list(copied.iterdir())
 
 
+def a_full_backup_that_is_cut_short_or_missing_is_named(members, _, directory):
+    copied = Path(shutil.copytree(directory, directory.with_name("incomplete")))
+    full = newest_changes(copied).with_suffix("")
+    os.truncate(full, full.stat().st_size - 32)
+    assert f"{full} is cut short" in verify(members, copied)[-1]["error"]
+    full.unlink()
+    assert str(full) in verify(members, copied)[-1]["error"]
+    assert "the latest backup is damaged" in restore(copied, "latest", members.root)
+
+
+def a_backup_in_the_format_of_etcd_is_verified_and_is_a_latest_moment(members, model, directory):
+    directory = directory.with_name("etcd")
+    directory.mkdir()
+    path = directory / "keelson-2001-01-01T00-00-00.000Z.db"
+    subprocess.run(["etcdctl", "--endpoints", model.url, "snapshot", "save", path], check=True,
+                   capture_output=True, env={**os.environ, "ETCDCTL_API": "3"})
+    assert verify(members, directory)[0]["compared_revision"] == model.state["revision"]
+    assert restore(directory, "latest", members.root) == model.state
+    assert "restore it without --at" in restore(directory, "2", members.root)
+
+
 def a_second_follower_is_refused_and_keep_spares_the_followed_backup(members, model, directory):
     follower = Follower(members.stack, members.clients, directory)
     follower.wait_until_stored(model.put("followed"))
@@ -287,6 +308,8 @@ def main():
                          damage_fails_verify_and_leaves_earlier_moments,
                          verify_finds_keys_and_users_that_differ_from_the_recorded_hash,
                          a_follower_loses_nothing_while_it_cannot_write,
+                         a_full_backup_that_is_cut_short_or_missing_is_named,
+                         a_backup_in_the_format_of_etcd_is_verified_and_is_a_latest_moment,
                          a_follower_leaves_a_member_that_hangs,
                          a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup,
                          a_second_follower_is_refused_and_keep_spares_the_followed_backup,

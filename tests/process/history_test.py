@@ -90,6 +90,10 @@ def test_large_revert(cluster):
         cluster.kvctl("txn", stdin=f"\n{puts}\n\n")
     good = versions(cluster, "/big/2999")[0]["mod_revision"]
     cluster.kvctl("del", "/big/", "--prefix")
+    newest = versions(cluster, "/big/", "--prefix", "--limit", "3001")
+    expect("the history of a prefix shows who deleted it",
+           [(v["type"], v["mod_revision"]) for v in newest] == [("DELETE", good + 1)] * 3000 + [("PUT", good)]
+           and all("author" in v and "key" in v for v in newest), newest[0])
     done = json.loads(cluster.kvctl("revert", "/big/", "--to", str(good), "-o", "json"))
     expect("3,000 keys return in one revision", len(done["changes"]) == 3000 and all(
         versions(cluster, key, members=[member])[0]["mod_revision"] == good + 2

@@ -226,14 +226,8 @@ class Doctor {
 
   void Alarms() {
     for (const client::Alarm& alarm : alarms_) {
-      const bool space = alarm.type == client::AlarmType::kNoSpace;
       Add(Level::kFailure, "alarm", NameOf(alarm.member_id), client::AlarmTypeName(alarm.type),
-          space ? "make room (delete, `kvctl compact`, `kvctl defrag`), then `kvctl alarm disarm`"
-          : alarm.member_id == 0
-              ? "the members' data differ and no majority agrees: keep the member that is right "
-                "(`kvctl endpoint hashkv`), replace the others, then `kvctl alarm disarm`"
-              : "its data is damaged or differs, and it repairs itself; if the alarm stays, read "
-                "its log, or run `kvctl member replace`");
+          AdviceOnAlarm(alarm, members_));
     }
     if (alarms_.empty()) Fine("alarm", "no alarm is raised");
     for (const MemberFacts& one : members_) {
@@ -268,7 +262,9 @@ class Doctor {
       if (!one.health.healthy) {
         Add(Level::kFailure, "read", one.name(),
             "it does not answer a linearizable read: " + one.health.error,
-            "it has no contact with a leader, or the leader none with a majority");
+            absl::StrContains(one.health.error, "corrupt cluster")
+                ? "it is out of service because its data is damaged; its log has the details"
+                : "it has no contact with a leader, or the leader none with a majority");
       } else if (one.health.took > kSlowRead) {
         Add(Level::kWarning, "read", one.name(),
             "a linearizable read took " + HumanDuration(one.health.took),

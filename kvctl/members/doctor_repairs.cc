@@ -1,5 +1,6 @@
 #include "kvctl/members/doctor_repairs.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -26,7 +27,8 @@ std::vector<Finding> DiagnoseRepairs(const std::vector<MemberFacts>& members) {
                        "`"));
     } else if (count("keelson_store_damaged") + count("keelson_log_damaged") > 0) {
       add(Finding::Level::kFailure, "its data is damaged, and not repaired yet",
-          "the repair needs a healthy member; if it does not end, the member's log says why");
+          "a repair needs a healthy member and free disk space; if no member is healthy, restore a "
+          "backup");
     } else if (repairs > 0) {
       add(Finding::Level::kWarning, absl::StrCat("recent repairs of its store: ", repairs),
           kCheckDisk);
@@ -36,6 +38,25 @@ std::vector<Finding> DiagnoseRepairs(const std::vector<MemberFacts>& members) {
     }
   }
   return findings;
+}
+
+std::string AdviceOnAlarm(const client::Alarm& alarm, const std::vector<MemberFacts>& members) {
+  if (alarm.type == client::AlarmType::kNoSpace) {
+    return "make room (delete, `kvctl compact`); the alarm then ends by itself, and on etcd after "
+           "`kvctl defrag` and `kvctl alarm disarm`";
+  }
+  if (alarm.member_id == 0) {
+    return "the members' data differ and no majority agrees: keep the member that is right "
+           "(`kvctl endpoint hashkv`), replace the others, then `kvctl alarm disarm`";
+  }
+  const auto is_named = [&alarm](const MemberFacts& one) {
+    return one.member.id == alarm.member_id || one.member.id == 0;
+  };
+  if (std::none_of(members.begin(), members.end(), is_named)) {
+    return "no member has this id: run `kvctl alarm disarm`";
+  }
+  return "its data is damaged or differs. It tries to repair itself; if the alarm stays, its log "
+         "says whether to replace it or to restore a backup";
 }
 
 }  // namespace keelson::kvctl

@@ -88,6 +88,11 @@ absl::StatusOr<Inspection> Inspect(FileSystem& fs, const std::string& data_dir) 
   found.log_dir = LogDirectory(options);
   absl::Status status = InspectStore(fs, JoinPath(member, "db"), &found);
   if (status.ok()) status = InspectLog(fs, &found);
+  if (absl::IsDataLoss(status)) {
+    const std::string message(status.message());
+    return absl::DataLossError(message.substr(0, message.find("; ")) +
+                               "; a start of the member repairs this if it can");
+  }
   if (!status.ok()) return status;
   return found;
 }

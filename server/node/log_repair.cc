@@ -35,6 +35,20 @@ void LogRepair::Start(raft::Core* core) {
                              {"last-index", aside_->promised.index.value()}});
 }
 
+// The leader does not send them again, but its successor does. The promise keeps this member from
+// electing a successor that lacks them.
+void LogRepair::OnAcknowledgedEntriesLost(raft::Index index) {
+  if (aside_) return;
+  ++damages_found_;
+  environment_.logger->Error(
+      kNodeCaller,
+      "the log lacks entries that this member has acknowledged; fetching them again. Never start a "
+      "member on an older copy of its data, because the cluster can lose writes",
+      {{"last-index", core_->last().index.value()}, {"acknowledged-index", index.value()}});
+  core_->SetPromisedLog({core_->term(), index});
+  core_->EndTerm();
+}
+
 void LogRepair::Tick() {
   if (finishing_) return;
   aside_ ? TickSetAside() : TickUnreadable();

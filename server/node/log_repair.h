@@ -40,6 +40,8 @@ class LogRepair : public raft::LogReader {
   void Tick();
   // Sees every message. Returns whether the message belongs to log repair.
   bool OnMessage(raft::NodeId from, const PeerMessage& message);
+  // The leader of this term counts on entries up to `index` that the log no longer has.
+  void OnAcknowledgedEntriesLost(raft::Index index);
 
   // Whether the member waits for copies of damaged entries.
   bool damaged() const { return aside_ || !unreadable_.empty(); }

@@ -7,6 +7,7 @@
 #include "base/view.h"
 #include "server/apply/errors.h"
 #include "server/node/log_caller.h"
+#include "server/node/log_directory.h"
 #include "server/node/node_impl.h"
 
 namespace keelson::server {
@@ -18,6 +19,16 @@ constexpr uint64_t kVerifyRate = 16 << 20;
 
 Duration PauseAfter(uint64_t bytes) {
   return std::chrono::milliseconds(std::max(bytes, kVerifyBytes) * 1000 / kVerifyRate);
+}
+
+// A process can go on writing to files that were deleted, and loses all of it at its end.
+absl::Status CheckStillThere(storage::FileSystem& fs, const std::vector<std::string>& directories) {
+  for (const std::string& directory : directories) {
+    if (fs.Exists(directory).value_or(true)) continue;
+    return absl::AbortedError(
+        absl::StrCat(directory, " was deleted or moved while the member was running"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -63,9 +74,14 @@ void Node::Impl::VerifyFiles(Instant now) {
   std::shared_ptr<storage::VerifyJob> job =
       machine->store().StartVerify(verify_next_, kVerifyBytes);
   RunBeside(
-      *seams.runner, Runner::Lane::kStore, lifetime_, [job] { return job->Run(); },
+      *seams.runner, Runner::Lane::kStore, lifetime_,
+      [job, fs = seams.fs, directories = std::vector{options.data_dir, LogDirectory(options)}] {
+        const absl::Status there = CheckStillThere(*fs, directories);
+        return there.ok() ? job->Run() : there;
+      },
       [this, job, generation = machine->generation()](const absl::Status& status) {
         if (stopped_) return;
+        if (absl::IsAborted(status)) return Fatal(status);
         verifying_ = false;
         const bool same_store = generation == machine->generation();
         verify_next_ = same_store ? job->next() : 0;

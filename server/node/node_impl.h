@@ -131,6 +131,7 @@ class Node::Impl {
   absl::Status OpenOnFullDisk();
   absl::Status OpenLogAndStore();
   absl::Status OpenStore();
+  absl::StatusOr<raft::Configuration> StoredConfiguration() const;
   std::unique_ptr<Machine> MakeMachine(storage::OpenedStore store) const;
   absl::Status OpenLog(storage::WalRecovery* found);
   absl::Status FinishSnapshotInstall(storage::WalRecovery* found);
@@ -146,6 +147,7 @@ class Node::Impl {
   // node_log_repair.cc
   absl::StatusOr<std::unique_ptr<storage::Wal>> OpenOrRebuildLog(
       const storage::WalOptions& wal_options, storage::WalRecovery* found);
+  void NoticeRollback(const raft::Message& message);
 
   // node_tie.cc
   absl::Status TieLog();

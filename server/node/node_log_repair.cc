@@ -1,4 +1,5 @@
-// How the node opens a log that may be damaged, and wires its repair.
+// How the node opens a log that may be damaged, wires its repair, and notices logs that went back.
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,18 +9,44 @@
 #include "storage/wal/rebuild.h"
 
 namespace keelson::server {
+namespace {
+
+// Terms never fall along a log, so one entry of the sender's log up to `applied` is enough to tell.
+bool Contradicts(const raft::AppendRequest& append, raft::EntryId applied) {
+  if (append.prev.index > applied.index) return false;
+  const size_t count = std::min<uint64_t>(append.entries.size(), applied.index - append.prev.index);
+  const raft::EntryId id = count == 0 ? append.prev : append.entries[count - 1].id();
+  return id.index == applied.index ? id.term != applied.term : id.term > applied.term;
+}
+
+}  // namespace
+
+// Neither case can happen unless a member runs on an older copy of its whole directory.
+void Node::Impl::NoticeRollback(const raft::Message& message) {
+  if (message.term < core->term()) return;
+  if (const auto* heartbeat = std::get_if<raft::Heartbeat>(&message.body)) {
+    // A heartbeat commits only entries that this member has acknowledged.
+    if (heartbeat->commit > core->last().index && message.term == core->term()) {
+      log_repair->OnAcknowledgedEntriesLost(heartbeat->commit);
+    }
+  }
+  const auto* append = std::get_if<raft::AppendRequest>(&message.body);
+  if (append == nullptr || !Contradicts(*append, machine->store().applied())) return;
+  Fatal(absl::DataLossError(absl::StrCat(
+      "the leader ", Hex(message.from.value()),
+      " lacks committed entries that this member holds, up to entry ", machine->applied().value(),
+      ": another member runs on an older copy of its data. Keep --data-dir ", options.data_dir,
+      ", which may be the only copy of these writes. To go on with them, stop all members and "
+      "start "
+      "this one with --force-new-cluster; to give them up, replace it (kvctl member replace)")));
+}
 
 absl::StatusOr<std::unique_ptr<storage::Wal>> Node::Impl::OpenOrRebuildLog(
     const storage::WalOptions& wal_options, storage::WalRecovery* found) {
   storage::RebuildOptions rebuild{.applied = machine->store().applied()};
-  raft::Configuration configuration = identity.initial_configuration;
-  if (!machine->store().configuration().empty()) {
-    const auto stored = DecodeAppliedConfiguration(machine->store().configuration());
-    if (!stored.ok()) return stored.status();
-    auto decoded = raft::DecodeConfiguration(stored->configuration);
-    if (!decoded.ok()) return decoded.status();
-    configuration = *std::move(decoded);
-  }
+  const auto stored = StoredConfiguration();
+  if (!stored.ok()) return stored.status();
+  raft::Configuration configuration = *stored;
   rebuild.may_fetch = [&](const storage::SalvagedLog& log) {
     for (const storage::SalvagedEntry& kept : log.entries) {
       if (!kept.intact || kept.entry.type != raft::EntryType::kConfig) continue;

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/view.h"
@@ -50,6 +51,7 @@ absl::Status Node::Impl::Open() {
   }
   auto locked = seams.fs->Lock(MemberPath(options, "lock"));
   if (!locked.ok()) {
+    if (!absl::StrContains(locked.status().message(), "is locked by")) return locked.status();
     return absl::Status(locked.status().code(),
                         absl::StrCat("--data-dir ", options.data_dir,
                                      " is in use by another process: ", locked.status().message()));
@@ -124,7 +126,24 @@ absl::Status Node::Impl::OpenStore() {
   }
   if (!opened.ok()) return opened.status();
   machine = MakeMachine(*std::move(opened));
-  return machine->Load();
+  if (auto status = machine->Load(); !status.ok()) return status;
+  const auto members = StoredConfiguration();
+  if (!members.ok()) return members.status();
+  // The store of a member that has joined later may end before its addition.
+  const raft::NodeId self = identity.member;
+  const bool is_unknown = identity.initial_configuration.IsMember(self) &&
+                          !members->IsMember(self) && !members->removed.contains(self);
+  const uint64_t incarnation = members->IncarnationOf(self);
+  if (!is_unknown && (incarnation == 0 || incarnation == identity.incarnation))
+    return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(root, " holds the store of another cluster"));
+}
+
+absl::StatusOr<raft::Configuration> Node::Impl::StoredConfiguration() const {
+  if (machine->store().configuration().empty()) return identity.initial_configuration;
+  const auto stored = DecodeAppliedConfiguration(machine->store().configuration());
+  if (!stored.ok()) return stored.status();
+  return raft::DecodeConfiguration(stored->configuration);
 }
 
 std::unique_ptr<Machine> Node::Impl::MakeMachine(storage::OpenedStore store) const {

@@ -83,7 +83,8 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
     }
     heartbeat_came_ =
         heartbeat_came_ || std::holds_alternative<raft::Heartbeat>(raft_message->body);
-    core->Step(from, std::move(*raft_message));
+    NoticeRollback(*raft_message);
+    if (!stopped_) core->Step(from, std::move(*raft_message));
   } else if (auto* forward = std::get_if<ForwardProposal>(&message)) {
     OnForward(from, *forward);
   } else if (auto* refused = std::get_if<ForwardRefused>(&message)) {

@@ -129,7 +129,10 @@ void Node::Impl::OnRepairMessage(raft::NodeId from, const RepairMessage& message
     if (core->IsLeader() && !Detached() && known) own_entries->RaiseCorrupt(from);
     return;
   }
-  const bool fit = !OutOfService() && caught_up_ && !facts.HasAlarm(0, AlarmKind::kCorrupt) &&
+  // A member that lags further first gets the leader's snapshot.
+  const bool lags = message.last.Next() < core->first_index();
+  const bool fit = !lags && !OutOfService() && caught_up_ &&
+                   !facts.HasAlarm(0, AlarmKind::kCorrupt) &&
                    machine->applied() >= message.at_least && core->configuration().IsMember(from);
   network->Send(from, RepairMessage{fit ? Kind::kAccepted : Kind::kRefused});
   peers_wait_ = true;

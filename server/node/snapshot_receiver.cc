@@ -27,6 +27,8 @@ void SnapshotReceiver::Ack(SnapshotChunkAck::State state, const std::string& rea
 }
 
 void SnapshotReceiver::Refuse(const absl::Status& why) {
+  env_.logger->Warn(kNodeCaller, "failed to receive a database snapshot",
+                    {{"from", Hex(from_.value())}, {"error", ToStd(why.message())}});
   Ack(SnapshotChunkAck::State::kRefused, std::string(ToStd(why.message())));
   Drop();
   if (!absl::IsResourceExhausted(why)) return;

@@ -17,7 +17,7 @@ constexpr int kRepairTimeout = 12;
 constexpr int kAuditTimeout = 3;
 constexpr int kWaitForPeers = 3;
 constexpr int kWaitForLeader = 2;
-constexpr int kMaxAuditPause = 60;
+constexpr int kMaxPause = 60;
 
 }  // namespace
 
@@ -95,10 +95,14 @@ void StoreRepair::Tick(Instant now, bool disk_full) {
   if (proven && std::exchange(record_.repairs, 0) > 0) Save();
 }
 
-void StoreRepair::Announce(Instant now) {
+void StoreRepair::NoteMembers() {
   for (const auto& [id, info] : env_.core->configuration().members) {
     if (id != env_.core->id()) peers_.insert(id);
   }
+}
+
+void StoreRepair::Announce(Instant now) {
+  NoteMembers();
   if (now < announce_at_) return;
   announce_at_ = now + options_.election_timeout / 2;
   for (const raft::NodeId peer : peers_) {
@@ -119,7 +123,9 @@ void StoreRepair::AskNext(Instant now) {
   deadline_ = now + options_.election_timeout;
   for (auto next = peers_.upper_bound(asked_); next != peers_.end(); ++next) {
     asked_ = *next;
-    if (env_.send(asked_, RepairMessage{RepairMessage::Kind::kRequest, base})) return;
+    if (env_.send(asked_,
+                  RepairMessage{RepairMessage::Kind::kRequest, base, env_.core->last().index}))
+      return;
   }
   asked_ = raft::NodeId();
   const bool alone = env_.core->configuration().members.size() == 1;
@@ -142,7 +148,9 @@ void StoreRepair::AskNext(Instant now) {
 
 void StoreRepair::OnMessage(raft::NodeId from, const RepairMessage& message) {
   if (from != asked_ || !AwaitsState()) return;
-  if (message.kind == RepairMessage::Kind::kRefused) return Enter(Phase::kSearching);
+  if (message.kind == RepairMessage::Kind::kRefused) {
+    return phase_ == Phase::kFetching ? BackOff() : Enter(Phase::kSearching);
+  }
   offered_at_ = env_.loop->Now();
   Enter(Phase::kFetching, kRepairTimeout * options_.election_timeout);
 }
@@ -198,6 +206,7 @@ void StoreRepair::Open(std::function<absl::StatusOr<uint64_t>()> generation, boo
 }
 
 void StoreRepair::Audit(storage::ReadViewPtr view) {
+  NoteMembers();
   audit_ = std::make_unique<StateAudit>(
       StateAudit::Environment{env_.loop, env_.runner, env_.send,
                               kAuditTimeout * options_.election_timeout},
@@ -215,9 +224,7 @@ void StoreRepair::TickAudit(Instant now) {
   audit_ = nullptr;
   if (!result->ok()) {
     Reject(std::string(ToStd(result->message())));
-    // Each attempt transfers the whole state.
-    Enter(Phase::kSearching,
-          std::min(++failed_audits_, kMaxAuditPause) * options_.election_timeout);
+    BackOff();
   } else if (candidate_) {
     Enter(Phase::kVerifying, kRepairTimeout * options_.election_timeout);
   } else {
@@ -246,7 +253,7 @@ void StoreRepair::TrySwitch(Instant now) {
 void StoreRepair::CountRepair(Phase next) {
   record_.state = RecordState::kReplaced;
   ++record_.repairs;
-  failed_audits_ = 0;
+  failed_attempts_ = 0;
   Save();
   Enter(next);
   env_.logger->Info(kNodeCaller, "replaced the damaged store; catching up with the log");
@@ -260,6 +267,11 @@ void StoreRepair::Reject(const std::string& why) {
   env_.logger->Warn(kNodeCaller, "an attempt to repair the store failed", {{"error", why}});
   DropCandidate();
   Enter(Phase::kSearching, options_.election_timeout);
+}
+
+// Each attempt may transfer the whole state.
+void StoreRepair::BackOff() {
+  Enter(Phase::kSearching, std::min(++failed_attempts_, kMaxPause) * options_.election_timeout);
 }
 
 void StoreRepair::DropCandidate() {

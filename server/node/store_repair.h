@@ -84,6 +84,7 @@ class StoreRepair {
 
  private:
   void LeaveService(const std::string& cause);
+  void NoteMembers();
   void Announce(Instant now);
   void AskNext(Instant now);
   void Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit);
@@ -91,6 +92,7 @@ class StoreRepair {
   void TickAudit(Instant now);
   void TrySwitch(Instant now);
   void CountRepair(Phase next);
+  void BackOff();
   void DropCandidate();
   void Reject(const std::string& why);
   void ClearAlarm();
@@ -112,7 +114,7 @@ class StoreRepair {
   raft::NodeSet peers_;  // that have connected; the configuration may be lost with the store
   raft::NodeId asked_;
   uint64_t attempt_ = 0;
-  int failed_audits_ = 0;
+  int failed_attempts_ = 0;
   std::optional<storage::OpenedStore> candidate_;
   std::unique_ptr<StateAudit> audit_;
   bool clearing_ = false;  // the entry is on its way

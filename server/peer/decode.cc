@@ -224,7 +224,7 @@ absl::StatusOr<PeerMessage> GetStateAnswer(const v1::PeerStateAnswer& from) {
 }
 
 absl::StatusOr<PeerMessage> GetRepair(const v1::PeerRepair& from) {
-  RepairMessage to{.at_least = raft::Index(from.at_least())};
+  RepairMessage to{.at_least = raft::Index(from.at_least()), .last = raft::Index(from.last())};
   if (!GetEnum(from.kind(), RepairMessage::Kind::kRefused, to.kind)) return Bad("repair");
   return to;
 }

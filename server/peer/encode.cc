@@ -236,6 +236,7 @@ class Encoder {
     auto* to = frame_.mutable_repair();
     to->set_kind(static_cast<uint32_t>(from.kind));
     to->set_at_least(from.at_least.value());
+    to->set_last(from.last.value());
   }
 
   void operator()(SnapshotChunk& from) {

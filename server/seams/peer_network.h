@@ -130,6 +130,7 @@ struct RepairMessage {
   enum class Kind : uint8_t { kDamaged = 0, kRequest = 1, kAccepted = 2, kRefused = 3 };
   Kind kind = Kind::kDamaged;
   raft::Index at_least{};  // kRequest: the state must include this entry
+  raft::Index last{};      // kRequest: the end of the requester's log
 };
 
 using PeerMessage =

@@ -176,6 +176,7 @@ absl::StatusOr<std::unique_ptr<Wal>> OpenOrRebuildLog(FileSystem* fs, const std:
   const absl::Status rebuilt = RebuildLog(*fs, dir, options, rebuild);
   if (absl::IsResourceExhausted(rebuilt)) return rebuilt;
   if (!rebuilt.ok()) {
+    if (CauseOf(rebuilt) == rebuild.cause) return wal;
     return absl::DataLossError(
         absl::StrCat(damage, " (the log cannot be rebuilt: ", CauseOf(rebuilt), ")"));
   }

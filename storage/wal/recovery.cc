@@ -167,10 +167,11 @@ class Recovery {
   absl::Status CheckEvidence() {
     if (evidence_.group > log_.last_group.number && evidence_.from_outside) {
       return absl::FailedPreconditionError(absl::StrCat(
-          "the log in '", plan_.dir, "' is an older copy, or its last files are missing: it ends ",
-          "with group ", log_.last_group.number, ", and ", evidence_.told_by, " knows group ",
-          evidence_.group, "; put the newest files back, or remove this member from the cluster ",
-          "and add it again with an empty --data-dir"));
+          "the log in '", plan_.dir,
+          "' is an older copy, or its last files are missing or damaged: it ends ", "with group ",
+          log_.last_group.number, ", and ", evidence_.told_by, " knows group ", evidence_.group,
+          "; put the newest files back, or remove this member from the cluster ",
+          "and add it again with an empty --data-dir (kvctl member replace)"));
     }
     if (evidence_.group > log_.last_group.number) {
       const std::string text =

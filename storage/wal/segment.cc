@@ -132,9 +132,10 @@ bool ParseSegmentFileName(std::string_view name, uint64_t* sequence) {
 }
 
 absl::Status WalDamage(const Segment& segment, uint64_t offset, const std::string& what) {
-  return absl::DataLossError(absl::StrCat(
-      "log segment '", segment.path(), "' at offset ", offset, ": ", what,
-      "; keep the file for analysis, remove this member and add it again with an empty directory"));
+  return absl::DataLossError(
+      absl::StrCat("log segment '", segment.path(), "' at offset ", offset, ": ", what,
+                   "; keep the file for analysis, and replace this member (kvctl member replace), "
+                   "or restore a backup if no other member is left"));
 }
 
 absl::StatusOr<std::shared_ptr<Segment>> MakeFreshSegment(const SegmentPlan& plan) {

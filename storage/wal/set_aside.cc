@@ -86,7 +86,8 @@ absl::StatusOr<std::optional<SetAside>> ReadSetAside(FileSystem& fs, const std::
   }
   return absl::DataLossError(absl::StrCat(
       "'", SetAsidePath(dir), "' at offset 0: the record of an unfinished log repair is damaged; ",
-      "remove this member and add it again with an empty directory"));
+      "replace this member (kvctl member replace), or restore a backup if no other member is "
+      "left"));
 }
 
 absl::Status RemoveSetAside(FileSystem& fs, const std::string& dir) {

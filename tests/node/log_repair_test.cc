@@ -1,4 +1,4 @@
-// A start on a damaged log.
+// A start on a log that is damaged, or on an older copy of a whole directory.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/node/log_directory.h"
 #include "tests/node/node_cluster.h"
+#include "tests/sim/directory_copy.h"
 
 namespace keelson::testing {
 namespace {
@@ -170,6 +171,46 @@ TEST(LogRepairTest, ADamagedEntryThatNoOtherVoterHasIsDropped) {
   cluster.WaitForLeader();
   EXPECT_EQ(cluster.Get(leader, "k"), "-");
   EXPECT_EQ(cluster.Get(leader, "3"), ValueOf(3));
+}
+
+class RollbackTest : public ::testing::Test {
+ protected:
+  // The leader and `rolled_back_` acknowledge a write that the copy and `behind_` do not have.
+  void WriteAfterACopy() {
+    PutFour(cluster_);
+    SimMember& member = cluster_.member(rolled_back_);
+    cluster_.member(behind_).Crash();
+    storage::FaultyFileSystem copy([] { return 1; });
+    sim::CopyDirectory(member.disk(), member.options().data_dir, copy, "/copy");
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(cluster_.Put(leader_, "k", "acknowledged").ok());
+    member.Crash();
+    sim::CopyDirectory(copy, "/copy", member.disk(), member.options().data_dir);
+  }
+
+  NodeCluster cluster_{3};
+  const size_t leader_ = cluster_.WaitForLeader();
+  const size_t rolled_back_ = (leader_ + 1) % 3;
+  const size_t behind_ = (leader_ + 2) % 3;
+};
+
+TEST_F(RollbackTest, AFollowerOnAnOlderCopyCatchesUp) {
+  ASSERT_NO_FATAL_FAILURE(WriteAfterACopy());
+  ASSERT_EQ(cluster_.member(rolled_back_).Start(), absl::OkStatus());
+  ASSERT_TRUE(cluster_.RunUntil(
+      [&] { return cluster_.node(rolled_back_).repair_status().log_damages == 1; }));
+  ASSERT_EQ(cluster_.member(behind_).Start(), absl::OkStatus());
+  EXPECT_TRUE(cluster_.RunUntil([&] { return cluster_.Get(rolled_back_, "k") == "acknowledged"; }));
+}
+
+TEST_F(RollbackTest, AMemberStopsIfTheLeaderLacksWhatItHasApplied) {
+  ASSERT_NO_FATAL_FAILURE(WriteAfterACopy());
+  cluster_.member(leader_).Crash();
+  ASSERT_EQ(cluster_.member(rolled_back_).Start(), absl::OkStatus());
+  ASSERT_EQ(cluster_.member(behind_).Start(), absl::OkStatus());
+  cluster_.WaitForLeader();
+  ASSERT_EQ(cluster_.member(leader_).Start(), absl::OkStatus());
+  ASSERT_TRUE(cluster_.RunUntil([&] { return !cluster_.fatals().empty(); }));
+  EXPECT_THAT(cluster_.fatals()[0], ::testing::HasSubstr("lacks committed entries"));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "storage/mvcc/apply_batch.h"
 #include "storage/snapshot/install.h"
 #include "tests/node/node_cluster.h"
+#include "tests/sim/directory_copy.h"
 
 namespace keelson::testing {
 namespace {
@@ -164,6 +165,29 @@ TEST_F(StoreRepairTest, DamageThatIsFoundAtTheStartIsRepaired) {
     ASSERT_NO_FATAL_FAILURE(RestartWith(ill_, kind));
     ASSERT_NO_FATAL_FAILURE(ExpectRepair(ill_));
   }
+}
+
+TEST_F(StoreRepairTest, TheStoreOfAnotherClusterIsNeverServed) {
+  Start(3);
+  storage::FaultyFileSystem foreign([] { return 1; });
+  cluster_->member(ill_).Crash();
+  sim::CopyDirectory(cluster_->member(ill_).disk(), Root(ill_), foreign, "/db");
+  server::NodeOptions options = NodeCluster::SmallOptions();
+  options.initial_cluster_token = "another";
+  Start(3, /*drop_log=*/true, options);
+  cluster_->member(ill_).Crash();
+  sim::CopyDirectory(foreign, "/db", cluster_->member(ill_).disk(), Root(ill_));
+  ASSERT_EQ(cluster_->member(ill_).Start(), absl::OkStatus());
+  EXPECT_TRUE(cluster_->node(ill_).OutOfService());
+  ExpectRepair(ill_);
+}
+
+TEST_F(StoreRepairTest, AMemberWhoseDirectoryIsDeletedStops) {
+  Start(1, /*drop_log=*/false);
+  cluster_->RunFor(std::chrono::seconds(1));
+  ASSERT_TRUE(cluster_->member(0).disk().RemoveAll(cluster_->member(0).options().data_dir).ok());
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->fatals().empty(); }));
+  EXPECT_THAT(cluster_->fatals()[0], ::testing::HasSubstr("was deleted"));
 }
 
 TEST_F(StoreRepairTest, AMemberThatAlsoLagsReceivesTheStateOnce) {

@@ -85,7 +85,9 @@ class Dumper {
   void operator()(const StateAnswer& m) {
     Say("state!", m.sequence, static_cast<int>(m.outcome), m.hash, m.compacted);
   }
-  void operator()(const RepairMessage& m) { Say("repair", static_cast<int>(m.kind), m.at_least); }
+  void operator()(const RepairMessage& m) {
+    Say("repair", static_cast<int>(m.kind), m.at_least, m.last);
+  }
   void operator()(const ClockReport& m) { Say("clock", m.wall_ms); }
   void operator()(const EntriesRequest& m) { Say("entries?", m.boot_id, m.first, m.anchor); }
   void operator()(const EntriesResponse& m) {
@@ -185,7 +187,7 @@ std::vector<PeerMessage> OneOfEveryKind() {
   all.push_back(ClockReport{INT64_MAX});
   all.push_back(StateAnswer{kBig, StateAnswer::Outcome::kHashed, UINT32_MAX});
   all.push_back(StateAnswer{3, StateAnswer::Outcome::kCannot, 0, true});
-  all.push_back(RepairMessage{RepairMessage::Kind::kRequest, raft::Index(kBig)});
+  all.push_back(RepairMessage{RepairMessage::Kind::kRequest, raft::Index(7), raft::Index(kBig)});
   all.push_back(SnapshotChunk{.stream = 1, .manifest = "manifest", .repair = true});
   all.push_back(SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "manifest", 0, 0, "", false});
   all.push_back(

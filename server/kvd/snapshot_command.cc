@@ -323,6 +323,7 @@ absl::Status RunRestore(const Flags& flags) {
 }
 
 absl::Status RunVerify(const Flags& flags) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* const temporary = std::getenv("TMPDIR");
   std::string scratch = temporary != nullptr && *temporary != '\0' ? temporary : "/var/tmp";
   for (const auto& [name, value] : flags.values) {

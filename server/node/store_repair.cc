@@ -182,7 +182,7 @@ void StoreRepair::OnSnapshotInstalled(storage::ReadViewPtr view) {
   Audit(std::move(view));
 }
 
-void StoreRepair::Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit) {
+void StoreRepair::Open(const std::function<absl::StatusOr<uint64_t>()>& generation, bool audit) {
   using Opened = absl::StatusOr<storage::OpenedStore>;
   Enter(Phase::kVerifying, kRepairTimeout * options_.election_timeout);
   RunBeside(

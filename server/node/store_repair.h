@@ -87,7 +87,7 @@ class StoreRepair {
   void NoteMembers();
   void Announce(Instant now);
   void AskNext(Instant now);
-  void Open(std::function<absl::StatusOr<uint64_t>()> generation, bool audit);
+  void Open(const std::function<absl::StatusOr<uint64_t>()>& generation, bool audit);
   void Audit(storage::ReadViewPtr view);
   void TickAudit(Instant now);
   void TrySwitch(Instant now);

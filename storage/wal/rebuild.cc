@@ -152,7 +152,7 @@ absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions
   }
   if (*commit != nullptr) log->hard.commit = std::max(log->hard.commit, (*commit)->commit());
   if (!log->IsComplete()) {
-    const absl::Status kept = SetEndAside(fs, dir, options.identity, rebuild.cause, &*log);
+    absl::Status kept = SetEndAside(fs, dir, options.identity, rebuild.cause, &*log);
     if (!kept.ok()) return kept;
   }
   log->hard.commit = std::min(log->hard.commit, log->entries.back().entry.index);

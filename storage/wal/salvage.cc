@@ -131,7 +131,7 @@ class Salvage {
     while (at + kEntryHeadBytes <= group.offset + frame.bytes) {
       EntryView view;
       std::optional<RecordDamage> damage;
-      const absl::Status status = reader.Entry(frame, group.offset, at, &view, &damage);
+      absl::Status status = reader.Entry(frame, group.offset, at, &view, &damage);
       if (!status.ok()) return status;
       const raft::EntryId id = view.head.id;
       if (id.index <= last() || id.index > end) {

@@ -188,7 +188,7 @@ std::vector<PeerMessage> OneOfEveryKind() {
   all.push_back(StateAnswer{kBig, StateAnswer::Outcome::kHashed, UINT32_MAX});
   all.push_back(StateAnswer{3, StateAnswer::Outcome::kCannot, 0, true});
   all.push_back(RepairMessage{RepairMessage::Kind::kRequest, raft::Index(7), raft::Index(kBig)});
-  all.push_back(SnapshotChunk{.stream = 1, .manifest = "manifest", .repair = true});
+  all.push_back(SnapshotChunk{1, Id(6, 60), raft::Term(7), "manifest", 0, 0, "", false, true});
   all.push_back(SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "manifest", 0, 0, "", false});
   all.push_back(
       SnapshotChunk{kBig, Id(6, 60), raft::Term(7), "", 3, kBig, std::string(9999, 'd'), true});

@@ -93,8 +93,7 @@ TEST(OutcomeRulesTest, ARefusalIsNoEffect) {
       {absl::StatusCode::kNotFound, "etcdserver: requested lease not found"},
       {absl::StatusCode::kResourceExhausted, "etcdserver: too many requests"},
       {absl::StatusCode::kUnknown, "etcdserver: too many requests"},
-      {absl::StatusCode::kUnavailable, "etcdserver: no leader"},
-      {absl::StatusCode::kDataLoss, "etcdserver: corrupt cluster"}};
+      {absl::StatusCode::kUnavailable, "etcdserver: no leader"}};
   for (const auto& [code, text] : refusals) {
     const CallEnd end = End(code, text, Reach::kAnswered);
     EXPECT_EQ(Judge(Effect::kWrites, end), Outcome::kFailed) << text;

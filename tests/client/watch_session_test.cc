@@ -315,6 +315,19 @@ TEST_F(WatchSessionTest, AMemberThatIsBehindIsNoClusterThatHasBegunAnew) {
   EXPECT_EQ(fake_.transport->attempts.size(), 1u);
 }
 
+TEST_F(WatchSessionTest, EventsThatOvertakeTheCheckOfTheClusterDoNotEndTheWatch) {
+  Start({{.range = KeyRange::Key("k")}});
+  Created(1, 9);
+  Puts(1, {10, 11});
+  Last().Break();
+  fake_.scheduler->RunReady();
+  Created(1, 5);
+  Puts(1, {12});
+  QuorumIsAt(11);
+  Puts(1, {13});
+  EXPECT_EQ(Taken(), (Revisions{10, 11, 12, 13}));
+}
+
 TEST_F(WatchSessionTest, AWatchEndsWhereTheClusterHasBegunAnew) {
   Start({{.range = KeyRange::Key("k")}});
   Created(1, 9);

@@ -62,7 +62,8 @@ TEST(EntryTime, AKeyDoesNotRevealTheStampsOfOtherKeys) {
   request.set_key("mine");
   for (int64_t revision = 1; revision <= 6; ++revision) request.add_revisions(revision);
   v1::StampsResponse response;
-  ASSERT_TRUE(response.ParseFromString(cluster.Call(0, "/keelson.v1.History/Stamps", request).bytes));
+  ASSERT_TRUE(
+      response.ParseFromString(cluster.Call(0, "/keelson.v1.History/Stamps", request).bytes));
   ASSERT_EQ(response.stamps_size(), 2);
   EXPECT_EQ(response.stamps(0).revision(), 3);
   EXPECT_EQ(response.stamps(1).revision(), 5);

@@ -27,13 +27,14 @@ void WatchSession::CheckHistory() {
       .method = "/etcdserverpb.KV/Range",
       .body = ToWire(KeyRange::Key("health"), {.count_only = true}).SerializeAsString()};
   StartUnary(core_, std::move(question),
-             [self = shared_from_this(),
-              generation = generation_](const absl::StatusOr<UnaryAnswer>& answer) {
-               self->OnHistoryChecked(generation, answer);
+             [self = shared_from_this(), generation = generation_,
+              seen = seen_](const absl::StatusOr<UnaryAnswer>& answer) {
+               self->OnHistoryChecked(generation, seen, answer);
              });
 }
 
-void WatchSession::OnHistoryChecked(uint64_t generation,
+// `seen` is from before the read was sent: later events may overtake its response.
+void WatchSession::OnHistoryChecked(uint64_t generation, int64_t seen,
                                     const absl::StatusOr<UnaryAnswer>& answer) {
   if (generation != generation_ || stream_ == nullptr || IsFinal(answer.status())) return;
   if (!answer.ok()) {
@@ -45,9 +46,9 @@ void WatchSession::OnHistoryChecked(uint64_t generation,
   }
   const auto response = ParseAnswer<etcdserverpb::RangeResponse>(answer->body);
   if (!response.ok() || response->header().cluster_id() != cluster_) return;
-  if (response->header().revision() >= seen_) return;
+  if (response->header().revision() >= seen) return;
   LoseHistory(absl::FailedPreconditionError(
-      absl::StrCat("the cluster is at revision ", response->header().revision(), ", behind ", seen_,
+      absl::StrCat("the cluster is at revision ", response->header().revision(), ", behind ", seen,
                    " that it has told before: it has begun anew")));
 }
 

@@ -80,7 +80,8 @@ class WatchSession : public std::enable_shared_from_this<WatchSession> {
   // Whether a member that has not come so far is behind, or the whole cluster, which then has begun
   // anew: it would say nothing until it has come so far again.
   void CheckHistory();
-  void OnHistoryChecked(uint64_t generation, const absl::StatusOr<UnaryAnswer>& answer);
+  void OnHistoryChecked(uint64_t generation, int64_t seen,
+                        const absl::StatusOr<UnaryAnswer>& answer);
   // What comes has nothing to do with what was delivered.
   void LoseHistory(absl::Status why);
   void LosePlace(size_t index);

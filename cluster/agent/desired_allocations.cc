@@ -116,11 +116,33 @@ void DesiredAllocations::AddOrphans(Listed& listed) {
   for (const model::AllocationId& id : state_.orphaned) listed[id] = &state_.allocations.at(id);
 }
 
+// The scheduler keeps an adopted allocation until the next `up`, and the allocations of the backup
+// as well. A service that shares data with it on purpose was running here already.
+void DesiredAllocations::KeepOffAdoptedData(Listed& listed) const {
+  std::vector<const model::Allocation*> held;
+  for (const auto& [id, allocation] : listed) {
+    const auto local = state_.allocations.find(id);
+    if (local != state_.allocations.end() && allocation->adopted && !allocation->stopped &&
+        allocation->adopted->kind != model::Adoption::Kind::kSettled) {
+      held.push_back(&local->second);
+    }
+  }
+  std::erase_if(listed, [&](const auto& entry) {
+    const auto clashes = [&entry](const model::Allocation* adopted) {
+      return adopted->slot.service != entry.second->slot.service &&
+             WriteToSameData(*adopted->spec, *entry.second->spec);
+    };
+    return !state_.allocations.contains(entry.first) &&
+           std::any_of(held.begin(), held.end(), clashes);
+  });
+}
+
 bool DesiredAllocations::Update(const model::ClusterView& view, const model::StoreEpoch& epoch) {
   SetEpoch(epoch);
   const AllocationIds unreadable_before = unreadable_;
   Listed listed = ListedIn(view);
   AddOrphans(listed);
+  KeepOffAdoptedData(listed);
   Allocations& known = state_.allocations;
   // The scheduler may stop an allocation, or change keys of its spec that need no new container.
   const bool same = std::equal(

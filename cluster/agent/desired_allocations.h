@@ -57,6 +57,7 @@ class DesiredAllocations {
   void SetEpoch(const model::StoreEpoch& epoch);
   Listed ListedIn(const model::ClusterView& view);
   void AddOrphans(Listed& listed);
+  void KeepOffAdoptedData(Listed& listed) const;
 
   const Options options_;
   LocalState state_;

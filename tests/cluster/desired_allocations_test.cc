@@ -125,6 +125,28 @@ TEST_F(DesiredAllocationsTest, AServiceOfAnOldBackupDoesNotStartOnTheVolumeOfAnO
   EXPECT_FALSE(desired.Update(old.view(), {.cluster = 8, .revision = 9}));
 }
 
+TEST_F(DesiredAllocationsTest, AServiceOfAnOldBackupKeepsOffTheVolumeOfAnAdoptedOneUntilTheNextUp) {
+  const std::string spec =
+      R"(":{"image":"a","volumes":[{"type":"volume","source":"rows","target":"/d"}]})";
+  const std::string both = "{\"renamed" + spec + ",\"db" + spec + "}";
+  cluster_.Host("h1");
+  cluster_.Up("shop", "{\"renamed" + spec + "}");
+  cluster_.Settle();
+  const model::TaskId renamed = cluster_.view().tasks().begin()->first;
+  agent::DesiredAllocations desired = Start("boot 1");
+  ASSERT_TRUE(desired.Update(cluster_.view(), kStore));
+  cluster_.Up("shop", both);
+  cluster_.Settle();
+  cluster_.Forget(renamed);
+  cluster_.Settle();
+  ASSERT_TRUE(cluster_.view().tasks().at(renamed).allocation->adopted);
+  EXPECT_FALSE(desired.Update(cluster_.view(), kStore));
+  cluster_.Up("shop", both);
+  cluster_.Settle();
+  EXPECT_TRUE(desired.Update(cluster_.view(), kStore));
+  EXPECT_EQ(desired.local().allocations.size(), 2U);
+}
+
 TEST_F(DesiredAllocationsTest, WhatAnOldBackupKnowsGoesOnBesideItsSuccessorThatItHasForgotten) {
   agent::DesiredAllocations desired = Start("boot 1");
   DesireOne(desired);

@@ -67,7 +67,8 @@ def seconds_to_return(options: argparse.Namespace,
                       damage: Callable[[deploy.Cluster, deploy.Member], str]) -> float:
     cluster = deploy.Cluster(options.bin, None, (44379, 44479, 44579, 44380, 44480, 44580))
     keys = str(options.mebibytes * (1 << 20) // VALUE_BYTES)
-    put = [f"{options.bin}/kvbench", "put", "--keys", keys, "--value-size", str(VALUE_BYTES)]
+    put = [f"{options.bin}/kvbench", "put", "--keys", keys, "--value-size", str(VALUE_BYTES),
+           "--connections", "4", "--streams", "32"]
     try:
         cluster.start()
         cluster.wait_healthy()

@@ -308,6 +308,9 @@ absl::Status Applier::Login(const LogEntry& entry, storage::ApplyBatch& batch,
 // Stamps begin with the entry that raises the cluster's version, so all members begin alike. An
 // entry without a time gets that of the store.
 void Applier::SetStamp(const LogEntry& entry, storage::ApplyBatch& batch) const {
+  if (facts_->version() >= kHistoryVersion && entry.time_ms() > 0) {
+    return batch.SetStamp({entry.time_ms(), AuthorOf(entry, *facts_)});
+  }
   batch.SetStamp({});
   const int64_t store_ms = batch.time_ms();
   const uint32_t version = std::max(facts_->version(), entry.cluster_version().version());

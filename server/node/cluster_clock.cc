@@ -46,10 +46,12 @@ int64_t ClusterClock::NowMs() const {
   return std::max<int64_t>(now, 1);
 }
 
-std::string EncodeEntryTime(int64_t time_ms) {
-  std::string field(1, kEntryTimeTag);
-  AppendVarint(static_cast<uint64_t>(time_ms), &field);
-  return field;
+const std::string& ClusterClock::EncodedNow() const {
+  if (const int64_t now = NowMs(); std::exchange(encoded_ms_, now) != now) {
+    encoded_.assign(1, kEntryTimeTag);
+    AppendVarint(static_cast<uint64_t>(now), &encoded_);
+  }
+  return encoded_;
 }
 
 int64_t DecodeEntryTime(std::string_view entry) {
@@ -60,15 +62,17 @@ int64_t DecodeEntryTime(std::string_view entry) {
 }
 
 std::shared_ptr<const std::string> WithEntryTime(std::shared_ptr<const std::string> entry,
-                                                 int64_t time_ms) {
-  std::string stamped = EncodeEntryTime(time_ms);
-  if (entry->starts_with(stamped)) return entry;
+                                                 std::string_view encoded_time) {
+  if (entry->starts_with(encoded_time)) return entry;
   std::string_view rest = *entry;
   if (rest.starts_with(kEntryTimeTag)) {
     std::string_view after = rest.substr(1);
     if (uint64_t earlier = 0; TakeVarint(&after, &earlier)) rest = after;
   }
-  return std::make_shared<const std::string>(std::move(stamped.append(rest)));
+  auto stamped = std::make_shared<std::string>();
+  stamped->reserve(encoded_time.size() + rest.size());
+  stamped->append(encoded_time).append(rest);
+  return stamped;
 }
 
 }  // namespace keelson::server

@@ -36,6 +36,9 @@ class ClusterClock {
 
   // Milliseconds since 1970; at least 1.
   int64_t NowMs() const;
+  // NowMs as the encoded field LogEntry.time_ms, which is the first field of an entry. It is valid
+  // until the next call.
+  const std::string& EncodedNow() const;
 
  private:
   int64_t MonotonicMs() const { return loop_->Now().nanos / 1'000'000; }
@@ -47,16 +50,15 @@ class ClusterClock {
   int64_t low_ = 0;   // The offsets of a majority are at least this one.
   int64_t high_ = 0;  // The offsets of a majority are at most this one.
   Instant report_due_{INT64_MIN};
+  mutable int64_t encoded_ms_ = 0;
+  mutable std::string encoded_;
 };
-
-// Returns the encoded field LogEntry.time_ms. It is the first field of an entry.
-std::string EncodeEntryTime(int64_t time_ms);
 
 // Returns the time of an encoded entry, or 0 if it has none.
 int64_t DecodeEntryTime(std::string_view entry);
 
 // Returns the encoded entry with this time. Copies it only if it has no time or another one.
 std::shared_ptr<const std::string> WithEntryTime(std::shared_ptr<const std::string> entry,
-                                                 int64_t time_ms);
+                                                 std::string_view encoded_time);
 
 }  // namespace keelson::server

@@ -119,7 +119,7 @@ std::shared_ptr<const std::string> Node::Impl::EncodeEntry(uint64_t sequence, Wr
   google::protobuf::io::StringOutputStream stream(payload.get());
   CodedOutputStream out(&stream);
   // If the leader appends the entry in this turn, it need not copy it to add the time.
-  if (core->IsLeader()) out.WriteString(EncodeEntryTime(cluster_clock.NowMs()));
+  if (core->IsLeader()) out.WriteString(cluster_clock.EncodedNow());
   constexpr uint32_t kLengthDelimited = 2;
   out.WriteTag(v1::LogEntry::kIdFieldNumber << 3 | kLengthDelimited);
   out.WriteVarint32(static_cast<uint32_t>(id.ByteSizeLong()));
@@ -213,7 +213,7 @@ Proposals::Attempt Node::Impl::SendProposal(uint64_t sequence, const Proposals::
 }
 
 absl::StatusOr<raft::EntryId> Node::Impl::ProposeWithTime(Proposals::Payload payload) {
-  return core->Propose(WithEntryTime(std::move(payload), cluster_clock.NowMs()));
+  return core->Propose(WithEntryTime(std::move(payload), cluster_clock.EncodedNow()));
 }
 
 Proposals::Attempt Node::Impl::AppendProposal(const Proposals::Payload& payload) {

@@ -30,10 +30,12 @@ def flip(path: Path, offset: int) -> None:
         os.pwrite(file.fileno(), bytes([byte ^ 1 << random.randrange(8)]), offset)
 
 
-def damage_table(_: deploy.Cluster, member: deploy.Member) -> str:
-    """The member runs on, and has to find the damage by itself."""
+def damage_table(cluster: deploy.Cluster, member: deploy.Member) -> str:
+    """The member runs on, and a request that reads all data meets the damage."""
     table = max(Path(member.data_dir).glob("member/db/*/*.sst"), key=lambda p: p.stat().st_size)
     flip(table, random.randrange(table.stat().st_size // 2))
+    subprocess.run([f"{cluster.bin}/kvctl", "--endpoints", member.endpoint, "endpoint", "hashkv"],
+                   capture_output=True, check=False)
     return "the store is repaired"
 
 
@@ -56,7 +58,7 @@ def damage_log(cluster: deploy.Cluster, member: deploy.Member) -> str:
 
 
 def wait_until_logged(member: deploy.Member, text: str) -> None:
-    deadline = time.monotonic() + 300
+    deadline = time.monotonic() + 120
     while text not in Path(member.log_path).read_text(errors="replace"):
         if time.monotonic() > deadline:
             raise SystemExit(f"{member.name} has not logged '{text}':\n{member.log_tail()}")

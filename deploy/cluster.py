@@ -5,6 +5,7 @@ import contextlib
 import fcntl
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -105,6 +106,11 @@ class Member:
         except (OSError, ValueError):
             return False
 
+    def has_cluster_version(self):
+        """A new cluster takes request ids and users only after all members have told their version."""
+        with urllib.request.urlopen(f"http://{self.endpoint}/metrics", timeout=5) as page:
+            return not re.search(rb"^keelson_cluster_entry_version [01]$", page.read(), re.MULTILINE)
+
     def log_tail(self, lines=15):
         with open(self.log_path, errors="replace") as log:
             return "".join(log.readlines()[-lines:])
@@ -122,6 +128,7 @@ class Cluster:
         self.server = server or os.path.join(self.bin, "kvd")
         self.directory = tempfile.mkdtemp(prefix="keelson-cluster-")
         self.tls_flags = []  # with them clients are served by TLS, too
+        self.awaits_version = server is None
         # In one call: a client port that is raised may reach what would be a peer port.
         ports = free_ports(preferred)
         self.members = [Member(self, *each) for each in zip(NAMES, ports[:3], ports[3:])]
@@ -139,8 +146,10 @@ class Cluster:
     def wait_healthy(self, members=None, seconds=20):
         deadline = time.monotonic() + seconds
         waiting = list(members or self.members)
+        is_new = self.awaits_version and members is None
+        self.awaits_version = False
         while waiting:
-            waiting = [m for m in waiting if not m.healthy()]
+            waiting = [m for m in waiting if not m.healthy() or is_new and not m.has_cluster_version()]
             for member in waiting:
                 if member.process.poll() is not None:
                     raise SystemExit(f"{member.name} ended with status {member.process.returncode};"

@@ -249,7 +249,8 @@ class CertificateRulesTest(TlsMembers):
         self.issue("gone", None, [CA], days=-1)
         self.bundle("trusted", ["ca", "gone"])
         self.assertEqual(days_left(), 5)
-        self.assertIn("client port ends in 4 days", self.kvctl("m1", "doctor", who="user").stdout)
+        # The days are rounded down, so they are 5 only in the second in which the certificate was issued.
+        self.assertRegex(self.kvctl("m1", "doctor", who="user").stdout, "client port ends in [45] days")
 
     def test_all_missing_files_are_reported_at_once(self):
         flags = [f"--{side}{name}-file" for side in ("", "peer-") for name in ("cert", "key", "trusted-ca")]

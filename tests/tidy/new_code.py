@@ -57,10 +57,11 @@ def check_cpp(build: Path, seconds: float) -> bool:
     def check(name: str) -> str | None:
         if time.monotonic() > end:
             return None
+        # A source of a batch gets the flags of a file with a similar name, which may be a generated one.
         done = subprocess.run(["clang-tidy-14", "-p", str(build), "--quiet", f"--checks={SLOW}",
                                f"--line-filter={chosen}", "--extra-arg=-Wno-unknown-warning-option",
                                "--extra-arg=-Wno-unused-command-line-argument", "--extra-arg=-fexceptions",
-                               name], capture_output=True, text=True, check=False)
+                               f"--extra-arg=-I{Path.cwd()}", name], capture_output=True, text=True, check=False)
         return done.stdout if done.returncode != 0 else ""
 
     with ThreadPoolExecutor() as pool:

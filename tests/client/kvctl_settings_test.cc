@@ -192,13 +192,13 @@ TEST_F(ProfileTest, ThePasswordOfAProfileIsForItsUserAlone) {
 }
 
 TEST_F(ProfileTest, SecretsAreNotListed) {
-  Write("[a]\nuser = app\npassword = x1\n[b]\nuser = app:x2\n");
+  Write("[a]\nuser = app\npassword = x+1\n[b]\nuser = app:x+2\n");
   const Ran table = Kvctl({"profile", "list"});
   EXPECT_EQ(table.out,
             "PROFILE  FLAGS\n"
             "a        --password=(hidden) --user=app\n"
             "b        --user=(hidden)\n");
-  EXPECT_EQ(Kvctl({"profile", "list", "-o", "json"}).out.find("x1"), std::string::npos);
+  EXPECT_EQ(Kvctl({"profile", "list", "-o", "json"}).out.find("x+"), std::string::npos);
 }
 
 TEST(DiscoveryTest, TheLowestPriorityComesFirst) {

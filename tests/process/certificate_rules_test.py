@@ -8,6 +8,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -236,9 +237,12 @@ class CertificateRulesTest(TlsMembers):
         self.issue("user", "ca", [NAMES])
         self.start_alone(self.binaries / "kvd", "m1", "shown", trusted_ca_file="trusted.crt")
 
-        def days_left():
+        def seconds_left():
             metrics = self.get("m1", "user", "/metrics")
-            return round(float(re.search(r"certificate_ends_in_seconds{.*} (\S+)", metrics)[1]) / 86400)
+            return float(re.search(r"certificate_ends_in_seconds{.*} (\S+)", metrics)[1])
+
+        def days_left():
+            return round(seconds_left() / 86400)
 
         self.assertEqual(days_left(), 5)
         self.bundle("trusted", ["ca", "brief"])
@@ -249,8 +253,11 @@ class CertificateRulesTest(TlsMembers):
         self.issue("gone", None, [CA], days=-1)
         self.bundle("trusted", ["ca", "gone"])
         self.assertEqual(days_left(), 5)
-        # The days are rounded down, so they are 5 only in the second in which the certificate was issued.
-        self.assertRegex(self.kvctl("m1", "doctor", who="user").stdout, "client port ends in [45] days")
+        # doctor rounds down, so it says 5 days in the second in which the certificate was issued.
+        deadline = time.monotonic() + 10
+        while seconds_left() >= 5 * 86400:
+            self.assertLess(time.monotonic(), deadline, "the metric does not fall")
+        self.assertIn("client port ends in 4 days", self.kvctl("m1", "doctor", who="user").stdout)
 
     def test_all_missing_files_are_reported_at_once(self):
         flags = [f"--{side}{name}-file" for side in ("", "peer-") for name in ("cert", "key", "trusted-ca")]

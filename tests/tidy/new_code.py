@@ -57,7 +57,7 @@ def check_cpp(build: Path, seconds: float) -> bool:
     def check(name: str) -> str | None:
         if time.monotonic() > end:
             return None
-        # A source of a batch gets the flags of a file with a similar name, which may be a generated one.
+        # clang-tidy guesses the flags of a batch's source, and its guess may lack our include path.
         done = subprocess.run(["clang-tidy-14", "-p", str(build), "--quiet", f"--checks={SLOW}",
                                f"--line-filter={chosen}", "--extra-arg=-Wno-unknown-warning-option",
                                "--extra-arg=-Wno-unused-command-line-argument", "--extra-arg=-fexceptions",

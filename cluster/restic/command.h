@@ -1,0 +1,24 @@
+// Runs restic once. No secret reaches its command line or a disk.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/restic/repository.h"
+
+namespace keelson::restic {
+
+struct Command {
+  std::vector<std::string> words = {};  // The verb and its arguments.
+  std::string directory = "/";
+  Source input = {};
+  Sink output = {};
+  bool short_timeout = false;
+  // Reports the bytes that restic has written as progress. A restore of 0.14 prints none.
+  bool report_writes = false;
+};
+
+absl::Status RunCommand(const Access& access, const Options& options, const Command& command,
+                        const Control& control);
+
+}  // namespace keelson::restic

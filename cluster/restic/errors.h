@@ -1,0 +1,18 @@
+// Turns restic's messages into the errors of repository.h. Before 0.17, nearly every failure has
+// the exit code 1.
+#pragma once
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "cluster/restic/access.h"
+
+namespace keelson::restic {
+
+// `messages` is restic's standard error.
+absl::Status Diagnose(const Location& location, int exit_code, std::string_view messages);
+
+// Whether a running restic has reported a failure that it would retry in vain, for many minutes.
+bool IsRetryingInVain(std::string_view messages);
+
+}  // namespace keelson::restic

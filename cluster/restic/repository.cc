@@ -1,0 +1,239 @@
+#include "cluster/restic/repository.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "base/json_value.h"
+#include "cluster/restic/command.h"
+
+namespace keelson::restic {
+namespace {
+
+// restic splits tags at commas and trims blanks, so those get C escapes too.
+void AddTagFlag(const Tags& tags, std::vector<std::string>* words) {
+  std::vector<std::string> texts;
+  texts.reserve(tags.size());
+  for (const auto& [name, value] : tags) {
+    texts.push_back(absl::StrCat(
+        name, "=", absl::StrReplaceAll(absl::CEscape(value), {{",", "\\054"}, {" ", "\\040"}})));
+  }
+  if (!texts.empty()) words->push_back("--tag=" + absl::StrJoin(texts, ","));
+}
+
+std::optional<Snapshot> ReadSnapshot(const JsonValue& json) {
+  Snapshot snapshot{.id = json.TextOf("id"), .host = json.TextOf("hostname")};
+  if (!absl::ParseTime(absl::RFC3339_full, json.TextOf("time"), &snapshot.time, nullptr)) {
+    return std::nullopt;
+  }
+  for (const std::string& tag : json.TextsOf("tags")) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(tag, absl::MaxSplits('=', 1));
+    std::string value;
+    snapshot.tags[parts.first] = absl::CUnescape(parts.second, &value) ? value : parts.second;
+  }
+  return snapshot;
+}
+
+Sink AppendTo(std::string* text) {
+  return [text](std::string_view part) {
+    text->append(part);
+    return absl::OkStatus();
+  };
+}
+
+absl::Status UnknownOutput(const Location& location) {
+  return absl::UnknownError(location.ToString() +
+                            ": the output of restic is not understood; 0.14 or later is needed");
+}
+
+absl::Status CheckId(const std::string& id) {
+  if (!id.empty() && std::all_of(id.begin(), id.end(), absl::ascii_isxdigit)) return {};
+  return absl::InvalidArgumentError("the id of a snapshot consists of hexadecimal digits");
+}
+
+bool HasEntry(const std::string& directory, const std::string& name) {
+  std::error_code error;
+  return exists(std::filesystem::symlink_status(directory + "/" + name, error));
+}
+
+// Reads the lines of `restic backup --json`.
+Sink BackupReader(const Control& control, std::optional<Saved>* saved) {
+  return [&control, saved, pending = std::string()](std::string_view part) mutable {
+    pending.append(part);
+    for (size_t end = pending.find('\n'); end != std::string::npos; end = pending.find('\n')) {
+      const JsonValue line = ParseJson(pending.substr(0, end)).value_or(JsonValue());
+      pending.erase(0, end + 1);
+      const std::string type = line.TextOf("message_type");
+      if (type == "summary" && !line.TextOf("snapshot_id").empty()) {
+        *saved = Saved{line.TextOf("snapshot_id").substr(0, 8), line.IntOf("total_bytes_processed"),
+                       line.IntOf("data_added")};
+      } else if (type == "status" && control.progress) {
+        Progress progress{.bytes = line.IntOf("bytes_done")};
+        if (const int64_t total = line.IntOf("total_bytes")) progress.total_bytes = total;
+        control.progress(progress);
+      }
+    }
+    return absl::OkStatus();
+  };
+}
+
+absl::StatusOr<Saved> Save(const Access& access, const Options& options, Command command,
+                           const NewSnapshot& snapshot, const Control& control) {
+  std::vector<std::string> words = {"backup", "--json", "--host=" + snapshot.host};
+  AddTagFlag(snapshot.tags, &words);
+  if (snapshot.time) {
+    words.push_back(absl::FormatTime("--time=%Y-%m-%d %T", *snapshot.time, absl::UTCTimeZone()));
+  }
+  command.words.insert(command.words.begin(), words.begin(), words.end());
+  std::optional<Saved> saved;
+  command.output = BackupReader(control, &saved);
+  const absl::Status status = RunCommand(access, options, command, control);
+  if (saved && absl::IsDataLoss(status) && !Repository(access, options).Remove({saved->id}).ok()) {
+    return absl::DataLossError(absl::StrCat(
+        status.message(), "; remove the incomplete snapshot with `restic forget ", saved->id, "`"));
+  }
+  if (!status.ok()) return status;
+  if (!saved) return UnknownOutput(access.location);
+  return *saved;
+}
+
+}  // namespace
+
+absl::Status Repository::Open(const Control& control) const {
+  return RunCommand(access_, options_,
+                    {.words = {"cat", "--no-lock", "config"}, .short_timeout = true}, control);
+}
+
+absl::Status Repository::Init(const Control& control) const {
+  if (absl::Status opened = Open(control); !absl::IsNotFound(opened)) return opened;
+  return RunCommand(access_, options_, {.words = {"init"}}, control);
+}
+
+absl::StatusOr<Saved> Repository::Backup(const std::string& directory,
+                                         const std::vector<std::string>& names,
+                                         const NewSnapshot& snapshot,
+                                         const Control& control) const {
+  Command command{.words = {"--"}, .directory = directory};
+  for (const std::string& name : names) {
+    // restic would skip it, and exit with 0.
+    if (!HasEntry(directory, name)) {
+      return absl::DataLossError(absl::StrCat(directory, "/", name, " does not exist"));
+    }
+    command.words.push_back(name);
+  }
+  return Save(access_, options_, std::move(command), snapshot, control);
+}
+
+absl::StatusOr<Saved> Repository::BackupStream(const std::string& name, const Source& source,
+                                               const NewSnapshot& snapshot,
+                                               const Control& control) const {
+  const Source checked = [&](const Sink& sink) {
+    bool empty = true;
+    absl::Status status = source([&](std::string_view part) {
+      empty = empty && part.empty();
+      return sink(part);
+    });
+    if (empty) status.Update(absl::FailedPreconditionError(name + " is empty, and was not saved"));
+    return status;
+  };
+  return Save(access_, options_,
+              {.words = {"--stdin", "--stdin-filename=" + name}, .input = checked}, snapshot,
+              control);
+}
+
+absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
+                                                            const Control& control) const {
+  std::string text;
+  Command command{.words = {"snapshots", "--no-lock", "--json"}, .output = AppendTo(&text)};
+  AddTagFlag(tags, &command.words);
+  if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
+  const auto json = ParseJson(text);
+  if (!json.ok()) return UnknownOutput(location());
+  std::vector<Snapshot> snapshots;
+  for (const JsonValue& item : json->items) {
+    auto snapshot = ReadSnapshot(item);
+    if (!snapshot) return UnknownOutput(location());
+    snapshots.push_back(*std::move(snapshot));
+  }
+  std::sort(snapshots.begin(), snapshots.end(), [](const Snapshot& a, const Snapshot& b) {
+    return a.time != b.time ? a.time < b.time : a.id < b.id;
+  });
+  return snapshots;
+}
+
+absl::Status Repository::Restore(const std::string& id, const std::string& directory,
+                                 const std::optional<std::string>& only,
+                                 const Control& control) const {
+  if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
+  Command command{.words = {"restore", "--no-lock", "--target=" + directory, id},
+                  .directory = ".",
+                  .report_writes = true};
+  if (only) {
+    command.words.push_back(
+        "--include=/" +
+        absl::StrReplaceAll(*only, {{"\\", "\\\\"}, {"*", "\\*"}, {"?", "\\?"}, {"[", "\\["}}));
+  }
+  absl::Status status = RunCommand(access_, options_, command, control);
+  if (!status.ok() || !only || HasEntry(directory, *only)) return status;
+  return absl::NotFoundError(
+      absl::StrCat(location().ToString(), ": the snapshot ", id, " does not contain ", *only));
+}
+
+absl::Status Repository::Dump(const std::string& id, const std::string& name, const Sink& sink,
+                              const Control& control) const {
+  if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
+  return RunCommand(
+      access_, options_,
+      {.words = {"dump", "--no-lock", id, "/" + name}, .output = sink, .report_writes = true},
+      control);
+}
+
+absl::StatusOr<int64_t> Repository::Forget(const Tags& tags, const Retention& keep,
+                                           const Control& control) const {
+  std::string text;
+  Command command{.words = {"forget", "--json", "--group-by=",
+                            absl::StrCat("--keep-last=", std::max<int64_t>(keep.last, 1)),
+                            absl::StrCat("--keep-hourly=", keep.hourly),
+                            absl::StrCat("--keep-daily=", keep.daily),
+                            absl::StrCat("--keep-weekly=", keep.weekly),
+                            absl::StrCat("--keep-monthly=", keep.monthly),
+                            absl::StrCat("--keep-yearly=", keep.yearly)},
+                  .output = AppendTo(&text)};
+  if (keep.last + keep.hourly + keep.daily + keep.weekly + keep.monthly + keep.yearly <= 0) {
+    return absl::InvalidArgumentError("a retention must keep at least one backup");
+  }
+  AddTagFlag(tags, &command.words);
+  if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
+  const auto groups = ParseJson(text.empty() ? "[]" : text);
+  if (!groups.ok()) return UnknownOutput(location());
+  int64_t removed = 0;
+  for (const JsonValue& group : groups->items) removed += std::ssize(group.ItemsOf("remove"));
+  return removed;
+}
+
+absl::Status Repository::Remove(const std::vector<std::string>& ids, const Control& control) const {
+  if (ids.empty()) return absl::OkStatus();
+  Command command{.words = {"forget"}};
+  for (const std::string& id : ids) {
+    if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
+    command.words.push_back(id);
+  }
+  return RunCommand(access_, options_, command, control);
+}
+
+absl::Status Repository::Prune(const Control& control) const {
+  return RunCommand(access_, options_, {.words = {"prune"}}, control);
+}
+
+absl::Status Repository::Unlock(Locks locks, const Control& control) const {
+  Command command{.words = {"unlock"}};
+  if (locks == Locks::kAll) command.words.emplace_back("--remove-all");
+  return RunCommand(access_, options_, command, control);
+}
+
+}  // namespace keelson::restic

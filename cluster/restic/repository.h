@@ -1,0 +1,137 @@
+// One restic repository, used through the program `restic` (0.14 or later).
+//
+// Every call blocks until restic has ended, so make it on a worker thread. restic is killed if this
+// process dies. An error's message names the repository, the cause and the next step:
+//
+//   Unimplemented      restic or ssh is not installed
+//   NotFound           no repository is there, or it has no such snapshot or file
+//   Unauthenticated    the password is wrong
+//   PermissionDenied   the target refuses the credentials, or its identity is not the known one
+//   Unavailable        the target does not respond
+//   ResourceExhausted  the target, or the disk of a restore, is full
+//   Aborted            the repository is locked
+//   DataLoss           the repository is damaged, or a file could not be read or restored
+//   Cancelled          Control::cancelled returned true
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "cluster/restic/access.h"
+
+namespace keelson::restic {
+
+struct Progress {
+  int64_t bytes = 0;
+  std::optional<int64_t> total_bytes = {};  // Unknown for streams and restores.
+};
+
+// Both functions run on the calling thread.
+struct Control {
+  std::function<void(const Progress&)> progress = {};  // About once a second.
+  std::function<bool()> cancelled = {};                // Polled ten times a second.
+};
+
+// Stored as restic's tags, "NAME=VALUE". A value may be any text.
+using Tags = std::map<std::string, std::string>;
+
+struct Snapshot {
+  std::string id = {};  // 64 hexadecimal digits
+  absl::Time time = {};
+  std::string host = {};
+  Tags tags = {};
+};
+
+struct NewSnapshot {
+  std::string host = "keelson";  // Fixed, so that a volume keeps its history when it moves.
+  Tags tags = {};
+  std::optional<absl::Time> time = {};  // Whole seconds. The default is the start of the backup.
+};
+
+struct Saved {
+  std::string id = {};      // A unique prefix of Snapshot::id: 8 digits.
+  int64_t bytes = 0;        // of all files
+  int64_t added_bytes = 0;  // new to the repository, before compression
+};
+
+// As restic's --keep-last, --keep-hourly and so on, in UTC.
+struct Retention {
+  int64_t last = 0;
+  int64_t hourly = 0;
+  int64_t daily = 0;
+  int64_t weekly = 0;
+  int64_t monthly = 0;
+  int64_t yearly = 0;
+};
+
+// Receives a stream in parts. An error ends the stream.
+using Sink = std::function<absl::Status(std::string_view part)>;
+// Writes a whole stream to the sink, on the calling thread.
+using Source = std::function<absl::Status(const Sink& sink)>;
+
+struct Options {
+  std::optional<std::string> cache_directory = {};  // Without one, restic caches nothing.
+  std::string program = "restic";
+  // How long Open may take. Other calls fail once restic has been idle for ten times as long.
+  absl::Duration timeout = absl::Seconds(30);
+};
+
+// A value without state of its own. Any thread.
+class Repository {
+ public:
+  explicit Repository(Access access, Options options = {})
+      : access_(std::move(access)), options_(std::move(options)) {}
+
+  // Checks that the repository exists and that the password opens it.
+  absl::Status Open(const Control& control = {}) const;
+  // Opens the repository, and creates it if there is none. REQUIRES: nobody else creates it.
+  absl::Status Init(const Control& control = {}) const;
+
+  // Saves `names`, which are entries of `directory`, as /NAME. If a file cannot be read, no
+  // snapshot remains. Unchanged files are skipped if the last snapshot had the same directory.
+  absl::StatusOr<Saved> Backup(const std::string& directory, const std::vector<std::string>& names,
+                               const NewSnapshot& snapshot, const Control& control = {}) const;
+  // Saves a stream as the file /`name`. If `source` fails, returns its error and saves no snapshot.
+  absl::StatusOr<Saved> BackupStream(const std::string& name, const Source& source,
+                                     const NewSnapshot& snapshot,
+                                     const Control& control = {}) const;
+
+  // The snapshots that have all of `tags`, the oldest first. These three calls take no lock.
+  absl::StatusOr<std::vector<Snapshot>> Snapshots(const Tags& tags = {},
+                                                  const Control& control = {}) const;
+  // Restores each /NAME, or `only` that one, as `directory`/NAME, with owners, modes and times.
+  absl::Status Restore(const std::string& id, const std::string& directory,
+                       const std::optional<std::string>& only = {},
+                       const Control& control = {}) const;
+  // Streams the file /`name`. A directory arrives as a tar archive.
+  absl::Status Dump(const std::string& id, const std::string& name, const Sink& sink,
+                    const Control& control = {}) const;
+
+  // Applies `keep` to the snapshots that have all of `tags`, as one group. Returns how many it
+  // removed. Their data stays until Prune.
+  absl::StatusOr<int64_t> Forget(const Tags& tags, const Retention& keep,
+                                 const Control& control = {}) const;
+  absl::Status Remove(const std::vector<std::string>& ids, const Control& control = {}) const;
+  absl::Status Prune(const Control& control = {}) const;
+
+  // Stale locks are those of dead processes of this host, and those older than 30 minutes.
+  // kAll REQUIRES: nobody else works on the repository.
+  enum class Locks { kStale, kAll };
+  absl::Status Unlock(Locks locks, const Control& control = {}) const;
+
+  const Location& location() const { return access_.location; }
+
+ private:
+  Access access_;
+  Options options_;
+};
+
+}  // namespace keelson::restic

@@ -1,0 +1,165 @@
+#include "cluster/model/backup_coverage.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/model/inventory.h"
+
+namespace keelson::model {
+namespace {
+
+template <typename T>
+std::optional<T> EntryIfAny(const std::map<std::string, T>& map, const std::string& name) {
+  const auto found = map.find(name);
+  return found != map.end() ? std::optional(found->second) : std::nullopt;
+}
+
+// Adds the volumes of one slot, each with the rule that names it. Removes that rule from `unused`.
+void CoverSlot(const ClusterView& view, const Allocation& allocation, const BackupSpec& spec,
+               std::map<std::string, BackupRule>* unused, BackupCoverage* coverage) {
+  const auto add = [&](const DataMount& data, std::string_view path) -> CoveredVolume& {
+    const std::string target(WithoutTrailingSlash(path));
+    CoveredVolume& volume = coverage->volumes[data.name];
+    volume.data = data;
+    volume.mounts.try_emplace(allocation.slot, target);
+    if (allocation.slot.is_global()) volume.unsupported = "each host has its own copy";
+    for (const std::string& name : {data.name, absl::StrCat(allocation.service(), ":", target)}) {
+      if (spec.volumes.contains(name)) volume.rule = spec.volumes.at(name);
+      unused->erase(name);
+    }
+    return volume;
+  };
+  for (const MountSpec& mount : allocation.spec->mounts) {
+    const ServiceSpec alone{.mounts = {mount}, .ephemeral = allocation.spec->ephemeral};
+    const std::vector<DataMount> data = DataOf(allocation.slot, alone, allocation.volumes);
+    if (!data.empty()) {
+      add(data.front(), mount.target);
+    } else if (mount.type == MountType::kVolume) {
+      add({.name = mount.source}, mount.target).unsupported = "it is shared storage";
+    }
+  }
+  for (const DataMount& data : AllDataOf(view, allocation)) {
+    if (!coverage->volumes.contains(data.name)) add(data, data.path);
+  }
+}
+
+std::optional<BackupRule> EffectiveRule(const CoveredVolume& volume, const BackupSpec& spec,
+                                        const BackupSetting* setting) {
+  const BackupRule outer = spec.application.value_or(BackupRule{.enabled = setting != nullptr});
+  BackupRule rule =
+      volume.rule.value_or(BackupRule{.enabled = outer.enabled && !volume.data.ephemeral});
+  if (!rule.enabled || volume.unsupported) return std::nullopt;
+  const BackupSetting cluster = setting != nullptr ? *setting : BackupSetting();
+  if (!rule.schedule) rule.schedule = outer.schedule ? outer.schedule : cluster.schedule;
+  if (!rule.schedule) rule.schedule = BackupSchedule::Daily();
+  if (!rule.keep) rule.keep = outer.keep.value_or(cluster.keep.value_or(kDefaultRetention));
+  if (!rule.method) rule.method = outer.method.value_or(BackupMethod::kSnapshot);
+  if (!rule.max_pause) rule.max_pause = outer.max_pause.value_or(absl::Seconds(30));
+  return rule;
+}
+
+void CoverServices(const ClusterView& view, const ApplicationSpec& application,
+                   const BackupSpec& spec, BackupCoverage* coverage) {
+  constexpr int64_t kMaxSlots = 10'000;
+  const auto app = view.apps().find(application.name);
+  const bool is_deployed = app != view.apps().end() && app->second.desired;
+  std::map<std::string, BackupRule> unused = spec.volumes;
+  for (const auto& [name, service] : application.services) {
+    int64_t replicas = ReplicasOf(*service);
+    if (is_deployed) replicas = EntryIfAny(app->second.desired->scale, name).value_or(replicas);
+    Allocation allocation{.spec = service, .volumes = VolumesOf(*service, application)};
+    for (int64_t number = 1; number <= std::clamp<int64_t>(replicas, 1, kMaxSlots); ++number) {
+      allocation.slot = {{application.name, name}, IsGlobal(*service) ? SlotId::kGlobal : number};
+      CoverSlot(view, allocation, spec, &unused, coverage);
+    }
+  }
+  // The VOLUMEs of an image are known only once its container exists.
+  if (!is_deployed || app->second.application() != &application || !app->second.status ||
+      app->second.status->good != app->second.desired->release)
+    return;
+  for (const auto& [name, rule] : unused) {
+    coverage->errors.push_back(absl::StrCat("x-backup names ", name, ", which is not a volume"));
+  }
+}
+
+}  // namespace
+
+std::optional<Millis> CoveredVolume::Due() const {
+  if (!rule || !record) return std::nullopt;
+  if (!newest) return rule->schedule->NextAfter(record->generation);
+  return rule->schedule->NextAfter(std::max(newest->time, record->copied ? 0 : record->generation));
+}
+
+std::vector<std::string> BackupCoverage::Problems(Millis now) const {
+  constexpr Millis kLateAfter = 3'600'000;
+  std::vector<std::string> problems = errors;
+  for (const auto& [name, volume] : volumes) {
+    if (!volume.rule) continue;
+    if (volume.failed) {
+      problems.push_back(absl::StrCat("the last backup of ", name,
+                                      " failed: ", volume.failed->error.value_or("")));
+    } else if (const auto due = volume.Due(); due && now > *due + kLateAfter) {
+      problems.push_back(absl::StrCat("the backup of ", name, " is more than an hour late"));
+    }
+    if (volume.drill && volume.drill->error && !volume.rule->check.empty())
+      problems.push_back(
+          absl::StrCat("the last drill of ", name, " failed: ", *volume.drill->error));
+  }
+  return problems;
+}
+
+BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& application) {
+  const auto spec = BackupSpecOf(application);
+  if (!spec.ok())
+    return {.errors = {absl::StrCat("x-backup cannot be read: ", spec.status().message())}};
+  const auto* const setting = view.records().Find<BackupSetting>({});
+  const auto* status = view.records().Find<BackupStatus>({.scope = application.name.str()});
+  BackupCoverage coverage{.target = spec->target, .drill = spec->drill};
+  if (!coverage.target && setting != nullptr) coverage.target = setting->target;
+  if (status != nullptr && status->target != coverage.target.value_or(status->target))
+    status = nullptr;
+  CoverServices(view, application, *spec, &coverage);
+  bool has_rules = false;
+  for (auto& [name, volume] : coverage.volumes) {
+    volume.record = EntryIfAny(view.resources().volumes(), name);
+    if (volume.record && volume.record->removed) volume.record.reset();
+    if (volume.record && volume.record->owner.app() != application.name)
+      volume.unsupported = "it belongs to " + volume.record->owner.app().str();
+    if (volume.unsupported && volume.rule && volume.rule->enabled)
+      coverage.errors.push_back(absl::StrCat(name, " cannot be backed up: ", *volume.unsupported));
+    volume.rule = EffectiveRule(volume, *spec, setting);
+    has_rules |= volume.rule.has_value();
+    if (status == nullptr) continue;
+    volume.newest = EntryIfAny(status->newest, name);
+    volume.failed = EntryIfAny(status->failed, name);
+    volume.drill = EntryIfAny(status->drills, name);
+  }
+  if (has_rules && !coverage.target)
+    coverage.errors.emplace_back("x-backup names no target, and the cluster has no default");
+  if (has_rules && status != nullptr && status->retention_error)
+    coverage.errors.push_back("old backups were not removed: " + *status->retention_error);
+  return coverage;
+}
+
+BackupCoverage CoverageOf(const ClusterView& view, const AppId& app) {
+  const Release* const release = RunningRelease(view, app);
+  if (release == nullptr) return {};
+  // Users write releases, so the name in one is no proof of its application.
+  if (release->application.name != app)
+    return {.errors = {"the release names another application"}};
+  return CoverageOf(view, release->application);
+}
+
+const Release* RunningRelease(const ClusterView& view, const AppId& app) {
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired) return nullptr;
+  const AppView& records = found->second;
+  int64_t number = records.desired->release;
+  if (records.status && records.status->step == RolloutStatus::Step::kRolledBack)
+    number = records.status->good.value_or(number);
+  const auto release = records.releases.find(number);
+  return release != records.releases.end() ? &release->second : nullptr;
+}
+
+}  // namespace keelson::model

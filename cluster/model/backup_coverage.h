@@ -1,0 +1,47 @@
+// Which volumes of an application are backed up, how, and whether their backups are current.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/model/backup_records.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::model {
+
+struct CoveredVolume {
+  DataMount data = {};
+  std::map<SlotId, std::string> mounts = {};  // The target in each slot that uses it.
+  std::optional<Volume> record = {};          // Absent until a container has used it.
+  // Absent if it gets no backups. `schedule`, `keep`, `method` and `max_pause` are set.
+  std::optional<BackupRule> rule = {};
+  std::optional<std::string> unsupported = {};  // Why no rule can apply.
+  std::optional<VolumeBackup> newest = {};
+  std::optional<BackupAttempt> failed = {};
+  std::optional<BackupAttempt> drill = {};
+
+  // The first scheduled time that has no backup. A volume that has started empty waits for it too,
+  // so that a user who is about to restore does not find an empty backup as the newest.
+  std::optional<Millis> Due() const;
+};
+
+struct BackupCoverage {
+  std::optional<std::string> target = {};
+  std::optional<BackupSchedule> drill = {};
+  std::map<std::string, CoveredVolume> volumes = {};
+  std::vector<std::string> errors = {};  // Those that concern no single volume.
+
+  // The errors, the failed backups and drills, and the backups that are late.
+  std::vector<std::string> Problems(Millis now) const;
+};
+
+BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& application);
+// Of RunningRelease. It is empty if there is none.
+BackupCoverage CoverageOf(const ClusterView& view, const AppId& app);
+
+// The desired release, or the one to which it was rolled back. Null if there is none.
+const Release* RunningRelease(const ClusterView& view, const AppId& app);
+
+}  // namespace keelson::model

@@ -16,10 +16,18 @@ constexpr size_t kMaxInFlight = 48;
 // Hosts may have joined or failed since an older decision.
 constexpr absl::Duration kMaxDecisionAge = absl::Seconds(1);
 
+bool IsTransaction(const schedule::Action& action) {
+  return std::holds_alternative<schedule::Transaction>(action.change);
+}
+
 client::Txn FencedTxn(int64_t fence, const std::vector<schedule::Action>& actions) {
   client::Txn txn;
   txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(fence));
   for (const schedule::Action& action : actions) {
+    if (const auto* const transaction = std::get_if<schedule::Transaction>(&action.change)) {
+      for (const auto& [key, revision] : transaction->unchanged)
+        txn.If(client::Compare::ModRevision(key).Equals(revision));
+    }
     for (schedule::Write& write : schedule::WritesOf(action)) {
       txn.Then(write.value ? client::Op::Put(std::move(write.key), *std::move(write.value))
                            : client::Op::Delete(client::KeyRange::Key(write.key)));
@@ -51,7 +59,9 @@ void FencedWriter::SendQueued() {
     more_ = nullptr;
   }
   while (!queued_.empty() && in_flight_ < kMaxInFlight) {
-    const auto end = queued_.begin() + static_cast<ptrdiff_t>(std::min(queued_.size(), kMaxPerTxn));
+    auto end = queued_.begin() + static_cast<ptrdiff_t>(std::min(queued_.size(), kMaxPerTxn));
+    // A Transaction goes alone, so that its comparisons fail no other action.
+    end = std::max(std::find_if(queued_.begin(), end, IsTransaction), queued_.begin() + 1);
     std::vector<schedule::Action> actions(std::make_move_iterator(queued_.begin()),
                                           std::make_move_iterator(end));
     queued_.erase(queued_.begin(), end);
@@ -80,9 +90,10 @@ Background FencedWriter::Commit(std::vector<schedule::Action> actions) {
   KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(FencedTxn(fence_, actions)));
   --in_flight_;
   // With authentication on, the scheduler's permissions end with its leadership.
-  if (absl::IsPermissionDenied(result.status()) || (result.ok() && !result->succeeded)) {
+  const bool refused = result.ok() && !result->succeeded;
+  if (absl::IsPermissionDenied(result.status()) || (refused && !IsTransaction(actions.front()))) {
     outcome_ = Outcome::kFenced;
-  } else if (!result.ok()) {
+  } else if (!result.ok() || refused) {
     if (outcome_ == Outcome::kWritten) outcome_ = Outcome::kUnknown;
   } else {
     for (schedule::Action& action : actions)

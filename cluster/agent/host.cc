@@ -178,6 +178,12 @@ void Host::SetNetworkReport(const net::NetworkReport& report) {
   engine_.SetNetworkProcessResult(result_of(problems));
 }
 
+void Host::SetFeature(const std::string& name, const absl::Status& result) {
+  report_.AmendInfo([&](model::HostInfo& info) {
+    info.features[name] = {.ok = result.ok(), .message = std::string(result.message())};
+  });
+}
+
 void Host::OnStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status) {
   report_.SetStatus(id, status);
   desired_.SetStatus(id, status);

@@ -78,8 +78,12 @@ class Host {
   // The result of CheckHostNetwork.
   void SetHostNetworkProblems(const std::vector<std::string>& problems);
   void SetNetworkReport(const net::NetworkReport& report);
+  // Publishes whether the host has the programs that a feature needs.
+  void SetFeature(const std::string& name, const absl::Status& result);
 
   Volumes& volumes() { return volumes_; }
+  VolumeLedger& ledger() { return ledger_; }
+  Publisher& publisher() { return publisher_; }
   const ViewCache& cache() const { return cache_; }
   const LocalState& local_state() const { return desired_.local(); }
   const Containers& containers() const { return containers_; }
@@ -88,6 +92,10 @@ class Host {
   const TaskStatuses& statuses() const { return report_.statuses(); }
   const model::HostConditions& conditions() const { return report_.info().conditions; }
   bool is_scheduler_leader() const { return leader_.is_leader(); }
+  // As SchedulerLeader::Fence, but absent while the host settles.
+  std::optional<int64_t> scheduler_fence() const {
+    return is_settling() ? std::nullopt : leader_.Fence();
+  }
   // Whether the store was restored or reset a moment ago. While the hosts report their containers
   // to it, this host keeps its previous desired state.
   bool is_settling() const { return settling_ > 0; }

@@ -46,6 +46,11 @@ void SchedulerLeader::Reconcile() {
   if (!cache_.view().scheduler()) scope_.Spawn(Campaign());
 }
 
+std::optional<int64_t> SchedulerLeader::Fence() const {
+  const bool may_decide = fence_ && eligible_ && cache_.is_complete() && cache_.HasReached(*fence_);
+  return may_decide ? fence_ : std::nullopt;
+}
+
 void SchedulerLeader::ReconcileWithin(absl::Duration delay) {
   const Instant when = loop_.Now() + delay;
   if (wakes_at_ && *wakes_at_ <= when) return;

@@ -48,6 +48,8 @@ class SchedulerLeader {
   void Pause(absl::Duration time) { paused_until_ = std::max(paused_until_, loop_.Now() + time); }
 
   bool is_leader() const { return fence_.has_value(); }
+  // The create revision of the election key, if this agent may decide now. For other controllers.
+  std::optional<int64_t> Fence() const;
 
  private:
   using Instant = client::EventLoop::Instant;

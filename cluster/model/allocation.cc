@@ -70,6 +70,7 @@ void Describe(Fields<Allocation>& field) {
   field("new_volumes", &Allocation::new_volumes);
   field("create_host_paths", &Allocation::create_host_paths);
   field("service_address", &Allocation::service_address);
+  field("mirrored", &Allocation::mirrored);
 }
 
 std::string ToJson(const Allocation& allocation) { return EncodeText(allocation); }

@@ -72,6 +72,7 @@ struct Allocation {
   bool create_host_paths = false;
   // A copy of the number of the service's address. It is used only if the store loses the record.
   std::optional<AddressNumber> service_address = {};
+  bool mirrored = false;  // The volumes that this container begins get a second copy.
   Origin origin = {};
 
   const AppId& app() const { return slot.app(); }

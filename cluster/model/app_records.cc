@@ -52,6 +52,8 @@ void Describe(Fields<DesiredState>& field) {
   field("moves", &DesiredState::moves);
   field("stop_timeout", &DesiredState::stop_timeout);
   field("no_rollback_of", &DesiredState::no_rollback_of);
+  field("copies", &DesiredState::copies);
+  field("mirror_bytes", &DesiredState::mirror_bytes);
 }
 
 void Describe(Fields<Release>& field) {

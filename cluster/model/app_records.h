@@ -51,6 +51,8 @@ struct DesiredState {
   // In seconds. Overrides the grace period of the containers that the latest request stops.
   std::optional<int64_t> stop_timeout = {};
   std::optional<int64_t> no_rollback_of = {};  // This release stays even if it fails.
+  std::optional<int64_t> copies = {};          // Of its volumes. If absent, they stay as they are.
+  std::optional<int64_t> mirror_bytes = {};    // The size of each of its mirrors.
   Origin origin = {};
 
   bool IsStopped(const std::string& service) const;

@@ -123,6 +123,11 @@ bool ClusterView::IsLive(const std::string& host) const {
   return found != hosts_.end() && found->second.live;
 }
 
+int64_t ClusterView::RevisionOf(const std::string& key) const {
+  const auto found = revisions_.find(key);
+  return found != revisions_.end() ? found->second : 0;
+}
+
 bool ClusterView::IsNew(const std::string& key, bool deleted, int64_t revision, From from) {
   int64_t& known = revisions_[key];
   // The watch delivers the reader's own write a second time.
@@ -150,7 +155,8 @@ absl::Status ClusterView::Apply(const std::string& key, const std::string* value
                                 From from) {
   if (!IsNew(key, value == nullptr, revision, from)) return absl::OkStatus();
   const std::optional<RecordKey> parsed = ParseKey(key);
-  absl::Status status = parsed ? ApplyRecord(key, *parsed, value) : absl::OkStatus();
+  absl::Status status = parsed ? ApplyRecord(key, *parsed, value)
+                               : records_.Apply(key, value, [this](const AppId& app) { Log(app); });
   if (status.ok()) {
     unreadable_.erase(key);
     return status;

@@ -19,6 +19,7 @@
 #include "cluster/model/change_log.h"
 #include "cluster/model/host_records.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/record_tables.h"
 #include "cluster/model/resource_view.h"
 #include "cluster/model/task_status.h"
 
@@ -98,6 +99,7 @@ class ClusterView {
   // The applications that have tasks.
   const std::map<AppId, std::set<TaskId>>& tasks_by_app() const { return by_app_; }
   const ResourceView& resources() const { return resources_; }
+  const RecordTables& records() const { return records_; }
   // The host of each subnet number.
   const std::map<int64_t, std::string>& subnets() const { return subnets_; }
   // The host whose agent is the scheduler leader.
@@ -111,6 +113,9 @@ class ClusterView {
 
   // The revision of the newest change.
   int64_t revision() const { return revision_; }
+  // The revision of the key's last change, or 0 if the key does not exist. After the reader's own
+  // deletion it is that of the deletion, until the watch confirms it.
+  int64_t RevisionOf(const std::string& key) const;
 
   // Lists the changes of hosts(), apps(), tasks() and the volumes.
   const ChangeLog& changes() const { return changes_; }
@@ -140,6 +145,7 @@ class ClusterView {
   Tasks tasks_;
   std::map<AppId, std::set<TaskId>> by_app_;
   ResourceView resources_;
+  RecordTables records_;
   ChangeLog changes_;
   std::map<int64_t, std::string> subnets_;
   std::optional<std::string> scheduler_;

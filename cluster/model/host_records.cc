@@ -86,6 +86,7 @@ void Describe(Fields<HostInfo>& field) {
   field("unregistered_hosts", &HostInfo::unregistered_hosts);
   field("other_volumes", &HostInfo::other_volumes);
   field("volume_records", &HostInfo::volume_records);
+  field("features", &HostInfo::features);
 }
 
 void Describe(Fields<Taint>& field) {

@@ -103,6 +103,8 @@ struct HostInfo {
   HostConditions conditions = {};
   // An address on the host's container bridge that responds to pings. Empty if there is none.
   std::string probe_address = {};
+  // By name: the features that need a program or a module of the host. An older agent lists none.
+  std::map<std::string, Condition> features = {};
   Origin origin = {};
 
   // Whether either list has the name.

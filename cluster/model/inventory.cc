@@ -64,7 +64,8 @@ bool IsMissing(const ClusterView& view, const std::string& name, const Volume& v
   const auto host = view.hosts().find(volume.host);
   if (host == view.hosts().end() || !host->second.info) return true;
   const HostInfo& info = *host->second.info;
-  return info.other_volumes && !info.HasVolume(name);
+  // A host lists a mirrored volume only after it has mounted the image.
+  return !volume.mirror && info.other_volumes && !info.HasVolume(name);
 }
 
 std::vector<DataMount> AllDataOf(const ClusterView& view, const Allocation& allocation) {

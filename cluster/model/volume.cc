@@ -70,6 +70,8 @@ void Describe(Fields<Volume>& field) {
   field("adopted", &Volume::adopted);
   field("removed", &Volume::removed);
   field("proposed", &Volume::proposed);
+  field("copied", &Volume::copied);
+  field("mirror", &Volume::mirror);
 }
 
 std::string ToJson(const Volume& volume) { return EncodeText(volume); }

@@ -20,8 +20,8 @@ struct Volume {
   SlotId owner = {};  // The slot whose container used this generation first.
   DataKind kind = DataKind::kNamedVolume;
   std::string path = {};  // As in DataMount.
-  // Grows each time the volume starts empty. It is at least the time of that decision, so that it
-  // also grows across a restore of the store.
+  // Grows each time the volume starts empty or moves. It is at least the time of that decision,
+  // so that it also grows across a restore of the store.
   int64_t generation = 0;
   // The agent came across the data. The scheduler did not decide that it replaces other copies.
   bool adopted = false;
@@ -29,6 +29,8 @@ struct Volume {
   // Only in a report: no container has used this generation, and none will until the record has it.
   // The value is the newest generation that it may replace.
   std::optional<int64_t> proposed = {};
+  bool copied = false;                     // This generation began with the data of another one.
+  std::optional<std::string> mirror = {};  // The mirror whose image holds this generation.
   Origin origin = {};
 
   // Whether this describes a later state than `other`.

@@ -29,6 +29,7 @@ struct MainKey {
   std::string operator()(const DeleteServiceAddress& gone) {
     return model::ServiceAddressKey(gone.number);
   }
+  std::string operator()(const Transaction& transaction) { return transaction.writes.at(0).key; }
 };
 
 }  // namespace
@@ -40,7 +41,8 @@ const char* CauseName(Cause cause) {
       "replaced",       "scaled down",      "service removed",  "application removed",
       "stop requested", "start requested",  "preempted",        "adopted",
       "job submitted",  "rollout progress", "volume abandoned", "volume reported",
-      "port changed",   "address changed",  "retention",        "record outdated"};
+      "volume moves",   "mirror changed",   "port changed",     "address changed",
+      "retention",      "record outdated"};
   static_assert(std::size(kNames) == static_cast<size_t>(Cause::kRecordOutdated) + 1);
   return kNames[static_cast<size_t>(cause)];
 }
@@ -58,6 +60,7 @@ void Decision::Append(Decision other) {
 std::string KeyOf(const Action& action) { return std::visit(MainKey(), action.change); }
 
 std::vector<Write> WritesOf(const Action& action) {
+  if (const auto* const all = std::get_if<Transaction>(&action.change)) return all->writes;
   std::vector<Write> writes = {{KeyOf(action)}};
   if (const auto* const put = std::get_if<PutAllocation>(&action.change)) {
     writes[0].value = ToJson(put->allocation);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -77,6 +78,18 @@ struct DeleteServiceAddress {
   friend bool operator==(const DeleteServiceAddress&, const DeleteServiceAddress&) = default;
 };
 
+struct Write {
+  std::string key = {};
+  std::optional<std::string> value = {};  // Absent for a deletion.
+  friend bool operator==(const Write&, const Write&) = default;
+};
+// Writes records that others write as well. It has no effect if a key of `unchanged` has changed.
+struct Transaction {
+  std::map<std::string, int64_t> unchanged = {};  // With ClusterView::RevisionOf each key.
+  std::vector<Write> writes = {};                 // At least one.
+  friend bool operator==(const Transaction&, const Transaction&) = default;
+};
+
 enum class Cause {
   kEmptySlot,
   kSpecChanged,
@@ -98,6 +111,8 @@ enum class Cause {
   kRolloutProgress,
   kVolumeAbandoned,  // The valid copy of its data is on another host now.
   kVolumeReported,
+  kVolumeMoves,
+  kMirrorChanged,
   kPortChanged,
   kAddressChanged,
   kRetention,
@@ -108,7 +123,7 @@ const char* CauseName(Cause cause);
 struct Action {
   std::variant<PutAllocation, DeleteAllocation, PutEndpoint, DeleteEndpoint, PutRolloutStatus,
                DeleteRolloutStatus, DeleteRelease, DeleteJob, PutVolume, DeleteVolume, PutPort,
-               DeletePort, PutServiceAddress, DeleteServiceAddress>
+               DeletePort, PutServiceAddress, DeleteServiceAddress, Transaction>
       change;
   Cause cause;
   friend bool operator==(const Action&, const Action&) = default;
@@ -126,10 +141,7 @@ struct Decision {
 // The key of the record that the action changes. One transaction may change a key only once.
 std::string KeyOf(const Action& action);
 
-struct Write {
-  std::string key = {};
-  std::optional<std::string> value = {};  // Absent for a deletion.
-};
+// A Transaction may have more.
 inline constexpr size_t kMaxWritesOfAction = 2;
 
 // The operations that carry out the action. They belong in one transaction.

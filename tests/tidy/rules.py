@@ -19,6 +19,7 @@ OURS = {
     "client": ["base/", "proto/"],
     "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
               "cluster/schedule/", "cluster/control/", "cluster/api/",
+              "cluster/recovery/", "cluster/restic/", "cluster/targets/",
               # Names of images, logins to registries, Docker's own programs: as hosts have them.
               "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
     "cluster": ["base/", "client/keelson/", "proto/"],
@@ -34,15 +35,16 @@ LAYERS = {
                ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "transfer"], ["apps"], ["."]],
-    "cluster": [["model", "net"], ["compose", "content", "engine", "schedule"], ["agent", "api"],
-                ["control"], ["kvagent"]],
+    "cluster": [["model", "net", "restic", "rsync"], ["compose", "content", "engine", "schedule", "targets"],
+                ["agent", "api"], ["backup", "mirror"], ["control", "drbd"], ["recovery"], ["kvagent"]],
 }
 
 TESTING = ["bench", "tests"]
 
 # The parts of cluster/ that may reach the operating system. The model, the controllers and the use cases may not.
 CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/content",
-                 "cluster/control/adapters", "cluster/engine", "cluster/kvagent", "cluster/net"]
+                 "cluster/control/adapters", "cluster/engine", "cluster/kvagent", "cluster/net",
+                 "cluster/backup", "cluster/drbd", "cluster/recovery", "cluster/restic", "cluster/targets", "cluster/rsync"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]

@@ -1,0 +1,1 @@
+keelson_test(rsync_test SRCS copy_test.cc DEPS keelson_rsync)

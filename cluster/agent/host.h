@@ -86,6 +86,7 @@ class Host {
   Publisher& publisher() { return publisher_; }
   const ViewCache& cache() const { return cache_; }
   const LocalState& local_state() const { return desired_.local(); }
+  Containers& containers() { return containers_; }
   const Containers& containers() const { return containers_; }
   const LogArchive& kept_logs() const { return logs_.archive(); }  // Any thread.
   const Heartbeat& heartbeat() const { return heartbeat_; }

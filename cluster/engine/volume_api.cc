@@ -1,15 +1,39 @@
 #include "cluster/engine/volume_api.h"
 
+#include <set>
 #include <utility>
+
+#include "absl/strings/str_split.h"
 
 namespace keelson::engine {
 namespace {
 
 Volume ReadVolume(const JsonValue& json) {
-  return {json.TextOf("Name"), ReadLabels(Field(json, "Labels")), json.TextOf("Mountpoint")};
+  return {json.TextOf("Name"), ReadLabels(Field(json, "Labels")), json.TextOf("Mountpoint"),
+          json.TextOf("Driver"), ReadLabels(Field(json, "Options"))};
+}
+
+std::vector<ActualMount> ReadActualMounts(const JsonValue& container) {
+  std::vector<ActualMount> mounts;
+  for (const JsonValue& item : container.ItemsOf("Mounts")) {
+    ActualMount mount{item.TextOf("Destination"), item.TextOf("Source"), {}, item.BoolOf("RW")};
+    if (item.TextOf("Type") == "volume") mount.volume = item.TextOf("Name");
+    if (mount.volume || item.TextOf("Type") == "bind") mounts.push_back(std::move(mount));
+  }
+  return mounts;
 }
 
 }  // namespace
+
+std::optional<std::string> Volume::BoundDirectory() const {
+  const auto flags = driver_options.find("o");
+  const auto device = driver_options.find("device");
+  if (driver != "local" || flags == driver_options.end() || device == driver_options.end())
+    return std::nullopt;
+  const std::set<std::string> words = absl::StrSplit(flags->second, ',');
+  const bool binds = words.contains("bind") || words.contains("rbind");
+  return binds && device->second.starts_with('/') ? std::optional(device->second) : std::nullopt;
+}
 
 Operation<std::vector<Volume>> ListVolumes() {
   return Query({.path = "/volumes"}, [](const JsonValue& list) {
@@ -36,14 +60,21 @@ Operation<client::Done> RemoveVolume(const std::string& name) {
 }
 
 Operation<std::vector<ActualMount>> ListMounts(const std::string& container) {
-  return Query({.path = "/containers/" + container + "/json"}, [](const JsonValue& inspected) {
-    std::vector<ActualMount> mounts;
-    for (const JsonValue& item : inspected.ItemsOf("Mounts")) {
-      ActualMount mount{item.TextOf("Destination"), item.TextOf("Source")};
-      if (item.TextOf("Type") == "volume") mount.volume = item.TextOf("Name");
-      if (mount.volume || item.TextOf("Type") == "bind") mounts.push_back(std::move(mount));
+  return Query({.path = "/containers/" + container + "/json"}, ReadActualMounts);
+}
+
+Operation<std::vector<ContainerMounts>> ListAllMounts() {
+  return Query({.path = "/containers/json", .query = {{"all", "1"}}}, [](const JsonValue& list) {
+    std::vector<ContainerMounts> containers;
+    for (const JsonValue& item : list.items) {
+      const std::vector<std::string> names = item.TextsOf("Names");
+      const std::string state = item.TextOf("State");
+      containers.push_back({item.TextOf("Id"),
+                            names.empty() ? item.TextOf("Id") : names[0].substr(1),
+                            ReadLabels(Field(item, "Labels")), state == "exited" || state == "dead",
+                            ReadActualMounts(item)});
     }
-    return mounts;
+    return containers;
   });
 }
 

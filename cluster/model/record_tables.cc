@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/move.h"
 
@@ -57,6 +58,11 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   absl::Status status;
   status.Update(ApplyTo<Move>(key, value, concerns));
   status.Update(ApplyTo<MoveReport>(key, value, concerns));
+  status.Update(ApplyTo<BackupSetting>(key, value, concerns));
+  status.Update(ApplyTo<BackupStatus>(key, value, concerns));
+  status.Update(ApplyTo<BackupRequest>(key, value, concerns));
+  status.Update(ApplyTo<BackupOrder>(key, value, concerns));
+  status.Update(ApplyTo<BackupReport>(key, value, concerns));
   return status;
 }
 

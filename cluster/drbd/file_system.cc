@@ -1,0 +1,92 @@
+#include "cluster/drbd/file_system.h"
+
+#include <linux/fs.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "base/files.h"
+#include "cluster/drbd/mounts.h"
+#include "cluster/drbd/system.h"
+
+namespace keelson::drbd {
+namespace {
+
+std::string DevicePath(const mirror::Device& device) {
+  return absl::StrCat("/dev/drbd", device.minor);
+}
+
+absl::StatusOr<bool> IsMounted(const mirror::Device& device) {
+  const auto mountinfo = ReadFileContent("/proc/self/mountinfo");
+  if (!mountinfo.ok()) return mountinfo.status();
+  // The mount point itself is not resolved, because its file system may have failed.
+  const std::filesystem::path given = device.mount_point;
+  std::error_code error;
+  const std::string real =
+      std::filesystem::canonical(given.parent_path(), error) / given.filename();
+  const std::vector<MountEntry> mounts = ParseMounts(*mountinfo, device.minor);
+  return std::any_of(mounts.begin(), mounts.end(),
+                     [&real](const MountEntry& mount) { return mount.mount_point == real; });
+}
+
+}  // namespace
+
+absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState& state) {
+  const auto mounted = IsMounted(device);
+  if (!mounted.ok()) return mounted.status();
+  state.mounted = *mounted;
+  struct statvfs usage = {};
+  if (state.mounted && ::statvfs(device.mount_point.c_str(), &usage) == 0) {
+    state.used_bytes = static_cast<int64_t>((usage.f_blocks - usage.f_bfree) * usage.f_frsize);
+    state.free_bytes = static_cast<int64_t>(usage.f_bavail * usage.f_frsize);
+  }
+  return absl::OkStatus();
+}
+
+// DRBD and the loop device turn a request to write zeros into a hole in the image. The image starts
+// as zeros, so neither mkfs nor the kernel clears the inode tables.
+absl::Status FormatFileSystem(const mirror::Device& device) {
+  return RunProgram({"mkfs.ext4", "-q", "-F", "-T", "default", "-b", "4096", "-m", "0", "-E",
+                     "nodiscard,lazy_itable_init=1,lazy_journal_init=1", DevicePath(device)});
+}
+
+absl::Status MountFileSystem(const mirror::Device& device) {
+  const auto mounted = IsMounted(device);
+  if (!mounted.ok() || *mounted) return mounted.status();
+  absl::Status status = CreatePrivateDirectory(device.mount_point);
+  if (status.ok()) status = ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kSet);
+  if (!status.ok()) return status;
+  // With _netdev, systemd unmounts the file system before it stops the network.
+  status = RunProgram({"mount", "-t", "ext4", "-o", "_netdev,noinit_itable,errors=remount-ro",
+                       DevicePath(device), device.mount_point});
+  if (!status.ok()) return status;
+  return WriteSetting(absl::StrCat("/sys/fs/ext4/drbd", device.minor, "/extent_max_zeroout_kb"),
+                      "0");
+}
+
+absl::Status UnmountFileSystem(const mirror::Device& device) {
+  const auto mounted = IsMounted(device);
+  if (!mounted.ok() || !*mounted) return mounted.status();
+  return RunProgram({"umount", device.mount_point});
+}
+
+absl::Status GrowFileSystem(const mirror::Device& device) {
+  const absl::Status status = RunProgram({"resize2fs", DevicePath(device)});
+  if (!status.ok()) return status;
+  // The new size must survive a failover.
+  return RunProgram({"sync", "--file-system", device.mount_point});
+}
+
+absl::Status RemoveMountPoint(const mirror::Device& device) {
+  if (::access(device.mount_point.c_str(), F_OK) != 0) return absl::OkStatus();
+  absl::Status status = ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kClear);
+  if (status.ok() && ::rmdir(device.mount_point.c_str()) != 0) {
+    status = SystemError("remove", device.mount_point);
+  }
+  return status;
+}
+
+}  // namespace keelson::drbd

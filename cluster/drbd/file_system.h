@@ -1,0 +1,17 @@
+// The ext4 file system on a DRBD device.
+#pragma once
+
+#include "cluster/mirror/driver.h"
+
+namespace keelson::drbd {
+
+// Sets `mounted`, `used_bytes` and `free_bytes`.
+absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState& state);
+
+absl::Status FormatFileSystem(const mirror::Device& device);
+absl::Status MountFileSystem(const mirror::Device& device);
+absl::Status UnmountFileSystem(const mirror::Device& device);
+absl::Status GrowFileSystem(const mirror::Device& device);
+absl::Status RemoveMountPoint(const mirror::Device& device);
+
+}  // namespace keelson::drbd

@@ -11,7 +11,7 @@ namespace keelson::drbd {
 // The device that all scripts use.
 mirror::Device ContractDevice();
 
-// `words` is a verb with its arguments. `connect` takes LOCAL_ADDRESS PEER_ADDRESS SECRET [discard].
+// `words` is a verb with its arguments. `connect` takes LOCAL_IP PEER_IP SECRET [discard].
 absl::Status RunVerb(mirror::Driver& driver, const std::vector<std::string>& words);
 
 // Returns the facts that `expect` can name, such as "disk=up-to-date".

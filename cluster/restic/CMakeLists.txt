@@ -1,3 +1,3 @@
 keelson_library(keelson_restic
   SRCS access.cc child.cc command.cc errors.cc repository.cc
-  DEPS keelson_base absl::status absl::statusor absl::strings absl::time)
+  DEPS keelson_subprocess absl::status absl::statusor absl::strings absl::time)

@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/access.pb.h"
+#include "proto/keelson/backup_targets.h"
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
 #include "server/access/judge.h"
@@ -150,6 +151,10 @@ void AuthService::AddPasswords(Methods& methods) {
         add->set_name(request.name());
         *add->mutable_options() = request.options();
         if (request.options().no_password()) {
+          return Change<etcdserverpb::AuthUserAddResponse>(node_, call, change);
+        }
+        if (request.password() == backup_targets::kPasswordIsHashed) {
+          add->set_hashedpassword(request.hashedpassword());
           return Change<etcdserverpb::AuthUserAddResponse>(node_, call, change);
         }
         passwords_.Hash(request.password(),

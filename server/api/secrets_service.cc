@@ -13,6 +13,7 @@
 #include "server/api/methods.h"
 #include "server/api/permit.h"
 #include "server/api/stored_json.h"
+#include "server/api/target_secrets.h"
 #include "server/node/node.h"
 #include "server/tls/cluster_authority.h"
 #include "storage/mvcc/read_view.h"
@@ -73,9 +74,12 @@ void SecretsService::AddTo(Methods& methods) {
   methods.AddUnary<v1::SealRequest>("/keelson.v1.Secrets/Seal",
                                     [this](const CallPtr& call, const v1::SealRequest& request,
                                            std::string_view) { Seal(call, request.sha256()); });
-  methods.AddUnary<v1::OpenRequest>("/keelson.v1.Secrets/Open",
-                                    [this](const CallPtr& call, const v1::OpenRequest& request,
-                                           std::string_view) { Open(call, request.name()); });
+  methods.AddUnary<v1::OpenRequest>(
+      "/keelson.v1.Secrets/Open",
+      [this](const CallPtr& call, const v1::OpenRequest& request, std::string_view) {
+        if (!request.for_target().empty()) return SealKey(call, request);
+        Open(call, request.name());
+      });
 }
 
 SecretKeys SecretsService::KeysIn(const storage::ReadView& view) const {
@@ -104,21 +108,45 @@ void SecretsService::Open(const CallPtr& call, const std::string& name) const {
   const bool is_host = certificate != nullptr &&
                        (certificate->role == kHostRole || certificate->role == kManagerRole);
   const std::string host = is_host ? certificate->name : "";
-  if (host.empty()) {
-    return Answer(*call, absl::PermissionDeniedError(
-                             "keelson: only a host of the cluster can open secrets, over TLS"));
-  }
+  const std::string role = certificate != nullptr ? certificate->role : "";
+  const absl::Status refusal = absl::PermissionDeniedError(
+      is_host ? absl::StrCat("keelson: no container that is to run on ", host, " uses this secret")
+              : "keelson: only a host of the cluster can open secrets, over TLS");
+  if (host.empty() && role != kAdminRole) return Answer(*call, refusal);
   if (name.size() != SecretKeys::kNameDigits) {
     return Answer(*call, absl::InvalidArgumentError("keelson: no secret has such a name"));
   }
   // What this member has is enough if it names the secret: so hosts can start their containers
   // without a quorum.
-  if (IsUsedBy(host, name, *node_.View())) return TellKey(call, name);
-  node_.WhenReadable([this, call, host, name](const absl::Status& status) {
+  const auto is_allowed = [this, host, role, name] {
+    return (!host.empty() && IsUsedBy(host, name, *node_.View())) ||
+           IsTargetSecretFor(role, name, *node_.View());
+  };
+  if (is_allowed()) return TellKey(call, name);
+  node_.WhenReadable([this, call, name, is_allowed, refusal](const absl::Status& status) {
     if (!status.ok()) return Answer(*call, status);
-    if (IsUsedBy(host, name, *node_.View())) return TellKey(call, name);
-    Answer(*call, absl::PermissionDeniedError(absl::StrCat(
-                      "keelson: no container that is to run on ", host, " uses this secret")));
+    if (is_allowed()) return TellKey(call, name);
+    Answer(*call, refusal);
+  });
+}
+
+void SecretsService::SealKey(const CallPtr& call, const v1::OpenRequest& request) const {
+  const auto& certificate = call->context().certificate;
+  if (certificate == nullptr || certificate->role != kManagerRole) {
+    return Answer(*call, absl::PermissionDeniedError("keelson: only a manager backs up secrets"));
+  }
+  node_.WhenReadable([this, call, request](const absl::Status& status) {
+    if (!status.ok()) return Answer(*call, status);
+    const storage::ReadViewPtr view = node_.View();
+    const auto key = KeyForRecovery(request.for_target(), request.name(), KeysIn(*view), *view);
+    if (!key) {
+      return Answer(*call,
+                    absl::NotFoundError("keelson: the target does not exist, or it or the secret "
+                                        "was encrypted under a former secret of the cluster"));
+    }
+    v1::OpenResponse response;
+    response.set_sealed_key(*key);
+    Answer(*call, response);
   });
 }
 
@@ -139,7 +167,8 @@ void SecretsService::KeepFormerKeys() {
   next_try_ = node_.loop().After(std::chrono::seconds(1), [this] {
     const storage::ReadViewPtr view = node_.View();
     const auto next = KeysIn(*view).Completed([&view](const std::string& id) {
-      return view->Count(storage::KeyRange::Prefix(cluster_keys::kFiles + id)).value_or(0) > 0;
+      return view->Count(storage::KeyRange::Prefix(cluster_keys::kFiles + id)).value_or(0) > 0 ||
+             IsTargetSecretFor(std::string(kAdminRole), id, *view);
     });
     if (!next) return;
     const auto former = view->Get(cluster_keys::kSecretKeys);

@@ -37,6 +37,7 @@ class SecretsService {
   SecretKeys KeysIn(const storage::ReadView& view) const;
   void Seal(const CallPtr& call, const std::string& sha256) const;
   void Open(const CallPtr& call, const std::string& name) const;
+  void SealKey(const CallPtr& call, const v1::OpenRequest& request) const;
   void TellKey(const CallPtr& call, const std::string& name) const;
   // Stores the keys of secrets that are being replaced. Tries until all of them are there.
   void KeepFormerKeys();

@@ -22,6 +22,7 @@
 #include "server/api/methods.h"
 #include "server/api/mutants.h"
 #include "server/api/reflection_service.h"
+#include "server/api/target_secrets.h"
 #include "server/api/watch_service.h"
 #include "server/node/node.h"
 
@@ -52,7 +53,8 @@ WatchService::Hooks WatchHooks(Node& node) {
 struct Services::Parts {
   Parts(Node& node, Loop& loop, Admit admit, int bcrypt_cost)
       : methods(
-            [&node, admit = std::move(admit)](const CallContext& context, Right right) {
+            [&node, admit = std::move(admit)](const CallContext& context, Right usual) {
+              const Right right = RightWithTargets(node, context, usual);
               const absl::Status status = admit ? admit(context, right) : absl::OkStatus();
               return status.ok() ? CheckCall(node, context, right) : status;
             },

@@ -86,7 +86,8 @@ class Assembly {
 }  // namespace
 
 absl::Status FetchSnapshot(Core& core, const std::string& endpoint,
-                           const Maintenance::SnapshotSink& sink, const CallOptions& call) {
+                           const Maintenance::SnapshotSink& sink, const CallOptions& call,
+                           const char* format) {
   if (core.scheduler().InLoop()) {
     return absl::FailedPreconditionError(
         "a blocking call from a callback of the client would never return; hand the work to a "
@@ -94,7 +95,7 @@ absl::Status FetchSnapshot(Core& core, const std::string& endpoint,
   }
   const auto inbox = std::make_shared<Inbox>();
   CallStart start{.endpoint = endpoint, .method = "/etcdserverpb.Maintenance/Snapshot"};
-  start.metadata.emplace_back("keelson-snapshot-format", "archive");
+  start.metadata.emplace_back("keelson-snapshot-format", format);
   if (call.timeout != absl::ZeroDuration()) start.timeout = call.timeout;
   const std::shared_ptr<Stream> stream =
       core.transport().OpenStream(std::move(start), inbox->Events(inbox));

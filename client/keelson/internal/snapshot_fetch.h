@@ -11,6 +11,7 @@ namespace keelson::client::internal {
 
 // Blocks until it is over; see Maintenance::Snapshot. The sink's pace holds the member back.
 absl::Status FetchSnapshot(Core& core, const std::string& endpoint,
-                           const Maintenance::SnapshotSink& sink, const CallOptions& call);
+                           const Maintenance::SnapshotSink& sink, const CallOptions& call,
+                           const char* format = "archive");
 
 }  // namespace keelson::client::internal

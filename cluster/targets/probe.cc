@@ -1,0 +1,126 @@
+#include "cluster/targets/probe.h"
+
+#include <linux/magic.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#include <filesystem>
+#include <set>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/atomic_file.h"
+#include "cluster/restic/repository.h"
+#include "cluster/targets/definition.h"
+
+namespace keelson::targets {
+namespace {
+
+using model::TargetStorage;
+
+bool IsDirectory(const model::BackupTarget& target) { return target.location.starts_with('/'); }
+
+std::string MarkerPath(const model::BackupTarget& target) {
+  return absl::StrCat(target.location, "/.keelson-", target.marker);
+}
+
+TargetStorage StorageOf(const std::string& directory, const std::string& data_directory) {
+  constexpr uint32_t kZfs = 0x2fc12fc1;
+  const std::set<uint32_t> disks = {EXT4_SUPER_MAGIC,
+                                    XFS_SUPER_MAGIC,
+                                    BTRFS_SUPER_MAGIC,
+                                    F2FS_SUPER_MAGIC,
+                                    MSDOS_SUPER_MAGIC,
+                                    OVERLAYFS_SUPER_MAGIC,
+                                    kZfs};
+  struct statfs system {};
+  struct stat own {};
+  if (statfs(directory.c_str(), &system) != 0 || stat(directory.c_str(), &own) != 0 ||
+      system.f_type == TMPFS_MAGIC) {
+    return TargetStorage::kAgentDisk;
+  }
+  for (const char* path : {"/", data_directory.c_str()}) {
+    struct stat other {};
+    if (stat(path, &other) == 0 && other.st_dev == own.st_dev) return TargetStorage::kAgentDisk;
+  }
+  return disks.contains(static_cast<uint32_t>(system.f_type)) ? TargetStorage::kOtherDisk
+                                                              : TargetStorage::kRemote;
+}
+
+absl::Status PrepareTarget(const model::BackupTarget& target, const restic::Repository& tests) {
+  std::error_code error;
+  if (IsDirectory(target) && !std::filesystem::is_directory(target.location, error)) {
+    return absl::FailedPreconditionError(
+        target.location + " is not a directory; mount the same storage there on all hosts");
+  }
+  absl::Status status = tests.Init();
+  if (absl::IsUnauthenticated(status)) {
+    return absl::UnauthenticatedError(
+        target.location +
+        ": wrong password: it was set up with another recovery file; pass that file, or choose "
+        "another location");
+  }
+  if (!status.ok() || !IsDirectory(target)) return status;
+  return WriteFileAtomically(MarkerPath(target), "Keelson writes backups only beside this file.\n");
+}
+
+absl::Status TryTarget(const client::Kv& kv, const model::TargetTest& test) {
+  const auto definition = Unseal(kv, test.target, Reader::kHost);
+  const auto access = definition.ok() ? definition->OfTests() : definition.status();
+  if (!access.ok()) return access.status();
+  const restic::Repository tests(*access, {.timeout = absl::Seconds(20)});
+  if (test.creator) return PrepareTarget(test.target, tests);
+  absl::Status status = CheckMarker(test.target);
+  if (status.ok()) status = tests.Open();
+  if (!status.ok()) return status;
+  return tests.BackupStream("test", [](const restic::Sink& sink) { return sink("test\n"); }, {})
+      .status();
+}
+
+}  // namespace
+
+absl::Status CheckMarker(const model::BackupTarget& target) {
+  std::error_code error;
+  if (!IsDirectory(target) || std::filesystem::exists(MarkerPath(target), error)) return {};
+  return absl::FailedPreconditionError(
+      target.location +
+      " is not the directory that the hosts share, so a backup in it would be lost with this "
+      "host; mount the same storage there on all hosts, or use SFTP or S3");
+}
+
+model::TargetTestResult RunTest(const client::Kv& kv, const model::TargetTest& test,
+                                const std::string& data_directory) {
+  model::TargetTestResult result{.done = true};
+  if (const absl::Status status = TryTarget(kv, test); !status.ok()) {
+    result.error = std::string(status.message());
+  } else if (IsDirectory(test.target)) {
+    result.storage = StorageOf(test.target.location, data_directory);
+  }
+  return result;
+}
+
+absl::Status Evaluate(const TestResults& results) {
+  std::map<std::string, std::vector<std::string>> hosts_by_error;
+  std::vector<std::string> local;
+  for (const auto& [host, result] : results) {
+    if (result.error) hosts_by_error[*result.error].push_back(host);
+    if (result.storage != TargetStorage::kRemote) local.push_back(host);
+  }
+  std::string errors;
+  for (const auto& [error, hosts] : hosts_by_error) {
+    absl::StrAppend(&errors, errors.empty() ? "" : "\n", absl::StrJoin(hosts, ", "), ": ", error);
+  }
+  if (!errors.empty()) return absl::FailedPreconditionError(errors);
+  // If several hosts see one local disk, they are containers and the disk is outside of them. A
+  // single host may use a second disk.
+  if (local.size() != 1 ||
+      (results.size() == 1 && results.begin()->second.storage == TargetStorage::kOtherDisk)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the directory is on a disk of ", local[0],
+      ", so the backups would be lost with that host; use storage outside the cluster"));
+}
+
+}  // namespace keelson::targets

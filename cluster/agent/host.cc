@@ -25,7 +25,9 @@ Host::Host(const Parts& parts, Options options, Events events)
              {options_.data_directory, options_.run_directory + "/secrets"}),
       ledger_({loop_, parts.workers, parts.disk, cache_.view(), report_},
               {options_.name, options_.data_directory + "/volumes.json", events_.now, events_.log}),
-      volumes_({parts.link, parts.workers, parts.disk, files_, ledger_}),
+      volumes_({parts.link, parts.workers, parts.disk, files_, ledger_,
+                [this](const std::string& name) { return moves_.AwaitUsable(name); }}),
+      moves_(ContextOfMoves(), parts.workers, parts.disk, options_.data_directory + "/moves.json"),
       locks_(parts.client, parts.disk, LockOptions()),
       logs_({loop_, parts.link, parts.workers, parts.disk},
             {options_.data_directory + "/logs", events_.now, events_.log}),
@@ -60,6 +62,15 @@ ExclusiveLocks::Options Host::LockOptions() {
     return is_settling() || desired_.local().allocations.contains(id);
   };
   return {options_.name, options_.run_directory + "/exclusive.json", is_desired, events_.log};
+}
+
+MoveContext Host::ContextOfMoves() {
+  const auto trusts_view = [this] {
+    return cache_.is_complete() &&
+           !model::WasRestoredOrReset(desired_.local().epoch, cache_.epoch());
+  };
+  return {loop_,    cache_.view(), desired_.local(),    report_,    publisher_, ledger_,
+          volumes_, trusts_view,   events_.fetch_image, events_.log};
 }
 
 Containers::Events Host::ContainerEvents() {
@@ -210,6 +221,7 @@ void Host::OnViewChanged() {
     SweepFiles();
   }
   ReleaseLeftovers();
+  moves_.Reconcile();
   desired_.SetRevoked(cache_.revoked());
   events_.changed();
   leader_.Reconcile();

@@ -17,6 +17,7 @@
 #include "cluster/agent/exclusive_locks.h"
 #include "cluster/agent/heartbeat.h"
 #include "cluster/agent/host_report.h"
+#include "cluster/agent/moves.h"
 #include "cluster/agent/peer_probes.h"
 #include "cluster/agent/scheduler_leader.h"
 #include "cluster/agent/subnet_claim.h"
@@ -82,6 +83,7 @@ class Host {
   void SetFeature(const std::string& name, const absl::Status& result);
 
   Volumes& volumes() { return volumes_; }
+  Moves& moves() { return moves_; }
   VolumeLedger& ledger() { return ledger_; }
   Publisher& publisher() { return publisher_; }
   const ViewCache& cache() const { return cache_; }
@@ -105,6 +107,7 @@ class Host {
   Containers::Events ContainerEvents();
   HostReport::Options ReportOptions() const;
   ExclusiveLocks::Options LockOptions();
+  MoveContext ContextOfMoves();
 
   Background RunFromLocalState();
   void OnLiveness(Heartbeat::Liveness liveness);
@@ -130,6 +133,7 @@ class Host {
   Files files_;
   VolumeLedger ledger_;
   Volumes volumes_;
+  Moves moves_;
   ExclusiveLocks locks_;
   LogKeeper logs_;
   Containers containers_;

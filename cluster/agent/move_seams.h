@@ -47,4 +47,15 @@ class MoveReceiver {
   virtual client::Future<Done> RemoveReplaced(SharedMoveWork work) = 0;
 };
 
+// The source's part, for every kind of move.
+class MoveSender {
+ public:
+  virtual ~MoveSender() = default;
+
+  // Unavailable while any container of the engine can write to the old copies.
+  virtual client::Future<Done> CheckIdle(SharedMoveWork work) = 0;
+  // Deletes the old copies after a move to another host.
+  virtual client::Future<Done> RemoveOld(SharedMoveWork work) = 0;
+};
+
 }  // namespace keelson::agent

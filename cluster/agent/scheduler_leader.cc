@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "cluster/model/keys.h"
+#include "cluster/schedule/moves.h"
 #include "cluster/schedule/reconciler.h"
 
 namespace keelson::agent {
@@ -49,6 +50,11 @@ void SchedulerLeader::Reconcile() {
 std::optional<int64_t> SchedulerLeader::Fence() const {
   const bool may_decide = fence_ && eligible_ && cache_.is_complete() && cache_.HasReached(*fence_);
   return may_decide ? fence_ : std::nullopt;
+}
+
+void SchedulerLeader::Pause(absl::Duration time) {
+  paused_until_ = std::max(paused_until_, loop_.Now() + time);
+  round_ = options_.now();
 }
 
 void SchedulerLeader::ReconcileWithin(absl::Duration delay) {
@@ -101,6 +107,7 @@ void SchedulerLeader::BecomeLeader(const client::LeaseGrantResult& lease, int64_
     StepDown();
   };
   fence_ = fence;
+  round_ = options_.now();
   keeper_ = client_.leases().KeepAlive(lease, {.on_renewed = on_renewed, .on_lost = on_lost});
   endpoints_checked_ = false;
   options_.log.Info("became the scheduler leader");
@@ -146,6 +153,8 @@ void SchedulerLeader::Schedule() {
   if (!cache_.HasReached(*fence_)) return ReconcileWithin(kProgressPoll);
   LimitFailover();
   std::vector<schedule::Action> actions = Accept(planner_.Decide(options_.now(), batch_size_));
+  for (auto& action : Accept(schedule::ReconcileMoves(cache_.view(), round_, options_.now())))
+    actions.insert(actions.begin(), std::move(action));
   if (actions.empty() && !endpoints_checked_) {
     actions = schedule::RepairEndpoints(cache_.view()).actions;
     endpoints_checked_ = actions.empty();

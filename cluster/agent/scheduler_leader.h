@@ -44,8 +44,8 @@ class SchedulerLeader {
   // Call it whenever the view has changed.
   void Reconcile();
 
-  // Decides nothing for the given time.
-  void Pause(absl::Duration time) { paused_until_ = std::max(paused_until_, loop_.Now() + time); }
+  // Call it after a restore of the store. Decides nothing for the given time.
+  void Pause(absl::Duration time);
 
   bool is_leader() const { return fence_.has_value(); }
   // The create revision of the election key, if this agent may decide now. For other controllers.
@@ -76,6 +76,7 @@ class SchedulerLeader {
   std::shared_ptr<client::LeaseKeeper> keeper_;  // of the key's lease
   uint64_t raft_term_ = 0;                       // of the store, at the last renewal
   int64_t ttl_seconds_ = 4;
+  int64_t round_ = 0;  // of schedule::ReconcileMoves
   FailoverLimiter limiter_;
   std::set<std::string> delayed_;  // the hosts that the view marks as awaited
   schedule::Planner planner_;

@@ -182,6 +182,11 @@ void VolumeLedger::EnterUnused(const model::Allocation& allocation, const std::s
   Put(name, *std::move(volume));
 }
 
+void VolumeLedger::Enter(const std::string& name, const Volume& record) {
+  const std::optional<Volume> known = Known(name);
+  Put(name, known && known->IsNewerThan(record) ? *known : record);
+}
+
 void VolumeLedger::MarkRemoved(const std::string& name) {
   const LedgerState before = state_;
   std::optional<Volume> known = Known(name);

@@ -70,6 +70,8 @@ class VolumeLedger {
   void Adopt(const model::Allocation& allocation, const model::DataMount& mount);
   // Notes that this host has nothing of the new generation, if the container does not need it.
   void EnterUnused(const model::Allocation& allocation, const std::string& name);
+  // Notes a record that a move has switched, unless a later one is known.
+  void Enter(const std::string& name, const model::Volume& record);
   // Notes that a user has removed this host's copy.
   void MarkRemoved(const std::string& name);
 

@@ -124,6 +124,7 @@ absl::Status Volumes::MayBegin(const std::string& name) {
 
 client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, const DataMount& mount,
                                        Purpose purpose) {
+  if (parts_.await_moves) KEELSON_AWAIT_OK(parts_.await_moves(mount.name));
   KEELSON_AWAIT_VALUE(exists, Exists(mount));
   if (mount.external && !exists) {
     co_return absl::FailedPreconditionError(

@@ -2,6 +2,7 @@
 // the valid copy of its data, or on an empty one that the scheduler has allowed.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -31,11 +32,13 @@ class Volumes {
     Disk& disk;
     Files& files;
     VolumeLedger& ledger;
+    // Yields once no move keeps containers off this host's copy of the volume. Optional.
+    std::function<client::Future<Done>(const std::string& name)> await_moves = {};
   };
   using Data = std::vector<model::DataMount>;
   enum class Purpose { kCreate, kStart };
 
-  explicit Volumes(const Parts& parts) : parts_(parts) {}
+  explicit Volumes(Parts parts) : parts_(std::move(parts)) {}
 
   // FailedPrecondition if this host has lost one of `data`, has an outdated copy, or lacks an
   // external volume, and if a restored store cannot know yet that a volume is new.

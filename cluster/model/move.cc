@@ -76,8 +76,8 @@ std::optional<std::string> FindMoveOf(const ClusterView& view, const std::string
     if (!move.volumes.contains(volume)) continue;
     if (!move.is_finished()) return id.name;
     for (const std::string& host : {move.from.value_or(move.to), move.to}) {
-      if (view.IsLive(host) && view.records().Find<MoveReport>({id.name, host}) != nullptr)
-        return id.name;
+      const auto* const report = view.records().Find<MoveReport>({id.name, host});
+      if (view.IsLive(host) && report != nullptr) return id.name;
     }
   }
   return std::nullopt;
@@ -95,6 +95,31 @@ std::optional<Volume> NewestVolume(const ClusterView& view, const std::string& n
     if (host.info) consider(host.info->volume_records);
   }
   return newest;
+}
+
+bool HasSwitched(const ClusterView& view, const Move& move) {
+  return move.has_switched() || absl::c_any_of(move.volumes, [&view](const auto& volume) {
+           return volume.second.IsNext(NewestVolume(view, volume.first));
+         });
+}
+
+bool NeedsSource(const ClusterView& view, const Move& move) {
+  return move.from && (move.kind != Move::Kind::kRestore || view.IsLive(*move.from));
+}
+
+bool HasEnded(const TaskStatus& status) {
+  return status.phase == Phase::kComplete || status.phase == Phase::kFailed;
+}
+
+std::optional<ServiceId> FindJobOn(const ClusterView& view, const Move& move) {
+  if (!NeedsSource(view, move)) return std::nullopt;
+  for (const auto* const entry : view.TasksOn(*move.from)) {
+    const Task& task = entry->second;
+    if (!task.allocation || !task.allocation->is_job()) continue;
+    if (IsMovedBy(move, *task.allocation) && !(task.status && HasEnded(*task.status)))
+      return task.allocation->slot.service;
+  }
+  return std::nullopt;
 }
 
 bool IsMovedBy(const Move& move, const Allocation& allocation) {

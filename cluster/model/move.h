@@ -21,6 +21,15 @@ struct MovedVolume {
   int64_t replaces = 0;  // The generation at the request; 0 if the volume had no record.
   bool named = false;    // The user named it. Only then is a path of the host copied.
   Origin origin = {};
+
+  // The record of a removed volume may be deleted at any time.
+  bool MayReplace(const Volume& newest) const {
+    return newest.generation <= replaces || (newest.removed && next.IsNewerThan(newest));
+  }
+  bool IsNext(const std::optional<Volume>& volume) const {
+    return volume && volume->generation == next.generation && volume->host == next.host &&
+           volume->copied == next.copied;
+  }
   friend bool operator==(const MovedVolume&, const MovedVolume&) = default;
 };
 void Describe(Fields<MovedVolume>& field);
@@ -111,6 +120,18 @@ std::optional<std::string> FindMoveOf(const ClusterView& view, const std::string
 
 // The newest of the volume's record and the hosts' reports. It reads every host.
 std::optional<Volume> NewestVolume(const ClusterView& view, const std::string& name);
+
+// Also true if only the record of a volume, or a host, knows of the switch.
+bool HasSwitched(const ClusterView& view, const Move& move);
+
+// Whether the source has to confirm that nothing writes to the old copies.
+bool NeedsSource(const ClusterView& view, const Move& move);
+
+// Whether the container has exited for good, or cannot be created.
+bool HasEnded(const TaskStatus& status);
+
+// Returns a job of `kvctl run` that uses the volumes. A move waits for its end.
+std::optional<ServiceId> FindJobOn(const ClusterView& view, const Move& move);
 
 // Whether the container has to stop for the move.
 bool IsMovedBy(const Move& move, const Allocation& allocation);

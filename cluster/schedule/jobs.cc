@@ -17,6 +17,10 @@ JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>&
     if (placed.contains(name)) continue;
     const ServicePlan plan{ServiceOf(name, job.spec), job.networks, job.volumes};
     const Slot slot{.number = 1};
+    if (const auto hold = placer.HoldOn(plan, slot)) {
+      result.waiting.push_back({name, slot.number, *hold});
+      continue;
+    }
     Placer::Choice choice = placer.Choose(plan, slot, {}, placer.shared_host());
     choice.create_host_paths = CreatesHostPaths(*job.spec);  // A job is placed only once.
     if (choice.host) {

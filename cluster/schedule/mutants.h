@@ -35,4 +35,7 @@ KEELSON_DEFINE_MUTANT(kMutantFullDiskGetsWork, "FULL_DISK_GETS_WORK");
 // The tasks of a host that is live but broken are not replaced.
 KEELSON_DEFINE_MUTANT(kMutantBrokenHostKeepsTasks, "BROKEN_HOST_KEEPS_TASKS");
 
+// A move switches its records as soon as the services have stopped.
+KEELSON_DEFINE_MUTANT(kMutantSwitchBeforeLastPass, "SWITCH_BEFORE_LAST_PASS");
+
 }  // namespace keelson::schedule

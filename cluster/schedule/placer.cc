@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/model/move.h"
 #include "cluster/schedule/preemption.h"
 
 namespace keelson::schedule {
@@ -183,6 +184,18 @@ std::optional<std::string> Placer::Preempt(const ServicePlan& plan, const Slot& 
   }
   placement_.Add(preemption->host, app_, service);
   return preemption->host;
+}
+
+std::optional<std::string> Placer::HoldOn(const ServicePlan& plan, const Slot& slot) const {
+  for (const auto& [id, move] : cluster_.records().Of<model::Move>()) {
+    // A change of the move causes a new decision only for its applications. The agents keep the
+    // containers of any other one off the data.
+    if (!move.holds_slots() || !move.apps().contains(app_)) continue;
+    const model::Allocation wanted{.slot = {{app_, plan.service.name}, slot.number},
+                                   .spec = plan.service.spec};
+    if (model::IsMovedBy(move, wanted)) return "waiting for the new copy of its data on " + move.to;
+  }
+  return std::nullopt;
 }
 
 PutAllocation Placer::Place(const ServicePlan& plan, const Hashes& hashes, const Slot& slot,

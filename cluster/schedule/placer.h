@@ -52,6 +52,9 @@ class Placer {
   PutAllocation Place(const ServicePlan& plan, const Hashes& hashes, const Slot& slot,
                       const Choice& choice);
 
+  // Returns why the slot must stay empty, if its data is in the last pass of a move.
+  std::optional<std::string> HoldOn(const ServicePlan& plan, const Slot& slot) const;
+
  private:
   Choice ChooseByData(const ServicePlan& plan, const Slot& slot, const std::set<std::string>& avoid,
                       const std::optional<std::string>& required);

@@ -43,6 +43,7 @@ class ServiceReplicas {
 
   void Reconcile(size_t index) {
     const Slot& slot = service_.slots[index];
+    if (WaitsForMove(slot)) return;
     // A container that is to stop does so on whichever host it is.
     const std::optional<std::string> required =
         service_.stopped ? std::nullopt
@@ -70,6 +71,17 @@ class ServiceReplicas {
   }
 
  private:
+  bool WaitsForMove(const Slot& slot) {
+    const auto hold = placer_.HoldOn(*service_.plan, slot);
+    if (!hold) return false;
+    // A completed container does not run again, unless it must be on the host of the others.
+    RemoveIf(slot, Cause::kVolumeMoves, [&](const SlotTask& task) {
+      return !task.complete() || placer_.shared_host() || !service_.service().beside.empty();
+    });
+    if (!service_.stopped) Wait(slot, *hold);
+    return true;
+  }
+
   void RemoveOthers(const Slot& slot, const SlotTask& best) {
     if (kMutantSecondOfSlotStays) return;
     // The successor of an exclusive container starts only when it is alone.

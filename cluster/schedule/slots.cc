@@ -79,7 +79,12 @@ bool IsAbandoned(const AppTask& task, const VolumeIndex& index) {
   const model::Allocation& allocation = *task.allocation;
   if (allocation.slot.is_global() || index.empty()) return false;
   const ServicePlan plan{.service = {.spec = allocation.spec}, .volumes = allocation.volumes};
-  return HasAbandonedCopy(allocation, DataOfSlot(plan, allocation.slot, index), index);
+  std::vector<model::DataMount> data = DataOfSlot(plan, allocation.slot, index);
+  // The results of a completed container have moved with the data.
+  std::erase_if(data, [&](const model::DataMount& mount) {
+    return task.complete() && index.Newest(mount.name).value_or(model::Volume()).copied;
+  });
+  return HasAbandonedCopy(allocation, data, index);
 }
 
 void SetUpdatePolicy(const model::AppId& app, const model::AppView& view,

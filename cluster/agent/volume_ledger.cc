@@ -134,12 +134,13 @@ Volume VolumeLedger::NextGeneration(const model::Allocation& allocation,
                                     const model::DataMount& mount) const {
   const std::optional<int64_t> pending = PendingOf(allocation, mount.name);
   const int64_t unused = Known(mount.name).value_or(Volume()).generation + 1;
-  return {host(),
-          allocation.slot,
-          mount.kind,
-          mount.path,
-          pending.value_or(std::max(allocation.since, unused)),
-          !pending};
+  return {.host = host(),
+          .owner = allocation.slot,
+          .kind = mount.kind,
+          .path = mount.path,
+          .generation = pending.value_or(std::max(allocation.since, unused)),
+          .adopted = !pending,
+          .mirror = find_mirror_ ? find_mirror_(mount.name) : std::nullopt};
 }
 
 bool VolumeLedger::Propose(const model::Allocation& allocation, const model::DataMount& mount) {

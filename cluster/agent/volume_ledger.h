@@ -66,6 +66,9 @@ class VolumeLedger {
   // Notes that a new container is to use `mount`, which exists on this host. Returns whether that
   // proposes a generation, which the scheduler has to accept first.
   bool Propose(const model::Allocation& allocation, const model::DataMount& mount);
+  // `find` returns the mirror that holds this host's volume of a name, if any does.
+  using FindMirror = std::function<std::optional<std::string>(const std::string& name)>;
+  void SetFindMirror(FindMirror find) { find_mirror_ = std::move(find); }
   // Notes that an existing container uses `mount`.
   void Adopt(const model::Allocation& allocation, const model::DataMount& mount);
   // Notes that this host has nothing of the new generation, if the container does not need it.
@@ -111,6 +114,7 @@ class VolumeLedger {
   const Parts parts_;
   const Options options_;
   LedgerState state_;
+  FindMirror find_mirror_;
   uint64_t changes_ = 0;
   std::vector<client::Promise<Done>>
       waiters_;  // for the next change of the view, or the next listing

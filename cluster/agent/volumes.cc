@@ -125,6 +125,7 @@ absl::Status Volumes::MayBegin(const std::string& name) {
 client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, const DataMount& mount,
                                        Purpose purpose) {
   if (parts_.await_moves) KEELSON_AWAIT_OK(parts_.await_moves(mount.name));
+  if (mirror_hooks_.prepare) KEELSON_AWAIT_OK(mirror_hooks_.prepare(allocation, mount));
   KEELSON_AWAIT_VALUE(exists, Exists(mount));
   if (mount.external && !exists) {
     co_return absl::FailedPreconditionError(
@@ -248,6 +249,7 @@ std::optional<std::string> Volumes::FindHostPath(const std::string& name) const 
 }
 
 client::Future<Done> Volumes::Forget(std::string name) {
+  if (mirror_hooks_.remove) KEELSON_AWAIT_OK(mirror_hooks_.remove(name));
   parts_.ledger.MarkRemoved(name);
   KEELSON_AWAIT_OK(parts_.ledger.Flush());
   KEELSON_AWAIT_RESULT(published, parts_.ledger.AwaitPublished(name));

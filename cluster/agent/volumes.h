@@ -40,6 +40,16 @@ class Volumes {
 
   explicit Volumes(Parts parts) : parts_(std::move(parts)) {}
 
+  // For the volumes that lie in mirrored images (cluster/mirror).
+  struct MirrorHooks {
+    // Runs before each check. Waits for the image, and makes the volume exist on this host.
+    std::function<client::Future<Done>(const model::Allocation&, const model::DataMount&)> prepare =
+        {};
+    // Deletes the data behind a name that a user has removed.
+    std::function<client::Future<Done>(const std::string& name)> remove = {};
+  };
+  void SetMirrorHooks(MirrorHooks hooks) { mirror_hooks_ = std::move(hooks); }
+
   // FailedPrecondition if this host has lost one of `data`, has an outdated copy, or lacks an
   // external volume, and if a restored store cannot know yet that a volume is new.
   // Deletes the outdated copy of an ephemeral volume.
@@ -78,6 +88,7 @@ class Volumes {
   client::Future<Done> CreateInEngine(const model::Allocation& allocation, const Data& data);
 
   const Parts parts_;
+  MirrorHooks mirror_hooks_;
 };
 
 }  // namespace keelson::agent

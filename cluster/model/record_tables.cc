@@ -5,6 +5,7 @@
 
 #include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
 
 namespace keelson::model {
@@ -56,6 +57,9 @@ absl::Status RecordTables::ApplyTo(std::string_view key, const std::string* valu
 absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
                                  const Concerns& concerns) {
   absl::Status status;
+  status.Update(ApplyTo<CopyState>(key, value, concerns));
+  status.Update(ApplyTo<Mirror>(key, value, concerns));
+  status.Update(ApplyTo<MirrorHost>(key, value, concerns));
   status.Update(ApplyTo<Move>(key, value, concerns));
   status.Update(ApplyTo<MoveReport>(key, value, concerns));
   status.Update(ApplyTo<BackupSetting>(key, value, concerns));

@@ -222,6 +222,9 @@ PutAllocation Placer::Place(const ServicePlan& plan, const Hashes& hashes, const
                      .volumes = plan.volumes,
                      .new_volumes = choice.new_volumes,
                      .create_host_paths = choice.create_host_paths}};
+  const auto app = cluster_.apps().find(app_);
+  put.allocation.mirrored =
+      app != cluster_.apps().end() && app->second.desired && app->second.desired->copies == 2;
   placement_.volumes().Add(put.allocation);
   return put;
 }

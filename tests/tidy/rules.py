@@ -18,7 +18,7 @@ OURS = {
     "server": ["base/", "raft/", "storage/", "proto/"],
     "client": ["base/", "proto/"],
     "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
-              "cluster/schedule/", "cluster/control/", "cluster/api/",
+              "cluster/schedule/", "cluster/control/", "cluster/copies/", "cluster/api/",
               "cluster/recovery/", "cluster/restic/", "cluster/targets/",
               # Names of images, logins to registries, Docker's own programs: as hosts have them.
               "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
@@ -36,7 +36,7 @@ LAYERS = {
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "transfer"], ["apps"], ["."]],
     "cluster": [["model", "net", "restic", "rsync"], ["compose", "content", "engine", "schedule", "targets"],
-                ["agent", "api"], ["backup", "mirror"], ["control", "drbd"], ["recovery"], ["kvagent"]],
+                ["agent", "api", "copies"], ["backup", "mirror"], ["control", "drbd"], ["recovery"], ["kvagent"]],
 }
 
 TESTING = ["bench", "tests"]

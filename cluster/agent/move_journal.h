@@ -25,6 +25,7 @@ struct MoveEntry {
     return move.volumes.contains(volume) && !usable &&
            (sealed || switched || (receiving && move.from != move.to));
   }
+  friend bool operator==(const MoveEntry&, const MoveEntry&) = default;
 };
 void Describe(model::Fields<MoveEntry>& field);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/model/backup_records.h"
+#include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
@@ -67,6 +68,12 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   status.Update(ApplyTo<BackupRequest>(key, value, concerns));
   status.Update(ApplyTo<BackupOrder>(key, value, concerns));
   status.Update(ApplyTo<BackupReport>(key, value, concerns));
+  status.Update(ApplyTo<BackupTarget>(key, value, concerns));
+  status.Update(ApplyTo<TargetTest>(key, value, concerns));
+  status.Update(ApplyTo<TargetTestResult>(key, value, concerns));
+  status.Update(ApplyTo<StoreBackupRequest>(key, value, concerns));
+  status.Update(ApplyTo<StoreBackupStatus>(key, value, concerns));
+  status.Update(ApplyTo<RecoveryState>(key, value, concerns));
   return status;
 }
 

@@ -24,7 +24,7 @@ class Lab:
     """`with Lab(programs) as lab:` starts all machines, and removes them with their disks at the end.
 
     `directory` is the user's working directory. It has the same path on the real machine and on
-    the user's, and the hosts do not see it.
+    the user's, and the hosts do not see it. All machines see `shared`, as they would a NAS.
     """
 
     def __init__(self, programs: Word, engines: Sequence[Engine] = (DEBIAN_12,) * 3,
@@ -36,12 +36,14 @@ class Lab:
         self._switch = Switch()
         self.directory = self._root / "work"
         self.directory.mkdir()
-        self.hosts = [Host(self._switch, self._root / name, 11 + index, engines[index], self.programs)
-                      for index, name in enumerate(HOSTS)]
+        self.shared = self._root / "shared"
+        self.shared.mkdir()
+        self.hosts = [Host(self._switch, self._root / name, 11 + index, engines[index], self.programs,
+                           [self.shared]) for index, name in enumerate(HOSTS)]
         for host in self.hosts:
             host.members = self.hosts
         self.endpoints = ",".join(host.client_url for host in self.hosts)
-        self.user = DockerHost(self._switch, self._root / "me", 1, user_engine, [self.directory])
+        self.user = DockerHost(self._switch, self._root / "me", 1, user_engine, [self.directory, self.shared])
         self.user.environment |= {"HOME": "/home/me", "KVCTL_ENDPOINTS": self.endpoints}
         self._secret = os.urandom(32).hex() + "\n"
 
@@ -72,6 +74,17 @@ class Lab:
         self.user.sh("echo 0 > /proc/sys/net/ipv4/icmp_ratemask")
         self.user.path("/home/me").mkdir()
         self.user.install(self.programs / "kvctl")
+        self._form_cluster()
+
+    def wipe(self) -> None:
+        """Destroys the disks of all hosts, and forms a new cluster with another secret."""
+        self.power_off()
+        self.on_all_hosts(Host.replace_disk)
+        self.user.run("rm", "-r", "/home/me/.config")
+        self._secret = os.urandom(32).hex() + "\n"
+        self._form_cluster()
+
+    def _form_cluster(self) -> None:
         self.on_all_hosts(self.set_up)
         written = self["h1"].path(f"{MEMBER_DATA}/admin.token")
         wait_until("the first member writes its token", written.exists, 60)

@@ -88,8 +88,8 @@ class Host(DockerHost):
     """Each start of the member or the agent installs the program from `programs`."""
 
     def __init__(self, switch: Switch, directory: Path, number: int, engine: Engine,
-                 programs: Path) -> None:
-        super().__init__(switch, directory, number, engine)
+                 programs: Path, shared: Sequence[Path] = ()) -> None:
+        super().__init__(switch, directory, number, engine, shared)
         self.programs = programs
         self.members: Sequence[Host] = [self]  # the initial members of the store
         self.agent_socket = PROXY_SOCKET if engine.plays_29 else ENGINE_SOCKET

@@ -1,0 +1,152 @@
+#include "cluster/recovery/cluster_backup.h"
+
+#include <filesystem>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "client/keelson/recovery.h"
+#include "cluster/recovery/release_export.h"
+#include "cluster/targets/open.h"
+
+namespace keelson::recovery {
+namespace {
+
+using Snapshots = std::vector<restic::Snapshot>;
+
+std::string ShortId(const restic::Snapshot& snapshot) { return snapshot.id.substr(0, 8); }
+
+class ClusterSaver {
+ public:
+  ClusterSaver(const client::Client& client, api::HostClient& agents, const ClusterBackup& backup,
+               const restic::Access& access)
+      : client_(client),
+        agents_(agents),
+        backup_(backup),
+        control_(backup.control),
+        repository_(access, {.cache_directory = backup.directory + "/cache"}) {}
+
+  ClusterBackupResult Run() {
+    absl::Status status = repository_.Init(control_);
+    if (status.ok()) status = repository_.Unlock(restic::Repository::Locks::kStale, control_);
+    const auto existing = status.ok() ? repository_.Snapshots({}, control_) : status;
+    if (!existing.ok()) return {.status = existing.status()};
+    std::vector<std::string> ids;
+    for (const ReleaseId& release : backup_.plan.releases) {
+      const auto id = SaveRelease(release, *existing);
+      if (id.ok()) ids.push_back(*id);
+      status.Update(absl::Status(id.status().code(),
+                                 absl::StrCat("release ", release.number, " of ", release.app.str(),
+                                              ": ", id.status().message())));
+    }
+    if (absl::Status saved = SaveStore(ids); !saved.ok()) return {.status = saved};
+    // The old snapshots may be the only complete ones.
+    if (!status.ok()) return {true, status};
+    status = RemoveOld();
+    return {true, absl::Status(status.code(),
+                               absl::StrCat("old backups were not removed: ", status.message()))};
+  }
+
+ private:
+  absl::StatusOr<std::string> SaveRelease(const ReleaseId& release, const Snapshots& existing) {
+    for (const restic::Snapshot& snapshot : existing) {
+      if (ReleaseId::Of(snapshot) == release) return ShortId(snapshot);
+    }
+    const std::string directory = backup_.directory + "/release";
+    std::error_code error;
+    std::filesystem::remove_all(directory, error);
+    const absl::Status exported = ExportRelease(
+        client_.kv(), agents_, {release.app, release.number, backup_.target, directory});
+    const auto saved =
+        exported.ok() ? repository_.Backup(directory, {"."}, {.tags = release.ToTags()}, control_)
+                      : exported;
+    std::filesystem::remove_all(directory, error);
+    if (!saved.ok()) return saved.status();
+    return saved->id;
+  }
+
+  absl::Status SaveStore(const std::vector<std::string>& releases) {
+    const restic::NewSnapshot snapshot{
+        .tags = {{"kind", "store"}, {"needs", absl::StrJoin(releases, "+")}}};
+    for (const client::EndpointState& member : client_.Endpoints()) {
+      // A member that is cut off would deliver an old state.
+      if (!client_.maintenance().Health(member.address).healthy) continue;
+      const auto source = [&](const restic::Sink& sink) {
+        return client::Recovery(client_.kv().core())
+            .Snapshot(member.address,
+                      [&sink](std::string_view part, uint64_t) { return sink(part); },
+                      {.timeout = absl::Hours(6)});
+      };
+      return repository_.BackupStream(kStoreFile, source, snapshot, control_).status();
+    }
+    return absl::UnavailableError("no member of the store has a quorum");
+  }
+
+  // Whether a backup of a volume was made under the release. In doubt, it was.
+  bool HasVolumeBackup(const ReleaseId& release) {
+    const auto [entry, is_new] = volume_backups_.try_emplace(release.app);
+    if (is_new) {
+      const auto access =
+          targets::OpenApplicationRepository(client_.kv(), backup_.target, release.app.str());
+      if (access.ok()) entry->second = restic::Repository(*access).Snapshots({}, control_);
+    }
+    if (!entry->second.ok()) return !absl::IsNotFound(entry->second.status());
+    return absl::c_any_of(*entry->second, [&release](const restic::Snapshot& snapshot) {
+      const auto tag = snapshot.tags.find("release");
+      return tag == snapshot.tags.end() || tag->second == absl::StrCat(release.number);
+    });
+  }
+
+  absl::Status RemoveOld() {
+    auto snapshots = repository_.Snapshots({}, control_);
+    if (!snapshots.ok()) return snapshots.status();
+    std::set<model::Millis> times;
+    for (const restic::Snapshot& snapshot : *snapshots) {
+      if (IsStoreSnapshot(snapshot)) times.insert(absl::ToUnixMillis(snapshot.time));
+    }
+    const std::set<model::Millis> kept = model::Retained(times, backup_.plan.keep);
+    if (kept == times) return absl::OkStatus();
+    std::vector<std::string> old;
+    std::set<std::string> needed;
+    for (restic::Snapshot& snapshot : *snapshots) {
+      if (!IsStoreSnapshot(snapshot)) continue;
+      if (kept.contains(absl::ToUnixMillis(snapshot.time))) {
+        for (const auto id : absl::StrSplit(snapshot.tags["needs"], '+')) needed.emplace(id);
+      } else {
+        old.push_back(snapshot.id);
+      }
+    }
+    for (const restic::Snapshot& snapshot : *snapshots) {
+      const auto release = ReleaseId::Of(snapshot);
+      if (release && !needed.contains(ShortId(snapshot)) && !HasVolumeBackup(*release)) {
+        old.push_back(snapshot.id);
+      }
+    }
+    const absl::Status removed = repository_.Remove(old, control_);
+    return removed.ok() ? repository_.Prune(control_) : removed;
+  }
+
+  const client::Client& client_;
+  api::HostClient& agents_;
+  const ClusterBackup& backup_;
+  const restic::Control& control_;
+  const restic::Repository repository_;
+  std::map<model::AppId, absl::StatusOr<Snapshots>> volume_backups_;
+};
+
+}  // namespace
+
+bool IsStoreSnapshot(const restic::Snapshot& snapshot) {
+  const auto kind = snapshot.tags.find("kind");
+  return kind != snapshot.tags.end() && kind->second == "store";
+}
+
+ClusterBackupResult BackUpCluster(const client::Client& client, api::HostClient& agents,
+                                  const ClusterBackup& backup) {
+  const auto access = targets::OpenClusterRepository(client.kv(), backup.target);
+  if (!access.ok()) return {.status = access.status()};
+  return ClusterSaver(client, agents, backup, *access).Run();
+}
+
+}  // namespace keelson::recovery

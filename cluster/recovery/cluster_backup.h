@@ -1,0 +1,31 @@
+// Saves the releases and the store to TARGET/cluster, and removes old snapshots there.
+#pragma once
+
+#include <string>
+
+#include "client/keelson/client.h"
+#include "cluster/api/host_client.h"
+#include "cluster/recovery/backup_plan.h"
+
+namespace keelson::recovery {
+
+inline constexpr char kStoreFile[] = "store.db";
+bool IsStoreSnapshot(const restic::Snapshot& snapshot);
+
+struct ClusterBackup {
+  std::string target = {};
+  BackupPlan plan = {};
+  std::string directory = {};  // For restic's cache, and for one release at a time.
+  restic::Control control = {};
+};
+
+struct ClusterBackupResult {
+  bool has_store = false;  // A release that cannot be saved does not hold the store back.
+  absl::Status status = {};
+};
+
+// For the scheduler leader. Blocks.
+ClusterBackupResult BackUpCluster(const client::Client& client, api::HostClient& agents,
+                                  const ClusterBackup& backup);
+
+}  // namespace keelson::recovery

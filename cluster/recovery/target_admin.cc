@@ -1,0 +1,233 @@
+#include "cluster/recovery/target_admin.h"
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/control/cluster_poller.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/recovery/backup_plan.h"
+#include "cluster/targets/open.h"
+#include "cluster/targets/records.h"
+
+namespace keelson::recovery {
+namespace {
+
+using control::Context;
+using targets::Definition;
+using targets::TestResults;
+
+std::string RandomId() { return targets::NewPassword().substr(0, 16); }
+
+// Returns whether all hosts have a result.
+bool CollectResults(const model::ClusterView& view, const std::string& id, model::Millis waited,
+                    TestResults* results) {
+  for (auto& [host, result] : *results) {
+    const auto* const reported = view.records().Find<model::TargetTestResult>({id, host});
+    if (reported != nullptr && reported->done) {
+      result = *reported;
+    } else if (reported == nullptr && waited > 20'000) {
+      result = {true, "the agent does not begin the test; upgrade kvagent"};
+    } else if (waited > 180'000 || !view.IsLive(host)) {
+      result = {true, "the host did not finish the test; check the host and its way to the target"};
+    }
+  }
+  return absl::c_all_of(*results, [](const auto& entry) { return entry.second.done; });
+}
+
+enum class Step { kPrepare, kTest };
+
+absl::StatusOr<TestResults> AskHosts(const Context& context, const model::BackupTarget& target,
+                                     Step step) {
+  auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return view.status();
+  TestResults results;
+  for (const auto& [name, host] : view->hosts()) {
+    if (host.live && (step == Step::kTest || results.empty())) results.try_emplace(name);
+  }
+  if (results.empty()) {
+    return absl::FailedPreconditionError(
+        "the cluster has no live host; `kvagent --help` explains how one joins");
+  }
+  model::TargetTest test{target};
+  if (step == Step::kPrepare) test.creator = results.begin()->first;
+  const auto lease = context.client.leases().Grant(240);
+  if (!lease.ok()) return lease.status();
+  const std::string id = RandomId();
+  const model::Millis start = context.now();
+  absl::Status status = targets::PutRecord(context.client.kv(), {id}, test, {.lease = lease->id});
+  while (status.ok() && !CollectResults(*view, id, context.now() - start, &results)) {
+    context.Sleep(absl::Milliseconds(250)).Get().IgnoreError();
+    view = control::ReadCluster(context).Get();
+    status = view.status();
+  }
+  context.client.leases().Revoke(lease->id).IgnoreError();
+  if (!status.ok()) return status;
+  return results;
+}
+
+// Returns the file with the cluster's targets added. It never loses a password.
+absl::StatusOr<targets::RecoveryFile> UpdatedFile(const Context& context, const std::string& path) {
+  auto file = targets::ReadRecoveryFile(path);
+  if (absl::IsNotFound(file.status())) file = targets::RecoveryFile();
+  if (!file.ok()) return file;
+  const auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return view.status();
+  for (const auto& [key, target] : view->records().Of<model::BackupTarget>()) {
+    const auto stored = targets::Unseal(context.client.kv(), target, targets::Reader::kAdmin);
+    if (!stored.ok()) return stored.status();
+    Definition& entry = file->targets.try_emplace(key.name, *stored).first->second;
+    if (entry.password != stored->password) {
+      return absl::FailedPreconditionError(absl::StrCat(path, " has other passwords for ", key.name,
+                                                        " than this cluster; name another file"));
+    }
+    entry = *stored;
+  }
+  return file;
+}
+
+Definition DefinitionFor(const NewTarget& target, const targets::RecoveryFile& file) {
+  Definition result{"", targets::NewPassword(), targets::NewPassword(), targets::NewPassword()};
+  for (const auto* known : {&file.untested, &file.targets}) {
+    for (const auto& [name, other] : *known) {
+      if (other.location == target.location) result = other;
+    }
+    if (known->contains(target.name)) result = known->at(target.name);
+  }
+  result.location = target.location;
+  result.credentials = target.credentials;
+  return result;
+}
+
+absl::Status CheckTargetName(const std::string& name) {
+  const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_'; };
+  if (!name.empty() && name.size() <= 63 && absl::c_all_of(name, is_plain)) return {};
+  return absl::InvalidArgumentError("the name of a target has up to 63 letters, digits, - and _");
+}
+
+}  // namespace
+
+absl::StatusOr<TestResults> TestTarget(const Context& context, const std::string& name) {
+  const auto record = targets::GetRecord<model::BackupTarget>(context.client.kv(), {name});
+  if (!record.ok()) return record.status();
+  const std::optional<model::BackupTarget>& target = *record;
+  return target ? AskHosts(context, *target, Step::kTest) : targets::NoSuchTarget(name);
+}
+
+absl::Status InstallTarget(const Context& context, const std::string& name,
+                           const Definition& definition) {
+  if (absl::Status valid = CheckTargetName(name); !valid.ok()) return valid;
+  const auto view = control::ReadCluster(context).Get();
+  auto target = view.ok() ? targets::Seal(context.client.kv(), definition) : view.status();
+  if (!target.ok()) return target.status();
+  for (const auto& [key, other] : view->records().Of<model::BackupTarget>()) {
+    if (key.name != name && other.location == target->location) {
+      return absl::AlreadyExistsError("the target " + key.name + " has this location already");
+    }
+  }
+  // A new location must have the backups already, whose ages the cluster goes on showing.
+  const auto* const former = view->records().Find<model::BackupTarget>({name});
+  const bool moves = former != nullptr && former->location != target->location;
+  target->marker = moves ? former->marker : RandomId();
+  for (const Step step : {Step::kPrepare, Step::kTest}) {
+    if (moves && step == Step::kPrepare) continue;
+    auto results = AskHosts(context, *target, step);
+    if (!results.ok()) return results.status();
+    // One host cannot tell whether the others share its directory.
+    if (step == Step::kPrepare && !results->begin()->second.error) continue;
+    if (const absl::Status passed = targets::Evaluate(*results); !passed.ok()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the target ", name, " was not stored: ", passed.message(),
+                       moves ? "; copy all files of its former location there first" : ""));
+    }
+  }
+  return targets::PutRecord(context.client.kv(), {name}, *target);
+}
+
+absl::Status AddTarget(const Context& context, const NewTarget& target) {
+  absl::Status status = CheckTargetName(target.name);
+  auto file = status.ok() ? UpdatedFile(context, target.recovery_file) : status;
+  if (!file.ok()) return file.status();
+  const Definition definition = DefinitionFor(target, *file);
+  file->untested[target.name] = definition;
+  status = definition.OfTests().status();
+  if (status.ok()) status = targets::WriteRecoveryFile(target.recovery_file, *file);
+  if (status.ok()) status = InstallTarget(context, target.name, definition);
+  if (!status.ok()) return status;
+  file->untested.erase(target.name);
+  file->targets[target.name] = definition;
+  return targets::WriteRecoveryFile(target.recovery_file, *file);
+}
+
+absl::Status SaveRecoveryFile(const Context& context, const std::string& path) {
+  const auto file = UpdatedFile(context, path);
+  if (!file.ok()) return file.status();
+  if (!file->targets.empty()) return targets::WriteRecoveryFile(path, *file);
+  return absl::FailedPreconditionError("the cluster has no target; run `kvctl backup-target add`");
+}
+
+absl::Status RemoveTarget(const Context& context, const std::string& name) {
+  const auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return view.status();
+  if (view->records().Find<model::BackupTarget>({name}) == nullptr) {
+    return targets::NoSuchTarget(name);
+  }
+  const auto* const setting = view->records().Find<model::BackupSetting>({});
+  if (setting != nullptr && setting->target == name) {
+    return absl::FailedPreconditionError(
+        name + " is the default target; change that first with `kvctl backup-target default`");
+  }
+  for (const auto& [id, app] : view->apps()) {
+    if (app.application() == nullptr) continue;
+    if (const auto spec = model::BackupSpecOf(*app.application());
+        spec.ok() && spec->target == name) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the x-backup of ", id.str(), " names ", name, "; change that first"));
+    }
+  }
+  client::Txn txn;
+  for (const std::string& key : {model::KeyFor<model::BackupTarget>({name}),
+                                 model::KeyFor<model::StoreBackupStatus>({name})}) {
+    txn.Then(client::Op::Delete(client::KeyRange::Key(key)));
+  }
+  return context.client.kv().Commit(txn).status();
+}
+
+absl::Status SetDefaultTarget(const Context& context,
+                              const std::optional<model::BackupSetting>& setting) {
+  const client::Kv kv = context.client.kv();
+  const std::string key = model::KeyFor<model::BackupSetting>({});
+  if (!setting) return kv.Delete(client::KeyRange::Key(key)).status();
+  client::Txn txn;
+  txn.If(client::Compare::Version(model::KeyFor<model::BackupTarget>({setting->target})).Differs(0))
+      .Then(client::Op::Put(key, model::EncodeText(*setting)));
+  const auto result = kv.Commit(txn);
+  return !result.ok() || result->succeeded ? result.status()
+                                           : targets::NoSuchTarget(setting->target);
+}
+
+absl::Status BackUpStore(const Context& context) {
+  absl::Status status =
+      targets::PutRecord(context.client.kv(), {}, model::StoreBackupRequest{RandomId()});
+  control::ClusterPoller poller(context, std::nullopt);
+  while (status.ok()) {
+    const auto view = poller.Next().Get();
+    status = view.ok() ? CheckNoRecovery(*view) : view.status();
+    if (!status.ok()) break;
+    const auto plans = PlanBackups(*view);
+    if (plans.empty()) {
+      return absl::FailedPreconditionError(
+          "no backup target is in use; run `kvctl backup-target default NAME`");
+    }
+    // A later request of another admin serves as well.
+    if (absl::c_any_of(
+            plans, [](const auto& one) { return one.second.last.request != one.second.request; }))
+      continue;
+    for (const auto& [target, plan] : plans) {
+      if (plan.last.error) status.Update(absl::AbortedError(target + ": " + *plan.last.error));
+    }
+    break;
+  }
+  return status;
+}
+
+}  // namespace keelson::recovery

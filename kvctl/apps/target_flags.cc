@@ -1,0 +1,129 @@
+#include "kvctl/apps/target_flags.h"
+
+#include <filesystem>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "kvctl/cli/text_input.h"
+
+namespace keelson::kvctl {
+namespace {
+
+absl::Status ReadCredentialFile(const Invocation& invocation, const std::string& flag, bool applies,
+                                std::string* content) {
+  if (!invocation.flags().Given(flag)) return absl::OkStatus();
+  if (!applies) return absl::InvalidArgumentError("--" + flag + " has no effect on this location");
+  const auto text = ReadTextInput(invocation.flags().String(flag), invocation.in());
+  if (!text.ok()) return text.status();
+  *content = std::string(absl::StripAsciiWhitespace(*text));
+  return content->empty() ? absl::InvalidArgumentError("the file of --" + flag + " is empty")
+                          : absl::OkStatus();
+}
+
+absl::Status ReadS3Variables(std::map<std::string, std::string> variables,
+                             restic::Credentials* credentials) {
+  const auto value = [&variables](const char* name) {
+    return std::string(absl::StripAsciiWhitespace(variables[name]));
+  };
+  credentials->s3_key_id = value("AWS_ACCESS_KEY_ID");
+  credentials->s3_secret = value("AWS_SECRET_ACCESS_KEY");
+  credentials->s3_region = value(value("AWS_REGION").empty() ? "AWS_DEFAULT_REGION" : "AWS_REGION");
+  if (credentials->s3_key_id.empty() || credentials->s3_secret.empty()) {
+    return absl::InvalidArgumentError(
+        "an S3 target needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment; "
+        "profiles and the roles of instances are not used");
+  }
+  if (value("AWS_SESSION_TOKEN").empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "AWS_SESSION_TOKEN is set, so these credentials expire; use a permanent access key");
+}
+
+absl::Status CheckSshFiles(const restic::Credentials& credentials) {
+  if (credentials.ssh_key.empty() || credentials.ssh_known_hosts.empty()) {
+    return absl::InvalidArgumentError(
+        "an SFTP target needs --ssh-key and --known-hosts; `ssh-keyscan HOST` prints the latter");
+  }
+  if (absl::StrContains(credentials.ssh_key, "PRIVATE KEY-----")) return absl::OkStatus();
+  return absl::InvalidArgumentError("the file of --ssh-key is not a private key of OpenSSH");
+}
+
+}  // namespace
+
+std::vector<FlagSpec> NewTargetFlags() {
+  constexpr auto kString = FlagSpec::Kind::kString;
+  return {{"recovery-file", kString, "FILE", "The file to create or update (required)"},
+          {"ssh-key", kString, "FILE", "SFTP: a private key without a passphrase"},
+          {"known-hosts", kString, "FILE", "SFTP: the server's keys, as ssh-keyscan prints them"},
+          {"s3-cacert", kString, "FILE", "S3: the server's CA, if the hosts do not trust it"}};
+}
+
+absl::Status CheckRecoveryPath(const std::string& path) {
+  std::error_code error;
+  const auto status = std::filesystem::status(path, error);
+  if (!path.empty() && !IsStandardInput(path) && (!exists(status) || is_regular_file(status))) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError("the recovery file must be an ordinary file");
+}
+
+absl::StatusOr<recovery::NewTarget> ReadNewTarget(const Invocation& invocation) {
+  const auto location = restic::ParseLocation(invocation.arguments()[1]);
+  if (!location.ok()) return location.status();
+  if (!invocation.flags().Given("recovery-file")) {
+    return absl::InvalidArgumentError(
+        "pass --recovery-file FILE: it receives the passwords, without which no backup opens");
+  }
+  recovery::NewTarget target{.name = invocation.arguments()[0],
+                             .location = location->ToString(),
+                             .recovery_file = invocation.flags().String("recovery-file")};
+  restic::Credentials& given = target.credentials;
+  const bool sftp = location->kind == restic::Location::Kind::kSftp;
+  const bool s3 = location->kind == restic::Location::Kind::kS3;
+  absl::Status status = CheckRecoveryPath(target.recovery_file);
+  status.Update(ReadCredentialFile(invocation, "ssh-key", sftp, &given.ssh_key));
+  status.Update(ReadCredentialFile(invocation, "known-hosts", sftp, &given.ssh_known_hosts));
+  status.Update(
+      ReadCredentialFile(invocation, "s3-cacert", s3 && location->tls, &given.ca_certificates));
+  if (sftp) status.Update(CheckSshFiles(given));
+  if (s3) status.Update(ReadS3Variables(invocation.environment().all_variables, &given));
+  if (!status.ok()) return status;
+  return target;
+}
+
+std::vector<FlagSpec> BackupSettingFlags() {
+  return {{"schedule", FlagSpec::Kind::kString, "WHEN",
+           "hourly, daily, weekly, manual, an interval such as 6h, or cron fields in UTC", "daily"},
+          {"keep", FlagSpec::Kind::kList, "PERIOD=N,...",
+           "Which backups stay; without it, last=3,daily=7,weekly=4,monthly=6"},
+          {"none", FlagSpec::Kind::kBool, "", "Remove the setting"}};
+}
+
+absl::StatusOr<std::optional<model::BackupSetting>> ReadBackupSetting(const ParsedFlags& flags) {
+  const bool none = flags.Bool("none");
+  if (none != flags.arguments().empty() ||
+      (none && (flags.Given("schedule") || flags.Given("keep")))) {
+    return absl::InvalidArgumentError("give the name of a target, or only --none");
+  }
+  if (none) return std::optional<model::BackupSetting>();
+  model::BackupSetting setting{flags.arguments()[0],
+                               model::BackupSchedule::Parse(flags.String("schedule"))};
+  if (!setting.schedule) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--schedule takes ", model::BackupSchedule::kForms));
+  }
+  if (!flags.Given("keep")) return std::optional(setting);
+  model::Retention& keep = setting.keep.emplace();
+  bool valid = true;
+  for (const std::string& item : flags.List("keep")) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(item, absl::MaxSplits('=', 1));
+    valid = valid && model::SetRetention(parts.first, parts.second, &keep);
+  }
+  if (valid && keep != model::Retention()) return std::optional(setting);
+  return absl::InvalidArgumentError(
+      "--keep takes positive counts for last, hourly, daily, weekly, monthly and yearly, such as "
+      "daily=7,weekly=4");
+}
+
+}  // namespace keelson::kvctl

@@ -68,6 +68,9 @@ struct Package {
   std::vector<Mount> mounts = {};
   std::vector<std::string> remarks = {};  // what its user should know, a line each
   std::string name_of_directory = {};     // the name that the project has without -p and `name`
+  // As in model::DesiredState, from x-copies and x-size.
+  std::optional<int64_t> copies = {};
+  std::optional<int64_t> mirror_bytes = {};
 };
 
 // InvalidArgument has all that keeps the project from running here, a line each.

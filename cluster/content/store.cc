@@ -117,7 +117,15 @@ std::string Store::VolumePath(const std::string& volume) const {
   return absl::StrCat(directory_, "/data/", volume);
 }
 
+std::optional<std::string> Store::MirroredPath(const std::string& volume) const {
+  std::error_code error;
+  const std::string target = fs::read_symlink(VolumePath(volume), error);
+  if (!target.starts_with(directory_ + "/mirrored/")) return std::nullopt;
+  return ParentOf(target);
+}
+
 std::string Store::StatePath(const std::string& volume) const {
+  if (const auto mirrored = MirroredPath(volume)) return *mirrored + "/delivered";
   return absl::StrCat(directory_, "/content/", volume, "/delivered");
 }
 
@@ -139,6 +147,11 @@ absl::StatusOr<Store::State> Store::Load(const std::string& volume) const {
     return State{.known = {"/"}};
   }
   const auto text = ReadFileContent(StatePath(volume));
+  if (absl::IsNotFound(text.status()) && MirroredPath(volume)) {
+    std::error_code error;
+    if (fs::is_empty(VolumePath(volume), error)) return State{.known = {"/"}};
+    if (error) return absl::FailedPreconditionError("the mirror of " + volume + " is not mounted");
+  }
   if (absl::IsNotFound(text.status())) return State();
   return text.ok() ? model::DecodeText<State>(*text) : text.status();
 }
@@ -152,7 +165,9 @@ absl::Status Store::Save(const std::string& volume, const State& state) const {
 // The state comes first: a directory without one counts as filled by its user.
 absl::Status Store::Prepare(const Delivery& delivery, const State& state) const {
   std::error_code error;
-  if (!fs::exists(VolumePath(delivery.volume), error)) {
+  if (MirroredPath(delivery.volume)) {
+    if (absl::Status saved = Save(delivery.volume, state); !saved.ok()) return saved;
+  } else if (!fs::exists(VolumePath(delivery.volume), error)) {
     if (absl::Status saved = Save(delivery.volume, state); !saved.ok()) return saved;
     fs::create_directories(directory_ + "/data", error);
     absl::Status made = MakeDirectories(Directory(directory_ + "/data"), delivery.volume);
@@ -172,8 +187,9 @@ absl::StatusOr<Outcome> Store::Run(const Delivery& delivery, Mode mode, Keep kee
   if (!state.ok()) return state.status();
   const bool received = HasReceived(*state, delivery);
   std::error_code error;
-  if (fs::is_symlink(VolumePath(delivery.volume), error) || (received && mode == Mode::kDeliver))
-    return Outcome();
+  const bool is_in_place =
+      fs::is_symlink(VolumePath(delivery.volume), error) && !MirroredPath(delivery.volume);
+  if (is_in_place || (received && mode == Mode::kDeliver)) return Outcome();
   absl::StatusOr<Manifest> wanted = Manifest();
   if (content.manifest) wanted = ReadWanted(blobs, *content.manifest, content.subpath);
   if (absl::IsNotFound(wanted.status())) return Outcome{.missing = {*content.manifest}};
@@ -265,7 +281,7 @@ absl::Status Store::Create(const std::string& volume, const std::optional<std::s
 void Store::Forget(const std::string& volume) {
   const std::lock_guard lock(MutexOf(volume));
   std::error_code error;
-  fs::remove_all(ParentOf(StatePath(volume)), error);
+  fs::remove_all(absl::StrCat(directory_, "/content/", volume), error);
 }
 
 }  // namespace keelson::content

@@ -90,6 +90,8 @@ class Store {
   enum class Mode { kPreview, kOffer, kDeliver };
 
   std::string VolumePath(const std::string& volume) const;
+  // The directory in a mirror (cluster/mirror/contents.h) that has the volume and its state.
+  std::optional<std::string> MirroredPath(const std::string& volume) const;
   std::string StatePath(const std::string& volume) const;
   std::mutex& MutexOf(const std::string& volume);
   absl::StatusOr<State> Load(const std::string& volume) const;

@@ -20,6 +20,7 @@ inline constexpr char kDefaultCopiesKey[] = "/keelson/places/_/defaults/copies";
 struct Mirror {
   static constexpr char kKeys[] = "/keelson/places/_/mirrors/";
   static constexpr int64_t kNumbers = 1000;
+  static constexpr int64_t kFirstPort = 23000;
 
   AppId app = {};
   int64_t number = 0;  // Selects the device and the port.
@@ -50,6 +51,7 @@ struct Mirror {
   int64_t verify_request = 0;               // The version at which a user last asked for one.
   Origin origin = {};
 
+  int64_t port() const { return kFirstPort + number; }
   std::set<std::string> hosts() const;
   // The host that the records of its volumes name.
   const std::string& host_of_volumes() const { return handing_over && copy ? *copy : primary; }
@@ -121,6 +123,7 @@ struct MirrorReport {
   bool sees_primary = false;
   std::optional<int64_t> synced_percent = {};  // During a resync.
   std::optional<int64_t> used_percent = {};    // While it is mounted.
+  std::set<std::string> volumes = {};  // Those that containers of this host can mount from it.
   std::optional<std::string> error = {};
   friend bool operator==(const MirrorReport&, const MirrorReport&) = default;
 };

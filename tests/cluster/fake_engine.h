@@ -30,6 +30,8 @@ class FakeEngine final : public engine::Link {
 
   // All containers exit, as when an engine without live-restore stops.
   void HaltContainers();
+  // One container exits, and its restart fails.
+  void Halt(const std::string& id) { containers_.at(id).status = "exited"; }
   // The engine is back, and applies their restart policies. Returns the ids of those that run.
   std::vector<std::string> RestartHaltedContainers();
 

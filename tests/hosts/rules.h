@@ -31,6 +31,7 @@ class Rules {
   // What the store forgets in between nobody wants to end.
   void BeginRestore() { restoring_ = restored_ = true; }
   void EndRestore() { restoring_ = false; }
+  bool was_restored() const { return restored_; }
 
   [[noreturn]] void Broken(const std::string& what) const { cluster_.truth().Violated(what); }
 

@@ -93,7 +93,7 @@ struct SimHost::Agent {
         sensors(self),
         host({client, link, workers, self.disk_, sensors},
              {.name = self.name_,
-              .address = "10.0.0.1",
+              .address = self.address(),
               .port = 7600,
               .range = kRange,
               .data_directory = "/var/lib/kvagent",
@@ -102,7 +102,11 @@ struct SimHost::Agent {
               .is_manager = true,
               // Many applications, or one after the other.
               .max_batch = self.cluster_.dice().OneIn(2) ? 1 : agent::SchedulerLeader::kMaxBatch},
-             EventsOf(self)) {}
+             EventsOf(self)) {
+    for (const auto& extend : self.extensions)
+      extensions.push_back(
+          extend({host, {client, link, workers, self.disk_, sensors}, EventsOf(self)}));
+  }
 
   agent::Host::Events EventsOf(SimHost& self) {
     const auto after = [this, &self](auto value) {
@@ -133,6 +137,7 @@ struct SimHost::Agent {
   EngineLink link;
   HostSensors sensors;
   agent::Host host;
+  std::vector<std::shared_ptr<void>> extensions;
 };
 
 SimHost::SimHost(SimCluster& cluster, Rules& rules, int number)
@@ -182,6 +187,8 @@ void SimHost::LosePower() {
   KillAgent();
   has_power_ = false;
   disk_.LosePower();
+  on_power_loss();
+  if (WantsLog()) Print("loses its power");
 }
 
 void SimHost::Boot() {
@@ -318,6 +325,11 @@ void SimHost::EndSomeContainer() {
 
 void SimHost::End(const std::string& container, int64_t code) {
   engine_->Exit(container, code);
+  TellAgent(container, false);
+}
+
+void SimHost::Halt(const std::string& container) {
+  engine_->Halt(container);
   TellAgent(container, false);
 }
 

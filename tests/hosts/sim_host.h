@@ -22,6 +22,15 @@ class SimHost {
   SimHost(SimCluster& cluster, Rules& rules, int number);
   ~SimHost();
 
+  // Adds parts to each agent before it starts. The result lives as long as the agent.
+  struct AgentParts {
+    agent::Host& host;
+    agent::Host::Parts parts;
+    agent::Host::Events events;
+  };
+  std::vector<std::function<std::shared_ptr<void>(const AgentParts&)>> extensions;
+  std::function<void()> on_power_loss = [] {};
+
   void StartAgent();
   // kill -9: its containers run on.
   void KillAgent();
@@ -57,10 +66,14 @@ class SimHost {
   void EndSomeContainer();
   // The process of the container with this id exits.
   void End(const std::string& container, int64_t code);
+  // The same, but the engine fails to start it again.
+  void Halt(const std::string& container);
   // Containers that may not run any more, since another host may hold their locks.
   std::set<std::string> Overdue() const;
 
   const std::string& name() const { return name_; }
+  std::string address() const { return "10.0.0." + name_.substr(1); }
+  std::shared_ptr<const Way> way() const { return way_; }
   const testing::FakeEngine& engine() const { return *engine_; }
   const testing::FakeDisk& disk() const { return disk_; }
   const agent::Host* agent() const;

@@ -1,0 +1,100 @@
+#include "cluster/copies/survival.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "cluster/copies/conversions.h"
+#include "cluster/copies/placement.h"
+#include "cluster/model/inventory.h"
+#include "cluster/schedule/forecast.h"
+#include "cluster/schedule/volume_index.h"
+
+namespace keelson::copies {
+namespace {
+
+void Suppose(model::ClusterView& view, const std::string& key,
+             const std::optional<std::string>& value) {
+  const absl::Status applied = view.Apply(key, value ? &*value : nullptr, view.revision() + 1);
+  KEELSON_CHECK(applied.ok(), "a record that was just written can be read");
+}
+
+PlannedMirror PlanMirror(const model::ClusterView& view, const std::string& name,
+                         const model::Mirror& wanted) {
+  const model::Mirror* const stored = FindMirror(view, name);
+  if (stored != nullptr && stored->formatted) {
+    return {.primary = stored->primary,
+            .copy = stored->copy && view.IsLive(*stored->copy) ? stored->copy : std::nullopt,
+            .bytes = std::max(stored->bytes, wanted.bytes),
+            .problem = stored->problem};
+  }
+  PlannedMirror planned{.primary = wanted.primary, .bytes = wanted.bytes};
+  const MirrorPlacement placement(view, name, wanted);
+  const absl::StatusOr<std::string> copy = placement.ChooseCopy();
+  if (const auto objection = placement.ImageObjection(wanted.primary)) {
+    planned.problem = absl::StrCat(wanted.primary, " ", *objection);
+  } else if (copy.ok()) {
+    planned.copy = *copy;
+  } else {
+    planned.problem = std::string(copy.status().message());
+  }
+  return planned;
+}
+
+std::map<std::string, std::string> LossesWithout(model::ClusterView view, const model::AppId& app,
+                                                 const std::string& host, model::Millis now) {
+  Suppose(view, model::LiveKey(host), std::nullopt);
+  const model::ClusterView after = schedule::Forecast(std::move(view), now);
+  std::map<std::string, std::string> losses;
+  for (const model::Waiting& waiting :
+       after.apps().at(app).status.value_or(model::RolloutStatus()).waiting)
+    losses.emplace(waiting.service, waiting.reason);
+  for (const auto* const entry : after.TasksOf(app)) {
+    if (entry->second.allocation && after.IsLive(entry->first.host))
+      losses.erase(entry->second.allocation->service());
+  }
+  return losses;
+}
+
+}  // namespace
+
+Survival ForecastSurvival(const model::ClusterView& view, const model::AppId& app, int64_t bytes,
+                          model::Millis now) {
+  const schedule::VolumeIndex index(view);
+  Survival survival;
+  std::map<std::string, PlannedMirror> mirrors;
+  std::map<std::string, model::Volume> records;
+  for (const auto* const entry : view.TasksOf(app)) {
+    const std::optional<model::Allocation>& allocation = entry->second.allocation;
+    if (!allocation || allocation->slot.is_global() || allocation->is_job()) continue;
+    const std::string& host = allocation->host;
+    survival.losses.try_emplace(host);
+    for (const model::DataMount& mount : AllDataOf(view, *allocation)) {
+      model::Volume& record = records[mount.name] =
+          index.Newest(mount.name)
+              .value_or(model::Volume{host, allocation->slot, mount.kind, mount.path});
+      if (!record.mirror && !GetsSecondCopy(mount, allocation->volumes, &record)) continue;
+      if (!record.mirror) record.mirror = OpenMirrorOf(view, app, host).value_or("new on " + host);
+      const std::string& name = *record.mirror;
+      if (!mirrors.contains(name))
+        mirrors[name] = PlanMirror(view, name, {.app = app, .bytes = bytes, .primary = host});
+      mirrors[name].volumes.insert(mount.name);
+    }
+  }
+  for (auto& [host, losses] : survival.losses) {
+    model::ClusterView failed = view;
+    for (auto [name, record] : records) {
+      if (record.host != host) continue;
+      if (record.mirror) record.host = mirrors.at(*record.mirror).copy.value_or(host);
+      record.adopted = false;
+      ++record.generation;
+      if (record.host != host) Suppose(failed, model::VolumeKey(name), ToJson(record));
+    }
+    losses = LossesWithout(std::move(failed), app, host, now);
+  }
+  for (const auto& [name, mirror] : mirrors) survival.mirrors.push_back(mirror);
+  return survival;
+}
+
+}  // namespace keelson::copies

@@ -1,0 +1,111 @@
+#include "cluster/mirror/leader.h"
+
+#include <utility>
+
+#include "cluster/copies/conversions.h"
+#include "cluster/model/codec.h"
+
+namespace keelson::mirror {
+namespace {
+
+// Also fails for a record that the view could not read.
+template <typename Record>
+client::Compare IsStill(const std::string& key, const Record* record) {
+  return record != nullptr ? client::Compare::Value(key).Equals(model::ToJson(*record))
+                           : client::Compare::CreateRevision(key).Equals(0);
+}
+
+}  // namespace
+
+Background Leader::Run() {
+  while (true) {
+    const bool is_idle = context_.view().records().Of<model::Mirror>().empty();
+    KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(is_idle ? 1000 : 200)));
+    const std::optional<int64_t> fence = context_.host.scheduler_fence();
+    if (!fence) {
+      lost_since_.clear();
+      continue;
+    }
+    std::vector<Write> writes = Decide();
+    for (Write& write : writes) {
+      write.txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(*fence));
+      KEELSON_AWAIT_RESULT(result, context_.client.kv().CommitAsync(write.txn));
+      if (!result.ok()) break;
+      if (result->succeeded) context_.log.Info("changed the records of a mirror", write.log);
+    }
+  }
+}
+
+copies::Situation Leader::CurrentSituation() {
+  copies::Situation situation{context_.view(), context_.store(), context_.now()};
+  situation.awaits_hosts = context_.host.ledger().AwaitedHost().has_value();
+  const client::EventLoop::Instant now = context_.loop().Now();
+  std::erase_if(lost_since_,
+                [this](const auto& host) { return context_.view().IsLive(host.first); });
+  for (const auto& [key, mirror] : context_.view().records().Of<model::Mirror>()) {
+    for (const std::string& host : mirror.hosts()) {
+      if (context_.view().IsLive(host)) continue;
+      const client::EventLoop::Instant since = lost_since_.try_emplace(host, now).first->second;
+      if (now - since >= absl::Milliseconds(copies::kLossGrace)) situation.long_lost.insert(host);
+    }
+  }
+  return situation;
+}
+
+client::Txn Leader::TxnOf(const std::string& name, const std::optional<model::Mirror>& next) const {
+  const std::string key = model::KeyFor<model::Mirror>({name});
+  const model::Mirror* const before = FindMirror(context_.view(), name);
+  client::Txn txn;
+  txn.If(IsStill(key, before));
+  if (before != nullptr) {
+    // A fence that commits first makes a fail-over fail, and the other way round.
+    const model::RecordName state{name, before->primary};
+    txn.If(IsStill(model::KeyFor<model::CopyState>(state),
+                   context_.view().records().Find<model::CopyState>(state)));
+    for (const std::string& host : before->hosts()) {
+      if (next && next->hosts().contains(host)) continue;
+      txn.Then(client::Op::Delete(
+          client::KeyRange::Key(model::KeyFor<model::MirrorSecret>({name, host}))));
+    }
+  }
+  txn.Then(next ? client::Op::Put(key, model::ToJson(*next))
+                : client::Op::Delete(client::KeyRange::Key(key)));
+  if (!next || !next->copy || (before != nullptr && before->epoch == next->epoch)) return txn;
+  const std::string secret =
+      model::EncodeText(model::MirrorSecret{next->epoch, context_.new_secret()});
+  for (const std::string& host : {next->primary, *next->copy})
+    txn.Then(client::Op::Put(model::KeyFor<model::MirrorSecret>({name, host}), secret));
+  return txn;
+}
+
+std::vector<Leader::Write> Leader::Decide() {
+  const copies::Situation situation = CurrentSituation();
+  const model::ClusterView& view = situation.view;
+  std::vector<Write> writes;
+  for (const auto& [name, change] : DecideMirrors(situation)) {
+    Write& write = writes.emplace_back(Write{TxnOf(name, change.next)});
+    write.log.Text("mirror", name).Text("cause", change.cause);
+    if (!change.next) continue;
+    write.log.Text("primary", change.next->primary)
+        .SomeText("copy", change.next->copy.value_or(""));
+  }
+  for (const auto& [name, volume] : DecideVolumes(situation)) {
+    Write& write = writes.emplace_back();
+    const std::string key = model::VolumeKey(name);
+    write.txn.If(IsStill(key, &view.resources().volumes().at(name)))
+        .If(IsStill(model::KeyFor<model::Mirror>({*volume.mirror}),
+                    FindMirror(view, *volume.mirror)))
+        .Then(client::Op::Put(key, model::ToJson(volume)));
+    write.log.Text("volume", name).Text("host", volume.host);
+  }
+  for (const auto& [id, move] : DecideConversions(situation)) {
+    Write& write = writes.emplace_back();
+    const std::string key = model::KeyFor<model::Move>({id});
+    write.txn.If(client::Compare::CreateRevision(key).Equals(0))
+        .Then(client::Op::Put(key, model::ToJson(move)));
+    write.log.Text("move", id).Text("cause", "the number of copies has changed");
+  }
+  return writes;
+}
+
+}  // namespace keelson::mirror

@@ -1,0 +1,37 @@
+// Writes the decisions of cluster/copies while this agent is the scheduler leader. Unlike the
+// scheduler's other writes, each one compares the records from which it was decided.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/copies/controller.h"
+#include "cluster/mirror/context.h"
+
+namespace keelson::mirror {
+
+// Loop thread only.
+class Leader {
+ public:
+  explicit Leader(const Context& context) : context_(context) {}
+
+  void Start() { scope_.Spawn(Run()); }
+
+ private:
+  struct Write {
+    client::Txn txn = {};
+    JsonObject log = {};
+  };
+
+  Background Run();
+  copies::Situation CurrentSituation();
+  std::vector<Write> Decide();
+  client::Txn TxnOf(const std::string& name, const std::optional<model::Mirror>& next) const;
+
+  const Context& context_;
+  std::map<std::string, client::EventLoop::Instant> lost_since_;
+  agent::Scope scope_;
+};
+
+}  // namespace keelson::mirror

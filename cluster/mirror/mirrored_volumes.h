@@ -1,0 +1,50 @@
+// Connects the volumes of this host's containers with its mirrors.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cluster/mirror/aliases.h"
+#include "cluster/mirror/replica.h"
+
+namespace keelson::mirror {
+
+// Loop thread only. It lives as long as the loop runs anything.
+class MirroredVolumes {
+ public:
+  // Both outlive it. Installs the hooks of the host's volumes.
+  MirroredVolumes(const Context& context, const Replicas& replicas);
+
+  void Start() { scope_.Spawn(KeepAliases()); }
+
+  // The applications whose containers wait for a mirror for a new volume.
+  std::set<model::AppId> wanted() const { return {wanted_.begin(), wanted_.end()}; }
+  Aliases& aliases() { return aliases_; }
+  // Null unless containers may use the mirror's file system.
+  Replica* Mounted(const std::string& mirror) const;
+
+ private:
+  Future<Done> Prepare(const model::Allocation& allocation, const model::DataMount& mount);
+  Future<Done> PrepareExisting(const model::Allocation& allocation, const model::DataMount& mount,
+                               std::string mirror);
+  Future<Done> PrepareNew(const model::Allocation& allocation, const model::DataMount& mount);
+  // Waits for `mirror`, or else for one that takes the application's new volumes.
+  Future<std::string> AwaitMount(const model::Allocation& allocation, std::string volume,
+                                 std::optional<std::string> mirror);
+  Future<Done> Remove(std::string volume);
+
+  Background KeepAliases();
+  Future<Done> ReconcileAliases();
+  bool Holds(const std::string& mirror, const std::string& volume) const;
+  bool IsObsolete(const std::string& volume, const std::string& mirror) const;
+
+  const Context& context_;
+  const Replicas& replicas_;
+  Aliases aliases_;
+  std::multiset<model::AppId> wanted_;
+  std::optional<std::string> sweeping_;  // The volume whose alias KeepAliases is changing.
+  agent::Scope scope_;
+};
+
+}  // namespace keelson::mirror

@@ -1,0 +1,282 @@
+#include "cluster/mirror/replica.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/mirror/device_calls.h"
+#include "cluster/model/codec.h"
+
+namespace keelson::mirror {
+
+Replica::Replica(const Context& context, agent::SavedFile& file, std::string name,
+                 model::SavedMirror saved)
+    : context_(context),
+      file_(file),
+      name_(std::move(name)),
+      device_(DeviceOf(context.data_directory, name_, saved.record)),
+      saved_(std::move(saved)) {}
+
+Background Replica::Run() {
+  while (!forgotten_) {
+    KEELSON_AWAIT_RESULT(changed, Reconcile());
+    const bool is_active = changed.value_or(false) || hanging_ || saved_.record.handing_over;
+    if (!forgotten_) KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(is_active ? 50 : 400)));
+  }
+}
+
+const model::Mirror* Replica::ValidRecord() const {
+  if (!context_.host.cache().is_complete()) return nullptr;
+  const model::Mirror* const record = FindMirror(context_.view(), name_);
+  if (record == nullptr || record->store != context_.store()) return nullptr;
+  const bool is_older =
+      record->store == saved_.record.store && record->version < saved_.record.version;
+  return is_older ? nullptr : record;
+}
+
+Future<bool> Replica::Reconcile() {
+  if (const model::Mirror* const record = ValidRecord();
+      record != nullptr && *record != saved_.record) {
+    if (record->epoch != saved_.record.epoch) connects_ = 0;
+    saved_.record = *record;
+    file_.MarkChanged();
+  }
+  KEELSON_AWAIT_RESULT(durable, file_.Flush());
+  const bool was_hanging = hanging_;
+  KEELSON_AWAIT_OK(Observe());
+  const Step step = NextStep(CurrentFacts());
+  if (state_->mounted && !contents_ && !was_hanging && !MayHang(step) && step != Step::kAbandon)
+    scope_.Spawn(LoadContents());
+  RetireIfEmpty();
+  if (step == Step::kNone && !hanging_) error_.reset();
+  if (step == Step::kNone || context_.loop().Now() < retry_at_[step]) co_return false;
+  // After a restore of the store, only the saved record proves what this host may have done.
+  if (!durable.ok() && step != Step::kAbandon && step != Step::kFence) {
+    NoteResult(step, durable.status());
+    co_return false;
+  }
+  if (MayHang(step)) {
+    if (!was_hanging) scope_.Spawn(PerformAside(step));
+    co_return false;
+  }
+  KEELSON_AWAIT_RESULT(performed, Perform(step));
+  NoteResult(step, performed.status());
+  forgotten_ = step == Step::kForget;
+  co_return performed.ok();
+}
+
+Future<Done> Replica::Observe() {
+  KEELSON_AWAIT_RESULT(state, ObserveDevice(context_, device_));
+  if (!state.ok()) {
+    NoteResult(Step::kNone, state.status());
+    co_return state.status();
+  }
+  state_ = *state;
+  if (!state->mounted) contents_.reset();
+  if (state->connection >= Connection::kConnected) connects_ = 0;
+  co_return Done();
+}
+
+Peering Replica::CurrentPeering() const { return PeeringOf(context_, saved_.record); }
+
+// The scheduler removes the allocations of the containers that use the volumes.
+bool Replica::IsInUse() const {
+  return absl::c_any_of(context_.host.statuses(), [this](const auto& entry) {
+    const model::TaskStatus& status = entry.second;
+    if (!status.running || !status.slot || status.slot->app() != saved_.record.app) return false;
+    const auto& allocations = context_.host.local_state().allocations;
+    const auto allocation = allocations.find(entry.first);
+    return allocation == allocations.end() || Uses(context_.view(), allocation->second, name_);
+  });
+}
+
+Facts Replica::CurrentFacts() const {
+  const model::Mirror& record = saved_.record;
+  Facts facts{.host = context_.name(), .saved = saved_, .device = *state_, .now = context_.now()};
+  const model::Mirror* const stored = ValidRecord();
+  facts.is_valid = stored != nullptr && *stored == record;
+  const model::CopyState* const copy = FindCopyState(context_.view(), name_, record);
+  facts.copy_is_current = copy != nullptr && copy->current;
+  const model::MirrorReport* const peer = FindMirrorReport(
+      context_.view(), name_, record.primary == facts.host ? record.copy : record.primary);
+  if (peer != nullptr && peer->saved.record.epoch == record.epoch) facts.peer = peer;
+  facts.is_in_use = record.handing_over && IsInUse();
+  const Peering peering = CurrentPeering();
+  facts.may_connect = context_.loop().Now() >= next_connect_ && !peering.peer_address.empty() &&
+                      !peering.local_address.empty();
+  // The addresses that an earlier agent has given to DRBD are unknown.
+  facts.addresses_changed = !peering_ || peering_->local_address != peering.local_address ||
+                            peering_->peer_address != peering.peer_address;
+  return facts;
+}
+
+void Replica::NoteResult(Step step, const absl::Status& result) {
+  const std::string what(NameOf(step));
+  if (result.ok()) {
+    error_.reset();
+    // The view shows a write of the store a moment later.
+    retry_at_[step] = context_.loop().Now() + absl::Milliseconds(300);
+    if (connects_ <= 1)
+      context_.log.Info("changed a mirror", JsonObject().Text("mirror", name_).Text("step", what));
+    return;
+  }
+  const bool is_costly = step == Step::kCreate || step == Step::kExtend || step == Step::kGrow;
+  if (step != Step::kResume)
+    retry_at_[step] = context_.loop().Now() + absl::Seconds(is_costly ? 10 : 1);
+  const std::string error = absl::StrCat("can't ", what, ": ", result.message());
+  if (std::exchange(error_, error) == error) return;
+  context_.log.Warn("can't change a mirror",
+                    JsonObject().Text("mirror", name_).Text("error", error));
+}
+
+Future<Done> Replica::Save() {
+  file_.MarkChanged();
+  return file_.Flush();
+}
+
+Future<Done> Replica::Drive(Step step) {
+  return context_.drive(CallOf(step, device_, saved_.record));
+}
+
+Future<Done> Replica::Perform(Step step) {
+  if (step == Step::kConnect) KEELSON_AWAIT_OK(Connect());
+  if (step == Step::kMarkCurrent) KEELSON_AWAIT_OK(MarkCopyCurrent());
+  if (step == Step::kEndVerify) KEELSON_AWAIT_OK(EndVerify());
+  if (step == Step::kFence || step == Step::kPromote || step == Step::kResume)
+    KEELSON_AWAIT_OK(Fence(context_.client.kv(), OwnClaim(), context_.now()));
+  if (step == Step::kAbandon || step == Step::kUnmount) contents_.reset();
+  const int64_t image_bytes = state_->image_bytes;
+  KEELSON_AWAIT_OK(Drive(step));
+  const model::SavedMirror before = saved_;
+  if (step == Step::kStartTerm) saved_.started_term = saved_.record.term;
+  if (step == Step::kStartTerm || step == Step::kCreate) saved_.pairing = saved_.record.pairing;
+  if (step == Step::kFormat || step == Step::kGrow) saved_.filesystem_bytes = image_bytes;
+  if (step == Step::kStartVerify)
+    saved_.verifying = model::Verification{context_.now(), saved_.record.verify_request};
+  if (step == Step::kPromote || step == Step::kMarkCurrent) saved_.verifying.reset();
+  if (saved_ != before) KEELSON_AWAIT_OK(Save());
+  co_return Done();
+}
+
+Background Replica::PerformAside(Step step) {
+  hanging_ = true;
+  KEELSON_AWAIT_RESULT(performed, Perform(step));
+  hanging_ = false;
+  NoteResult(step, performed.status());
+}
+
+Future<Done> Replica::Connect() {
+  const auto key =
+      client::KeyRange::Key(model::KeyFor<model::MirrorSecret>({name_, context_.name()}));
+  const client::GetOptions options;
+  const client::CallOptions call{.timeout = absl::Seconds(2)};
+  next_connect_ = context_.loop().Now() + absl::Seconds(connects_ < 3 ? 1 : 5);
+  KEELSON_AWAIT_VALUE(read, context_.client.kv().GetAsync(key, options, call));
+  const auto secret =
+      model::DecodeText<model::MirrorSecret>(read.kvs.empty() ? "" : read.kvs[0].value);
+  if (!secret.ok() || secret->epoch != saved_.record.epoch)
+    co_return absl::AbortedError("the store has no secret for this epoch");
+  if (std::exchange(saved_.connected_epoch, secret->epoch) != secret->epoch)
+    KEELSON_AWAIT_OK(Save());
+  Peering peering = peering_.emplace(CurrentPeering());
+  peering.secret = secret->secret;
+  ++connects_;
+  const DriverCall connect = [device = device_, peering](Driver& driver) {
+    return driver.Connect(device, peering);
+  };
+  KEELSON_AWAIT_RESULT(connected, context_.drive(connect));
+  co_return connected;
+}
+
+Future<Done> Replica::MarkCopyCurrent() {
+  const Claim claim = OwnClaim();
+  KEELSON_AWAIT_VALUE(before, ReadSnapshot(context_.client.kv(), claim));
+  KEELSON_AWAIT_OK(Observe());
+  if (!IsReplicating(*state_) || before.record.epoch != saved_.connected_epoch) co_return Done();
+  KEELSON_AWAIT_RESULT(marked, MarkCurrent(context_.client.kv(), claim, before, context_.now()));
+  co_return marked;
+}
+
+// The resync after the next connect overwrites the blocks of the copy that differ.
+Future<Done> Replica::EndVerify() {
+  if (IsReplicating(*state_)) {
+    const int64_t differing = state_->out_of_sync_bytes;
+    if (differing > 0) {
+      KEELSON_AWAIT_OK(Fence(context_.client.kv(), OwnClaim(), context_.now()));
+      KEELSON_AWAIT_OK(Drive(Step::kDisconnect));
+    }
+    saved_.verified = model::Verification{context_.now(), saved_.verifying->request, differing};
+  }
+  saved_.verifying.reset();
+  KEELSON_AWAIT_RESULT(done, Save());
+  co_return done;
+}
+
+Background Replica::LoadContents() {
+  const auto read = [disk = &context_.disk, path = device_.mount_point] {
+    return ReadContents(*disk, path);
+  };
+  hanging_ = true;
+  KEELSON_AWAIT_RESULT(loaded, context_.workers.Run(read));
+  if (loaded.ok() && state_->mounted) contents_ = *loaded;
+  if (!loaded.ok()) {
+    NoteResult(Step::kMount, loaded.status());
+    KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(2)));
+  }
+  hanging_ = false;
+}
+
+const Contents* Replica::contents() const {
+  const model::Mirror& record = saved_.record;
+  const bool is_open = contents_ && record.primary == context_.name() && !record.handing_over &&
+                       !record.removed && saved_.retired_term != record.term;
+  return is_open ? &*contents_ : nullptr;
+}
+
+void Replica::RetireIfEmpty() {
+  constexpr absl::Duration kKeptEmpty = absl::Seconds(30);
+  if (contents() == nullptr || !contents_->empty() || changing_ > 0) return empty_since_.reset();
+  if (!empty_since_) empty_since_ = context_.loop().Now();
+  if (context_.loop().Now() < *empty_since_ + kKeptEmpty) return;
+  saved_.retired_term = saved_.record.term;
+  file_.MarkChanged();
+}
+
+Future<Done> Replica::AddVolume(std::string volume, Content content) {
+  if (contents() == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
+  const auto add = [disk = &context_.disk, path = device_.mount_point, volume, content] {
+    return AddContent(*disk, path, volume, content);
+  };
+  ++changing_;
+  KEELSON_AWAIT_RESULT(added, context_.workers.Run(add));
+  --changing_;
+  if (added.ok() && contents_) contents_->emplace(volume, content);
+  co_return added;
+}
+
+Future<Done> Replica::RemoveVolume(std::string volume) {
+  if (contents() == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
+  const auto remove = [disk = &context_.disk, path = device_.mount_point, volume] {
+    return RemoveContent(*disk, path, volume);
+  };
+  contents_->erase(volume);
+  ++changing_;
+  KEELSON_AWAIT_RESULT(removed, context_.workers.Run(remove));
+  --changing_;
+  if (!removed.ok()) contents_.reset();
+  co_return removed;
+}
+
+std::optional<model::MirrorReport> Replica::Report() const {
+  constexpr int kRefusedAfter = 5;
+  if (!state_ && !error_) return std::nullopt;
+  model::MirrorReport report = state_ ? ReportOf(*state_) : model::MirrorReport();
+  report.saved = saved_;
+  report.error = error_;
+  if (!error_ && connects_ >= kRefusedAfter)
+    report.error = "DRBD refuses the connection; `dmesg` has the reason";
+  return report;
+}
+
+}  // namespace keelson::mirror

@@ -17,6 +17,14 @@ namespace {
 
 namespace v1 = agents::v1;
 
+grpc::ChannelArguments ArgumentsFor(const HostAddress& host) {
+  grpc::ChannelArguments arguments;
+  // Otherwise a new channel would share the connection of the one that it replaces.
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
+  return arguments;
+}
+
 class GrpcProgram final : public RemoteProgram {
  public:
   GrpcProgram(const std::shared_ptr<grpc::Channel>& channel, HostAddress host,
@@ -95,13 +103,17 @@ std::shared_ptr<grpc::Channel> HostClient::ChannelTo(const HostAddress& host) {
   const std::lock_guard lock(mutex_);
   auto& [incarnation, channel] = channels_[absl::StrCat(host.name, "@", host.address)];
   if (std::exchange(incarnation, host.incarnation) != host.incarnation || channel == nullptr) {
-    grpc::ChannelArguments arguments;
-    // Otherwise a new channel would share the connection of the one that it replaces.
-    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
-    channel = grpc::CreateCustomChannel(host.address, credentials_, arguments);
+    channel = grpc::CreateCustomChannel(host.address, credentials_, ArgumentsFor(host));
   }
   return channel;
+}
+
+std::shared_ptr<grpc::Channel> HostClient::NewWatchedChannel(const HostAddress& host) const {
+  grpc::ChannelArguments arguments = ArgumentsFor(host);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 5000);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 10000);
+  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
+  return grpc::CreateCustomChannel(host.address, credentials_, arguments);
 }
 
 absl::Status HostClient::Reach(const HostAddress& host, absl::Duration timeout) {

@@ -122,6 +122,8 @@ class HostClient {
 
   // For the families of calls that have files of their own.
   std::shared_ptr<grpc::Channel> ChannelTo(const HostAddress& host);
+  // A connection of its own, whose calls fail if the agent stops responding to pings.
+  std::shared_ptr<grpc::Channel> NewWatchedChannel(const HostAddress& host) const;
 
  private:
   const std::shared_ptr<grpc::ChannelCredentials> credentials_;

@@ -42,6 +42,9 @@ class HostServer::Impl final : public v1::Host::Service {
     builder.RegisterService(this);
     builder.RegisterService(containers_.get());
     if (options_.data.store != nullptr) builder.RegisterService(data_service_.get());
+    if (options_.find_moved_tree) builder.RegisterService(moves_.get());
+    // For HostClient::NewWatchedChannel.
+    builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 2000);
     server_ = builder.BuildAndStart();
     if (server_ != nullptr && port != 0) return absl::OkStatus();
     return absl::UnavailableError(
@@ -227,6 +230,7 @@ class HostServer::Impl final : public v1::Host::Service {
   OutgoingLayers outgoing_layers_;
   const std::unique_ptr<grpc::Service> containers_ =
       MakeContainerService(docker_, authorizer_, callers_);
+  const std::unique_ptr<grpc::Service> moves_ = MakeMoveService(callers_, options_.find_moved_tree);
   std::unique_ptr<grpc::Server> server_;
 };
 

@@ -14,6 +14,7 @@
 #include "cluster/api/data_handler.h"
 #include "cluster/api/image_handler.h"
 #include "cluster/api/kept_log_handler.h"
+#include "cluster/api/move_calls.h"
 #include "cluster/engine/docker.h"
 #include "cluster/model/port_claim.h"
 
@@ -34,6 +35,7 @@ struct HostServerOptions {
   KeptLogHandler kept_logs = {};
   // Records that a user has removed the volume, and blocks until the store knows it. Any thread.
   std::function<absl::Status(const std::string& name)> forget_volume = {};
+  TreeLookup find_moved_tree = {};
 };
 
 class HostServer {

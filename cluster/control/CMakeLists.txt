@@ -38,6 +38,7 @@ keelson_library(keelson_control
     lifecycle.cc
     listing.cc
     logs.cc
+    moves.cc
     nested_volumes.cc
     pending_fixes.cc
     plan.cc

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/cluster_poller.h"
+#include "cluster/schedule/data_balance.h"
 #include "cluster/schedule/planner.h"
 
 namespace keelson::control {
@@ -59,10 +60,13 @@ bool IsSettled(const model::ClusterView& view, const std::vector<Move>& moves, m
 
 }  // namespace
 
-Future<RebalancePlan> PlanRebalance(const Context& context, size_t max_moves) {
+Future<RebalancePlan> PlanRebalance(const Context& context, size_t max_moves, WithData with_data) {
   KEELSON_CHECK(max_moves > 0, "a rebalance may move at least one task");
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
-  co_return RebalancePlan{MergeMoves(schedule::Rebalance(view, max_moves)), view.revision()};
+  RebalancePlan plan{MergeMoves(schedule::Rebalance(view, max_moves)), view.revision()};
+  if (with_data == WithData::kYes)
+    plan.data = schedule::PlanDataBalance(view, max_moves - plan.moves.size(), context.now());
+  co_return plan;
 }
 
 Future<Done> StartRebalance(const Context& context, RebalancePlan plan) {

@@ -8,6 +8,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/moves.h"
 #include "cluster/control/tasks.h"
 #include "cluster/model/keys.h"
 
@@ -19,6 +20,8 @@ std::vector<VolumeCopy> AllVolumes(const model::ClusterView& view) {
   for (model::VolumeCopy& volume : model::VolumesIn(view)) {
     VolumeCopy& copy = copies.emplace_back(VolumeCopy{std::move(volume)});
     copy.host_is_lost = !view.IsLive(copy.host);
+    copy.incoming = model::IsIncoming(view, copy.name, copy.host);
+    copy.changeable = CheckNotMoving(view, copy.name);
     const auto host = view.hosts().find(copy.host);
     if (host != view.hosts().end() && host->second.info)
       copy.agent = AgentAddress(copy.host, *host->second.info);
@@ -43,6 +46,7 @@ Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volu
 }
 
 Future<Done> RemoveVolumeCopy(const Context& context, VolumeCopy copy) {
+  if (!copy.changeable.ok()) co_return copy.changeable;
   if (!copy.agent) {
     // No agent can report the removal of a volume whose host has left the cluster.
     KEELSON_CHECK(copy.record.has_value(), "only a record names such a host");
@@ -79,7 +83,7 @@ Future<VolumeCopy> FindVolume(const Context& context, std::string name,
                               std::optional<std::string> host) {
   KEELSON_AWAIT_VALUE(copies, ListVolumes(context));
   std::erase_if(copies, [&](const VolumeCopy& copy) {
-    return copy.name != name || (host && copy.host != *host);
+    return copy.name != name || (host ? copy.host != *host : copy.incoming);
   });
   if (copies.size() == 1) co_return copies.front();
   if (copies.empty()) {
@@ -100,6 +104,11 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
     co_return Refused(absl::NotFoundError(absl::StrCat("no container has used a volume ", name,
                                                        "; `kvctl volume ls` lists the volumes")));
   }
+  if (absl::Status status = CheckNotMoving(view, name); !status.ok()) co_return status;
+  if (model::IsIncoming(view, name, host)) {
+    co_return Refused(absl::FailedPreconditionError(
+        absl::StrCat("the copy of ", name, " on ", host, " is the incomplete one of a move")));
+  }
   const auto target = view.hosts().find(host);
   const bool is_host = target != view.hosts().end() && target->second.info;
   // A host looks for a path only once a record names it.
@@ -114,6 +123,7 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
   next.host = host;
   next.generation = std::max(context.now(), next.generation + 1);
   next.adopted = false;
+  next.copied = false;
   next.removed.reset();
   KEELSON_AWAIT_RESULT(replaced, ReplaceRecord(context, name, record->second, next));
   co_return replaced;

@@ -14,6 +14,8 @@ namespace keelson::control {
 struct VolumeCopy : model::VolumeCopy {
   std::optional<api::HostAddress> agent = {};  // absent if the host has left the cluster
   bool host_is_lost = false;
+  bool incoming = false;         // A move is still filling it.
+  absl::Status changeable = {};  // Why a user may not write to it or remove it now.
 };
 
 // The result is sorted by name and host.

@@ -85,6 +85,8 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
       peers_({loop_, workers_, docker_, host_.cache().view(), network_}, flags.name, tls_),
       data_({loop_, workers_, host_, peers_}, flags.data_directory),
+      moves_({loop_, workers_, docker_, host_, peers_.client()}, flags.data_directory,
+             flags.run_directory),
       monitor_(loop_, workers_, host_) {}
 
 Images::Options HostAgent::ImageOptions() {
@@ -170,7 +172,8 @@ absl::Status HostAgent::Start() {
        .images = ImageHandler(),
        .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
                      .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
-       .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); }},
+       .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); },
+       .find_moved_tree = std::bind_front(&MoveAgent::FindTree, &moves_)},
       docker_);
   if (!server.ok()) return server.status();
   server_ = *std::move(server);
@@ -185,6 +188,7 @@ absl::Status HostAgent::Start() {
     host_.Start();
     scope_.Spawn(FollowHostNetwork());
     data_.Start();
+    moves_.Start();
     monitor_.Start();
     scope_.Spawn(CollectFiles());
     scope_.Spawn(SweepImages());

@@ -19,6 +19,7 @@
 #include "cluster/kvagent/data_agent.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
+#include "cluster/kvagent/move_agent.h"
 #include "cluster/kvagent/peer_agents.h"
 #include "cluster/kvagent/system_sensors.h"
 
@@ -73,6 +74,7 @@ class HostAgent {
   NetLink network_;
   PeerAgents peers_;
   DataAgent data_;
+  MoveAgent moves_;
   HostMonitor monitor_;
   std::unique_ptr<api::HostServer> server_;
   std::set<std::string> revoked_;  // as the server knows them

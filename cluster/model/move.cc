@@ -83,6 +83,15 @@ std::optional<std::string> FindMoveOf(const ClusterView& view, const std::string
   return std::nullopt;
 }
 
+bool IsIncoming(const ClusterView& view, const std::string& volume, const std::string& host) {
+  return absl::c_any_of(view.records().Of<Move>(), [&](const auto& entry) {
+    const Move& move = entry.second;
+    return move.to == host && move.from != host && !move.has_switched() &&
+           move.volumes.contains(volume) &&
+           view.records().Find<MoveReport>({entry.first.name, host}) != nullptr;
+  });
+}
+
 std::optional<Volume> NewestVolume(const ClusterView& view, const std::string& name) {
   std::optional<Volume> newest;
   const auto consider = [&](const std::map<std::string, Volume>& volumes) {

@@ -118,6 +118,9 @@ std::string ToJson(const MoveReport& report);
 // Returns the id of a move of the volume that is unfinished, or that a live host still cleans up.
 std::optional<std::string> FindMoveOf(const ClusterView& view, const std::string& volume);
 
+// Whether the copy on `host` is that of a move that has not switched.
+bool IsIncoming(const ClusterView& view, const std::string& volume, const std::string& host);
+
 // The newest of the volume's record and the hosts' reports. It reads every host.
 std::optional<Volume> NewestVolume(const ClusterView& view, const std::string& name);
 

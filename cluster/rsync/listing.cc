@@ -136,6 +136,14 @@ absl::Status CheckRoom(const std::string& path, int64_t bytes, int64_t inodes) {
                                                    " free inodes, and the data needs ", inodes));
 }
 
+uint64_t DeviceOf(const std::string& path) {
+  std::filesystem::path existing = path;
+  struct stat file {};
+  while (stat(existing.c_str(), &file) != 0 && existing.has_relative_path())
+    existing = existing.parent_path();
+  return file.st_dev;
+}
+
 absl::Status Flush(const std::string& path) {
   const OwnedFd file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   return file.ok() && syncfs(file.get()) == 0 ? absl::OkStatus() : FileError("flush", path, errno);

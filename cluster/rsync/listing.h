@@ -39,6 +39,9 @@ absl::Status MarkChanged(const std::string& copy, const Listing& before, const L
 // ResourceExhausted if the file system of `path`, or of its nearest parent, cannot hold the data.
 absl::Status CheckRoom(const std::string& path, int64_t bytes, int64_t inodes);
 
+// Identifies the file system that CheckRoom examines.
+uint64_t DeviceOf(const std::string& path);
+
 // Makes the file system of `path` durable.
 absl::Status Flush(const std::string& path);
 

@@ -58,7 +58,6 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartSender(const std::string&
   std::vector<std::string> words = {"rsync", "--server", "--sender",
                                     absl::StrCat(kPreserveAll, "e.LsfxCIvu")};
   AddSharedOptions(options, words);
-  if (options.is_file) words.emplace_back("--copy-links");
   words.insert(words.end(), {".", options.is_file ? path : path + "/"});
   return Start(std::move(words), std::nullopt);
 }

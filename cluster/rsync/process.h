@@ -29,6 +29,7 @@ absl::Status CheckInstalled();
 class Process {
  public:
   // The sender's arguments never come from the peer, which therefore gets only `path`.
+  // REQUIRES: `path` is not a link.
   static absl::StatusOr<std::unique_ptr<Process>> StartSender(const std::string& path,
                                                               const PassOptions& options);
   // The receiver and its children hold `lock` until they have ended.

@@ -10,6 +10,7 @@ keelson_library(kvctl_apps
     copy_files.cc
     display.cc
     down_command.cc
+    drain_command.cc
     edit_warning.cc
     events_command.cc
     exec_command.cc
@@ -20,6 +21,8 @@ keelson_library(kvctl_apps
     local_archive.cc
     log_output.cc
     logs_command.cc
+    move_commands.cc
+    move_output.cc
     node_commands.cc
     plan_command.cc
     progress_printer.cc

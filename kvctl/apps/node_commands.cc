@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
-#include "cluster/control/drain.h"
 #include "cluster/control/hosts.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
@@ -145,27 +144,6 @@ control::Force ForceOf(const Invocation& invocation) {
   return invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
 }
 
-ExitCode RunNodeDrain(Invocation& invocation) {
-  const std::string& host = invocation.arguments()[0];
-  Session session(invocation);
-  const auto start = control::DrainHost(session.context(), host, ForceOf(invocation)).Get();
-  if (!start.ok()) return invocation.Report(start.status());
-  if (*start == control::DrainStart::kRefusedLastHost) {
-    return invocation.Misused(absl::StrCat("no other host can run the containers of ", host,
-                                           "; --force drains it anyway"));
-  }
-  if (!invocation.flags().Bool("wait")) return kOk;
-  const auto waited = session.WaitInterruptibly(control::WaitForDrain(session.context(), host));
-  if (!waited) {
-    invocation.err() << "\nThe drain continues in the background; `kvctl node ls` shows it.\n";
-    return kUnknown;
-  }
-  if (!waited->ok()) return invocation.Report(waited->status());
-  if (**waited == control::DrainResult::kEmpty) return kOk;
-  invocation.err() << "The drain has stalled. The remaining containers stay until they can move.\n";
-  return kFailed;
-}
-
 ExitCode RunNodeRm(Invocation& invocation) {
   const std::string& host = invocation.arguments()[0];
   const Session session(invocation);
@@ -234,20 +212,7 @@ std::vector<Command> HostLifecycleCommands() {
        .min_arguments = 1,
        .max_arguments = 1,
        .run = RunNodeUncordon},
-      {.name = "node drain",
-       .arguments = "NAME",
-       .summary = "Move a host's containers to other hosts",
-       .details = "Each container stops once its replacement is ready. Containers with local data "
-                  "stay; --wait then\n"
-                  "prints the reason and exits with 1.\n",
-       .examples = "  kvctl node drain h1 --wait\n",
-       .flags = {{.name = "wait", .help = "wait until the host is empty", .fallback = "false"},
-                 {.name = "force",
-                  .help = "drain it even if no other host is left",
-                  .fallback = "false"}},
-       .min_arguments = 1,
-       .max_arguments = 1,
-       .run = RunNodeDrain},
+      NodeDrainCommand(),
       {.name = "node rm",
        .arguments = "NAME",
        .summary = "Remove a host, and revoke its certificate",

@@ -4,14 +4,20 @@
 #include "base/json.h"
 #include "cluster/control/rebalance.h"
 #include "kvctl/apps/commands.h"
-#include "kvctl/apps/session.h"
+#include "kvctl/apps/move_output.h"
 
 namespace keelson::kvctl {
 namespace {
 
 using Kind = FlagSpec::Kind;
 
-Answer MovesTable(const std::vector<schedule::Move>& moves) {
+Answer MovesTable(const control::RebalancePlan& plan) {
+  std::vector<schedule::Move> moves = plan.moves;
+  for (const model::Move& move : plan.data) {
+    for (const model::SlotId& slot : move.slots)
+      moves.push_back({slot, *move.from, move.to,
+                       "with its data; " + move.to + " has that of fewer applications"});
+  }
   Answer answer{.columns = {"APPLICATION", "SERVICE", "NO", "FROM", "TO", "WHY"}};
   JsonArray array;
   for (const schedule::Move& move : moves) {
@@ -49,18 +55,27 @@ ExitCode FollowRebalance(Session& session, const control::RebalancePlan& plan) {
 ExitCode RunRebalance(Invocation& invocation) {
   const int64_t max_moves = invocation.flags().Int("most");
   if (max_moves < 1) return invocation.Misused("--most must be at least 1");
+  const auto with_data =
+      invocation.flags().Bool("with-data") ? control::WithData::kYes : control::WithData::kNo;
+  const auto limit = BandwidthOf(invocation);
+  if (!limit.ok()) return invocation.Misused(std::string(limit.status().message()));
+  if (*limit && with_data == control::WithData::kNo)
+    return invocation.Misused("--bandwidth needs --with-data");
   Session session(invocation);
-  const auto plan = control::PlanRebalance(session.context(), static_cast<size_t>(max_moves)).Get();
+  const auto plan =
+      control::PlanRebalance(session.context(), static_cast<size_t>(max_moves), with_data).Get();
   if (!plan.ok()) return invocation.Report(plan.status());
-  invocation.writer().Show(MovesTable(plan->moves));
-  if (plan->moves.empty()) {
+  invocation.writer().Show(MovesTable(*plan));
+  if (plan->moves.empty() && plan->data.empty()) {
     invocation.err() << "No move would improve the balance of the cluster.\n";
     return kOk;
   }
   if (invocation.flags().Bool("dry-run")) return kOk;
   const auto started = control::StartRebalance(session.context(), *plan).Get();
   if (!started.ok()) return session.ReportFailedChange(started.status());
-  return FollowRebalance(session, *plan);
+  if (const ExitCode code = FollowRebalance(session, *plan); code != kOk) return code;
+  const auto ids = StartMoves(session, plan->data);
+  return ids.ok() ? FollowMoves(session, *ids) : session.ReportFailedChange(ids.status());
 }
 
 }  // namespace
@@ -69,13 +84,18 @@ std::vector<Command> RebalanceCommands() {
   return {{.name = "rebalance",
            .arguments = "",
            .summary = "Move containers so that all hosts are used again",
-           .details = "A host that has returned stays empty, because containers do not move by "
-                      "themselves. This command\n"
-                      "lists the useful moves and makes them one after another. Each old container "
-                      "stops once its\n"
-                      "replacement is ready. Containers with local data do not move.\n",
+           .details =
+               "A host that has returned stays empty, because containers do not move by "
+               "themselves. This command\n"
+               "lists the useful moves and makes them one after another. Each old container "
+               "stops once its\n"
+               "replacement is ready. Containers with local data move only with --with-data.\n",
            .examples = "  kvctl rebalance --dry-run\n  kvctl rebalance --most 3\n",
            .flags = {{.name = "dry-run", .help = "only show the moves", .fallback = "false"},
+                     {.name = "with-data",
+                      .help = "also move volumes; their services pause briefly",
+                      .fallback = "false"},
+                     BandwidthFlag(),
                      {.name = "most",
                       .kind = Kind::kInt,
                       .value_name = "NUMBER",

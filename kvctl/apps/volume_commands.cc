@@ -34,9 +34,9 @@ std::vector<std::string> UserNames(const control::VolumeCopy& volume) {
   return names;
 }
 
-const char* StateName(model::VolumeCopy::State state) {
+const char* StateName(const control::VolumeCopy& volume) {
   constexpr const char* kNames[] = {"valid", "outdated", "missing"};
-  return kNames[static_cast<size_t>(state)];
+  return volume.incoming ? "incoming" : kNames[static_cast<size_t>(volume.state)];
 }
 
 std::string HostText(const control::VolumeCopy& volume) {
@@ -55,7 +55,7 @@ ExitCode RunVolumeLs(Invocation& invocation) {
         volume.record ? NamesOf(volume.record->kind)[static_cast<size_t>(volume.record->kind)]
                       : "");
     answer.rows.push_back({volume.name, HostText(volume), absl::StrJoin(UserNames(volume), ", "),
-                           kind, StateName(volume.state)});
+                           kind, StateName(volume)});
     absl::StrAppend(&answer.plain, volume.name, "\n");
     array.Raw(JsonObject()
                   .Text("volume", volume.name)
@@ -63,7 +63,7 @@ ExitCode RunVolumeLs(Invocation& invocation) {
                   .Bool("host_is_live", !volume.host_is_lost)
                   .Raw("used_by", ToJson(JsonValue::Texts(UserNames(volume))))
                   .SomeText("kind", kind)
-                  .Text("state", StateName(volume.state))
+                  .Text("state", StateName(volume))
                   .Done());
   }
   answer.json = JsonObject().Raw("volumes", array.Done()).Done();
@@ -139,6 +139,7 @@ ExitCode RunVolumeCp(Invocation& invocation) {
     return invocation.Report(control::Refused(
         absl::NotFoundError(absl::StrCat(HostText(*volume), " no longer has ", volume->name))));
   }
+  if (to_host && !volume->changeable.ok()) return invocation.Report(volume->changeable);
   const auto hosts = session.Hosts();
   if (!hosts.ok()) return invocation.Report(hosts.status());
   const absl::Status status = CopyFiles(invocation, **hosts,
@@ -185,7 +186,8 @@ std::vector<Command> VolumeCommands() {
                   "containers write to.\n"
                   "A copy is outdated if another host has the valid one; no container starts "
                   "on it. A volume is\n"
-                  "missing if its host has lost it or has left the cluster.\n",
+                  "missing if its host has lost it or has left the cluster. A move is filling an "
+                  "incoming copy.\n",
        .examples = "  kvctl volume ls\n",
        .default_output = OutputFormat::kTable,
        .run = RunVolumeLs},

@@ -92,7 +92,7 @@ def abandoned_copy_stays_unused(lab: Lab, _: int) -> str:
         lab[old].power_on()
     lab.wait_until_ready()
     home = ready_host(shop) or ""
-    lab.kvctl("node", "drain", home)
+    lab.kvctl("node", "drain", home, "--without-data")
     wait_until("it stays on the drained host", lambda: f"is on {home}" in shop.kvctl("ps").stdout, 30)
     lab.kvctl("node", "uncordon", home)
     for words in (["restart"], ["down"], ["up"]):

@@ -1,0 +1,132 @@
+#include "cluster/kvagent/incoming_copy.h"
+
+#include <filesystem>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/files.h"
+
+namespace keelson::agent {
+namespace {
+
+// Of several records of one path, the first one counts.
+bool IsInsideOtherPath(const model::Move& move, const std::string& name) {
+  const model::Volume& inner = move.volumes.at(name).next;
+  if (inner.kind != model::DataKind::kHostPath) return false;
+  return absl::c_any_of(move.volumes, [&](const auto& other) {
+    const model::Volume& outer = other.second.next;
+    if (outer.kind != inner.kind) return false;
+    return outer.path == inner.path ? other.first < name
+                                    : model::IsAtOrBelow(inner.path, outer.path);
+  });
+}
+
+}  // namespace
+
+absl::Status IncomingCopy::Describe() {
+  for (const auto& [name, moved] : work_->move.volumes) {
+    if (described_.contains(name) || IsInsideOtherPath(work_->move, name)) continue;
+    const auto tree = api::ListTree(parts_.hosts, parts_.source, {work_->id, name});
+    if (!tree.ok()) return tree.status();
+    const std::optional<std::string> bound = tree->volume.BoundDirectory();
+    if (bound && (!moved.named || model::IsSystemPath(*bound))) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(name, " is the host path ", *bound,
+                       ", which moves only if you name it in `kvctl volume move`"));
+    }
+    described_[name] = {tree->volume, tree->listing.bytes, tree->listing.inodes};
+  }
+  int64_t total = 0;
+  for (const auto& [name, one] : described_) total += one.bytes;
+  work_->total = total;
+  return absl::OkStatus();
+}
+
+absl::Status IncomingCopy::Check() {
+  if (absl::Status status = Describe(); !status.ok()) return status;
+  std::map<uint64_t, Description> by_disk;
+  for (const auto& [name, one] : described_) {
+    const auto path = parts_.disk.CheckVacant(name, work_->move.volumes.at(name).next, one.volume);
+    if (!path.ok()) return path.status();
+    Description& sum = by_disk[rsync::DeviceOf(*path)];
+    sum.bytes += one.bytes;
+    sum.inodes += one.inodes;
+    if (absl::Status room = rsync::CheckRoom(*path, sum.bytes, sum.inodes); !room.ok()) return room;
+  }
+  return absl::OkStatus();
+}
+
+void IncomingCopy::AddCopy(const api::MovedTree& tree, const std::string& path) {
+  const auto progress = [this](int64_t bytes) {
+    work_->bytes += bytes;
+    if (bytes > 0) last_write_ = absl::Now();
+    return !work_->cancelled;
+  };
+  copies_.try_emplace(path, api::RemoteSource(parts_.hosts, parts_.source, tree),
+                      rsync::Copy::Options{path, parts_.lock, work_->move.bandwidth, progress});
+}
+
+absl::Status IncomingCopy::AddCopies() {
+  for (const auto& [name, one] : described_) {
+    const model::Volume& record = work_->move.volumes.at(name).next;
+    const auto path = parts_.disk.Create(name, record, one.volume);
+    if (!path.ok()) return path.status();
+    // A container may have begun to use a host path since the check.
+    if (absl::Status idle = parts_.disk.CheckIdle(name, record); !idle.ok()) return idle;
+    AddCopy({work_->id, name}, *path);
+    if (record.kind != model::DataKind::kProjectDirectory) continue;
+    const std::string deliveries = parts_.disk.DeliveriesOf(name);
+    if (absl::Status made = CreatePrivateDirectory(deliveries); !made.ok()) return made;
+    AddCopy({.move = work_->id, .volume = name, .deliveries = true}, deliveries);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status IncomingCopy::Pass(rsync::Writers writers) {
+  // `docker volume prune` may have removed a copy, which no container uses yet.
+  if (absl::Status status = AddCopies(); !status.ok()) return status;
+  for (auto& [path, copy] : copies_) {
+    if (absl::Status status = copy.Pass(writers); !status.ok()) return status;
+  }
+  for (const auto& [path, copy] : copies_) {
+    if (absl::Status status = rsync::Flush(path); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// Each pass copies what has changed during the one before. They end when they stop getting shorter.
+absl::Status IncomingCopy::Prepare() {
+  if (absl::Status status = Describe(); !status.ok()) return status;
+  for (absl::Duration last = absl::InfiniteDuration();;) {
+    const absl::Time begin = absl::Now();
+    absl::Status status = Pass(rsync::Writers::kRunning);
+    const absl::Duration took = absl::Now() - begin;
+    if (!status.ok() || took < absl::Seconds(1) || took > last * 0.7) return status;
+    last = took;
+  }
+}
+
+absl::Status IncomingCopy::Finish() { return Pass(rsync::Writers::kStopped); }
+
+// The files are in their place already.
+absl::Status IncomingCopy::Commit() {
+  std::error_code ignored;
+  std::filesystem::remove(parts_.lock, ignored);
+  return absl::OkStatus();
+}
+
+absl::Status IncomingCopy::Undo() {
+  const auto lock = rsync::Lock(parts_.lock);
+  if (!lock.ok()) return lock.status();
+  // After a longer absence of the agent, a host path may hold files that a user has put there.
+  const bool owns_paths = absl::Now() - last_write_ < absl::Minutes(1);
+  for (const auto& [name, moved] : work_->move.volumes) {
+    absl::Status status = owns_paths ? parts_.disk.RemoveIncomplete(name, moved.next)
+                                     : parts_.disk.Remove(name, moved.next);
+    if (!status.ok()) return status;
+  }
+  return Commit();
+}
+
+}  // namespace keelson::agent

@@ -1,0 +1,97 @@
+// node drain: move the containers and the volumes of a host to other hosts.
+#include "absl/strings/str_cat.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/drain.h"
+#include "cluster/schedule/data_balance.h"
+#include "kvctl/apps/commands.h"
+#include "kvctl/apps/move_output.h"
+
+namespace keelson::kvctl {
+namespace {
+
+struct Evacuation {
+  std::vector<std::string> moves = {};  // Including those that were under way.
+  bool is_complete = true;
+};
+
+absl::StatusOr<Evacuation> StartEvacuation(const Session& session, const std::string& host) {
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return view.status();
+  const schedule::DataMoves plan = schedule::PlanEvacuation(*view, host, session.context().now());
+  for (const auto& [name, why] : plan.staying)
+    session.invocation().err() << name << " stays on " << host << ": " << why.message() << "\n";
+  auto ids = StartMoves(session, plan.moves);
+  if (!ids.ok()) return ids.status();
+  for (const control::MoveStatus& earlier : control::MovesIn(*view)) {
+    if (!earlier.move.is_finished() && earlier.move.from == host) ids->push_back(earlier.id);
+  }
+  return Evacuation{*std::move(ids), plan.staying.empty()};
+}
+
+ExitCode FollowDrain(Session& session, const std::string& host, const Evacuation& data) {
+  const Invocation& invocation = session.invocation();
+  const ExitCode moved = FollowMoves(session, data.moves);
+  if (moved != kOk && moved != kFailed) return moved;
+  const auto waited = session.WaitInterruptibly(control::WaitForDrain(session.context(), host));
+  if (!waited) {
+    invocation.err() << "\nThe drain continues in the background; `kvctl node ls` shows it.\n";
+    return kUnknown;
+  }
+  if (!waited->ok()) return invocation.Report(waited->status());
+  if (**waited != control::DrainResult::kEmpty) {
+    invocation.err()
+        << "The drain has stalled. The remaining containers stay until they can move.\n";
+    return kFailed;
+  }
+  if (data.is_complete && moved == kOk) return kOk;
+  invocation.err() << "No container runs on " << host << ", but not all of its data has moved.\n";
+  return kFailed;
+}
+
+ExitCode RunNodeDrain(Invocation& invocation) {
+  const bool with_data = !invocation.flags().Bool("without-data");
+  const auto limit = BandwidthOf(invocation);
+  if (!limit.ok()) return invocation.Misused(std::string(limit.status().message()));
+  if (*limit && !with_data)
+    return invocation.Misused("--bandwidth has no effect with --without-data");
+  const std::string& host = invocation.arguments()[0];
+  Session session(invocation);
+  const auto force = invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
+  const auto start = control::DrainHost(session.context(), host, force).Get();
+  if (!start.ok()) return invocation.Report(start.status());
+  if (*start == control::DrainStart::kRefusedLastHost) {
+    return invocation.Misused(absl::StrCat("no other host can run the containers of ", host,
+                                           "; --force drains it anyway"));
+  }
+  const auto data = with_data ? StartEvacuation(session, host) : Evacuation();
+  if (!data.ok()) return session.ReportFailedChange(data.status());
+  return invocation.flags().Bool("wait") ? FollowDrain(session, host, *data) : kOk;
+}
+
+}  // namespace
+
+Command NodeDrainCommand() {
+  return {
+      .name = "node drain",
+      .arguments = "NAME",
+      .summary = "Move a host's containers and volumes to other hosts",
+      .details =
+          R"(A container without data stops once its replacement is ready. Volumes move as with `kvctl volume
+move`, so their services pause briefly. Host paths stay, with their containers. If anything stays,
+--wait prints the reason and exits with 1. Run the command again to repeat a move that was undone.
+)",
+      .examples = "  kvctl node drain h1 --wait\n",
+      .flags = {{.name = "wait", .help = "wait until the host is empty", .fallback = "false"},
+                {.name = "force",
+                 .help = "drain it even if no other host is left",
+                 .fallback = "false"},
+                {.name = "without-data",
+                 .help = "leave volumes and their containers on the host",
+                 .fallback = "false"},
+                BandwidthFlag()},
+      .min_arguments = 1,
+      .max_arguments = 1,
+      .run = RunNodeDrain};
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,135 @@
+// volume move, moves, cancel: volumes change their host, with the services that use them.
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/inventory.h"
+#include "cluster/schedule/move_plan.h"
+#include "kvctl/apps/commands.h"
+#include "kvctl/apps/move_output.h"
+
+namespace keelson::kvctl {
+namespace {
+
+bool IsSettledOn(const model::ClusterView& view, const std::string& name, const std::string& host) {
+  const std::optional<model::Volume> volume = model::NewestVolume(view, name);
+  return volume && !volume->removed && volume->host == host &&
+         !model::IsMissing(view, name, *volume) && !model::FindMoveOf(view, name);
+}
+
+// Shows all moves, or those of `ids`.
+ExitCode ShowMoves(const Session& session, const std::optional<std::vector<std::string>>& ids) {
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return session.invocation().Report(view.status());
+  std::vector<control::MoveStatus> moves = control::MovesIn(*view);
+  std::erase_if(moves,
+                [&ids](const auto& one) { return ids && !absl::c_linear_search(*ids, one.id); });
+  session.invocation().writer().Show(VolumeMovesTable(moves));
+  return session.ListingExitCode();
+}
+
+ExitCode RunVolumeMove(Invocation& invocation) {
+  if (const auto limit = BandwidthOf(invocation); !limit.ok())
+    return invocation.Misused(std::string(limit.status().message()));
+  const std::string& to = invocation.arguments().back();
+  std::set<std::string> names(invocation.arguments().begin(), invocation.arguments().end() - 1);
+  Session session(invocation);
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return invocation.Report(view.status());
+  std::erase_if(names, [&](const std::string& name) {
+    return IsSettledOn(*view, name, to) && invocation.err()
+                                               << name << " is on " << to << " already\n";
+  });
+  if (names.empty()) return ShowMoves(session, std::vector<std::string>());
+  auto move = schedule::GatherMove(*view, names, schedule::Named::kByUser, session.context().now());
+  if (move.ok()) move = schedule::AimMove(*view, *move, to);
+  if (!move.ok()) return invocation.Report(control::Refused(move.status()));
+  move->keep_old = invocation.flags().Bool("keep-old");
+  if (invocation.flags().Bool("dry-run")) {
+    invocation.writer().Show(VolumeMovesTable({{.move = *move}}));
+    return kOk;
+  }
+  const auto ids = StartMoves(session, {*move});
+  if (!ids.ok()) return session.ReportFailedChange(ids.status());
+  const ExitCode code = invocation.flags().Bool("detach") ? kOk : FollowMoves(session, *ids);
+  if (code != kUnknown) ShowMoves(session, *ids);
+  return code;
+}
+
+ExitCode RunVolumeMoves(Invocation& invocation) {
+  const Session session(invocation);
+  session.WarnIfStale();
+  return ShowMoves(session, std::nullopt);
+}
+
+ExitCode RunVolumeCancel(Invocation& invocation) {
+  Session session(invocation);
+  const auto id = control::CancelMove(session.context(), invocation.arguments()[0]).Get();
+  if (!id.ok()) return session.ReportFailedChange(id.status());
+  const auto waited =
+      session.WaitInterruptibly(control::WaitForMoves(session.context(), {*id}, nullptr));
+  if (!waited) return kUnknown;
+  if (!waited->ok()) return invocation.Report(waited->status());
+  invocation.writer().Show(VolumeMovesTable(**waited));
+  const model::Move& move = (*waited)->front().move;
+  if (!move.has_switched()) return kOk;
+  invocation.err() << "It is too late to undo the move: " << move.to << " has the valid copy.\n";
+  return kFailed;
+}
+
+Command VolumeMoveCommand() {
+  return {
+      .name = "volume move",
+      .arguments = "VOLUME... HOST",
+      .summary = "Move volumes to another host, with the services that use them",
+      .details =
+          R"(The data is copied while the services run. They stop only for the last changes, and then start on
+HOST. Their other volumes move as well; a host path does so only if you name it. The old copy is
+deleted once the services are ready. If anything fails before the switch, the move is undone.
+Exits with 0 if the data is on HOST and its services are ready. This needs an admin.
+)",
+      .examples =
+          "  kvctl volume move shop_rows h2 --dry-run\n"
+          "  kvctl volume move shop_rows h2 --bandwidth 20M\n"
+          "  kvctl volume move shop/db/1:/srv/rows h2\n",
+      .flags = {BandwidthFlag(),
+                {.name = "keep-old",
+                 .help = "keep the old copy as an outdated one",
+                 .fallback = "false"},
+                {.name = "dry-run", .help = "only show what would move", .fallback = "false"},
+                {.name = "detach",
+                 .help = "do not wait for the move",
+                 .fallback = "false",
+                 .short_name = "d"}},
+      .min_arguments = 2,
+      .max_arguments = -1,
+      .default_output = OutputFormat::kTable,
+      .run = RunVolumeMove};
+}
+
+}  // namespace
+
+std::vector<Command> MoveCommands() {
+  return {VolumeMoveCommand(),
+          {.name = "volume moves",
+           .arguments = "",
+           .summary = "List the moves of the last day, with their progress",
+           .details =
+               "A move is copying, stopping, switched or starting, and ends as done or undone.\n",
+           .examples = "  kvctl volume moves\n",
+           .default_output = OutputFormat::kTable,
+           .run = RunVolumeMoves},
+          {.name = "volume cancel",
+           .arguments = "VOLUME",
+           .summary = "Undo a move that has not finished",
+           .details =
+               "The services run on the old copy, and the new one is deleted. If the move has "
+               "switched already,\nit ends with both copies kept, and the command exits with 1.\n",
+           .examples = "  kvctl volume cancel shop_rows\n",
+           .min_arguments = 1,
+           .max_arguments = 1,
+           .default_output = OutputFormat::kTable,
+           .run = RunVolumeCancel}};
+}
+
+}  // namespace keelson::kvctl

@@ -23,13 +23,6 @@ struct VerifiedBackup {
   absl::Status status = {};
 };
 
-std::string FindKvd(const Invocation& invocation) {
-  if (invocation.flags().Given("kvd")) return invocation.flags().String("kvd");
-  std::error_code error;
-  const auto beside = std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "kvd";
-  return !error && std::filesystem::exists(beside, error) ? beside.string() : "kvd";
-}
-
 absl::StatusOr<JsonValue> RestoreIntoScratch(const Invocation& invocation,
                                              const std::string& path) {
   std::error_code error;
@@ -137,6 +130,13 @@ ExitCode RunBackupVerify(Invocation& invocation) {
 }
 
 }  // namespace
+
+std::string FindKvd(const Invocation& invocation) {
+  if (invocation.flags().Given("kvd")) return invocation.flags().String("kvd");
+  std::error_code error;
+  const auto beside = std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "kvd";
+  return !error && std::filesystem::exists(beside, error) ? beside.string() : "kvd";
+}
 
 Command BackupVerifyCommand() {
   return {

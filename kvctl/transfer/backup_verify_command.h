@@ -7,4 +7,7 @@ namespace keelson::kvctl {
 
 Command BackupVerifyCommand();
 
+// The program that --kvd names, or the one beside kvctl, or "kvd".
+std::string FindKvd(const Invocation& invocation);
+
 }  // namespace keelson::kvctl

@@ -18,6 +18,7 @@
 #include "base/flag_reader.h"
 #include "base/logger.h"
 #include "server/etcd/etcd_backup.h"
+#include "server/etcd/etcd_dump.h"
 #include "server/kvd/backup_commands.h"
 #include "server/kvd/flag_checks.h"
 #include "server/kvd/flags.h"
@@ -39,6 +40,10 @@ kvd snapshot status FILE [-o table|json|simple]
 
 kvd snapshot convert FILE OUT
     Writes a backup for etcd from a snapshot of Keelson; `etcdutl snapshot restore` restores it.
+
+kvd snapshot dump FILE
+    Prints the users, the roles and the keys without a lease of a backup in the format of etcd, as
+    lines of JSON. `kvctl cluster recover` runs this.
 
 kvd snapshot verify FILE [--scratch-dir DIR]
     Restores a backup with its changes below DIR (default: $TMPDIR or /var/tmp), compares
@@ -245,6 +250,20 @@ absl::Status RunConvert(const Flags& flags) {
   return absl::OkStatus();
 }
 
+absl::Status RunDump(const Flags& flags) {
+  if (!flags.values.empty()) return absl::InvalidArgumentError("dump has no flags");
+  storage::PosixFileSystem fs;
+  const auto backup = EtcdBackup::Open(fs, flags.files[0]);
+  absl::Status status =
+      backup.ok() ? (*backup)->Verify([](uint64_t, uint64_t) {}) : backup.status();
+  if (status.ok()) {
+    status = DumpEtcdBackup(fs, flags.files[0], [](const auto& line) { std::puts(line.c_str()); });
+  }
+  if (!status.ok()) return absl::DataLossError(status.message());
+  const bool written = std::fflush(stdout) == 0 && std::ferror(stdout) == 0;
+  return written ? absl::OkStatus() : absl::DataLossError("can't write the output");
+}
+
 absl::Status TakeBump(const std::string& text, bool mark_compacted, int64_t* bump) {
   if (!absl::SimpleAtoi(text, bump) || *bump < 0 || *bump > int64_t{1} << 48) {
     return absl::InvalidArgumentError(
@@ -347,8 +366,9 @@ int RunSnapshotCommand(const std::vector<std::string>& arguments) {
     std::fputs(kUsage, stdout);
     return kDone;
   }
-  if (verb != "status" && verb != "restore" && verb != "convert" && verb != "verify") {
-    std::fprintf(stderr, "kvd: snapshot status, restore, verify or convert, not \"%s\"\n%s",
+  if (verb != "status" && verb != "restore" && verb != "convert" && verb != "verify" &&
+      verb != "dump") {
+    std::fprintf(stderr, "kvd: snapshot status, restore, verify, dump or convert, not \"%s\"\n%s",
                  verb.c_str(), kUsage);
     return kMisused;
   }
@@ -362,6 +382,7 @@ int RunSnapshotCommand(const std::vector<std::string>& arguments) {
   const absl::Status status = verb == "status"    ? RunStatus(*flags)
                               : verb == "convert" ? RunConvert(*flags)
                               : verb == "verify"  ? RunVerify(*flags)
+                              : verb == "dump"    ? RunDump(*flags)
                                                   : RunRestore(*flags);
   return status.ok() ? kDone : Report(status);
 }

@@ -48,7 +48,7 @@ std::string ToText(const AgentMetrics& metrics) {
   page.Gauge("keelson_agent_is_scheduler", metrics.places ? 1 : 0);
   AddProblems(metrics, page);
   page.Counter("keelson_agent_calls_total", metrics.calls);
-  return page.Take();
+  return page.Take() + metrics.backups;
 }
 
 std::string AnswerHttp(std::string_view head, const std::function<AgentMetrics()>& metrics) {

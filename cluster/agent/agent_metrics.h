@@ -25,6 +25,7 @@ struct AgentMetrics {
   int64_t calls = 0;                              // from kvctl and other agents
   std::vector<model::HostProblem> problems = {};  // the worst first
   model::Millis now = 0;
+  std::string backups = {};  // in the text format
 };
 
 // In Prometheus' text format.

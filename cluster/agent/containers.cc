@@ -51,6 +51,11 @@ void Containers::MarkReady(const AllocationIds& ids) {
 void Containers::SetDesired(const Allocations& desired, Source source, AllocationIds unreadable) {
   source_ = source;
   unreadable_ = std::move(unreadable);
+  std::erase_if(held_, [&desired](const auto& hold) {
+    const bool is_overruled = !desired.contains(hold.first) || desired.at(hold.first).stopped;
+    if (is_overruled) hold.second();
+    return is_overruled;
+  });
   for (const auto& [id, allocation] : desired) {
     KEELSON_CHECK(id == allocation.id, "allocations are listed by their own ids");
     Task& task = tasks_.FindOrAdd(id);
@@ -62,10 +67,11 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
       task.observed.may_have_run =
           allocation.is_job() || (!rebooted_ && MayRunOnlyOnce(*allocation.spec));
     }
+    const bool stopped = allocation.stopped || held_.contains(id);
     // A stop may have been withdrawn.
-    if (!task.desired || task.desired->stopped != allocation.stopped)
-      task.observed.draining = false;
+    if (!task.desired || task.desired->stopped != stopped) task.observed.draining = false;
     task.desired = allocation;
+    task.desired->stopped = stopped;
   }
   for (const Id& id : tasks_.Ids()) {
     Task& task = *tasks_.Find(id);
@@ -74,6 +80,22 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
     task.desired.reset();
   }
   ReconcileAll();
+}
+
+void Containers::Hold(const Id& id, std::function<void()> overruled) {
+  Task* const task = tasks_.Find(id);
+  if (task == nullptr || !task->desired || task->desired->stopped) return overruled();
+  held_[id] = std::move(overruled);
+  task->desired->stopped = true;
+  Reconcile(id);
+}
+
+void Containers::Release(const Id& id) {
+  if (held_.erase(id) == 0) return;
+  Task& task = *tasks_.Find(id);
+  task.desired->stopped = false;
+  task.observed.draining = false;
+  Reconcile(id);
 }
 
 void Containers::SetUsage(const std::map<Id, Usage>& usage) {

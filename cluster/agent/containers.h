@@ -61,6 +61,13 @@ class Containers {
   // These containers had exited for good, with these codes. Call it before SetDesired.
   void MarkFinished(std::map<Id, int64_t> exit_codes) { finished_before_ = std::move(exit_codes); }
 
+  // Stops a container as if its allocation said so, until Release. Calls `overruled`, and ends the
+  // hold, as soon as the store no longer wants the container to run.
+  void Hold(const Id& id, std::function<void()> overruled);
+  void Release(const Id& id);
+  // The previous agent ended while it held this container. Call it before the first Resync.
+  void MarkHeldBefore(const Id& id) { tasks_.FindOrAdd(id).observed.interrupted = true; }
+
   // Reads all containers from the engine, unless a resync is in progress.
   void Resync();
   // The engine has reported a change of this container.
@@ -106,6 +113,7 @@ class Containers {
   StartSteps start_;
   std::optional<Source> source_;  // of the desired state, once there is one
   AllocationIds unreadable_;
+  std::map<Id, std::function<void()>> held_;
   std::map<Id, int64_t> finished_before_;  // until their tasks are desired
   AllocationIds started_before_;           // likewise
   bool rebooted_ = false;

@@ -9,7 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/compose/applied.h"
+#include "cluster/compose/backups.h"
 #include "cluster/compose/complete.h"
+#include "cluster/compose/copies.h"
 #include "cluster/compose/mounts.h"
 #include "cluster/compose/paths.h"
 
@@ -79,6 +81,9 @@ class Packer {
     document.Set("networks", Used("networks", networks_));
     document.Set("services", std::move(services));
     document.Set("volumes", Used("volumes", volumes_));
+    problems_ = PackBackups(project_, &document, &package_);
+    if (problems_.empty()) problems_ = PackCopies(project_, &document, &package_);
+    if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
     SortMembers(&document);
     auto application = model::ReadApplicationSpec(std::move(document));
     if (!application.ok()) return absl::InvalidArgumentError(application.status().message());

@@ -94,6 +94,7 @@ std::optional<Millis> CoveredVolume::Due() const {
 std::vector<std::string> BackupCoverage::Problems(Millis now) const {
   constexpr Millis kLateAfter = 3'600'000;
   std::vector<std::string> problems = errors;
+  if (retention_error) problems.push_back("old backups were not removed: " + *retention_error);
   for (const auto& [name, volume] : volumes) {
     if (!volume.rule) continue;
     if (volume.failed) {
@@ -136,14 +137,15 @@ BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& applic
     volume.drill = EntryIfAny(status->drills, name);
   }
   if (has_rules && !coverage.target)
-    coverage.errors.emplace_back("x-backup names no target, and the cluster has no default");
-  if (has_rules && status != nullptr && status->retention_error)
-    coverage.errors.push_back("old backups were not removed: " + *status->retention_error);
+    coverage.errors.emplace_back(
+        "x-backup names no target, and the cluster has no default; see `kvctl backup-target "
+        "--help`");
+  if (has_rules && status != nullptr) coverage.retention_error = status->retention_error;
   return coverage;
 }
 
 BackupCoverage CoverageOf(const ClusterView& view, const AppId& app) {
-  const Release* const release = RunningRelease(view, app);
+  const Release* const release = ActiveRelease(view, app);
   if (release == nullptr) return {};
   // Users write releases, so the name in one is no proof of its application.
   if (release->application.name != app)
@@ -151,7 +153,7 @@ BackupCoverage CoverageOf(const ClusterView& view, const AppId& app) {
   return CoverageOf(view, release->application);
 }
 
-const Release* RunningRelease(const ClusterView& view, const AppId& app) {
+const Release* ActiveRelease(const ClusterView& view, const AppId& app) {
   const auto found = view.apps().find(app);
   if (found == view.apps().end() || !found->second.desired) return nullptr;
   const AppView& records = found->second;

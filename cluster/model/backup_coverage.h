@@ -31,17 +31,18 @@ struct BackupCoverage {
   std::optional<std::string> target = {};
   std::optional<BackupSchedule> drill = {};
   std::map<std::string, CoveredVolume> volumes = {};
-  std::vector<std::string> errors = {};  // Those that concern no single volume.
+  std::vector<std::string> errors = {};  // Of the configuration.
+  std::optional<std::string> retention_error = {};
 
   // The errors, the failed backups and drills, and the backups that are late.
   std::vector<std::string> Problems(Millis now) const;
 };
 
 BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& application);
-// Of RunningRelease. It is empty if there is none.
+// Of ActiveRelease. It is empty if there is none.
 BackupCoverage CoverageOf(const ClusterView& view, const AppId& app);
 
 // The desired release, or the one to which it was rolled back. Null if there is none.
-const Release* RunningRelease(const ClusterView& view, const AppId& app);
+const Release* ActiveRelease(const ClusterView& view, const AppId& app);
 
 }  // namespace keelson::model

@@ -1,0 +1,191 @@
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cluster/backup/procedures.h"
+#include "cluster/model/inventory.h"
+#include "cluster/model/move.h"
+
+namespace keelson::backup {
+namespace {
+
+struct HostBackup {
+  model::BackupOrder order = {};
+  absl::StatusOr<model::BackupReport> report = absl::UnknownError("it has not run");
+};
+using HostBackups = std::map<std::string, HostBackup>;
+
+absl::Status CheckData(const model::ClusterView& view, const std::string& name,
+                       const model::Volume& record) {
+  if (model::IsMissing(view, name, record))
+    return absl::FailedPreconditionError(absl::StrCat(record.host, " no longer has ", name));
+  const auto newest = model::NewestVolume(view, name);
+  if (newest && !newest->IsNewerThan(record)) return absl::OkStatus();
+  return absl::AbortedError(name + " was moved or replaced meanwhile");
+}
+
+absl::StatusOr<HostBackups> PlanBackup(Run& run, model::Millis time) {
+  const std::set<std::string>& named = run.request().volumes;
+  for (const std::string& name : named) {
+    if (absl::Status status = CheckCovered(run, name); !status.ok()) return status;
+  }
+  HostBackups hosts;
+  for (const auto& [name, volume] : run.coverage().volumes) {
+    if (!named.empty() && !named.contains(name)) continue;
+    if (const absl::Status covered = CheckCovered(run, name); !covered.ok()) {
+      run.request().notes.emplace_back(covered.message());
+      continue;
+    }
+    model::VolumeBackup backup{.time = time,
+                               .volume = name,
+                               .record = *volume.record,
+                               .method = *volume.rule->method,
+                               .release = *run.release()};
+    // The service that began the volume may have been renamed.
+    if (!volume.mounts.contains(backup.record.owner))
+      backup.record.owner = volume.mounts.begin()->first;
+    backup.mount = volume.mounts.at(backup.record.owner);
+    hosts[backup.record.host].order.volumes.push_back({backup, *volume.rule});
+    run.status().running.insert(name);
+  }
+  if (!hosts.empty()) return hosts;
+  return absl::FailedPreconditionError(run.app().str() + " has no volume that gets backups");
+}
+
+Future<model::BackupReport> SaveOn(Run& run, std::string host, model::BackupOrder order) {
+  std::vector<std::string> names;
+  for (model::OrderedVolume& volume : order.volumes) {
+    volume.backup.parts = std::ssize(order.volumes);
+    names.push_back(volume.backup.volume);
+    if (absl::Status valid = CheckData(run.view(), names.back(), volume.backup.record); !valid.ok())
+      co_return valid;
+  }
+  KEELSON_AWAIT(run.Report(absl::StrCat("backing up ", absl::StrJoin(names, ", "), " on ", host)));
+  KEELSON_AWAIT_RESULT(report, run.Order(host, std::move(order)));
+  co_return report;
+}
+
+// A move or a removal deletes the files of a volume, perhaps while they were being saved. Such a
+// backup is marked as incomplete, so that it expires.
+void DiscardIfReplaced(const Run& run, const std::string& host, HostBackup* saved, Catalog* all) {
+  for (const model::OrderedVolume& volume : saved->order.volumes) {
+    const absl::Status valid = CheckData(run.view(), volume.backup.volume, volume.backup.record);
+    if (valid.ok()) continue;
+    saved->report = valid;
+    for (model::VolumeBackup& backup : *all) {
+      if (backup.time == volume.backup.time && backup.record.host == host) ++backup.parts;
+    }
+  }
+}
+
+// A backup counts once the leader has found it in the repository.
+absl::Status NoteResults(Run& run, const HostBackups& hosts, const absl::Status& listed) {
+  model::BackupStatus& status = run.status();
+  std::set<std::string> errors;
+  for (const auto& [host, saved] : hosts) {
+    for (const model::OrderedVolume& volume : saved.order.volumes) {
+      const std::string& name = volume.backup.volume;
+      absl::Status result = saved.report.status();
+      result.Update(listed);
+      if (!status.newest.contains(name) || status.newest.at(name).time < volume.backup.time)
+        result.Update(absl::DataLossError(absl::StrCat(
+            "the scheduler leader does not find the backup of ", host, " in the target")));
+      if (result.ok()) {
+        status.failed.erase(name);
+        run.request().results.push_back({name, host, status.newest.at(name), saved.report->paused});
+        continue;
+      }
+      errors.emplace(result.message());
+      if (!absl::IsCancelled(result)) NoteAttempt(result, run.leader().now(), &status.failed[name]);
+    }
+  }
+  status.running.clear();
+  return errors.empty() ? absl::OkStatus()
+                        : absl::FailedPreconditionError(absl::StrJoin(errors, "\n"));
+}
+
+Future<Done> RemoveExpired(Run& run, Catalog all) {
+  const std::vector<std::string> expired = Expired(all, run.coverage(), run.leader().now());
+  if (expired.empty() && !run.status().retention_error) co_return Done();
+  KEELSON_AWAIT_OK(run.Poll());
+  KEELSON_AWAIT(run.Report("removing old backups"));
+  KEELSON_AWAIT_RESULT(removed, run.leader().work.Remove(run.target(), run.app(), expired));
+  run.status().retention_error.reset();
+  if (!removed.ok()) {
+    run.status().retention_error = std::string(removed.status().message());
+    run.request().notes.push_back("old backups were not removed: " + *run.status().retention_error);
+  }
+  KEELSON_AWAIT_OK(run.SaveStatus());
+  co_return Done();
+}
+
+}  // namespace
+
+void NoteAttempt(const absl::Status& result, model::Millis now, model::BackupAttempt* attempt) {
+  *attempt = {.time = now, .failures = result.ok() ? 0 : attempt->failures + 1};
+  if (!result.ok()) attempt->error = std::string(result.message());
+}
+
+void NoteNewest(const Catalog& complete, model::BackupStatus* status) {
+  status->newest.clear();
+  for (const model::VolumeBackup& backup : complete) status->newest[backup.volume] = backup;
+}
+
+absl::Status CheckCovered(const Run& run, const std::string& volume) {
+  const auto found = run.coverage().volumes.find(volume);
+  if (found == run.coverage().volumes.end())
+    return absl::NotFoundError(absl::StrCat(run.app().str(), " has no volume ", volume,
+                                            "; `kvctl volume ls` lists the volumes"));
+  const model::CoveredVolume& covered = found->second;
+  if (covered.rule && covered.record) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(volume, " is not backed up: ",
+                   covered.unsupported.value_or(covered.rule ? "no container has used it yet"
+                                                             : "no `x-backup` covers it")));
+}
+
+Future<Done> BackUp(Run& run) {
+  // The time is the backup's name, so it differs from that of every earlier attempt.
+  model::Millis time = run.leader().now();
+  for (const auto& [name, backup] : run.status().newest) time = std::max(time, backup.time + 1000);
+  for (const auto& [name, attempt] : run.status().failed)
+    time = std::max(time, attempt.time + 1000);
+  auto hosts = PlanBackup(run, time - time % 1000);
+  if (!hosts.ok()) co_return hosts.status();
+  KEELSON_AWAIT_OK(run.SaveStatus());
+  for (auto& entry : *hosts) {
+    KEELSON_AWAIT_RESULT(report, SaveOn(run, entry.first, entry.second.order));
+    entry.second.report = std::move(report);
+  }
+  KEELSON_AWAIT(run.WithdrawOrders());
+  KEELSON_AWAIT_RESULT(all, run.leader().work.List(run.target(), run.app()));
+  if (all.ok()) {
+    for (auto& [host, saved] : *hosts) DiscardIfReplaced(run, host, &saved, &*all);
+    NoteNewest(CompleteIn(*all), &run.status());
+  }
+  const absl::Status result = NoteResults(run, *hosts, all.status());
+  KEELSON_AWAIT_OK(run.SaveStatus());
+  // Also after a failure, so that a lower `keep` frees a full target.
+  if (all.ok()) KEELSON_AWAIT(RemoveExpired(run, *all));
+  if (!result.ok()) co_return result;
+  co_return Done();
+}
+
+Future<Done> ListBackups(Run& run) {
+  constexpr int64_t kMaxResults = 1000;  // They must fit into one value of the store.
+  KEELSON_AWAIT_VALUE(all, run.leader().work.List(run.target(), run.app()));
+  model::BackupRequest& request = run.request();
+  for (const model::VolumeBackup& backup : CompleteIn(all)) {
+    if (request.volumes.empty() || request.volumes.contains(backup.volume))
+      request.results.push_back({backup.volume, backup.record.host, backup});
+  }
+  if (const int64_t extra = std::ssize(request.results) - kMaxResults; extra > 0) {
+    request.results.erase(request.results.begin(), request.results.begin() + extra);
+    request.notes.push_back(absl::StrCat(extra, " older backups are not listed"));
+  }
+  co_return Done();
+}
+
+}  // namespace keelson::backup

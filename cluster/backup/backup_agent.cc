@@ -1,0 +1,96 @@
+#include "cluster/backup/backup_agent.h"
+
+#include "cluster/backup/coordinator.h"
+#include "cluster/backup/host_work.h"
+#include "cluster/backup/metrics.h"
+#include "cluster/backup/order_runner.h"
+#include "cluster/backup/quiesce.h"
+#include "cluster/backup/restore_receiver.h"
+#include "cluster/restic/child.h"
+#include "cluster/rsync/process.h"
+
+namespace keelson::backup {
+namespace {
+
+Site SiteOf(const client::EventLoop& loop, const engine::Docker& docker, agent::Host& host,
+            const std::string& directory) {
+  const auto hold = [loop, &host](const model::AllocationId& id,
+                                  const std::function<void()>& overruled) {
+    loop.Post([&host, id, overruled] { host.containers().Hold(id, overruled); });
+  };
+  const auto release = [loop, &host](const model::AllocationId& id) {
+    loop.Post([&host, id] { host.containers().Release(id); });
+  };
+  return {docker, directory, hold, release};
+}
+
+absl::Status FindPrograms() {
+  if (restic::FindProgram("restic")) return rsync::CheckInstalled();
+  return absl::FailedPreconditionError("restic is not installed; install the package restic");
+}
+
+}  // namespace
+
+struct BackupAgent::Parts {
+  Parts(const client::Client& client, const engine::Docker& docker, agent::Host& host,
+        const Options& options)
+      : workers(client::EventLoop(client)),
+        site(SiteOf(client::EventLoop(client), docker, host, options.data_directory)),
+        work(client, workers, site, options.host),
+        receiver(workers, site),
+        orders(options.host, host.publisher(), work),
+        coordinator({client, host.cache().view(), work, [&host] { return host.scheduler_fence(); },
+                     options.now, options.log}) {}
+
+  engine::Workers workers;  // A backup may take hours, so it gets none of the agent's threads.
+  const Site site;
+  HostWork work;
+  RestoreReceiver receiver;
+  OrderRunner orders;
+  Coordinator coordinator;
+};
+
+BackupAgent::BackupAgent(const client::Client& client, const engine::Docker& docker,
+                         agent::Host& host, const Options& options)
+    : loop_(client),
+      host_(host),
+      options_(options),
+      parts_(std::make_unique<Parts>(client, docker, host, options)) {}
+
+BackupAgent::~BackupAgent() = default;
+
+void BackupAgent::Start() {
+  for (const model::AllocationId& id : EndFormerQuiesce(parts_->site))
+    host_.containers().MarkHeldBefore(id);
+  host_.moves().SetReceiver(model::Move::Kind::kRestore, &parts_->receiver);
+  scope_.Spawn(CheckPrograms());
+  scope_.Spawn(Reconcile());
+}
+
+std::string BackupAgent::Metrics() const {
+  return host_.is_scheduler_leader() ? MetricsOf(host_.cache().view(), options_.now()) : "";
+}
+
+agent::Background BackupAgent::Reconcile() {
+  const auto remove_stage = [this] {
+    RemoveTree(parts_->site.Scratch("stage"));
+    return absl::OkStatus();
+  };
+  KEELSON_AWAIT(parts_->workers.Run(remove_stage));
+  while (true) {
+    KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(250)));
+    if (!host_.cache().is_complete() || host_.is_settling()) continue;
+    parts_->orders.Reconcile(host_.cache().view());
+    parts_->coordinator.Reconcile();
+  }
+}
+
+agent::Background BackupAgent::CheckPrograms() {
+  while (true) {
+    KEELSON_AWAIT_RESULT(found, parts_->workers.Run(FindPrograms));
+    host_.SetFeature(model::kBackupsFeature, found.status());
+    KEELSON_AWAIT(loop_.Sleep(found.ok() ? absl::Minutes(5) : absl::Seconds(10)));
+  }
+}
+
+}  // namespace keelson::backup

@@ -1,0 +1,31 @@
+// The backups in an application's repository, and which of them have expired.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/model/backup_coverage.h"
+#include "cluster/restic/repository.h"
+
+namespace keelson::backup {
+
+using Catalog = std::vector<model::VolumeBackup>;  // The oldest first.
+
+restic::Tags TagsOf(const model::VolumeBackup& backup);
+
+// Leaves out the snapshots that Keelson has not made, or that this version cannot read.
+Catalog ReadSnapshots(const std::vector<restic::Snapshot>& snapshots);
+
+// Leaves out a host's part of a backup unless all of its volumes have arrived.
+Catalog CompleteIn(const Catalog& all);
+
+inline Catalog ReadCatalog(const std::vector<restic::Snapshot>& snapshots) {
+  return CompleteIn(ReadSnapshots(snapshots));
+}
+
+// Returns the snapshots to remove. The volumes that a host has saved together stay together. All
+// backups of a volume without a rule stay. REQUIRES: no backup is in progress.
+std::vector<std::string> Expired(const Catalog& all, const model::BackupCoverage& coverage,
+                                 model::Millis now);
+
+}  // namespace keelson::backup

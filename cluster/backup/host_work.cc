@@ -1,0 +1,186 @@
+#include "cluster/backup/host_work.h"
+
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <utility>
+
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/files.h"
+#include "cluster/backup/container_command.h"
+#include "cluster/backup/save.h"
+#include "cluster/engine/container_api.h"
+#include "cluster/rsync/listing.h"
+#include "cluster/targets/open.h"
+
+namespace keelson::backup {
+namespace {
+
+std::string FetchDirectory(const Site& site, const Step& step, const model::VolumeBackup& backup) {
+  return site.Scratch(absl::StrCat("runs/", step.order.run, "/", FileNameOf(backup.snapshot)));
+}
+
+absl::Status FetchVolumes(const Site& site, const restic::Repository& repository,
+                          const restic::Control& control, Step& step) {
+  for (const model::OrderedVolume& volume : step.order.volumes) {
+    const model::VolumeBackup& backup = volume.backup;
+    const std::string directory = FetchDirectory(site, step, backup);
+    RemoveTree(directory);
+    if (absl::Status status = CreatePrivateDirectory(directory); !status.ok()) return status;
+    if (absl::Status status = rsync::CheckRoom(directory, backup.bytes, 0); !status.ok())
+      return status;
+    if (absl::Status status = repository.Restore(backup.snapshot, directory, std::nullopt, control);
+        !status.ok())
+      return status;
+    std::string path = absl::StrCat(directory, "/", backup.entry);
+    if (!PathExists(path))
+      return absl::DataLossError(absl::StrCat("the backup of ", backup.volume, " has no data"));
+    if (backup.method == model::BackupMethod::kDump) {
+      path = directory + "/data";
+      if (mkdir(path.c_str(), 0700) != 0 ||
+          chown(path.c_str(), static_cast<uid_t>(backup.uid), static_cast<gid_t>(backup.gid)) !=
+              0 ||
+          chmod(path.c_str(), static_cast<mode_t>(backup.mode)) != 0)
+        return absl::ErrnoToStatus(errno, "can't create " + path);
+    }
+    step.paths[backup.snapshot] = path;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TryVolumes(const Site& site, const Cancelled& cancelled, Step& step) {
+  const std::string& container = step.order.container;
+  std::vector<ContainerCommand> commands;
+  for (const auto& [backup, rule] : step.order.volumes) {
+    commands.insert(commands.begin(),
+                    {"the load of " + backup.volume, container, rule.load,
+                     absl::StrCat(FetchDirectory(site, step, backup), "/", kDumpEntry)});
+    commands.push_back({"the check of " + backup.volume, container, rule.check});
+  }
+  absl::Status result = AwaitService(site.docker, container, cancelled, &step.output);
+  for (ContainerCommand& command : commands) {
+    command.cancelled = cancelled;
+    if (result.ok() && !command.words.empty())
+      result = RunInContainer(site.docker, command, &step.output);
+  }
+  result.Update(site.docker.Run(engine::StopContainer(container, absl::Hours(1))).status());
+  return result;
+}
+
+// A killed restic leaves its lock behind. While the caller holds the lock in the store, no other
+// host of the cluster works on the repository, so a lock of restic that is in the way is stale.
+absl::Status DespiteStaleLocks(const restic::Repository& repository, const restic::Control& control,
+                               const std::function<absl::Status()>& work) {
+  if (absl::Status first = work(); !absl::IsAborted(first)) return first;
+  const absl::Status unlocked = repository.Unlock(restic::Repository::Locks::kAll, control);
+  return unlocked.ok() ? work() : unlocked;
+}
+
+}  // namespace
+
+absl::StatusOr<restic::Repository> HostWork::Open(const std::string& target,
+                                                  const model::AppId& app) const {
+  auto access = targets::OpenApplicationRepository(client_.kv(), target, app.str());
+  if (!access.ok()) return access.status();
+  return restic::Repository(*std::move(access), {.cache_directory = site_.Scratch("cache")});
+}
+
+absl::Status HostWork::WithLock(const std::string& target, const model::AppId& app,
+                                const restic::Control& control, const Locked& work) const {
+  constexpr int64_t kLeaseSeconds = 20;
+  const auto repository = Open(target, app);
+  if (!repository.ok()) return repository.status();
+  const auto lease = client_.leases().Grant(kLeaseSeconds);
+  if (!lease.ok()) return lease.status();
+  const auto keeper = client_.leases().KeepAlive(*lease);
+  const absl::Cleanup unlock = [&] { client_.leases().Revoke(lease->id).IgnoreError(); };
+  const Cancelled cancelled = [&] {
+    return !keeper->Lost().ok() || (control.cancelled && control.cancelled());
+  };
+  const std::string key = absl::StrCat(cluster_keys::kExclusive, "_/backups/", app.str());
+  client::Txn txn;
+  txn.If(client::Compare::CreateRevision(key).Equals(0))
+      .Then(client::Op::Put(key, host_, {.lease = lease->id}));
+  absl::Status result = absl::CancelledError("the work was cancelled");
+  for (; !cancelled(); absl::SleepFor(absl::Milliseconds(500))) {
+    const auto taken = client_.kv().Commit(txn);
+    if (!taken.ok()) return taken.status();
+    if (!taken->succeeded) continue;
+    result = work(*repository, {control.progress, cancelled});
+    break;
+  }
+  if (result.ok() || keeper->Lost().ok()) return result;
+  return absl::UnavailableError("the host lost the store, and with it the lock of the repository");
+}
+
+Future<Catalog> HostWork::List(std::string target, model::AppId app) {
+  return workers_.Run([=, this]() -> absl::StatusOr<Catalog> {
+    const auto repository = Open(target, app);
+    if (!repository.ok()) return repository.status();
+    const auto snapshots = repository->Snapshots();
+    if (absl::IsNotFound(snapshots.status())) return Catalog();
+    if (!snapshots.ok()) return snapshots.status();
+    return ReadSnapshots(*snapshots);
+  });
+}
+
+Future<Done> HostWork::Remove(std::string target, model::AppId app,
+                              std::vector<std::string> snapshots) {
+  const Locked remove = [snapshots](const restic::Repository& repository,
+                                    const restic::Control& control) {
+    return DespiteStaleLocks(repository, control, [&] {
+      const absl::Status removed =
+          snapshots.empty() ? absl::OkStatus() : repository.Remove(snapshots, control);
+      return removed.ok() ? repository.Prune(control) : removed;
+    });
+  };
+  return workers_.Run([=, this] { return WithLock(target, app, {}, remove); });
+}
+
+Future<Done> HostWork::Execute(std::shared_ptr<Step> step) {
+  using Kind = model::BackupOrder::Kind;
+  const Locked transfer = [this, step](const restic::Repository& repository,
+                                       const restic::Control& control) {
+    if (step->order.kind == Kind::kFetch) return FetchVolumes(site_, repository, control, *step);
+    // No container pauses or stops for a target that cannot be opened.
+    if (absl::Status status = repository.Init(control); !status.ok()) return status;
+    return DespiteStaleLocks(repository, control,
+                             [&] { return SaveVolumes(site_, repository, control, *step); });
+  };
+  return workers_.Run([this, step, transfer] {
+    const restic::Control control{
+        [&](const restic::Progress& progress) { step->bytes = progress.bytes; },
+        [&] { return step->cancelled.load(); }};
+    if (step->order.kind == Kind::kTry) return TryVolumes(site_, control.cancelled, *step);
+    return WithLock(step->order.target, step->order.repository, control, transfer);
+  });
+}
+
+void HostWork::KeepOnly(const std::set<int64_t>& runs) {
+  for (const std::string& name : EntriesOf(site_.Scratch("runs"))) {
+    if (int64_t run = 0; absl::SimpleAtoi(name, &run) && runs.contains(run)) continue;
+    agent::Detach(workers_.Run([path = site_.Scratch("runs/" + name)] {
+      // No reader may take a directory that is half deleted for a whole one.
+      const std::string doomed = path + ".old";
+      if (rename(path.c_str(), doomed.c_str()) == 0) RemoveTree(doomed);
+      return absl::OkStatus();
+    }));
+  }
+}
+
+std::string HostWork::RandomBytes(size_t count) {
+  std::string bytes(count, '\0');
+  for (size_t filled = 0; filled < count;) {
+    const ssize_t got = getrandom(&bytes[filled], count - filled, 0);
+    KEELSON_CHECK(got > 0 || errno == EINTR, "the kernel provides random bytes");
+    if (got > 0) filled += static_cast<size_t>(got);
+  }
+  return bytes;
+}
+
+}  // namespace keelson::backup

@@ -1,0 +1,275 @@
+#include "cluster/backup/restore_plan.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/backup/run.h"
+#include "cluster/model/inventory.h"
+#include "cluster/schedule/eligible.h"
+#include "cluster/schedule/move_plan.h"
+#include "cluster/schedule/together.h"
+
+namespace keelson::backup {
+namespace {
+
+using model::CoveredVolume;
+using model::DataKind;
+
+std::optional<CoveredVolume> DestinationOf(const RestoreScope& scope,
+                                           const model::VolumeBackup& backup) {
+  const model::Volume& record = backup.record;
+  const model::SlotId slot{{scope.app, record.owner.service.name}, record.owner.number};
+  CoveredVolume other{.data = {backup.volume, record.kind, record.path},
+                      .mounts = {{slot, backup.mount}}};
+  if (!scope.application) return other;
+  const auto& volumes = scope.coverage.volumes;
+  const std::string& former = record.owner.app().str();
+  const std::string renamed = backup.volume.starts_with(former)
+                                  ? scope.app.str() + backup.volume.substr(former.size())
+                                  : backup.volume;
+  if (volumes.contains(renamed)) return volumes.at(renamed);
+  // A mount may show only a part of a project's directory.
+  if (record.kind == DataKind::kProjectDirectory) return std::nullopt;
+  for (const auto& [name, volume] : volumes) {
+    if (volume.data.kind != DataKind::kProjectDirectory && volume.mounts.contains(slot) &&
+        volume.mounts.at(slot) == backup.mount)
+      return volume;
+  }
+  const auto service = scope.application->services.find(slot.service.name);
+  if (service == scope.application->services.end() || record.kind != DataKind::kAnonymousVolume)
+    return std::nullopt;
+  const auto declared = ImageVolumeOf(slot, *service->second, backup.mount);
+  if (!declared) return std::nullopt;
+  other.data = *declared;
+  return other;
+}
+
+bool IsHostsOwn(const CoveredVolume& volume) {
+  return volume.data.kind == DataKind::kHostPath || volume.data.external ||
+         (volume.data.kind == DataKind::kProjectDirectory && volume.record &&
+          !volume.record->path.empty());
+}
+
+absl::Status CheckRestorable(const RestoreScope& scope, const std::string& name,
+                             const RestoredVolume& volume) {
+  const auto refuse = [&](const std::string& cause) {
+    return absl::FailedPreconditionError(absl::StrCat(name, " cannot be restored: ", cause));
+  };
+  const CoveredVolume& into = volume.into;
+  if (into.record && into.record->owner.app() != scope.app)
+    return refuse("it belongs to " + into.record->owner.app().str());
+  if (into.unsupported) return refuse(*into.unsupported);
+  if (scope.application && scope.application->volumes.contains(name)) {
+    const model::VolumeSpec& spec = scope.application->volumes.at(name);
+    if (!spec.driver_opts.empty() || (!spec.driver.empty() && spec.driver != "local"))
+      return refuse(
+          "it has a driver or driver_opts; restore it into a project without them, or with restic");
+  }
+  if (volume.backup.method != model::BackupMethod::kDump) return absl::OkStatus();
+  if (ActiveRelease(scope.view, scope.app) == nullptr)
+    return refuse(
+        "its backup is a dump, which only a deployed service can load; run `kvctl up` first");
+  if (into.rule->load.empty())
+    return refuse("its backup is a dump, but its `x-backup` has no `load` command");
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const Catalog& complete,
+                                              model::BackupRequest* request) {
+  RestoredVolumes volumes = MatchBackups(scope, complete, request->backup);
+  const std::string has_none =
+      absl::StrCat(" has no backup", request->backup ? " " + *request->backup : "");
+  constexpr char kAdvice[] = "; `kvctl volume backups` lists the backups";
+  for (const std::string& name : request->volumes) {
+    if (!volumes.contains(name)) return absl::NotFoundError(name + has_none + kAdvice);
+  }
+  if (volumes.empty())
+    return absl::NotFoundError(request->from.value_or(scope.app).str() + has_none +
+                               " of these volumes" + kAdvice);
+  for (const auto& [name, volume] : scope.coverage.volumes) {
+    if (request->volumes.empty() && !volumes.contains(name))
+      request->notes.push_back(name + has_none + ", and stays as it is");
+  }
+  std::erase_if(volumes, [&](const auto& entry) {
+    if (!request->volumes.empty()) return !request->volumes.contains(entry.first);
+    if (!IsHostsOwn(entry.second.into)) return false;
+    request->notes.push_back(entry.first +
+                             " is not managed by Keelson, and is restored only if you name it");
+    return true;
+  });
+  if (volumes.empty()) return absl::FailedPreconditionError("no volume is left to restore");
+  for (const auto& [name, volume] : volumes) {
+    if (absl::Status status = CheckRestorable(scope, name, volume); !status.ok()) return status;
+  }
+  return volumes;
+}
+
+// The host of the volume or, if that is lost, of other data of its containers.
+std::optional<std::string> HomeOf(const RestoreScope& scope, const CoveredVolume& volume) {
+  const auto is_live = [&](const CoveredVolume& one) {
+    return one.record && scope.view.IsLive(one.record->host);
+  };
+  if (is_live(volume)) return volume.record->host;
+  const auto is_shared = [&](const auto& mount) { return volume.mounts.contains(mount.first); };
+  for (const auto& [name, other] : scope.coverage.volumes) {
+    if (is_live(other) && !other.data.ephemeral && absl::c_any_of(other.mounts, is_shared))
+      return other.record->host;
+  }
+  return volume.record ? std::optional(volume.record->host) : std::nullopt;
+}
+
+// A container cannot start while its volumes are on two hosts.
+absl::Status CheckNothingStays(const RestoreScope& scope, const model::Move& move,
+                               std::vector<std::string>* notes) {
+  const auto is_moved = [&](const auto& mount) { return move.slots.contains(mount.first); };
+  for (const auto& [name, other] : scope.coverage.volumes) {
+    if (!other.record || other.data.ephemeral || move.volumes.contains(name) ||
+        absl::c_none_of(other.mounts, is_moved))
+      continue;
+    if (!scope.view.IsLive(other.record->host) || IsMissing(scope.view, name, *other.record)) {
+      notes->push_back(absl::StrCat("a service also waits for ", name,
+                                    "; restore it, or run `kvctl up --new-volume ", name, "`"));
+    } else if (other.record->host != move.to) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the same containers use ", name, ", which is on ", other.record->host,
+                       "; restore it too, or use --host ", other.record->host));
+    }
+  }
+  return absl::OkStatus();
+}
+
+void AddVolumes(const RestoreScope& scope, model::Millis now, RestoreGroup* group) {
+  model::Move& move = group->move;
+  for (const auto& [name, volume] : group->volumes) {
+    const CoveredVolume& into = volume.into;
+    const int64_t replaces = NewestVolume(scope.view, name).value_or(model::Volume()).generation;
+    model::Volume next{.host = move.to,
+                       .owner = into.mounts.begin()->first,
+                       .kind = into.data.kind,
+                       .generation = std::max(now, replaces + 1),
+                       .copied = true};
+    if (next.kind != DataKind::kProjectDirectory) next.path = into.data.path;
+    move.volumes[name] = {.next = next, .replaces = replaces, .named = true};
+    if (into.record && !(move.from && scope.view.IsLive(*move.from))) move.from = into.record->host;
+  }
+  schedule::AddUsers(scope.view, &move);
+}
+
+absl::Status CheckEligible(const RestoreScope& scope, const std::set<model::SlotId>& slots,
+                           const std::string& host) {
+  if (!scope.application) return absl::OkStatus();
+  for (const model::SlotId& slot : slots) {
+    const std::string& name = slot.service.name;
+    const std::string cause = schedule::IneligibleBecause(
+        host, scope.view.hosts().at(host),
+        schedule::ServiceOf(name, scope.application->services.at(name)));
+    if (!cause.empty())
+      return absl::FailedPreconditionError(
+          absl::StrCat(name, " cannot run on ", host, ", which ", cause));
+  }
+  if (!schedule::SingleHostNetworkOf(*scope.application)) return absl::OkStatus();
+  for (const auto* const task : scope.view.TasksOf(scope.app)) {
+    if (task->first.host != host && scope.view.IsLive(task->first.host))
+      return absl::FailedPreconditionError("a network with a subnet keeps the application on " +
+                                           task->first.host);
+  }
+  return absl::OkStatus();
+}
+
+// The former data of a mirrored volume stays in its image, so the new copy begins on another host.
+absl::StatusOr<std::string> HostOfGroup(const RestoreScope& scope, const RestoreGroup& group,
+                                        const std::string& home,
+                                        const std::optional<std::string>& required) {
+  const auto is_mirrored = [](const auto& entry) {
+    return entry.second.into.record && entry.second.into.record->mirror;
+  };
+  if (absl::c_none_of(group.volumes, is_mirrored))
+    return ChooseHost(scope, group.move.slots, {.required = required, .preferred = home});
+  auto host = ChooseHost(scope, group.move.slots, {.required = required, .avoided = home});
+  if (!host.ok() || *host != home) return host;
+  return absl::FailedPreconditionError(
+      absl::StrCat("a mirrored volume cannot be restored on its own host ", home,
+                   "; choose another one, or run `kvctl up --copies 1` first"));
+}
+
+}  // namespace
+
+RestoredVolumes MatchBackups(const RestoreScope& scope, const Catalog& complete,
+                             const std::optional<std::string>& name) {
+  RestoredVolumes volumes;
+  for (const model::VolumeBackup& backup : complete) {
+    if (name && model::BackupName(backup.time) != *name) continue;
+    if (const auto into = DestinationOf(scope, backup)) volumes[into->data.name] = {backup, *into};
+  }
+  for (auto& [destination, volume] : volumes) {
+    volume.into.record = NewestVolume(scope.view, destination);
+    if (volume.into.record && volume.into.record->removed) volume.into.record.reset();
+    if (!volume.into.rule) volume.into.rule.emplace();
+  }
+  return volumes;
+}
+
+absl::StatusOr<std::string> ChooseHost(const RestoreScope& scope,
+                                       const std::set<model::SlotId>& slots,
+                                       const HostChoice& choice) {
+  std::set<std::tuple<bool, bool, size_t, std::string>> ranked;
+  if (choice.required) ranked.emplace(false, false, 0, *choice.required);
+  for (const auto& [name, host] : scope.view.hosts()) {
+    if (host.live && !choice.required)
+      ranked.emplace(name != choice.preferred, name == choice.avoided,
+                     scope.view.TasksOn(name).size(), name);
+  }
+  absl::Status first;
+  for (const auto& entry : ranked) {
+    const auto& host = std::get<std::string>(entry);
+    absl::Status usable = CheckHost(scope.view, host);
+    if (usable.ok()) usable = CheckEligible(scope, slots, host);
+    if (usable.ok()) return host;
+    first.Update(usable);
+  }
+  return first.ok() ? absl::FailedPreconditionError("the cluster has no live host") : first;
+}
+
+absl::StatusOr<std::vector<RestoreGroup>> PlanRestore(const RestoreScope& scope,
+                                                      const Catalog& complete, model::Millis now,
+                                                      model::BackupRequest* request) {
+  const auto volumes = SelectBackups(scope, complete, request);
+  if (!volumes.ok()) return volumes.status();
+  if (volumes->size() > model::Move::kMaxVolumes)
+    return absl::FailedPreconditionError(
+        absl::StrCat("a restore takes at most ", model::Move::kMaxVolumes, " volumes; name some"));
+  std::map<std::string, RestoreGroup> by_home;
+  for (const auto& [name, volume] : *volumes) {
+    RestoreGroup& group = by_home[HomeOf(scope, volume.into).value_or(volume.backup.record.host)];
+    group.volumes[name] = volume;
+    for (const auto& [slot, target] : volume.into.mounts) group.move.slots.insert(slot);
+  }
+  std::vector<RestoreGroup> groups;
+  for (auto& [home, group] : by_home) {
+    const auto host = HostOfGroup(scope, group, home, request->host);
+    if (!host.ok()) return host.status();
+    group.move.kind = model::Move::Kind::kRestore;
+    group.move.to = *host;
+    group.move.keep_old = true;
+    AddVolumes(scope, now, &group);
+    if (absl::Status status = CheckNothingStays(scope, group.move, &request->notes); !status.ok())
+      return status;
+    if (absl::Status status = CheckUnchanged(scope.view, group.move); !status.ok()) return status;
+    groups.push_back(std::move(group));
+  }
+  return groups;
+}
+
+absl::Status CheckUnchanged(const model::ClusterView& view, const model::Move& move) {
+  for (const auto& [name, volume] : move.volumes) {
+    if (FindMoveOf(view, name) ||
+        NewestVolume(view, name).value_or(model::Volume()).generation != volume.replaces)
+      return absl::AbortedError(name + " is being moved or replaced; try again afterwards");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::backup

@@ -1,0 +1,35 @@
+// Puts fetched volumes into use, as the last part of a restore.
+//
+// Prepare moves the new data to the place of SetAsideName, which is on the volume's file system.
+// Commit exchanges the two directories, so that the former data is then at that place. A note with
+// the inode of the new data tells a repeated Commit whether the exchange has happened.
+#pragma once
+
+#include "cluster/agent/move_seams.h"
+#include "cluster/backup/site.h"
+#include "cluster/engine/workers.h"
+
+namespace keelson::backup {
+
+class RestoreReceiver final : public agent::MoveReceiver {
+ public:
+  // Both outlive it.
+  RestoreReceiver(engine::Workers& workers, const Site& site) : workers_(workers), site_(site) {}
+
+  client::Future<client::Done> Check(agent::SharedMoveWork work) override;
+  client::Future<client::Done> Prepare(agent::SharedMoveWork work) override;
+  client::Future<client::Done> Finish(agent::SharedMoveWork work) override;
+  client::Future<client::Done> Commit(agent::SharedMoveWork work) override;
+  client::Future<client::Done> Undo(agent::SharedMoveWork work) override;
+  client::Future<client::Done> RemoveReplaced(agent::SharedMoveWork work) override;
+
+ private:
+  class Placement;
+  client::Future<client::Done> ForEachVolume(agent::SharedMoveWork work,
+                                             absl::Status (Placement::*step)() const);
+
+  engine::Workers& workers_;
+  const Site& site_;
+};
+
+}  // namespace keelson::backup

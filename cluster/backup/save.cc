@@ -1,0 +1,221 @@
+#include "cluster/backup/save.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/cleanup/cleanup.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/files.h"
+#include "cluster/backup/container_command.h"
+#include "cluster/backup/quiesce.h"
+#include "cluster/rsync/copy.h"
+
+namespace keelson::backup {
+namespace {
+
+using model::BackupMethod;
+
+struct SavedVolume {
+  model::VolumeBackup backup = {};
+  model::BackupRule rule = {};
+  std::string path = {};
+  int64_t inodes = 0;
+  std::string stage = {};
+  std::optional<rsync::Copy> copy = {};  // Into `stage`.
+};
+using SavedVolumes = std::vector<SavedVolume>;
+
+absl::Status Measure(const Site& site, SavedVolume& volume) {
+  model::VolumeBackup& backup = volume.backup;
+  const auto path = site.PathOf(backup.volume, backup.record);
+  backup.mode = 0755;
+  if (absl::IsUnimplemented(path.status()) && backup.method == BackupMethod::kDump)
+    return absl::OkStatus();
+  if (!path.ok()) return path.status();
+  std::error_code error;
+  volume.path = std::filesystem::canonical(*path, error);
+  struct stat facts {};
+  if (stat(path->c_str(), &facts) != 0 || error)
+    return absl::ErrnoToStatus(errno, "can't read " + *path);
+  if (model::IsAtOrBelow(site.data_directory, volume.path))
+    return absl::FailedPreconditionError(
+        backup.volume + " contains the agent's own directory; exclude it in `x-backup`");
+  const auto listing = rsync::List(volume.path, rsync::Writers::kRunning);
+  if (!listing.ok()) return listing.status();
+  backup.mode = facts.st_mode & ALLPERMS;
+  backup.uid = facts.st_uid;
+  backup.gid = facts.st_gid;
+  backup.bytes = listing->bytes;
+  volume.inodes = listing->inodes;
+  return absl::OkStatus();
+}
+
+class Saver {
+ public:
+  Saver(const Site& site, const restic::Repository& repository, const restic::Control& control,
+        Step& step)
+      : site_(site), repository_(repository), control_(control), step_(step) {}
+
+  absl::Status Dump(SavedVolume& volume) {
+    const auto users = UsersOf(site_, {{volume.backup.volume, volume.path}});
+    if (!users.ok()) return users.status();
+    const model::ServiceId service{step_.order.repository, volume.rule.service.value_or("")};
+    const auto user = absl::c_find_if(*users, [&](const engine::Container& container) {
+      const auto slot = model::SlotId::Parse(container.Label(engine::kSlotLabel));
+      return container.run == engine::Container::Run::kRunning && slot && slot->service == service;
+    });
+    const std::string name = "the dump of " + volume.backup.volume;
+    if (user == users->end())
+      return absl::FailedPreconditionError(
+          absl::StrCat(name, " needs a running container of ", service.name));
+    const restic::Source source = [&](const restic::Sink& sink) {
+      return RunInContainer(
+          site_.docker, {name, user->id, volume.rule.dump, std::nullopt, sink, control_.cancelled},
+          &step_.output);
+    };
+    volume.backup.entry = kDumpEntry;
+    return repository_.BackupStream(kDumpEntry, source, {.tags = TagsOf(volume.backup)}, control_)
+        .status();
+  }
+
+  // The volumes have one method, and are saved as of one moment.
+  absl::Status SaveFiles(SavedVolumes& volumes, BackupMethod method) {
+    absl::Duration limit = absl::InfiniteDuration();
+    for (SavedVolume& volume : volumes) {
+      paths_[volume.backup.volume] = volume.path;
+      limit = std::min(limit, volume.rule.max_pause.value_or(limit));
+      // A snapshot of a project's directory has a second entry, so it needs the stage in any case.
+      if (method == BackupMethod::kStop &&
+          volume.backup.record.kind != model::DataKind::kProjectDirectory)
+        continue;
+      if (absl::Status status = Stage(volume); !status.ok()) return status;
+    }
+    // A second pass leaves less for the pause.
+    if (absl::Status status = CopyAll(volumes, rsync::Writers::kRunning); !status.ok())
+      return status;
+    const auto users = UsersOf(site_, paths_);
+    if (!users.ok()) return users.status();
+    const QuietWork work = [&](const Cancelled& has_ended) {
+      has_ended_ = has_ended;
+      const absl::Cleanup reset = [this] { has_ended_ = nullptr; };
+      return method == BackupMethod::kStop ? SaveStopped(volumes, *users)
+                                           : CopyAll(volumes, rsync::Writers::kStopped);
+    };
+    const absl::Time began = absl::Now();
+    absl::Status result = method == BackupMethod::kStop ? WhileStopped(site_, *users, work)
+                                                        : WhilePaused(site_, *users, limit, work);
+    if (absl::c_any_of(*users, std::mem_fn(&engine::Container::is_active)))
+      step_.paused = step_.paused.value_or(0) + absl::ToInt64Milliseconds(absl::Now() - began);
+    if (result.ok() && method == BackupMethod::kSnapshot) result = CheckUsers(*users);
+    for (SavedVolume& volume : volumes) {
+      if (result.ok() && volume.copy) result = Upload(volume, volume.stage + "/data").status();
+    }
+    return result;
+  }
+
+ private:
+  bool IsCancelled() const { return control_.cancelled() || (has_ended_ && has_ended_()); }
+
+  absl::Status CheckUsers(const Users& before) const {
+    const auto after = UsersOf(site_, paths_);
+    return after.ok() ? CheckNoneStarted(before, *after) : after.status();
+  }
+
+  absl::Status Stage(SavedVolume& volume) {
+    if (absl::Status status = CreatePrivateDirectory(volume.stage); !status.ok()) return status;
+    if (const absl::Status room =
+            rsync::CheckRoom(volume.stage, volume.backup.bytes, volume.inodes);
+        !room.ok()) {
+      return absl::ResourceExhaustedError(absl::StrCat(
+          "a snapshot of ", volume.backup.volume, " needs a local copy: ", room.message(),
+          "; free some space, or use the method dump or stop"));
+    }
+    volume.copy.emplace(
+        rsync::LocalSource(volume.path),
+        rsync::Copy::Options{.target = volume.stage + "/data",
+                             .lock = volume.stage + "/lock",
+                             .progress = [this](int64_t) { return !IsCancelled(); }});
+    return volume.copy->Pass(rsync::Writers::kRunning);
+  }
+
+  absl::Status CopyAll(SavedVolumes& volumes, rsync::Writers writers) const {
+    for (SavedVolume& volume : volumes) {
+      if (!volume.copy) continue;
+      if (absl::Status status = volume.copy->Pass(writers); !status.ok()) return status;
+      const std::string deliveries = site_.DeliveriesOf(volume.backup.volume);
+      if (writers == rsync::Writers::kRunning || !PathExists(deliveries)) continue;
+      std::error_code error;
+      std::filesystem::copy_file(deliveries, absl::StrCat(volume.stage, "/", kDeliveriesEntry),
+                                 error);
+      if (error) return absl::ErrnoToStatus(error.value(), "can't copy " + deliveries);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status SaveStopped(SavedVolumes& volumes, const Users& users) const {
+    if (absl::Status status = CopyAll(volumes, rsync::Writers::kStopped); !status.ok())
+      return status;
+    std::vector<std::string> snapshots;
+    for (SavedVolume& volume : volumes) {
+      if (volume.copy) continue;
+      const auto saved = Upload(volume, volume.path);
+      if (!saved.ok()) return saved.status();
+      snapshots.push_back(saved->id);
+    }
+    absl::Status quiet = CheckUsers(users);
+    if (!quiet.ok() && !snapshots.empty()) quiet.Update(repository_.Remove(snapshots));
+    return quiet;
+  }
+
+  absl::StatusOr<restic::Saved> Upload(SavedVolume& volume,
+                                       const std::filesystem::path& path) const {
+    volume.backup.entry = path.filename();
+    std::vector<std::string> names = {volume.backup.entry};
+    if (volume.copy && PathExists(path.parent_path() / kDeliveriesEntry))
+      names.emplace_back(kDeliveriesEntry);
+    return repository_.Backup(path.parent_path(), names, {.tags = TagsOf(volume.backup)},
+                              {control_.progress, [this] { return IsCancelled(); }});
+  }
+
+  const Site& site_;
+  const restic::Repository& repository_;
+  const restic::Control& control_;
+  Step& step_;
+  std::map<std::string, std::string> paths_;  // By volume.
+  Cancelled has_ended_;                       // Set during a pause or a stop.
+};
+
+}  // namespace
+
+absl::Status SaveVolumes(const Site& site, const restic::Repository& repository,
+                         const restic::Control& control, Step& step) {
+  const std::string stage = site.Scratch("stage/" + FileNameOf(step.order.repository.str()));
+  RemoveTree(stage);
+  const absl::Cleanup remove = [&stage] { RemoveTree(stage); };
+  std::map<BackupMethod, SavedVolumes> by_method;
+  for (const model::OrderedVolume& ordered : step.order.volumes) {
+    SavedVolume volume{.backup = ordered.backup,
+                       .rule = ordered.rule,
+                       .stage = stage + "/" + FileNameOf(ordered.backup.volume)};
+    if (absl::Status status = Measure(site, volume); !status.ok()) return status;
+    if (volume.backup.method != BackupMethod::kDump) {
+      by_method[volume.backup.method].push_back(std::move(volume));
+      continue;
+    }
+    if (absl::Status status = Saver(site, repository, control, step).Dump(volume); !status.ok())
+      return status;
+  }
+  for (auto& [method, volumes] : by_method) {
+    if (absl::Status status = Saver(site, repository, control, step).SaveFiles(volumes, method);
+        !status.ok())
+      return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::backup

@@ -1,0 +1,46 @@
+// The seam between the decisions about backups and the programs that carry them out.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/agent/background.h"
+#include "cluster/backup/catalog.h"
+
+namespace keelson::backup {
+
+using client::Done;
+using client::Future;
+
+// One order in progress.
+struct Step {
+  const model::BackupOrder order;
+  std::atomic<bool> cancelled = false;
+  std::atomic<int64_t> bytes = 0;
+  // The worker owns these until its future is ready. They are as in model::BackupReport.
+  std::string output = {};
+  std::optional<model::Millis> paused = {};
+  std::map<std::string, std::string> paths = {};
+};
+
+// Loop thread only.
+class Work {
+ public:
+  virtual ~Work() = default;
+
+  // Includes incomplete backups. The catalog is empty if the repository does not exist.
+  virtual Future<Catalog> List(std::string target, model::AppId app) = 0;
+  virtual Future<Done> Remove(std::string target, model::AppId app,
+                              std::vector<std::string> snapshots) = 0;
+  virtual Future<Done> Execute(std::shared_ptr<Step> step) = 0;
+  // Deletes the files that all other runs have left so far.
+  virtual void KeepOnly(const std::set<int64_t>& runs) = 0;
+  virtual std::string RandomBytes(size_t count) = 0;
+};
+
+}  // namespace keelson::backup

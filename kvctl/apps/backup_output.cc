@@ -1,0 +1,123 @@
+#include "kvctl/apps/backup_output.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "base/json.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/codec.h"
+#include "cluster/recovery/backup_plan.h"
+#include "kvctl/apps/display.h"
+
+namespace keelson::kvctl {
+namespace {
+
+bool NeedsBackup(const model::CoveredVolume& volume) {
+  return volume.rule || !volume.data.ephemeral;
+}
+
+std::string MethodOfRule(const model::BackupRule& rule) { return model::Encode(*rule.method).text; }
+
+}  // namespace
+
+std::string BackupSummary(const model::BackupCoverage& coverage) {
+  std::optional<model::Millis> oldest;
+  int without = 0;
+  for (const auto& [name, volume] : coverage.volumes) {
+    if (volume.rule && volume.newest) {
+      oldest = std::min(volume.newest->time, oldest.value_or(volume.newest->time));
+    } else if (NeedsBackup(volume)) {
+      ++without;
+    }
+  }
+  std::string text = without > 0 ? "none" : "-";
+  if (oldest) text = AgeOf(*oldest) + " ago";
+  if (oldest && without > 0) absl::StrAppend(&text, ", ", without, " without");
+  if (!coverage.Problems(absl::ToUnixMillis(absl::Now())).empty()) text += " (see `kvctl doctor`)";
+  return text;
+}
+
+std::string BackupsJson(const model::BackupCoverage& coverage) {
+  JsonArray volumes;
+  for (const auto& [name, volume] : coverage.volumes) {
+    if (!NeedsBackup(volume)) continue;
+    JsonObject object;
+    object.Text("volume", name).Bool("configured", volume.rule.has_value());
+    if (volume.rule)
+      object.Text("method", MethodOfRule(*volume.rule))
+          .Text("schedule", volume.rule->schedule->ToString());
+    if (volume.newest)
+      object.Text("backup", model::BackupName(volume.newest->time))
+          .Int("time", volume.newest->time);
+    if (volume.failed) object.Raw("failed", model::EncodeText(*volume.failed));
+    if (volume.drill) object.Raw("drill", model::EncodeText(*volume.drill));
+    volumes.Raw(object.Done());
+  }
+  return volumes.Done();
+}
+
+void PrintBackupPlan(const model::BackupCoverage& coverage, std::ostream& out) {
+  std::vector<std::string> without;
+  for (const auto& [name, volume] : coverage.volumes) {
+    if (volume.rule && coverage.target) {
+      out << "backup of " << name << ": " << MethodOfRule(*volume.rule) << ", "
+          << volume.rule->schedule->ToString() << ", to " << *coverage.target << "; "
+          << (volume.newest ? "the last good one is " + AgeOf(volume.newest->time) + " old"
+                            : "there is none yet")
+          << "\n";
+    } else if (NeedsBackup(volume)) {
+      without.push_back(name + (volume.unsupported ? " (" + *volume.unsupported + ")" : ""));
+    }
+  }
+  if (!without.empty())
+    out << "no backups: " << absl::StrJoin(without, ", ") << "; see `kvctl volume backup --help`\n";
+}
+
+void PrintLostData(const control::TaskList& list, std::ostream& out) {
+  std::string restorable;
+  for (const auto& [name, backup] : list.lost_data) {
+    if (!backup) {
+      out << name << " is unavailable, and no backup of it is known\n";
+      continue;
+    }
+    out << name << " is unavailable; its newest backup is " << model::BackupName(backup->time)
+        << ", " << AgeOf(backup->time) << " old\n";
+    absl::StrAppend(&restorable, " ", name);
+  }
+  if (!restorable.empty())
+    out << "to go on from there, run `kvctl volume restore" << restorable << "`\n";
+}
+
+void AddVolumeBackupFindings(const control::Context& context, std::vector<Finding>* findings) {
+  constexpr char kCheck[] = "volume backups";
+  const auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return;
+  for (const std::string& problem : recovery::StoreBackupProblems(*view, context.now())) {
+    findings->push_back({Finding::Level::kFailure, "cluster backups", "", problem,
+                         "Remove the cause, and run `kvctl cluster backup`."});
+  }
+  // Backups are optional, so data without them is stated but is no warning.
+  std::vector<std::string> ages;
+  for (const auto& [id, records] : view->apps()) {
+    const std::string& app = id.str();
+    const model::BackupCoverage coverage = CoverageOf(*view, id);
+    const std::vector<std::string> problems = coverage.Problems(context.now());
+    for (const std::string& problem : problems) {
+      findings->push_back({Finding::Level::kFailure, kCheck, app, absl::StrCat(app, ": ", problem),
+                           absl::StrCat("Remove the cause, and run `kvctl volume backup -p ", app,
+                                        "` or the drill again.")});
+    }
+    for (const auto& [name, volume] : coverage.volumes) {
+      if (problems.empty() && NeedsBackup(volume))
+        ages.push_back(name +
+                       (volume.newest ? " " + AgeOf(volume.newest->time) + " ago" : " never"));
+    }
+  }
+  if (!ages.empty())
+    findings->push_back(
+        {.check = kCheck, .evidence = "last good backups: " + absl::StrJoin(ages, ", ")});
+}
+
+}  // namespace keelson::kvctl

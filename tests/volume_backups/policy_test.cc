@@ -1,0 +1,61 @@
+
+#include "cluster/model/spec_hash.h"
+#include "tests/volume_backups/shop.h"
+
+namespace keelson::backup {
+namespace {
+
+TEST_F(ShopTest, BackupsChangeNoHashOfAContainer) {
+  const auto hashes = [](const std::string& rest) {
+    const auto spec =
+        Packed("services: {db: {image: db, volumes: ['rows:/rows']}}\n" + rest).value().application;
+    return ContainerHash(*spec.services.at("db"), spec) +
+           DocumentHash(spec.services.at("db"), spec);
+  };
+  EXPECT_EQ(hashes("volumes: {rows: {}}"),
+            hashes("volumes: {rows: {x-backup: {method: stop}}}\nx-backup: true"));
+}
+
+TEST_F(ShopTest, AVolumeInheritsFromTheApplicationAndThenFromTheCluster) {
+  Store({},
+        model::BackupSetting{"t", model::BackupSchedule::Parse("6h"), model::Retention{.last = 9}});
+  Deploy(With("{keep: 2, method: stop, volumes: {'db:/rows/': {dump: a, load: [b]}}}"));
+  const model::BackupRule rule = Coverage().volumes.at("shop_rows").rule.value();
+  EXPECT_EQ(rule.schedule->ToString(), "6h");
+  EXPECT_EQ(rule.keep->last, 2);
+  EXPECT_EQ(rule.method, model::BackupMethod::kDump);
+  EXPECT_EQ(Coverage().volumes.at("shop_logs").rule->method, model::BackupMethod::kStop);
+  Deploy(With("false"));
+  EXPECT_FALSE(Coverage().volumes.at("shop_rows").rule);
+}
+
+TEST_F(ShopTest, AMistakeIsRefusedWithItsLine) {
+  for (const char* rule :
+       {"daily", "{shedule: daily}", "{keep: 0}", "{keep: {days: 3}}", "{method: live}",
+        "{method: dump}", "{target: /mnt}", "{dump: x}", "{drill: daily}", "{max_pause: 3}",
+        "{volumes: {typo: true}}", "{volumes: {rows: {dump: x}}}", "{volumes: {rows: {load: x}}}",
+        "{volumes: {rows: {check: x, service: web}}}", "{target: a, volumes: {rows: {target: b}}}"})
+    EXPECT_THAT(Mistake(With(rule)), HasSubstr("compose.yaml:3: x-backup")) << rule;
+}
+
+TEST_F(ShopTest, AnAnchorOfTheSameNameKeepsWorkingAndIsRemarked) {
+  const compose::Package package = Packed(With("{image: restic, volumes: ['/a:/b']}")).value();
+  EXPECT_TRUE(IsSameDocument(package.application, Packed(kDatabase)->application));
+  EXPECT_THAT(package.remarks, ElementsAre(HasSubstr("makes no backups")));
+}
+
+TEST_F(ShopTest, ARuleThatMatchesNoVolumeIsAProblem) {
+  Deploy(With("{target: t, volumes: {'db:/typo': true}}"));
+  EXPECT_THAT(Coverage().Problems(0), ElementsAre(HasSubstr("db:/typo")));
+}
+
+TEST_F(ShopTest, TheVolumeOfAnotherApplicationIsNotBackedUp) {
+  Deploy(With("{target: t, volumes: {rows: true}}"));
+  Put(model::VolumeKey("shop_rows"), ToJson(RecordOf("bank")));
+  EXPECT_FALSE(Coverage().volumes.at("shop_rows").rule);
+  EXPECT_THAT(Coverage().errors, ElementsAre(HasSubstr("belongs to bank")));
+}
+
+}  // namespace
+
+}  // namespace keelson::backup

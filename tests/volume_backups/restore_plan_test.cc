@@ -1,0 +1,88 @@
+
+#include <utility>
+
+#include "cluster/backup/trial.h"
+#include "tests/volume_backups/shop.h"
+
+namespace keelson::backup {
+namespace {
+
+class RestorePlanTest : public ShopTest {
+ protected:
+  RestorePlanTest() { Deploy(kDatabase); }
+
+  absl::StatusOr<std::vector<RestoreGroup>> Plan(model::BackupRequest request = {}) {
+    return PlanRestore({view_, shop_, application_, Coverage()}, catalog_, 9 * kDay, &request);
+  }
+  std::string Refusal(model::BackupRequest request = {}) {
+    return std::string(Plan(std::move(request)).status().message());
+  }
+
+  Catalog catalog_ = {Saved("rows", kDay), Saved("logs", kDay), Saved("rows", 2 * kDay)};
+};
+
+TEST_F(RestorePlanTest, TheNewestBackupsBecomeANewGenerationOnTheSameHost) {
+  const RestoreGroup group = Plan().value().at(0);
+  EXPECT_EQ(group.volumes.at("shop_rows").backup.snapshot, "rows2");
+  EXPECT_EQ(group.move.volumes.at("shop_logs").next.generation, 9 * kDay);
+  EXPECT_EQ(group.move.to, "h1");
+  EXPECT_TRUE(group.move.keep_old);
+}
+
+TEST_F(RestorePlanTest, ANamedBackupIsNeverReplacedByAnother) {
+  EXPECT_THAT(Refusal({.volumes = {"shop_logs"}, .backup = model::BackupName(2 * kDay)}),
+              HasSubstr("has no backup 19700103"));
+}
+
+TEST_F(RestorePlanTest, TheVolumesOfAContainerAreNotSplitBetweenHosts) {
+  EXPECT_THAT(Refusal({.volumes = {"shop_rows"}, .host = "h2"}),
+              HasSubstr("shop_logs, which is on h1"));
+}
+
+TEST_F(RestorePlanTest, LostDataFollowsTheVolumeThatWasRestoredBeforeIt) {
+  Erase(model::LiveKey("h1"));
+  model::Volume restored = RecordOf("shop");
+  restored.host = "h3";
+  Put(model::VolumeKey("shop_logs"), ToJson(restored));
+  const auto groups = Plan({.volumes = {"shop_rows"}});
+  ASSERT_EQ(groups.status(), absl::OkStatus());
+  EXPECT_EQ(groups->at(0).move.to, "h3");
+}
+
+TEST_F(RestorePlanTest, VolumesOfAnotherApplicationCorrespondByTheirMounts) {
+  Deploy("services: {db: {image: db, volumes: ['rows:/rows']}}\nvolumes: {rows: {name: fixed}}");
+  catalog_ = {Saved("rows", kDay, "bank")};
+  EXPECT_EQ(Plan().value().at(0).move.volumes.at("fixed").next.owner.app(), shop_);
+  Put(model::VolumeKey("fixed"), ToJson(RecordOf("bank")));
+  EXPECT_THAT(Refusal(), HasSubstr("belongs to bank"));
+}
+
+TEST_F(RestorePlanTest, AHostPathIsRestoredOnlyIfItIsNamed) {
+  Deploy("services: {db: {image: db, volumes: ['/srv/rows:/rows']}}");
+  EXPECT_THAT(Refusal(), HasSubstr("no volume is left"));
+  EXPECT_EQ(Refusal({.volumes = {"shop/db/1:/srv/rows"}}), "");
+}
+
+TEST_F(RestorePlanTest, ADumpIsNotRestoredWithoutALoadCommand) {
+  catalog_.back().method = model::BackupMethod::kDump;
+  EXPECT_THAT(Refusal(), HasSubstr("no `load` command"));
+}
+
+TEST_F(RestorePlanTest, ATrialReachesNoLiveDataAndNoNetwork) {
+  Deploy(
+      "services: {db: {image: db, privileged: true, network_mode: host, volumes: ['rows:/rows', "
+      "'other:/other', "
+      "'/srv/a:/a', '/var/run/docker.sock:/s:ro', '/etc/localtime:/t:ro']}}\nvolumes: {rows: {}, "
+      "other: {}}");
+  const model::Job job = TrialJob(*application_, RecordOf("shop").owner, "h2",
+                                  Plan().value().at(0).volumes, {{"rows2", "/fetched"}});
+  std::set<std::string> sources;
+  for (const model::MountSpec& mount : job.spec->mounts) sources.insert(mount.source);
+  EXPECT_THAT(sources, ElementsAre("/etc/localtime", "/fetched"));
+  EXPECT_EQ(job.spec->network_mode.ToString(), "none");
+  EXPECT_FALSE(job.spec->security.privileged);
+}
+
+}  // namespace
+
+}  // namespace keelson::backup

@@ -1,0 +1,125 @@
+
+#include <utility>
+
+#include "cluster/backup/coordinator.h"
+#include "cluster/backup/order_runner.h"
+#include "tests/cluster/played_store.h"
+#include "tests/volume_backups/shop.h"
+
+namespace keelson::backup {
+namespace {
+
+// A leader and the host h1. The store accepts every write, and the test ends each step.
+class BackupRunTest : public ShopTest, public Work {
+ protected:
+  BackupRunTest() {
+    Deploy(With("{target: t, schedule: manual, keep: 1, volumes: {logs: false}}"));
+    Store(request_, model::BackupRequest());
+    Settle();
+  }
+
+  template <typename T>
+  Future<T> Ready(T value) {
+    const client::Promise<T> promise(loop_);
+    promise.Set(std::move(value));
+    return promise.GetFuture();
+  }
+  Future<Catalog> List(std::string, model::AppId) override { return Ready(catalog_); }
+  Future<Done> Remove(std::string, model::AppId, std::vector<std::string> snapshots) override {
+    removed_ = std::move(snapshots);
+    return Ready(Done());
+  }
+  Future<Done> Execute(std::shared_ptr<Step> step) override {
+    step_ = std::move(step);
+    return done_.GetFuture();
+  }
+  void KeepOnly(const std::set<int64_t>&) override {}
+  std::string RandomBytes(size_t count) override { return std::string(count, '\x55'); }
+
+  void Serve() {
+    etcdserverpb::LeaseGrantResponse lease;
+    lease.set_id(7);
+    lease.set_ttl(3600);
+    if (const char* const method = "/etcdserverpb.Lease/LeaseGrant"; store_.Waiting(method) > 0)
+      store_.Answer<etcdserverpb::LeaseGrantRequest>(method, lease);
+    if (const char* const method = "/etcdserverpb.Lease/LeaseRevoke"; store_.Waiting(method) > 0)
+      store_.Answer<etcdserverpb::LeaseRevokeRequest>(method, etcdserverpb::LeaseRevokeResponse());
+    while (store_.Waiting("/etcdserverpb.KV/Txn") > 0) {
+      const auto txn = store_.AnswerTxn(true, view_.revision());
+      for (const auto& op : txn.success()) {
+        if (op.has_request_put()) Put(op.request_put().key(), op.request_put().value());
+        if (op.has_request_delete_range()) Erase(op.request_delete_range().key());
+      }
+    }
+  }
+  void Settle() {
+    for (int turn = 0; turn < 20; ++turn) {
+      coordinator_.Reconcile();
+      orders_->Reconcile(view_);
+      Serve();
+      store_.loop().Advance(absl::Milliseconds(100));
+    }
+  }
+  // Ends the host's step, and returns the message for the user.
+  std::string End(absl::StatusOr<Done> result) {
+    done_.Set(std::move(result));
+    Settle();
+    return view_.records().Find<model::BackupRequest>(request_)->message;
+  }
+  model::CoveredVolume Rows() const { return Coverage().volumes.at("shop_rows"); }
+
+  const model::RecordName request_{"1", "shop"};
+  testing::PlayedStore store_;
+  const client::EventLoop loop_{store_.client};
+  const client::Promise<Done> done_{loop_};
+  Catalog catalog_ = {Saved("rows", kDay)};
+  std::vector<std::string> removed_;
+  std::shared_ptr<Step> step_;
+  agent::Publisher publisher_{store_.client};
+  std::optional<OrderRunner> orders_{std::in_place, "h1", publisher_, *this};
+  Coordinator coordinator_{
+      {store_.client, view_, *this, [] { return 1; }, [] { return 2 * kDay; }}};
+};
+
+TEST_F(BackupRunTest, AGoodBackupBecomesTheNewestAndTheOldOneExpires) {
+  catalog_.push_back(Saved("rows", 2 * kDay));
+  EXPECT_EQ(End(Done()), "");
+  EXPECT_EQ(Rows().newest->snapshot, "rows2");
+  EXPECT_THAT(removed_, ElementsAre("rows1"));
+}
+
+TEST_F(BackupRunTest, ABackupThatIsNotInTheRepositoryHasFailed) {
+  EXPECT_THAT(End(Done()), HasSubstr("does not find the backup"));
+  EXPECT_TRUE(Rows().failed);
+  EXPECT_THAT(removed_, IsEmpty());
+}
+
+TEST_F(BackupRunTest, ABackupOfAVolumeThatMovedMeanwhileIsDiscarded) {
+  catalog_.push_back(Saved("rows", 2 * kDay));
+  model::Volume moved = RecordOf("shop");
+  ++moved.generation;
+  Put(model::VolumeKey("shop_rows"), ToJson(moved));
+  EXPECT_THAT(End(Done()), HasSubstr("moved or replaced"));
+  EXPECT_THAT(removed_, ElementsAre("rows2"));
+}
+
+TEST_F(BackupRunTest, TheOutputOfAFailedCommandReachesItsUser) {
+  step_->output = "no such table";
+  EXPECT_EQ(End(absl::UnknownError("code 1")), "h1: code 1\nno such table");
+}
+
+TEST_F(BackupRunTest, ARestartedAgentReportsItsStepAsFailed) {
+  orders_.emplace("h1", publisher_, *this);
+  EXPECT_THAT(End(Done()), HasSubstr("restarted"));
+}
+
+TEST_F(BackupRunTest, AWithdrawnRequestCancelsTheStepAndIsNoFailure) {
+  Erase(model::KeyFor<model::BackupRequest>(request_));
+  Settle();
+  EXPECT_TRUE(step_->cancelled);
+  EXPECT_FALSE(Rows().failed);
+}
+
+}  // namespace
+
+}  // namespace keelson::backup

@@ -87,6 +87,8 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       data_({loop_, workers_, host_, peers_}, flags.data_directory),
       moves_({loop_, workers_, docker_, host_, peers_.client()}, flags.data_directory,
              flags.run_directory),
+      targets_({client, host_, peers_.client()},
+               {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_) {}
 
 Images::Options HostAgent::ImageOptions() {
@@ -189,6 +191,7 @@ absl::Status HostAgent::Start() {
     scope_.Spawn(FollowHostNetwork());
     data_.Start();
     moves_.Start();
+    targets_.Start();
     monitor_.Start();
     scope_.Spawn(CollectFiles());
     scope_.Spawn(SweepImages());

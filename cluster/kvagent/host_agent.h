@@ -22,6 +22,7 @@
 #include "cluster/kvagent/move_agent.h"
 #include "cluster/kvagent/peer_agents.h"
 #include "cluster/kvagent/system_sensors.h"
+#include "cluster/recovery/target_agent.h"
 
 namespace keelson::agent {
 
@@ -75,6 +76,7 @@ class HostAgent {
   PeerAgents peers_;
   DataAgent data_;
   MoveAgent moves_;
+  recovery::TargetAgent targets_;
   HostMonitor monitor_;
   std::unique_ptr<api::HostServer> server_;
   std::set<std::string> revoked_;  // as the server knows them

@@ -38,9 +38,11 @@ keelson_library(kvctl_apps
     session.cc
     stats_command.cc
     target.cc
+    target_commands.cc
+    target_flags.cc
     up_command.cc
     up_request.cc
     verbs.cc
     volume_commands.cc
     why_command.cc
-  DEPS kvctl_compose kvctl_store keelson_control_adapters PkgConfig::ARCHIVE)
+  DEPS kvctl_compose kvctl_store keelson_control_adapters keelson_recovery PkgConfig::ARCHIVE)

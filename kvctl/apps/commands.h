@@ -26,6 +26,7 @@ std::vector<Command> MoveCommands();
 std::vector<Command> NodeCommands();
 Command NodeDrainCommand();
 std::vector<Command> AppRoleCommands();
+std::vector<Command> TargetCommands();
 std::vector<Command> StatsCommands();
 std::vector<Command> ComposeCommands();
 

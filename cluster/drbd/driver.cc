@@ -43,6 +43,7 @@ class KernelDriver final : public mirror::Driver {
 
   absl::Status CheckSupport() override {
     absl::Status status = CheckModule();
+    status.Update(CheckDurableLoops());
     for (const auto& [program, package] : {std::pair("drbdsetup", "drbd-utils"),
                                            {"drbdmeta", "drbd-utils"},
                                            {"mkfs.ext4", "e2fsprogs"},
@@ -130,21 +131,10 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Promote(const Device& device, Force force) override {
-    const absl::Status status =
-        force == Force::kYes ? Setup(device, "primary", {"--force"}) : Setup(device, "primary");
-    return status.ok() ? Image(device).ChangeWriteThrough(FlagChange::kClear) : status;
+    return force == Force::kYes ? Setup(device, "primary", {"--force"}) : Setup(device, "primary");
   }
 
-  absl::Status Demote(const Device& device) override {
-    const Image image(device);
-    absl::Status status = image.ChangeWriteThrough(FlagChange::kSet);
-    const auto state = KernelState(device);
-    // A host whose disk has failed must still be able to give up the role.
-    if (state.ok() && state->disk != mirror::DiskState::kUpToDate) status = absl::OkStatus();
-    if (status.ok()) status = Setup(device, "secondary");
-    if (!status.ok()) image.ChangeWriteThrough(FlagChange::kClear).IgnoreError();
-    return status;
-  }
+  absl::Status Demote(const Device& device) override { return Setup(device, "secondary"); }
 
   absl::Status Resume(const Device& device) override { return Setup(device, "resume-io"); }
 
@@ -165,11 +155,7 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Mount(const Device& device) override {
-    absl::Status status = RequireUp(device);
-    // A crash may have interrupted Promote.
-    if (status.ok() && KernelState(device).value_or(DeviceState()).primary) {
-      status = Image(device).ChangeWriteThrough(FlagChange::kClear);
-    }
+    const absl::Status status = RequireUp(device);
     return status.ok() ? MountFileSystem(device) : status;
   }
 
@@ -229,7 +215,9 @@ class KernelDriver final : public mirror::Driver {
 
   absl::Status Attach(const Device& device) const {
     const Image image(device);
-    absl::Status status = image.ChangeWriteThrough(FlagChange::kSet);
+    // No flush may reach DRBD: see README.md. The image makes every write durable instead.
+    absl::Status status = WriteSetting(
+        absl::StrCat("/sys/block/drbd", device.minor, "/queue/write_cache"), "write through");
     if (!status.ok()) return status;
     const auto data = image.OpenData();
     if (!data.ok()) return data.status();
@@ -238,8 +226,8 @@ class KernelDriver final : public mirror::Driver {
     // With pass_on, a copy that fails a write records in its metadata that it is inconsistent.
     return Setup(device, "attach",
                  {data->path, metadata->path, "flexible", "--fencing=resource-and-stonith",
-                  "--on-io-error=pass_on", "--resync-rate=50M", "--c-fill-target=4M",
-                  "--c-min-rate=20M", "--c-max-rate=500M"});
+                  "--on-io-error=pass_on", "--disk-flushes=no", "--resync-rate=50M",
+                  "--c-fill-target=4M", "--c-min-rate=20M", "--c-max-rate=500M"});
   }
 
   Handler handler_;

@@ -46,7 +46,7 @@ absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState
   return absl::OkStatus();
 }
 
-// DRBD and the loop device turn a request to write zeros into a hole in the image. The image starts
+// DRBD and the loop device may turn a request to write zeros into a hole in the image. The image starts
 // as zeros, so neither mkfs nor the kernel clears the inode tables.
 absl::Status FormatFileSystem(const mirror::Device& device) {
   return RunProgram({"mkfs.ext4", "-q", "-F", "-T", "default", "-b", "4096", "-m", "0", "-E",
@@ -59,9 +59,11 @@ absl::Status MountFileSystem(const mirror::Device& device) {
   absl::Status status = CreatePrivateDirectory(device.mount_point);
   if (status.ok()) status = ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kSet);
   if (!status.ok()) return status;
-  // With _netdev, systemd unmounts the file system before it stops the network.
-  status = RunProgram({"mount", "-t", "ext4", "-o", "_netdev,noinit_itable,errors=remount-ro",
-                       DevicePath(device), device.mount_point});
+  // With _netdev, systemd unmounts the file system before it stops the network. Barriers are
+  // not needed, because the device completes only durable writes.
+  status =
+      RunProgram({"mount", "-t", "ext4", "-o", "_netdev,nobarrier,noinit_itable,errors=remount-ro",
+                  DevicePath(device), device.mount_point});
   if (!status.ok()) return status;
   return WriteSetting(absl::StrCat("/sys/fs/ext4/drbd", device.minor, "/extent_max_zeroout_kb"),
                       "0");

@@ -88,7 +88,8 @@ absl::Status Handler::Register(const mirror::Device& device) const {
 }
 
 void Handler::Unregister(const mirror::Device& device) const {
-  if (IsRegistered(device)) ::unlink(Path(MinorFile(device)).c_str());
+  const std::string by_minor = Path(MinorFile(device));
+  if (FirstLine(by_minor).starts_with(device.name + " ")) ::unlink(by_minor.c_str());
   ::unlink(Path(device.name + ".device").c_str());
 }
 

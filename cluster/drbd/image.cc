@@ -6,10 +6,12 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
+#include <cstring>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "base/files.h"
+#include "cluster/drbd/system.h"
 
 namespace keelson::drbd {
 namespace {
@@ -74,7 +76,7 @@ absl::StatusOr<LoopDevice> OpenLoop(const std::string& path) {
   if (!control.ok()) return SystemError("open", "/dev/loop-control");
   loop_config config{};
   config.fd = static_cast<uint32_t>(file.get());
-  config.block_size = 512;  // Both hosts need the same.
+  config.block_size = 4096;  // Both hosts need the same, and this one suits every disk.
   config.info.lo_flags = LO_FLAGS_AUTOCLEAR;
   // Another program may take the free device first.
   for (int attempt = 0; attempt < kLoopAttempts; ++attempt) {
@@ -82,7 +84,7 @@ absl::StatusOr<LoopDevice> OpenLoop(const std::string& path) {
     LoopDevice loop = {.path = "/dev/" + name};
     loop.handle = OwnedFd(::open(loop.path.c_str(), O_RDWR | O_CLOEXEC));
     if (!loop.handle.ok() || ::ioctl(loop.handle.get(), LOOP_CONFIGURE, &config) != 0) continue;
-    // If the disk does not allow direct I/O, the device uses the page cache.
+    // If the file system does not allow direct I/O, the device uses the page cache.
     ::ioctl(loop.handle.get(), LOOP_SET_DIRECT_IO, 1);
     // A discard would punch a hole into the file.
     const absl::Status status =
@@ -94,6 +96,13 @@ absl::StatusOr<LoopDevice> OpenLoop(const std::string& path) {
 }
 
 }  // namespace
+
+absl::Status CheckDurableLoops() {
+  const std::string release = FirstLine("/proc/sys/kernel/osrelease");
+  if (::strverscmp(release.c_str(), "6.1") >= 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the kernel is Linux ", release, "; install version 6.1 or later"));
+}
 
 Image::Image(const mirror::Device& device)
     : minor_(device.minor),
@@ -156,7 +165,12 @@ absl::Status Image::Destroy() const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<LoopDevice> Image::OpenData() const { return OpenLoop(data_); }
+absl::StatusOr<LoopDevice> Image::OpenData() const {
+  absl::Status status = CheckDurableLoops();
+  if (status.ok()) status = ChangeFileFlag(data_, FS_SYNC_FL, FlagChange::kSet);
+  if (!status.ok()) return status;
+  return OpenLoop(data_);
+}
 
 absl::StatusOr<LoopDevice> Image::OpenMetadata() const {
   auto loop = OpenLoop(metadata_);
@@ -164,11 +178,6 @@ absl::StatusOr<LoopDevice> Image::OpenMetadata() const {
   const absl::Status status = RunDrbdmeta(loop->path, "apply-al");
   if (!status.ok()) return status;
   return loop;
-}
-
-absl::Status Image::ChangeWriteThrough(FlagChange change) const {
-  const absl::Status status = ChangeFileFlag(data_, FS_SYNC_FL, change);
-  return status.ok() && change == FlagChange::kSet ? SyncPath(data_) : status;
 }
 
 }  // namespace keelson::drbd

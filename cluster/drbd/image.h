@@ -5,7 +5,6 @@
 #include <string>
 
 #include "base/owned_fd.h"
-#include "cluster/drbd/system.h"
 #include "cluster/mirror/driver.h"
 
 namespace keelson::drbd {
@@ -15,6 +14,9 @@ struct LoopDevice {
   std::string path = {};
   OwnedFd handle = OwnedFd();
 };
+
+// Fails on an older kernel, whose loop devices ignore that a file is synchronous.
+absl::Status CheckDurableLoops();
 
 class Image {
  public:
@@ -28,13 +30,10 @@ class Image {
   absl::Status Extend(int64_t bytes) const;
   absl::Status Destroy() const;
 
+  // A write to this device is durable when it completes.
   absl::StatusOr<LoopDevice> OpenData() const;
   // Also marks the blocks that were being written at a crash as out of sync.
   absl::StatusOr<LoopDevice> OpenMetadata() const;
-
-  // Makes every write to the image durable before it completes. A secondary needs that, because
-  // DRBD completes a flush without waiting for the peer's flush.
-  absl::Status ChangeWriteThrough(FlagChange change) const;
 
  private:
   absl::Status RunDrbdmeta(const std::string& file, const std::string& command) const;

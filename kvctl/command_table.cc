@@ -31,16 +31,18 @@ const std::vector<Command>& AllCommands() {
   static const auto* commands = [] {
     auto* all = new std::vector<Command>;
     for (const auto family :
-         {KvCommands,       TreeCommands,      DiffCommands,     HistoryCommands, RevertCommands,
-          TxnCommands,      WatchCommands,     LeaseCommands,    ClaimCommands,   MemberCommands,
-          EndpointCommands, TopCommands,       DoctorCommands,   CheckCommands,   AlarmCommands,
-          SnapshotCommands, BackupCommands,    TransferCommands, PlanCommands,    UpCommands,
-          DownCommands,     ImageCommands,     ConfigCommands,   ChangeCommands,  RolloutCommands,
-          PsCommands,       RebalanceCommands, WhyCommands,      EventsCommands,  LogsCommands,
-          ExecCommands,     RunCommands,       CopyCommands,     StatsCommands,   ComposeCommands,
-          VolumeCommands,   MoveCommands,      TargetCommands,   NodeCommands,    MirrorCommands,
-          IdentityCommands, AuthCommands,      UserCommands,     RoleCommands,    AppRoleCommands,
-          ProfileCommands,  CompletionCommands}) {
+         {KvCommands,           TreeCommands,     DiffCommands,      HistoryCommands,
+          RevertCommands,       TxnCommands,      WatchCommands,     LeaseCommands,
+          ClaimCommands,        MemberCommands,   EndpointCommands,  TopCommands,
+          DoctorCommands,       CheckCommands,    AlarmCommands,     SnapshotCommands,
+          BackupCommands,       TransferCommands, PlanCommands,      UpCommands,
+          DownCommands,         ImageCommands,    ConfigCommands,    ChangeCommands,
+          RolloutCommands,      PsCommands,       RebalanceCommands, WhyCommands,
+          EventsCommands,       LogsCommands,     ExecCommands,      RunCommands,
+          CopyCommands,         StatsCommands,    ComposeCommands,   VolumeCommands,
+          VolumeBackupCommands, MoveCommands,     TargetCommands,    NodeCommands,
+          MirrorCommands,       IdentityCommands, AuthCommands,      UserCommands,
+          RoleCommands,         AppRoleCommands,  ProfileCommands,   CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),
                   std::make_move_iterator(part.end()));

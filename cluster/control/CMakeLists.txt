@@ -7,6 +7,7 @@ keelson_library(keelson_control
     app_permissions.cc
     application_store.cc
     attachment.cc
+    backups.cc
     cluster_poller.cc
     cluster_reader.cc
     containers.cc

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
+#include "cluster/control/backups.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/compose_data.h"
 #include "cluster/control/data_delivery.h"
@@ -107,6 +108,7 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   package.application =
       SelectServices(package.application, request.services, current, request.scope);
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
+  if (absl::Status valid = CheckBackups(view, package.application); !valid.ok()) co_return valid;
   // If no container can be stopped for it, hosts copy a built image while other services start.
   const bool copies_later = !takes_over && view.TasksOf(app).empty();
   const PinRequest pin{.options = request.images,

@@ -6,6 +6,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/application_store.h"
+#include "cluster/control/backups.h"
 #include "cluster/control/cluster_reader.h"
 
 namespace keelson::control {
@@ -39,8 +40,10 @@ Future<std::vector<ApplicationSummary>> ListApplications(const Context& context)
   std::erase_if(apps, [&reader](const AppId& app) { return reader.IsHidden(app); });
   std::vector<ApplicationSummary> summaries;
   for (const AppId& app : apps) {
-    ApplicationSummary summary{
-        .app = app, .status = StatusUnlessOrphaned(view, app), .health = HealthOf(view, app)};
+    ApplicationSummary summary{.app = app,
+                               .status = StatusUnlessOrphaned(view, app),
+                               .health = HealthOf(view, app),
+                               .backups = CoverageOf(view, app)};
     for (const auto* const entry : view.TasksOf(app)) {
       const auto& [id, task] = *entry;
       if (!task.allocation) continue;
@@ -54,7 +57,8 @@ Future<std::vector<ApplicationSummary>> ListApplications(const Context& context)
 
 Future<TaskList> ListTasks(const Context& context, AppId app) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
-  TaskList list{.status = StatusUnlessOrphaned(view, app)};
+  TaskList list{.status = StatusUnlessOrphaned(view, app),
+                .lost_data = BackupsOfLostData(view, app)};
   for (const auto* const entry : view.TasksOf(app)) {
     list.tasks.push_back(SummarizeTask(view, entry->first, entry->second));
   }

@@ -9,6 +9,7 @@
 #include "cluster/control/context.h"
 #include "cluster/control/health.h"
 #include "cluster/model/app_records.h"
+#include "cluster/model/backup_coverage.h"
 #include "cluster/model/task_status.h"
 
 namespace keelson::control {
@@ -21,6 +22,7 @@ struct ApplicationSummary {
   uint64_t tasks = 0;
   uint64_t ready_tasks = 0;
   ApplicationHealth health = {};
+  model::BackupCoverage backups = {};
 };
 
 // The result is sorted by name.
@@ -42,6 +44,7 @@ struct TaskSummary {
 struct TaskList {
   std::vector<TaskSummary> tasks = {};              // sorted by host and id
   std::optional<model::RolloutStatus> status = {};  // absent for an orphaned application
+  std::map<std::string, std::optional<model::VolumeBackup>> lost_data = {};  // BackupsOfLostData
 };
 
 // NotFound if neither the store nor a host knows `app`.

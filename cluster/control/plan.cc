@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
+#include "cluster/control/backups.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/compose_data.h"
 #include "cluster/control/data_preview.h"
@@ -139,6 +140,8 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   Plan plan = MakePlan(view, app, package.application, recreated, context.now());
   for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;
+  plan.backups = CoverageOf(view, package.application);
+  plan.backup_settings = CheckBackups(view, package.application);
   AddPendingResolvers(view, &plan);
   plan.secrets = sealed.status();
   plan.images = pinned.status();

@@ -14,6 +14,7 @@
 #include "cluster/control/service_selection.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
+#include "cluster/model/backup_coverage.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/together.h"
 
@@ -52,12 +53,16 @@ struct Plan {
   std::set<std::string> data_paths = {};  // The paths of the project that are data.
   std::vector<PendingFix> pending = {};
   std::vector<DiscoveryAdvice> discovery = {};
+  model::BackupCoverage backups = {};
   // The failures that a deployment would meet.
   absl::Status secrets = {};
   absl::Status images = {};
+  absl::Status backup_settings = {};
   absl::Status compose_containers = {};  // ComposePolicy::kTakeOver would resolve it
 
-  bool CanRun() const { return unplaceable.empty() && secrets.ok() && images.ok(); }
+  bool CanRun() const {
+    return unplaceable.empty() && secrets.ok() && images.ok() && backup_settings.ok();
+  }
 };
 
 // Reports ImageNotice, ImageChanged and ImagesNotPinned. Fails if the store cannot be read, or if

@@ -6,6 +6,6 @@ if(KEELSON_WITH_GRPC)
     network_keeper.cc peer_agents.cc permissions.cc system_sensors.cc)
   add_executable(kvagent ${batches})
   target_link_libraries(kvagent PRIVATE keelson_agent keelson_host_api keelson_net keelson_client keelson_version
-    keelson_command_line keelson_logger keelson_subprocess keelson_target_agent)
+    keelson_backup_agent keelson_command_line keelson_logger keelson_subprocess keelson_target_agent)
   keelson_jemalloc(kvagent)
 endif()

@@ -89,6 +89,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
              flags.run_directory),
       targets_({client, host_, peers_.client()},
                {flags.name, flags.data_directory, Now, ProcessLog()}),
+      backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_) {}
 
 Images::Options HostAgent::ImageOptions() {
@@ -187,6 +188,7 @@ absl::Status HostAgent::Start() {
   if (!metrics.ok()) ProcessLog().Warn("can't serve /metrics", metrics);
   loop_.Post([this] {
     host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
+    backups_.Start();
     host_.Start();
     scope_.Spawn(FollowHostNetwork());
     data_.Start();
@@ -271,7 +273,8 @@ AgentMetrics HostAgent::Metrics() const {
                        .places = host_.is_scheduler_leader(),
                        .calls = server_->callers().count(),
                        .problems = model::ProblemsOf(host_.cache().view(), flags_.name),
-                       .now = Now()};
+                       .now = Now(),
+                       .backups = backups_.Metrics()};
   for (const auto& [id, status] : host_.statuses()) {
     ++metrics.containers[status.phase];
     metrics.restarts += status.restarts;

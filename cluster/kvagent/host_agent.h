@@ -14,6 +14,7 @@
 #include "cluster/agent/local_disk.h"
 #include "cluster/agent/net_link.h"
 #include "cluster/api/host_server.h"
+#include "cluster/backup/backup_agent.h"
 #include "cluster/engine/docker_link.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/data_agent.h"
@@ -77,6 +78,7 @@ class HostAgent {
   DataAgent data_;
   MoveAgent moves_;
   recovery::TargetAgent targets_;
+  backup::BackupAgent backups_;
   HostMonitor monitor_;
   std::unique_ptr<api::HostServer> server_;
   std::set<std::string> revoked_;  // as the server knows them

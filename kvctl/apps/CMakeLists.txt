@@ -1,5 +1,6 @@
 keelson_library(kvctl_apps
   SRCS
+    backup_output.cc
     change_commands.cc
     config_command.cc
     container_changes.cc
@@ -43,6 +44,7 @@ keelson_library(kvctl_apps
     up_command.cc
     up_request.cc
     verbs.cc
+    volume_backup_commands.cc
     volume_commands.cc
     why_command.cc
   DEPS kvctl_compose kvctl_store keelson_control_adapters keelson_recovery PkgConfig::ARCHIVE)

@@ -22,6 +22,7 @@ std::vector<Command> ExecCommands();
 std::vector<Command> RunCommands();
 std::vector<Command> CopyCommands();
 std::vector<Command> VolumeCommands();
+std::vector<Command> VolumeBackupCommands();
 std::vector<Command> MoveCommands();
 std::vector<Command> NodeCommands();
 Command NodeDrainCommand();

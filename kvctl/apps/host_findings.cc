@@ -1,6 +1,7 @@
 // doctor: adds the conditions of the hosts to the checks of the store.
 #include "absl/strings/str_cat.h"
 #include "cluster/control/hosts.h"
+#include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/session.h"
@@ -51,6 +52,7 @@ std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
                         .evidence = "no host reports a problem of its engine, network, ports or "
                                     "disk"});
   }
+  AddVolumeBackupFindings(session.context(), &findings);
   return findings;
 }
 

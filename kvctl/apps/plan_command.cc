@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "base/json.h"
 #include "cluster/control/plan.h"
+#include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
@@ -79,6 +80,7 @@ Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
                     .Raw("waiting", waiting.Done())
                     .Raw("volumes", volumes.Done())
                     .Raw("pending", pending.Done())
+                    .Raw("backups", BackupsJson(plan.backups))
                     .Done();
   return answer;
 }
@@ -152,6 +154,7 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
   }
   PrintAffinityNotes(plan, out);
   PrintVolumeNotes(plan, out);
+  PrintBackupPlan(plan.backups, out);
   for (const auto& [service, fix] : plan.pending) {
     out << "pending for " << service << " until its next change or `kvctl up --force-recreate "
         << service << "`: " << fix << "\n";
@@ -171,7 +174,8 @@ ExitCode ShowPlan(const Session& session, const control::PlanRequest& request) {
   const Invocation& invocation = session.invocation();
   const auto plan = control::PlanDeployment(session.context(), request).Get();
   if (!plan.ok()) return invocation.Report(plan.status());
-  for (const absl::Status& problem : {plan->secrets, plan->images, plan->compose_containers}) {
+  for (const absl::Status& problem :
+       {plan->secrets, plan->images, plan->backup_settings, plan->compose_containers}) {
     if (!problem.ok()) invocation.err() << problem.message() << "\n";
   }
   invocation.writer().Show(PlanTable(request.package.application.name, *plan));

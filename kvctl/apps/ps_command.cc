@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "base/json.h"
 #include "cluster/control/listing.h"
+#include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"
@@ -107,12 +108,13 @@ ExitCode RunPs(Invocation& invocation) {
   invocation.writer().Show(answer);
   session.WarnIfStale();
   if (!status.message.empty()) invocation.err() << app->str() << ": " << status.message << "\n";
+  PrintLostData(*list, invocation.err());
   return session.ListingExitCode();
 }
 
 void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answer,
                        JsonArray* array) {
-  const auto& [app, status, tasks, ready, health] = summary;
+  const auto& [app, status, tasks, ready, health, backups] = summary;
   std::string step = status ? model::StepName(status->step) : "forgotten";
   if (status && status->step == model::RolloutStatus::Step::kReady && health.degraded()) {
     step = "degraded";
@@ -122,7 +124,7 @@ void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answe
   if (health.completed > 0) absl::StrAppend(&counts, ", ", health.completed, " completed");
   if (health.stopped > 0) absl::StrAppend(&counts, ", ", health.stopped, " stopped");
   const std::optional<model::TaskProblem>& problem = health.problem;
-  answer->rows.push_back({app.str(), step, std::to_string(release), counts,
+  answer->rows.push_back({app.str(), step, std::to_string(release), counts, BackupSummary(backups),
                           problem ? WithAge(problem->message, problem->since) : ""});
   absl::StrAppend(&answer->plain, app.str(), "\n");
   JsonObject object;
@@ -132,7 +134,8 @@ void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answe
       .Uint("containers", tasks)
       .Uint("ready", ready)
       .Uint("completed", health.completed)
-      .Uint("missing", health.expected - health.serving);
+      .Uint("missing", health.expected - health.serving)
+      .Raw("backups", BackupsJson(backups));
   if (problem) object.Raw("problem", ProblemJson(*problem));
   array->Raw(object.Done());
 }
@@ -141,7 +144,7 @@ ExitCode RunLs(Invocation& invocation) {
   const Session session(invocation);
   const auto apps = control::ListApplications(session.context()).Get();
   if (!apps.ok()) return invocation.Report(apps.status());
-  Answer answer{.columns = {"APPLICATION", "STATUS", "RELEASE", "CONTAINERS", "PROBLEM"}};
+  Answer answer{.columns = {"APPLICATION", "STATUS", "RELEASE", "CONTAINERS", "BACKUP", "PROBLEM"}};
   JsonArray array;
   for (const control::ApplicationSummary& app : *apps) AddApplicationRow(app, &answer, &array);
   answer.json = JsonObject().Raw("applications", array.Done()).Done();

@@ -193,29 +193,6 @@ absl::Status Repository::Dump(const std::string& id, const std::string& name, co
       control);
 }
 
-absl::StatusOr<int64_t> Repository::Forget(const Tags& tags, const Retention& keep,
-                                           const Control& control) const {
-  std::string text;
-  Command command{.words = {"forget", "--json", "--group-by=",
-                            absl::StrCat("--keep-last=", std::max<int64_t>(keep.last, 1)),
-                            absl::StrCat("--keep-hourly=", keep.hourly),
-                            absl::StrCat("--keep-daily=", keep.daily),
-                            absl::StrCat("--keep-weekly=", keep.weekly),
-                            absl::StrCat("--keep-monthly=", keep.monthly),
-                            absl::StrCat("--keep-yearly=", keep.yearly)},
-                  .output = AppendTo(&text)};
-  if (keep.last + keep.hourly + keep.daily + keep.weekly + keep.monthly + keep.yearly <= 0) {
-    return absl::InvalidArgumentError("a retention must keep at least one backup");
-  }
-  AddTagFlag(tags, &command.words);
-  if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
-  const auto groups = ParseJson(text.empty() ? "[]" : text);
-  if (!groups.ok()) return UnknownOutput(location());
-  int64_t removed = 0;
-  for (const JsonValue& group : groups->items) removed += std::ssize(group.ItemsOf("remove"));
-  return removed;
-}
-
 absl::Status Repository::Remove(const std::vector<std::string>& ids, const Control& control) const {
   if (ids.empty()) return absl::OkStatus();
   Command command{.words = {"forget"}};

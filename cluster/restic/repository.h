@@ -62,16 +62,6 @@ struct Saved {
   int64_t added_bytes = 0;  // new to the repository, before compression
 };
 
-// As restic's --keep-last, --keep-hourly and so on, in UTC.
-struct Retention {
-  int64_t last = 0;
-  int64_t hourly = 0;
-  int64_t daily = 0;
-  int64_t weekly = 0;
-  int64_t monthly = 0;
-  int64_t yearly = 0;
-};
-
 // Receives a stream in parts. An error ends the stream.
 using Sink = std::function<absl::Status(std::string_view part)>;
 // Writes a whole stream to the sink, on the calling thread.
@@ -115,10 +105,7 @@ class Repository {
   absl::Status Dump(const std::string& id, const std::string& name, const Sink& sink,
                     const Control& control = {}) const;
 
-  // Applies `keep` to the snapshots that have all of `tags`, as one group. Returns how many it
-  // removed. Their data stays until Prune.
-  absl::StatusOr<int64_t> Forget(const Tags& tags, const Retention& keep,
-                                 const Control& control = {}) const;
+  // Forgets snapshots. Their data stays until Prune.
   absl::Status Remove(const std::vector<std::string>& ids, const Control& control = {}) const;
   absl::Status Prune(const Control& control = {}) const;
 

@@ -18,6 +18,7 @@
 #include "base/json_value.h"
 #include "client/keelson/client.h"
 #include "client/keelson/identity.h"
+#include "client/keelson/recovery.h"
 #include "tests/harness/ports.h"
 #include "tests/harness/process.h"
 #include "tests/harness/server_process.h"
@@ -122,6 +123,24 @@ class SecretsTest : public ::testing::Test {
     return {};
   }
 
+  std::unique_ptr<client::Client> JoinAs(const std::string& role) const {
+    return Join(role + "1", admin_->authority().CreateToken(role, absl::Minutes(5))->token);
+  }
+
+  // Returns the target's secrets. The content of each is the name of its field.
+  std::vector<client::SealedSecret> AddTarget() const {
+    std::vector<client::SealedSecret> sealed;
+    JsonValue record = JsonValue::Object();
+    for (const char* field : {"for_hosts", "for_managers", "for_admins"}) {
+      const auto& one = sealed.emplace_back(*client::Secrets(admin_->kv().core()).Seal(field));
+      record.Set(field, JsonValue::Object(
+                            {{"name", JsonValue::Text(one.name)},
+                             {"content", JsonValue::Text(absl::Base64Escape(one.content))}}));
+    }
+    EXPECT_TRUE(admin_->kv().Put("/keelson/settings/_/targets/nas", ToJson(record)).ok());
+    return sealed;
+  }
+
   const TempDir directory_;
   const PortLease port_;
   const PortLease peer_port_;
@@ -173,6 +192,40 @@ TEST_F(SecretsTest, OnlyAHostWithAContainerThatUsesASecretReadsIt) {
   const auto content = secrets.OpenAsync(stored).Get();
   ASSERT_TRUE(content.ok()) << content.status();
   EXPECT_EQ(*content, kFromFile) << "byte for byte";
+}
+
+TEST_F(SecretsTest, EachRoleOpensOnlyItsSecretsOfATarget) {
+  const std::vector<client::SealedSecret> sealed = AddTarget();
+  size_t allowed = 0;
+  for (const char* role : {"host", "manager", "admin"}) {
+    const auto caller = JoinAs(role);
+    ++allowed;
+    for (size_t i = 0; i < sealed.size(); ++i) {
+      EXPECT_EQ(client::Secrets(caller->kv().core()).OpenAsync(sealed[i]).Get().ok(), i < allowed)
+          << role << i;
+    }
+  }
+}
+
+TEST_F(SecretsTest, AManagerSavesASecretThatOnlyTheRecoveryKeyOpens) {
+  Deploy();
+  AddTarget();
+  const auto manager = JoinAs("manager");
+  const auto key = client::Recovery(manager->kv().core()).SealedKey(Stored().name, "nas");
+  ASSERT_TRUE(key.ok()) << key.status();
+  EXPECT_EQ(client::Recovery::OpenSecret(Stored(), *key, "for_admins").value_or(""), kFromFile);
+  EXPECT_FALSE(client::Recovery::OpenSecret(Stored(), *key, "for_managers").ok());
+  EXPECT_FALSE(client::Secrets(manager->kv().core()).OpenAsync(Stored()).Get().ok());
+  EXPECT_FALSE(client::Recovery(JoinAs("host")->kv().core()).SealedKey(Stored().name, "nas").ok());
+}
+
+TEST_F(SecretsTest, AManagerTakesSnapshotsOnlyWhileThereIsATarget) {
+  const auto manager = JoinAs("manager");
+  const auto discard = [](std::string_view, uint64_t) { return absl::OkStatus(); };
+  EXPECT_TRUE(absl::IsPermissionDenied(manager->maintenance().Snapshot(url_, discard)));
+  AddTarget();
+  EXPECT_EQ(manager->maintenance().Snapshot(url_, discard), absl::OkStatus());
+  EXPECT_TRUE(absl::IsPermissionDenied(JoinAs("host")->maintenance().Snapshot(url_, discard)));
 }
 
 }  // namespace

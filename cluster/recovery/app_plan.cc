@@ -1,0 +1,69 @@
+#include "cluster/recovery/app_plan.h"
+
+#include "cluster/model/backup_coverage.h"
+#include "cluster/model/keys.h"
+
+namespace keelson::recovery {
+namespace {
+
+constexpr char kLostSuffix[] = "@lost-cluster";  // No name of a host has an @.
+
+}  // namespace
+
+const Source* ChooseRelease(const model::ClusterView& saved, const model::AppId& app,
+                            const std::vector<Source>& sources, const VolumeSources& volumes) {
+  const model::AppView& records = saved.apps().at(app);
+  const model::VolumeBackup* newest = nullptr;
+  for (const auto& [name, volume] : CoverageOf(saved, app).volumes) {
+    const auto found = volumes.find(name);
+    if (found != volumes.end() && (newest == nullptr || found->second.backup.time > newest->time)) {
+      newest = &found->second.backup;
+    }
+  }
+  if (newest != nullptr) {
+    // A release has the time of its user's machine, and a backup that of the scheduler leader.
+    constexpr model::Millis kClockSkew = 60'000;
+    for (const model::Millis at : {newest->time + 1000, newest->time + kClockSkew}) {
+      if (const Source* source = FindRelease(sources, {app, newest->release, at})) return source;
+    }
+  }
+  const model::Release* const settled = SettledRelease(records);
+  return settled != nullptr ? FindRelease(sources, {app, settled->number, settled->at}) : nullptr;
+}
+
+VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& application,
+                       const VolumeSources& volumes, const std::set<std::string>& new_volumes) {
+  // Only a record reveals the VOLUME of an image, and the store's backup may be too old to have it.
+  for (const auto& [name, source] : volumes) {
+    if (saved.resources().volumes().contains(name)) continue;
+    const std::string record = ToJson(source.backup.record);
+    saved.Apply(model::VolumeKey(name), &record, saved.revision() + 1).IgnoreError();
+  }
+  VolumePlan plan;
+  for (const auto& [name, volume] : CoverageOf(saved, application).volumes) {
+    const auto spec = application.volumes.find(name);
+    if (spec != application.volumes.end() && IsSharedStorage(spec->second)) continue;
+    if (new_volumes.contains(name) || (volume.data.ephemeral && !volumes.contains(name))) {
+      plan.empty.insert(name);
+    } else if (volume.record && volume.record->owner.app() != application.name) {
+      continue;  // Its owner restores it. Until then, its record holds this application back.
+    } else if (volumes.contains(name)) {
+      plan.restored[name] = volumes.at(name);
+    } else {
+      plan.lacking.insert(name);
+    }
+  }
+  return plan;
+}
+
+model::Volume AsLost(const model::Volume& saved) {
+  return {.host = IsLost(saved) ? saved.host : saved.host + kLostSuffix,
+          .owner = saved.owner,
+          .kind = saved.kind,
+          .path = saved.kind == model::DataKind::kProjectDirectory ? "" : saved.path,
+          .generation = saved.generation};
+}
+
+bool IsLost(const model::Volume& record) { return record.host.ends_with(kLostSuffix); }
+
+}  // namespace keelson::recovery

@@ -1,0 +1,63 @@
+#include "cluster/recovery/full_backup.h"
+
+#include "absl/strings/str_cat.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/recovery/target_admin.h"
+
+namespace keelson::recovery {
+
+absl::Status RunReported(const control::Context& context, const model::AppId& app,
+                         const model::BackupRequest& request, const Reporter& report) {
+  std::string last;
+  model::Millis next = 0;
+  const auto progress = [&](const std::string& step, int64_t bytes) {
+    if (step == last && (bytes == 0 || context.now() < next)) return;
+    report(absl::StrCat(app.str(), ": ", step,
+                        step == last ? absl::StrCat(", ", bytes >> 20, " MiB") : ""));
+    last = step;
+    next = context.now() + 5000;
+  };
+  const auto finished = control::RunBackupRequest(context, app, request, progress).Get();
+  return finished.ok() ? control::BackupOutcomeOf(*finished) : finished.status();
+}
+
+absl::StatusOr<RecoveryResult> BackUpEverything(const control::Context& context,
+                                                const Reporter& report) {
+  const auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return view.status();
+  RecoveryResult result;
+  for (const auto& [app, records] : view->apps()) {
+    if (!records.desired) continue;
+    const model::BackupCoverage coverage = CoverageOf(*view, app);
+    if (!coverage.errors.empty()) result[app] = absl::FailedPreconditionError(coverage.errors[0]);
+    if (!coverage.target) {
+      report("warning: " + app.str() + " has no target, and is not backed up");
+      continue;
+    }
+    model::BackupRequest request;
+    for (const auto& [name, volume] : coverage.volumes) {
+      if (volume.rule && volume.record) {
+        request.volumes.insert(name);
+      } else if (!volume.data.ephemeral) {
+        report(absl::StrCat("warning: ", name, " is not backed up with ", app.str(), ": ",
+                            volume.unsupported.value_or(volume.rule ? "no container has used it"
+                                                                    : "no rule covers it")));
+      }
+    }
+    absl::Status& status = result[app];
+    if (!request.volumes.empty()) {
+      status.Update(RunReported(context, app, request, report));
+    } else if (SettledRelease(records) == nullptr) {
+      status.Update(absl::FailedPreconditionError("its first rollout has not ended"));
+    }
+  }
+  report("backing up the releases and the store");
+  const absl::Status saved = BackUpStore(context);
+  if (saved.ok()) return result;
+  for (const auto& [app, status] : result) {
+    if (!status.ok()) report(absl::StrCat(app.str(), ": ", status.message()));
+  }
+  return saved;
+}
+
+}  // namespace keelson::recovery

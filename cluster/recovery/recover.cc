@@ -1,0 +1,236 @@
+#include "cluster/recovery/recover.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "client/keelson/range_reader.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/backup_coverage.h"
+#include "cluster/model/keys.h"
+#include "cluster/recovery/app_recovery.h"
+#include "cluster/recovery/target_admin.h"
+#include "cluster/targets/records.h"
+
+namespace keelson::recovery {
+namespace {
+
+// The keys of users, and the settings of the cluster that do not depend on its secret.
+bool IsCopied(const std::string& key) {
+  if (!IsClusterKey(key)) return true;
+  return key.starts_with(absl::StrCat(cluster_keys::kSettings, "_/")) &&
+         !key.starts_with(model::BackupTarget::kKeys) && key != model::RecoveryState::kKeys &&
+         key != model::StoreBackupRequest::kKeys;
+}
+
+absl::Status CheckClusterIsNew(const client::Kv& kv) {
+  client::RangeReader reader(kv, client::KeyRange::All(), {.keys_only = true});
+  while (!reader.done()) {
+    const auto page = reader.Next();
+    if (!page.ok()) return page.status();
+    for (const client::KeyValue& pair : *page) {
+      if (!IsClusterKey(pair.key) || pair.key.starts_with(cluster_keys::kApps) ||
+          pair.key.starts_with(cluster_keys::kVolumes)) {
+        return absl::FailedPreconditionError(
+            absl::StrCat("a recovery needs a new cluster, and this one has the key ", pair.key,
+                         "; `kvctl volume restore` restores data in a cluster that is in use"));
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
+class ClusterRecovery {
+ public:
+  ClusterRecovery(const control::Context& context, api::HostClient* agents, RecoveryRequest request)
+      : context_(context),
+        kv_(context.client.kv()),
+        agents_(agents),
+        request_(std::move(request)) {}
+
+  absl::StatusOr<RecoveryResult> Run() {
+    absl::Status status = request_.dry_run ? absl::OkStatus() : ReadState();
+    if (status.ok()) status = OpenStore();
+    if (status.ok()) status = Plan();
+    if (!request_.dry_run) {
+      if (status.ok()) status = InstallTargets();
+      if (status.ok() && !state_.has_store) status = RestoreStore();
+      if (status.ok()) status = RestoreApplications();
+      if (status.ok()) ReportLostVolumes();
+    }
+    if (!status.ok()) return status;
+    return result_;
+  }
+
+ private:
+  const model::ClusterView& saved() const { return store_.view(); }
+  absl::Status SaveState() const { return targets::PutRecord(kv_, {}, state_); }
+  template <typename... Words>
+  void Report(const Words&... words) const {
+    request_.report(absl::StrCat(words...));
+  }
+
+  absl::Status ReadState() {
+    const auto state = targets::GetRecord<model::RecoveryState>(kv_, {});
+    if (!state.ok()) return state.status();
+    state_ = state->value_or(model::RecoveryState{.at = request_.at});
+    if (!state->has_value()) return CheckClusterIsNew(kv_);
+    if (request_.at && request_.at != state_.at) {
+      return absl::FailedPreconditionError(
+          "the recovery of this cluster began with another --at; leave the flag out to continue");
+    }
+    request_.at = state_.at;
+    Report("continuing the earlier recovery of this cluster");
+    return absl::OkStatus();
+  }
+
+  absl::Status OpenStore() {
+    Report("reading the targets");
+    auto sources = ListSources(request_.targets);
+    if (!sources.ok()) return sources.status();
+    sources_ = *std::move(sources);
+    const Source* source = state_.snapshot.empty() ? FindStore(sources_, request_.at) : nullptr;
+    for (const Source& other : sources_) {
+      if (other.snapshot.id == state_.snapshot) source = &other;
+    }
+    if (source == nullptr && !state_.snapshot.empty()) {
+      return absl::FailedPreconditionError(
+          "the targets lack the backup from which this cluster was recovered");
+    }
+    if (source == nullptr) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("the targets have no backup of the store",
+                       request_.at ? " from that time or before" : ""));
+    }
+    state_.snapshot = source->snapshot.id;
+    Report("store: as of ", TimeText(absl::ToUnixMillis(source->snapshot.time)), ", from ",
+           source->target);
+    auto store = FetchStore(*source, request_.kvd);
+    if (!store.ok()) return store.status();
+    store_ = *std::move(store);
+    for (const auto& [key, target] : saved().records().Of<model::BackupTarget>()) {
+      if (request_.targets.contains(key.name)) continue;
+      Report("warning: the cluster also had the target ", key.name,
+             ", which is neither read nor restored; it may have newer backups");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Plan() {
+    for (const std::string& name : request_.skipped) {
+      if (saved().apps().contains(model::AppId(name))) continue;
+      return absl::InvalidArgumentError("--skip: the backup has no application " + name);
+    }
+    std::set<std::string> unknown = request_.new_volumes;
+    for (const auto& [app, records] : saved().apps()) {
+      if ((!records.desired && records.unreadable.empty()) || request_.skipped.contains(app.str()))
+        continue;
+      result_.try_emplace(app);
+      if (state_.recovered.contains(app.str())) {
+        for (const auto& [name, volume] : CoverageOf(saved(), app).volumes) unknown.erase(name);
+        continue;
+      }
+      auto plan = PlanApplication(request_, saved(), sources_, app);
+      result_[app] = plan.ok() ? CheckNoneLacks(plan->volumes.lacking) : plan.status();
+      if (!plan.ok()) continue;
+      for (const std::string& name : plan->volumes.empty) unknown.erase(name);
+      plans_.push_back(*std::move(plan));
+    }
+    if (unknown.empty()) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "--new-volume: no application that comes back has the volume " + *unknown.begin());
+  }
+
+  absl::Status InstallTargets() const {
+    // Afterwards, the credentials in the cluster may be newer than those in the file.
+    if (state_.has_store && plans_.empty()) return absl::OkStatus();
+    for (const auto& [name, target] : request_.targets) {
+      Report("testing the target ", name, " from every live host");
+      if (absl::Status added = InstallTarget(context_, name, target); !added.ok()) return added;
+    }
+    return absl::OkStatus();
+  }
+
+  // Authentication is on before the keys arrive, and volumes have records before anything can start.
+  absl::Status RestoreStore() {
+    absl::Status status = SaveState();
+    for (const auto& [name, record] : saved().resources().volumes()) {
+      if (status.ok() && !record.removed) status = MarkLost(kv_, name, record);
+    }
+    for (const auto& [key, former] : saved().records().Of<model::BackupStatus>()) {
+      const model::BackupStatus ages{.target = former.target, .newest = former.newest};
+      if (status.ok()) status = targets::PutRecord(kv_, key, ages);
+    }
+    if (status.ok()) status = RestoreHostSettings();
+    if (status.ok()) status = store_.CopyAccess(context_.client, request_.report);
+    const auto count = status.ok() ? store_.CopyKeys(kv_, IsCopied) : status;
+    if (!count.ok()) return count.status();
+    Report("store: restored ", *count, " keys and settings");
+    state_.has_store = true;
+    return SaveState();
+  }
+
+  absl::Status RestoreHostSettings() const {
+    const auto view = control::ReadCluster(context_).Get();
+    if (!view.ok()) return view.status();
+    for (const auto& [name, former] : saved().hosts()) {
+      if (former.settings.labels.empty() && former.settings.taints.empty()) continue;
+      if (!view->hosts().contains(name)) {
+        Report("warning: no host is called ", name, ", so its labels and taints are not restored");
+        continue;
+      }
+      model::HostSettings settings = view->hosts().at(name).settings;
+      settings.labels.insert(former.settings.labels.begin(), former.settings.labels.end());
+      if (settings.taints.empty()) settings.taints = former.settings.taints;
+      const auto put = kv_.Put(model::SettingsKey(name), ToJson(settings));
+      if (!put.ok()) return put.status();
+    }
+    return absl::OkStatus();
+  }
+
+  // All start before any is awaited, since one may need the network or a volume of another.
+  absl::Status RestoreApplications() {
+    for (const AppPlan& plan : plans_) {
+      result_[plan.app()] = RecoverApplication(context_, *agents_, request_, plan);
+      if (!result_[plan.app()].ok()) continue;
+      state_.recovered.insert(plan.app().str());
+      if (absl::Status noted = SaveState(); !noted.ok()) return noted;
+    }
+    state_.complete |= absl::c_all_of(result_, [](const auto& app) { return app.second.ok(); });
+    if (absl::Status noted = SaveState(); !noted.ok()) return noted;
+    for (auto& [app, status] : result_) {
+      if (!status.ok()) continue;
+      Report(app.str(), ": waiting until it is ready");
+      status = AwaitApplication(context_, app);
+    }
+    return absl::OkStatus();
+  }
+
+  void ReportLostVolumes() const {
+    const auto view = control::ReadCluster(context_).Get();
+    if (!view.ok()) return;
+    for (const auto& [name, record] : view->resources().volumes()) {
+      if (!IsLost(record) || record.removed) continue;
+      Report("the volume ", name, " is not restored, and no service starts on it");
+    }
+  }
+
+  const control::Context& context_;
+  const client::Kv kv_;
+  api::HostClient* const agents_;
+  RecoveryRequest request_;
+  model::RecoveryState state_;
+  std::vector<Source> sources_;
+  SavedStore store_;
+  std::vector<AppPlan> plans_;
+  RecoveryResult result_;
+};
+
+}  // namespace
+
+absl::StatusOr<RecoveryResult> Recover(const control::Context& context, api::HostClient* agents,
+                                       RecoveryRequest request) {
+  return ClusterRecovery(context, agents, std::move(request)).Run();
+}
+
+}  // namespace keelson::recovery

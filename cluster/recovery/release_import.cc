@@ -1,0 +1,111 @@
+#include "cluster/recovery/release_import.h"
+
+#include <filesystem>
+#include <fstream>
+#include <map>
+
+#include "base/files.h"
+#include "client/keelson/recovery.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/shipped_files.h"
+#include "cluster/control/tasks.h"
+#include "cluster/recovery/release_export.h"
+
+namespace keelson::recovery {
+namespace {
+
+class Importer {
+ public:
+  Importer(const control::Context& context, api::HostClient& agents, const std::string& directory,
+           const std::string& recovery_key)
+      : context_(context), agents_(agents), directory_(directory), recovery_key_(recovery_key) {}
+
+  absl::StatusOr<model::Release> Run() {
+    const auto text = ReadFileContent(directory_ + "/release.json");
+    auto release = text.ok() ? model::ReadRelease(*text) : text.status();
+    if (!release.ok()) return release;
+    for (auto& [name, shared] : release->application.services) {
+      model::ServiceSpec spec = *shared;
+      if (absl::Status imported = ImportService(&spec); !imported.ok()) return imported;
+      if (spec != *shared) shared = std::move(spec);
+    }
+    std::error_code error;
+    for (std::filesystem::directory_iterator it(directory_ + "/files", error), end; it != end;
+         it.increment(error)) {
+      files_.push_back({it->path().filename(), it->file_size(error), it->path()});
+    }
+    if (error)
+      return absl::DataLossError("can't list the files of the release: " + error.message());
+    const auto uploaded = control::UploadFiles(context_, std::move(files_)).Get();
+    if (!uploaded.ok()) return uploaded.status();
+    return release;
+  }
+
+ private:
+  absl::Status ImportService(model::ServiceSpec* spec) {
+    for (model::MountSpec& mount : spec->mounts) {
+      // The files that were delivered come back with the volume. No host has their manifest.
+      if (mount.content) mount.content->manifest.reset();
+      if (!mount.sealed) continue;
+      if (absl::Status sealed = Reseal(&mount.source); !sealed.ok()) return sealed;
+    }
+    const auto file = ImageFileOf(ImageOf(*spec));
+    if (!file) return absl::OkStatus();
+    if (!image_ids_.contains(*file)) {
+      const auto id = SendImage(directory_ + "/" + *file);
+      if (!id.ok()) return id.status();
+      image_ids_[*file] = *id;
+    }
+    spec->pinned = image_ids_[*file];  // Another image store gives the image another id.
+    return absl::OkStatus();
+  }
+
+  absl::Status Reseal(std::string* name) {
+    const std::string path = directory_ + "/secrets/" + *name;
+    const auto saved = ReadFileContent(path);
+    const auto key = saved.ok() ? ReadFileContent(path + ".key") : saved.status();
+    if (!key.ok()) return key.status();
+    const auto content = client::Recovery::OpenSecret({*name, *saved}, *key, recovery_key_);
+    const auto sealed =
+        content.ok() ? context_.authority->SealSecret(*content).Get() : content.status();
+    if (!sealed.ok()) return sealed.status();
+    *name = sealed->name;
+    files_.push_back({.sha256 = *name, .size = sealed->content.size(), .content = sealed->content});
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::string> SendImage(const std::string& path) const {
+    const api::ImageWriter write = [&path](const auto& take) {
+      std::ifstream file(path, std::ios::binary);
+      std::string part(256 << 10, '\0');
+      while (file.read(part.data(), std::ssize(part)).gcount() > 0 &&
+             take(std::string_view(part.data(), static_cast<size_t>(file.gcount())))) {
+      }
+      return file.eof() ? absl::OkStatus() : absl::DataLossError("can't read " + path);
+    };
+    const auto view = control::ReadCluster(context_).Get();
+    if (!view.ok()) return view.status();
+    absl::StatusOr<std::string> id = absl::FailedPreconditionError("no host has a running engine");
+    for (const api::HostAddress& host : control::AgentsWithEngine(*view)) {
+      if (!id.ok()) id = api::PutImageOn(agents_, host, write);
+    }
+    return id;
+  }
+
+  const control::Context& context_;
+  api::HostClient& agents_;
+  const std::string& directory_;
+  const std::string& recovery_key_;
+  std::vector<compose::ShippedFile> files_;
+  std::map<std::string, std::string> image_ids_;  // By file.
+};
+
+}  // namespace
+
+absl::StatusOr<model::Release> ImportRelease(const control::Context& context,
+                                             api::HostClient& agents, const std::string& directory,
+                                             const std::string& recovery_key) {
+  return Importer(context, agents, directory, recovery_key).Run();
+}
+
+}  // namespace keelson::recovery

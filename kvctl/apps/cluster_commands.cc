@@ -1,0 +1,146 @@
+// cluster backup, cluster recover: everything that a cluster has, to its targets and back.
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "base/escape.h"
+#include "base/json.h"
+#include "base/point_in_time.h"
+#include "cluster/recovery/full_backup.h"
+#include "cluster/recovery/recover.h"
+#include "cluster/targets/recovery_file.h"
+#include "kvctl/apps/commands.h"
+#include "kvctl/apps/session.h"
+#include "kvctl/transfer/backup_verify_command.h"
+
+namespace keelson::kvctl {
+namespace {
+
+recovery::Reporter ReportToStderr(const Invocation& invocation) {
+  return [&invocation](const std::string& line) { invocation.err() << EscapeMessage(line) + "\n"; };
+}
+
+ExitCode ShowApplications(Invocation& invocation, const recovery::RecoveryResult& result,
+                          const char* success) {
+  Answer answer{.columns = {"APPLICATION", "RESULT"}};
+  JsonArray array;
+  ExitCode code = kOk;
+  for (const auto& [app, status] : result) {
+    const std::string error(status.message());
+    answer.rows.push_back({app.str(), status.ok() ? success : "failed"});
+    absl::StrAppend(&answer.plain, EscapeMessage(app.str()), " ", answer.rows.back()[1], "\n");
+    array.Raw(JsonObject()
+                  .Text("application", app.str())
+                  .Bool("ok", status.ok())
+                  .SomeText("error", error)
+                  .Done());
+    if (status.ok()) continue;
+    invocation.err() << "kvctl: " << EscapeMessage(app.str() + ": " + error) << "\n";
+    const bool unknown = status == client::WithOutcome(status, client::Outcome::kUnknown);
+    code = unknown && code != kFailed ? kUnknown : kFailed;
+  }
+  answer.json = JsonObject().Raw("applications", array.Done()).Done();
+  invocation.writer().Show(answer);
+  return code;
+}
+
+ExitCode RunClusterBackup(Invocation& invocation) {
+  const Session session(invocation);
+  const auto result = recovery::BackUpEverything(session.context(), ReportToStderr(invocation));
+  return result.ok() ? ShowApplications(invocation, *result, "saved")
+                     : invocation.Report(result.status());
+}
+
+absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const std::string& path = invocation.arguments()[0];
+  const auto file = targets::ReadRecoveryFile(path == "-" ? "/dev/stdin" : path);
+  if (!file.ok()) return file.status();
+  const auto set_of = [&flags](const char* flag) {
+    return std::set<std::string>(flags.List(flag).begin(), flags.List(flag).end());
+  };
+  recovery::RecoveryRequest request{.skipped = set_of("skip"),
+                                    .new_volumes = set_of("new-volume"),
+                                    .dry_run = flags.Bool("dry-run"),
+                                    .kvd = FindKvd(invocation),
+                                    .report = ReportToStderr(invocation)};
+  if (!flags.Given("target")) request.targets = file->targets;
+  for (const std::string& name : flags.List("target")) {
+    const auto& known = file->targets.contains(name) ? file->targets : file->untested;
+    if (!known.contains(name)) return absl::InvalidArgumentError(path + " has no target " + name);
+    request.targets[name] = known.at(name);
+  }
+  if (request.targets.empty()) {
+    return absl::InvalidArgumentError(path + " has no tested target; --target selects another");
+  }
+  if (!flags.Given("at")) return request;
+  const auto at = ParsePointInTime(flags.String("at"), absl::Now(), absl::LocalTimeZone());
+  if (!at.ok()) return at.status();
+  request.at = absl::ToUnixMillis(*at);
+  return request;
+}
+
+ExitCode RunClusterRecover(Invocation& invocation) {
+  const auto request = ReadRecoveryRequest(invocation);
+  if (!request.ok()) return invocation.Misused(std::string(request.status().message()));
+  Session session(invocation);
+  const auto agents = session.Hosts();
+  if (!agents.ok() && !request->dry_run) return invocation.Report(agents.status());
+  const auto result = recovery::Recover(session.context(), agents.value_or(nullptr), *request);
+  if (!result.ok()) return invocation.Report(result.status());
+  const ExitCode code =
+      ShowApplications(invocation, *result, request->dry_run ? "has backups" : "recovered");
+  if (code != kOk && !request->dry_run) {
+    invocation.err() << "Remove the cause, and run this command again; it continues from here.\n";
+  }
+  return code;
+}
+
+Command ClusterRecoverCommand() {
+  using Kind = FlagSpec::Kind;
+  return {
+      .name = "cluster recover",
+      .arguments = "RECOVERY-FILE",
+      .summary = "Bring a lost cluster back from its backups",
+      .details =
+          R"(Set up a new cluster first: start kvd, log in as an admin, and let the hosts join. The command then
+restores keys, users, roles, settings and all applications with their data. It exits with 0 once
+every application is ready. No service starts on empty data unless you pass --new-volume.
+After an error or an interruption, run it again.
+
+This machine needs restic and kvd, and must reach the targets. The new cluster writes its backups
+to the same targets, so the former one must no longer run.
+)",
+      .examples = R"(  kvctl cluster recover recovery.json --dry-run
+  kvctl cluster recover recovery.json
+  kvctl cluster recover recovery.json --at "2030-01-02 03:00" --skip staging
+)",
+      .flags = {{"dry-run", Kind::kBool, "", "Only show what would come back; needs no cluster"},
+                {"at", Kind::kString, "TIME", "Use no backup that is newer"},
+                {"skip", Kind::kList, "APP", "Leave an application out"},
+                {"new-volume", Kind::kWords, "NAME", "Start with this volume empty"},
+                {"target", Kind::kList, "NAME", "Use only these targets of the file"},
+                {"kvd", Kind::kString, "PROGRAM",
+                 "Path of kvd (default: beside kvctl, or in PATH)"}},
+      .min_arguments = 1,
+      .max_arguments = 1,
+      .default_output = OutputFormat::kTable,
+      .run = RunClusterRecover};
+}
+
+}  // namespace
+
+std::vector<Command> ClusterCommands() {
+  return {
+      {.name = "cluster backup",
+       .arguments = "",
+       .summary = "Back up all applications and the store now",
+       .details = R"(Does at once what the schedules do, and names the data that no backup covers.
+`kvctl backup-target` sets the targets up. This needs an admin.
+)",
+       .examples = "  kvctl cluster backup\n",
+       .default_output = OutputFormat::kTable,
+       .run = RunClusterBackup},
+      ClusterRecoverCommand()};
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,79 @@
+#include <gtest/gtest.h>
+
+#include "cluster/model/keys.h"
+#include "cluster/recovery/app_plan.h"
+
+namespace keelson::recovery {
+namespace {
+
+constexpr model::Millis kHour = 3'600'000;
+
+TEST(BackupPlans, AreDueOnScheduleOnRequestAndAfterADeployment) {
+  BackupPlan plan{.schedule = model::BackupSchedule::Parse("6h").value_or(model::BackupSchedule())};
+  EXPECT_TRUE(plan.IsDue(kHour));
+  plan.last = plan.After(kHour, kHour, true, absl::OkStatus());
+  EXPECT_FALSE(plan.IsDue(5 * kHour));
+  EXPECT_TRUE(plan.IsDue(6 * kHour));
+  BackupPlan requested = plan;
+  requested.request = "now";
+  EXPECT_TRUE(requested.IsDue(kHour));
+  plan.releases.insert({model::AppId("shop"), 1, kHour});
+  EXPECT_TRUE(plan.IsDue(2 * kHour));
+}
+
+TEST(BackupPlans, RetryAFailureLaterAndKeepTheTimeOfTheLastGoodBackup) {
+  BackupPlan plan{.schedule = {}, .last = {.saved = 5}};
+  plan.last = plan.After(kHour, kHour, false, absl::UnavailableError("down"));
+  EXPECT_EQ(plan.last.saved, 5);
+  EXPECT_FALSE(plan.IsDue(kHour + 59'000));
+  EXPECT_TRUE(plan.IsDue(kHour + 60'000));
+}
+
+class AppPlans : public ::testing::Test {
+ protected:
+  AppPlans() {
+    application_.services["db"] =
+        model::ServiceSpec{.image = "db",
+                           .mounts = {{.source = "shop_rows", .target = "/rows"},
+                                      {.source = "shop_cache", .target = "/cache"}}};
+    application_.volumes = {{"shop_rows", {}}, {"shop_cache", {.ephemeral = true}}};
+    Put(model::ReleaseKey(app_, 2), ToJson(model::Release{2, 9 * kHour, "", application_}));
+    Put(model::DesiredStateKey(app_), ToJson(model::DesiredState{.release = 2}));
+    Put(model::RolloutStatusKey(app_), ToJson(model::RolloutStatus{.release = 2, .good = 2}));
+  }
+  void Put(const std::string& key, const std::string& value) {
+    EXPECT_EQ(saved_.Apply(key, &value, 1), absl::OkStatus());
+  }
+  Source Saved(int64_t number, model::Millis at) const {
+    return {.snapshot = {.tags = ReleaseId{app_, number, at}.ToTags()}};
+  }
+
+  const model::AppId app_{"shop"};
+  model::ApplicationSpec application_{.name = app_};
+  model::ClusterView saved_;
+};
+
+TEST_F(AppPlans, ChooseTheReleaseOfTheDataEvenIfItsNumberWasReused) {
+  const std::vector<Source> sources = {Saved(1, kHour), Saved(1, 3 * kHour), Saved(1, 8 * kHour),
+                                       Saved(2, 9 * kHour)};
+  const VolumeSources volumes = {{"shop_rows", {"nas", {.time = 4 * kHour, .release = 1}}}};
+  EXPECT_EQ(ChooseRelease(saved_, app_, sources, volumes), &sources[1]);
+  EXPECT_EQ(ChooseRelease(saved_, app_, sources, {}), &sources[3]);
+}
+
+TEST_F(AppPlans, StartOnlyEphemeralAndNamedVolumesEmpty) {
+  const VolumePlan plan = PlanVolumes(saved_, application_, {}, {});
+  EXPECT_EQ(plan.lacking, std::set<std::string>{"shop_rows"});
+  EXPECT_EQ(plan.empty, std::set<std::string>{"shop_cache"});
+  EXPECT_TRUE(PlanVolumes(saved_, application_, {}, {"shop_rows"}).lacking.empty());
+}
+
+TEST_F(AppPlans, RestoreAVolumeOfTheImageThatTheSavedStoreDoesNotKnow) {
+  const model::Volume record{
+      "h1", {{app_, "db"}, 1}, model::DataKind::kAnonymousVolume, "/data", 1};
+  const VolumeSources volumes = {{"shop_db_1_data", {"nas", {.record = record}}}};
+  EXPECT_TRUE(PlanVolumes(saved_, application_, volumes, {}).restored.contains("shop_db_1_data"));
+}
+
+}  // namespace
+}  // namespace keelson::recovery

@@ -1,0 +1,134 @@
+// The wrapper against the restic in PATH.
+#include <gtest/gtest.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "base/files.h"
+#include "cluster/restic/repository.h"
+#include "tests/harness/temp_dir.h"
+
+namespace keelson::restic {
+namespace {
+
+namespace fs = std::filesystem;
+using Code = absl::StatusCode;
+
+Access AccessAt(const std::string& path) { return {{.path = path}, "word"}; }
+
+// More than a socket holds, so restic has its lock and reads by the time this returns.
+absl::Status WriteMuch(const Sink& sink) { return sink(std::string(4 << 20, 'x')); }
+
+class ResticTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    // Creating a repository takes seconds.
+    static const testing::TempDir empty;
+    static const absl::Status created = Repository(AccessAt(empty.path())).Init();
+    ASSERT_EQ(created, absl::OkStatus());
+    fs::copy(empty.path(), At("repository"), fs::copy_options::recursive);
+  }
+  std::string At(const std::string& name) const { return directory_.path() + "/" + name; }
+  bool IsEmpty(const std::string& name) const { return fs::is_empty(At("repository/" + name)); }
+
+  const testing::TempDir directory_;
+  const Repository repository_{AccessAt(At("repository"))};
+};
+
+TEST_F(ResticTest, FilesAndTagsWithOddNamesComeBack) {
+  fs::create_directories(At("in/-a[1]"));
+  std::ofstream(At("in/-a[1]/file")) << "text";
+  std::ofstream(At("in/other")) << "other";
+  const Tags tags = {{"volume", "a, b=\\ü\n "}};
+  const absl::Time time = absl::FromUnixSeconds(1'700'000'000);
+  const auto saved = repository_.Backup(At("in"), {"-a[1]", "other"}, {.tags = tags, .time = time});
+  ASSERT_TRUE(saved.ok()) << saved.status();
+  EXPECT_EQ(saved->bytes, 9);
+  const auto listed = repository_.Snapshots(tags);
+  ASSERT_TRUE(listed.ok() && listed->size() == 1) << listed.status();
+  EXPECT_EQ(listed->front().tags, tags);
+  EXPECT_EQ(listed->front().time, time);
+  ASSERT_EQ(repository_.Restore(saved->id, At("out"), "-a[1]"), absl::OkStatus());
+  EXPECT_EQ(ReadFileContent(At("out/-a[1]/file")).value_or(""), "text");
+  EXPECT_FALSE(fs::exists(At("out/other")));
+  EXPECT_EQ(repository_.Restore("0123abcd", At("out")).code(), Code::kNotFound);
+}
+
+TEST_F(ResticTest, AStreamComesBackUntilItIsRemoved) {
+  const auto saved = repository_.BackupStream("dump", WriteMuch, {});
+  ASSERT_TRUE(saved.ok()) << saved.status();
+  std::string text;
+  const Sink append = [&text](std::string_view part) {
+    text.append(part);
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(repository_.Dump(saved->id, "dump", append), absl::OkStatus());
+  EXPECT_TRUE(text == std::string(4 << 20, 'x'));
+  EXPECT_EQ(repository_.Remove({saved->id}), absl::OkStatus());
+  EXPECT_TRUE(IsEmpty("snapshots"));
+}
+
+TEST_F(ResticTest, AStreamThatFailsLeavesNoSnapshot) {
+  const Source source = [](const Sink& sink) {
+    EXPECT_EQ(WriteMuch(sink), absl::OkStatus());
+    return absl::InternalError("the dump has failed");
+  };
+  EXPECT_EQ(repository_.BackupStream("dump", source, {}).status().message(), "the dump has failed");
+  EXPECT_TRUE(IsEmpty("snapshots"));
+}
+
+TEST_F(ResticTest, ABackupReportsProgressAndCanBeCancelled) {
+  int64_t bytes = 0;
+  const Source endless = [](const Sink& sink) {
+    absl::Status status;
+    while (status.ok()) status = WriteMuch(sink);
+    return status;
+  };
+  const Control control{[&](const Progress& now) { bytes = now.bytes; }, [&] { return bytes > 0; }};
+  EXPECT_EQ(repository_.BackupStream("dump", endless, {}, control).status().code(),
+            Code::kCancelled);
+  EXPECT_TRUE(IsEmpty("snapshots"));
+}
+
+TEST_F(ResticTest, ResticDiesWithItsParentAndItsLockCanBeRemoved) {
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  const pid_t parent = fork();
+  if (parent == 0) {
+    const Source dying = [](const Sink& sink) -> absl::Status {
+      _exit(WriteMuch(sink).raw_code());
+    };
+    _exit(repository_.BackupStream("dump", dying, {}).status().raw_code());
+  }
+  int status = 0;
+  ASSERT_EQ(waitpid(parent, &status, 0), parent);
+  ASSERT_GT(wait(&status), 0);
+  EXPECT_EQ(WTERMSIG(status), SIGKILL);
+  EXPECT_TRUE(IsEmpty("snapshots"));
+  EXPECT_EQ(repository_.Prune().code(), Code::kAborted);
+  EXPECT_EQ(repository_.Unlock(Repository::Locks::kStale), absl::OkStatus());
+  EXPECT_EQ(repository_.Prune(), absl::OkStatus());
+}
+
+TEST_F(ResticTest, EachMistakeHasItsOwnCode) {
+  EXPECT_EQ(Repository({repository_.location(), "other"}).Init().code(), Code::kUnauthenticated);
+  EXPECT_EQ(Repository(AccessAt(At("none"))).Snapshots().status().code(), Code::kNotFound);
+  EXPECT_EQ(Repository(AccessAt(At("none")), {.program = At("none")}).Open().code(),
+            Code::kUnimplemented);
+  EXPECT_EQ(repository_.Backup(At(""), {"repository", "none"}, {}).status().code(),
+            Code::kDataLoss);
+}
+
+TEST_F(ResticTest, ATargetThatHangsIsUnavailable) {
+  fs::remove_all(At("repository/keys"));
+  fs::create_directory(At("repository/keys"));
+  ASSERT_EQ(mkfifo(At("repository/keys/" + std::string(64, 'a')).c_str(), 0600), 0);
+  const Repository hanging(AccessAt(At("repository")), {.timeout = absl::Milliseconds(500)});
+  EXPECT_EQ(hanging.Open().code(), Code::kUnavailable);
+}
+
+}  // namespace
+}  // namespace keelson::restic

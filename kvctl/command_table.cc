@@ -40,9 +40,10 @@ const std::vector<Command>& AllCommands() {
           RolloutCommands,      PsCommands,       RebalanceCommands, WhyCommands,
           EventsCommands,       LogsCommands,     ExecCommands,      RunCommands,
           CopyCommands,         StatsCommands,    ComposeCommands,   VolumeCommands,
-          VolumeBackupCommands, MoveCommands,     TargetCommands,    NodeCommands,
-          MirrorCommands,       IdentityCommands, AuthCommands,      UserCommands,
-          RoleCommands,         AppRoleCommands,  ProfileCommands,   CompletionCommands}) {
+          VolumeBackupCommands, MoveCommands,     TargetCommands,    ClusterCommands,
+          NodeCommands,         MirrorCommands,   IdentityCommands,  AuthCommands,
+          UserCommands,         RoleCommands,     AppRoleCommands,   ProfileCommands,
+          CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),
                   std::make_move_iterator(part.end()));

@@ -2,6 +2,7 @@ keelson_library(kvctl_apps
   SRCS
     backup_output.cc
     change_commands.cc
+    cluster_commands.cc
     config_command.cc
     container_changes.cc
     container_lists.cc

@@ -28,6 +28,7 @@ std::vector<Command> NodeCommands();
 Command NodeDrainCommand();
 std::vector<Command> AppRoleCommands();
 std::vector<Command> TargetCommands();
+std::vector<Command> ClusterCommands();
 std::vector<Command> StatsCommands();
 std::vector<Command> ComposeCommands();
 

@@ -1,0 +1,1 @@
+"""The lab of machines: hosts as QEMU guests. See README.md."""

@@ -68,6 +68,10 @@ Verdict JudgeVolumeDriver(const Node& driver) {
   return Refused("there is only the driver local; it mounts NFS and others by driver_opts");
 }
 
+Verdict JudgeMisplacedCopies(const Node& /*value*/) {
+  return Refused("the volumes of an application are mirrored together; move it to the top level");
+}
+
 Verdict JudgeAddressDriver(const Node& driver) {
   if (driver.text.empty() || driver.text == "default") return {};
   return Refused("addresses are given by the cluster; leave it out");

@@ -11,6 +11,7 @@ Verdict JudgeRestart(const Node& policy);
 Verdict JudgePullPolicy(const Node& policy);
 Verdict JudgeNetworkDriver(const Node& driver);
 Verdict JudgeVolumeDriver(const Node& driver);
+Verdict JudgeMisplacedCopies(const Node& value);
 Verdict JudgeAddressDriver(const Node& driver);
 // `external` of configs and secrets.
 Verdict JudgeForeignFile(const Node& external);

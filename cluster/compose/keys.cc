@@ -47,6 +47,8 @@ constexpr Key kVolumeKeys[] = {
     {"external", kSwitch},
     {"labels", kPairs},
     {"x-ephemeral", kSwitch},
+    Key{"x-copies", kAny}.JudgedBy(JudgeMisplacedCopies),
+    {"x-size", kSize},
 };
 
 constexpr char kNoDriver[] = "the content is shipped as it is";
@@ -85,6 +87,8 @@ constexpr Key kFileKeys[] = {
     Key{"configs", kNamed, kConfigKeys}.ArrangedBy(ArrangeResource),
     Key{"secrets", kNamed, kSecretKeys}.ArrangedBy(ArrangeResource),
     Key{"models", kNamed, kModelKeys}.NotApplied("no language models are served here"),
+    {"x-copies", kInteger},
+    {"x-size", kSize},
 };
 
 constexpr Key kFile = {"", kMap, kFileKeys};

@@ -182,6 +182,8 @@ inline constexpr Key kServiceKeys[] = {
         .SameBy(TargetIdentity)
         .ArrangedBy(ArrangeMount),
     {"volumes_from", kTexts},
+    Key{"x-copies", kAny}.JudgedBy(JudgeMisplacedCopies),
+    Key{"x-size", kAny}.JudgedBy(JudgeMisplacedCopies),
     {"x-ephemeral", kSwitch},
     {"x-exclusive", kSwitch},
     {"x-priority", kInteger},

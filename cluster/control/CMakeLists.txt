@@ -12,6 +12,8 @@ keelson_library(keelson_control
     cluster_reader.cc
     containers.cc
     compose_data.cc
+    copies.cc
+    mirrors.cc
     data_checks.cc
     data_delivery.cc
     data_preview.cc
@@ -65,7 +67,7 @@ keelson_library(keelson_control
     volume_choice.cc
     volume_creation.cc
     volumes.cc
-  DEPS keelson_client_core keelson_compose keelson_content keelson_stored_files keelson_engine keelson_model keelson_schedule)
+  DEPS keelson_client_core keelson_compose keelson_content keelson_copies keelson_stored_files keelson_engine keelson_model keelson_schedule)
 
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_control_adapters

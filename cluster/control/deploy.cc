@@ -10,6 +10,7 @@
 #include "cluster/control/backups.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/compose_data.h"
+#include "cluster/control/copies.h"
 #include "cluster/control/data_delivery.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/control/recreation.h"
@@ -109,6 +110,8 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
       SelectServices(package.application, request.services, current, request.scope);
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   if (absl::Status valid = CheckBackups(view, package.application); !valid.ok()) co_return valid;
+  KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
+  if (absl::Status possible = CheckCopies(view, package); !possible.ok()) co_return possible;
   // If no container can be stopped for it, hosts copy a built image while other services start.
   const bool copies_later = !takes_over && view.TasksOf(app).empty();
   const PinRequest pin{.options = request.images,
@@ -133,6 +136,8 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
     for (const std::string& service : recreated) ++desired.renewed[service];
     desired.new_volumes = request.new_volumes;
     desired.new_volumes_at = request.new_volumes.empty() ? 0 : context.now();
+    desired.copies = package.copies;
+    desired.mirror_bytes = package.mirror_bytes;
     desired.moves.insert(moves.begin(), moves.end());
   };
   KEELSON_AWAIT_RESULT(rollout, StoreRelease(context, app, package.application, reset));

@@ -8,6 +8,7 @@
 #include "cluster/control/backups.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/compose_data.h"
+#include "cluster/control/copies.h"
 #include "cluster/control/data_preview.h"
 #include "cluster/control/forecast.h"
 #include "cluster/control/image_pinning.h"
@@ -16,6 +17,7 @@
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/control/take_over.h"
+#include "cluster/model/mirror.h"
 
 namespace keelson::control {
 namespace {
@@ -86,8 +88,22 @@ const model::Release* RunningRelease(const model::ClusterView& view, const AppId
   return restored != nullptr ? restored : DesiredRelease(view, app);
 }
 
-Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::ApplicationSpec& spec,
+void AddSurvival(const model::ClusterView& after, const compose::Package& package,
+                 model::Millis now, Plan* plan) {
+  plan->survival =
+      copies::ForecastSurvival(after, package.application.name,
+                               package.mirror_bytes.value_or(model::kDefaultMirrorBytes), now);
+  for (const copies::PlannedMirror& mirror : plan->survival->mirrors) {
+    std::erase_if(plan->volumes, [&mirror](const PlannedVolume& volume) {
+      return mirror.copy && mirror.volumes.contains(volume.mount.name);
+    });
+  }
+}
+
+Plan MakePlan(const model::ClusterView& view, const compose::Package& package,
               std::set<std::string> recreated, model::Millis now) {
+  const model::ApplicationSpec& spec = package.application;
+  const AppId& app = spec.name;
   AddRestartedDependents(spec, RunningRelease(view, app), &recreated);
   const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
@@ -103,6 +119,8 @@ Plan MakePlan(const model::ClusterView& view, const AppId& app, const model::App
         plan.volumes.push_back({allocation->service(), allocation->host, mount});
     }
   }
+  if (package.copies == 2) AddSurvival(after, package, now, &plan);
+  plan.second_copies = CheckCopies(view, package);
   return plan;
 }
 
@@ -137,7 +155,8 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);
   KEELSON_AWAIT_OK(PreviewProjectData(context, view, data, &package));
-  Plan plan = MakePlan(view, app, package.application, recreated, context.now());
+  KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
+  Plan plan = MakePlan(view, package, recreated, context.now());
   for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;
   plan.backups = CoverageOf(view, package.application);

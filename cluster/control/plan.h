@@ -12,6 +12,7 @@
 #include "cluster/control/discovery_advice.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/control/service_selection.h"
+#include "cluster/copies/survival.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
 #include "cluster/model/backup_coverage.h"
@@ -54,14 +55,17 @@ struct Plan {
   std::vector<PendingFix> pending = {};
   std::vector<DiscoveryAdvice> discovery = {};
   model::BackupCoverage backups = {};
+  std::optional<copies::Survival> survival = {};  // With two copies. `volumes` lacks those.
   // The failures that a deployment would meet.
   absl::Status secrets = {};
   absl::Status images = {};
   absl::Status backup_settings = {};
+  absl::Status second_copies = {};
   absl::Status compose_containers = {};  // ComposePolicy::kTakeOver would resolve it
 
   bool CanRun() const {
-    return unplaceable.empty() && secrets.ok() && images.ok() && backup_settings.ok();
+    return unplaceable.empty() && secrets.ok() && images.ok() && backup_settings.ok() &&
+           second_copies.ok();
   }
 };
 

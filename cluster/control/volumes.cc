@@ -11,13 +11,27 @@
 #include "cluster/control/moves.h"
 #include "cluster/control/tasks.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/mirror.h"
 
 namespace keelson::control {
 namespace {
 
+std::optional<std::string> MirrorWithCopy(const model::ClusterView& view, const std::string& name,
+                                          const std::string& host) {
+  for (const auto& [key, mirror] : view.records().Of<model::Mirror>()) {
+    const model::MirrorReport* const report = FindMirrorReport(view, key.name, host);
+    if (report != nullptr && report->volumes.contains(name)) return key.name;
+  }
+  return std::nullopt;
+}
+
 std::vector<VolumeCopy> AllVolumes(const model::ClusterView& view) {
   std::vector<VolumeCopy> copies;
   for (model::VolumeCopy& volume : model::VolumesIn(view)) {
+    // A former primary lists the name of a mirrored volume until it has noticed the fail-over.
+    if (volume.record && volume.record->mirror && volume.record->host != volume.host &&
+        MirrorWithCopy(view, volume.name, volume.host) == volume.record->mirror)
+      continue;
     VolumeCopy& copy = copies.emplace_back(VolumeCopy{std::move(volume)});
     copy.host_is_lost = !view.IsLive(copy.host);
     copy.incoming = model::IsIncoming(view, copy.name, copy.host);
@@ -125,6 +139,11 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
   next.adopted = false;
   next.copied = false;
   next.removed.reset();
+  next.mirror = MirrorWithCopy(view, name, host);
+  if (next.mirror && FindMirror(view, *next.mirror)->primary != host) {
+    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "that copy of ", name, " has moved to ", FindMirror(view, *next.mirror)->primary)));
+  }
   KEELSON_AWAIT_RESULT(replaced, ReplaceRecord(context, name, record->second, next));
   co_return replaced;
 }

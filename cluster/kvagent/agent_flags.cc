@@ -140,6 +140,14 @@ absl::StatusOr<AgentFlags> ParseAgentFlags(const std::vector<std::string>& words
       flags.run = AgentFlags::Run::kLeave;
       continue;
     }
+    if (reader.position() == 0 && word == "fence") {
+      flags.run = AgentFlags::Run::kFence;
+      continue;
+    }
+    if (flags.run == AgentFlags::Run::kFence && flags.resource.empty() && !word.starts_with('-')) {
+      flags.resource = word;
+      continue;
+    }
     if (word == "--help" || word == "-h" || word == "help") {
       flags.run = AgentFlags::Run::kHelp;
       return flags;
@@ -164,6 +172,7 @@ std::string AgentHelp() {
 usage: kvagent --join ENDPOINTS [--token TOKEN] [FLAGS]   join, and stay
        kvagent net [FLAGS]                                the network of this host's containers
        kvagent leave [FLAGS]                              remove what runs here, and its network
+       kvagent fence --join ENDPOINTS [FLAGS] RESOURCE    DRBD runs it if a second copy is lost
 
 A host joins once, with a token; then it knows itself by its data directory, and the same line
 without the token is enough. A reinstalled host joins with a new token and takes its old place.

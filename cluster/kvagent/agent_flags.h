@@ -10,8 +10,9 @@
 namespace keelson::agent {
 
 struct AgentFlags {
-  enum class Run { kAgent, kNetwork, kLeave, kHelp, kVersion };
+  enum class Run { kAgent, kNetwork, kLeave, kFence, kHelp, kVersion };
   Run run = Run::kAgent;
+  std::string resource = {};  // of kFence
 
   std::vector<std::string> endpoints = {};
   std::string token = {};

@@ -84,6 +84,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
       peers_({loop_, workers_, docker_, host_.cache().view(), network_}, flags.name, tls_),
+      mirrors_(flags, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_),
       data_({loop_, workers_, host_, peers_}, flags.data_directory),
       moves_({loop_, workers_, docker_, host_, peers_.client()}, flags.data_directory,
              flags.run_directory),
@@ -189,6 +190,7 @@ absl::Status HostAgent::Start() {
   loop_.Post([this] {
     host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
     backups_.Start();
+    mirrors_.Start();
     host_.Start();
     scope_.Spawn(FollowHostNetwork());
     data_.Start();

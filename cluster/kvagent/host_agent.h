@@ -18,6 +18,7 @@
 #include "cluster/engine/docker_link.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/data_agent.h"
+#include "cluster/kvagent/host_mirrors.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
 #include "cluster/kvagent/move_agent.h"
@@ -75,6 +76,7 @@ class HostAgent {
   Host host_;
   NetLink network_;
   PeerAgents peers_;
+  HostMirrors mirrors_;
   DataAgent data_;
   MoveAgent moves_;
   recovery::TargetAgent targets_;

@@ -18,6 +18,7 @@
 #include "cluster/engine/network_api.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/host_agent.h"
+#include "cluster/kvagent/host_mirrors.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/kvagent/network_keeper.h"
 #include "cluster/net/network.h"
@@ -97,7 +98,9 @@ absl::Status Leave(const AgentFlags& flags) {
   }
   absl::Status overlay = docker.Run(engine::RemoveNetwork(kOverlayNetwork)).status();
   if (!overlay.ok() && !absl::IsNotFound(overlay)) return overlay;
-  return net::RemoveNetwork(NetworkOf(flags));
+  absl::Status status = net::RemoveNetwork(NetworkOf(flags));
+  status.Update(DetachMirrors(flags));
+  return status;
 }
 
 // Renews the identity before it ends, for as long as the process lives.
@@ -171,6 +174,11 @@ int Main(const std::vector<std::string>& words) {
     }
     case AgentFlags::Run::kLeave: {
       const absl::Status status = Leave(*flags);
+      return status.ok() ? EXIT_SUCCESS : Fail(status);
+    }
+    case AgentFlags::Run::kFence: {
+      const auto identity = client::LoadIdentity(IdentityDirectory(*flags));
+      const absl::Status status = identity.ok() ? RunFence(*flags, *identity) : identity.status();
       return status.ok() ? EXIT_SUCCESS : Fail(status);
     }
     case AgentFlags::Run::kAgent:

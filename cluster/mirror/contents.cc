@@ -66,6 +66,13 @@ absl::Status AddContent(agent::Disk& disk, const std::string& mount_point,
   return status.ok() ? disk.Write(description, model::EncodeText(content), {}) : status;
 }
 
+absl::Status RenameContent(agent::Disk& disk, const std::string& mount_point,
+                           const std::string& from, const std::string& to) {
+  const absl::Status renamed =
+      disk.Rename(absl::StrCat(mount_point, "/", from), absl::StrCat(mount_point, "/", to));
+  return renamed.ok() ? WriteMarker(disk, mount_point) : renamed;
+}
+
 absl::Status RemoveContent(agent::Disk& disk, const std::string& mount_point,
                            const std::string& volume) {
   absl::Status status = CheckVolumeName(volume);

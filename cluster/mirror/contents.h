@@ -29,6 +29,8 @@ absl::StatusOr<Contents> ReadContents(agent::Disk& disk, const std::string& moun
 // Keeps the data of a volume that exists.
 absl::Status AddContent(agent::Disk& disk, const std::string& mount_point,
                         const std::string& volume, const Content& content);
+absl::Status RenameContent(agent::Disk& disk, const std::string& mount_point,
+                           const std::string& from, const std::string& to);
 absl::Status RemoveContent(agent::Disk& disk, const std::string& mount_point,
                            const std::string& volume);
 

@@ -33,6 +33,7 @@ struct Context {
   std::function<Future<Done>(DriverCall)> drive = {};  // Runs the call beside the loop.
   // Returns the target of a symbolic link.
   std::function<std::optional<std::string>(const std::string& path)> read_link = {};
+  decltype(agent::Host::Events::fetch_image) fetch_image = {};
   std::function<std::string()> new_secret = {};
   std::function<model::Millis()> now = {};
   agent::AgentLog log = {};

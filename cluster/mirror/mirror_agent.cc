@@ -50,6 +50,7 @@ void MirrorAgent::Start() {
   leader_.Start();
   scope_.Spawn(Probe());
   scope_.Spawn(Run());
+  scope_.Spawn(FetchImages());
 }
 
 Background MirrorAgent::Probe() {
@@ -72,6 +73,32 @@ Background MirrorAgent::Probe() {
     if (support_ != support) context_.host.SetFeature("copies", support);
     support_ = support;
     KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(5)));
+  }
+}
+
+// A fail-over must not wait for a registry, or need an image that only the lost host has.
+Background MirrorAgent::FetchImages() {
+  std::map<std::string, client::EventLoop::Instant> due;
+  while (true) {
+    KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(2)));
+    std::map<std::string, model::Shared<model::ServiceSpec>> specs;
+    for (const auto& [name, replica] : replicas_) {
+      const model::Mirror& record = replica->saved().record;
+      if (record.copy != context_.name()) continue;
+      for (const auto* const entry : context_.view().TasksOf(record.app)) {
+        const std::optional<model::Allocation>& allocation = entry->second.allocation;
+        if (allocation && allocation->host == record.primary && !allocation->is_job())
+          specs[ImageOf(*allocation->spec)] = allocation->spec;
+      }
+    }
+    std::erase_if(due, [this](const auto& entry) { return entry.second <= context_.loop().Now(); });
+    for (const auto& entry : specs) {
+      if (due.contains(entry.first)) continue;
+      KEELSON_AWAIT_RESULT(fetched, context_.fetch_image(*entry.second));
+      due[entry.first] = context_.loop().Now() + absl::Minutes(fetched.ok() ? 10 : 1);
+      if (!fetched.ok())
+        context_.log.Warn("can't fetch an image for a fail-over", fetched.status());
+    }
   }
 }
 

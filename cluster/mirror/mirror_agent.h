@@ -26,6 +26,7 @@ class MirrorAgent {
   std::string Encode() const;
   Background Run();
   Background Probe();
+  Background FetchImages();
   void FollowRecords();
   std::optional<model::MirrorHost> Report();
   void Publish(const model::MirrorHost& report);

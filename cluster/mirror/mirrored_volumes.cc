@@ -1,6 +1,5 @@
 #include "cluster/mirror/mirrored_volumes.h"
 
-#include <tuple>
 #include <vector>
 
 #include "absl/algorithm/container.h"
@@ -154,20 +153,25 @@ Future<Done> MirroredVolumes::Remove(std::string volume) {
   co_return Done();
 }
 
+bool MirroredVolumes::IsPreparing(const std::optional<model::AppId>& app) const {
+  return absl::c_any_of(context_.host.statuses(), [&app](const auto& entry) {
+    const model::TaskStatus& status = entry.second;
+    return status.phase == model::Phase::kPreparing &&
+           (!app || (status.slot && status.slot->app() == app));
+  });
+}
+
 bool MirroredVolumes::IsObsolete(const std::string& volume, const std::string& mirror) const {
   const auto replica = replicas_.find(mirror);
   const model::Mirror* const record =
       replica != replicas_.end() ? &replica->second->saved().record : nullptr;
   // The engine would create an empty volume for a container whose creation is under way.
-  for (const auto& [id, status] : context_.host.statuses()) {
-    const bool is_of_app = record == nullptr || (status.slot && status.slot->app() == record->app);
-    if (is_of_app && status.phase == model::Phase::kPreparing) return false;
-  }
+  if (IsPreparing(record != nullptr ? std::optional(record->app) : std::nullopt)) return false;
   if (Mounted(mirror) != nullptr) return !Holds(mirror, volume);
   return record == nullptr || record->removed || record->primary != context_.name();
 }
 
-// Volumes that no container uses get an alias as well, so that users can list, copy and remove them.
+// Volumes that no container uses get an alias too, so that users can list, copy and remove them.
 Future<Done> MirroredVolumes::ReconcileAliases() {
   bool changed = false;
   const std::map<std::string, Aliases::Alias> known = aliases_.known();
@@ -201,6 +205,20 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
   co_return Done();
 }
 
+// An outdated copy in a mirror needs another name if this host also has the valid copy.
+void MirroredVolumes::SetHiddenAside() {
+  for (const auto& [mirror, replica] : replicas_) {
+    if (replica->contents() == nullptr || context_.host.ledger().AwaitedHost()) continue;
+    for (const auto& [volume, content] : Contents(*replica->contents())) {
+      const std::optional<model::Volume> known = context_.host.ledger().Known(volume);
+      if (known && !known->removed && known->host == context_.name() && known->mirror != mirror &&
+          aliases_.MirrorOf(volume) != mirror && !FindMoveOf(context_.view(), volume) &&
+          !context_.host.moves().Blocks(volume) && !IsPreparing(replica->saved().record.app))
+        agent::Detach(replica->SetAside(volume));
+    }
+  }
+}
+
 Background MirroredVolumes::KeepAliases() {
   bool discovered = false;
   while (true) {
@@ -209,7 +227,9 @@ Background MirroredVolumes::KeepAliases() {
       KEELSON_AWAIT_RESULT(listed, aliases_.Discover());
       discovered = listed.ok();
     }
-    if (discovered && context_.host.cache().is_complete()) KEELSON_AWAIT(ReconcileAliases());
+    if (!discovered || !context_.host.cache().is_complete()) continue;
+    SetHiddenAside();
+    KEELSON_AWAIT(ReconcileAliases());
   }
 }
 

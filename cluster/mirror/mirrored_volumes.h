@@ -36,6 +36,9 @@ class MirroredVolumes {
 
   Background KeepAliases();
   Future<Done> ReconcileAliases();
+  void SetHiddenAside();
+  // Whether a container of `app`, or else of any application, is being created.
+  bool IsPreparing(const std::optional<model::AppId>& app) const;
   bool Holds(const std::string& mirror, const std::string& volume) const;
   bool IsObsolete(const std::string& volume, const std::string& mirror) const;
 

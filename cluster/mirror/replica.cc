@@ -243,29 +243,41 @@ void Replica::RetireIfEmpty() {
   file_.MarkChanged();
 }
 
-Future<Done> Replica::AddVolume(std::string volume, Content content) {
+Future<Done> Replica::ChangeContents(std::function<absl::Status()> change) {
   if (contents() == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
-  const auto add = [disk = &context_.disk, path = device_.mount_point, volume, content] {
-    return AddContent(*disk, path, volume, content);
-  };
   ++changing_;
-  KEELSON_AWAIT_RESULT(added, context_.workers.Run(add));
+  KEELSON_AWAIT_RESULT(changed, context_.workers.Run(change));
   --changing_;
-  if (added.ok() && contents_) contents_->emplace(volume, content);
-  co_return added;
+  if (!changed.ok()) contents_.reset();
+  co_return changed;
+}
+
+Future<Done> Replica::AddVolume(std::string volume, Content content) {
+  const std::function<absl::Status()> add = [this, volume, content] {
+    return AddContent(context_.disk, device_.mount_point, volume, content);
+  };
+  KEELSON_AWAIT_OK(ChangeContents(add));
+  if (contents_) contents_->emplace(volume, content);
+  co_return Done();
 }
 
 Future<Done> Replica::RemoveVolume(std::string volume) {
-  if (contents() == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
-  const auto remove = [disk = &context_.disk, path = device_.mount_point, volume] {
-    return RemoveContent(*disk, path, volume);
+  if (contents() != nullptr) contents_->erase(volume);
+  return ChangeContents([this, name = std::move(volume)] {
+    return RemoveContent(context_.disk, device_.mount_point, name);
+  });
+}
+
+Future<Done> Replica::SetAside(std::string volume) {
+  if (contents() == nullptr || !contents_->contains(volume)) co_return Done();
+  const Content content = contents_->extract(volume).mapped();
+  const std::string former = absl::StrCat(volume, "-former-", context_.now());
+  const std::function<absl::Status()> rename = [this, volume, former] {
+    return RenameContent(context_.disk, device_.mount_point, volume, former);
   };
-  contents_->erase(volume);
-  ++changing_;
-  KEELSON_AWAIT_RESULT(removed, context_.workers.Run(remove));
-  --changing_;
-  if (!removed.ok()) contents_.reset();
-  co_return removed;
+  KEELSON_AWAIT_OK(ChangeContents(rename));
+  if (contents_) contents_->emplace(former, content);
+  co_return Done();
 }
 
 std::optional<model::MirrorReport> Replica::Report() const {

@@ -32,6 +32,8 @@ class Replica {
   const Contents* contents() const;
   Future<Done> AddVolume(std::string volume, Content content);
   Future<Done> RemoveVolume(std::string volume);
+  // Renames the volume to NAME-former-TIME, if the mirror has it.
+  Future<Done> SetAside(std::string volume);
 
  private:
   using Instant = client::EventLoop::Instant;
@@ -47,6 +49,7 @@ class Replica {
   Peering CurrentPeering() const;
   void NoteResult(Step step, const absl::Status& result);
   void RetireIfEmpty();
+  Future<Done> ChangeContents(std::function<absl::Status()> change);
 
   Future<Done> Save();
   Future<Done> Observe();

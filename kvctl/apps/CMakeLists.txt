@@ -8,6 +8,7 @@ keelson_library(kvctl_apps
     container_lists.cc
     container_records.cc
     container_streams.cc
+    copies_output.cc
     copy_command.cc
     copy_files.cc
     display.cc
@@ -23,6 +24,7 @@ keelson_library(kvctl_apps
     local_archive.cc
     log_output.cc
     logs_command.cc
+    mirror_commands.cc
     move_commands.cc
     move_output.cc
     node_commands.cc

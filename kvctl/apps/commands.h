@@ -24,6 +24,7 @@ std::vector<Command> CopyCommands();
 std::vector<Command> VolumeCommands();
 std::vector<Command> VolumeBackupCommands();
 std::vector<Command> MoveCommands();
+std::vector<Command> MirroredVolumeCommands();
 std::vector<Command> NodeCommands();
 Command NodeDrainCommand();
 std::vector<Command> AppRoleCommands();

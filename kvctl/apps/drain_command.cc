@@ -4,6 +4,7 @@
 #include "cluster/control/drain.h"
 #include "cluster/schedule/data_balance.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/mirror_commands.h"
 #include "kvctl/apps/move_output.h"
 
 namespace keelson::kvctl {
@@ -65,7 +66,10 @@ ExitCode RunNodeDrain(Invocation& invocation) {
   }
   const auto data = with_data ? StartEvacuation(session, host) : Evacuation();
   if (!data.ok()) return session.ReportFailedChange(data.status());
-  return invocation.flags().Bool("wait") ? FollowDrain(session, host, *data) : kOk;
+  const ExitCode mirrored = with_data ? DrainMirrors(session, host) : kOk;
+  if (!invocation.flags().Bool("wait") || mirrored == kUnknown) return mirrored;
+  const ExitCode drained = FollowDrain(session, host, *data);
+  return drained != kOk ? drained : mirrored;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include "cluster/control/hosts.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/members/doctor.h"
@@ -53,6 +54,7 @@ std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
                                     "disk"});
   }
   AddVolumeBackupFindings(session.context(), &findings);
+  for (Finding& finding : CopiesListing(session).Findings()) findings.push_back(std::move(finding));
   return findings;
 }
 

@@ -6,6 +6,7 @@
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/move_plan.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/mirror_commands.h"
 #include "kvctl/apps/move_output.h"
 
 namespace keelson::kvctl {
@@ -34,6 +35,7 @@ ExitCode RunVolumeMove(Invocation& invocation) {
   const std::string& to = invocation.arguments().back();
   std::set<std::string> names(invocation.arguments().begin(), invocation.arguments().end() - 1);
   Session session(invocation);
+  if (const auto code = MoveIfMirrored(session)) return *code;
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());
   std::erase_if(names, [&](const std::string& name) {
@@ -87,6 +89,7 @@ Command VolumeMoveCommand() {
 HOST. Their other volumes move as well; a host path does so only if you name it. The old copy is
 deleted once the services are ready. If anything fails before the switch, the move is undone.
 Exits with 0 if the data is on HOST and its services are ready. This needs an admin.
+A volume with two copies moves to the host of its second copy with only a stop and a start.
 )",
       .examples =
           "  kvctl volume move shop_rows h2 --dry-run\n"

@@ -59,6 +59,19 @@ std::string HostJson(const control::HostSummary& summary) {
   return object.Done();
 }
 
+void PrintMissingFeatures(const std::vector<control::HostSummary>& hosts, std::ostream& out) {
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> names;
+  for (const control::HostSummary& summary : hosts) {
+    if (!summary.host.live || !summary.host.info) continue;
+    for (const auto& [feature, condition] : summary.host.info->features) {
+      if (!condition.ok) names[{feature, condition.message}].push_back(summary.name);
+    }
+  }
+  for (const auto& [lack, lacking] : names)
+    out << "no volume " << lack.first << " on " << absl::StrJoin(lacking, ", ") << ": "
+        << lack.second << "\n";
+}
+
 ExitCode RunNodeLs(Invocation& invocation) {
   const Session session(invocation);
   const auto list = control::ListHosts(session.context()).Get();
@@ -87,6 +100,7 @@ ExitCode RunNodeLs(Invocation& invocation) {
     for (const model::HostProblem& problem : summary.problems)
       invocation.err() << summary.name << " " << WithAge(problem.message, problem.since) << "\n";
   }
+  PrintMissingFeatures(list->hosts, invocation.err());
   if (list->hosts.empty()) {
     invocation.err() << "No host has joined. Run `kvctl token create --role manager`, and then "
                         "`kvagent --join ENDPOINTS --token TOKEN` on the host.\n";

@@ -10,6 +10,7 @@
 #include "cluster/control/plan.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/apps/verbs.h"
@@ -81,6 +82,7 @@ Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
                     .Raw("volumes", volumes.Done())
                     .Raw("pending", pending.Done())
                     .Raw("backups", BackupsJson(plan.backups))
+                    .Raw("copies", plan.survival ? SurvivalJson(*plan.survival) : "null")
                     .Done();
   return answer;
 }
@@ -113,6 +115,7 @@ void PrintVolumeNotes(const control::Plan& plan, std::ostream& out) {
     out << "only an anonymous volume keeps " << service
         << " there; with `x-ephemeral: true` it would fail over and start empty\n";
   }
+  if (plan.survival) return PrintSurvival(*plan.survival, out);
   for (const auto& [host, services] : services_on) {
     out << "if " << host
         << " is lost, these services wait for it: " << absl::StrJoin(services, ", ") << "\n";
@@ -143,6 +146,10 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
         << " has a subnet of its own\n";
   }
   for (const compose::Mount& mount : mounts) {
+    if (plan.survival && plan.data_paths.contains(mount.path)) {
+      out << mount.path << " of " << mount.service << ": data, which is kept in a volume\n";
+      continue;
+    }
     out << mount.path << " of " << mount.service
         << (plan.data_paths.contains(mount.path)
                 ? ": data, which stays on its host; mount configuration with `:ro` instead\n"
@@ -162,8 +169,9 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
 }
 
 ExitCode RunPlan(Invocation& invocation) {
-  const auto package = LoadPackage(invocation);
+  auto package = LoadPackage(invocation);
   if (!package.ok()) return Misused(invocation, package.status());
+  ApplyCopiesFlag(invocation.flags(), &*package);
   const Session session(invocation);
   return ShowPlan(session, {.package = *package, .services = invocation.arguments()});
 }
@@ -174,8 +182,8 @@ ExitCode ShowPlan(const Session& session, const control::PlanRequest& request) {
   const Invocation& invocation = session.invocation();
   const auto plan = control::PlanDeployment(session.context(), request).Get();
   if (!plan.ok()) return invocation.Report(plan.status());
-  for (const absl::Status& problem :
-       {plan->secrets, plan->images, plan->backup_settings, plan->compose_containers}) {
+  for (const absl::Status& problem : {plan->secrets, plan->images, plan->backup_settings,
+                                      plan->compose_containers, plan->second_copies}) {
     if (!problem.ok()) invocation.err() << problem.message() << "\n";
   }
   invocation.writer().Show(PlanTable(request.package.application.name, *plan));
@@ -192,10 +200,10 @@ std::vector<Command> PlanCommands() {
        .details =
            R"(Changes nothing. Lists each container with its host and the reason for that host, the containers
 that cannot run, where each port is open, and the data that only one host has. Exits with 1 if a
-container cannot run.
+container cannot run. With two copies, it also shows which services survive the loss of each host.
 )",
        .examples = "  kvctl plan\n  kvctl plan -f compose.yaml -f prod.yaml -o json\n",
-       .flags = WithProjectFlags({}),
+       .flags = WithProjectFlags({CopiesFlag()}),
        .max_arguments = -1,
        .default_output = OutputFormat::kTable,
        .run = RunPlan}};

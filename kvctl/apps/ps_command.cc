@@ -7,6 +7,7 @@
 #include "cluster/control/listing.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
@@ -109,6 +110,7 @@ ExitCode RunPs(Invocation& invocation) {
   session.WarnIfStale();
   if (!status.message.empty()) invocation.err() << app->str() << ": " << status.message << "\n";
   PrintLostData(*list, invocation.err());
+  CopiesListing(session, *app).PrintWarnings(invocation.err());
   return session.ListingExitCode();
 }
 

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/control/copies.h"
 #include "cluster/control/rollout_wait.h"
 #include "cluster/control/service_wait.h"
 #include "kvctl/apps/project_flags.h"
@@ -68,6 +69,28 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
         << ", which ran before, does not run either: " << status.stuck << "\n";
   }
   return kFailed;
+}
+
+ExitCode FollowDeployment(Session& session, const control::Rollout& rollout) {
+  const Invocation& invocation = session.invocation();
+  const ExitCode code = FollowRollout(session, rollout);
+  const std::optional<model::DesiredState>& desired = rollout.requested;
+  if (code != kOk || !desired || (!desired->copies && !desired->mirror_bytes)) return code;
+  bool has_waited = false;
+  const auto print = [&](const std::string& text) {
+    has_waited = true;
+    invocation.err() << text << "\n";
+  };
+  const auto notices =
+      WaitWithTimeout(session, control::WaitForCopies(session.context(), rollout.app, print));
+  if (!notices) return ReportDetached(invocation, rollout.app);
+  if (!notices->ok()) {
+    invocation.err() << "The release stays in place, but its volumes are not as requested.\n";
+    return invocation.Report(notices->status());
+  }
+  for (const std::string& notice : **notices) invocation.err() << notice << "\n";
+  // A conversion restarts the services.
+  return has_waited ? FollowRollout(session, rollout) : kOk;
 }
 
 ExitCode FollowStart(Session& session, const control::Rollout& rollout,

@@ -4,6 +4,7 @@
 
 #include "cluster/control/recreation.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
@@ -65,7 +66,7 @@ absl::StatusOr<int> FollowOwnUp(Session& session, const control::Rollout& rollou
     invocation.out() << app.str() << ": release " << rollout.release << " is on its way\n";
     return kOk;
   }
-  const ExitCode code = FollowRollout(session, rollout);
+  const ExitCode code = FollowDeployment(session, rollout);
   if (code != kOk) return code;
   invocation.out() << app.str() << ": release " << rollout.release << " runs\n";
   if (!invocation.flags().Bool("attach")) return kOk;
@@ -88,7 +89,7 @@ absl::StatusOr<int> DeployInBackground(Session& session, control::DeployRequest 
     return kOk;
   }
   if (!invocation.is_compose()) return FollowOwnUp(session, *rollout);
-  if (invocation.flags().IsOn("wait")) return FollowRollout(session, *rollout);
+  if (invocation.flags().IsOn("wait")) return FollowDeployment(session, *rollout);
   return FollowStart(session, *rollout, services);
 }
 
@@ -110,6 +111,7 @@ std::vector<FlagSpec> OwnUpFlags() {
        {.name = "take-over",
         .help = "replace the containers that Docker Compose runs for this project on the hosts",
         .fallback = "false"},
+       CopiesFlag(),
        TakenFlag("remove-orphans", Kind::kBool, "true"),
        TakenFlag("wait", Kind::kBool, "true")}));
 }
@@ -174,6 +176,7 @@ compose up` does, and does not roll back.
        .examples = R"(  kvctl up
   kvctl up -f compose.yaml -f prod.yaml -p shop
   kvctl up --scale web=3 -d
+  kvctl up --copies 2
 )",
        .flags = OwnUpFlags(),
        .max_arguments = -1,

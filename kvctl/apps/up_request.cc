@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/scales.h"
@@ -100,6 +101,7 @@ absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
   if (!project.ok()) return absl::InvalidArgumentError(project.status().message());
   auto package = PackProject(invocation, *project);
   if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
+  ApplyCopiesFlag(flags, &*package);
   const auto scale = ParseScales(scales);
   if (!scale.ok()) return scale.status();
   for (const auto& [name, replicas] : *scale) {

@@ -8,7 +8,9 @@
 #include "cluster/control/volume_creation.h"
 #include "cluster/control/volumes.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/copy_files.h"
+#include "kvctl/apps/mirror_commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
 
@@ -48,14 +50,15 @@ ExitCode RunVolumeLs(Invocation& invocation) {
   const Session session(invocation);
   const auto volumes = control::ListVolumes(session.context()).Get();
   if (!volumes.ok()) return invocation.Report(volumes.status());
-  Answer answer{.columns = {"VOLUME", "HOST", "USED BY", "KIND", "STATE"}};
+  Answer answer{.columns = {"VOLUME", "HOST", "USED BY", "KIND", "STATE", "SECOND COPY"}};
+  const CopiesListing mirrors(session);
   JsonArray array;
   for (const control::VolumeCopy& volume : *volumes) {
     const std::string kind(
         volume.record ? NamesOf(volume.record->kind)[static_cast<size_t>(volume.record->kind)]
                       : "");
     answer.rows.push_back({volume.name, HostText(volume), absl::StrJoin(UserNames(volume), ", "),
-                           kind, StateName(volume)});
+                           kind, StateName(volume), mirrors.Text(volume.name, volume.host)});
     absl::StrAppend(&answer.plain, volume.name, "\n");
     array.Raw(JsonObject()
                   .Text("volume", volume.name)
@@ -64,15 +67,18 @@ ExitCode RunVolumeLs(Invocation& invocation) {
                   .Raw("used_by", ToJson(JsonValue::Texts(UserNames(volume))))
                   .SomeText("kind", kind)
                   .Text("state", StateName(volume))
+                  .Raw("mirror", mirrors.Json(volume.name, volume.host))
                   .Done());
   }
   answer.json = JsonObject().Raw("volumes", array.Done()).Done();
   invocation.writer().Show(answer);
+  mirrors.PrintWarnings(invocation.err());
   return session.ListingExitCode();
 }
 
 ExitCode RunVolumeRm(Invocation& invocation) {
   const Session session(invocation);
+  if (const auto code = RemoveIfMirrorCopy(session, SelectedHost(invocation))) return *code;
   const auto result =
       control::RemoveVolumes(session.context(), invocation.arguments(), SelectedHost(invocation))
           .Get();
@@ -84,7 +90,8 @@ ExitCode RunVolumeRm(Invocation& invocation) {
 }
 
 ExitCode RunVolumeUse(Invocation& invocation) {
-  const Session session(invocation);
+  Session session(invocation);
+  if (const auto code = UseIfMirrored(session)) return *code;
   const std::vector<std::string>& words = invocation.arguments();
   const auto used = control::UseVolumeCopy(session.context(), words[0], words[1]).Get();
   return used.ok() ? kOk : invocation.Report(used.status());
@@ -208,8 +215,12 @@ std::vector<Command> VolumeCommands() {
            "Use it after you have copied the data by hand, or to return to an outdated copy. The\n"
            "containers that use the volume move to that host, and the former copy becomes "
            "outdated.\n"
-           "No data is copied or deleted.\n",
+           "No data is copied or deleted. For a stale second copy it prints the age, and needs "
+           "--force.\n",
        .examples = "  kvctl volume use shop_rows h2\n",
+       .flags = {{.name = "force",
+                  .help = "use a second copy that lacks writes",
+                  .fallback = "false"}},
        .min_arguments = 2,
        .max_arguments = 2,
        .run = RunVolumeUse},

@@ -14,12 +14,14 @@
 #include "tests/hosts/person.h"
 #include "tests/hosts/quiet.h"
 #include "tests/hosts/rules.h"
+#include "tests/hosts/run_copies.h"
 #include "tests/hosts/sim_host.h"
 
 namespace keelson::sim {
 namespace {
 
 constexpr int kHosts = 4;
+constexpr uint64_t kFirstSeedOfCopiesOnly = 1'000'000;
 constexpr std::chrono::seconds kLeastTrouble{25};
 constexpr std::chrono::seconds kMostTrouble{75};
 constexpr std::chrono::seconds kTimeout{240};
@@ -35,6 +37,7 @@ SeedResult RunHosts(uint64_t seed) {
   SetSeedForReports(seed, "./dev sim --hosts");
   client::internal::UseRandomSource(
       [dice = std::make_shared<Dice>(~seed)] { return dice->Next(); });
+  if (seed % 8 == 3 || seed >= kFirstSeedOfCopiesOnly) return RunCopies(seed);
   SimCluster cluster(seed, 3, SimCluster::Stores::kCalm);
   cluster.truth().LetValuesRepeat();
   Rules rules(cluster);

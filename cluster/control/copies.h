@@ -1,0 +1,33 @@
+// The number of copies of an application's volumes (docs/copies.md).
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/compose/pack.h"
+#include "cluster/control/context.h"
+#include "cluster/model/cluster_view.h"
+
+namespace keelson::control {
+
+// Receives a sentence whenever the state of a wait changes.
+using CopyProgress = std::function<void(const std::string& text)>;
+
+Future<int64_t> ReadDefaultCopies(const Context& context);
+Future<Done> SetDefaultCopies(const Context& context, int64_t count);
+
+// If the package names no number of copies or no size, takes those that the application has, or
+// else the cluster's default.
+Future<Done> ResolveCopies(const Context& context, const model::ClusterView& view,
+                           compose::Package* package);
+// Refuses a resolved package whose copies the cluster cannot provide.
+absl::Status CheckCopies(const model::ClusterView& view, const compose::Package& package);
+
+// Waits until the volumes have the desired copies and size. Yields what their user should know.
+// Fails if that needs a user, or if nothing has changed for three minutes.
+Future<std::vector<std::string>> WaitForCopies(const Context& context, AppId app,
+                                               CopyProgress progress);
+
+}  // namespace keelson::control

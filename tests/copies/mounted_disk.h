@@ -1,0 +1,63 @@
+// A host's disk with the file systems of its mounted mirrors. Their directories are the same on all
+// hosts; only the numbers of the DRBD model are replicated.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "tests/cluster/fake_disk.h"
+
+namespace keelson::testing {
+
+class MountedDisk final : public agent::Disk {
+ public:
+  // `find` returns the disk that has a path, or null below a mount point without a file system.
+  explicit MountedDisk(std::function<agent::Disk*(const std::string& path)> find)
+      : find_(std::move(find)) {
+    unmounted_.SetFull(true);
+  }
+
+  absl::StatusOr<std::string> Read(const std::string& path) const override {
+    return At(path).Read(path);
+  }
+  bool Exists(const std::string& path) const override { return At(path).Exists(path); }
+  std::vector<std::string> List(const std::string& path) const override {
+    return At(path).List(path);
+  }
+  absl::StatusOr<bool> IsInMemory(const std::string& path) const override {
+    return At(path).IsInMemory(path);
+  }
+  std::optional<std::string> MountPointOf(const std::string& path) const override {
+    return At(path).MountPointOf(path);
+  }
+  absl::Status Write(const std::string& path, std::string_view text,
+                     const agent::Ownership& owner) override {
+    return At(path).Write(path, text, owner);
+  }
+  absl::Status WriteUnsynced(const std::string& path, std::string_view text) override {
+    return At(path).WriteUnsynced(path, text);
+  }
+  absl::Status MakeDirectory(const std::string& path, const agent::Ownership& owner) override {
+    return At(path).MakeDirectory(path, owner);
+  }
+  absl::Status MakeLink(const std::string& path, const std::string& target,
+                        const agent::Ownership& owner) override {
+    return At(path).MakeLink(path, target, owner);
+  }
+  absl::Status Rename(const std::string& from, const std::string& to) override {
+    return At(from).Rename(from, to);
+  }
+  void RemoveAll(const std::string& path) override { At(path).RemoveAll(path); }
+
+ private:
+  agent::Disk& At(const std::string& path) const {
+    agent::Disk* const disk = find_(path);
+    return disk != nullptr ? *disk : unmounted_;
+  }
+
+  const std::function<agent::Disk*(const std::string&)> find_;
+  mutable FakeDisk unmounted_;
+};
+
+}  // namespace keelson::testing

@@ -13,9 +13,9 @@ from machines.channel import Channel
 from machines.clock import clock_flags
 from machines.sites import Site
 
-# The last five only save emulated processor time.
+# Those on the second line save emulated processor time.
 KERNEL_FLAGS = ("console=ttyS0 loglevel=4 panic=-1 net.ifnames=0 systemd.show_status=0 no_timer_check "
-                "mitigations=off init_on_alloc=0 cryptomgr.notests norandmaps audit=0")
+                "mitigations=off init_on_alloc=0 cryptomgr.notests norandmaps audit=0 apparmor=0")
 # QEMU dies with the thread that starts it, and this thread lasts as long as the lab's process.
 _LAUNCHER = ThreadPoolExecutor(1)
 T = TypeVar("T")

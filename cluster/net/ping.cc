@@ -26,6 +26,10 @@ uint16_t ChecksumOf(const icmphdr& header) {
   return static_cast<uint16_t>(~sum);
 }
 
+// Each request has its own id. Connection tracking drops the second packet of a new flow if it
+// arrives in one batch with the first.
+uint16_t EchoId(uint16_t call, uint16_t sequence) { return static_cast<uint16_t>(call + sequence); }
+
 // Returns false if the request could not even leave, as without a route.
 bool SendEcho(int socket, const Echo& echo, uint16_t id, uint16_t sequence) {
   sockaddr_in to{};
@@ -33,7 +37,7 @@ bool SendEcho(int socket, const Echo& echo, uint16_t id, uint16_t sequence) {
   if (inet_pton(AF_INET, echo.address.c_str(), &to.sin_addr) != 1) return false;
   icmphdr header{};
   header.type = ICMP_ECHO;
-  header.un.echo.id = id;
+  header.un.echo.id = EchoId(id, sequence);
   header.un.echo.sequence = sequence;
   header.checksum = ChecksumOf(header);
   const size_t size = std::clamp<size_t>(echo.size, sizeof(iphdr) + sizeof(header), IP_MAXPACKET);
@@ -52,7 +56,8 @@ std::optional<uint16_t> ReceiveReply(int socket, uint16_t id) {
   icmphdr header{};
   if (static_cast<size_t>(size) < offset + sizeof(header)) return std::nullopt;
   std::memcpy(&header, packet + offset, sizeof(header));
-  if (header.type != ICMP_ECHOREPLY || header.un.echo.id != id) return std::nullopt;
+  if (header.type != ICMP_ECHOREPLY || header.un.echo.id != EchoId(id, header.un.echo.sequence))
+    return std::nullopt;
   return header.un.echo.sequence;
 }
 

@@ -79,6 +79,20 @@ def cgroup_v2(cluster: Cluster, _: int) -> str:
     return ""
 
 
+@on_cluster("probes", "the agents' pings arrive through a network card that delivers packets in batches")
+def probes(cluster: Cluster, _: int) -> str:
+    def counts() -> list[int]:
+        rows = map(str.split, cluster["h3"].sh("nstat -asz IcmpOutEchos IcmpInEchoReps").splitlines()[1:])
+        return [int(row[1]) for row in sorted(rows)]
+
+    with web_servers(cluster):
+        before = counts()
+        wait_until("the agent sends 120 pings", lambda: counts()[1] >= before[1] + 120, 300, 5)
+        answered, sent = (now - earlier for now, earlier in zip(counts(), before, strict=True))
+    require(sent - answered <= 4, f"{answered} of {sent} pings were answered")  # Four may be under way.
+    return f"{answered} of {sent} pings were answered"
+
+
 @on_cluster("firewalld", "containers are reachable with firewalld, also after its reload")
 def with_firewalld(cluster: Cluster, _: int) -> str:
     ports = " ".join(f"--add-port={port}" for port in OPEN_PORTS)

@@ -17,10 +17,15 @@ OldBackup::OldBackup(SimCluster& cluster, Rules& rules,
 }
 
 void OldBackup::KeepOften() {
-  if (began()) return;
+  if (began() || is_chosen_) return;
   kept_ = rules_.pairs();
   const Duration pause = cluster_.dice().Between(std::chrono::seconds(1), std::chrono::seconds(30));
   cluster_.world().After(pause, [this] { KeepOften(); });
+}
+
+void OldBackup::KeepNow() {
+  kept_ = rules_.pairs();
+  is_chosen_ = true;
 }
 
 void OldBackup::Restore() {

@@ -22,6 +22,8 @@ class OldBackup {
 
   // Once in a simulation.
   void Restore();
+  // The store will return to its present state, and not to a later one.
+  void KeepNow();
   bool began() const { return step_ != Step::kNone; }
   bool is_under_way() const { return step_ == Step::kUnderWay; }
 
@@ -37,6 +39,7 @@ class OldBackup {
   const std::shared_ptr<AgentLoop> loop_;
   const client::Client client_;
   std::map<std::string, std::string> kept_;
+  bool is_chosen_ = false;
   Step step_ = Step::kNone;
 };
 

@@ -15,6 +15,7 @@
 #include "tests/hosts/quiet.h"
 #include "tests/hosts/rules.h"
 #include "tests/hosts/run_copies.h"
+#include "tests/hosts/run_moves.h"
 #include "tests/hosts/sim_host.h"
 
 namespace keelson::sim {
@@ -22,6 +23,7 @@ namespace {
 
 constexpr int kHosts = 4;
 constexpr uint64_t kFirstSeedOfCopiesOnly = 1'000'000;
+constexpr uint64_t kFirstSeedOfMovesOnly = 2'000'000;
 constexpr std::chrono::seconds kLeastTrouble{25};
 constexpr std::chrono::seconds kMostTrouble{75};
 constexpr std::chrono::seconds kTimeout{240};
@@ -37,7 +39,9 @@ SeedResult RunHosts(uint64_t seed) {
   SetSeedForReports(seed, "./dev sim --hosts");
   client::internal::UseRandomSource(
       [dice = std::make_shared<Dice>(~seed)] { return dice->Next(); });
+  if (seed >= kFirstSeedOfMovesOnly) return RunMoves(seed);
   if (seed % 8 == 3 || seed >= kFirstSeedOfCopiesOnly) return RunCopies(seed);
+  if (seed % 8 == 7) return RunMoves(seed);
   SimCluster cluster(seed, 3, SimCluster::Stores::kCalm);
   cluster.truth().LetValuesRepeat();
   Rules rules(cluster);

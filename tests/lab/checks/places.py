@@ -100,7 +100,7 @@ REASONS = {
        "what can't run says why at once: memory, port, label, disk and so on")
 def reasons_are_told(lab: Lab, count: int) -> str:
     shop = Project(lab, "stuck", IMPOSSIBLE)
-    lab.kvctl("node", "drain", "h3")
+    lab.kvctl("node", "drain", "h3", "--without-data")
     missing = dict(REASONS)
 
     def all_told() -> bool:

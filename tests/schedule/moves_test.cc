@@ -1,0 +1,167 @@
+// What moves together with a volume, and when the scheduler switches its record.
+#include "cluster/schedule/moves.h"
+
+#include "cluster/schedule/data_balance.h"
+#include "cluster/schedule/move_plan.h"
+#include "tests/schedule/data_fixture.h"
+
+namespace keelson {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::Key;
+
+class MovesTest : public testing::DataFixture {
+ protected:
+  using Phase = model::Move::Phase;
+
+  MovesTest() {
+    for (const char* host : {"h1", "h2", "h3"})
+      cluster_.ChangeHost(host, [](model::HostInfo& info) { info.features[model::kMovesFeature]; });
+  }
+
+  static std::string Mount(const std::string& source) {
+    return absl::StrCat(R"({"type":")", source[0] == '/' ? "bind" : "volume", R"(","source":")",
+                        source, R"(","target":"/at/)", source, "\"}");
+  }
+
+  void UpOnFirstHost(const std::string& services) {
+    for (const char* host : {"h2", "h3"}) cluster_.Lose(host);
+    Up(services);
+    for (const char* host : {"h2", "h3"}) cluster_.Return(host);
+    for (const auto* const entry : cluster_.view().TasksOn("h1")) {
+      model::TaskStatus status = *entry->second.status;
+      status.running = status.ready();
+      cluster_.Say(entry->first, status);
+    }
+  }
+
+  absl::StatusOr<model::Move> Plan(const std::string& volume = "rows") const {
+    const auto move =
+        GatherMove(cluster_.view(), {volume}, schedule::Named::kByUser, cluster_.now());
+    return move.ok() ? schedule::AimMove(cluster_.view(), *move, "h2") : move;
+  }
+
+  const model::Move& Stored() const { return *cluster_.view().records().Find<model::Move>({"m"}); }
+
+  Phase Advance() {
+    for (int turn = 0; turn < 4; ++turn) {
+      cluster_.Make(schedule::ReconcileMoves(cluster_.view(), round_, cluster_.now()), 1);
+      cluster_.Settle();
+    }
+    return Stored().phase;
+  }
+
+  Phase Report(const std::string& host, const model::MoveReport& report) {
+    cluster_.Put(model::KeyFor<model::MoveReport>({"m", host}), ToJson(report));
+    return Advance();
+  }
+
+  void Request(const std::string& services = Service("db", Mount("rows"))) {
+    UpOnFirstHost(services);
+    cluster_.Put(model::KeyFor<model::Move>({"m"}), ToJson(Plan().value()));
+    cluster_.ChangeHost("h2", [](model::HostInfo& info) { info.volumes = {"rows"}; });
+  }
+
+  Phase Complete() {
+    Report("h1", {.sealed = round_});
+    return Report("h2", {.prepared = true, .complete = round_, .committed = true});
+  }
+
+  int64_t round_ = 1;
+};
+
+TEST_F(MovesTest, VolumesThatServicesUseTogetherMoveTogether) {
+  UpOnFirstHost(Service("db", Mount("rows")) + "," +
+                Service("dump", Mount("rows") + "," + Mount("dumps")) + "," +
+                Service("upload", Mount("dumps")) + "," + Service("other", Mount("else")));
+  EXPECT_THAT(Plan()->volumes, ElementsAre(Key("dumps"), Key("rows")));
+  EXPECT_EQ(Plan()->slots.size(), 3U);
+}
+
+TEST_F(MovesTest, AConstraintAgainstTheTargetRefusesTheMove) {
+  UpOnFirstHost(Service("db", Mount("rows"), On("h1")));
+  EXPECT_THAT(Plan().status().ToString(), HasSubstr("node.hostname == h1"));
+}
+
+TEST_F(MovesTest, AnOlderAgentRefusesTheMove) {
+  UpOnFirstHost(Service("db", Mount("rows")));
+  cluster_.ChangeHost("h2", [](model::HostInfo& info) { info.features.clear(); });
+  EXPECT_THAT(Plan().status().ToString(), HasSubstr("h2 is too old"));
+}
+
+TEST_F(MovesTest, TheServiceRunsDuringTheCopyAndStopsForTheLastPass) {
+  Request();
+  EXPECT_EQ(Advance(), Phase::kCopying);
+  EXPECT_EQ(HostOf("db"), "h1");
+  EXPECT_EQ(Report("h2", {.prepared = true}), Phase::kStopping);
+  EXPECT_THAT(cluster_.HostsOf("db"), IsEmpty());
+  EXPECT_EQ(Report("h1", {.sealed = round_}), Phase::kStopping);
+  EXPECT_EQ(Complete(), Phase::kDone);
+  EXPECT_EQ(HostOf("db"), "h2");
+  EXPECT_FALSE(Stored().keep_old);
+}
+
+TEST_F(MovesTest, ATargetThatLosesItsCapacityDuringTheCopyStopsNothing) {
+  Request(Service("db", Mount("rows"), R"(,"deploy":{"resources":{"reservations":{"cpus":1.5}}})"));
+  const auto running = cluster_.IdsOf("db");
+  cluster_.ChangeHost("h2", [](model::HostInfo& info) { info.cpus = 1; });
+  EXPECT_EQ(Report("h2", {.prepared = true}), Phase::kUndone);
+  EXPECT_EQ(cluster_.IdsOf("db"), running);
+}
+
+TEST_F(MovesTest, ReportsFromBeforeARestoreDoNotAllowTheSwitch) {
+  Request();
+  Report("h2", {.prepared = true, .complete = 1});
+  round_ = 2;
+  EXPECT_EQ(Report("h1", {.sealed = 1}), Phase::kStopping);
+  EXPECT_EQ(Complete(), Phase::kDone);
+}
+
+TEST_F(MovesTest, TheServiceReturnsToItsOldCopyIfTheTargetIsLost) {
+  Request();
+  Report("h2", {.prepared = true});
+  cluster_.Lose("h2");
+  EXPECT_EQ(Advance(), Phase::kUndone);
+  EXPECT_EQ(HostOf("db"), "h1");
+}
+
+TEST_F(MovesTest, AServiceThatFailsAfterTheSwitchKeepsTheOldCopyButDoesNotReturnToIt) {
+  Request();
+  cluster_.fails["db"] = cluster_.last_release();
+  EXPECT_EQ(Complete(), Phase::kDone);
+  EXPECT_TRUE(Stored().keep_old);
+  EXPECT_THAT(Stored().error.value_or(""), HasSubstr("shop/db/1 fails"));
+  EXPECT_EQ(HostOf("db"), "h2");
+}
+
+TEST_F(MovesTest, AMoveWaitsForARunningJob) {
+  Request();
+  cluster_.Run("shop", "dump", R"({"image":"a","volumes":[)" + Mount("rows") + "]}");
+  cluster_.Settle();
+  EXPECT_EQ(Report("h2", {.prepared = true}), Phase::kCopying);
+  cluster_.EndRun("shop", "dump");
+  EXPECT_EQ(Advance(), Phase::kStopping);
+}
+
+TEST_F(MovesTest, ACompletedServiceDoesNotRunAgain) {
+  cluster_.ends["seed"] = true;
+  Request(Service("db", Mount("rows")) + "," + Service("seed", Mount("rows")));
+  const auto completed = cluster_.IdsOf("seed");
+  EXPECT_EQ(Complete(), Phase::kDone);
+  EXPECT_EQ(cluster_.IdsOf("seed"), completed);
+}
+
+TEST_F(MovesTest, ADrainKeepsAnApplicationsVolumesTogetherAndLeavesItsHostPaths) {
+  UpOnFirstHost(Service("a", Mount("one")) + "," + Service("b", Mount("two")) + "," +
+                Service("c", Mount("/srv/c")));
+  const schedule::DataMoves plan = schedule::PlanEvacuation(cluster_.view(), "h1", cluster_.now());
+  ASSERT_EQ(plan.moves.size(), 2U);
+  EXPECT_EQ(plan.moves[0].to, plan.moves[1].to);
+  EXPECT_THAT(plan.staying, ElementsAre(Key("shop/c/1:/srv/c")));
+}
+
+}  // namespace
+}  // namespace keelson

@@ -30,7 +30,7 @@ class VolumeDisk {
     return directory_ + "/content/" + name;
   }
 
-  // Fails if Create would meet existing data. Returns a path on the disk that would hold the volume.
+  // Fails if Create would meet existing data. Returns a path on the volume's future disk.
   // `like` has the driver's options and the labels for a volume of the engine.
   absl::StatusOr<std::string> CheckVacant(const std::string& name, const model::Volume& record,
                                           const engine::Volume& like) const;

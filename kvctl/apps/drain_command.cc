@@ -45,8 +45,9 @@ ExitCode FollowDrain(Session& session, const std::string& host, const Evacuation
     return kFailed;
   }
   if (data.is_complete && moved == kOk) return kOk;
+  // Unused data that cannot move is no failure: scripts for release 8a4b631 rely on that.
   invocation.err() << "No container runs on " << host << ", but not all of its data has moved.\n";
-  return kFailed;
+  return moved;
 }
 
 ExitCode RunNodeDrain(Invocation& invocation) {
@@ -81,8 +82,8 @@ Command NodeDrainCommand() {
       .summary = "Move a host's containers and volumes to other hosts",
       .details =
           R"(A container without data stops once its replacement is ready. Volumes move as with `kvctl volume
-move`, so their services pause briefly. Host paths stay, with their containers. If anything stays,
---wait prints the reason and exits with 1. Run the command again to repeat a move that was undone.
+move`, so their services pause briefly. Host paths stay, with their containers. With --wait, the
+command exits with 1 if a container stays or a move fails. Run it again to repeat such a move.
 )",
       .examples = "  kvctl node drain h1 --wait\n",
       .flags = {{.name = "wait", .help = "wait until the host is empty", .fallback = "false"},

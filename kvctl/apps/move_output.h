@@ -21,7 +21,7 @@ Answer VolumeMovesTable(const std::vector<control::MoveStatus>& moves);
 absl::StatusOr<std::vector<std::string>> StartMoves(const Session& session,
                                                     std::vector<model::Move> moves);
 
-// Prints the progress and the results on stderr. kOk if the data has moved and its services are ready.
+// Prints the progress and the results on stderr. Returns kOk if all moves have succeeded.
 ExitCode FollowMoves(Session& session, const std::vector<std::string>& ids);
 
 }  // namespace keelson::kvctl

@@ -63,7 +63,6 @@ Background ViewCache::Watch() {
 void ViewCache::TrackProgress(const client::WatchBatch& batch) {
   using Kind = client::WatchBatch::Kind;
   if (batch.kind == Kind::kResyncBegin) {
-    view_.ForgetRevisions();
     if (!is_complete()) synced_.erase(batch.target);
     return;
   }
@@ -75,6 +74,8 @@ void ViewCache::TrackProgress(const client::WatchBatch& batch) {
   // A quorum confirms the initial state. Changes may come from a member that lags, so their lower
   // revisions do not prove a restore.
   if (is_state && model::WasRestoredOrReset(epoch_, now)) {
+    // Only once for all targets: the scheduler's transactions compare these revisions.
+    view_.ForgetRevisions();
     synced_.clear();
     epoch_ = now;
     reached_ = 0;

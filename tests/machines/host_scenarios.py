@@ -75,7 +75,9 @@ def cgroup_v2(cluster: Cluster, _: int) -> str:
     with web_servers(cluster):
         limits = in_container(cluster, "h1", "cat", "/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/cpu.max")
         require(limits.split() == [str(MEMORY_LIMIT), "50000", "100000"], f"the limits are {limits}")
-        print(cluster.json("stats", "-p", "web", "--no-stream"))
+        usage = [one["usage"] for one in cluster.json("stats", "-p", "web", "--no-stream")["services"]]
+        require(len(usage) == len(PORTS) and all(one and 0 < one["memory_bytes"] < MEMORY_LIMIT for one in usage),
+                f"kvctl stats reports {usage}")
     return ""
 
 

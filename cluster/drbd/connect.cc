@@ -60,12 +60,12 @@ std::optional<std::string> AddressField(uint16_t type, const std::string& addres
   return net::MakeAttribute(type, BytesOf(endpoint));
 }
 
-// DRBD drops a silent peer after 1 + 1.5 s, and a peer whose disk hangs after 5 x 2 s.
+// DRBD drops a silent peer after 1 + 1 s, and a peer whose disk hangs after 5 x 2 s.
 std::string NetOptions(const mirror::Peering& peering) {
   return absl::StrCat(TextField(kSecret, peering.secret), TextField(kSecretHash, "sha256"),
                       TextField(kVerifyHash, "sha1"), NumberField(kProtocol, kProtocolC),
                       NumberField(kConnectSeconds, 2), NumberField(kPingSeconds, 1),
-                      NumberField(kPingTimeoutTenths, 15), NumberField(kRequestTenths, 20),
+                      NumberField(kPingTimeoutTenths, 10), NumberField(kRequestTenths, 20),
                       NumberField(kRequestTimeouts, 5), NumberField(kMaxBuffers, 8192),
                       net::MakeAttribute(kDiscardOwnData, BytesOf(peering.discard_own_data)));
 }

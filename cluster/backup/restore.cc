@@ -52,7 +52,7 @@ void NoteRestored(Run& run, const RestoreGroup& group, const std::set<std::strin
   for (const auto& [name, volume] : group.volumes) {
     run.request().results.push_back({name, move.to, volume.backup});
     const model::Volume& next = move.volumes.at(name).next;
-    if (existing.contains(name)) {
+    if (existing.contains(name) && !IsPartOfAnother(move, name)) {
       run.request().notes.push_back(absl::StrCat(
           "the former data on ", move.to, " stays as ",
           SetAsideName(next.kind == model::DataKind::kHostPath ? next.path : name, next)));

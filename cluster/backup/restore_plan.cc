@@ -77,6 +77,45 @@ absl::Status CheckRestorable(const RestoreScope& scope, const std::string& name,
   return absl::OkStatus();
 }
 
+// Each slot has its own record of a host path. Naming one also names those of the same files.
+absl::Status NameInnerPaths(const RestoredVolumes& volumes, std::set<std::string>* named) {
+  for (const auto& [outer_name, outer] : volumes) {
+    if (!named->contains(outer_name) || outer.into.data.kind != DataKind::kHostPath) continue;
+    for (const auto& [name, inner] : volumes) {
+      if (inner.into.data.kind != DataKind::kHostPath ||
+          inner.backup.record.host != outer.backup.record.host ||
+          !model::IsAtOrBelow(inner.into.data.path, outer.into.data.path))
+        continue;
+      if (outer.backup.method == model::BackupMethod::kDump &&
+          inner.into.data.path != outer.into.data.path)
+        return absl::FailedPreconditionError(absl::StrCat(
+            "the dump of ", outer_name, " would also replace ", name, "; restore it with restic"));
+      named->insert(name);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Paths that were on different hosts hold different data, and cannot share one host.
+absl::Status CheckPathsApart(const std::vector<RestoreGroup>& groups) {
+  std::vector<std::pair<const RestoreGroup*, std::string>> paths;
+  for (const RestoreGroup& group : groups) {
+    for (const auto& [name, volume] : group.move.volumes) {
+      if (volume.next.kind != DataKind::kHostPath) continue;
+      for (const auto& [other, path] : paths) {
+        if (other == &group || other->move.to != group.move.to ||
+            !model::PathsOverlap(path, volume.next.path))
+          continue;
+        return absl::FailedPreconditionError(absl::StrCat("two hosts' copies of ", path,
+                                                          " would meet on ", group.move.to,
+                                                          "; restore them one by one with --host"));
+      }
+      paths.emplace_back(&group, volume.next.path);
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const Catalog& complete,
                                               model::BackupRequest* request) {
   RestoredVolumes volumes = MatchBackups(scope, complete, request->backup);
@@ -93,6 +132,7 @@ absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const C
     if (request->volumes.empty() && !volumes.contains(name))
       request->notes.push_back(name + has_none + ", and stays as it is");
   }
+  if (absl::Status status = NameInnerPaths(volumes, &request->volumes); !status.ok()) return status;
   std::erase_if(volumes, [&](const auto& entry) {
     if (!request->volumes.empty()) return !request->volumes.contains(entry.first);
     if (!IsHostsOwn(entry.second.into)) return false;
@@ -260,7 +300,18 @@ absl::StatusOr<std::vector<RestoreGroup>> PlanRestore(const RestoreScope& scope,
     if (absl::Status status = CheckUnchanged(scope.view, group.move); !status.ok()) return status;
     groups.push_back(std::move(group));
   }
+  if (absl::Status status = CheckPathsApart(groups); !status.ok()) return status;
   return groups;
+}
+
+bool IsPartOfAnother(const model::Move& move, const std::string& name) {
+  const model::Volume& inner = move.volumes.at(name).next;
+  return inner.kind == model::DataKind::kHostPath &&
+         absl::c_any_of(move.volumes, [&](const auto& other) {
+           const model::Volume& outer = other.second.next;
+           return outer.kind == inner.kind && model::IsAtOrBelow(inner.path, outer.path) &&
+                  (inner.path != outer.path || other.first < name);
+         });
 }
 
 absl::Status CheckUnchanged(const model::ClusterView& view, const model::Move& move) {

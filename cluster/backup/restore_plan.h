@@ -58,6 +58,9 @@ inline std::string SetAsideName(const std::string& name, const model::Volume& ne
   return name + ".before-" + model::BackupName(next.generation);
 }
 
+// Whether the files of this host path arrive with those of another one.
+bool IsPartOfAnother(const model::Move& move, const std::string& name);
+
 // Fails if a volume of `move` has another generation than at the planning, or is being moved.
 absl::Status CheckUnchanged(const model::ClusterView& view, const model::Move& move);
 

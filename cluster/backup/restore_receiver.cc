@@ -218,6 +218,7 @@ client::Future<client::Done> RestoreReceiver::ForEachVolume(agent::SharedMoveWor
                                                                 const) {
   return workers_.Run([this, shared = std::move(work), step] {
     for (const auto& [name, volume] : shared->move.volumes) {
+      if (IsPartOfAnother(shared->move, name)) continue;
       if (absl::Status status = (Placement(site_, *shared, name).*step)(); !status.ok())
         return status;
     }

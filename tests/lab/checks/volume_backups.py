@@ -10,7 +10,8 @@ from lab.check import check
 from lab.checks.people import authentication
 from lab.cluster import HOSTS, Lab
 from lab.commands import Done, require, wait_until
-from lab.project import Project, ids
+from lab.host import AGENT_DATA, HOST_TOKEN
+from lab.project import Project, ids, on
 
 ALL_KINDS = """\
   db:
@@ -157,7 +158,7 @@ def dumps_and_drills(lab: Lab, _: int) -> str:
     volume(project, "restore", "--all", "--backup", good["backup"], "--host", other_than(good["host"]))
     require(sh(project, "md5sum /rows/*") == digest, "the dump was not loaded whole")
     wait_until("the trials have left nothing", lambda: len(project.containers()) == 1 and not any(
-        host.sh("ls /var/lib/*/backup/runs", check=False).stdout for host in lab.hosts), 30)
+        host.sh(f"ls {AGENT_DATA}/backup/runs", check=False).stdout for host in lab.hosts), 30)
     return "2 drills"
 
 
@@ -261,6 +262,50 @@ volumes: {{rows: {{x-backup: {{target: directory, schedule: manual, method: {met
 @check("backup-agent-dies", "a pause and a stop end without the agent, and the next backup works")
 def agent_dies(lab: Lab, _: int) -> str:
     add_target(lab)
-    interrupt(lab, "snapshot", "rsync", "ls /var/lib/*/backup-notes/paused/* > /dev/null 2>&1")
-    interrupt(lab, "stop", "restic", "ls /var/lib/*/backup-notes/stopped/* > /dev/null 2>&1")
+    interrupt(lab, "snapshot", "rsync", f"ls {AGENT_DATA}/backup-notes/paused/* > /dev/null 2>&1")
+    interrupt(lab, "stop", "restic", f"ls {AGENT_DATA}/backup-notes/stopped/* > /dev/null 2>&1")
     return "2 methods"
+
+
+SHARED_PATH = """\
+  db: {<<: *base, volumes: ["/srv/common:/path", "rows:/rows"], ON_H3}
+  twin: {<<: *base, volumes: ["/srv/common:/path"], ON_H3}
+  inner: {<<: *base, volumes: ["/srv/common/in:/path/in"], ON_H3}
+  reader: {<<: *base, volumes: ["/srv/common:/path:ro"], ON_H3}
+volumes: {rows: {}}
+x-backup: {target: directory, schedule: manual, max_pause: 8s}
+""".replace("ON_H3", on("h3"))
+
+
+@check("backup-plain-host", "a host that is no manager restores a shared path from another disk, and limits a pause",
+       spoils=True)
+def plain_host(lab: Lab, _: int) -> str:
+    add_target(lab)
+    host = lab["h3"]
+    host.kill("kvagent")
+    wait_until("h3 is lost", lambda: "h3" not in lab.ready_hosts(), 60)
+    lab.kvctl("node", "rm", "h3")
+    host.sh(f"rm -r {AGENT_DATA}; mkdir -p {AGENT_DATA}/backup /srv/common/in; mount -t tmpfs tmpfs {AGENT_DATA}/backup")
+    host.write(HOST_TOKEN, lab.kvctl("token", "create", "--role", "host").stdout, 0o600)
+    host.start_agent()
+    lab.wait_until_ready()
+    project = Project(lab, "common", SHARED_PATH)
+    project.up()
+    with authentication(lab, project.name):
+        sh(project, "echo one | tee /path/in/x /rows/x")
+        wrapper = hang_when(lab, "h3", "rsync", f"ls {AGENT_DATA}/backup-notes/paused/* > /dev/null 2>&1")
+        lab.user.start("backup", "kvctl", "volume", "backup", "-p", project.name)
+        wait_until("the containers pause", host.path("/run/hangs").exists, 120)
+        wait_until("the pause ends", lambda: project.kvctl("exec", "-T", "db", "true", check=False).returncode == 0, 60)
+        wrapper.unlink()
+        wait_until("the backup names the limit", lambda: "max_pause" in lab.user.news("backup"), 60)
+        volume(project, "backup")
+        sh(project, "echo two > /path/in/x")
+        volume(project, "restore", "common/db/1:/srv/common", "common/twin/1:/srv/common")
+        for service in ("db", "twin", "inner", "reader"):
+            require(sh(project, "cat /path/in/x", service) == "one\n", f"{service} does not see the restored path")
+        project.kvctl("down", "--volumes")
+        lab.kvctl("volume", "restore", "-p", project.name, "common_rows")
+        project.up()
+        require(sh(project, "cat /rows/x") == "one\n", "a removed volume was not restored")
+    return "4 services"

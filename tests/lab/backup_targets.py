@@ -77,7 +77,7 @@ def s3(lab: Lab) -> Target:
     key, secret, port = "lab-key", "lab-secret-5e1c07", 9000
     lab.user.run("mkdir", "-p", "/srv/s3/backups")
     lab.user.start("s3", lab.user.install(_rclone()), "serve", "s3", "/srv/s3", "--addr",
-                   f"{USER_ADDRESS}:{port}", "--auth-key", f"{key},{secret}", "--dir-cache-time", "0s")
+                   f"{USER_ADDRESS}:{port}", "--auth-key", f"{key},{secret}")
     _wait_for_port(lab, port)
     return Target(lab, "s3", f"s3:http://{USER_ADDRESS}:{port}/backups", "/srv/s3/backups",
                   variables={"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret})

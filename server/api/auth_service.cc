@@ -1,8 +1,10 @@
 #include "server/api/auth_service.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/access.pb.h"
@@ -97,6 +99,18 @@ std::string NewSecret(const Random& random) {
   return secret;
 }
 
+// "$2a$10$" and 53 characters, in base64.
+bool IsEncodedBcryptHash(const std::string& encoded) {
+  std::string hash;
+  if (!absl::Base64Unescape(encoded, &hash) || hash.size() != 60) return false;
+  const std::string version = hash.substr(0, 4);
+  const std::string cost = hash.substr(4, 2);
+  const auto is_digit = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '/'; };
+  return (version == "$2a$" || version == "$2b$" || version == "$2y$") && cost >= "04" &&
+         cost <= "31" && absl::ascii_isdigit(cost[1]) && hash[6] == '$' &&
+         std::all_of(hash.begin() + 7, hash.end(), is_digit);
+}
+
 }  // namespace
 
 void AuthService::AddTo(Methods& methods) {
@@ -154,6 +168,9 @@ void AuthService::AddPasswords(Methods& methods) {
           return Change<etcdserverpb::AuthUserAddResponse>(node_, call, change);
         }
         if (request.password() == backup_targets::kPasswordIsHashed) {
+          if (!IsEncodedBcryptHash(request.hashedpassword())) {
+            return Answer(*call, absl::InvalidArgumentError("keelson: not a hash of bcrypt"));
+          }
           add->set_hashedpassword(request.hashedpassword());
           return Change<etcdserverpb::AuthUserAddResponse>(node_, call, change);
         }

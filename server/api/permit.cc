@@ -51,6 +51,15 @@ class LeaseWalk {
   int on_loop_ = 0;
 };
 
+// Adds the keys that only the scheduler leader writes, if the caller is that leader.
+void AddKeysOfSchedulerLeader(Node& node, const CallContext& context, KeySet* allowed) {
+  const auto caller = node.callers().Recognise(context);
+  if (!caller.ok() || caller->role != "manager") return;
+  const auto leader = node.View()->Get(kSchedulerKey);
+  if (!leader.ok() || *leader == nullptr || (*leader)->value != caller->identity) return;
+  allowed->Add(KeysOfHost(caller->identity, caller->role, /*places=*/true).writes);
+}
+
 }  // namespace
 
 absl::Status CheckCaller(Node& node, const CallContext& context,
@@ -65,16 +74,18 @@ void WhenLeasesChecked(Node& node, const Lifetime& owner, const std::shared_ptr<
                        std::vector<int64_t> leases, LeaseUse use,
                        std::function<void(const absl::Status&)> done) {
   std::optional<KeySet> allowed;  // none: all
-  const absl::Status status =
-      CheckCaller(node, call->context(), [&allowed, use](const Judge& judge) {
-        absl::Status refusal;
-        const KeySet* const keys = judge.AllowedKeys(use == LeaseUse::kWrite, &refusal);
-        if (keys == nullptr) return refusal;
-        allowed = *keys;
-        // What a host has claimed is on its lease.
-        if (judge.IsHost()) allowed->Add(ClaimsOfHosts());
-        return refusal;
-      });
+  const absl::Status status = CheckCaller(node, call->context(), [&](const Judge& judge) {
+    absl::Status refusal;
+    const KeySet* const keys = judge.AllowedKeys(use == LeaseUse::kWrite, &refusal);
+    if (keys == nullptr) return refusal;
+    allowed = *keys;
+    // What a host has claimed is on its lease.
+    if (judge.IsHost()) {
+      allowed->Add(ClaimsOfHosts());
+      AddKeysOfSchedulerLeader(node, call->context(), &*allowed);
+    }
+    return refusal;
+  });
   const auto everything = storage::KeyRange::From(std::string_view("\0", 1));
   if (!status.ok() || !allowed || allowed->Covers(everything)) return done(status);
   const auto walk =

@@ -124,7 +124,8 @@ class SecretsTest : public ::testing::Test {
   }
 
   std::unique_ptr<client::Client> JoinAs(const std::string& role) const {
-    return Join(role + "1", admin_->authority().CreateToken(role, absl::Minutes(5))->token);
+    return Join(role == "user:eve" ? "eve" : role + "1",
+                admin_->authority().CreateToken(role, absl::Minutes(5))->token);
   }
 
   // Returns the target's secrets. The content of each is the name of its field.
@@ -197,13 +198,13 @@ TEST_F(SecretsTest, OnlyAHostWithAContainerThatUsesASecretReadsIt) {
 TEST_F(SecretsTest, EachRoleOpensOnlyItsSecretsOfATarget) {
   const std::vector<client::SealedSecret> sealed = AddTarget();
   size_t allowed = 0;
-  for (const char* role : {"host", "manager", "admin"}) {
+  for (const char* role : {"user:eve", "host", "manager", "admin"}) {
     const auto caller = JoinAs(role);
-    ++allowed;
     for (size_t i = 0; i < sealed.size(); ++i) {
       EXPECT_EQ(client::Secrets(caller->kv().core()).OpenAsync(sealed[i]).Get().ok(), i < allowed)
           << role << i;
     }
+    ++allowed;
   }
 }
 
@@ -226,6 +227,27 @@ TEST_F(SecretsTest, AManagerTakesSnapshotsOnlyWhileThereIsATarget) {
   AddTarget();
   EXPECT_EQ(manager->maintenance().Snapshot(url_, discard), absl::OkStatus());
   EXPECT_TRUE(absl::IsPermissionDenied(JoinAs("host")->maintenance().Snapshot(url_, discard)));
+}
+
+TEST_F(SecretsTest, AUserIsNotAddedWithAMalformedHash) {
+  const client::Recovery recovery(admin_->kv().core());
+  EXPECT_TRUE(absl::IsInvalidArgument(recovery.AddUserWithHash("eve", "")));
+  EXPECT_TRUE(
+      absl::IsInvalidArgument(recovery.AddUserWithHash("eve", "$2a$99$" + std::string(53, 'a'))));
+  EXPECT_EQ(recovery.AddUserWithHash("eve", "$2a$10$" + std::string(53, 'a')), absl::OkStatus());
+}
+
+TEST_F(SecretsTest, OnlyTheSchedulerLeaderRenewsTheLeaseOfItsOrders) {
+  Kvctl({"user", "add", "root:word"});
+  Kvctl({"auth", "enable"});
+  const auto manager = JoinAs("manager");
+  const auto lease = manager->leases().Grant(600);
+  ASSERT_TRUE(lease.ok() && manager->kv().Put("/keelson/scheduler", "manager1").ok());
+  ASSERT_TRUE(
+      manager->kv().Put("/keelson/allocations/h1/backups/a", "", {.lease = lease->id}).ok());
+  EXPECT_EQ(manager->leases().RenewOnce(lease->id).status(), absl::OkStatus());
+  Kvctl({"del", "/keelson/scheduler"});
+  EXPECT_TRUE(absl::IsPermissionDenied(manager->leases().RenewOnce(lease->id).status()));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ class Recovery {
 
   // For managers: the key of the secret `name`, which only the recovery key of `target` opens.
   absl::StatusOr<std::string> SealedKey(const std::string& name, const std::string& target) const;
-  // Returns the content of `secret`. Needs no cluster. DataLoss if the three do not belong together.
+  // Returns the content of `secret`. Needs no cluster. DataLoss if the three do not match.
   static absl::StatusOr<std::string> OpenSecret(const SealedSecret& secret,
                                                 const std::string& sealed_key,
                                                 const std::string& recovery_key);

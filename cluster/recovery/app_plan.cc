@@ -49,8 +49,12 @@ VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& a
       continue;  // Its owner restores it. Until then, its record holds this application back.
     } else if (volumes.contains(name)) {
       plan.restored[name] = volumes.at(name);
+      plan.lost[name] = volumes.at(name).backup.record;
     } else {
       plan.lacking.insert(name);
+      const model::SlotId& slot = volume.mounts.begin()->first;
+      if (!slot.is_global())
+        plan.lost[name] = {"unknown", slot, volume.data.kind, volume.data.path, 1};
     }
   }
   return plan;

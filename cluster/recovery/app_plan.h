@@ -17,6 +17,7 @@ struct VolumePlan {
   VolumeSources restored = {};
   std::set<std::string> empty = {};    // As the user has asked, or ephemeral.
   std::set<std::string> lacking = {};  // These have no backup, so the application must not start.
+  std::map<std::string, model::Volume> lost = {};  // Records for `restored` and `lacking`.
 };
 VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& application,
                        const VolumeSources& volumes, const std::set<std::string>& new_volumes);

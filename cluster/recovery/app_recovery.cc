@@ -199,8 +199,8 @@ absl::Status RecoverApplication(const control::Context& context, api::HostClient
     return absl::OkStatus();
   }
   absl::Status status;
-  for (const auto& [name, source] : plan.volumes.restored) {
-    if (status.ok()) status = MarkLost(context.client.kv(), name, source.backup.record);
+  for (const auto& [name, record] : plan.volumes.lost) {
+    if (status.ok()) status = MarkLost(context.client.kv(), name, record);
   }
   if (status.ok() && present == nullptr) status = StoreStopped(context, agents, request, plan);
   if (status.ok()) status = AllowEmptyVolumes(context, plan, *view);

@@ -8,6 +8,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/mirror.h"
 #include "cluster/recovery/app_recovery.h"
 #include "cluster/recovery/target_admin.h"
 #include "cluster/targets/records.h"
@@ -17,7 +18,7 @@ namespace {
 
 // The keys of users, and the settings of the cluster that do not depend on its secret.
 bool IsCopied(const std::string& key) {
-  if (!IsClusterKey(key)) return true;
+  if (!IsClusterKey(key) || key == model::kDefaultCopiesKey) return true;
   return key.starts_with(absl::StrCat(cluster_keys::kSettings, "_/")) &&
          !key.starts_with(model::BackupTarget::kKeys) && key != model::RecoveryState::kKeys &&
          key != model::StoreBackupRequest::kKeys;
@@ -151,7 +152,7 @@ class ClusterRecovery {
     return absl::OkStatus();
   }
 
-  // Authentication is on before the keys arrive, and volumes have records before anything can start.
+  // Authentication is on before the keys arrive, and volumes have records before anything starts.
   absl::Status RestoreStore() {
     absl::Status status = SaveState();
     for (const auto& [name, record] : saved().resources().volumes()) {
@@ -165,7 +166,7 @@ class ClusterRecovery {
     if (status.ok()) status = store_.CopyAccess(context_.client, request_.report);
     const auto count = status.ok() ? store_.CopyKeys(kv_, IsCopied) : status;
     if (!count.ok()) return count.status();
-    Report("store: restored ", *count, " keys and settings");
+    Report("store: restored the keys and settings (", *count, ")");
     state_.has_store = true;
     return SaveState();
   }

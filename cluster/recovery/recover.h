@@ -24,7 +24,7 @@ struct RecoveryRequest {
 // For each application that was not skipped: OK if it is ready, or stopped as it was.
 using RecoveryResult = std::map<model::AppId, absl::Status>;
 
-// Blocks. After an error or an interruption, the next call continues. Data that has been restored is
+// Blocks. After an error or an interruption, the next call continues. Restored data is
 // never restored again. `agents` may be null in a dry run.
 absl::StatusOr<RecoveryResult> Recover(const control::Context& context, api::HostClient* agents,
                                        RecoveryRequest request);

@@ -8,7 +8,7 @@
 
 namespace keelson::recovery {
 
-// Uploads the files and images in `directory`, and the secrets, sealed anew for this cluster. Returns
+// Uploads the files and images in `directory`, and the secrets, sealed for this cluster. Returns
 // the release that refers to them, and does not store it. Blocks.
 absl::StatusOr<model::Release> ImportRelease(const control::Context& context,
                                              api::HostClient& agents, const std::string& directory,

@@ -123,7 +123,8 @@ absl::Status SavedStore::CopyAccess(const client::Client& client, const Reporter
     return CopyUser(client, user, exists);
   });
   if (!status.ok()) return status;
-  report(absl::StrCat("store: restored ", users_.size(), " users and ", roles_.size(), " roles"));
+  report(absl::StrCat("store: restored the users (", users_.size(), ") and roles (", roles_.size(),
+                      ")"));
   if (!authenticates_) return absl::OkStatus();
   report("store: switching authentication on");
   return access.Enable().status();

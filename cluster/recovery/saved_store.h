@@ -1,4 +1,4 @@
-// Reads a snapshot of the store through `kvd snapshot dump`, and copies its content to a running cluster.
+// Reads a snapshot of the store through `kvd snapshot dump`, and copies its content to a cluster.
 #pragma once
 
 #include <functional>

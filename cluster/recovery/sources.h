@@ -1,4 +1,4 @@
-// The backups in the targets of a recovery file, as the admin's machine reads them. All of it blocks.
+// The backups in the targets of a recovery file, as the admin's machine reads them. Calls block.
 #pragma once
 
 #include <map>

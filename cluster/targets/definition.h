@@ -16,7 +16,7 @@ struct Definition {
   std::string recovery_key = {};  // Opens the secrets in a backup.
   restic::Credentials credentials = {};
 
-  // The repositories of the target. InvalidArgument if the location or the credentials are unusable.
+  // Its repositories. InvalidArgument if the location or the credentials are unusable.
   absl::StatusOr<restic::Access> OfApplication(const std::string& app) const;
   absl::StatusOr<restic::Access> OfCluster() const;
   absl::StatusOr<restic::Access> OfTests() const;

@@ -64,6 +64,7 @@ TEST_F(AppPlans, ChooseTheReleaseOfTheDataEvenIfItsNumberWasReused) {
 TEST_F(AppPlans, StartOnlyEphemeralAndNamedVolumesEmpty) {
   const VolumePlan plan = PlanVolumes(saved_, application_, {}, {});
   EXPECT_EQ(plan.lacking, std::set<std::string>{"shop_rows"});
+  EXPECT_TRUE(plan.lost.contains("shop_rows")) << "a record keeps `kvctl start` off it";
   EXPECT_EQ(plan.empty, std::set<std::string>{"shop_cache"});
   EXPECT_TRUE(PlanVolumes(saved_, application_, {}, {"shop_rows"}).lacking.empty());
 }

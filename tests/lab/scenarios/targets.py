@@ -82,7 +82,7 @@ def sftp(programs: Path) -> str:
             refused(dataclasses.replace(target, flags=flags).add(check=False), words)
         use(target)
         lab.user.sh("head -c 9m /dev/zero > /srv/sftp/filler", check=False)
-        refused(lab.kvctl("cluster", "backup", check=False, timeout=400), "no space")
+        refused(lab.kvctl("cluster", "backup", check=False, timeout=400), "disk is full")
         lab.user.run("rm", "/srv/sftp/filler")
         lab.kvctl("cluster", "backup")
         lab.user.kill("sftp")

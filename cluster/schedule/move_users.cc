@@ -86,11 +86,14 @@ bool MustShareHost(const DataUser& a, const DataUser& b) {
          absl::c_linear_search(b.service.beside, a.service.name);
 }
 
-// After `kvctl down`, only the records show which volumes belong together.
+// After `kvctl down`, any two volumes of an application may belong to one container.
 bool BelongsToMoved(const model::ClusterView& view, const model::Volume& volume,
                     const model::Move& move) {
   return absl::c_any_of(move.volumes, [&](const auto& entry) {
     const model::Volume& moved = entry.second.next;
+    if (moved.owner.app() == volume.owner.app() &&
+        ActiveApplication(view, moved.owner.app()) == nullptr)
+      return true;
     if (moved.owner == volume.owner && DesiredSpecOf(view, volume.owner) == nullptr) return true;
     return moved.kind == model::DataKind::kHostPath && volume.kind == moved.kind &&
            model::PathsOverlap(moved.path, volume.path);

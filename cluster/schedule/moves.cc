@@ -100,7 +100,10 @@ class MoveController {
   void StopIfPrepared(int64_t round) {
     if (!ReportOf(move_.to).prepared || model::FindJobOn(view_, move_)) return;
     // The applications may have changed since the request.
-    AddUsers(view_, &move_);
+    const std::set<std::string> others = AddUsers(view_, &move_);
+    if (!others.empty() && move_.kind == model::Move::Kind::kCopy)
+      return Enter(Phase::kUndone,
+                   "its services have begun to use " + *others.begin() + "; try again");
     if (const auto after = ForecastMove(view_, move_, now_); !after.ok())
       return Enter(Phase::kUndone, std::string(after.status().message()));
     move_.round = round;

@@ -81,6 +81,14 @@ TEST_F(MovesTest, VolumesThatServicesUseTogetherMoveTogether) {
   EXPECT_EQ(Plan()->slots.size(), 3U);
 }
 
+TEST_F(MovesTest, TheVolumesOfAnApplicationThatIsDownStayTogether) {
+  UpOnFirstHost(Service("a", Mount("rows")) + "," +
+                Service("b", Mount("rows") + "," + Mount("dumps")));
+  cluster_.Down("shop");
+  cluster_.Settle();
+  EXPECT_THAT(Plan()->volumes, ElementsAre(Key("dumps"), Key("rows")));
+}
+
 TEST_F(MovesTest, AConstraintAgainstTheTargetRefusesTheMove) {
   UpOnFirstHost(Service("db", Mount("rows"), On("h1")));
   EXPECT_THAT(Plan().status().ToString(), HasSubstr("node.hostname == h1"));

@@ -282,6 +282,13 @@ std::optional<std::string> VolumeLedger::AwaitedHost() {
 }
 
 void VolumeLedger::OnViewChanged(bool restored) {
+  if (restored) {
+    // The former store may have accepted the proposal of a host that has not reported yet.
+    const LedgerState before = state_;
+    std::erase_if(state_.volume_records,
+                  [](const auto& one) { return one.second.proposed.has_value(); });
+    Commit(before);
+  }
   // A host that counts as having reported must have named the hosts that it awaits.
   UpdateGuard(restored);
   if (restored || parts_.report.info().reporting_since == 0) {

@@ -157,6 +157,7 @@ std::map<std::string, model::Volume> DecideVolumes(const Situation& situation) {
     model::Volume& next = changes[name] = volume;
     next.host = host;
     next.adopted = false;
+    next.copied = true;
     // Not the time: a later generation that a restored store has forgotten must stay newer.
     ++next.generation;
   }

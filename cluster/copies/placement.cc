@@ -74,7 +74,9 @@ std::optional<std::string> MirrorPlacement::ImageObjection(const std::string& ho
   const model::MirrorReport* const report = FindMirrorReport(view_, name_, host);
   const int64_t own = report != nullptr ? report->image_bytes : 0;
   for (const auto& [volume, record] : volumes_) {
-    if (own == 0 && state.info->HasVolume(volume)) return "has an outdated copy of " + volume;
+    const bool is_alias = report != nullptr && report->volumes.contains(volume);
+    if (own == 0 && !is_alias && state.info->HasVolume(volume))
+      return "has an outdated copy of " + volume;
   }
   const int64_t available = FindMirrorHost(view_, host)->free_bytes + own;
   if (available >= mirror_.bytes) return std::nullopt;

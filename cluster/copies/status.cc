@@ -167,7 +167,7 @@ Warning WarningOf(const model::ClusterView& view, Conversion conversion) {
   std::string progress;
   if (const auto id = FindMoveOf(view, *conversion.volumes.begin())) {
     const auto* const report = view.records().Find<model::MoveReport>({*id, conversion.host});
-    if (report != nullptr && report->total > 0)
+    if (report != nullptr && report->total >= (1 << 20))
       progress = absl::StrCat(": ", SizeText(report->bytes), " of ", SizeText(report->total));
   } else if (const auto name = OpenMirrorOf(view, conversion.app, conversion.host)) {
     const MirrorStatus status = StatusOf(view, *name);

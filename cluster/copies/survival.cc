@@ -88,6 +88,7 @@ Survival ForecastSurvival(const model::ClusterView& view, const model::AppId& ap
       if (record.host != host) continue;
       if (record.mirror) record.host = mirrors.at(*record.mirror).copy.value_or(host);
       record.adopted = false;
+      record.copied = true;
       ++record.generation;
       if (record.host != host) Suppose(failed, model::VolumeKey(name), ToJson(record));
     }

@@ -8,6 +8,23 @@
 #include "cluster/mirror/saved_mirrors.h"
 
 namespace keelson::mirror {
+namespace {
+
+// A member of the store often dies together with a copy. With these reads the client has turned to
+// another member by the time that DRBD suspends writes for the fence.
+Background ProbeStore(const Context& context, const Replicas& replicas) {
+  const auto key = client::KeyRange::Key(cluster_keys::kScheduler);
+  const client::GetOptions options{.count_only = true};
+  const client::CallOptions call{.timeout = absl::Seconds(2)};
+  const auto is_mounted = [](const auto& entry) { return entry.second->contents() != nullptr; };
+  while (true) {
+    KEELSON_AWAIT(context.loop().Sleep(absl::Milliseconds(500)));
+    if (std::any_of(replicas.begin(), replicas.end(), is_mounted))
+      KEELSON_AWAIT(context.client.kv().GetAsync(key, options, call));
+  }
+}
+
+}  // namespace
 
 MirrorAgent::MirrorAgent(Context context)
     : context_(std::move(context)),
@@ -51,6 +68,7 @@ void MirrorAgent::Start() {
   scope_.Spawn(Probe());
   scope_.Spawn(Run());
   scope_.Spawn(FetchImages());
+  scope_.Spawn(ProbeStore(context_, replicas_));
 }
 
 Background MirrorAgent::Probe() {

@@ -7,6 +7,7 @@
 #include "cluster/copies/controller.h"
 #include "cluster/copies/status.h"
 #include "cluster/copies/transitions.h"
+#include "cluster/model/inventory.h"
 #include "cluster/model/move.h"
 
 namespace keelson::mirror {
@@ -167,6 +168,12 @@ bool MirroredVolumes::IsObsolete(const std::string& volume, const std::string& m
       replica != replicas_.end() ? &replica->second->saved().record : nullptr;
   // The engine would create an empty volume for a container whose creation is under way.
   if (IsPreparing(record != nullptr ? std::optional(record->app) : std::nullopt)) return false;
+  // A completed container stays on its host, and the engine keeps its volumes.
+  for (const auto& [id, allocation] : context_.host.local_state().allocations) {
+    for (const model::DataMount& mount : AllDataOf(context_.view(), allocation)) {
+      if (mount.name == volume && mount.kind != model::DataKind::kProjectDirectory) return false;
+    }
+  }
   if (Mounted(mirror) != nullptr) return !Holds(mirror, volume);
   return record == nullptr || record->removed || record->primary != context_.name();
 }

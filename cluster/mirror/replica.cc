@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/mirror/device_calls.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/move.h"
 
 namespace keelson::mirror {
 
@@ -22,7 +23,7 @@ Background Replica::Run() {
   while (!forgotten_) {
     KEELSON_AWAIT_RESULT(changed, Reconcile());
     const bool is_active = changed.value_or(false) || hanging_ || saved_.record.handing_over;
-    if (!forgotten_) KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(is_active ? 50 : 400)));
+    if (!forgotten_) KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(is_active ? 50 : 250)));
   }
 }
 
@@ -125,7 +126,8 @@ void Replica::NoteResult(Step step, const absl::Status& result) {
   if (step != Step::kResume)
     retry_at_[step] = context_.loop().Now() + absl::Seconds(is_costly ? 10 : 1);
   const std::string error = absl::StrCat("can't ", what, ": ", result.message());
-  if (std::exchange(error_, error) == error) return;
+  // The cause may vary with each attempt.
+  if (std::exchange(error_, error).value_or("").starts_with("can't " + what)) return;
   context_.log.Warn("can't change a mirror",
                     JsonObject().Text("mirror", name_).Text("error", error));
 }
@@ -237,7 +239,11 @@ const Contents* Replica::contents() const {
 void Replica::RetireIfEmpty() {
   constexpr absl::Duration kKeptEmpty = absl::Seconds(30);
   if (contents() == nullptr || !contents_->empty() || changing_ > 0) return empty_since_.reset();
-  if (!empty_since_) empty_since_ = context_.loop().Now();
+  const bool awaits_volumes =
+      absl::c_any_of(context_.view().records().Of<model::Move>(), [this](const auto& move) {
+        return !move.second.is_finished() && move.second.apps().contains(saved_.record.app);
+      });
+  if (!empty_since_ || awaits_volumes) empty_since_ = context_.loop().Now();
   if (context_.loop().Now() < *empty_since_ + kKeptEmpty) return;
   saved_.retired_term = saved_.record.term;
   file_.MarkChanged();

@@ -119,6 +119,8 @@ TEST(KeysTest, EachKeyThatIsAppliedChangesTheApplication) {
       "services.profiles",
       // Only `kvctl compose up` reads the first, and a mount of an image is refused.
       "services.attach", "services.volumes.image",
+      // These are refused, because they belong at the top level.
+      "services.x-copies", "services.x-size",
       // The specification gives these no effect.
       "services.ports.name", "services.ports.app_protocol"};
   EachRow(*RowOf(FileKey(), "services"), "services", [&](const Key& row, const std::string& path) {

@@ -36,6 +36,35 @@ std::string ContentOf(const Package& package, const std::string& sha256) {
 // The application as it is stored.
 JsonValue DocumentOf(const Package& package) { return *ParseJson(ToJson(package.application)); }
 
+std::map<std::string, std::string> WithRows(const std::string& top, const std::string& keys,
+                                            const std::string& mounts = "") {
+  return {{"compose.yaml", top + "\nservices: {db: {image: db, volumes: ['rows:/rows'" + mounts +
+                               "]}}\nvolumes: {rows: {" + keys + "}}\n"}};
+}
+
+TEST(PackTest, CopiesAndSizesChangeNoRelease) {
+  const Package package = PackShop(WithRows("x-copies: 2", "x-size: 1g"));
+  EXPECT_EQ(package.copies, 2);
+  EXPECT_EQ(package.mirror_bytes, int64_t{1} << 30);
+  EXPECT_EQ(ToJson(package.application), ToJson(PackShop(WithRows("", "")).application));
+}
+
+TEST(PackTest, DataWithoutASizeAddsTheDefaultUnlessTheFileHasATotal) {
+  EXPECT_EQ(PackShop(WithRows("", "x-size: 1g", ", /other")).mirror_bytes, int64_t{5} << 30);
+  EXPECT_EQ(PackShop(WithRows("x-size: 2g", "x-size: 1g", ", /other")).mirror_bytes,
+            int64_t{2} << 30);
+}
+
+TEST(PackTest, CopiesAndSizesThatCannotApplyAreRefused) {
+  for (const auto& [top, keys, text] : {std::tuple("x-copies: 3", "", "1 or 2"),
+                                        {"x-size: 10", "", "from 64m"},
+                                        {"x-size: 1g", "x-size: 2g", "less than the sum"},
+                                        {"", "x-copies: 2", "top level"},
+                                        {"", "x-size: 1g, external: true", "not mirrored"}}) {
+    EXPECT_NE(Refusal(WithRows(top, keys)).find(text), std::string::npos) << text;
+  }
+}
+
 TEST(PackTest, UnitsAndNamesHaveOneForm) {
   const Package package = PackShop(
       {{"compose.yaml",

@@ -166,6 +166,25 @@ TEST_F(CopiesTest, ADrainMovesThePrimaryAndThenReplacesTheCopy) {
   EXPECT_TRUE(Writes());
 }
 
+TEST_F(CopiesTest, ACompletedContainerDoesNotRunAgainAndItsHostCanBecomeTheCopy) {
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  model::ServiceSpec seed{.image = "good:1"};
+  seed.mounts = request.package.application.services.at("db")->mounts;
+  request.package.application.services["seed"] = seed;
+  ASSERT_EQ(Up(request), absl::OkStatus());
+  SimHost& first = sim_.Host(record().primary);
+  first.End(first.engine().Find("shop-seed-1")->id, 0);
+  Pass(15);
+  first.LosePower();
+  Pass(100);
+  EXPECT_EQ(sim_.Host(record().primary).engine().Find("shop-seed-1"), nullptr);
+  first.Boot();
+  ASSERT_TRUE(Heals());
+  Pass(15);
+  EXPECT_EQ(Await(control::MoveMirror(sim_.context, name(), first.name())).status(),
+            absl::OkStatus());
+}
+
 TEST_F(CopiesTest, AServiceThatIsPinnedToItsHostGetsItsVolumeBack) {
   control::DeployRequest request = MirroredCluster::Request("shop");
   model::ServiceSpec db = *request.package.application.services.at("db");

@@ -51,8 +51,8 @@ std::string MoveDetail(const control::MoveStatus& status) {
   if (move.phase == Phase::kCopying || status.obstacle) return CopyProgress(status);
   if (move.phase == Phase::kStopping)
     return "stopping the containers, and copying the last changes";
-  if (!move.is_finished()) return "starting the containers on " + move.to;
-  if (move.slots.empty() || move.keep_old || !move.stopped) return "no service is running on it";
+  if (!move.is_finished()) return "switched to " + move.to + "; waiting for the services";
+  if (move.keep_old || !move.stopped) return "the old copy was kept";
   return absl::StrFormat("the services paused for %.1f s",
                          static_cast<double>(move.since - *move.stopped) / 1000);
 }

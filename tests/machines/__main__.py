@@ -11,7 +11,12 @@ from pathlib import Path
 from lab.check import Check
 from lab.commands import Failure, say
 from lab.runner import Outcome, attempt
-from machines import copy_scenarios, driver_scenarios, host_scenarios  # noqa: F401 (They declare scenarios.)
+from machines import (  # noqa: F401 (They declare scenarios.)
+    copy_scenarios,
+    driver_scenarios,
+    host_scenarios,
+    volume_scenarios,
+)
 from machines.cluster import Cluster, Product, open_cluster
 from machines.pair import Pair, open_pair
 from machines.scenario import SCENARIOS, Scenario

@@ -5,8 +5,8 @@ import json
 from collections.abc import Iterator
 
 from lab.commands import require, wait_until
-from lab.host import REGISTRY
 from machines.cluster import Cluster, GuestHost
+from machines.database import IMAGE
 from machines.scenario import on_cluster
 
 PORTS = {"h1": 8081, "h2": 8082}
@@ -19,7 +19,7 @@ OPEN_PORTS = ("8472/udp", "7600/tcp", "23000-23999/tcp", "8081-8082/tcp", "5432/
 def web_servers(cluster: Cluster) -> Iterator[None]:
     """Runs the services on-h1 and on-h2. Each serves the time of its first start from a volume."""
     services = {f"on-{host}": {
-        "image": f"{REGISTRY}/library/nginx:1.22", "stop_signal": "SIGKILL",
+        "image": IMAGE, "stop_signal": "SIGKILL",
         "command": ["sh", "-c", "cd /www; [ -s index.html ] || date >index.html; exec httpd -f"],
         "ports": [f"{port}:80"], "volumes": [f"{host}:/www"], "mem_limit": MEMORY_LIMIT, "cpus": 0.5,
         "deploy": {"placement": {"constraints": [f"node.hostname == {host}"]}}}

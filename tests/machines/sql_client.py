@@ -5,17 +5,26 @@ It writes the ledger of lab/ledger.py, with the times at which each order began 
 
 import json
 import random
+import select
 import sys
 import threading
 import time
 import uuid
+from typing import Any
 
-import psycopg2  # type: ignore
+import psycopg2  # type: ignore[import-untyped]
 
 PAUSE = 0.2
-# A connection to a host that has lost its power must fail, or the client would miss the failover.
-SETTINGS = ("user=postgres password=lab sslmode=disable gssencmode=disable connect_timeout=10 "
-            "tcp_user_timeout=8000 keepalives_idle=2 keepalives_interval=2")
+TIMEOUT = 12
+SETTINGS = "user=postgres password=lab sslmode=disable gssencmode=disable"
+
+
+def wait_for_server(connection: Any) -> None:
+    """Gives up on a server that has lost its power or whose writes are suspended."""
+    while (state := connection.poll()) != psycopg2.extensions.POLL_OK:
+        reads = state == psycopg2.extensions.POLL_READ
+        if not any(select.select([connection] if reads else [], [] if reads else [connection], [], TIMEOUT)):
+            raise psycopg2.OperationalError(f"no response within {TIMEOUT} s")
 
 
 def place_orders(ledger: str, address: str) -> None:
@@ -36,5 +45,6 @@ def place_orders(ledger: str, address: str) -> None:
 
 
 if __name__ == "__main__":
+    psycopg2.extensions.set_wait_callback(wait_for_server)
     for host in sys.argv[2:]:
         threading.Thread(target=place_orders, args=(sys.argv[1], host)).start()

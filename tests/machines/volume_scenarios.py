@@ -1,0 +1,70 @@
+"""Conversions and backups of mirrored volumes keep their files."""
+
+import json
+from typing import cast
+
+from lab import backup_targets
+from lab.cluster import Lab
+from lab.commands import require, wait_until
+from machines.cluster import Cluster
+from machines.database import IMAGE
+from machines.scenario import on_cluster
+
+# Any image with a shell would do, and the hosts may have this one already.
+SERVICE = {"image": IMAGE, "command": "sleep 9999", "stop_signal": "SIGKILL",
+           "volumes": ["named:/named", "./files:/files"]}
+PROJECT = {"x-size": "64m", "services": {"app": SERVICE}, "volumes": {"named": None}}
+DIRECTORIES = ("/named", "/files", "/var/lib/postgresql/data")  # The last is a VOLUME of the image.
+
+
+def in_each_volume(cluster: Cluster, script: str) -> list[str]:
+    return cluster.kvctl("exec", "-p", "notes", "-T", "app", "sh", "-ec",
+                         f"for d in {' '.join(DIRECTORIES)}; do cd $d; {script}; done").stdout.split()
+
+
+def append_note(cluster: Cluster, note: str, expected: str, mirrored: bool) -> None:
+    found = in_each_volume(cluster, f'printf {note} >>note; echo $(cat note) $(grep -c " $d .*/dev/drbd" /proc/1/mountinfo)')
+    require(found == [expected, str(int(mirrored))] * len(DIRECTORIES), f"the volumes have {found}")
+
+
+def remove(cluster: Cluster) -> None:
+    cluster.kvctl("down", "-p", "notes", "--volumes")
+    for one in cluster.json("volume", "ls")["volumes"]:
+        if one["volume"].startswith("notes"):
+            cluster.kvctl("volume", "rm", one["volume"], "--host", one["host"])
+    wait_until("the hosts delete the images", lambda: not any(
+        host.sh("find /var/lib/kvagent -xdev -path '*notes*' -name image", check=False)
+        for host in cluster.hosts), 180, 3)
+
+
+@on_cluster("conversion", "three kinds of volume get a second copy, move to it, and return to one copy")
+def conversion(cluster: Cluster, _: int) -> str:
+    compose = json.dumps(PROJECT)
+    cluster.up("notes", compose)
+    append_note(cluster, "a", "a", mirrored=False)
+    cluster.up("notes", compose, "--copies", "2")
+    append_note(cluster, "b", "ab", mirrored=True)
+    mirror = next(one["mirror"] for one in cluster.json("volume", "ls")["volumes"]
+                  if one["volume"] == "notes_named" and one["mirror"])
+    cluster.kvctl("volume", "move", "notes_named", mirror["copy"])
+    append_note(cluster, "c", "abc", mirrored=True)
+    cluster.up("notes", compose, "--copies", "1")
+    append_note(cluster, "d", "abcd", mirrored=False)
+    remove(cluster)
+    return ""
+
+
+@on_cluster("backup", "a snapshot of mirrored volumes is taken with cgroup v2, and restored into a mirror")
+def backup(cluster: Cluster, _: int) -> str:
+    cluster.user.run("mkdir", "-p", "/home/me")
+    target = backup_targets.s3(cast(Lab, cluster))  # It needs only the user's machine.
+    target.add()
+    cluster.up("notes", json.dumps(PROJECT | {"x-backup": {"target": target.name}}), "--copies", "2")
+    append_note(cluster, "a", "a", mirrored=True)
+    cluster.kvctl("volume", "backup", "-p", "notes")
+    append_note(cluster, "b", "ab", mirrored=True)
+    cluster.kvctl("volume", "restore", "--all", "-p", "notes")
+    cluster.kvctl("up", "-f", cluster.directory / "notes/compose.yaml")  # waits for the second copy
+    append_note(cluster, "c", "ac", mirrored=True)
+    remove(cluster)
+    return ""

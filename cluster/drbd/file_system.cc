@@ -46,8 +46,8 @@ absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState
   return absl::OkStatus();
 }
 
-// DRBD and the loop device may turn a request to write zeros into a hole in the image. The image starts
-// as zeros, so neither mkfs nor the kernel clears the inode tables.
+// DRBD and the loop device may turn a request to write zeros into a hole in the image. The image
+// starts as zeros, so neither mkfs nor the kernel clears the inode tables.
 absl::Status FormatFileSystem(const mirror::Device& device) {
   return RunProgram({"mkfs.ext4", "-q", "-F", "-T", "default", "-b", "4096", "-m", "0", "-E",
                      "nodiscard,lazy_itable_init=1,lazy_journal_init=1", DevicePath(device)});

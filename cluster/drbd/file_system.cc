@@ -76,7 +76,7 @@ absl::Status UnmountFileSystem(const mirror::Device& device) {
 }
 
 absl::Status GrowFileSystem(const mirror::Device& device) {
-  const absl::Status status = RunProgram({"resize2fs", DevicePath(device)});
+  absl::Status status = RunProgram({"resize2fs", DevicePath(device)});
   if (!status.ok()) return status;
   // The new size must survive a failover.
   return RunProgram({"sync", "--file-system", device.mount_point});

@@ -94,11 +94,12 @@ absl::Status RunInContainer(const engine::Docker& docker, const ContainerCommand
   std::string said;
   if (absl::Status status = Exchange(*stream, std::move(input), command, &said); !status.ok())
     return status;
+  *messages = std::string(absl::StripAsciiWhitespace(said));
   for (; !command.cancelled(); absl::SleepFor(absl::Milliseconds(50))) {
     const auto code = docker.Run(engine::InspectExec(*exec));
     if (!code.ok() || *code == 0) return code.status();
     if (!*code) continue;
-    *messages = std::string(absl::StripAsciiWhitespace(said));
+
     return absl::FailedPreconditionError(absl::StrCat(command.name, " exited with code ", **code));
   }
   return absl::CancelledError(command.name + " was cancelled");

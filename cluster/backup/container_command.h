@@ -19,7 +19,7 @@ struct ContainerCommand {
   Cancelled cancelled = {};
 };
 
-// Succeeds only if the command exits with 0. After a failure, `messages` has its last ones.
+// Succeeds only if the command exits with 0. `messages` gets its last ones.
 absl::Status RunInContainer(const engine::Docker& docker, const ContainerCommand& command,
                             std::string* messages);
 

@@ -173,9 +173,11 @@ absl::Status CheckNothingStays(const RestoreScope& scope, const model::Move& mov
       notes->push_back(absl::StrCat("a service also waits for ", name,
                                     "; restore it, or run `kvctl up --new-volume ", name, "`"));
     } else if (other.record->host != move.to) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the same containers use ", name, ", which is on ", other.record->host,
-                       "; restore it too, or use --host ", other.record->host));
+      std::string names = name;
+      for (const auto& entry : move.volumes) absl::StrAppend(&names, " ", entry.first);
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the same containers use ", name, ", which is on ", other.record->host, "; use --host ",
+          other.record->host, ", or restore it too by naming these volumes: ", names));
     }
   }
   return absl::OkStatus();

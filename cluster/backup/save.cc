@@ -209,6 +209,7 @@ absl::Status SaveVolumes(const Site& site, const restic::Repository& repository,
     }
     if (absl::Status status = Saver(site, repository, control, step).Dump(volume); !status.ok())
       return status;
+    step.output.clear();
   }
   for (auto& [method, volumes] : by_method) {
     if (absl::Status status = Saver(site, repository, control, step).SaveFiles(volumes, method);

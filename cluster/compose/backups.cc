@@ -20,6 +20,13 @@ using model::BackupRule;
 
 constexpr char kBackupKey[] = "x-backup";
 
+// Runs the script in $0 so that any failure counts. Otherwise `pg_dump | gzip` always succeeds.
+constexpr char kStrictShell[] = R"sh(for shell in /bin/sh bash; do
+  "$shell" -o pipefail -c : 2> /dev/null && exec "$shell" -e -o pipefail -c "$0"
+done
+case $0 in *[!\|]\|[!\|]*) echo "a pipe needs bash, or a shell with pipefail" >&2; exit 2; esac
+exec /bin/sh -e -c "$0")sh";
+
 // Compose files also use the key as the anchor of a service, or of its variables or labels.
 bool IsBackupAnchor(const JsonValue& value) {
   if (value.is_array()) return true;
@@ -128,9 +135,9 @@ class BackupReader {
     if (key == "service") {
       rule->service = value.text;
     } else if (key == "dump") {
-      rule->dump = ReadCommand(path, value);
+      rule->dump = ReadStrictCommand(path, value);
     } else if (key == "load") {
-      rule->load = ReadCommand(path, value);
+      rule->load = ReadStrictCommand(path, value);
     } else if (key == "check") {
       rule->check = ReadCommand(path, value);
     } else {
@@ -177,6 +184,11 @@ class BackupReader {
     if (words.empty() || words.size() != value.items.size())
       Wrong(path, "must be a shell command, or a list of words");
     return words;
+  }
+
+  model::StringList ReadStrictCommand(const std::string& path, const JsonValue& value) {
+    if (value.is_text() && !value.text.empty()) return {"/bin/sh", "-c", kStrictShell, value.text};
+    return ReadCommand(path, value);
   }
 
   // Returns the stored name of the volume that the user calls `name`, and adds its services.

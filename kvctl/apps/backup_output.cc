@@ -105,7 +105,7 @@ void AddVolumeBackupFindings(const control::Context& context, std::vector<Findin
     const model::BackupCoverage coverage = CoverageOf(*view, id);
     const std::vector<std::string> problems = coverage.Problems(context.now());
     for (const std::string& problem : problems) {
-      findings->push_back({Finding::Level::kFailure, kCheck, app, absl::StrCat(app, ": ", problem),
+      findings->push_back({Finding::Level::kFailure, kCheck, app, problem,
                            absl::StrCat("Remove the cause, and run `kvctl volume backup -p ", app,
                                         "` or the drill again.")});
     }

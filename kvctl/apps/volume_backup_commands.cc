@@ -66,7 +66,7 @@ absl::Status AddUndeployedProject(const Invocation& invocation, const model::Clu
 }
 
 Answer BackupResultsTable(const model::AppId& app, const model::BackupRequest& request) {
-  Answer answer{.columns = {"BACKUP", "AGE", "VOLUME", "HOST", "METHOD", "SIZE", "RELEASE"}};
+  Answer answer{.columns = {"BACKUP", "AGE", "VOLUME", "HOST", "METHOD", "VOLUME SIZE", "RELEASE"}};
   if (request.kind == BackupKind::kBackup) answer.columns.emplace_back("PAUSE");
   JsonArray array;
   for (const auto& [volume, host, backup, paused] : request.results) {
@@ -109,7 +109,7 @@ template <BackupKind kKind>
 ExitCode RunVolumeBackupRequest(Invocation& invocation) {
   model::BackupRequest request = BackupRequestOf(invocation, kKind);
   if (kKind == BackupKind::kRestore && request.volumes.empty() != invocation.flags().Bool("all"))
-    return invocation.Misused("name the volumes to restore, or pass --all");
+    return invocation.Misused("name the volumes to restore, or pass --all, but not both");
   Session session(invocation);
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());

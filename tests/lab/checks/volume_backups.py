@@ -133,7 +133,7 @@ volumes:
     x-backup:
       target: directory
       schedule: manual
-      dump: echo begin; cat /rows/x
+      dump: echo begin; cat /rows/x | cat
       load: tail -n +2 > /rows/x
       check: touch /rows/drilled; head -1 /rows/x; [ ! -e /sys/class/net/eth0 ] && grep -qf /run/secrets/word /rows/x
 """

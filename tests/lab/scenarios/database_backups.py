@@ -18,7 +18,9 @@ BALANCED = """psql -Atc "select count(distinct total) from (select sum(abalance)
     union all select sum(tbalance) from pgbench_tellers union all select sum(bbalance) from pgbench_branches
     union all select sum(delta) from pgbench_history) sums" """
 METHODS = {"snapshot": {}, "stop": {"method": "stop"},
-           "dump": {"dump": "pg_dump -Fc -Z0 postgres", "load": "pg_restore --exit-on-error -d postgres"}}
+           "dump": {"dump": "pg_dumpall -U postgres --clean --if-exists",
+                    "load": "sed -E '/^(CREATE|DROP) ROLE (IF EXISTS )?postgres;/d' | "
+                            "psql -U postgres -q -v ON_ERROR_STOP=1"}}
 
 
 def database(lab: Lab, target: str, method: str) -> Project:
@@ -71,7 +73,7 @@ def under_pgbench(programs: Path) -> str:
         backup_targets.s3(lab).add()
         project = database(lab, "directory", "snapshot")
         project.up("db")
-        sh(project, "pgbench -i -s 10")
+        sh(project, "pgbench -i -s 10 && psql -c 'create role app; grant select on pgbench_tellers to app'")
         figures = []
         for target, method in (("directory", "snapshot"), ("directory", "stop"), ("s3", "dump"), ("s3", "snapshot")):
             figures.append(f"{method} to {target}: {round_trip(database(lab, target, method))}")
@@ -88,7 +90,7 @@ def is_reported(project: Project, cause: str) -> None:
 def works_again(project: Project) -> None:
     saved = volume(project, "backup")
     require([one["backup"] for one in volume(project, "backups")] == [saved[0]["backup"]], "old backups remain")
-    require("faults: " not in project.lab.kvctl("doctor", check=False).stdout, "doctor still reports a failure")
+    require("faults_rows failed" not in project.lab.kvctl("doctor", check=False).stdout, "doctor still reports a failure")
 
 
 def lose_power_in_a_backup(project: Project, target: backup_targets.Target) -> None:

@@ -228,8 +228,16 @@ absl::StatusOr<std::string> HostOfGroup(const RestoreScope& scope, const Restore
   const auto is_mirrored = [](const auto& entry) {
     return entry.second.into.record && entry.second.into.record->mirror;
   };
+  // An outdated copy of a host path would be in the way.
+  std::optional<std::string> occupied;
+  for (const model::VolumeCopy& copy : VolumesIn(scope.view)) {
+    if (copy.host != home && group.volumes.contains(copy.name) &&
+        group.volumes.at(copy.name).into.data.kind == DataKind::kHostPath)
+      occupied = copy.host;
+  }
   if (absl::c_none_of(group.volumes, is_mirrored))
-    return ChooseHost(scope, group.move.slots, {.required = required, .preferred = home});
+    return ChooseHost(scope, group.move.slots,
+                      {.required = required, .preferred = home, .avoided = occupied});
   auto host = ChooseHost(scope, group.move.slots, {.required = required, .avoided = home});
   if (!host.ok() || *host != home) return host;
   return absl::FailedPreconditionError(

@@ -116,7 +116,10 @@ class MoveController {
       const std::optional<model::Volume> newest = model::NewestVolume(view_, name);
       if (newest && newest->IsNewerThan(volume.next)) continue;
       const std::string key = model::VolumeKey(name);
-      change_.unchanged[key] = view_.RevisionOf(key);
+      // The view may still have the revision at which this scheduler deleted the record.
+      const bool exists =
+          view_.resources().volumes().contains(name) || view_.unreadable().contains(key);
+      change_.unchanged[key] = exists ? view_.RevisionOf(key) : 0;
       change_.writes.push_back({key, ToJson(volume.next)});
     }
     Enter(Phase::kSwitched);

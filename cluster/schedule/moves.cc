@@ -23,7 +23,7 @@ class MoveController {
         move_(stored_) {}
 
   void Reconcile(int64_t round) {
-    constexpr model::Millis kRetention = 24 * 60 * kMinute;
+    constexpr model::Millis kRetention = kMinute * 60 * 24;
     const std::string key = model::KeyFor<model::Move>({id_});
     if (view_.unreadable().contains(key)) return;
     change_.unchanged[key] = view_.RevisionOf(key);

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from machines.pair import MOUNTED, Pair, open_pair, start_writer
 
-MEBIBYTES = 256
+MEBIBYTES = 64
 WRITES = 1500
 AWAIT_SYNC = "until grep -q Connected.*UpToDate/UpToDate /proc/drbd; do sleep 0.2; done"
 
@@ -50,6 +50,8 @@ def main() -> None:
             pair.reset()
             set_up_by_hand(pair)
             theirs.append(measure(pair))
+            print("Keelson {:.0f} writes/s, {:.1f} MiB/s; by hand {:.0f} writes/s, {:.1f} MiB/s".format(
+                *ours[-1], *theirs[-1]), flush=True)
             pair.a.run("umount", MOUNTED)
             for guest in (pair.a, pair.b):
                 guest.sh("drbdadm down hand; losetup -d /dev/loop7; rm /srv/hand")

@@ -84,7 +84,8 @@ class Pair:
         """Removes both copies, and requires that nothing is left. REQUIRES: no writer runs."""
         self.play("a,b handler agree; a,b heal; a,b unmount; a,b down; a,b destroy; a,b handler agree")
         for guest in (self.a, self.b):
-            left = guest.sh("rm -f /run/write; losetup --all; find /srv -name copy -o -name '*.device'")
+            # Registrations are not synced, so a power loss can leave an empty one, which means nothing.
+            left = guest.sh("rm -f /run/write; losetup --all; find /srv -name copy -o -name '*.device' -size +0")
             require(not left, f"the driver has left this on {guest.name}: {left}")
 
 

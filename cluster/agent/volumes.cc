@@ -23,7 +23,9 @@ bool IsRandomName(const std::string& name) {
 absl::Status MissingError(const std::string& name) {
   return absl::FailedPreconditionError(
       absl::StrCat("this host no longer has the data of ", name,
-                   "; bring it back, or start empty with `kvctl up --new-volume ", name, "`"));
+                   "; bring it back, restore a backup with `kvctl volume restore`, or start empty "
+                   "with `kvctl up --new-volume ",
+                   name, "`"));
 }
 
 absl::Status ElsewhereError(const std::string& name, const std::string& host) {

@@ -20,7 +20,9 @@ std::string MissingText(const model::ClusterView& view, const std::string& name,
   return absl::StrCat(
       "the data of ", name, " was on ", host,
       view.hosts().contains(host) ? ", which no longer has it" : ", which has left the cluster",
-      "; bring it back, or start empty with `kvctl up --new-volume ", name, "`");
+      "; bring it back, restore a backup with `kvctl volume restore`, or start empty with `kvctl "
+      "up --new-volume ",
+      name, "`");
 }
 
 // An older agent reports only the volumes of compose projects.

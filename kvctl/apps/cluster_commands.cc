@@ -66,7 +66,8 @@ absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& 
   if (!flags.Given("target")) request.targets = file->targets;
   for (const std::string& name : flags.List("target")) {
     const auto& known = file->targets.contains(name) ? file->targets : file->untested;
-    if (!known.contains(name)) return absl::InvalidArgumentError(path + " has no target " + name);
+    if (!known.contains(name))
+      return absl::InvalidArgumentError(absl::StrCat(path, " has no target ", name));
     request.targets[name] = known.at(name);
   }
   if (request.targets.empty()) {

@@ -103,5 +103,7 @@ func main() {{
     cmd.Main()
 }}
 """)
-    run("env", f"--chdir={scratch}", "CGO_ENABLED=0", "go", "build", "-mod=mod", "-buildvcs=false",
+    # The Go of Debian 12 is too old for it.
+    go = unpacked("go", "trixie", ["golang-1.24-go", "golang-1.24-src"]) / "usr/lib/go-1.24"
+    run("env", f"--chdir={scratch}", "CGO_ENABLED=0", f"GOROOT={go}", go / "bin/go", "build", "-mod=mod", "-buildvcs=false",
         "-o", result / "rclone", timeout=1800)

@@ -51,7 +51,7 @@ def settled_host(lab: Lab) -> str | None:
 
 def move_with_a_kill(lab: Lab, target: str, chance: random.Random, within: float) -> subprocess.CompletedProcess[str]:
     with ThreadPoolExecutor() as pool:
-        move = pool.submit(lab.kvctl, "volume", "move", *VOLUMES, target, check=False, timeout=300)
+        move = pool.submit(lambda: lab.kvctl("volume", "move", *VOLUMES, target, check=False, timeout=300))
         wait([move], timeout=chance.uniform(0, within))
         victims = chance.sample(lab.hosts, chance.choice((1, 1, 2, 3)))
         for host in victims:

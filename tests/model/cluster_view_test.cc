@@ -90,7 +90,7 @@ TEST_F(ClusterViewTest, AContainerWithAnUnreadableStatusIsNotReady) {
 
 TEST_F(ClusterViewTest, KeysOfLaterVersionsAreIgnored) {
   Store(AppPrefix(shop_) + "routes/7", "not JSON");
-  Store(HostPrefix("h1") + "mirrors", "not JSON");
+  Store(HostPrefix("h1") + "of-a-later-version", "not JSON");
   EXPECT_TRUE(view_.apps().empty());
   EXPECT_TRUE(view_.hosts().empty());
 }

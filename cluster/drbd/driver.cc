@@ -106,8 +106,11 @@ class KernelDriver final : public mirror::Driver {
     return status;
   }
 
+  // The device may have outlived an agent with another path or other members of the store. DRBD
+  // starts no resync unless the handler succeeds.
   absl::Status Connect(const Device& device, const mirror::Peering& peering) override {
-    return ConnectResource(device.name, peering);
+    const absl::Status status = handler_.Refresh();
+    return status.ok() ? ConnectResource(device.name, peering) : status;
   }
 
   absl::Status Disconnect(const Device& device) override {

@@ -79,6 +79,13 @@ absl::Status Handler::Install() {
   return status.ok() ? WriteSetting(parameter_, script) : status;
 }
 
+absl::Status Handler::Refresh() {
+  const std::lock_guard lock(installing_);
+  const std::string script = Script();
+  if (ReadFileContent(Path("handler")).value_or("") == script) return absl::OkStatus();
+  return WriteFileAtomically(Path("handler"), script, {.mode = 0700, .durable = false});
+}
+
 absl::Status Handler::Register(const mirror::Device& device) const {
   const std::string line = absl::StrCat(device.name, " ", boot_id_, "\n");
   absl::Status status =

@@ -18,6 +18,8 @@ class Handler {
   Handler(DriverOptions options, std::string parameter);
 
   absl::Status Install();
+  // Replaces a script that an earlier agent has installed with another command.
+  absl::Status Refresh();
 
   // A registration says that the resource and its minor are Keelson's. It ends with a reboot.
   absl::Status Register(const mirror::Device& device) const;

@@ -47,11 +47,15 @@ Future<bool> Replica::Reconcile() {
   const bool was_hanging = hanging_;
   KEELSON_AWAIT_OK(Observe());
   const Step step = NextStep(CurrentFacts());
-  if (state_->mounted && !contents_ && !was_hanging && !MayHang(step) && step != Step::kAbandon)
+  const bool is_due = context_.loop().Now() >= retry_at_[step];
+  // A growth may keep failing, and containers must not wait for it.
+  const bool needs_file_system =
+      step == Step::kGrow ? is_due : MayHang(step) || step == Step::kAbandon;
+  if (state_->mounted && !contents_ && !was_hanging && !needs_file_system)
     scope_.Spawn(LoadContents());
   RetireIfEmpty();
   if (step == Step::kNone && !hanging_) error_.reset();
-  if (step == Step::kNone || context_.loop().Now() < retry_at_[step]) co_return false;
+  if (step == Step::kNone || !is_due) co_return false;
   // After a restore of the store, only the saved record proves what this host may have done.
   if (!durable.ok() && step != Step::kAbandon && step != Step::kFence) {
     NoteResult(step, durable.status());

@@ -55,10 +55,11 @@ Step AsPrimary(const Facts& facts) {
   const model::Mirror& record = facts.saved.record;
   const DeviceState& device = facts.device;
   if (!device.up) return Step::kNone;
+  // After a disk error the latest writes may have reached only the copy, which has to take over.
+  if (device.disk <= DiskState::kInconsistent && IsReplicating(device) &&
+      !HasOldConnection(facts) && !facts.copy_is_current)
+    return Step::kMarkCurrent;
   if (device.disk == DiskState::kFailed) {
-    // The latest writes may have reached only the copy, which has to take over then.
-    if (IsReplicating(device) && !HasOldConnection(facts) && !facts.copy_is_current)
-      return Step::kMarkCurrent;
     if (facts.copy_is_current) return Step::kNone;
     return device.primary ? Step::kAbandon : Step::kDown;
   }

@@ -214,6 +214,24 @@ TEST_F(CopiesTest, AVolumeWarnsBeforeItIsFullAndGrowsInUse) {
   EXPECT_EQ(record().epoch, before.epoch);
 }
 
+TEST_F(CopiesTest, ARestartedAgentStartsContainersWhileTheGrowthKeepsFailing) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  // The model refuses to grow beyond the image of the copy.
+  DeviceOn(before.primary).image.bytes = 4 * before.bytes;
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  request.package.mirror_bytes = 2 * before.bytes;
+  ASSERT_TRUE(Await(control::Deploy(sim_.context, request)).ok());
+  ASSERT_TRUE(Eventually([&] { return Warnings().find("can't grow") != std::string::npos; }));
+  sim_.Host(before.primary).KillAgent();
+  sim_.Host(before.primary).StartAgent();
+  Pass(15);
+  const auto rollout = Await(control::Deploy(sim_.context, MirroredCluster::Request("shop", 2)));
+  ASSERT_TRUE(rollout.ok());
+  EXPECT_EQ(Await(control::WaitForRollout(sim_.context, *rollout)).status(), absl::OkStatus());
+  EXPECT_TRUE(Writes());
+}
+
 TEST_F(CopiesTest, AVerificationFindsAndRepairsADifference) {
   ASSERT_EQ(Up(), absl::OkStatus());
   ASSERT_TRUE(Writes());

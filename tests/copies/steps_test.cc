@@ -38,6 +38,20 @@ TEST(StepsTest, ThePrimaryFencesACopyWhoseDiskHasFailed) {
   EXPECT_EQ(NextStep(facts), Step::kFence);
 }
 
+// DRBD marks a disk as inconsistent after an error in the data, and as failed after one in its
+// metadata.
+TEST(StepsTest, APrimaryWithADiskErrorMarksACompleteCopyAsCurrent) {
+  for (const DiskState disk : {DiskState::kInconsistent, DiskState::kFailed}) {
+    Facts facts = HealthyFactsOf("h1");
+    facts.copy_is_current = false;
+    facts.device.disk = disk;
+    EXPECT_EQ(NextStep(facts), Step::kMarkCurrent);
+    // DRBD offers a stale copy to an inconsistent primary as the source of a resync.
+    facts.device.connection = Connection::kSyncing;
+    EXPECT_NE(NextStep(facts), Step::kMarkCurrent);
+  }
+}
+
 TEST(StepsTest, AFailedDiskIsNotAttachedAgainWhileTheStoreTrustsBothCopies) {
   for (const char* host : {"h1", "h2"}) {
     Facts facts = HealthyFactsOf(host);

@@ -57,6 +57,14 @@ TEST_F(DrbdHandler, OtherResourcesKeepTheFormerProgramAfterASecondInstallation) 
   EXPECT_EQ(Call("fence-peer r0"), "fence-peer r0\n0");
 }
 
+TEST_F(DrbdHandler, ARestartedAgentReplacesTheCommandBeforeItConnects) {
+  Install("false");
+  const auto driver = MakeDriver({.handler_directory = directory_, .fence_command = {"true"}});
+  // Without addresses, no request reaches the kernel.
+  EXPECT_FALSE(driver->Connect(ContractDevice(), {}).ok());
+  EXPECT_EQ(Call("before-resync-source minor-1000"), "0");
+}
+
 TEST_F(DrbdHandler, ARegistrationOfAnEarlierBootDoesNotCount) {
   Install("true");
   ASSERT_TRUE(WriteFileAtomically(directory_ + "/minor-1000.device", "keelson-test 0ld\n").ok());

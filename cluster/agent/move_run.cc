@@ -7,6 +7,21 @@
 #include "cluster/model/inventory.h"
 
 namespace keelson::agent {
+namespace {
+
+// The records of one host path have a different name for each slot.
+bool ShareHostPath(const model::Move& one, const model::Move& other) {
+  for (const auto& [name, first] : one.volumes) {
+    for (const auto& [other_name, second] : other.volumes) {
+      if (first.next.kind == model::DataKind::kHostPath && second.next.kind == first.next.kind &&
+          model::PathsOverlap(first.next.path, second.next.path))
+        return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 MoveRun::MoveRun(const MoveContext& context, MoveJournal& journal, SavedFile& file,
                  const std::string& id)
@@ -70,6 +85,7 @@ bool MoveRun::AwaitsOtherMove() const {
   for (const auto& [id, other] : journal_.moves) {
     if (other.receiving && !other.switched) ++receiving;
     if (!other.receiving && !other.sealed) continue;
+    if (other.receiving && is_target() && ShareHostPath(move(), other.move)) return true;
     for (const auto& [name, volume] : other.move.volumes) {
       if (move().volumes.contains(name)) return true;
     }
@@ -111,7 +127,13 @@ client::Future<Done> MoveRun::Advance() {
     KEELSON_AWAIT(waiter_.emplace(context_.loop).GetFuture());
     co_return Done();
   }
+  const int64_t bytes_before = work_->bytes;
   KEELSON_AWAIT_RESULT(result, (this->*step)());
+  // A long copy may be interrupted several times, and each interruption has its own timeout.
+  constexpr int kMaxResumptions = 20;
+  if (!result.ok() && step == &MoveRun::Prepare && work_->bytes > bytes_before &&
+      ++resumptions_ <= kMaxResumptions)
+    failing_since_.reset();
   result.ok() ? failing_since_.reset() : OnFailure(step, result.status());
   Publish();
   if (!result.ok()) KEELSON_AWAIT(context_.loop.Sleep(absl::Milliseconds(500)));

@@ -83,6 +83,7 @@ class MoveRun {
   const SharedMoveWork work_;
   model::MoveReport report_;
   std::optional<client::EventLoop::Instant> failing_since_;
+  int resumptions_ = 0;  // Attempts of Prepare that failed after they had copied something.
   std::optional<client::Promise<Done>> waiter_;
   bool ended_ = false;
 };

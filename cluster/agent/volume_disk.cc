@@ -131,6 +131,19 @@ absl::StatusOr<std::string> VolumeDisk::Create(const std::string& name, const mo
   return ResolvedPath(*path);
 }
 
+absl::Status VolumeDisk::CheckInside(const std::string& name, const model::Volume& record,
+                                     const std::vector<std::string>& trees) const {
+  const auto found = Find(name, record);
+  if (!found.ok() && !absl::IsNotFound(found.status())) return found.status();
+  const auto contains = [&found](const std::string& tree) {
+    return model::IsAtOrBelow(found->path, tree);
+  };
+  if (found.ok() && absl::c_any_of(trees, contains)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("a symbolic link in ", record.path, " leads out of the paths that move; ",
+                   "let the service mount the target of the link instead"));
+}
+
 absl::Status VolumeDisk::CheckIdle(const std::string& name, const model::Volume& record) const {
   const auto found = Find(name, record);
   if (absl::IsNotFound(found.status())) return absl::OkStatus();

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/engine/volume_api.h"
 #include "cluster/model/volume.h"
@@ -37,6 +38,9 @@ class VolumeDisk {
   // Returns the path for the files. Its parent exists afterwards. It is safe to repeat.
   absl::StatusOr<std::string> Create(const std::string& name, const model::Volume& record,
                                      const engine::Volume& like) const;
+  // Fails unless the files of the host path lie in one of `trees`, which are results of Create.
+  absl::Status CheckInside(const std::string& name, const model::Volume& record,
+                           const std::vector<std::string>& trees) const;
 
   // Unavailable if a container that has not exited can write to the volume.
   absl::Status CheckIdle(const std::string& name, const model::Volume& record) const;

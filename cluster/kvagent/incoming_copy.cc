@@ -107,7 +107,18 @@ absl::Status IncomingCopy::Prepare() {
   }
 }
 
-absl::Status IncomingCopy::Finish() { return Pass(rsync::Writers::kStopped); }
+absl::Status IncomingCopy::Finish() {
+  absl::Status status = Pass(rsync::Writers::kStopped);
+  std::vector<std::string> trees;
+  trees.reserve(copies_.size());
+  for (const auto& [path, copy] : copies_) trees.push_back(path);
+  // rsync copies a link, and not the files behind it.
+  for (const auto& [name, moved] : work_->move.volumes) {
+    if (status.ok() && IsInsideOtherPath(work_->move, name))
+      status = parts_.disk.CheckInside(name, moved.next, trees);
+  }
+  return status;
+}
 
 // The files are in their place already.
 absl::Status IncomingCopy::Commit() {

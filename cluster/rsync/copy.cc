@@ -4,10 +4,12 @@
 #include <sys/file.h>
 
 #include <atomic>
+#include <filesystem>
 #include <future>
 #include <thread>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 
 namespace keelson::rsync {
@@ -89,6 +91,13 @@ absl::Status Copy::Pass(Writers writers) {
   if (!lock.ok()) return lock.status();
   auto listing = source_.list(writers);
   if (!listing.ok()) return listing.status();
+  // rsync would put a single file inside a directory that has its name.
+  std::error_code error;
+  if (listing->is_file && std::filesystem::is_directory(options_.target, error) &&
+      !std::filesystem::remove(options_.target, error)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("can't replace ", options_.target, " by a file: ", error.message()));
+  }
   if (absl::Status marked = MarkChanged(options_.target, copied_, *listing); !marked.ok())
     return marked;
   // rsync is much slower if it looks for holes.

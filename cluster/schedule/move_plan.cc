@@ -70,6 +70,35 @@ absl::Status NameHostPaths(model::Move* move) {
   return absl::OkStatus();
 }
 
+// Returns the options from the owner's latest release that has the volume.
+model::VolumeSpec DeclaredSpecOf(const model::ClusterView& view, const std::string& name,
+                                 const model::AppId& owner) {
+  model::VolumeSpec spec;
+  const auto app = view.apps().find(owner);
+  if (app == view.apps().end()) return spec;
+  for (const auto& [number, release] : app->second.releases) {
+    const auto found = release.application.volumes.find(name);
+    if (found != release.application.volumes.end()) spec = found->second;
+  }
+  return spec;
+}
+
+// The agents would refuse these volumes, and with them all others of the move. They also decide on
+// a volume that the user has named, because only they know its actual options.
+absl::Status CheckDrivers(const model::ClusterView& view, const model::Move& move) {
+  for (const auto& [name, volume] : move.volumes) {
+    if (volume.named) continue;
+    const model::VolumeSpec spec = DeclaredSpecOf(view, name, volume.next.owner.app());
+    if (!spec.driver.empty() && spec.driver != "local")
+      return CannotMove(name, " belongs to the volume plugin ", spec.driver, ", and does not move");
+    const auto device = spec.driver_opts.find("device");
+    if (device == spec.driver_opts.end() || !device->second.starts_with('/')) continue;
+    return CannotMove(name, " mounts ", device->second, "; a device does not move, and a host ",
+                      "path moves only if you name it, as in `kvctl volume move ", name, " HOST`");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CheckTarget(const model::ClusterView& view, const model::Move& move) {
   if (absl::Status status = CheckMovingHost(view, move.to); !status.ok()) return status;
   const model::HostView& host = view.hosts().at(move.to);
@@ -163,6 +192,7 @@ absl::StatusOr<model::Move> GatherMove(const model::ClusterView& view,
       return CannotMove("at most ", model::Move::kMaxVolumes, " volumes can move together");
   }
   if (absl::Status status = NameHostPaths(&move); !status.ok()) return status;
+  if (absl::Status status = CheckDrivers(view, move); !status.ok()) return status;
   if (absl::Status status = CheckMovingHost(view, *move.from); !status.ok()) return status;
   return move;
 }

@@ -1,4 +1,8 @@
 // What an agent does with the data of its containers.
+#include <filesystem>
+
+#include "cluster/agent/moves.h"
+#include "cluster/agent/volume_disk.h"
 #include "gmock/gmock.h"
 #include "tests/cluster/containers_fixture.h"
 
@@ -245,6 +249,91 @@ TEST_F(AgentVolumesTest, AnSelinuxLabelReachesTheEngine) {
       "a",
       R"({"type":"bind","source":"/srv/a","target":"/d","read_only":true,"bind":{"selinux":"z"}})")});
   EXPECT_THAT(ToJson(engine_.Find(kWeb)->body), HasSubstr(R"("Binds":["/srv/a:/d:ro,z"])"));
+}
+
+// h1 is the target of moves. Each attempt to copy takes a minute.
+class IncomingMovesTest : public testing::ContainersFixture, public agent::MoveReceiver {
+ protected:
+  using Result = client::Future<client::Done>;
+  using Work = agent::SharedMoveWork;
+
+  IncomingMovesTest() { moves_.SetReceiver(model::Move::Kind::kCopy, this); }
+
+  Result Prepare(Work work) override {
+    const bool breaks = ++attempts_[work->id] <= breaks_;
+    KEELSON_AWAIT(host_.loop.Sleep(absl::Minutes(1)));
+    work->bytes += bytes_per_attempt_;
+    if (breaks) co_return absl::UnavailableError("the connection was lost");
+    co_return client::Done();
+  }
+  Result Check(Work /*work*/) override { return host_.Ready(client::Done()); }
+  Result Finish(Work /*work*/) override { return host_.Ready(client::Done()); }
+  Result Commit(Work /*work*/) override { return host_.Ready(client::Done()); }
+  Result Undo(Work /*work*/) override { return host_.Ready(client::Done()); }
+  Result RemoveReplaced(Work /*work*/) override { return host_.Ready(client::Done()); }
+
+  void Request(const std::string& id, const std::string& path) {
+    model::Move move{.from = "h2", .to = "h1"};
+    move.volumes["shop/" + id + "/1:" + path].next = {.host = "h1",
+                                                      .owner = {{model::AppId("shop"), id}, 1},
+                                                      .kind = model::DataKind::kHostPath,
+                                                      .path = path,
+                                                      .generation = 7};
+    volumes_.Put(model::KeyFor<model::Move>({id}), ToJson(move));
+    moves_.Reconcile();
+    Run(absl::Hours(1));
+  }
+
+  int breaks_ = 0;
+  int64_t bytes_per_attempt_ = 1000;
+  std::map<std::string, int> attempts_;
+  agent::Moves moves_{{host_.loop, volumes_.view, volumes_.local, volumes_.report,
+                       volumes_.publisher, volumes_.ledger, volumes_.volumes, [] { return true; }},
+                      host_.workers,
+                      host_.disk,
+                      "/data/moves.json"};
+};
+
+TEST_F(IncomingMovesTest, ALongCopyContinuesAfterEachShortInterruption) {
+  breaks_ = 3;
+  Request("a", "/srv/a");
+  EXPECT_EQ(attempts_["a"], 4);
+}
+
+TEST_F(IncomingMovesTest, ACopyThatAlwaysBreaksIsGivenUp) {
+  breaks_ = 1000;
+  Request("a", "/srv/a");
+  EXPECT_LT(attempts_["a"], 30);
+  bytes_per_attempt_ = 0;
+  Request("b", "/srv/b");
+  EXPECT_EQ(attempts_["b"], 2);
+}
+
+TEST_F(IncomingMovesTest, TwoMovesDoNotFillOneHostPathAtTheSameTime) {
+  Request("a", "/srv/rows");
+  Request("b", "/srv/rows/b");
+  EXPECT_EQ(attempts_["b"], 0);
+  Request("c", "/srv/rows2");
+  EXPECT_EQ(attempts_["c"], 1);
+}
+
+TEST(VolumeDiskTest, AHostPathBehindALinkOutOfTheCopiedTreeHasNotArrived) {
+  std::string made = ::testing::TempDir() + "volume-disk-XXXXXX";
+  const std::string root = std::filesystem::canonical(mkdtemp(made.data()));
+  std::filesystem::create_directories(root + "/tree/plain");
+  std::filesystem::create_directory_symlink("plain", root + "/tree/inward");
+  std::filesystem::create_directory_symlink(root, root + "/tree/outward");
+  std::filesystem::create_directory_symlink(root + "/absent", root + "/tree/dangling");
+  const engine::Docker docker(root + "/unused.sock");
+  const auto check = [&](const std::string& name) {
+    const model::Volume record{.kind = model::DataKind::kHostPath, .path = root + "/tree/" + name};
+    return agent::VolumeDisk(docker, root).CheckInside(name, record, {root + "/tree"}).ToString();
+  };
+  EXPECT_EQ(check("plain"), "OK");
+  EXPECT_EQ(check("inward"), "OK");
+  EXPECT_THAT(check("outward"), HasSubstr("leads out of the paths that move"));
+  EXPECT_THAT(check("dangling"), HasSubstr("leads out of the paths that move"));
+  std::filesystem::remove_all(root);
 }
 
 }  // namespace

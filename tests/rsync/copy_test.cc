@@ -118,6 +118,14 @@ TEST_F(CopyTest, ASingleFileArrives) {
   EXPECT_EQ(Shell("cat to"), "new\n");
 }
 
+TEST_F(CopyTest, ASingleFileReplacesAnEmptyDirectoryButNoOther) {
+  Shell("rmdir from; echo new > from; mkdir to; touch to/other");
+  EXPECT_THAT(copy_.Pass(Writers::kStopped).ToString(), HasSubstr("not empty"));
+  Shell("rm to/*");
+  ASSERT_EQ(copy_.Pass(Writers::kStopped), absl::OkStatus());
+  EXPECT_EQ(Shell("cat to"), "new\n");
+}
+
 TEST_F(CopyTest, ACancelledCopyIsCompletedByAnotherOne) {
   Shell("seq 1000000 > from/a");
   Copy slow(LocalSource(root_ + "/from"),

@@ -27,9 +27,9 @@ class MovesTest : public testing::DataFixture {
                         source, R"(","target":"/at/)", source, "\"}");
   }
 
-  void UpOnFirstHost(const std::string& services) {
+  void UpOnFirstHost(const std::string& services, const std::string& volumes = "{}") {
     for (const char* host : {"h2", "h3"}) cluster_.Lose(host);
-    Up(services);
+    Up(services, volumes);
     for (const char* host : {"h2", "h3"}) cluster_.Return(host);
     for (const auto* const entry : cluster_.view().TasksOn("h1")) {
       model::TaskStatus status = *entry->second.status;
@@ -169,6 +169,18 @@ TEST_F(MovesTest, ADrainKeepsAnApplicationsVolumesTogetherAndLeavesItsHostPaths)
   ASSERT_EQ(plan.moves.size(), 2U);
   EXPECT_EQ(plan.moves[0].to, plan.moves[1].to);
   EXPECT_THAT(plan.staying, ElementsAre(Key("shop/c/1:/srv/c")));
+}
+
+TEST_F(MovesTest, AVolumeThatBindsAHostPathDoesNotKeepOtherVolumesOnADrainedHost) {
+  UpOnFirstHost(Service("a", Mount("bound")) + "," + Service("b", Mount("plugin")) + "," +
+                    Service("c", Mount("rows")),
+                R"({"bound":{"driver_opts":{"type":"none","o":"bind","device":"/srv/a"}},
+                    "plugin":{"driver":"other"},"rows":{"driver":"local"}})");
+  const schedule::DataMoves plan = schedule::PlanEvacuation(cluster_.view(), "h1", cluster_.now());
+  ASSERT_EQ(plan.moves.size(), 1U);
+  EXPECT_THAT(plan.moves[0].volumes, ElementsAre(Key("rows")));
+  EXPECT_THAT(plan.staying, ElementsAre(Key("bound"), Key("plugin")));
+  EXPECT_EQ(Plan("bound").status(), absl::OkStatus());
 }
 
 }  // namespace

@@ -106,15 +106,21 @@ absl::Status NoteResults(Run& run, const HostBackups& hosts, const absl::Status&
                         : absl::FailedPreconditionError(absl::StrJoin(errors, "\n"));
 }
 
-Future<Done> RemoveExpired(Run& run, Catalog all) {
-  const std::vector<std::string> expired = Expired(all, run.coverage(), run.leader().now());
-  if (expired.empty() && !run.status().retention_error) co_return Done();
-  KEELSON_AWAIT_OK(run.Poll());
-  KEELSON_AWAIT(run.Report("removing old backups"));
-  KEELSON_AWAIT_RESULT(removed, run.leader().work.Remove(run.target(), run.app(), expired));
+Future<Done> RemoveExpired(Run& run, Listing listing) {
+  // The volumes that were saved with an unreadable snapshot look incomplete, but must stay.
+  absl::Status result = listing.skipped;
+  if (result.ok()) {
+    const std::vector<std::string> expired =
+        Expired(listing.all, run.coverage(), run.leader().now());
+    if (expired.empty() && !run.status().retention_error) co_return Done();
+    KEELSON_AWAIT_OK(run.Poll());
+    KEELSON_AWAIT(run.Report("removing old backups"));
+    KEELSON_AWAIT_RESULT(removed, run.leader().work.Remove(run.target(), run.app(), expired));
+    result = removed.status();
+  }
   run.status().retention_error.reset();
-  if (!removed.ok()) {
-    run.status().retention_error = std::string(removed.status().message());
+  if (!result.ok()) {
+    run.status().retention_error = std::string(result.message());
     run.request().notes.push_back("old backups were not removed: " + *run.status().retention_error);
   }
   KEELSON_AWAIT_OK(run.SaveStatus());
@@ -160,24 +166,25 @@ Future<Done> BackUp(Run& run) {
     entry.second.report = std::move(report);
   }
   KEELSON_AWAIT(run.WithdrawOrders());
-  KEELSON_AWAIT_RESULT(all, run.leader().work.List(run.target(), run.app()));
-  if (all.ok()) {
-    for (auto& [host, saved] : *hosts) DiscardIfReplaced(run, host, &saved, &*all);
-    NoteNewest(CompleteIn(*all), &run.status());
+  KEELSON_AWAIT_RESULT(listing, run.leader().work.List(run.target(), run.app()));
+  if (listing.ok()) {
+    for (auto& [host, saved] : *hosts) DiscardIfReplaced(run, host, &saved, &listing->all);
+    NoteNewest(CompleteIn(listing->all), &run.status());
   }
-  const absl::Status result = NoteResults(run, *hosts, all.status());
+  const absl::Status result = NoteResults(run, *hosts, listing.status());
   KEELSON_AWAIT_OK(run.SaveStatus());
   // Also after a failure, so that a lower `keep` frees a full target.
-  if (all.ok()) KEELSON_AWAIT(RemoveExpired(run, *all));
+  if (listing.ok()) KEELSON_AWAIT(RemoveExpired(run, *listing));
   if (!result.ok()) co_return result;
   co_return Done();
 }
 
 Future<Done> ListBackups(Run& run) {
   constexpr int64_t kMaxResults = 1000;  // They must fit into one value of the store.
-  KEELSON_AWAIT_VALUE(all, run.leader().work.List(run.target(), run.app()));
+  KEELSON_AWAIT_VALUE(listing, run.leader().work.List(run.target(), run.app()));
   model::BackupRequest& request = run.request();
-  for (const model::VolumeBackup& backup : CompleteIn(all)) {
+  if (!listing.skipped.ok()) request.notes.emplace_back(listing.skipped.message());
+  for (const model::VolumeBackup& backup : CompleteIn(listing.all)) {
     if (request.volumes.empty() || request.volumes.contains(backup.volume))
       request.results.push_back({backup.volume, backup.record.host, backup});
   }

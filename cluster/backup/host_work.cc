@@ -118,14 +118,15 @@ absl::Status HostWork::WithLock(const std::string& target, const model::AppId& a
   return absl::UnavailableError("the host lost the store, and with it the lock of the repository");
 }
 
-Future<Catalog> HostWork::List(std::string target, model::AppId app) {
-  return workers_.Run([=, this]() -> absl::StatusOr<Catalog> {
+Future<Listing> HostWork::List(std::string target, model::AppId app) {
+  return workers_.Run([=, this]() -> absl::StatusOr<Listing> {
     const auto repository = Open(target, app);
     if (!repository.ok()) return repository.status();
-    const auto snapshots = repository->Snapshots();
-    if (absl::IsNotFound(snapshots.status())) return Catalog();
+    absl::Status skipped;
+    const auto snapshots = repository->Snapshots({}, {}, &skipped);
+    if (absl::IsNotFound(snapshots.status())) return Listing();
     if (!snapshots.ok()) return snapshots.status();
-    return ReadSnapshots(*snapshots);
+    return Listing{ReadSnapshots(*snapshots), skipped};
   });
 }
 

@@ -23,7 +23,7 @@ class HostWork final : public Work {
            std::string host)
       : client_(client), workers_(workers), site_(site), host_(std::move(host)) {}
 
-  Future<Catalog> List(std::string target, model::AppId app) override;
+  Future<Listing> List(std::string target, model::AppId app) override;
   Future<Done> Remove(std::string target, model::AppId app,
                       std::vector<std::string> snapshots) override;
   Future<Done> Execute(std::shared_ptr<Step> step) override;

@@ -97,9 +97,10 @@ Future<Done> Switch(Run& run, std::vector<RestoreGroup> groups) {
 }
 
 // Restores all volumes of the container in which the check of `name` runs.
-Future<Done> DrillVolume(Run& run, std::string name, absl::StatusOr<Catalog> all) {
-  if (!all.ok()) co_return all.status();
-  RestoredVolumes volumes = MatchBackups(ScopeOf(run), CompleteIn(*all), run.request().backup);
+Future<Done> DrillVolume(Run& run, std::string name, absl::StatusOr<Listing> listing) {
+  if (!listing.ok()) co_return listing.status();
+  RestoredVolumes volumes =
+      MatchBackups(ScopeOf(run), CompleteIn(listing->all), run.request().backup);
   if (!volumes.contains(name))
     co_return absl::NotFoundError(name +
                                   " has no such backup; `kvctl volume backups` lists the backups");
@@ -151,8 +152,11 @@ bool CanDrill(const model::CoveredVolume& volume) {
 Future<Done> Restore(Run& run) {
   model::BackupRequest& request = run.request();
   if (request.from) KEELSON_AWAIT_OK(CheckConsent(run, *request.from));
-  KEELSON_AWAIT_VALUE(all, run.leader().work.List(run.target(), request.from.value_or(run.app())));
-  const Catalog complete = CompleteIn(all);
+  KEELSON_AWAIT_VALUE(listing,
+                      run.leader().work.List(run.target(), request.from.value_or(run.app())));
+  if (!listing.skipped.ok())
+    request.notes.push_back(absl::StrCat("a backup was left out: ", listing.skipped.message()));
+  const Catalog complete = CompleteIn(listing.all);
   auto groups = PlanRestore(ScopeOf(run), complete, run.leader().now(), &request);
   if (!groups.ok()) co_return groups.status();
   for (RestoreGroup& group : *groups) {
@@ -171,10 +175,10 @@ Future<Done> Restore(Run& run) {
 Future<Done> Drill(Run& run) {
   const auto names = VolumesToDrill(run);
   if (!names.ok()) co_return names.status();
-  KEELSON_AWAIT_RESULT(all, run.leader().work.List(run.target(), run.app()));
+  KEELSON_AWAIT_RESULT(listing, run.leader().work.List(run.target(), run.app()));
   std::vector<std::string> errors;
   for (const std::string& name : *names) {
-    KEELSON_AWAIT_RESULT(drilled, DrillVolume(run, name, all));
+    KEELSON_AWAIT_RESULT(drilled, DrillVolume(run, name, listing));
     if (absl::IsCancelled(drilled.status())) co_return drilled;
     if (!drilled.ok()) errors.emplace_back(drilled.status().message());
     // The status is about the newest backup.

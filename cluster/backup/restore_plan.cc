@@ -18,6 +18,13 @@ namespace {
 using model::CoveredVolume;
 using model::DataKind;
 
+// The name that the volume of the backup has in the application of `scope`.
+std::string RenamedVolume(const RestoreScope& scope, const model::VolumeBackup& backup) {
+  const std::string& former = backup.record.owner.app().str();
+  if (!backup.volume.starts_with(former)) return backup.volume;
+  return scope.app.str() + backup.volume.substr(former.size());
+}
+
 std::optional<CoveredVolume> DestinationOf(const RestoreScope& scope,
                                            const model::VolumeBackup& backup) {
   const model::Volume& record = backup.record;
@@ -26,10 +33,7 @@ std::optional<CoveredVolume> DestinationOf(const RestoreScope& scope,
                       .mounts = {{slot, backup.mount}}};
   if (!scope.application) return other;
   const auto& volumes = scope.coverage.volumes;
-  const std::string& former = record.owner.app().str();
-  const std::string renamed = backup.volume.starts_with(former)
-                                  ? scope.app.str() + backup.volume.substr(former.size())
-                                  : backup.volume;
+  const std::string renamed = RenamedVolume(scope, backup);
   if (volumes.contains(renamed)) return volumes.at(renamed);
   // A mount may show only a part of a project's directory.
   if (record.kind == DataKind::kProjectDirectory) return std::nullopt;
@@ -250,9 +254,18 @@ absl::StatusOr<std::string> HostOfGroup(const RestoreScope& scope, const Restore
 RestoredVolumes MatchBackups(const RestoreScope& scope, const Catalog& complete,
                              const std::optional<std::string>& name) {
   RestoredVolumes volumes;
+  std::set<std::string> matched_by_name;
   for (const model::VolumeBackup& backup : complete) {
     if (name && model::BackupName(backup.time) != *name) continue;
-    if (const auto into = DestinationOf(scope, backup)) volumes[into->data.name] = {backup, *into};
+    const auto into = DestinationOf(scope, backup);
+    if (!into) continue;
+    const std::string& destination = into->data.name;
+    if (destination == RenamedVolume(scope, backup)) {
+      matched_by_name.insert(destination);
+    } else if (matched_by_name.contains(destination)) {
+      continue;
+    }
+    volumes[destination] = {backup, *into};
   }
   for (auto& [destination, volume] : volumes) {
     volume.into.record = NewestVolume(scope.view, destination);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -13,6 +14,7 @@
 #include "base/files.h"
 #include "cluster/backup/container_command.h"
 #include "cluster/backup/quiesce.h"
+#include "cluster/backup/spool.h"
 #include "cluster/rsync/copy.h"
 
 namespace keelson::backup {
@@ -73,11 +75,12 @@ class Saver {
     if (user == users->end())
       return absl::FailedPreconditionError(
           absl::StrCat(name, " needs a running container of ", service.name));
-    const restic::Source source = [&](const restic::Sink& sink) {
+    const restic::Source command = [&](const restic::Sink& sink) {
       return RunInContainer(
           site_.docker, {name, user->id, volume.rule.dump, std::nullopt, sink, control_.cancelled},
           &step_.output);
     };
+    const restic::Source source = std::bind_front(Spool, command, volume.stage);
     volume.backup.entry = kDumpEntry;
     return repository_.BackupStream(kDumpEntry, source, {.tags = TagsOf(volume.backup)}, control_)
         .status();

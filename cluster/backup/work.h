@@ -28,13 +28,17 @@ struct Step {
   std::map<std::string, std::string> paths = {};
 };
 
+struct Listing {
+  Catalog all = {};  // Includes incomplete backups. It is empty if the repository does not exist.
+  absl::Status skipped = {};  // An error if `all` lacks a snapshot that could not be read.
+};
+
 // Loop thread only.
 class Work {
  public:
   virtual ~Work() = default;
 
-  // Includes incomplete backups. The catalog is empty if the repository does not exist.
-  virtual Future<Catalog> List(std::string target, model::AppId app) = 0;
+  virtual Future<Listing> List(std::string target, model::AppId app) = 0;
   virtual Future<Done> Remove(std::string target, model::AppId app,
                               std::vector<std::string> snapshots) = 0;
   virtual Future<Done> Execute(std::shared_ptr<Step> step) = 0;

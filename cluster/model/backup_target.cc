@@ -25,6 +25,7 @@ void Describe(Fields<BackupTarget>& field) {
 void Describe(Fields<TargetTest>& field) {
   field.Inline(&TargetTest::target);
   field("creator", &TargetTest::creator);
+  field("moved", &TargetTest::moved);
 }
 
 void Describe(Fields<TargetTestResult>& field) {

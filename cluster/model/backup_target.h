@@ -43,6 +43,7 @@ struct TargetTest {
 
   BackupTarget target = {};
   std::optional<std::string> creator = {};  // Only this host responds. It prepares the target.
+  bool moved = false;                       // The creator must find the repositories there.
 };
 void Describe(Fields<TargetTest>& field);
 

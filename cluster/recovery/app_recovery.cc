@@ -149,7 +149,7 @@ absl::StatusOr<AppPlan> PlanApplication(const RecoveryRequest& request,
   if (!records.desired || !records.unreadable.empty()) {
     return absl::DataLossError("this version cannot read its records; upgrade kvctl");
   }
-  const auto volumes = FindVolumes(request.targets, app, request.at);
+  const auto volumes = FindVolumes(request.targets, app, request.at, request.report);
   if (!volumes.ok()) return volumes.status();
   const Source* const source = ChooseRelease(saved, app, sources, *volumes);
   if (source == nullptr) {

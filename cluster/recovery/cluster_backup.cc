@@ -32,6 +32,8 @@ class ClusterSaver {
     if (status.ok()) status = repository_.Unlock(restic::Repository::Locks::kStale, control_);
     const auto existing = status.ok() ? repository_.Snapshots({}, control_) : status;
     if (!existing.ok()) return {.status = existing.status()};
+    auto store = NextStoreSnapshot(*existing);
+    if (!store.ok()) return {.status = store.status()};
     std::vector<std::string> ids;
     for (const ReleaseId& release : backup_.plan.releases) {
       const auto id = SaveRelease(release, *existing);
@@ -40,7 +42,8 @@ class ClusterSaver {
                                  absl::StrCat("release ", release.number, " of ", release.app.str(),
                                               ": ", id.status().message())));
     }
-    if (absl::Status saved = SaveStore(ids); !saved.ok()) return {.status = saved};
+    store->tags["needs"] = absl::StrJoin(ids, "+");
+    if (absl::Status saved = SaveStore(*store); !saved.ok()) return {.status = saved};
     // The old snapshots may be the only complete ones.
     if (!status.ok()) return {true, status};
     status = RemoveOld();
@@ -66,9 +69,27 @@ class ClusterSaver {
     return saved->id;
   }
 
-  absl::Status SaveStore(const std::vector<std::string>& releases) {
-    const restic::NewSnapshot snapshot{
-        .tags = {{"kind", "store"}, {"needs", absl::StrJoin(releases, "+")}}};
+  // Retention and recoveries prefer the latest snapshot, so that one must have the best state.
+  absl::StatusOr<restic::NewSnapshot> NextStoreSnapshot(const Snapshots& existing) const {
+    const auto got = client_.kv().Get(client::KeyRange::Key(kLineageKey));
+    if (!got.ok()) return got.status();
+    const std::string lineage = got->kvs.empty() ? "" : got->kvs[0].value;
+    restic::NewSnapshot next{.tags = {{"kind", "store"}, {"lineage", lineage}}};
+    for (const restic::Snapshot& snapshot : existing) {
+      if (!IsStoreSnapshot(snapshot)) continue;
+      const auto other = snapshot.tags.find("lineage");
+      if (other != snapshot.tags.end() && other->second != lineage) {
+        return absl::FailedPreconditionError(
+            "the target holds the backups of another cluster; run `kvctl cluster recover` to "
+            "continue that cluster, or give this one a target in another location");
+      }
+      // An earlier leader's clock may have been ahead.
+      if (snapshot.time > absl::Now()) next.time = snapshot.time + absl::Seconds(1);
+    }
+    return next;
+  }
+
+  absl::Status SaveStore(const restic::NewSnapshot& snapshot) {
     for (const client::EndpointState& member : client_.Endpoints()) {
       // A member that is cut off would deliver an old state.
       if (!client_.maintenance().Health(member.address).healthy) continue;
@@ -83,13 +104,21 @@ class ClusterSaver {
     return absl::UnavailableError("no member of the store has a quorum");
   }
 
+  // A snapshot that cannot be read may need any release.
+  absl::StatusOr<Snapshots> AllSnapshots(const restic::Repository& repository) const {
+    absl::Status skipped;
+    auto snapshots = repository.Snapshots({}, control_, &skipped);
+    if (!skipped.ok()) return skipped;
+    return snapshots;
+  }
+
   // Whether a backup of a volume was made under the release. In doubt, it was.
   bool HasVolumeBackup(const ReleaseId& release) {
     const auto [entry, is_new] = volume_backups_.try_emplace(release.app);
     if (is_new) {
       const auto access =
           targets::OpenApplicationRepository(client_.kv(), backup_.target, release.app.str());
-      if (access.ok()) entry->second = restic::Repository(*access).Snapshots({}, control_);
+      if (access.ok()) entry->second = AllSnapshots(restic::Repository(*access));
     }
     if (!entry->second.ok()) return !absl::IsNotFound(entry->second.status());
     return absl::c_any_of(*entry->second, [&release](const restic::Snapshot& snapshot) {
@@ -99,7 +128,7 @@ class ClusterSaver {
   }
 
   absl::Status RemoveOld() {
-    auto snapshots = repository_.Snapshots({}, control_);
+    auto snapshots = AllSnapshots(repository_);
     if (!snapshots.ok()) return snapshots.status();
     std::set<model::Millis> times;
     for (const restic::Snapshot& snapshot : *snapshots) {

@@ -9,6 +9,9 @@
 
 namespace keelson::recovery {
 
+// A random name that a cluster passes on to those that are restored or recovered from its backups.
+inline constexpr char kLineageKey[] = "/keelson/settings/_/backup-lineage";
+
 inline constexpr char kStoreFile[] = "store.db";
 bool IsStoreSnapshot(const restic::Snapshot& snapshot);
 

@@ -87,7 +87,7 @@ class ClusterRecovery {
 
   absl::Status OpenStore() {
     Report("reading the targets");
-    auto sources = ListSources(request_.targets);
+    auto sources = ListSources(request_.targets, request_.report);
     if (!sources.ok()) return sources.status();
     sources_ = *std::move(sources);
     const Source* source = state_.snapshot.empty() ? FindStore(sources_, request_.at) : nullptr;

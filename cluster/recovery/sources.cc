@@ -13,8 +13,12 @@ namespace {
 
 // A target that was never used for it has no such repository.
 absl::StatusOr<std::vector<restic::Snapshot>> SnapshotsIn(
-    const absl::StatusOr<restic::Access>& access) {
-  auto snapshots = access.ok() ? restic::Repository(*access).Snapshots() : access.status();
+    const absl::StatusOr<restic::Access>& access, const Warn& warn) {
+  absl::Status skipped;
+  auto snapshots =
+      access.ok() ? restic::Repository(*access).Snapshots({}, {}, &skipped) : access.status();
+  if (!skipped.ok())
+    warn(absl::StrCat("warning: the newest backup may be missing: ", skipped.message()));
   if (absl::IsNotFound(snapshots.status())) return std::vector<restic::Snapshot>();
   return snapshots;
 }
@@ -26,14 +30,14 @@ absl::Status UnreadableTarget(const std::string& target, const absl::Status& cau
 
 }  // namespace
 
-absl::StatusOr<std::vector<Source>> ListSources(const Definitions& targets) {
+absl::StatusOr<std::vector<Source>> ListSources(const Definitions& targets, const Warn& warn) {
   std::vector<Source> sources;
   for (const auto& [name, target] : targets) {
     // Every target has this repository, so a directory that is not mounted does not pass as unused.
     const auto tests = target.OfTests();
     const absl::Status opened = tests.ok() ? restic::Repository(*tests).Open() : tests.status();
     const auto access = target.OfCluster();
-    const auto snapshots = opened.ok() ? SnapshotsIn(access) : opened;
+    const auto snapshots = opened.ok() ? SnapshotsIn(access, warn) : opened;
     if (!snapshots.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat(UnreadableTarget(name, snapshots.status()).message(),
@@ -93,10 +97,10 @@ absl::StatusOr<SavedStore> FetchStore(const Source& source, const std::string& k
 }
 
 absl::StatusOr<VolumeSources> FindVolumes(const Definitions& targets, const model::AppId& app,
-                                          std::optional<model::Millis> at) {
+                                          std::optional<model::Millis> at, const Warn& warn) {
   VolumeSources newest;
   for (const auto& [name, target] : targets) {
-    const auto snapshots = SnapshotsIn(target.OfApplication(app.str()));
+    const auto snapshots = SnapshotsIn(target.OfApplication(app.str()), warn);
     if (!snapshots.ok()) return UnreadableTarget(name, snapshots.status());
     for (const model::VolumeBackup& saved : backup::ReadCatalog(*snapshots)) {
       if (saved.time > at.value_or(saved.time)) continue;

@@ -1,6 +1,7 @@
 // The backups in the targets of a recovery file, as the admin's machine reads them. Calls block.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,6 +15,8 @@
 namespace keelson::recovery {
 
 using Definitions = std::map<std::string, targets::Definition>;
+// Receives a line for each repository with a snapshot that cannot be read.
+using Warn = std::function<void(const std::string& line)>;
 
 // A snapshot in TARGET/cluster.
 struct Source {
@@ -23,7 +26,7 @@ struct Source {
 };
 
 // The oldest first. Fails if any target cannot be read, since that one may have the newest.
-absl::StatusOr<std::vector<Source>> ListSources(const Definitions& targets);
+absl::StatusOr<std::vector<Source>> ListSources(const Definitions& targets, const Warn& warn);
 
 // The newest snapshot of the store that is not after `at`, or null.
 const Source* FindStore(const std::vector<Source>& sources, std::optional<model::Millis> at);
@@ -39,7 +42,7 @@ struct VolumeSource {
 };
 using VolumeSources = std::map<std::string, VolumeSource>;
 absl::StatusOr<VolumeSources> FindVolumes(const Definitions& targets, const model::AppId& app,
-                                          std::optional<model::Millis> at);
+                                          std::optional<model::Millis> at, const Warn& warn);
 
 // Calls `use` with a private temporary directory that has the files of the snapshot.
 absl::Status WithFilesOf(const Source& source,

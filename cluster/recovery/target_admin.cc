@@ -6,6 +6,7 @@
 #include "cluster/control/cluster_poller.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/recovery/backup_plan.h"
+#include "cluster/recovery/cluster_backup.h"
 #include "cluster/targets/open.h"
 #include "cluster/targets/records.h"
 
@@ -34,7 +35,7 @@ bool CollectResults(const model::ClusterView& view, const std::string& id, model
   return absl::c_all_of(*results, [](const auto& entry) { return entry.second.done; });
 }
 
-enum class Step { kPrepare, kTest };
+enum class Step { kPrepare, kAdopt, kTest };
 
 absl::StatusOr<TestResults> AskHosts(const Context& context, const model::BackupTarget& target,
                                      Step step) {
@@ -48,8 +49,8 @@ absl::StatusOr<TestResults> AskHosts(const Context& context, const model::Backup
     return absl::FailedPreconditionError(
         "the cluster has no live host; `kvagent --help` explains how one joins");
   }
-  model::TargetTest test{target};
-  if (step == Step::kPrepare) test.creator = results.begin()->first;
+  model::TargetTest test{.target = target, .moved = step == Step::kAdopt};
+  if (step != Step::kTest) test.creator = results.begin()->first;
   const auto lease = context.client.leases().Grant(240);
   if (!lease.ok()) return lease.status();
   const std::string id = RandomId();
@@ -98,6 +99,13 @@ Definition DefinitionFor(const NewTarget& target, const targets::RecoveryFile& f
   return result;
 }
 
+absl::Status EnsureLineage(const client::Kv& kv) {
+  client::Txn txn;
+  txn.If(client::Compare::Version(kLineageKey).Differs(0))
+      .Else(client::Op::Put(kLineageKey, RandomId()));
+  return kv.Commit(txn).status();
+}
+
 absl::Status CheckTargetName(const std::string& name) {
   const auto is_plain = [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_'; };
   if (!name.empty() && name.size() <= 63 && absl::c_all_of(name, is_plain)) return {};
@@ -127,13 +135,12 @@ absl::Status InstallTarget(const Context& context, const std::string& name,
   // A new location must have the backups already, whose ages the cluster goes on showing.
   const auto* const former = view->records().Find<model::BackupTarget>({name});
   const bool moves = former != nullptr && former->location != target->location;
-  target->marker = moves ? former->marker : RandomId();
-  for (const Step step : {Step::kPrepare, Step::kTest}) {
-    if (moves && step == Step::kPrepare) continue;
+  target->marker = RandomId();
+  for (const Step step : {moves ? Step::kAdopt : Step::kPrepare, Step::kTest}) {
     auto results = AskHosts(context, *target, step);
     if (!results.ok()) return results.status();
     // One host cannot tell whether the others share its directory.
-    if (step == Step::kPrepare && !results->begin()->second.error) continue;
+    if (step != Step::kTest && !results->begin()->second.error) continue;
     if (const absl::Status passed = targets::Evaluate(*results); !passed.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat("the target ", name, " was not stored: ", passed.message(),
@@ -151,6 +158,7 @@ absl::Status AddTarget(const Context& context, const NewTarget& target) {
   file->untested[target.name] = definition;
   status = definition.OfTests().status();
   if (status.ok()) status = targets::WriteRecoveryFile(target.recovery_file, *file);
+  if (status.ok()) status = EnsureLineage(context.client.kv());
   if (status.ok()) status = InstallTarget(context, target.name, definition);
   if (!status.ok()) return status;
   file->untested.erase(target.name);

@@ -56,6 +56,7 @@ class Execution {
     if (!status_.ok()) return status_;
     child_.input() = OwnedFd();
     const int code = AwaitExit();
+    if (command_.messages != nullptr) *command_.messages = messages_;
     return !status_.ok() || code == 0 ? status_ : Diagnose(access_.location, code, messages_);
   }
 

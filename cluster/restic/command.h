@@ -16,6 +16,7 @@ struct Command {
   bool short_timeout = false;
   // Reports the bytes that restic has written as progress. A restore of 0.14 prints none.
   bool report_writes = false;
+  std::string* messages = nullptr;  // Receives restic's standard error if restic runs to its end.
 };
 
 absl::Status RunCommand(const Access& access, const Options& options, const Command& command,

@@ -98,6 +98,16 @@ absl::Status Diagnose(const Location& location, int exit_code, std::string_view 
                    lines.empty() ? "" : Quote(fatal != lines.end() ? *fatal : lines.front())));
 }
 
+absl::Status FindSkippedSnapshot(const Location& location, std::string_view messages) {
+  for (const std::string& line : LinesOf(messages)) {
+    if (!absl::StrContains(line, "load snapshot")) continue;
+    return absl::DataLossError(location.ToString() +
+                               ": a snapshot cannot be read; run `restic check` on it" +
+                               Quote(line));
+  }
+  return absl::OkStatus();
+}
+
 bool IsRetryingInVain(std::string_view messages) {
   const std::vector<std::string> lines = LinesOf(messages);
   return std::any_of(lines.begin(), lines.end(), [](const std::string& line) {

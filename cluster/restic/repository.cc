@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/json_value.h"
 #include "cluster/restic/command.h"
+#include "cluster/restic/errors.h"
 
 namespace keelson::restic {
 namespace {
@@ -147,11 +148,16 @@ absl::StatusOr<Saved> Repository::BackupStream(const std::string& name, const So
 }
 
 absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
-                                                            const Control& control) const {
+                                                            const Control& control,
+                                                            absl::Status* skipped) const {
   std::string text;
-  Command command{.words = {"snapshots", "--no-lock", "--json"}, .output = AppendTo(&text)};
+  std::string messages;
+  Command command{.words = {"snapshots", "--no-lock", "--json"},
+                  .output = AppendTo(&text),
+                  .messages = &messages};
   AddTagFlag(tags, &command.words);
   if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
+  if (skipped != nullptr) *skipped = FindSkippedSnapshot(location(), messages);
   const auto json = ParseJson(text);
   if (!json.ok()) return UnknownOutput(location());
   std::vector<Snapshot> snapshots;

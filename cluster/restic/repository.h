@@ -95,8 +95,10 @@ class Repository {
                                      const Control& control = {}) const;
 
   // The snapshots that have all of `tags`, the oldest first. These three calls take no lock.
+  // A snapshot that cannot be read is left out, and makes `*skipped` an error.
   absl::StatusOr<std::vector<Snapshot>> Snapshots(const Tags& tags = {},
-                                                  const Control& control = {}) const;
+                                                  const Control& control = {},
+                                                  absl::Status* skipped = nullptr) const;
   // Restores each /NAME, or `only` that one, as `directory`/NAME, with owners, modes and times.
   absl::Status Restore(const std::string& id, const std::string& directory,
                        const std::optional<std::string>& only = {},

@@ -48,13 +48,14 @@ TargetStorage StorageOf(const std::string& directory, const std::string& data_di
                                                               : TargetStorage::kRemote;
 }
 
-absl::Status PrepareTarget(const model::BackupTarget& target, const restic::Repository& tests) {
+absl::Status PrepareTarget(const model::TargetTest& test, const restic::Repository& tests) {
+  const model::BackupTarget& target = test.target;
   std::error_code error;
   if (IsDirectory(target) && !std::filesystem::is_directory(target.location, error)) {
     return absl::FailedPreconditionError(
         target.location + " is not a directory; mount the same storage there on all hosts");
   }
-  absl::Status status = tests.Init();
+  absl::Status status = test.moved ? tests.Open() : tests.Init();
   if (absl::IsUnauthenticated(status)) {
     return absl::UnauthenticatedError(
         target.location +
@@ -69,8 +70,8 @@ absl::Status TryTarget(const client::Kv& kv, const model::TargetTest& test) {
   const auto definition = Unseal(kv, test.target, Reader::kHost);
   const auto access = definition.ok() ? definition->OfTests() : definition.status();
   if (!access.ok()) return access.status();
-  const restic::Repository tests(*access, {.timeout = absl::Seconds(20)});
-  if (test.creator) return PrepareTarget(test.target, tests);
+  const restic::Repository tests(*access, {.timeout = absl::Seconds(60)});
+  if (test.creator) return PrepareTarget(test, tests);
   absl::Status status = CheckMarker(test.target);
   if (status.ok()) status = tests.Open();
   if (!status.ok()) return status;

@@ -1,4 +1,10 @@
 keelson_test(restic_test LABELS process TIMEOUT 300 SRCS restic_test.cc DEPS keelson_restic keelson_harness)
 if(KEELSON_WITH_GRPC)
   keelson_test(recovery_test SRCS plans_test.cc targets_test.cc DEPS keelson_recovery keelson_harness)
+  keelson_test(store_backup_test ALONE LABELS process TIMEOUT 600 SRCS store_backup_test.cc
+               DEPS keelson_client keelson_recovery keelson_harness)
+  if(TEST store_backup_test)
+    set_tests_properties(store_backup_test PROPERTIES ENVIRONMENT "KEELSON_TEST_SERVER=$<TARGET_FILE:kvd>")
+    add_dependencies(store_backup_test kvd)
+  endif()
 endif()

@@ -72,6 +72,15 @@ TEST_F(ResticTest, AStreamComesBackUntilItIsRemoved) {
   EXPECT_TRUE(IsEmpty("snapshots"));
 }
 
+TEST_F(ResticTest, AListingReportsTheSnapshotThatItCannotRead) {
+  absl::Status skipped;
+  ASSERT_EQ(repository_.Snapshots({}, {}, &skipped).status(), absl::OkStatus());
+  EXPECT_EQ(skipped, absl::OkStatus());
+  std::ofstream(At("repository/snapshots/" + std::string(64, 'a'))) << "damaged";
+  EXPECT_EQ(repository_.Snapshots({}, {}, &skipped).status(), absl::OkStatus());
+  EXPECT_EQ(skipped.code(), Code::kDataLoss);
+}
+
 TEST_F(ResticTest, AStreamThatFailsLeavesNoSnapshot) {
   const Source source = [](const Sink& sink) {
     EXPECT_EQ(WriteMuch(sink), absl::OkStatus());

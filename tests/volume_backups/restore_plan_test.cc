@@ -57,6 +57,12 @@ TEST_F(RestorePlanTest, VolumesOfAnotherApplicationCorrespondByTheirMounts) {
   EXPECT_THAT(Refusal(), HasSubstr("belongs to bank"));
 }
 
+TEST_F(RestorePlanTest, AVolumeGetsItsOwnBackupAndNotThatOfAnotherVolumeAtItsMount) {
+  catalog_.push_back(Saved("upgraded", 3 * kDay));
+  catalog_.back().mount = "/rows";
+  EXPECT_EQ(Plan().value().at(0).volumes.at("shop_rows").backup.snapshot, "rows2");
+}
+
 TEST_F(RestorePlanTest, AHostPathIsRestoredOnlyIfItIsNamed) {
   Deploy("services: {db: {image: db, volumes: ['/srv/rows:/rows']}}");
   EXPECT_THAT(Refusal(), HasSubstr("no volume is left"));

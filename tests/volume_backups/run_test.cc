@@ -24,7 +24,9 @@ class BackupRunTest : public ShopTest, public Work {
     promise.Set(std::move(value));
     return promise.GetFuture();
   }
-  Future<Catalog> List(std::string, model::AppId) override { return Ready(catalog_); }
+  Future<Listing> List(std::string, model::AppId) override {
+    return Ready(Listing{catalog_, skipped_});
+  }
   Future<Done> Remove(std::string, model::AppId, std::vector<std::string> snapshots) override {
     removed_ = std::move(snapshots);
     return Ready(Done());
@@ -73,6 +75,7 @@ class BackupRunTest : public ShopTest, public Work {
   const client::EventLoop loop_{store_.client};
   const client::Promise<Done> done_{loop_};
   Catalog catalog_ = {Saved("rows", kDay)};
+  absl::Status skipped_;
   std::vector<std::string> removed_;
   std::shared_ptr<Step> step_;
   agent::Publisher publisher_{store_.client};
@@ -92,6 +95,14 @@ TEST_F(BackupRunTest, ABackupThatIsNotInTheRepositoryHasFailed) {
   EXPECT_THAT(End(Done()), HasSubstr("does not find the backup"));
   EXPECT_TRUE(Rows().failed);
   EXPECT_THAT(removed_, IsEmpty());
+}
+
+TEST_F(BackupRunTest, AnUnreadableSnapshotDoesNotTakeTheRestOfItsBackupWithIt) {
+  catalog_[0].parts = 2;
+  skipped_ = absl::DataLossError("a snapshot cannot be read");
+  End(absl::UnknownError("the target fails"));
+  EXPECT_THAT(removed_, IsEmpty());
+  EXPECT_THAT(Coverage().retention_error.value_or(""), HasSubstr("cannot be read"));
 }
 
 TEST_F(BackupRunTest, ABackupOfAVolumeThatMovedMeanwhileIsDiscarded) {

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <utility>
 
@@ -53,14 +54,25 @@ absl::Status FetchVolumes(const Site& site, const restic::Repository& repository
   return absl::OkStatus();
 }
 
+absl::Status CheckNotKilled(const engine::Docker& docker, const std::string& container) {
+  constexpr int kKilled = 128 + SIGKILL;
+  const auto stopped = docker.Run(engine::InspectContainer(container));
+  if (!stopped.ok() || stopped->exit_code != kKilled) return stopped.status();
+  return absl::FailedPreconditionError(
+      "the service was killed after the load, so the data may not have reached the volume; raise "
+      "its stop_grace_period, or let it receive its stop signal, as with `exec` or `init: true`");
+}
+
 absl::Status TryVolumes(const Site& site, const Cancelled& cancelled, Step& step) {
   const std::string& container = step.order.container;
   std::vector<ContainerCommand> commands;
+  bool loads = false;
   for (const auto& [backup, rule] : step.order.volumes) {
     commands.insert(commands.begin(),
                     {"the load of " + backup.volume, container, rule.load,
                      absl::StrCat(FetchDirectory(site, step, backup), "/", kDumpEntry)});
     commands.push_back({"the check of " + backup.volume, container, rule.check});
+    loads |= !rule.load.empty();
   }
   absl::Status result = AwaitService(site.docker, container, cancelled, &step.output);
   for (ContainerCommand& command : commands) {
@@ -69,7 +81,7 @@ absl::Status TryVolumes(const Site& site, const Cancelled& cancelled, Step& step
       result = RunInContainer(site.docker, command, &step.output);
   }
   result.Update(site.docker.Run(engine::StopContainer(container, absl::Hours(1))).status());
-  return result;
+  return result.ok() && loads ? CheckNotKilled(site.docker, container) : result;
 }
 
 // A killed restic leaves its lock behind. While the caller holds the lock in the store, no other

@@ -129,7 +129,9 @@ std::optional<model::SlotId> CommandSlotOf(const model::CoveredVolume& volume) {
 
 Future<FetchedPaths> Fetch(Run& run, std::string host, RestoredVolumes volumes, Checks checks) {
   model::BackupOrder order{.kind = model::BackupOrder::Kind::kFetch};
-  std::map<model::SlotId, model::BackupOrder> trials;
+  // A check gets a new container after the loads, and so sees only what has reached the volumes.
+  enum class Stage { kLoad, kCheck };
+  std::map<std::pair<Stage, model::SlotId>, model::BackupOrder> trials;
   std::vector<std::string> names;
   for (const auto& [name, volume] : volumes) {
     model::OrderedVolume ordered{volume.backup, *volume.into.rule};
@@ -144,7 +146,10 @@ Future<FetchedPaths> Fetch(Run& run, std::string host, RestoredVolumes volumes, 
     if (!slot || (is_dump && ordered.rule.load.empty()))
       co_return absl::FailedPreconditionError(
           absl::StrCat("the `x-backup` of ", name, " lacks the service or the `load` command"));
-    trials[*slot].volumes.push_back(ordered);
+    if (is_dump)
+      trials[{Stage::kLoad, *slot}].volumes.push_back({volume.backup, {.load = ordered.rule.load}});
+    ordered.rule.load.clear();
+    if (!ordered.rule.check.empty()) trials[{Stage::kCheck, *slot}].volumes.push_back(ordered);
   }
   KEELSON_AWAIT(run.Report(absl::StrCat("fetching ", absl::StrJoin(names, ", "), " on ", host)));
   KEELSON_AWAIT_VALUE(report, run.Order(host, std::move(order)));
@@ -153,8 +158,9 @@ Future<FetchedPaths> Fetch(Run& run, std::string host, RestoredVolumes volumes, 
       co_return absl::InternalError(absl::StrCat(host, " has not fetched ", name));
   }
   for (const auto& trial : trials) {
-    const model::Job job = TrialJob(*run.application(), trial.first, host, volumes, report.paths);
-    KEELSON_AWAIT_OK(Try(run, host, trial.first, job, trial.second));
+    const model::SlotId& slot = trial.first.second;
+    const model::Job job = TrialJob(*run.application(), slot, host, volumes, report.paths);
+    KEELSON_AWAIT_OK(Try(run, host, slot, job, trial.second));
   }
   co_return report.paths;
 }

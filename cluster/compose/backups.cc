@@ -135,9 +135,9 @@ class BackupReader {
     if (key == "service") {
       rule->service = value.text;
     } else if (key == "dump") {
-      rule->dump = ReadStrictCommand(path, value);
+      rule->dump = ReadCommand(path, value);
     } else if (key == "load") {
-      rule->load = ReadStrictCommand(path, value);
+      rule->load = ReadCommand(path, value);
     } else if (key == "check") {
       rule->check = ReadCommand(path, value);
     } else {
@@ -176,7 +176,7 @@ class BackupReader {
   }
 
   model::StringList ReadCommand(const std::string& path, const JsonValue& value) {
-    if (value.is_text() && !value.text.empty()) return {"/bin/sh", "-c", value.text};
+    if (value.is_text() && !value.text.empty()) return {"/bin/sh", "-c", kStrictShell, value.text};
     model::StringList words;
     for (const JsonValue& item : value.items) {
       if (item.is_text() || !item.text.empty()) words.push_back(item.text);
@@ -184,11 +184,6 @@ class BackupReader {
     if (words.empty() || words.size() != value.items.size())
       Wrong(path, "must be a shell command, or a list of words");
     return words;
-  }
-
-  model::StringList ReadStrictCommand(const std::string& path, const JsonValue& value) {
-    if (value.is_text() && !value.text.empty()) return {"/bin/sh", "-c", kStrictShell, value.text};
-    return ReadCommand(path, value);
   }
 
   // Returns the stored name of the volume that the user calls `name`, and adds its services.

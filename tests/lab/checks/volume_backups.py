@@ -162,6 +162,30 @@ def dumps_and_drills(lab: Lab, _: int) -> str:
     return "2 drills"
 
 
+LOADED = """\
+  db: {<<: *base, command: serve, volumes: ["forgotten:/rows", "piped:/piped"]}
+  deaf: {<<: *base, init: false, stop_grace_period: 1s, volumes: ["killed:/rows"],
+         command: [sh, -c, "serve; true"]}
+volumes:
+  forgotten: {x-backup: {dump: echo row, load: cat > /outside, check: test -s /outside}}
+  piped: {x-backup: {check: cat /piped/absent | wc -l}}
+  killed: {x-backup: {dump: echo row, load: cat > /rows/x}}
+x-backup: {target: directory, schedule: manual}
+"""
+
+
+@check("backup-lost-load", "a load that may not have reached the volume fails the drill or the restore")
+def lost_loads(lab: Lab, _: int) -> str:
+    add_target(lab)
+    project = Project(lab, "loaded", LOADED)
+    project.up()
+    volume(project, "backup")
+    fails(project.kvctl("volume drill loaded_forgotten", check=False), "the check of loaded_forgotten exited")
+    fails(project.kvctl("volume drill loaded_piped", check=False), "the check of loaded_piped exited")
+    fails(project.kvctl("volume restore loaded_killed", check=False), "was killed after the load")
+    return "3 failures"
+
+
 @check("backup-schedule", "backups follow their schedule, expire, and appear in the metrics")
 def scheduled(lab: Lab, _: int) -> str:
     add_target(lab)

@@ -10,7 +10,7 @@
 namespace keelson::recovery {
 
 // A random name that a cluster passes on to those that are restored or recovered from its backups.
-inline constexpr char kLineageKey[] = "/keelson/settings/_/backup-lineage";
+inline constexpr char kLineageKey[] = "/keelson/settings/_/lineage";
 
 inline constexpr char kStoreFile[] = "store.db";
 bool IsStoreSnapshot(const restic::Snapshot& snapshot);

@@ -21,7 +21,7 @@ absl::Status FillSpool(const restic::Source& source, const OwnedFd& file,
     unchecked += part.size();
     if (unchecked < kCheckEvery) return absl::OkStatus();
     unchecked = 0;
-    const absl::Status room = rsync::CheckRoom(directory, kReserve, 0);
+    absl::Status room = rsync::CheckRoom(directory, kReserve, 0);
     if (!absl::IsResourceExhausted(room)) return room;
     return absl::ResourceExhaustedError(
         absl::StrCat("a dump needs a local copy, but the disk of ", directory,

@@ -259,6 +259,17 @@ class IncomingMovesTest : public testing::ContainersFixture, public agent::MoveR
 
   IncomingMovesTest() { moves_.SetReceiver(model::Move::Kind::kCopy, this); }
 
+  // A move that still waited would leak its coroutine.
+  void TearDown() override {
+    model::ClusterView& view = volumes_.view;
+    for (const auto& [id, count] : attempts_) {
+      EXPECT_EQ(view.Apply(model::KeyFor<model::Move>({id}), nullptr, view.revision() + 1),
+                absl::OkStatus());
+    }
+    moves_.Reconcile();
+    Run(absl::Minutes(1));
+  }
+
   Result Prepare(Work work) override {
     const bool breaks = ++attempts_[work->id] <= breaks_;
     KEELSON_AWAIT(host_.loop.Sleep(absl::Minutes(1)));

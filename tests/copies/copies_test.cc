@@ -21,6 +21,14 @@ using ::testing::HasSubstr;
 class CopiesTest : public ::testing::Test {
  protected:
   CopiesTest() : sim_(1, 3) {}
+  // Open calls release their callbacks once they notice that their process has ended.
+  ~CopiesTest() override {
+    sim_.loop->End();
+    for (const auto& host : sim_.hosts) {
+      if (host->has_agent()) host->KillAgent();
+    }
+    Pass(1);
+  }
 
   void Pass(int seconds) { world().RunUntil(world().now() + std::chrono::seconds(seconds)); }
   bool Eventually(const std::function<bool()>& holds) {

@@ -80,6 +80,23 @@ void DiscardIfReplaced(const Run& run, const std::string& host, HostBackup* save
   }
 }
 
+// Retention removes a backup only if a later one exists. Backups from `now` on do not count.
+std::optional<std::string> FindVanished(const model::BackupStatus& status, const Listing& listing,
+                                        model::Millis now) {
+  if (!listing.skipped.ok()) return std::nullopt;
+  std::map<std::string, model::Millis> listed;
+  for (const model::VolumeBackup& backup : listing.all) {
+    if (backup.time < now) listed[backup.volume] = backup.time;
+  }
+  for (const auto& [name, known] : status.newest) {
+    if (listed[name] >= known.time) continue;
+    return absl::StrCat("the target ", status.target, " no longer has the backup ",
+                        model::BackupName(known.time), " of ", name,
+                        listed[name] == 0 ? ", nor any earlier one" : "");
+  }
+  return std::nullopt;
+}
+
 // A backup counts once the leader has found it in the repository.
 absl::Status NoteResults(Run& run, const HostBackups& hosts, const absl::Status& listed) {
   model::BackupStatus& status = run.status();
@@ -140,6 +157,10 @@ void NoteNewest(const Catalog& complete, model::BackupStatus* status) {
 }
 
 absl::Status CheckCovered(const Run& run, const std::string& volume) {
+  if (run.coverage().unmounted.contains(volume))
+    return absl::FailedPreconditionError(
+        absl::StrCat(volume, " is not backed up: ", model::BackupCoverage::kUnmounted,
+                     "; deploy a service that does, which may have `replicas: 0`"));
   const auto found = run.coverage().volumes.find(volume);
   if (found == run.coverage().volumes.end())
     return absl::NotFoundError(absl::StrCat(run.app().str(), " has no volume ", volume,
@@ -158,7 +179,8 @@ Future<Done> BackUp(Run& run) {
   for (const auto& [name, backup] : run.status().newest) time = std::max(time, backup.time + 1000);
   for (const auto& [name, attempt] : run.status().failed)
     time = std::max(time, attempt.time + 1000);
-  auto hosts = PlanBackup(run, time - time % 1000);
+  time -= time % 1000;
+  auto hosts = PlanBackup(run, time);
   if (!hosts.ok()) co_return hosts.status();
   KEELSON_AWAIT_OK(run.SaveStatus());
   for (auto& entry : *hosts) {
@@ -169,6 +191,7 @@ Future<Done> BackUp(Run& run) {
   KEELSON_AWAIT_RESULT(listing, run.leader().work.List(run.target(), run.app()));
   if (listing.ok()) {
     for (auto& [host, saved] : *hosts) DiscardIfReplaced(run, host, &saved, &listing->all);
+    if (const auto gone = FindVanished(run.status(), *listing, time)) run.NoteLoss(*gone);
     NoteNewest(CompleteIn(listing->all), &run.status());
   }
   const absl::Status result = NoteResults(run, *hosts, listing.status());
@@ -188,6 +211,12 @@ Future<Done> ListBackups(Run& run) {
     if (request.volumes.empty() || request.volumes.contains(backup.volume))
       request.results.push_back({backup.volume, backup.record.host, backup});
   }
+  if (const auto gone = FindVanished(run.status(), listing, INT64_MAX))
+    request.notes.push_back("warning: " + *gone);
+  if (request.results.empty() && !request.volumes.empty() &&
+      !run.coverage().volumes.contains(*request.volumes.begin()))
+    co_return absl::NotFoundError(absl::StrCat(run.app().str(), " has neither a volume ",
+                                               *request.volumes.begin(), " nor a backup of it"));
   if (const int64_t extra = std::ssize(request.results) - kMaxResults; extra > 0) {
     request.results.erase(request.results.begin(), request.results.begin() + extra);
     request.notes.push_back(absl::StrCat(extra, " older backups are not listed"));

@@ -162,8 +162,11 @@ Future<Done> HostWork::Execute(std::shared_ptr<Step> step) {
     if (step->order.kind == Kind::kFetch) return FetchVolumes(site_, repository, control, *step);
     // No container pauses or stops for a target that cannot be opened.
     if (absl::Status status = repository.Init(control); !status.ok()) return status;
-    return DespiteStaleLocks(repository, control,
-                             [&] { return SaveVolumes(site_, repository, control, *step); });
+    absl::Status loss;
+    const absl::Status repaired = DespiteStaleLocks(
+        repository, control, [&] { return repository.RepairIndex(&loss, control); });
+    if (!loss.ok()) step->loss = std::string(loss.message());
+    return repaired.ok() ? SaveVolumes(site_, repository, control, *step) : repaired;
   };
   return workers_.Run([this, step, transfer] {
     const restic::Control control{

@@ -38,7 +38,7 @@ std::string MetricsOf(const model::ClusterView& view, model::Millis now) {
           volume.rule ? 1 : 0);
       add("volume_backup_age_seconds",
           "The age of the last good backup; infinite if there is none.",
-          volume.newest ? age(volume.newest->time) : "+Inf");
+          volume.LastGood() ? age(volume.newest->time) : "+Inf");
       if (!volume.rule) continue;
       add("volume_backup_failures", "The failed backups since the last good one.",
           volume.failed ? volume.failed->failures : 0);

@@ -67,6 +67,7 @@ agent::Background OrderRunner::Execute(model::RecordName name) {
   const std::shared_ptr<Step> step = std::exchange(entry.step, nullptr);
   entry.report.finished = true;
   entry.report.paused = step->paused;
+  entry.report.loss = step->loss;
   entry.report.paths = step->paths;
   if (!done.ok()) {
     entry.report.error = std::string(done.status().message());

@@ -230,6 +230,9 @@ absl::Status WhileStopped(const Site& site, const Users& users, const QuietWork&
     if (user.Label(engine::kHashLabel) == model::kJobHash)
       return absl::FailedPreconditionError(
           absl::StrCat("the job ", user.name, " uses the volume, and could not be started again"));
+    if (user.run == engine::Container::Run::kPaused)
+      return absl::FailedPreconditionError(
+          user.name + " is paused, and a stop would end that; run `kvctl unpause` first");
     // Only the agent may start an exclusive container, since that needs its lock.
     if (user.Label(engine::kFenceLabel).empty())
       words.insert(words.end(), {note_of(user), user.id});

@@ -127,7 +127,10 @@ absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const C
       absl::StrCat(" has no backup", request->backup ? " " + *request->backup : "");
   constexpr char kAdvice[] = "; `kvctl volume backups` lists the backups";
   for (const std::string& name : request->volumes) {
-    if (!volumes.contains(name)) return absl::NotFoundError(name + has_none + kAdvice);
+    if (volumes.contains(name)) continue;
+    if (!request->from) return absl::NotFoundError(name + has_none + kAdvice);
+    return absl::NotFoundError(
+        absl::StrCat(request->from->str(), has_none, " that corresponds to ", name, kAdvice));
   }
   if (volumes.empty())
     return absl::NotFoundError(request->from.value_or(scope.app).str() + has_none +
@@ -225,6 +228,17 @@ absl::Status CheckEligible(const RestoreScope& scope, const std::set<model::Slot
   return absl::OkStatus();
 }
 
+void NoteDifferentMoments(const RestoreGroup& group, std::vector<std::string>* notes) {
+  const auto [oldest, newest] = absl::c_minmax_element(
+      group.volumes,
+      [](const auto& a, const auto& b) { return a.second.backup.time < b.second.backup.time; });
+  if (oldest->second.backup.time == newest->second.backup.time) return;
+  notes->push_back(absl::StrCat("warning: the backup of ", newest->first, " is later than that of ",
+                                oldest->first, "; `--backup ",
+                                model::BackupName(oldest->second.backup.time),
+                                "` selects the volumes of one moment"));
+}
+
 // The former data of a mirrored volume stays in its image, so the new copy begins on another host.
 absl::StatusOr<std::string> HostOfGroup(const RestoreScope& scope, const RestoreGroup& group,
                                         const std::string& home,
@@ -314,6 +328,7 @@ absl::StatusOr<std::vector<RestoreGroup>> PlanRestore(const RestoreScope& scope,
   for (auto& [home, group] : by_home) {
     const auto host = HostOfGroup(scope, group, home, request->host);
     if (!host.ok()) return host.status();
+    NoteDifferentMoments(group, &request->notes);
     group.move.kind = model::Move::Kind::kRestore;
     group.move.to = *host;
     group.move.keep_old = true;

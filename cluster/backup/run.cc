@@ -117,6 +117,11 @@ Future<Done> Run::WithdrawOrders() {
   co_return Done();
 }
 
+void Run::NoteLoss(const std::string& what) {
+  status_.loss = {.time = leader_.now(), .error = what};
+  request_.notes.push_back("warning: " + what);
+}
+
 Future<Done> Run::SaveStatus() {
   const std::string key = model::KeyFor<model::BackupStatus>({.scope = app_.str()});
   return Commit(client::Txn().Then(client::Op::Put(key, model::EncodeText(status_))));
@@ -154,6 +159,7 @@ Future<model::BackupReport> Run::Order(std::string host, model::BackupOrder orde
     if (!view().IsLive(host)) co_return absl::UnavailableError(host + " was lost meanwhile");
     const auto* const report = view().records().Find<model::BackupReport>(record);
     if (report == nullptr || report->run != order.run || report->step != order.step) continue;
+    if (report->loss) NoteLoss(*report->loss);
     if (report->error) {
       std::string output;
       absl::Base64Unescape(report->output, &output);

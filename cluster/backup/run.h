@@ -47,6 +47,8 @@ class Run {
   // Yields the host's report once the order has succeeded.
   Future<model::BackupReport> Order(std::string host, model::BackupOrder order);
   Future<Done> WithdrawOrders();
+  // Tells the user, and `kvctl doctor` once the status is saved.
+  void NoteLoss(const std::string& what);
 
   bool leads() const { return leader_.fence() == fence_; }
   bool view_is_current() const { return view().revision() >= written_; }

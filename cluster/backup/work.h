@@ -25,6 +25,7 @@ struct Step {
   // The worker owns these until its future is ready. They are as in model::BackupReport.
   std::string output = {};
   std::optional<model::Millis> paused = {};
+  std::optional<std::string> loss = {};
   std::map<std::string, std::string> paths = {};
 };
 

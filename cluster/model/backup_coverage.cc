@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/inventory.h"
 
@@ -25,8 +26,11 @@ void CoverSlot(const ClusterView& view, const Allocation& allocation, const Back
     volume.mounts.try_emplace(allocation.slot, target);
     if (allocation.slot.is_global()) volume.unsupported = "each host has its own copy";
     for (const std::string& name : {data.name, absl::StrCat(allocation.service(), ":", target)}) {
-      if (spec.volumes.contains(name)) volume.rule = spec.volumes.at(name);
-      unused->erase(name);
+      if (!spec.volumes.contains(name)) continue;
+      if (unused->erase(name) > 0 && volume.rule && *volume.rule != spec.volumes.at(name))
+        coverage->errors.push_back(absl::StrCat(
+            "x-backup names ", name, ", but another x-backup covers ", data.name, " too"));
+      volume.rule = spec.volumes.at(name);
     }
     return volume;
   };
@@ -75,15 +79,38 @@ void CoverServices(const ClusterView& view, const ApplicationSpec& application,
     }
   }
   // The VOLUMEs of an image are known only once its container exists.
-  if (!is_deployed || app->second.application() != &application || !app->second.status ||
-      app->second.status->good != app->second.desired->release)
-    return;
+  const bool has_containers = is_deployed && app->second.application() == &application &&
+                              app->second.status &&
+                              app->second.status->good == app->second.desired->release;
   for (const auto& [name, rule] : unused) {
-    coverage->errors.push_back(absl::StrCat("x-backup names ", name, ", which is not a volume"));
+    if (has_containers) {
+      coverage->errors.push_back(absl::StrCat("x-backup names ", name, ", which is not a volume"));
+    } else {
+      coverage->unmatched.insert(name);
+    }
+  }
+}
+
+// Looks only at the names that begin with the application's, so that it need not read all records.
+void FindUnmounted(const ClusterView& view, const AppId& app, BackupCoverage* coverage) {
+  const auto& records = view.resources().volumes();
+  const std::string prefix = app.str() + "_";
+  for (auto at = records.lower_bound(prefix); at != records.end() && at->first.starts_with(prefix);
+       ++at) {
+    const auto& [name, record] = *at;
+    if (record.owner.app() == app && record.kind != DataKind::kAnonymousVolume && !record.removed &&
+        !coverage->volumes.contains(name) && !absl::StrContains(name, ".before-"))
+      coverage->unmounted.insert(name);
   }
 }
 
 }  // namespace
+
+std::optional<VolumeBackup> CoveredVolume::LastGood() const {
+  if (!newest || !record || (!record->copied && record->generation > newest->record.generation))
+    return std::nullopt;
+  return newest;
+}
 
 std::optional<Millis> CoveredVolume::Due() const {
   if (!rule || !record) return std::nullopt;
@@ -121,6 +148,7 @@ BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& applic
   if (status != nullptr && status->target != coverage.target.value_or(status->target))
     status = nullptr;
   CoverServices(view, application, *spec, &coverage);
+  FindUnmounted(view, application.name, &coverage);
   bool has_rules = false;
   for (auto& [name, volume] : coverage.volumes) {
     volume.record = EntryIfAny(view.resources().volumes(), name);
@@ -141,6 +169,7 @@ BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& applic
         "x-backup names no target, and the cluster has no default; see `kvctl backup-target "
         "--help`");
   if (has_rules && status != nullptr) coverage.retention_error = status->retention_error;
+  if (status != nullptr) coverage.loss = status->loss;
   return coverage;
 }
 

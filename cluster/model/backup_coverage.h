@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,17 +23,24 @@ struct CoveredVolume {
   std::optional<BackupAttempt> failed = {};
   std::optional<BackupAttempt> drill = {};
 
+  // `newest`, unless the volume has been removed or has started empty since.
+  std::optional<VolumeBackup> LastGood() const;
   // The first scheduled time that has no backup. A volume that has started empty waits for it too,
   // so that a user who is about to restore does not find an empty backup as the newest.
   std::optional<Millis> Due() const;
 };
 
 struct BackupCoverage {
+  static constexpr char kUnmounted[] = "no deployed service mounts it";
+
   std::optional<std::string> target = {};
   std::optional<BackupSchedule> drill = {};
   std::map<std::string, CoveredVolume> volumes = {};
+  std::set<std::string> unmounted = {};  // Data of jobs and of former services. It gets no backups.
+  std::set<std::string> unmatched = {};  // Rules that only a VOLUME of an image could still match.
   std::vector<std::string> errors = {};  // Of the configuration.
   std::optional<std::string> retention_error = {};
+  std::optional<BackupAttempt> loss = {};
 
   // The errors, the failed backups and drills, and the backups that are late.
   std::vector<std::string> Problems(Millis now) const;

@@ -48,6 +48,7 @@ void Describe(Fields<BackupStatus>& field) {
   field("running", &BackupStatus::running);
   field("drills", &BackupStatus::drills);
   field("retention_error", &BackupStatus::retention_error);
+  field("loss", &BackupStatus::loss);
 }
 
 void Describe(Fields<BackupResult>& field) {
@@ -96,6 +97,7 @@ void Describe(Fields<BackupReport>& field) {
   field("output", &BackupReport::output);
   field("bytes", &BackupReport::bytes);
   field("paused", &BackupReport::paused);
+  field("loss", &BackupReport::loss);
   field("paths", &BackupReport::paths);
 }
 

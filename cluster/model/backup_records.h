@@ -57,6 +57,7 @@ struct BackupStatus {
   std::set<std::string> running = {};                // The volumes of the backup in progress.
   std::map<std::string, BackupAttempt> drills = {};  // By volume.
   std::optional<std::string> retention_error = {};
+  std::optional<BackupAttempt> loss = {};  // The last backup that found data of earlier ones gone.
   Origin origin = {};
 };
 void Describe(Fields<BackupStatus>& field);
@@ -141,6 +142,7 @@ struct BackupReport {
   std::string output = {};
   int64_t bytes = 0;
   std::optional<Millis> paused = {};
+  std::optional<std::string> loss = {};           // The target has lost data of earlier backups.
   std::map<std::string, std::string> paths = {};  // Of the fetched volumes, by snapshot.
 };
 void Describe(Fields<BackupReport>& field);

@@ -1,5 +1,7 @@
 #include "cluster/recovery/app_plan.h"
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/keys.h"
 
@@ -58,6 +60,32 @@ VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& a
     }
   }
   return plan;
+}
+
+std::set<std::string> CaveatsOf(const model::ClusterView& saved,
+                                const model::ApplicationSpec& application, const VolumePlan& plan) {
+  std::set<std::string> caveats;
+  std::set<std::string> restored_paths;
+  for (const auto& [name, source] : plan.restored) {
+    const model::Volume& record = source.backup.record;
+    if (record.kind == model::DataKind::kHostPath) restored_paths.insert(record.path);
+    const auto& records = saved.resources().volumes();
+    if (records.contains(name) &&
+        !model::CoveredVolume{.record = records.at(name), .newest = source.backup}.LastGood())
+      caveats.insert(name + " started empty after that backup; its later data has none");
+  }
+  for (const auto& [name, service] : application.services) {
+    for (const model::MountSpec& mount : service->mounts) {
+      const auto holds = [&](const auto& path) { return model::IsAtOrBelow(mount.source, path); };
+      if (mount.type != model::MountType::kBind || !mount.read_only ||
+          model::IsSystemPath(mount.source) || absl::c_any_of(restored_paths, holds))
+        continue;
+      caveats.insert(absl::StrCat("the read-only host path ", mount.source,
+                                  " has no backup; unless a host has it, ", name,
+                                  " starts without those files"));
+    }
+  }
+  return caveats;
 }
 
 model::Volume AsLost(const model::Volume& saved) {

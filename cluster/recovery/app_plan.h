@@ -22,6 +22,10 @@ struct VolumePlan {
 VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& application,
                        const VolumeSources& volumes, const std::set<std::string>& new_volumes);
 
+// What the user should know before the application starts on the data of `plan`.
+std::set<std::string> CaveatsOf(const model::ClusterView& saved,
+                                const model::ApplicationSpec& application, const VolumePlan& plan);
+
 // Returns a record on a host that no cluster has, so that no container starts on the volume.
 model::Volume AsLost(const model::Volume& saved);
 bool IsLost(const model::Volume& record);

@@ -172,6 +172,8 @@ absl::StatusOr<AppPlan> PlanApplication(const RecoveryRequest& request,
     report(name, " as of ", TimeText(volume.backup.time), ", from ", volume.target);
   }
   for (const std::string& name : plan.volumes.empty) report(name, " starts empty");
+  for (const std::string& caveat : CaveatsOf(saved, release->application, plan.volumes))
+    report("warning: ", caveat);
   return plan;
 }
 

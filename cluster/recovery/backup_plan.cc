@@ -66,6 +66,11 @@ bool BackupPlan::IsDue(model::Millis now) const {
   return next && now >= *next;
 }
 
+bool BackupPlan::FollowsOnlyDeployment(model::Millis now) const {
+  const auto next = schedule.NextAfter(last.attempted);
+  return last.saved && !last.error && request == last.request && (!next || now < *next);
+}
+
 model::StoreBackupStatus BackupPlan::After(model::Millis start, model::Millis end, bool has_store,
                                            const absl::Status& result) const {
   model::StoreBackupStatus status{.saved = has_store ? start : last.saved,

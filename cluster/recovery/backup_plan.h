@@ -33,6 +33,8 @@ struct BackupPlan {
 
   std::string HashOfReleases() const;
   bool IsDue(model::Millis now) const;
+  // Whether a backup at `now` is neither the first one, scheduled, requested nor a retry.
+  bool FollowsOnlyDeployment(model::Millis now) const;
   // The status after an attempt.
   model::StoreBackupStatus After(model::Millis start, model::Millis end, bool has_store,
                                  const absl::Status& result) const;

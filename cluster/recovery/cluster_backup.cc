@@ -1,5 +1,6 @@
 #include "cluster/recovery/cluster_backup.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include "absl/algorithm/container.h"
@@ -16,6 +17,13 @@ namespace {
 using Snapshots = std::vector<restic::Snapshot>;
 
 std::string ShortId(const restic::Snapshot& snapshot) { return snapshot.id.substr(0, 8); }
+
+// A release is saved again after the target has lost a file.
+const restic::Snapshot* NewestOf(const ReleaseId& release, const Snapshots& snapshots) {
+  const auto found = std::find_if(snapshots.rbegin(), snapshots.rend(),
+                                  [&](const auto& one) { return ReleaseId::Of(one) == release; });
+  return found != snapshots.rend() ? &*found : nullptr;
+}
 
 class ClusterSaver {
  public:
@@ -34,9 +42,16 @@ class ClusterSaver {
     if (!existing.ok()) return {.status = existing.status()};
     auto store = NextStoreSnapshot(*existing);
     if (!store.ok()) return {.status = store.status()};
+    absl::Status loss;
+    // The lock of a former leader's restic must not keep the store from being saved.
+    status = repository_.RepairIndex(&loss, control_);
+    if (backup_.plan.last.saved && absl::c_none_of(*existing, IsStoreSnapshot))
+      loss.Update(absl::DataLossError("the target no longer has the earlier backups"));
+    if (loss.ok() && backup_.plan.FollowsOnlyDeployment(absl::ToUnixMillis(absl::Now())))
+      store->tags["cause"] = "deployment";
     std::vector<std::string> ids;
     for (const ReleaseId& release : backup_.plan.releases) {
-      const auto id = SaveRelease(release, *existing);
+      const auto id = SaveRelease(release, loss.ok() ? *existing : Snapshots());
       if (id.ok()) ids.push_back(*id);
       status.Update(absl::Status(id.status().code(),
                                  absl::StrCat("release ", release.number, " of ", release.app.str(),
@@ -44,6 +59,7 @@ class ClusterSaver {
     }
     store->tags["needs"] = absl::StrJoin(ids, "+");
     if (absl::Status saved = SaveStore(*store); !saved.ok()) return {.status = saved};
+    status.Update(loss);
     // The old snapshots may be the only complete ones.
     if (!status.ok()) return {true, status};
     status = RemoveOld();
@@ -53,9 +69,7 @@ class ClusterSaver {
 
  private:
   absl::StatusOr<std::string> SaveRelease(const ReleaseId& release, const Snapshots& existing) {
-    for (const restic::Snapshot& snapshot : existing) {
-      if (ReleaseId::Of(snapshot) == release) return ShortId(snapshot);
-    }
+    if (const auto* const newest = NewestOf(release, existing)) return ShortId(*newest);
     const std::string directory = backup_.directory + "/release";
     std::error_code error;
     std::filesystem::remove_all(directory, error);
@@ -130,12 +144,7 @@ class ClusterSaver {
   absl::Status RemoveOld() {
     auto snapshots = AllSnapshots(repository_);
     if (!snapshots.ok()) return snapshots.status();
-    std::set<model::Millis> times;
-    for (const restic::Snapshot& snapshot : *snapshots) {
-      if (IsStoreSnapshot(snapshot)) times.insert(absl::ToUnixMillis(snapshot.time));
-    }
-    const std::set<model::Millis> kept = model::Retained(times, backup_.plan.keep);
-    if (kept == times) return absl::OkStatus();
+    const std::set<model::Millis> kept = RetainedStores(*snapshots, backup_.plan.keep);
     std::vector<std::string> old;
     std::set<std::string> needed;
     for (restic::Snapshot& snapshot : *snapshots) {
@@ -146,11 +155,12 @@ class ClusterSaver {
         old.push_back(snapshot.id);
       }
     }
+    if (old.empty()) return absl::OkStatus();
     for (const restic::Snapshot& snapshot : *snapshots) {
       const auto release = ReleaseId::Of(snapshot);
-      if (release && !needed.contains(ShortId(snapshot)) && !HasVolumeBackup(*release)) {
+      if (!release || needed.contains(ShortId(snapshot))) continue;
+      if (NewestOf(*release, *snapshots) != &snapshot || !HasVolumeBackup(*release))
         old.push_back(snapshot.id);
-      }
     }
     const absl::Status removed = repository_.Remove(old, control_);
     return removed.ok() ? repository_.Prune(control_) : removed;
@@ -169,6 +179,19 @@ class ClusterSaver {
 bool IsStoreSnapshot(const restic::Snapshot& snapshot) {
   const auto kind = snapshot.tags.find("kind");
   return kind != snapshot.tags.end() && kind->second == "store";
+}
+
+std::set<model::Millis> RetainedStores(const Snapshots& snapshots, const model::Retention& keep) {
+  std::set<model::Millis> all;
+  std::set<model::Millis> planned;
+  for (const restic::Snapshot& snapshot : snapshots) {
+    if (!IsStoreSnapshot(snapshot)) continue;
+    all.insert(absl::ToUnixMillis(snapshot.time));
+    if (!snapshot.tags.contains("cause")) planned.insert(absl::ToUnixMillis(snapshot.time));
+  }
+  std::set<model::Millis> kept = model::Retained(all, keep);
+  kept.merge(model::Retained(planned, keep));
+  return kept;
 }
 
 ClusterBackupResult BackUpCluster(const client::Client& client, api::HostClient& agents,

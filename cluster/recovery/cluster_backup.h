@@ -1,7 +1,9 @@
 // Saves the releases and the store to TARGET/cluster, and removes old snapshots there.
 #pragma once
 
+#include <set>
 #include <string>
+#include <vector>
 
 #include "client/keelson/client.h"
 #include "cluster/api/host_client.h"
@@ -14,6 +16,10 @@ inline constexpr char kLineageKey[] = "/keelson/settings/_/lineage";
 
 inline constexpr char kStoreFile[] = "store.db";
 bool IsStoreSnapshot(const restic::Snapshot& snapshot);
+// The times of the backups of the store that stay. Those that only follow a deployment have the tag
+// `cause`, and push no other one out.
+std::set<model::Millis> RetainedStores(const std::vector<restic::Snapshot>& snapshots,
+                                       const model::Retention& keep);
 
 struct ClusterBackup {
   std::string target = {};

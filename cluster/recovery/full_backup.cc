@@ -18,7 +18,11 @@ absl::Status RunReported(const control::Context& context, const model::AppId& ap
     next = context.now() + 5000;
   };
   const auto finished = control::RunBackupRequest(context, app, request, progress).Get();
-  return finished.ok() ? control::BackupOutcomeOf(*finished) : finished.status();
+  if (!finished.ok()) return finished.status();
+  for (const std::string& note : finished->notes) {
+    if (note.starts_with("warning: ")) report(absl::StrCat(app.str(), ": ", note));
+  }
+  return control::BackupOutcomeOf(*finished);
 }
 
 absl::StatusOr<RecoveryResult> BackUpEverything(const control::Context& context,
@@ -43,6 +47,10 @@ absl::StatusOr<RecoveryResult> BackUpEverything(const control::Context& context,
                             volume.unsupported.value_or(volume.rule ? "no container has used it"
                                                                     : "no rule covers it")));
       }
+    }
+    for (const std::string& name : coverage.unmounted) {
+      report(absl::StrCat("warning: ", name, " is not backed up with ", app.str(), ": ",
+                          model::BackupCoverage::kUnmounted));
     }
     absl::Status& status = result[app];
     if (!request.volumes.empty()) {

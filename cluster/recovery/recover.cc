@@ -10,6 +10,7 @@
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
 #include "cluster/recovery/app_recovery.h"
+#include "cluster/recovery/cluster_backup.h"
 #include "cluster/recovery/target_admin.h"
 #include "cluster/targets/records.h"
 
@@ -99,9 +100,13 @@ class ClusterRecovery {
           "the targets lack the backup from which this cluster was recovered");
     }
     if (source == nullptr) {
-      return absl::FailedPreconditionError(
-          absl::StrCat("the targets have no backup of the store",
-                       request_.at ? " from that time or before" : ""));
+      std::string message = "the targets have no backup of the store";
+      const auto is_store = [](const Source& one) { return IsStoreSnapshot(one.snapshot); };
+      if (const auto oldest = absl::c_find_if(sources_, is_store); oldest != sources_.end()) {
+        absl::StrAppend(&message, " from that time or before; the oldest is of ",
+                        TimeText(absl::ToUnixMillis(oldest->snapshot.time)));
+      }
+      return absl::FailedPreconditionError(message);
     }
     state_.snapshot = source->snapshot.id;
     Report("store: as of ", TimeText(absl::ToUnixMillis(source->snapshot.time)), ", from ",

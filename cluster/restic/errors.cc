@@ -45,7 +45,7 @@ constexpr Cause kCauses[] = {
      "config file: stat: the specified key|bucket does not exist",
      Code::kNotFound, "no repository is there"},
     {"ciphertext verification failed|invalid data returned|not found in repository|"
-     "not found in index|ignoring error for|load(<data/",
+     "not found in index|data seems to be missing|ignoring error for|load(<data/",
      Code::kDataLoss, "data could not be read or restored; run `restic check` on it"},
     {"ssh_fx_failure|internal error", Code::kUnavailable,
      "the server fails requests; check whether its disk is full"},
@@ -104,6 +104,16 @@ absl::Status FindSkippedSnapshot(const Location& location, std::string_view mess
     return absl::DataLossError(location.ToString() +
                                ": a snapshot cannot be read; run `restic check` on it" +
                                Quote(line));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FindLostPack(const Location& location, std::string_view messages) {
+  for (const std::string& line : LinesOf(messages)) {
+    if (!absl::StrContains(line, "not found pack") && !absl::StrContains(line, "unexpected size"))
+      continue;
+    return absl::DataLossError(
+        location.ToString() + " has lost a file, so earlier backups may not restore" + Quote(line));
   }
   return absl::OkStatus();
 }

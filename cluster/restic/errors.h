@@ -15,6 +15,9 @@ absl::Status Diagnose(const Location& location, int exit_code, std::string_view 
 // DataLoss if a listing has left out a snapshot that restic could not load.
 absl::Status FindSkippedSnapshot(const Location& location, std::string_view messages);
 
+// DataLoss if the repair of the index has found a file to be missing or incomplete.
+absl::Status FindLostPack(const Location& location, std::string_view messages);
+
 // Whether a running restic has reported a failure that it would retry in vain, for many minutes.
 bool IsRetryingInVain(std::string_view messages);
 

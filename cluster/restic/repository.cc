@@ -127,6 +127,10 @@ absl::StatusOr<Saved> Repository::Backup(const std::string& directory,
     }
     command.words.push_back(name);
   }
+  auto saved = Save(access_, options_, command, snapshot, control);
+  if (!absl::IsDataLoss(saved.status())) return saved;
+  // restic also fails if it compares the files with a snapshot that has lost some of its data.
+  command.words.insert(command.words.begin(), "--force");
   return Save(access_, options_, std::move(command), snapshot, control);
 }
 
@@ -143,8 +147,8 @@ absl::StatusOr<Saved> Repository::BackupStream(const std::string& name, const So
     return status;
   };
   return Save(access_, options_,
-              {.words = {"--stdin", "--stdin-filename=" + name}, .input = checked}, snapshot,
-              control);
+              {.words = {"--force", "--stdin", "--stdin-filename=" + name}, .input = checked},
+              snapshot, control);
 }
 
 absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
@@ -197,6 +201,15 @@ absl::Status Repository::Dump(const std::string& id, const std::string& name, co
       access_, options_,
       {.words = {"dump", "--no-lock", id, "/" + name}, .output = sink, .report_writes = true},
       control);
+}
+
+absl::Status Repository::RepairIndex(absl::Status* loss, const Control& control) const {
+  std::string messages;
+  // Since 0.16 this is another name of `repair index`.
+  absl::Status ran =
+      RunCommand(access_, options_, {.words = {"rebuild-index"}, .messages = &messages}, control);
+  loss->Update(FindLostPack(location(), messages));
+  return ran;
 }
 
 absl::Status Repository::Remove(const std::vector<std::string>& ids, const Control& control) const {

@@ -107,6 +107,10 @@ class Repository {
   absl::Status Dump(const std::string& id, const std::string& name, const Sink& sink,
                     const Control& control = {}) const;
 
+  // Drops the files that the target has lost or cut short from the index, so that the next backup
+  // uploads their data again. If there were any, `*loss` becomes an error.
+  absl::Status RepairIndex(absl::Status* loss, const Control& control = {}) const;
+
   // Forgets snapshots. Their data stays until Prune.
   absl::Status Remove(const std::vector<std::string>& ids, const Control& control = {}) const;
   absl::Status Prune(const Control& control = {}) const;

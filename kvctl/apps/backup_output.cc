@@ -24,9 +24,9 @@ std::string MethodOfRule(const model::BackupRule& rule) { return model::Encode(*
 
 std::string BackupSummary(const model::BackupCoverage& coverage) {
   std::optional<model::Millis> oldest;
-  int without = 0;
+  size_t without = coverage.unmounted.size();
   for (const auto& [name, volume] : coverage.volumes) {
-    if (volume.rule && volume.newest) {
+    if (volume.rule && volume.LastGood()) {
       oldest = std::min(volume.newest->time, oldest.value_or(volume.newest->time));
     } else if (NeedsBackup(volume)) {
       ++without;
@@ -48,13 +48,15 @@ std::string BackupsJson(const model::BackupCoverage& coverage) {
     if (volume.rule)
       object.Text("method", MethodOfRule(*volume.rule))
           .Text("schedule", volume.rule->schedule->ToString());
-    if (volume.newest)
+    if (volume.LastGood())
       object.Text("backup", model::BackupName(volume.newest->time))
           .Int("time", volume.newest->time);
     if (volume.failed) object.Raw("failed", model::EncodeText(*volume.failed));
     if (volume.drill) object.Raw("drill", model::EncodeText(*volume.drill));
     volumes.Raw(object.Done());
   }
+  for (const std::string& name : coverage.unmounted)
+    volumes.Raw(JsonObject().Text("volume", name).Bool("configured", false).Done());
   return volumes.Done();
 }
 
@@ -64,13 +66,17 @@ void PrintBackupPlan(const model::BackupCoverage& coverage, std::ostream& out) {
     if (volume.rule && coverage.target) {
       out << "backup of " << name << ": " << MethodOfRule(*volume.rule) << ", "
           << volume.rule->schedule->ToString() << ", to " << *coverage.target << "; "
-          << (volume.newest ? "the last good one is " + AgeOf(volume.newest->time) + " old"
-                            : "there is none yet")
+          << (volume.LastGood() ? "the last good one is " + AgeOf(volume.newest->time) + " old"
+                                : "there is none yet")
           << "\n";
     } else if (NeedsBackup(volume)) {
       without.push_back(name + (volume.unsupported ? " (" + *volume.unsupported + ")" : ""));
     }
   }
+  for (const std::string& name : coverage.unmounted)
+    without.push_back(absl::StrCat(name, " (", model::BackupCoverage::kUnmounted, ")"));
+  for (const std::string& name : coverage.unmatched)
+    out << "x-backup names " << name << ", which is a volume only if the image declares it\n";
   if (!without.empty())
     out << "no backups: " << absl::StrJoin(without, ", ") << "; see `kvctl volume backup --help`\n";
 }
@@ -92,6 +98,7 @@ void PrintLostData(const control::TaskList& list, std::ostream& out) {
 
 void AddVolumeBackupFindings(const control::Context& context, std::vector<Finding>* findings) {
   constexpr char kCheck[] = "volume backups";
+  constexpr model::Millis kLossIsShown = int64_t{7} * 24 * 3'600'000;
   const auto view = control::ReadCluster(context).Get();
   if (!view.ok()) return;
   for (const std::string& problem : recovery::StoreBackupProblems(*view, context.now())) {
@@ -112,7 +119,15 @@ void AddVolumeBackupFindings(const control::Context& context, std::vector<Findin
     for (const auto& [name, volume] : coverage.volumes) {
       if (problems.empty() && NeedsBackup(volume))
         ages.push_back(name +
-                       (volume.newest ? " " + AgeOf(volume.newest->time) + " ago" : " never"));
+                       (volume.LastGood() ? " " + AgeOf(volume.newest->time) + " ago" : " never"));
+    }
+    for (const std::string& name : coverage.unmounted) ages.push_back(name + " never");
+    if (coverage.loss && context.now() < coverage.loss->time + kLossIsShown) {
+      findings->push_back(
+          {Finding::Level::kWarning, kCheck, app,
+           absl::StrCat("found ", AgeOf(coverage.loss->time),
+                        " ago: ", coverage.loss->error.value_or("")),
+           "Find out what removes files from the target. Later backups are whole."});
     }
   }
   if (!ages.empty())

@@ -119,6 +119,7 @@ def ordering(cluster: Cluster) -> Iterator[Database]:
         database.up()
         wait_until("PostgreSQL starts", lambda: "accepting" in database.run("pg_isready", check=False), TIMEOUT, 5)
         database.query("CREATE EXTENSION amcheck; CREATE TABLE orders (id text PRIMARY KEY, item text, quantity int)")
+        database.run("sync")  # The entrypoint does not sync its edits of PostgreSQL's configuration.
     cluster.user.start("orders", "python3", "-I", Path(__file__).with_name("sql_client.py"), database.file,
                        *(host.address for host in cluster.hosts))
     try:

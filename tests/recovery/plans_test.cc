@@ -1,10 +1,15 @@
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
 #include "cluster/model/keys.h"
 #include "cluster/recovery/app_plan.h"
+#include "cluster/recovery/cluster_backup.h"
 
 namespace keelson::recovery {
 namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 
 constexpr model::Millis kHour = 3'600'000;
 
@@ -29,6 +34,17 @@ TEST(BackupPlans, RetryAFailureLaterAndKeepTheTimeOfTheLastGoodBackup) {
   EXPECT_TRUE(plan.IsDue(kHour + 60'000));
 }
 
+TEST(BackupPlans, LetNoDeploymentPushAScheduledBackupOut) {
+  BackupPlan plan{.schedule = model::BackupSchedule::Parse("6h").value_or(model::BackupSchedule())};
+  std::vector<restic::Snapshot> snapshots;
+  for (const model::Millis now : {kHour, 6 * kHour, 7 * kHour, 8 * kHour, 9 * kHour}) {
+    snapshots.push_back({.time = absl::FromUnixMillis(now), .tags = {{"kind", "store"}}});
+    if (plan.FollowsOnlyDeployment(now)) snapshots.back().tags["cause"] = "deployment";
+    plan.last = plan.After(now, now, true, absl::OkStatus());
+  }
+  EXPECT_EQ(RetainedStores(snapshots, {.last = 1}), (std::set{6 * kHour, 9 * kHour}));
+}
+
 class AppPlans : public ::testing::Test {
  protected:
   AppPlans() {
@@ -42,7 +58,7 @@ class AppPlans : public ::testing::Test {
     Put(model::RolloutStatusKey(app_), ToJson(model::RolloutStatus{.release = 2, .good = 2}));
   }
   void Put(const std::string& key, const std::string& value) {
-    EXPECT_EQ(saved_.Apply(key, &value, 1), absl::OkStatus());
+    EXPECT_EQ(saved_.Apply(key, &value, saved_.revision() + 1), absl::OkStatus());
   }
   Source Saved(int64_t number, model::Millis at) const {
     return {.snapshot = {.tags = ReleaseId{app_, number, at}.ToTags()}};
@@ -74,6 +90,22 @@ TEST_F(AppPlans, RestoreAVolumeOfTheImageThatTheSavedStoreDoesNotKnow) {
       "h1", {{app_, "db"}, 1}, model::DataKind::kAnonymousVolume, "/data", 1};
   const VolumeSources volumes = {{"shop_db_1_data", {"nas", {.record = record}}}};
   EXPECT_TRUE(PlanVolumes(saved_, application_, volumes, {}).restored.contains("shop_db_1_data"));
+}
+
+TEST_F(AppPlans, WarnOfAReadOnlyHostPathAndOfDataFromBeforeAnEmptyStart) {
+  const auto bind = [](const char* path) {
+    return model::MountSpec{
+        .type = model::MountType::kBind, .source = path, .target = path, .read_only = true};
+  };
+  application_.services["web"] =
+      model::ServiceSpec{.image = "web", .mounts = {bind("/srv/conf"), bind("/etc/localtime")}};
+  model::Volume record{.host = "h1", .owner = {{app_, "db"}, 1}, .generation = 1};
+  const VolumePlan plan{.restored = {{"shop_rows", {"nas", {.record = record}}}}};
+  Put(model::VolumeKey("shop_rows"), ToJson(record));
+  EXPECT_THAT(CaveatsOf(saved_, application_, plan), ElementsAre(HasSubstr("/srv/conf")));
+  ++record.generation;
+  Put(model::VolumeKey("shop_rows"), ToJson(record));
+  EXPECT_THAT(CaveatsOf(saved_, application_, plan), Contains(HasSubstr("started empty")));
 }
 
 }  // namespace

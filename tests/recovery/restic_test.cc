@@ -81,6 +81,24 @@ TEST_F(ResticTest, AListingReportsTheSnapshotThatItCannotRead) {
   EXPECT_EQ(skipped.code(), Code::kDataLoss);
 }
 
+TEST_F(ResticTest, ABackupAfterTheLossOfFilesRestoresOnceTheIndexIsRepaired) {
+  fs::create_directories(At("in/data"));
+  std::ofstream(At("in/data/file")) << "text";
+  ASSERT_EQ(repository_.Backup(At("in"), {"data"}, {}).status(), absl::OkStatus());
+  absl::Status loss;
+  ASSERT_EQ(repository_.RepairIndex(&loss), absl::OkStatus());
+  EXPECT_EQ(loss, absl::OkStatus());
+  for (const auto& directory : fs::directory_iterator(At("repository/data"))) {
+    for (const auto& pack : fs::directory_iterator(directory)) fs::remove(pack);
+  }
+  ASSERT_EQ(repository_.RepairIndex(&loss), absl::OkStatus());
+  EXPECT_EQ(loss.code(), Code::kDataLoss);
+  const auto saved = repository_.Backup(At("in"), {"data"}, {});
+  ASSERT_EQ(saved.status(), absl::OkStatus());
+  ASSERT_EQ(repository_.Restore(saved->id, At("out")), absl::OkStatus());
+  EXPECT_EQ(ReadFileContent(At("out/data/file")).value_or(""), "text");
+}
+
 TEST_F(ResticTest, AStreamThatFailsLeavesNoSnapshot) {
   const Source source = [](const Sink& sink) {
     EXPECT_EQ(WriteMuch(sink), absl::OkStatus());

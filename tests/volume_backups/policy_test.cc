@@ -49,6 +49,35 @@ TEST_F(ShopTest, ARuleThatMatchesNoVolumeIsAProblem) {
   EXPECT_THAT(Coverage().Problems(0), ElementsAre(HasSubstr("db:/typo")));
 }
 
+TEST_F(ShopTest, ThePlanOfANewReleaseKnowsTheRulesThatMatchNothingYet) {
+  const auto application = Packed(With("{target: t, volumes: {'db:/typo': true}}"))->application;
+  EXPECT_THAT(CoverageOf(view_, application).unmatched, ElementsAre("db:/typo"));
+}
+
+TEST_F(ShopTest, TwoDifferentRulesForOneVolumeAreAnError) {
+  Deploy(With("{target: t, volumes: {rows: {keep: 1}, 'db:/rows': {keep: 2}}}"));
+  EXPECT_THAT(Coverage().errors, ElementsAre(HasSubstr("another x-backup covers shop_rows")));
+}
+
+TEST_F(ShopTest, AVolumeThatOnlyAJobUsesIsKnownToHaveNoBackup) {
+  Deploy(With("{target: t}"));
+  Put(model::VolumeKey("shop_exports"), ToJson(RecordOf("shop")));
+  Put(model::VolumeKey("shop_old_rows"), ToJson(RecordOf("shop_old")));
+  EXPECT_THAT(Coverage().unmounted, ElementsAre("shop_exports"));
+}
+
+TEST_F(ShopTest, ABackupCountsAfterAMoveButNotAfterAnEmptyStart) {
+  model::CoveredVolume volume{.record = RecordOf("shop"), .newest = Saved("rows", kDay)};
+  EXPECT_TRUE(volume.LastGood());
+  model::Volume next = RecordOf("shop");
+  next.generation = 2 * kDay;
+  volume.record = next;
+  EXPECT_FALSE(volume.LastGood());
+  next.copied = true;
+  volume.record = next;
+  EXPECT_TRUE(volume.LastGood());
+}
+
 TEST_F(ShopTest, TheVolumeOfAnotherApplicationIsNotBackedUp) {
   Deploy(With("{target: t, volumes: {rows: true}}"));
   Put(model::VolumeKey("shop_rows"), ToJson(RecordOf("bank")));

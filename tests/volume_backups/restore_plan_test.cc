@@ -29,6 +29,12 @@ TEST_F(RestorePlanTest, TheNewestBackupsBecomeANewGenerationOnTheSameHost) {
   EXPECT_TRUE(group.move.keep_old);
 }
 
+TEST_F(RestorePlanTest, BackupsOfDifferentMomentsComeWithAWarning) {
+  model::BackupRequest request;
+  ASSERT_TRUE(PlanRestore({view_, shop_, application_, Coverage()}, catalog_, kDay, &request).ok());
+  EXPECT_THAT(request.notes, ElementsAre(HasSubstr("`--backup 19700102-000000`")));
+}
+
 TEST_F(RestorePlanTest, ANamedBackupIsNeverReplacedByAnother) {
   EXPECT_THAT(Refusal({.volumes = {"shop_logs"}, .backup = model::BackupName(2 * kDay)}),
               HasSubstr("has no backup 19700103"));

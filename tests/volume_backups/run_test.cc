@@ -14,6 +14,8 @@ class BackupRunTest : public ShopTest, public Work {
  protected:
   BackupRunTest() {
     Deploy(With("{target: t, schedule: manual, keep: 1, volumes: {logs: false}}"));
+    Store({.scope = "shop"},
+          model::BackupStatus{.target = "t", .newest = {{"shop_rows", Saved("rows", kDay)}}});
     Store(request_, model::BackupRequest());
     Settle();
   }
@@ -69,6 +71,9 @@ class BackupRunTest : public ShopTest, public Work {
     return view_.records().Find<model::BackupRequest>(request_)->message;
   }
   model::CoveredVolume Rows() const { return Coverage().volumes.at("shop_rows"); }
+  std::string Loss() const {
+    return Coverage().loss.value_or(model::BackupAttempt()).error.value_or("");
+  }
 
   const model::RecordName request_{"1", "shop"};
   testing::PlayedStore store_;
@@ -89,6 +94,19 @@ TEST_F(BackupRunTest, AGoodBackupBecomesTheNewestAndTheOldOneExpires) {
   EXPECT_EQ(End(Done()), "");
   EXPECT_EQ(Rows().newest->snapshot, "rows2");
   EXPECT_THAT(removed_, ElementsAre("rows1"));
+  EXPECT_FALSE(Coverage().loss);
+}
+
+TEST_F(BackupRunTest, ABackupIntoARepositoryThatWasDeletedSaysThatTheEarlierOnesAreGone) {
+  catalog_ = {Saved("rows", 2 * kDay)};
+  EXPECT_EQ(End(Done()), "");
+  EXPECT_THAT(Loss(), HasSubstr("no longer has the backup 19700102-000000 of shop_rows"));
+}
+
+TEST_F(BackupRunTest, ALossThatTheHostFindsIsKeptEvenIfItsBackupFails) {
+  step_->loss = "a file is gone";
+  End(absl::UnknownError("the target fails"));
+  EXPECT_EQ(Loss(), "a file is gone");
 }
 
 TEST_F(BackupRunTest, ABackupThatIsNotInTheRepositoryHasFailed) {

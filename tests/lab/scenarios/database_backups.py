@@ -109,7 +109,16 @@ def lose_power_in_a_backup(project: Project, target: backup_targets.Target) -> N
     fails(lab.kvctl("doctor", check=False), "the last backup of faults_rows failed")
 
 
-@scenario("backup-faults", "a killed backup, a full target and a wrong password are reported, and the next run works")
+def lose_files(project: Project, target: backup_targets.Target) -> None:
+    for files, warning in (("data/*/*", "has lost a file"), ("", "nor any earlier one")):
+        project.lab.user.sh(f"rm -r {target.files}/apps/faults/{files}")
+        said = project.kvctl("volume backup", timeout=600).stderr
+        require(warning in said, f"the backup said: {said}")
+        require(warning in project.lab.kvctl("doctor", check=False).stdout, "doctor does not mention the loss")
+        target.restic("apps/faults", "check", "--read-data")
+
+
+@scenario("backup-faults", "a killed backup, a full target, a wrong password and lost files are reported, and the next run works")
 def faults(programs: Path) -> str:
     with Lab(programs) as lab:
         make_images(lab)
@@ -139,7 +148,8 @@ volumes:
         lab.user.sh(f"rm {keys}/*; cp -a /tmp/keys/* {keys}")
         works_again(project)
         target.restic("apps/faults", "check", "--read-data")
+        lose_files(project, target)
         sh(project, "rm /rows/x")
         volume(project, "restore", "--all")
         require(sh(project, "md5sum /rows/x") == digest, "the last backup differs")
-        return "3 faults"
+        return "5 faults"

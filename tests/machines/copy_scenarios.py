@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from lab.commands import require, say, wait_until
 from machines.cluster import Cluster, GuestHost
-from machines.database import TIMEOUT, VOLUME, Database, container_created, ordering
+from machines.database import TIMEOUT, VOLUME, Database, container_created, failover_decided, ordering
 from machines.guest import in_parallel
 from machines.scenario import on_cluster, spread
 
@@ -45,10 +45,11 @@ def partition(host: GuestHost, addresses: Sequence[str]) -> Iterator[None]:
     host.run("nft", "delete", "table", "ip", "partition")
 
 
-def failover(database: Database, copy: GuestHost) -> Seconds:
+def failover(cluster: Cluster, database: Database, copy: GuestHost) -> Seconds:
     begin = time.time()
     answer = database.wait_for_answer(copy, begin)
-    return {"new container": container_created(copy) - begin, "first answer": answer}
+    return {"decision": failover_decided([host for host in cluster.hosts if host.is_on]) - begin,
+            "new container": container_created(copy) - begin, "first answer": answer}
 
 
 def pause(database: Database, primary: GuestHost) -> Seconds:
@@ -57,17 +58,17 @@ def pause(database: Database, primary: GuestHost) -> Seconds:
     return {"pause": database.longest_pause(primary, begin)}
 
 
-def lose_primary(_: Cluster, database: Database, primary: GuestHost, copy: GuestHost) -> Seconds:
+def lose_primary(cluster: Cluster, database: Database, primary: GuestHost, copy: GuestHost) -> Seconds:
     primary.power_off()
-    seconds = failover(database, copy)
+    seconds = failover(cluster, database, copy)
     primary.power_on()
     return seconds
 
 
-def lose_primary_for_long(_: Cluster, database: Database, primary: GuestHost, copy: GuestHost) -> Seconds:
+def lose_primary_for_long(cluster: Cluster, database: Database, primary: GuestHost, copy: GuestHost) -> Seconds:
     primary.power_off()
     begin = time.time()
-    seconds = failover(database, copy)
+    seconds = failover(cluster, database, copy)
     database.wait_for_copy(lost=primary)
     seconds["copy on the third host"] = time.time() - begin
     primary.power_on()
@@ -92,7 +93,7 @@ def isolate_primary(cluster: Cluster, database: Database, primary: GuestHost, co
     """The client still reaches the deposed primary, which must acknowledge nothing."""
     others = [host.address for host in cluster.hosts if host is not primary]
     with partition(primary, others + [host.member.address for host in cluster.hosts]):
-        return failover(database, copy)
+        return failover(cluster, database, copy)
 
 
 def separate_copies(_: Cluster, database: Database, primary: GuestHost, copy: GuestHost) -> Seconds:

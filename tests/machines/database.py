@@ -5,7 +5,7 @@ import datetime
 import itertools
 import json
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -107,6 +107,17 @@ def container_created(host: GuestHost) -> float:
     created, now = host.sh("docker inspect --format '{{.Created}}' $(docker ps -ql --filter name=orders);"
                            "exec date +%s.%N").split()
     return datetime.datetime.fromisoformat(created).timestamp() + time.time() - float(now)
+
+
+def failover_decided(hosts: Sequence[GuestHost]) -> float:
+    """Returns when a scheduler leader among the hosts last chose a new primary, by the lab's clock."""
+    times = []
+    for host in hosts:
+        *lines, now = host.sh("journalctl -b -u kvagent -n 100 -o cat; exec date +%s.%N").splitlines()
+        times += [datetime.datetime.fromisoformat(json.loads(line)["ts"]).timestamp() + time.time() - float(now)
+                  for line in lines if '"cause":"the primary is lost"' in line]
+    require(times, "no agent has logged the fail-over")
+    return max(times)
 
 
 @contextlib.contextmanager

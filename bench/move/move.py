@@ -56,7 +56,8 @@ def main() -> int:
         start_registry(lab.user)
         project = Project(lab, "moved", SERVICES, RATE=str(options.rate))
         project.up("db")
-        project.kvctl("exec", "db", "pgbench", "-U", "postgres", "-iq", f"--scale={options.scale}", timeout=900)
+        project.kvctl("exec", "db", "pgbench", "-U", "postgres", "-iq", f"--scale={options.scale}", "postgres",
+                      timeout=900)
         project.up()
         size = query(project, "SELECT pg_database_size('postgres')")
         print(f"{size / 1e9:.2f} GB without the write-ahead log\n| move (s) | pause (s) |\n|---|---|")

@@ -213,10 +213,13 @@ Future<Done> ListBackups(Run& run) {
   }
   if (const auto gone = FindVanished(run.status(), listing, INT64_MAX))
     request.notes.push_back("warning: " + *gone);
-  if (request.results.empty() && !request.volumes.empty() &&
-      !run.coverage().volumes.contains(*request.volumes.begin()))
-    co_return absl::NotFoundError(absl::StrCat(run.app().str(), " has neither a volume ",
-                                               *request.volumes.begin(), " nor a backup of it"));
+  std::set<std::string> unknown = request.volumes;
+  for (const model::BackupResult& result : request.results) unknown.erase(result.volume);
+  for (const std::string& name : unknown) {
+    if (!run.coverage().volumes.contains(name) && !run.coverage().unmounted.contains(name))
+      co_return absl::NotFoundError(
+          absl::StrCat(run.app().str(), " has neither a volume ", name, " nor a backup of it"));
+  }
   if (const int64_t extra = std::ssize(request.results) - kMaxResults; extra > 0) {
     request.results.erase(request.results.begin(), request.results.begin() + extra);
     request.notes.push_back(absl::StrCat(extra, " older backups are not listed"));

@@ -29,7 +29,8 @@ std::string MetricsOf(const model::ClusterView& view, model::Millis now) {
   };
   const auto age = [now](model::Millis time) { return absl::StrCat((now - time) / 1000); };
   for (const auto& [app, records] : view.apps()) {
-    const model::BackupCoverage coverage = CoverageOf(view, app);
+    model::BackupCoverage coverage = CoverageOf(view, app);
+    for (const std::string& name : coverage.unmounted) coverage.volumes.try_emplace(name);
     for (const auto& [name, volume] : coverage.volumes) {
       if (volume.data.ephemeral && !volume.rule) continue;
       labels =

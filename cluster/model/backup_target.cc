@@ -45,6 +45,7 @@ void Describe(Fields<StoreBackupStatus>& field) {
   field("attempted", &StoreBackupStatus::attempted);
   field("request", &StoreBackupStatus::request);
   field("error", &StoreBackupStatus::error);
+  field("loss", &StoreBackupStatus::loss);
 }
 
 void Describe(Fields<RecoveryState>& field) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/model/backup_records.h"
 #include "cluster/model/ids.h"
 #include "cluster/model/origin.h"
 #include "proto/keelson/backup_targets.h"
@@ -79,6 +80,7 @@ struct StoreBackupStatus {
   Millis attempted = 0;
   std::string request = {};  // The StoreBackupRequest that the attempt has seen.
   std::optional<std::string> error = {};
+  std::optional<BackupAttempt> loss = {};  // The last backup that found data of earlier ones gone.
 };
 void Describe(Fields<StoreBackupStatus>& field);
 

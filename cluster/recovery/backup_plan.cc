@@ -72,12 +72,15 @@ bool BackupPlan::FollowsOnlyDeployment(model::Millis now) const {
 }
 
 model::StoreBackupStatus BackupPlan::After(model::Millis start, model::Millis end, bool has_store,
-                                           const absl::Status& result) const {
+                                           const absl::Status& result,
+                                           const absl::Status& loss) const {
   model::StoreBackupStatus status{.saved = has_store ? start : last.saved,
                                   .releases = HashOfReleases(),
                                   .failures = result.ok() ? 0 : last.failures + 1,
                                   .attempted = end,
-                                  .request = request};
+                                  .request = request,
+                                  .loss = last.loss};
+  if (!loss.ok()) status.loss = {.time = start, .error = std::string(loss.message())};
   if (!result.ok()) status.error = std::string(result.message());
   return status;
 }

@@ -37,7 +37,7 @@ struct BackupPlan {
   bool FollowsOnlyDeployment(model::Millis now) const;
   // The status after an attempt.
   model::StoreBackupStatus After(model::Millis start, model::Millis end, bool has_store,
-                                 const absl::Status& result) const;
+                                 const absl::Status& result, const absl::Status& loss = {}) const;
 };
 
 // By target: the cluster's default one, and each that an application names.

@@ -18,7 +18,6 @@ using Snapshots = std::vector<restic::Snapshot>;
 
 std::string ShortId(const restic::Snapshot& snapshot) { return snapshot.id.substr(0, 8); }
 
-// A release is saved again after the target has lost a file.
 const restic::Snapshot* NewestOf(const ReleaseId& release, const Snapshots& snapshots) {
   const auto found = std::find_if(snapshots.rbegin(), snapshots.rend(),
                                   [&](const auto& one) { return ReleaseId::Of(one) == release; });
@@ -35,6 +34,8 @@ class ClusterSaver {
         control_(backup.control),
         repository_(access, {.cache_directory = backup.directory + "/cache"}) {}
 
+  const absl::Status& loss() const { return loss_; }
+
   ClusterBackupResult Run() {
     absl::Status status = repository_.Init(control_);
     if (status.ok()) status = repository_.Unlock(restic::Repository::Locks::kStale, control_);
@@ -42,16 +43,15 @@ class ClusterSaver {
     if (!existing.ok()) return {.status = existing.status()};
     auto store = NextStoreSnapshot(*existing);
     if (!store.ok()) return {.status = store.status()};
-    absl::Status loss;
     // The lock of a former leader's restic must not keep the store from being saved.
-    status = repository_.RepairIndex(&loss, control_);
+    status = repository_.RepairIndex(&loss_, control_);
     if (backup_.plan.last.saved && absl::c_none_of(*existing, IsStoreSnapshot))
-      loss.Update(absl::DataLossError("the target no longer has the earlier backups"));
-    if (loss.ok() && backup_.plan.FollowsOnlyDeployment(absl::ToUnixMillis(absl::Now())))
+      loss_.Update(absl::DataLossError("the target no longer has the earlier backups"));
+    if (loss_.ok() && backup_.plan.FollowsOnlyDeployment(absl::ToUnixMillis(absl::Now())))
       store->tags["cause"] = "deployment";
     std::vector<std::string> ids;
     for (const ReleaseId& release : backup_.plan.releases) {
-      const auto id = SaveRelease(release, loss.ok() ? *existing : Snapshots());
+      const auto id = SaveRelease(release, *existing);
       if (id.ok()) ids.push_back(*id);
       status.Update(absl::Status(id.status().code(),
                                  absl::StrCat("release ", release.number, " of ", release.app.str(),
@@ -59,7 +59,7 @@ class ClusterSaver {
     }
     store->tags["needs"] = absl::StrJoin(ids, "+");
     if (absl::Status saved = SaveStore(*store); !saved.ok()) return {.status = saved};
-    status.Update(loss);
+    status.Update(loss_);
     // The old snapshots may be the only complete ones.
     if (!status.ok()) return {true, status};
     status = RemoveOld();
@@ -68,8 +68,14 @@ class ClusterSaver {
   }
 
  private:
+  bool MayBeDamaged(const restic::Snapshot& snapshot) const {
+    const auto& earlier = backup_.plan.last.loss;
+    return !loss_.ok() || (earlier && absl::ToUnixMillis(snapshot.time) < earlier->time);
+  }
+
   absl::StatusOr<std::string> SaveRelease(const ReleaseId& release, const Snapshots& existing) {
-    if (const auto* const newest = NewestOf(release, existing)) return ShortId(*newest);
+    const auto* const newest = NewestOf(release, existing);
+    if (newest != nullptr && !MayBeDamaged(*newest)) return ShortId(*newest);
     const std::string directory = backup_.directory + "/release";
     std::error_code error;
     std::filesystem::remove_all(directory, error);
@@ -171,6 +177,7 @@ class ClusterSaver {
   const ClusterBackup& backup_;
   const restic::Control& control_;
   const restic::Repository repository_;
+  absl::Status loss_;
   std::map<model::AppId, absl::StatusOr<Snapshots>> volume_backups_;
 };
 
@@ -198,7 +205,10 @@ ClusterBackupResult BackUpCluster(const client::Client& client, api::HostClient&
                                   const ClusterBackup& backup) {
   const auto access = targets::OpenClusterRepository(client.kv(), backup.target);
   if (!access.ok()) return {.status = access.status()};
-  return ClusterSaver(client, agents, backup, *access).Run();
+  ClusterSaver saver(client, agents, backup, *access);
+  ClusterBackupResult result = saver.Run();
+  result.loss = saver.loss();
+  return result;
 }
 
 }  // namespace keelson::recovery

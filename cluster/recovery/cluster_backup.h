@@ -31,6 +31,7 @@ struct ClusterBackup {
 struct ClusterBackupResult {
   bool has_store = false;  // A release that cannot be saved does not hold the store back.
   absl::Status status = {};
+  absl::Status loss = {};  // An error if the target has lost data of earlier backups.
 };
 
 // For the scheduler leader. Blocks.

@@ -77,7 +77,8 @@ agent::Background TargetAgent::BackUp(std::string target, BackupPlan plan) {
       options_.log.Warn("can't back up the store and the releases", result->status, fields);
     }
     const std::string key = model::KeyFor<model::StoreBackupStatus>({target});
-    const auto status = plan.After(start, options_.now(), result->has_store, result->status);
+    const auto status =
+        plan.After(start, options_.now(), result->has_store, result->status, result->loss);
     KEELSON_AWAIT_RESULT(put, parts_.client.kv().PutAsync(key, model::EncodeText(status)));
     // Until the view has the status, the backup still looks due. A full store refuses the status.
     for (int i = 0; i < 600 && (!put.ok() || view().revision() < put->header.revision); ++i) {

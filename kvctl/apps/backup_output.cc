@@ -20,6 +20,16 @@ bool NeedsBackup(const model::CoveredVolume& volume) {
 
 std::string MethodOfRule(const model::BackupRule& rule) { return model::Encode(*rule.method).text; }
 
+void AddRecentLoss(const std::optional<model::BackupAttempt>& loss, model::Millis now,
+                   const char* check, const std::string& subject, std::vector<Finding>* findings) {
+  constexpr model::Millis kShownFor = int64_t{7} * 24 * 3'600'000;
+  if (!loss || now >= loss->time + kShownFor) return;
+  findings->push_back(
+      {Finding::Level::kWarning, check, subject,
+       absl::StrCat("found ", AgeOf(loss->time), " ago: ", loss->error.value_or("")),
+       "Find out what removes files from the target. Later backups upload the data again."});
+}
+
 }  // namespace
 
 std::string BackupSummary(const model::BackupCoverage& coverage) {
@@ -98,13 +108,15 @@ void PrintLostData(const control::TaskList& list, std::ostream& out) {
 
 void AddVolumeBackupFindings(const control::Context& context, std::vector<Finding>* findings) {
   constexpr char kCheck[] = "volume backups";
-  constexpr model::Millis kLossIsShown = int64_t{7} * 24 * 3'600'000;
+  constexpr char kStoreCheck[] = "cluster backups";
   const auto view = control::ReadCluster(context).Get();
   if (!view.ok()) return;
   for (const std::string& problem : recovery::StoreBackupProblems(*view, context.now())) {
-    findings->push_back({Finding::Level::kFailure, "cluster backups", "", problem,
+    findings->push_back({Finding::Level::kFailure, kStoreCheck, "", problem,
                          "Remove the cause, and run `kvctl cluster backup`."});
   }
+  for (const auto& [target, status] : view->records().Of<model::StoreBackupStatus>())
+    AddRecentLoss(status.loss, context.now(), kStoreCheck, target.name, findings);
   // Backups are optional, so data without them is stated but is no warning.
   std::vector<std::string> ages;
   for (const auto& [id, records] : view->apps()) {
@@ -122,13 +134,7 @@ void AddVolumeBackupFindings(const control::Context& context, std::vector<Findin
                        (volume.LastGood() ? " " + AgeOf(volume.newest->time) + " ago" : " never"));
     }
     for (const std::string& name : coverage.unmounted) ages.push_back(name + " never");
-    if (coverage.loss && context.now() < coverage.loss->time + kLossIsShown) {
-      findings->push_back(
-          {Finding::Level::kWarning, kCheck, app,
-           absl::StrCat("found ", AgeOf(coverage.loss->time),
-                        " ago: ", coverage.loss->error.value_or("")),
-           "Find out what removes files from the target. Later backups are whole."});
-    }
+    AddRecentLoss(coverage.loss, context.now(), kCheck, app, findings);
   }
   if (!ages.empty())
     findings->push_back(

@@ -65,11 +65,14 @@ class OneHostCluster {
             .agents = absl::UnavailableError("there are no agents")};
   }
 
-  // Keeps only the last backup.
-  absl::Status BackUp() const {
+  absl::Status BackUp() {
     api::HostClient agents(client::TlsOptions{});
-    return BackUpCluster(*admin_, agents, {"nas", {.keep = {.last = 1}}, At("backup")}).status;
+    const model::Millis start = context().now();
+    const auto result = BackUpCluster(*admin_, agents, {"nas", plan_, At("backup")});
+    plan_.last = plan_.After(start, start, result.has_store, result.status, result.loss);
+    return result.status;
   }
+  BackupPlan& plan() { return plan_; }
 
   absl::Status RecoverFrom(const std::string& path, std::string* output) const {
     const auto file = targets::ReadRecoveryFile(path);
@@ -115,6 +118,7 @@ class OneHostCluster {
   const testing::PortLease peer_port_;
   std::unique_ptr<testing::Process> kvd_;
   std::unique_ptr<client::Client> admin_;
+  BackupPlan plan_{.keep = {.last = 1}};
   std::set<std::string> begun_;
   std::atomic<bool> ended_ = false;
   std::thread host_;
@@ -180,6 +184,31 @@ TEST_F(StoreBackups, ThatCannotBeReadStopTheRetentionAndAreNamedByARecovery) {
   ASSERT_EQ(second.RecoverFrom(nas_.recovery_file, &output_), absl::OkStatus());
   EXPECT_TRUE(HasTheKey(second));
   EXPECT_TRUE(absl::StrContains(output_, "the newest backup may be missing")) << output_;
+}
+
+TEST_F(StoreBackups, SaveAReleaseAgainAfterALossEvenIfTheFirstAttemptFails) {
+  namespace fs = std::filesystem;
+  const model::Release release{.number = 1, .application = {.name = model::AppId("shop")}};
+  const std::string key = model::ReleaseKey(release.application.name, 1);
+  first_.plan().releases = {{release.application.name, 1}};
+  ASSERT_EQ(first_.kv().Put(key, ToJson(release)).status(), absl::OkStatus());
+  ASSERT_EQ(first_.BackUp(), absl::OkStatus());
+
+  for (const auto& directory : fs::directory_iterator(nas_.location + "/cluster/data")) {
+    for (const auto& pack : fs::directory_iterator(directory)) fs::remove(pack);
+  }
+  ASSERT_EQ(first_.kv().Put(key, "unreadable").status(), absl::OkStatus());
+  EXPECT_TRUE(absl::StrContains(first_.BackUp().message(), "release 1 of shop"));
+  ASSERT_EQ(first_.kv().Put(key, ToJson(release)).status(), absl::OkStatus());
+  EXPECT_EQ(first_.BackUp(), absl::OkStatus());
+  EXPECT_TRUE(first_.plan().last.loss);
+
+  const auto access = targets::OpenClusterRepository(first_.kv(), "nas");
+  ASSERT_EQ(access.status(), absl::OkStatus());
+  const restic::Repository repository(*access);
+  const auto saved = repository.Snapshots({{"kind", "release"}});
+  ASSERT_TRUE(saved.ok() && saved->size() == 1);
+  EXPECT_EQ(repository.Restore(saved->front().id, directory_.path() + "/out"), absl::OkStatus());
 }
 
 TEST_F(StoreBackups, MoveFromAServerToADirectoryThatHasTheirFiles) {

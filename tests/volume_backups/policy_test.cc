@@ -1,4 +1,5 @@
 
+#include "cluster/backup/metrics.h"
 #include "cluster/model/spec_hash.h"
 #include "tests/volume_backups/shop.h"
 
@@ -64,6 +65,8 @@ TEST_F(ShopTest, AVolumeThatOnlyAJobUsesIsKnownToHaveNoBackup) {
   Put(model::VolumeKey("shop_exports"), ToJson(RecordOf("shop")));
   Put(model::VolumeKey("shop_old_rows"), ToJson(RecordOf("shop_old")));
   EXPECT_THAT(Coverage().unmounted, ElementsAre("shop_exports"));
+  EXPECT_THAT(MetricsOf(view_, 0),
+              HasSubstr(R"(configured{application="shop",volume="shop_exports"} 0)"));
 }
 
 TEST_F(ShopTest, ABackupCountsAfterAMoveButNotAfterAnEmptyStart) {

@@ -109,6 +109,17 @@ TEST_F(BackupRunTest, ALossThatTheHostFindsIsKeptEvenIfItsBackupFails) {
   EXPECT_EQ(Loss(), "a file is gone");
 }
 
+TEST_F(BackupRunTest, AListingRefusesAnUnknownNameBesideAKnownOne) {
+  catalog_ = {Saved("rows", 2 * kDay)};
+  End(Done());
+  const model::RecordName listing{"2", "shop"};
+  Store(listing, model::BackupRequest{.kind = model::BackupRequest::Kind::kList,
+                                      .volumes = {"shop_rows", "shop_typo"}});
+  Settle();
+  EXPECT_THAT(view_.records().Find<model::BackupRequest>(listing)->message,
+              HasSubstr("neither a volume shop_typo"));
+}
+
 TEST_F(BackupRunTest, ABackupThatIsNotInTheRepositoryHasFailed) {
   EXPECT_THAT(End(Done()), HasSubstr("does not find the backup"));
   EXPECT_TRUE(Rows().failed);

@@ -104,7 +104,7 @@ absl::Status Copy::Pass(Writers writers) {
   const bool sparse = absl::c_any_of(listing->files, [this](const auto& file) {
     return file.second.has_holes && !copied_.IsCurrent(file.first, file.second);
   });
-  const PassOptions options{listing->is_file, sparse, options_.bandwidth};
+  const PassOptions options{listing->is_file, sparse, options_.bandwidth, listing->bytes};
   const auto receiver = Process::StartReceiver(options_.target, options, *lock);
   if (!receiver.ok()) return receiver.status();
   const auto sender = source_.connect(options, writers);

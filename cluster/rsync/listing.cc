@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
+#include <cstdio>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -65,6 +66,14 @@ FileStamp StampOf(const struct stat& file, absl::Time flushed) {
           .has_holes = file.st_blocks * kStatBlock + file.st_blksize <= file.st_size};
 }
 
+// Only saves time, so a failure does not matter.
+void RenameInDirectory(const FTSENT& entry, const std::filesystem::path& from,
+                       const std::filesystem::path& to) {
+  if (from.parent_path() != to.parent_path()) return;
+  const auto next = std::filesystem::path(entry.fts_path).replace_filename(to.filename());
+  renameat2(AT_FDCWD, entry.fts_path, AT_FDCWD, next.c_str(), RENAME_NOREPLACE);
+}
+
 }  // namespace
 
 bool Listing::IsCurrent(const std::string& path, const FileStamp& now) const {
@@ -101,6 +110,10 @@ absl::StatusOr<Listing> List(const std::string& root, Writers writers) {
 
 absl::Status MarkChanged(const std::string& copy, const Listing& before, const Listing& now) {
   if (access(copy.c_str(), F_OK) != 0 && errno == ENOENT) return absl::OkStatus();
+  std::map<uint64_t, std::string_view> new_names;
+  for (const auto& [path, stamp] : now.files) {
+    if (!before.files.empty() && !before.files.contains(path)) new_names[stamp.inode] = path;
+  }
   return Walk(copy, [&](const std::string& path, const FTSENT& entry) {
     if (!S_ISREG(entry.fts_statp->st_mode)) return absl::OkStatus();
     const auto stamp = now.files.find(path);
@@ -110,7 +123,13 @@ absl::Status MarkChanged(const std::string& copy, const Listing& before, const L
     constexpr timespec kUnusedTime[] = {{0, UTIME_OMIT}, {271828, 182845904}};
     const int result =
         is_linked ? unlink(entry.fts_path) : utimensat(AT_FDCWD, entry.fts_path, kUnusedTime, 0);
-    return result == 0 ? absl::OkStatus() : FileError("change", entry.fts_path, errno);
+    if (result != 0) return FileError("change", entry.fts_path, errno);
+    const auto former = before.files.find(path);
+    if (entry.fts_level > 0 && former != before.files.end() &&
+        new_names.contains(former->second.inode)) {
+      RenameInDirectory(entry, path, new_names.at(former->second.inode));
+    }
+    return absl::OkStatus();
   });
 }
 

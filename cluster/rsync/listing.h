@@ -33,7 +33,8 @@ enum class Writers { kRunning, kStopped };
 // files, because a write to a mapped page changes the ctime only if the page was clean.
 absl::StatusOr<Listing> List(const std::string& root, Writers writers);
 
-// Makes the next rsync into `copy` compare the contents of the files that are not current.
+// Makes the next rsync into `copy` compare the contents of the files that are not current. A file
+// that was renamed inside its directory gets its new name, so that rsync need not send it again.
 absl::Status MarkChanged(const std::string& copy, const Listing& before, const Listing& now);
 
 // ResourceExhausted if the file system of `path`, or of its nearest parent, cannot hold the data.

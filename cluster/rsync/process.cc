@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include <algorithm>
+#include <bit>
 #include <csignal>
 #include <utility>
 
@@ -25,6 +26,16 @@ void AddSharedOptions(const PassOptions& options, std::vector<std::string>& word
   if (options.sparse) words.emplace_back("--sparse");
   if (options.bandwidth)
     words.push_back(absl::StrCat("--bwlimit=", std::max<int64_t>(*options.bandwidth / 1024, 1)));
+}
+
+// A database changes single pages all over its files. rsync's own block, the square root of a file's
+// size, spans several of them, and rsync searches a changed block byte by byte. The sender keeps
+// the checksums of a file in memory, so the blocks of a large tree are larger.
+uint64_t BlockSizeFor(uint64_t tree_bytes) {
+  constexpr uint64_t kPage = 8192;
+  constexpr uint64_t kLargestOfRsync = 128 << 10;
+  constexpr uint64_t kMaxBlocks = 1 << 20;
+  return std::clamp(std::bit_ceil(tree_bytes / kMaxBlocks), kPage, kLargestOfRsync);
 }
 
 // The exit codes are those of rsync(1).
@@ -77,6 +88,7 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartReceiver(const std::strin
                                     kPreserveAll,
                                     "--no-inc-recursive",
                                     "--modify-window=-1"};
+  words.push_back(absl::StrCat("--block-size=", BlockSizeFor(options.tree_bytes)));
   AddSharedOptions(options, words);
   if (options.is_file) {
     words.insert(words.end(), {"source:*", path});

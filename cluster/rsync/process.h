@@ -20,6 +20,7 @@ struct PassOptions {
   bool is_file = false;
   bool sparse = false;
   std::optional<int64_t> bandwidth = {};  // Bytes a second.
+  int64_t tree_bytes = 0;                 // Only the receiver uses it.
 };
 
 // Fails with advice if the host lacks rsync 3.2 or later.

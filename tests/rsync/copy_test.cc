@@ -96,6 +96,19 @@ TEST_F(CopyTest, DirectoriesThatSwapTheirNamesArrive) {
   ExpectExactAfterLastPass();
 }
 
+TEST_F(CopyTest, OfARenamedFileOnlyTheChangesAreSentAgain) {
+  Shell("mkdir from/wal; seq 1000000 > from/wal/1");
+  int64_t sent = 0;
+  const auto count = [&sent](int64_t bytes) { return (sent += bytes) >= 0; };
+  Copy copy(LocalSource(root_ + "/from"), {root_ + "/to", root_ + "/lock", {}, count});
+  ASSERT_EQ(copy.Pass(Writers::kRunning), absl::OkStatus());
+  Shell("cd from/wal; mv 1 2; touch -r 2 ../time; echo x 1<> 2; touch -r ../time 2");
+  sent = 0;
+  ASSERT_EQ(copy.Pass(Writers::kStopped), absl::OkStatus());
+  EXPECT_EQ(Describe("to"), Describe("from"));
+  EXPECT_LT(sent, 100'000);
+}
+
 TEST_F(CopyTest, AHardLinkThatWasBrokenLeavesTheOtherNameIntact) {
   Shell("cd from; echo same > a; ln a b");
   FirstPass();

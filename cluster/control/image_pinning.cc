@@ -48,6 +48,15 @@ class ImagePinner {
     co_return Done();
   }
 
+  // If no agent can be asked, a container must not be replaced merely because it loses its pin.
+  void KeepPins(model::ApplicationSpec* spec) const {
+    for (const ServiceImage& one : services_) {
+      const auto released = FindReleasedImage(view_, app_, one.request.image);
+      if (released && one.build == nullptr && one.request.may_assume_unchanged)
+        Pin(one, released->image, spec);
+    }
+  }
+
   // Carries out the choices, and writes the references into `spec`.
   Future<Done> Apply(model::ApplicationSpec* spec) {
     // The builds that are certain run while the registries are asked and the hosts pull.
@@ -259,6 +268,7 @@ Future<Done> PinImages(const Context& context, const model::ClusterView& view, P
   KEELSON_AWAIT_RESULT(chosen, pinner.Choose());
   if (!chosen.ok()) {
     context.Report(ImagesNotPinned{std::string(chosen.status().message())});
+    pinner.KeepPins(&package->application);
     co_return Done();
   }
   KEELSON_AWAIT_RESULT(pinned, pinner.Apply(&package->application));

@@ -46,6 +46,7 @@ absl::Status AimMirror(const model::ClusterView& view, const std::string& name,
                        const std::string& host, model::Mirror& next) {
   if (!view.hosts().contains(host))
     return MirrorRefusal("there is no host ", host, "; see `kvctl node ls`");
+  if (host == next.primary) next.handing_over.reset();
   if (next.handing_over && host != next.copy)
     return MirrorRefusal("the volumes are switching to ", *next.copy, "; try again afterwards");
   if (const auto status = copies::StatusOf(view, name); status.state == MirrorState::kUnavailable)

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "cluster/copies/conversions.h"
 #include "cluster/copies/placement.h"
+#include "cluster/copies/status.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/forecast.h"
 #include "cluster/schedule/volume_index.h"
@@ -24,10 +25,17 @@ PlannedMirror PlanMirror(const model::ClusterView& view, const std::string& name
                          const model::Mirror& wanted) {
   const model::Mirror* const stored = FindMirror(view, name);
   if (stored != nullptr && stored->formatted) {
-    return {.primary = stored->primary,
-            .copy = stored->copy && view.IsLive(*stored->copy) ? stored->copy : std::nullopt,
-            .bytes = std::max(stored->bytes, wanted.bytes),
-            .problem = stored->problem};
+    PlannedMirror planned{.primary = stored->primary,
+                          .bytes = std::max(stored->bytes, wanted.bytes),
+                          .problem = stored->problem};
+    // A stale copy counts only if it can catch up.
+    if (const MirrorStatus now = StatusOf(view, name);
+        now.state == MirrorStatus::State::kUnavailable) {
+      planned.problem = now.detail;
+    } else if (stored->copy && view.IsLive(*stored->copy)) {
+      planned.copy = stored->copy;
+    }
+    return planned;
   }
   PlannedMirror planned{.primary = wanted.primary, .bytes = wanted.bytes};
   const MirrorPlacement placement(view, name, wanted);

@@ -149,8 +149,13 @@ class Transitions {
     if (primary_ != nullptr && primary_->saved.record.handing_over == mirror_.handing_over &&
         !primary_->primary)
       return Swap("the primary has handed over");
-    if (situation_.now < *mirror_.handing_over + kHandOverTimeout) return std::nullopt;
-    return GiveUpMove(absl::StrCat("a process on ", mirror_.primary, " still uses the volumes"));
+    // The long timeout is for containers that stop slowly. They have stopped if it is unmounted.
+    constexpr model::Millis kReleaseTimeout = 30'000;
+    const bool is_held = primary_ != nullptr && primary_->error && !primary_->mounted;
+    if (situation_.now < *mirror_.handing_over + (is_held ? kReleaseTimeout : kHandOverTimeout))
+      return std::nullopt;
+    return GiveUpMove(absl::StrCat("a process on ", mirror_.primary, " still uses the volumes; ",
+                                   "`docker ps --filter volume=NAME` there finds a container"));
   }
 
   Result Tidy() {

@@ -63,6 +63,15 @@ std::optional<BackupRule> EffectiveRule(const CoveredVolume& volume, const Backu
   return rule;
 }
 
+// A job leaves no record of a host path, so no backup can know which host has the data.
+void ExcludeUntrackedPaths(const ClusterView& view, const Allocation& allocation,
+                           BackupCoverage* coverage) {
+  for (const DataMount& data : DataOf(allocation)) {
+    if (data.kind == DataKind::kHostPath && !view.resources().volumes().contains(data.name))
+      coverage->volumes[data.name].unsupported = "a host path that only jobs use is not tracked";
+  }
+}
+
 void CoverServices(const ClusterView& view, const ApplicationSpec& application,
                    const BackupSpec& spec, BackupCoverage* coverage) {
   constexpr int64_t kMaxSlots = 10'000;
@@ -77,6 +86,7 @@ void CoverServices(const ClusterView& view, const ApplicationSpec& application,
       allocation.slot = {{application.name, name}, IsGlobal(*service) ? SlotId::kGlobal : number};
       CoverSlot(view, allocation, spec, &unused, coverage);
     }
+    if (replicas == 0) ExcludeUntrackedPaths(view, allocation, coverage);
   }
   // The VOLUMEs of an image are known only once its container exists.
   const bool has_containers = is_deployed && app->second.application() == &application &&

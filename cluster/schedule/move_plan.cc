@@ -118,6 +118,10 @@ absl::Status CheckTarget(const model::ClusterView& view, const model::Move& move
     if (!why.empty())
       return CannotMove(slot.ToString(), " cannot run on ", move.to, ", which ", why);
   }
+  for (const Service& service : IdleUsersOf(view, move)) {
+    const std::string why = IneligibleBecause(move.to, host, service);
+    if (!why.empty()) return CannotMove(service.name, " cannot run on ", move.to, ", which ", why);
+  }
   return absl::OkStatus();
 }
 

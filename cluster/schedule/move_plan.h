@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/model/move.h"
+#include "cluster/schedule/service.h"
 
 namespace keelson::schedule {
 
@@ -35,6 +36,9 @@ absl::StatusOr<model::Move> AimMove(const model::ClusterView& view, model::Move 
 // Fails if a container that runs now would find no host.
 absl::StatusOr<model::ClusterView> ForecastMove(model::ClusterView view, const model::Move& move,
                                                 model::Millis now);
+
+// The services that mount a volume of `move` once they get a replica. They have none now.
+std::vector<Service> IdleUsersOf(const model::ClusterView& view, const model::Move& move);
 
 // The service of a slot that the active release and the desired state ask for, or null.
 const model::ServiceSpec* DesiredSpecOf(const model::ClusterView& view, const model::SlotId& slot);

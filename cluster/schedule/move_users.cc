@@ -113,6 +113,21 @@ const model::ServiceSpec* DesiredSpecOf(const model::ClusterView& view, const mo
   return slot.number <= replicas ? &*service->second : nullptr;
 }
 
+std::vector<Service> IdleUsersOf(const model::ClusterView& view, const model::Move& move) {
+  std::vector<Service> services;
+  for (const model::AppId& id : move.apps()) {
+    const model::ApplicationSpec* const app = ActiveApplication(view, id);
+    if (app == nullptr) continue;
+    for (const auto& [name, spec] : app->services) {
+      const model::Allocation first{.slot = {{id, name}, 1}, .spec = spec, .volumes = app->volumes};
+      if (IsGlobal(*spec) || DesiredSpecOf(view, first.slot) != nullptr) continue;
+      const DataUser user = DataUserOf(view, first, move);
+      if (UsesMovedData(user, move)) services.push_back(user.service);
+    }
+  }
+  return services;
+}
+
 std::set<std::string> AddUsers(const model::ClusterView& view, model::Move* move) {
   std::vector<DataUser> users = AllDataUsers(view, *move);
   // The users before `end` move.

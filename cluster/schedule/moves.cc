@@ -98,6 +98,9 @@ class MoveController {
   }
 
   void StopIfPrepared(int64_t round) {
+    if (move_.kind == model::Move::Kind::kCopy &&
+        view_.hosts().at(move_.to).settings.availability == model::Availability::kDrained)
+      return Enter(Phase::kUndone, move_.to + " was drained meanwhile");
     if (!ReportOf(move_.to).prepared || model::FindJobOn(view_, move_)) return;
     // The applications may have changed since the request.
     const std::set<std::string> others = AddUsers(view_, &move_);

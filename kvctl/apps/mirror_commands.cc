@@ -91,6 +91,22 @@ std::optional<ExitCode> MoveIfMirrored(Session& session) {
   return asked.ok() ? FollowMirror(session, *mirror) : invocation.Report(asked.status());
 }
 
+std::optional<ExitCode> CancelIfMirrorMoves(const Session& session) {
+  const Invocation& invocation = session.invocation();
+  const std::string& volume = invocation.arguments()[0];
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return invocation.Report(view.status());
+  const auto mirror = control::MirrorNamedBy(*view, volume);
+  const model::Mirror* const record = mirror ? FindMirror(*view, *mirror) : nullptr;
+  if (record == nullptr || !record->move_to) return std::nullopt;
+  const auto asked = control::MoveMirror(session.context(), *mirror, record->primary).Get();
+  if (!asked.ok()) return invocation.Report(asked.status());
+  invocation.writer().Show(
+      {.plain = absl::StrCat(volume, " stays on ", record->primary, "\n"),
+       .json = JsonObject().Text("mirror", *mirror).Text("to", record->primary).Done()});
+  return kOk;
+}
+
 std::optional<ExitCode> UseIfMirrored(Session& session) {
   const Invocation& invocation = session.invocation();
   const std::string& host = invocation.arguments()[1];

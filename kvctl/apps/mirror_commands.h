@@ -1,4 +1,4 @@
-// volume default-copies and verify, and what volume move, use and rm do with a mirrored volume.
+// volume default-copies and verify, and what move, cancel, use and rm do with a mirrored volume.
 #pragma once
 
 #include <optional>
@@ -11,6 +11,7 @@ namespace keelson::kvctl {
 
 // Each takes the arguments of the session's command, and returns nothing if they concern no mirror.
 std::optional<ExitCode> MoveIfMirrored(Session& session);
+std::optional<ExitCode> CancelIfMirrorMoves(const Session& session);
 std::optional<ExitCode> UseIfMirrored(Session& session);
 std::optional<ExitCode> RemoveIfMirrorCopy(const Session& session,
                                            const std::optional<std::string>& host);

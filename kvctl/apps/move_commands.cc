@@ -66,6 +66,7 @@ ExitCode RunVolumeMoves(Invocation& invocation) {
 
 ExitCode RunVolumeCancel(Invocation& invocation) {
   Session session(invocation);
+  if (const auto code = CancelIfMirrorMoves(session)) return *code;
   const auto id = control::CancelMove(session.context(), invocation.arguments()[0]).Get();
   if (!id.ok()) return session.ReportFailedChange(id.status());
   const auto waited =

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/hosts.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
@@ -158,9 +159,22 @@ control::Force ForceOf(const Invocation& invocation) {
   return invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
 }
 
+void WarnOfDataOn(const model::ClusterView& view, const std::string& host, std::ostream& out) {
+  std::vector<std::string> names;
+  for (const auto& [name, volume] : view.resources().volumes()) {
+    if (volume.host == host && !volume.removed) names.push_back(name);
+  }
+  if (names.empty()) return;
+  out << "Warning: " << host << " has the valid copy of " << absl::StrJoin(names, ", ")
+      << ". Do not erase its disk: the data is available again once it joins under the same name. "
+         "`kvctl volume rm` gives a volume up.\n";
+}
+
 ExitCode RunNodeRm(Invocation& invocation) {
   const std::string& host = invocation.arguments()[0];
   const Session session(invocation);
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return invocation.Report(view.status());
   const auto removal = control::RemoveHost(session.context(), host, ForceOf(invocation)).Get();
   if (!removal.ok()) return invocation.Report(removal.status());
   if (*removal == control::HostRemoval::kRefusedLive) {
@@ -168,6 +182,7 @@ ExitCode RunNodeRm(Invocation& invocation) {
                                            " --wait`, stop its kvagent, and then remove it"));
   }
   invocation.out() << host << " is removed\n";
+  WarnOfDataOn(*view, host, invocation.err());
   return kOk;
 }
 
@@ -230,7 +245,8 @@ std::vector<Command> HostLifecycleCommands() {
       {.name = "node rm",
        .arguments = "NAME",
        .summary = "Remove a host, and revoke its certificate",
-       .details = "The host needs a new token to join again.\n",
+       .details = "The host needs a new token to join again. A warning names the volumes that it "
+                  "still has.\n",
        .examples = "  kvctl node rm h1\n",
        .flags = {{.name = "force", .help = "remove it even if it is live", .fallback = "false"}},
        .min_arguments = 1,

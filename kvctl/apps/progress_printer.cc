@@ -86,8 +86,9 @@ struct ProgressVisitor {
         << control::ShortDigest(event.from) << " to " << control::ShortDigest(event.to) << "\n";
   }
   void operator()(const control::ImagesNotPinned& event) const {
-    err << "Images are not pinned, so each host resolves their names itself: " << event.cause
-        << "\n";
+    err << "No image was looked up, so deployed images stay as they are, and each host resolves "
+           "other names itself: "
+        << event.cause << "\n";
   }
   void operator()(const control::BuildOutput& event) const { err << event.text; }
   void operator()(const control::ImageBuilt& event) const {

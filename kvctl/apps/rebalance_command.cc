@@ -33,6 +33,7 @@ Answer MovesTable(const control::RebalancePlan& plan) {
                   .Text("why", move.reason)
                   .Done());
   }
+  if (moves.empty()) answer.columns.clear();
   answer.json = array.Done();
   return answer;
 }
@@ -101,6 +102,7 @@ std::vector<Command> RebalanceCommands() {
                       .value_name = "NUMBER",
                       .help = "maximum number of containers to move",
                       .fallback = "10"}},
+           .default_output = OutputFormat::kTable,
            .run = RunRebalance}};
 }
 

@@ -126,6 +126,14 @@ TEST_F(DeployTest, AnImageThatOneHostNeedsIsAlsoPrefetchedOnTheOther) {
               ElementsAre("pull good@sha256:1 on " + host, "prefetch good@sha256:1 on " + other));
 }
 
+TEST_F(DeployTest, WithoutAReachableAgentADeployedImageKeepsItsPin) {
+  Up(Web("good:1"));
+  agents_.unreachable = {"h1", "h2"};
+  Up(Web("good:1"));
+  EXPECT_EQ(Reported<ImagesNotPinned>().size(), 1U);
+  EXPECT_EQ(rules_.truth().apps().at(shop_).releases.size(), 1U);
+}
+
 TEST_F(DeployTest, WithoutAReachableAgentImagesStayUnpinned) {
   agents_.unreachable = {"h1", "h2"};
   Up(Web("good:1"));

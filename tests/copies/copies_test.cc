@@ -174,6 +174,27 @@ TEST_F(CopiesTest, ADrainMovesThePrimaryAndThenReplacesTheCopy) {
   EXPECT_TRUE(Writes());
 }
 
+TEST_F(CopiesTest, AMoveEndsSoonIfAnotherProcessHoldsTheDevice) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  DeviceOn(before.primary).is_held_open = true;
+  ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), *before.copy)).ok());
+  Pass(45);
+  EXPECT_THAT(record().move_error.value_or(""), HasSubstr("still uses the volumes"));
+  EXPECT_TRUE(Writes());
+}
+
+TEST_F(CopiesTest, AMoveCanBeCancelledAfterTheServicesHaveStopped) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  DeviceOn(before.primary).is_held_open = true;
+  ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), *before.copy)).ok());
+  ASSERT_TRUE(Eventually([&] { return !Writes(); }));
+  ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), before.primary)).ok());
+  EXPECT_TRUE(Heals());
+  EXPECT_EQ(record().primary, before.primary);
+}
+
 TEST_F(CopiesTest, ACompletedContainerDoesNotRunAgainAndItsHostCanBecomeTheCopy) {
   control::DeployRequest request = MirroredCluster::Request("shop");
   model::ServiceSpec seed{.image = "good:1"};
@@ -264,6 +285,16 @@ TEST_F(CopiesTest, TheDefaultOfTheClusterAvoidsAHostThatCannotMirror) {
   request.package.copies.reset();
   ASSERT_EQ(Up(request), absl::OkStatus());
   EXPECT_THAT(record().hosts(), ::testing::ElementsAre("h2", "h3"));
+}
+
+TEST_F(CopiesTest, APlanPromisesNoFailOverToAStaleCopyOfALostPrimary) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = LosePrimaryWithStaleCopy();
+  const compose::Package package = MirroredCluster::Request("shop").package;
+  const auto plan = Await(control::PlanDeployment(sim_.context, {.package = package}));
+  ASSERT_TRUE(plan.ok() && plan->survival);
+  EXPECT_THAT(plan->survival->mirrors.at(0).problem.value_or(""), HasSubstr("is stale"));
+  EXPECT_THAT(plan->survival->losses.at(before.primary), ::testing::SizeIs(1));
 }
 
 TEST_F(CopiesTest, APlanShowsThatOnlyAServiceWithAHostPathWaits) {

@@ -37,6 +37,7 @@ struct ModelDevice {
   int64_t session = 0;  // Both ends of a connection have the same one. A handler's result needs it.
   std::optional<int> ticks_left = {};  // Of a resync or a verification.
   int silent_ticks = 0;
+  bool is_held_open = false;  // By a process that the agent does not know.
   std::vector<std::pair<int64_t, Done>> waiting = {};
 };
 

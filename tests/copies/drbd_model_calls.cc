@@ -101,7 +101,7 @@ absl::Status ModelHost::Promote(const Device& device, Force force) {
 
 absl::Status ModelHost::Demote(const Device& device) {
   ModelDevice& own = devices_[device.name];
-  if (own.state.mounted) return WrongState();
+  if (own.state.mounted || own.is_held_open) return WrongState();
   own.state.primary = own.state.suspended = false;
   return absl::OkStatus();
 }

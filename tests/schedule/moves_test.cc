@@ -94,6 +94,19 @@ TEST_F(MovesTest, AConstraintAgainstTheTargetRefusesTheMove) {
   EXPECT_THAT(Plan().status().ToString(), HasSubstr("node.hostname == h1"));
 }
 
+TEST_F(MovesTest, TheConstraintOfAServiceWithoutReplicasRefusesTheMove) {
+  UpOnFirstHost(Service("db", Mount("rows"), On("h1")));
+  Edit([](model::DesiredState& desired) { desired.scale["db"] = 0; });
+  EXPECT_THAT(Plan().status().ToString(), HasSubstr("node.hostname == h1"));
+}
+
+TEST_F(MovesTest, ADrainOfTheTargetUndoesTheMoveAtOnce) {
+  Request();
+  cluster_.Settings("h2", {.availability = model::Availability::kDrained});
+  EXPECT_EQ(Advance(), Phase::kUndone);
+  EXPECT_EQ(Stored().error, "h2 was drained meanwhile");
+}
+
 TEST_F(MovesTest, AnOlderAgentRefusesTheMove) {
   UpOnFirstHost(Service("db", Mount("rows")));
   cluster_.ChangeHost("h2", [](model::HostInfo& info) { info.features.clear(); });

@@ -69,6 +69,13 @@ TEST_F(ShopTest, AVolumeThatOnlyAJobUsesIsKnownToHaveNoBackup) {
               HasSubstr(R"(configured{application="shop",volume="shop_exports"} 0)"));
 }
 
+TEST_F(ShopTest, NoBackupIsPromisedForTheHostPathOfAServiceWithoutReplicas) {
+  Deploy(
+      "services: {tool: {image: db, volumes: ['/srv/out:/out'], deploy: {replicas: 0}}}\n"
+      "x-backup: {target: t}");
+  EXPECT_FALSE(Coverage().volumes.at("shop/tool/1:/srv/out").rule);
+}
+
 TEST_F(ShopTest, ABackupCountsAfterAMoveButNotAfterAnEmptyStart) {
   model::CoveredVolume volume{.record = RecordOf("shop"), .newest = Saved("rows", kDay)};
   EXPECT_TRUE(volume.LastGood());

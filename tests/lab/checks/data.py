@@ -112,7 +112,7 @@ def removed_host_keeps_its_data(lab: Lab, _: int) -> str:
     shop = Project(lab, "orphan", DATABASE)
     shop.up()
     lab["h3"].power_off()
-    lab.kvctl("node", "rm", "--force", "h3")
+    require("orphan_rows" in lab.kvctl("node", "rm", "--force", "h3").stderr, "no warning names the volume")
     wait_until("`ps` says why it waits", lambda: "has left the cluster" in shop.kvctl("ps").stdout, 30)
     require(not shop.containers("db"), "the database has a container")
     lab.kvctl("volume", "rm", "orphan_rows")

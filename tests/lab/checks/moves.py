@@ -38,6 +38,7 @@ def hosts_get_work_back(lab: Lab, count: int) -> str:
     visitors = Visitors([lab.user], lab.pages(8024))
     planned = lab.json("rebalance", "--dry-run", "--most", "2")
     require(len(planned) == 2, f"{len(planned)} moves are planned, not 2")
+    require("balanced" in lab.kvctl("rebalance", "--dry-run").stdout, "--dry-run prints no table")
     require("h3" not in {one["host"] for one in shop.containers()}, "--dry-run moved something")
     lab.kvctl("rebalance", "--most", "2")
     answered = visitors.leave()

@@ -28,9 +28,9 @@ void AddSharedOptions(const PassOptions& options, std::vector<std::string>& word
     words.push_back(absl::StrCat("--bwlimit=", std::max<int64_t>(*options.bandwidth / 1024, 1)));
 }
 
-// A database changes single pages all over its files. rsync's own block, the square root of a file's
-// size, spans several of them, and rsync searches a changed block byte by byte. The sender keeps
-// the checksums of a file in memory, so the blocks of a large tree are larger.
+// A database changes single pages all over its files. rsync's own block, the square root of a
+// file's size, spans several of them, and rsync searches a changed block byte by byte. The sender
+// keeps the checksums of a file in memory, so the blocks of a large tree are larger.
 uint64_t BlockSizeFor(uint64_t tree_bytes) {
   constexpr uint64_t kPage = 8192;
   constexpr uint64_t kLargestOfRsync = 128 << 10;

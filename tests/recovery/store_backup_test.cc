@@ -94,7 +94,7 @@ class OneHostCluster {
     if (!self.ok()) return false;
     auto client = client::Client::Create({.endpoints = {url}, .tls = self->tls});
     if (client.ok()) admin_ = *std::move(client);
-    return client.ok();
+    return admin_ != nullptr;
   }
 
   void RespondToTests() {

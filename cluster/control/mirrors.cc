@@ -51,10 +51,13 @@ absl::Status AimMirror(const model::ClusterView& view, const std::string& name,
     return MirrorRefusal("the volumes are switching to ", *next.copy, "; try again afterwards");
   if (const auto status = copies::StatusOf(view, name); status.state == MirrorState::kUnavailable)
     return MirrorRefusal(status.detail, "; see `kvctl volume use --help`");
+  const bool cancels = next.move_to && host == next.primary;
   next.move_error.reset();
   next.move_to.reset();
-  if (host == next.primary) return absl::OkStatus();
   const copies::MirrorPlacement placement(view, name, next);
+  // Without an error in the record, the scheduler would begin its move again.
+  if (cancels && placement.LastingObjection(host)) next.move_error = "a user cancelled it";
+  if (host == next.primary) return absl::OkStatus();
   auto objection = placement.ImageObjection(host);
   if (!objection) objection = placement.ServiceObjection(host);
   if (objection) return MirrorRefusal(host, " ", *objection);

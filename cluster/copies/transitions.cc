@@ -149,7 +149,7 @@ class Transitions {
     if (primary_ != nullptr && primary_->saved.record.handing_over == mirror_.handing_over &&
         !primary_->primary)
       return Swap("the primary has handed over");
-    // The long timeout is for containers that stop slowly. They have stopped if it is unmounted.
+    // Only containers that stop slowly need the long timeout, and the unmount waits for them.
     constexpr model::Millis kReleaseTimeout = 30'000;
     const bool is_held = primary_ != nullptr && primary_->error && !primary_->mounted;
     if (situation_.now < *mirror_.handing_over + (is_held ? kReleaseTimeout : kHandOverTimeout))

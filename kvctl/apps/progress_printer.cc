@@ -86,8 +86,7 @@ struct ProgressVisitor {
         << control::ShortDigest(event.from) << " to " << control::ShortDigest(event.to) << "\n";
   }
   void operator()(const control::ImagesNotPinned& event) const {
-    err << "No image was looked up, so deployed images stay as they are, and each host resolves "
-           "other names itself: "
+    err << "No image was looked up or built. Each host resolves the names that are not pinned: "
         << event.cause << "\n";
   }
   void operator()(const control::BuildOutput& event) const { err << event.text; }

@@ -228,6 +228,22 @@ TEST_F(CopiesTest, AServiceThatIsPinnedToItsHostGetsItsVolumeBack) {
   EXPECT_EQ(record().primary, "h2");
 }
 
+TEST_F(CopiesTest, ACancelledMoveThatAConstraintAskedForDoesNotBeginAgain) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  DeviceOn(before.primary).is_held_open = true;
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  model::ServiceSpec db = *request.package.application.services.at("db");
+  db.deploy.placement.constraints = {"node.hostname == " + *before.copy};
+  request.package.application.services["db"] = db;
+  ASSERT_TRUE(Await(control::Deploy(sim_.context, request)).ok());
+  ASSERT_TRUE(Eventually([&] { return record().move_to.has_value(); }));
+  ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), before.primary)).ok());
+  DeviceOn(before.primary).is_held_open = false;
+  Pass(20);
+  EXPECT_EQ(record().primary, before.primary);
+}
+
 TEST_F(CopiesTest, AVolumeWarnsBeforeItIsFullAndGrowsInUse) {
   ASSERT_EQ(Up(), absl::OkStatus());
   const model::Mirror before = record();

@@ -1,6 +1,7 @@
 """No container starts on empty or older data unless a user has asked for that."""
 
 from lab.check import check
+from lab.checks.host_changes import join_again
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.project import Project, on
@@ -117,6 +118,18 @@ def removed_host_keeps_its_data(lab: Lab, _: int) -> str:
     require(not shop.containers("db"), "the database has a container")
     lab.kvctl("volume", "rm", "orphan_rows")
     wait_until("it starts once the volume is given up", lambda: ready_host(shop), 60)
+    return ""
+
+
+@check("removed-host-returns", "a removed host that joins again brings its volume back", spoils=True)
+def removed_host_returns(lab: Lab, _: int) -> str:
+    shop = Project(lab, "returning", DATABASE.replace("restart: always", on("h3")))
+    shop.up()
+    lab["h3"].sh("echo kept > $(docker volume inspect -f '{{.Mountpoint}}' returning_rows)/mark")
+    join_again(lab, lab["h3"])
+    wait_until("the database runs again", lambda: ready_host(shop) == "h3", 60)
+    found = lab["h3"].sh("cat $(docker volume inspect -f '{{.Mountpoint}}' returning_rows)/mark").stdout
+    require(found == "kept\n", f"the volume has {found!r}")
     return ""
 
 

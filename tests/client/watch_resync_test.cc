@@ -209,6 +209,30 @@ TEST_F(WatchResyncTest, AStateIsReadNoFasterThanItIsTaken) {
   EXPECT_EQ(Taken(), (Lines{"state +k4", "end 20"}));
 }
 
+TEST_F(WatchResyncTest, AStateThatFillsTheBufferLeavesOneReadPending) {
+  Start({.max_buffered_events = 2, .initial_state = true});
+  Page({"k1", "k2", "k3"}, 20);
+  EXPECT_EQ(Taken().size(), 3u);
+  EXPECT_EQ(Stream().reads(), 1);
+}
+
+// The callback stands in for a thread that takes batches between the last page and the end.
+TEST_F(WatchResyncTest, AWatchContinuesIfItsFullBufferIsPartlyEmptiedBeforeTheStateEnds) {
+  int batches_to_take = 0;
+  WatchOptions options{.max_buffered_events = 4, .initial_state = true};
+  options.on_available = [&] {
+    for (; batches_to_take > 0; --batches_to_take)
+      EXPECT_TRUE(watcher_->Next(absl::ZeroDuration()).ok());
+  };
+  Start(std::move(options));
+  Page({"k1", "k2"}, 20, /*more=*/true);
+  batches_to_take = 2;
+  Page({"k3", "k4", "k5"}, 20);
+  Created(20);
+  EXPECT_EQ(Taken(), (Lines{"state +k3 +k4 +k5", "end 20"}));
+  EXPECT_EQ(Stream().reads(), 1);
+}
+
 TEST_F(WatchResyncTest, AnOverflowCanBeTheEnd) {
   Start({.max_buffered_events = 1, .overflow = WatchOptions::Overflow::kFail});
   Created(10);

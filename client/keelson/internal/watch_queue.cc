@@ -11,9 +11,10 @@ bool WatchQueue::Push(WatchBatch batch) {
   if (ended_) return true;
   events_ += batch.events.size();
   batches_.push_back(std::move(batch));
-  full_ = events_ > max_events_;
+  // Only Next may clear the flag, because it also wakes the paused producer.
+  if (events_ > max_events_) full_ = true;
   changed_.notify_all();
-  return !full_;
+  return events_ <= max_events_;
 }
 
 bool WatchQueue::full() {

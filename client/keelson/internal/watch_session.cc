@@ -172,6 +172,7 @@ void WatchSession::Open() {
                       generation](const std::string& bytes) { self->OnMessage(generation, bytes); },
        .on_end = [self, generation](const CallEnd& end) { self->OnEnd(generation, end); }});
   for (size_t index = 0; index < targets_.size(); ++index) SendCreate(index);
+  paused_ = false;  // A read is pending from here on, even if a resync has filled the queue.
   stream_->Read();
   timer_ = core_->scheduler().After(kCreateTimeout, [self] { self->OnCreateTimeout(); });
 }

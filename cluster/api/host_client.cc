@@ -21,6 +21,8 @@ grpc::ChannelArguments ArgumentsFor(const HostAddress& host) {
   grpc::ChannelArguments arguments;
   // Otherwise a new channel would share the connection of the one that it replaces.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  // A transparent retry may continue a stream after a failed write, which ends an upload early.
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
   return arguments;
 }

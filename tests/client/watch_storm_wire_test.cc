@@ -219,5 +219,22 @@ TEST_F(WatchStormTest, EveryCopyIsThatOfTheStore) {
               compactions_, writes_.load(), resyncs);
 }
 
+// In about one round of twenty, gRPC reports a failed write and then repeats the call.
+TEST_F(WatchStormTest, WatchesThatStartWhileTheirConnectionBreaksGetTheirEvents) {
+  auto client = Client::Create({.endpoints = {absl::StrCat("127.0.0.1:", ports_[0].port())}});
+  ASSERT_TRUE(client.ok()) << client.status();
+  const auto put = (*client)->kv().Put("key", "value");
+  ASSERT_TRUE(put.ok()) << put.status();
+  const WatchTarget target{.range = KeyRange::Key("key"), .start_revision = put->header.revision};
+  for (int round = 0; round < 150; ++round) {
+    std::vector<std::unique_ptr<Watcher>> watchers(50);
+    for (auto& watcher : watchers) watcher = (*client)->Watch({target}, {});
+    if (round % 2 == 0) watchers.front()->WaitReady(absl::Seconds(60)).IgnoreError();
+    proxies_[0]->Break();
+    for (const auto& watcher : watchers)
+      ASSERT_EQ(watcher->Next(absl::Seconds(60)).status(), absl::OkStatus()) << "round " << round;
+  }
+}
+
 }  // namespace
 }  // namespace keelson::client

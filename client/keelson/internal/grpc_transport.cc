@@ -228,8 +228,10 @@ class GrpcStream : public Stream,
     Close();
   }
 
-  void OnWriteDone(bool ok) override {
-    if (!ok) return Close();
+  // Only a failed read proves that the stream has ended. If a connection breaks before the member
+  // has seen the call, gRPC may report a failed write, and then repeat the call and its writes on a
+  // new connection (a "transparent retry").
+  void OnWriteDone(bool /*ok*/) override {
     const std::lock_guard lock(mutex_);
     outgoing_.pop_front();
     if (!closed_ && !outgoing_.empty()) WriteNext();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/agent/container_names.h"
+#include "cluster/agent/hooks.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/agent/probe.h"
 #include "cluster/engine/container_api.h"
@@ -15,6 +16,21 @@ bool HasFailed(const Task& task) {
   if (!task.reported) return false;
   return task.reported->failing() || task.reported->phase == model::Phase::kFailed ||
          (task.reported->restarts > 0 && !(task.observed.stable && task.reported->running));
+}
+
+bool HasTimedOut(const Task& task) {
+  return task.desired && task.observed.failure && task.observed.failure->timed_out;
+}
+
+// A start that timed out has skipped its hooks.
+client::Future<Done> ConcludeAction(engine::Link& link, TaskTable& tasks,
+                                    model::Allocation allocation) {
+  const Observed& observed = tasks.Acting(allocation.id).observed;
+  if (observed.failure->timed_out == Action::kStart && observed.container &&
+      observed.container->run == engine::Container::Run::kRunning) {
+    KEELSON_AWAIT_OK(RunPostStart(link, tasks, allocation));
+  }
+  co_return Done();
 }
 
 }  // namespace
@@ -144,6 +160,7 @@ void Containers::Reconcile(const Id& id) {
   if (task->desired && task->desired->stopped) task->observed.interrupted = true;
   Action action = Decide(task->desired, task->observed);
   if (action == Action::kRemove && task->renaming) return;
+  if (action == Action::kNone && HasTimedOut(*task)) action = Action::kConclude;
   if (action == Action::kNone && ShouldRestoreName(*task, tasks_)) action = Action::kRestoreName;
   if (action == Action::kNone) {
     if (NeedsProbe(*task) && !task->probing) task->timers.Spawn(ProbeOnce(id, *task));
@@ -178,6 +195,8 @@ client::Future<Done> Containers::Begin(const Id& id, Action action) {
   if (action == Action::kStart) return start_.Start(id);
   if (action == Action::kRemove) return KeepLogAndRemove(id);
   if (action == Action::kRestoreName) return RestoreName(parts_.link, tasks_, id);
+  if (action == Action::kConclude)
+    return ConcludeAction(parts_.link, tasks_, *tasks_.Acting(id).desired);
   return StopContainer(parts_.link, tasks_, id, events_.drain, events_.log);
 }
 
@@ -199,6 +218,7 @@ void Containers::RecordFailure(const Id& id, Action action, const absl::Status& 
   const bool refused = absl::IsFailedPrecondition(error);
   observed.failure = Failure{refused ? Failure::Kind::kRefused : Failure::Kind::kTransient,
                              std::string(error.message())};
+  if (absl::IsDeadlineExceeded(error)) observed.failure->timed_out = action;
   events_.log.Warn(
       action == Action::kCreate ? "can't create a container" : "can't change a container", error,
       JsonObject().Text("container", id.str()));

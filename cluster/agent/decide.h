@@ -13,7 +13,8 @@
 
 namespace keelson::agent {
 
-enum class Action { kNone, kCreate, kStart, kStop, kRemove, kRestoreName };
+// kConclude follows an action that timed out and need not be repeated.
+enum class Action { kNone, kCreate, kStart, kStop, kRemove, kRestoreName, kConclude };
 
 // Why the last action failed.
 struct Failure {
@@ -23,6 +24,7 @@ struct Failure {
   };
   Kind kind = Kind::kTransient;
   std::string message = {};
+  std::optional<Action> timed_out = {};  // The engine may still carry this action out.
 };
 
 // The state of one container: what the engine reports, and what the agent has noted.

@@ -67,6 +67,8 @@ client::Future<client::Done> RunPostStart(engine::Link& link, TaskTable& tasks,
   task.observed.interrupted = true;
   KEELSON_AWAIT(link.Run(engine::StopContainer(container)));
   KEELSON_AWAIT_OK(tasks.Refresh(container));
+  // The start has failed for certain, which a timeout would not say.
+  if (absl::IsDeadlineExceeded(ran.status())) co_return absl::AbortedError(ran.status().message());
   co_return ran;
 }
 

@@ -26,6 +26,10 @@ client::Future<Reply> FakeEngine::Send(Request request) {
   }
   absl::StatusOr<Reply> reply = absl::UnavailableError("the engine is away");
   if (!away_) reply = Answer(request);
+  if (times_out_ && request.path.ends_with(*times_out_)) {
+    times_out_.reset();
+    reply = absl::DeadlineExceededError("the engine did not respond");
+  }
   if (request.take && reply.ok() && reply->status < 300) {
     request.take(std::exchange(reply->body, ""));
   }

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -57,6 +58,8 @@ class FakeEngine final : public engine::Link {
   void FinishRemovals();
   // The next request of this kind ("POST /containers/create") is answered with that.
   void FailNext(const std::string& kind, engine::Reply reply) { failures_[kind] = reply; }
+  // The next request whose path ends in `suffix` takes effect, but its caller sees a timeout.
+  void TimeOutNext(const std::string& suffix) { times_out_ = suffix; }
 
   struct Container {
     std::string id = {};
@@ -98,6 +101,7 @@ class FakeEngine final : public engine::Link {
   std::map<std::string, JsonValue> networks_;
   Storage volumes_;
   std::map<std::string, engine::Reply> failures_;
+  std::optional<std::string> times_out_;
   std::vector<std::string> asked_;  // methods and paths
   int64_t last_id_ = 0;
   int64_t last_volume_ = 0;

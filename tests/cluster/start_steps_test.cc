@@ -156,6 +156,27 @@ TEST_F(StartStepsTest, AFailedCommandFailsTheStartAndIsTriedAgain) {
   EXPECT_TRUE(states_["a"].ready());
 }
 
+TEST_F(StartStepsTest, AContainerThatStartsDespiteATimeoutGetsItsHooksAndBecomesReady) {
+  engine_.TimeOutNext("/start");
+  Want({Web("a", R"({"image":"nginx","post_start":[{"command":["warm"]}]})")});
+  EXPECT_EQ(states_["a"].message, "the engine did not respond");
+  Run(absl::Seconds(5));
+  EXPECT_TRUE(states_["a"].ready());
+  EXPECT_THAT(engine_.happened(), ElementsAre(HasSubstr("warm")));
+}
+
+TEST_F(StartStepsTest, AContainerThatStopsDespiteATimeoutIsReportedAsStopped) {
+  model::Allocation web = Web("a", R"({"image":"nginx"})");
+  Want({web});
+  engine_.TimeOutNext("/stop");
+  web.stopped = true;
+  Want({web});
+  EXPECT_EQ(states_["a"].message, "the engine did not respond");
+  SendEvent(kWeb);
+  Run(absl::Seconds(5));
+  EXPECT_EQ(states_["a"].phase, Phase::kStopped);
+}
+
 TEST_F(StartStepsTest, AFullDiskRefusesTheContainerUntilThereIsSpaceAgain) {
   host_.disk.SetFull(true);
   Want({Web("a", R"({"image":"nginx"})")});

@@ -50,7 +50,8 @@ std::optional<std::string> ExplainLimit(const absl::Status& refusal, const clien
   if (no_space) {
     return absl::StrCat("A member's disk is full, or the store has reached ",
                         LimitText("--quota-backend-bytes", member.db_size_quota, "2 GiB"),
-                        ". Delete keys, `kvctl compact` old revisions, then `kvctl alarm disarm`.");
+                        "; `kvctl doctor` names the member. Free space on its disk, or delete keys "
+                        "and `kvctl compact` old revisions, then run `kvctl alarm disarm`.");
   }
   if (IsTooLarge(refusal)) {
     return absl::StrCat("The request has more bytes than the members' ",

@@ -178,6 +178,7 @@ class Node::Impl {
   storage::Wal::Growth LogGrowth() const;
   void OnRoomChanged();
   void RetryWhatFoundNoRoom();
+  void EndWatchesIfLeftBehind();
   void TickSpace(Instant now);
   bool StoreIsSlow() const;
   void TellIfSlowedDown(Instant now);

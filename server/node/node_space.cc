@@ -88,12 +88,21 @@ void Node::Impl::RetryWhatFoundNoRoom() {
   if (feed_ != Feed::kDetached) store_switch->ReopenIfSpent();
 }
 
+// A follower that cannot write its log keeps its leader, so its watches would fall silent.
+void Node::Impl::EndWatchesIfLeftBehind() {
+  if (!guard->full() || core->IsLeader() || core->leader().IsNone()) return;
+  const std::optional<uint64_t> anchor = freshness->Anchor(machine->applied());
+  if (!anchor || Freshness::AgeOf(*anchor, seams.loop->BootNanos()) > 3 * options.election_timeout)
+    watches->OnNoLeaderFor3Timeouts();
+}
+
 void Node::Impl::TickSpace(Instant now) {
   const bool active = guard->Tick(now);
   RetryWhatFoundNoRoom();
   if (active) PauseCompactionsWithoutRoom();
   if (caught_up_) own_entries->TellIfDiskIsFull(guard->full());
   HandOverIfUnfit(now);
+  EndWatchesIfLeftBehind();
   TellIfSlowedDown(now);
 }
 

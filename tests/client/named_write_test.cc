@@ -212,7 +212,41 @@ TEST_F(NamedWriteTest, AWriteThatEtcdRefusesForSpaceMayHaveHappened) {
   }
 }
 
+TEST_F(NamedWriteTest, AClientLeavesAMemberWithAFullDisk) {
+  Learn();
+  Put();
+  const std::string name = Name();
+  End(kNoSpace, Reach::kAnswered);
+  ASSERT_FALSE(result_);
+  EXPECT_EQ(Name(), name);
+  Answer(Told("first", 8));
+  EXPECT_TRUE(result_->ok());
+  Put();
+  EXPECT_NE(Last().start.endpoint, "a:1");
+}
+
+TEST_F(NamedWriteTest, AWriteFailsOnceEveryMemberHasRefusedItForSpace) {
+  Learn();
+  Put();
+  for (int member = 0; member < 3; ++member) {
+    ASSERT_FALSE(result_);
+    End(kNoSpace, Reach::kAnswered);
+  }
+  ASSERT_TRUE(result_);
+  EXPECT_EQ(OutcomeOf(result_->status()), Outcome::kFailed);
+}
+
+TEST_F(NamedWriteTest, RefusalsForSpaceDoNotEndAWriteThatAnotherMemberMayHaveApplied) {
+  Learn();
+  Put();
+  End(kNoSpace, Reach::kAnswered);
+  End(kBroken, Reach::kSent);
+  End(kNoSpace, Reach::kAnswered);
+  EXPECT_FALSE(result_);
+}
+
 TEST_F(NamedWriteTest, AWriteThatKeelsonRefusesForSpaceHasFailed) {
+  fake_ = std::make_unique<FakeCore>(1);
   Put();
   End(kNoSpace, Reach::kAnswered);
   End(kNoLease, Reach::kAnswered, Told("first", 3));
@@ -225,7 +259,7 @@ TEST_F(NamedWriteTest, AWriteThatKeelsonRefusesForSpaceHasFailed) {
 }
 
 TEST_F(NamedWriteTest, AMemberThatTakesNoNamesYetIsKeelsonToo) {
-  fake_ = std::make_unique<FakeCore>(3, ClientOptions{.exactly_once = false});
+  fake_ = std::make_unique<FakeCore>(1, ClientOptions{.exactly_once = false});
   Put();
   End(kNoSpace, Reach::kAnswered);
   End(absl::UnavailableError(

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/apply/errors.h"
 #include "tests/node/node_cluster.h"
+#include "tests/node/open_call.h"
 
 namespace keelson::testing {
 namespace {
@@ -276,6 +277,26 @@ TEST_F(DiskFullTest, AFollowerWithAFullDiskRefusesAndTheOthersGoOnAndItCatchesUp
   EXPECT_TRUE(cluster.WaitForAlarms(other, ""));
   MustPut(full, "k/3", "three");
   EXPECT_EQ(cluster.Get(full, "k/299"), std::string(3000, 'v'));
+}
+
+TEST_F(DiskFullTest, AFullFollowerEndsTheWatchesThatRequireALeaderOnceItFallsBehind) {
+  Start(3);
+  NodeCluster& cluster = *cluster_;
+  const size_t full = (leader_ + 1) % 3;
+  MustPut(full, "k/1", "one");
+  const Follower patient(cluster, full);
+  OpenCall strict(cluster, full, "/etcdserverpb.Watch/Watch", etcdserverpb::WatchRequest(),
+                  {{"hasleader", "true"}});
+  Fill(cluster.member(full));
+  cluster.RunFor(seconds(10));
+  EXPECT_FALSE(strict.over()) << "its state is still current";
+  cluster.member(full).disk().SetCopyOnWrite(true);
+  cluster.member(full).disk().SetQuota(0);
+  MustPut(leader_, "k/2", "two");
+  cluster.RunFor(seconds(5));
+  EXPECT_EQ(patient.events(), 0);
+  ASSERT_TRUE(strict.over());
+  EXPECT_EQ(strict.status(), server::errors::NoLeader());
 }
 
 TEST_F(DiskFullTest, ALeaderWithAFullDiskHandsOver) {

@@ -65,6 +65,11 @@ bool IsDamagedMember(const CallEnd& end) {
 
 }  // namespace
 
+bool IsOutOfSpace(const CallEnd& end) {
+  return end.reach == Reach::kAnswered &&
+         end.status.message() == "etcdserver: mvcc: database space exceeded";
+}
+
 // etcd 3.4 to 3.7:
 // - quotaApplierV3 applies a put, a transaction or the grant of a lease although the quota of the
 //   member is used up, and then answers with this error.
@@ -72,8 +77,8 @@ bool IsDamagedMember(const CallEnd& end) {
 //   request finds a voter.
 bool IsLateRefusal(const CallEnd& end) {
   const absl::string_view text = end.status.message();
-  return end.reach == Reach::kAnswered && (text == "etcdserver: mvcc: database space exceeded" ||
-                                           text == "etcdserver: can only promote a learner member");
+  return IsOutOfSpace(end) ||
+         (end.reach == Reach::kAnswered && text == "etcdserver: can only promote a learner member");
 }
 
 Outcome Judge(Effect effect, const CallEnd& end, Server server) {

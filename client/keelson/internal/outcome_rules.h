@@ -24,6 +24,9 @@ enum class Server { kUnknown, kKeelson };
 //   a write answered with a late refusal     -> failed if the member is Keelson's, else unknown
 Outcome Judge(Effect effect, const CallEnd& end, Server server);
 
+// Whether the member's disk or the store's quota is full.
+bool IsOutOfSpace(const CallEnd& end);
+
 // Whether `end` is a refusal that etcd also answers with after it has applied the write. Keelson
 // decides before it applies.
 bool IsLateRefusal(const CallEnd& end);

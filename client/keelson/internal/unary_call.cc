@@ -112,14 +112,17 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
   void Failed(CallEnd end) {
     const Instant now = core_->scheduler().Now();
     if (!name_.empty() && NamedEnded(end, now)) return;
-    if (IsTooOld(end.status)) too_old_ = end;
+    // If only this member's disk is full, the other members accept the write.
+    const bool is_full = IsOutOfSpace(end) && names().IsKeelson() &&
+                         NameOutcomeOf(end.metadata) != NameOutcome::kDecided;
+    if (is_full || IsTooOld(end.status)) lasting_refusal_ = end;
     const bool all_tried = rounds_ > 0 || tried_.size() >= core_->endpoints().size();
     const bool dialled_out =
         !reached_ && all_tried && now - started_ >= core_->options().dial_timeout;
     // It would go on, were it not for its caller.
     if (cancelled() && MayRetry(request_.effect, end)) end.status = CancelledByCaller();
     if (pinned() || cancelled() || dialled_out || now >= deadline_ ||
-        !MayRetry(request_.effect, end)) {
+        !(is_full || MayRetry(request_.effect, end))) {
       return Fail(end, now);
     }
     Again(end, now);
@@ -224,8 +227,8 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
 
   void Again(const CallEnd& end, Instant now) {
     if (tried_.size() < core_->endpoints().size()) return Attempt();
-    // What all that can be reached have is too old: it gets no younger by waiting.
-    if (too_old_) return Fail(*too_old_, now);
+    // Waiting makes no state younger and no disk emptier.
+    if (lasting_refusal_ && !may_be_done_) return Fail(*lasting_refusal_, now);
     tried_.clear();
     ++rounds_;
     const absl::Duration pause = core_->Backoff(rounds_);
@@ -298,7 +301,7 @@ class UnaryCall : public std::enable_shared_from_this<UnaryCall> {
   bool reached_ = false;          // some member got a request of ours
   std::optional<Heard> heard_;    // the last failure of such a one
   std::optional<Heard> refused_;  // why one could not be reached, other than for want of time
-  std::optional<CallEnd> too_old_;
+  std::optional<CallEnd> lasting_refusal_;
   std::string name_;          // of a write; empty: it has none
   bool unnamed_ = false;      // it is to have none
   bool renamed_ = false;      // its first name was of no use

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/eligible.h"
+#include "cluster/schedule/stranded.h"
 
 namespace keelson::copies {
 namespace {
@@ -112,6 +113,18 @@ std::optional<std::string> MirrorPlacement::ServiceObjection(const std::string& 
     if (!objection.empty()) return objection;
   }
   return std::nullopt;
+}
+
+bool MirrorPlacement::AreServicesStranded() const {
+  const auto host = view_.hosts().find(mirror_.primary);
+  if (users_.empty() || host == view_.hosts().end() || !schedule::HasLostEngine(host->second))
+    return false;
+  return absl::c_none_of(view_.TasksOn(mirror_.primary), [this](const auto* entry) {
+    const std::optional<model::TaskStatus>& status = entry->second.status;
+    return status && status->running && absl::c_any_of(users_, [&](const model::Allocation& user) {
+             return user.slot == status->slot;
+           });
+  });
 }
 
 absl::StatusOr<std::string> MirrorPlacement::ChooseCopy() const {

@@ -34,6 +34,9 @@ class MirrorPlacement {
   // Why the services could not start there now.
   std::optional<std::string> ServiceObjection(const std::string& host) const;
 
+  // Whether the primary's engine has been down for long, and no user of the volumes still runs.
+  bool AreServicesStranded() const;
+
   // Prefers a host on which the services can run, and then the one with the fewest images. The
   // error has the objection against each host.
   absl::StatusOr<std::string> ChooseCopy() const;

@@ -76,13 +76,22 @@ class MirrorWarnings {
   void AddAll() {
     if (volumes_.empty()) {
       volumes_.push_back(name_);
+      if (!mirror_.kept.empty()) {
+        return Add(Kind::kNotice,
+                   "this mirror holds no valid volume, but a former copy is kept on " +
+                       absl::StrJoin(mirror_.kept, ", "),
+                   absl::StrCat("Delete it with `kvctl volume rm ", name_, "`."));
+      }
       return Add(Kind::kNotice,
                  absl::StrCat("this mirror on ", mirror_.primary, " holds no valid volume"),
                  absl::StrCat("An empty one is deleted within a minute; `kvctl volume rm ", name_,
                               "` deletes one that has outdated data."));
     }
     AddState();
-    if (primary_ != nullptr && primary_->mounted && view_.IsLive(mirror_.primary)) AddSize();
+    if (primary_ != nullptr && primary_->mounted && view_.IsLive(mirror_.primary)) {
+      AddDamage();
+      AddSize();
+    }
     AddNotices();
   }
 
@@ -115,6 +124,15 @@ class MirrorWarnings {
     }
   }
 
+  void AddDamage() {
+    if (!primary_->damaged) return;
+    Add(Kind::kBlocked,
+        absl::StrCat("the file system on ", mirror_.primary,
+                     " has errors, and is read-only; `dmesg` there has the cause"),
+        absl::StrCat("The next mount checks and repairs it: run `kvctl volume move ", volumes_[0],
+                     " ", mirror_.copy.value_or("HOST"), "`, or reboot the host."));
+  }
+
   void AddSize() {
     constexpr int64_t kAlmostFull = 80;
     const auto app = view_.apps().find(mirror_.app);
@@ -129,6 +147,10 @@ class MirrorWarnings {
           "Growth needs a current copy, and free space on both hosts.");
     }
     if (primary_->used_percent < kAlmostFull) return;
+    if (primary_->few_inodes) {
+      return Add(Kind::kNotice, absl::StrCat(*primary_->used_percent, "% of the inodes are used"),
+                 "Delete files, or raise `x-size` by at least 128 MiB and run `kvctl up`.");
+    }
     Add(Kind::kNotice,
         absl::StrCat(*primary_->used_percent, "% of ", SizeText(size > 0 ? size : wanted),
                      " are used"),

@@ -31,8 +31,8 @@ class Transitions {
     if (mirror_.removed) return Delete();
     if (!mirror_.formatted) return Create();
     for (const auto rule : {&Transitions::FailOver, &Transitions::EndHandOver, &Transitions::Tidy,
-                            &Transitions::Retire, &Transitions::Move, &Transitions::ReplaceCopy,
-                            &Transitions::Grow}) {
+                            &Transitions::Retire, &Transitions::LeaveFailedEngine,
+                            &Transitions::Move, &Transitions::ReplaceCopy, &Transitions::Grow}) {
       if (Result change = (this->*rule)()) return change;
     }
     return std::nullopt;
@@ -182,6 +182,16 @@ class Transitions {
     if (!reason || mirror_.move_error) return std::nullopt;
     next_.move_to = placement_.ChoosePrimary();
     return next_.move_to ? Change("the primary " + *reason) : Result();
+  }
+
+  // The services are down already, so an earlier failure does not hold this move up.
+  Result LeaveFailedEngine() {
+    if (!IsServing() || mirror_.move_to || !placement_.AreServicesStranded() ||
+        !CopyCanTakeOver() || placement_.ServiceObjection(*mirror_.copy))
+      return std::nullopt;
+    next_.move_to = mirror_.copy;
+    next_.move_error.reset();
+    return Change("the primary's container engine is down");
   }
 
   Result Move() {

@@ -1,14 +1,17 @@
 #include "cluster/drbd/file_system.h"
 
+#include <fcntl.h>
 #include <linux/fs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "base/files.h"
+#include "base/owned_fd.h"
 #include "cluster/drbd/mounts.h"
 #include "cluster/drbd/system.h"
 
@@ -32,6 +35,32 @@ absl::StatusOr<bool> IsMounted(const mirror::Device& device) {
                      [&real](const MountEntry& mount) { return mount.mount_point == real; });
 }
 
+// Reads `s_state` and `s_error_count` of ext4's superblock. e2fsck clears both.
+bool HasRecordedErrors(const mirror::Device& device) {
+  constexpr off_t kSuperblock = 1024;
+  constexpr size_t kState = 0x3A;
+  constexpr size_t kErrorCount = 0x194;
+  constexpr uint8_t kErrorsDetected = 2;
+  std::array<uint8_t, kErrorCount + sizeof(uint32_t)> block = {};
+  const OwnedFd file(::open(DevicePath(device).c_str(), O_RDONLY | O_CLOEXEC));
+  // The mount reports a device that cannot be read.
+  if (::pread(file.get(), block.data(), block.size(), kSuperblock) != std::ssize(block))
+    return false;
+  return (block[kState] & kErrorsDetected) != 0 ||
+         std::any_of(block.begin() + kErrorCount, block.end(),
+                     [](uint8_t byte) { return byte != 0; });
+}
+
+// Makes only the safe repairs, as a boot does. e2fsck exits with 1 after a repair.
+absl::Status RepairIfDamaged(const mirror::Device& device) {
+  if (!HasRecordedErrors(device)) return absl::OkStatus();
+  const absl::Status checked = RunProgram({"e2fsck", "-f", "-p", DevicePath(device)});
+  if (!HasRecordedErrors(device)) return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("the file system is damaged; run `e2fsck -f ", DevicePath(device),
+                   "` on this host, or restore a backup (", checked.message(), ")"));
+}
+
 }  // namespace
 
 absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState& state) {
@@ -42,6 +71,12 @@ absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState
   if (state.mounted && ::statvfs(device.mount_point.c_str(), &usage) == 0) {
     state.used_bytes = static_cast<int64_t>((usage.f_blocks - usage.f_bfree) * usage.f_frsize);
     state.free_bytes = static_cast<int64_t>(usage.f_bavail * usage.f_frsize);
+    state.used_inodes_percent = static_cast<int64_t>((usage.f_files - usage.f_ffree) * 100 /
+                                                     std::max<fsfilcnt_t>(usage.f_files, 1));
+    // The options of the mount may still say `rw` after an error.
+    const std::string errors =
+        FirstLine(absl::StrCat("/sys/fs/ext4/drbd", device.minor, "/errors_count"));
+    state.damaged = !errors.empty() && errors != "0";
   }
   return absl::OkStatus();
 }
@@ -58,6 +93,7 @@ absl::Status MountFileSystem(const mirror::Device& device) {
   if (!mounted.ok() || *mounted) return mounted.status();
   absl::Status status = CreatePrivateDirectory(device.mount_point);
   if (status.ok()) status = ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kSet);
+  if (status.ok()) status = RepairIfDamaged(device);
   if (!status.ok()) return status;
   // With _netdev, systemd unmounts the file system before it stops the network. Barriers are
   // not needed, because the device completes only durable writes.

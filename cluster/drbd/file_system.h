@@ -5,7 +5,7 @@
 
 namespace keelson::drbd {
 
-// Sets `mounted`, `used_bytes` and `free_bytes`.
+// Sets `mounted` and the fields about the file system.
 absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState& state);
 
 absl::Status FormatFileSystem(const mirror::Device& device);

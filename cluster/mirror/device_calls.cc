@@ -101,8 +101,12 @@ model::MirrorReport ReportOf(const DeviceState& state) {
     report.synced_percent =
         std::clamp<int64_t>(100 - state.out_of_sync_bytes * 100 / state.image_bytes, 0, 99);
   }
-  if (const int64_t total = state.used_bytes + state.free_bytes; state.mounted && total > 0)
-    report.used_percent = state.used_bytes * 100 / total;
+  if (const int64_t total = state.used_bytes + state.free_bytes; state.mounted && total > 0) {
+    const int64_t percent = state.used_bytes * 100 / total;
+    report.few_inodes = state.used_inodes_percent > percent;
+    report.used_percent = std::max(percent, state.used_inodes_percent);
+  }
+  report.damaged = state.damaged;
   return report;
 }
 

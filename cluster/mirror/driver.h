@@ -56,6 +56,8 @@ struct DeviceState {
   // Of the file system, while it is mounted.
   int64_t used_bytes = 0;
   int64_t free_bytes = 0;
+  int64_t used_inodes_percent = 0;
+  bool damaged = false;  // The kernel has found an error in it, and refuses writes.
 };
 
 // All calls block, run on worker threads, and are safe to repeat after a crash at any point.
@@ -104,7 +106,8 @@ class Driver {
 
   // Makes an empty file system, durably.
   virtual absl::Status Format(const Device& device) = 0;
-  // Nothing can be created below `mount_point` while the device is not mounted.
+  // Nothing can be created below `mount_point` while the device is not mounted. A damaged file
+  // system is repaired first. DataLoss means that the repair needs an operator.
   virtual absl::Status Mount(const Device& device) = 0;
   virtual absl::Status Unmount(const Device& device) = 0;
 

@@ -126,7 +126,8 @@ void Replica::NoteResult(Step step, const absl::Status& result) {
       context_.log.Info("changed a mirror", JsonObject().Text("mirror", name_).Text("step", what));
     return;
   }
-  const bool is_costly = step == Step::kCreate || step == Step::kExtend || step == Step::kGrow;
+  const bool is_costly = step == Step::kCreate || step == Step::kExtend || step == Step::kGrow ||
+                         absl::IsDataLoss(result);
   if (step != Step::kResume)
     retry_at_[step] = context_.loop().Now() + absl::Seconds(is_costly ? 10 : 1);
   const std::string error = absl::StrCat("can't ", what, ": ", result.message());

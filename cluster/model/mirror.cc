@@ -73,6 +73,8 @@ void Describe(Fields<MirrorReport>& field) {
   field("sees_primary", &MirrorReport::sees_primary);
   field("synced_percent", &MirrorReport::synced_percent);
   field("used_percent", &MirrorReport::used_percent);
+  field("few_inodes", &MirrorReport::few_inodes);
+  field("damaged", &MirrorReport::damaged);
   field("volumes", &MirrorReport::volumes);
   field("error", &MirrorReport::error);
 }

@@ -123,6 +123,8 @@ struct MirrorReport {
   bool sees_primary = false;
   std::optional<int64_t> synced_percent = {};  // During a resync.
   std::optional<int64_t> used_percent = {};    // While it is mounted.
+  bool few_inodes = false;  // `used_percent` counts inodes, which run out before the bytes.
+  bool damaged = false;     // The mounted file system has errors.
   std::set<std::string> volumes = {};  // Those that containers of this host can mount from it.
   std::optional<std::string> error = {};
   friend bool operator==(const MirrorReport&, const MirrorReport&) = default;

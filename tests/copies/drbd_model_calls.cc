@@ -148,7 +148,7 @@ absl::Status ModelHost::Mount(const Device& device) {
 absl::Status ModelHost::Unmount(const Device& device) {
   ModelDevice& own = devices_[device.name];
   if (!own.waiting.empty()) return WrongState();
-  own.state.mounted = false;
+  own.state.mounted = own.state.damaged = false;
   return absl::OkStatus();
 }
 

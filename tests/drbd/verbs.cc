@@ -58,6 +58,8 @@ std::vector<std::string> FactsOf(const mirror::DeviceState& state) {
           state.suspended ? "suspended" : "running",
           state.mounted ? "mounted" : "unmounted",
           state.out_of_sync_bytes == 0 ? "in-sync" : "out-of-sync",
+          state.damaged ? "damaged" : "sound",
+          state.used_inodes_percent >= 80 ? "few-inodes" : "enough-inodes",
           fills_image ? "fills-image" : "below-image",
           kLinks.at(static_cast<size_t>(state.connection)),
           absl::StrCat("disk=", kDisks.at(static_cast<size_t>(state.disk))),

@@ -149,6 +149,29 @@ def preallocated(pair: Pair, _: int) -> str:
     return ""
 
 
+@on_pair("damaged-file-system", "an error of ext4 is reported, and a mount makes only the safe repairs")
+def damaged_file_system(pair: Pair, _: int) -> str:
+    pair.play("include pair; a expect sound")
+    pair.a.sh("echo test >/sys/fs/ext4/drbd1000/trigger_fs_error")
+    pair.play("a expect damaged; a unmount; a mount; a expect sound; a reads 1;"
+              "a write 2; a expect write=acknowledged")
+    pair.a.sh(f"mkdir {MOUNTED}/orphan")
+    pair.play("a unmount")
+    pair.a.run("debugfs", "-w", "-f", "-", "/dev/drbd1000", stdin="unlink orphan\nssv state 3\n")
+    pair.play("a fails mount; a fails mount")
+    pair.a.run("e2fsck", "-fy", "/dev/drbd1000", check=False)
+    pair.play("a mount; a expect sound; a reads 2")
+    return ""
+
+
+@on_pair("inodes", "a file system with many empty files counts as used, and a growth adds inodes")
+def inodes(pair: Pair, _: int) -> str:
+    pair.play("include pair; a expect enough-inodes")
+    pair.a.sh(f"cd {MOUNTED}; seq 3500 | xargs touch")
+    pair.play("a expect few-inodes; a,b extend 192; a grow; a expect enough-inodes")
+    return ""
+
+
 @on_pair("wrong-secret", "copies with different secrets do not connect")
 def wrong_secret(pair: Pair, _: int) -> str:
     pair.play("a,b create 64; a,b up; a connect first; b connect second")

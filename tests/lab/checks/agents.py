@@ -87,10 +87,12 @@ def nothing_is_left_over(lab: Lab, count: int) -> str:
     shop.up("--detach")
     time.sleep(30 if count >= 30 else 1)
     lab["h2"].start_engine()
+    lab.wait_until_ready()  # `up` does not wait for a host that still reports its engine as down.
     shop.up()
     with contextlib.suppress(Failure):
         wait_until("hosts have what they should", lambda: not compare(lab), 30)
-    require(not compare(lab), compare(lab))
+    difference = compare(lab)
+    require(not difference, difference)
     return f"{killed} killed"
 
 

@@ -94,6 +94,8 @@ void Containers::SetDesired(const Allocations& desired, Source source, Allocatio
     if (desired.contains(id) || !task.desired) continue;
     task.observed.removed_as_failed = HasFailed(task);
     task.desired.reset();
+    // A move or a replacement must not wait for the delay after a failed start.
+    if (task.progress == Task::Progress::kBackingOff) task.progress = Task::Progress::kIdle;
   }
   ReconcileAll();
 }
@@ -151,6 +153,7 @@ void Containers::Reconcile(const Id& id) {
     parts_.volumes.Adopt(*task->desired, *task->observed.container);
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
+  task->observed.held = held_.contains(id);
   UpdateFinalExit(task->desired, task->observed);
   // Only the store can say that a container is no longer desired.
   if (task->desired || source_ == Source::kStore) tasks_.Report(id);

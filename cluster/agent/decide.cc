@@ -235,6 +235,7 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.phase = desired && desired->stopped ? Phase::kStopped : Phase::kPreparing;
     status.message = observed.activity.value_or("");
   }
+  if (observed.held && status.message.empty()) status.message = "a backup is in progress";
   if (!desired && observed.removed_as_failed) status.health = Health::kFailing;
   if (container && observed.ended_unseen) DescribeEndedUnseen(status);
   return status;

@@ -34,6 +34,7 @@ struct Observed {
   bool stable = false;        // it has run for a while since its last start
   bool interrupted = false;   // its last exit was not its own doing, so it is to be started again
   bool draining = false;      // it must get no new requests
+  bool held = false;          // a backup keeps it stopped
   bool out_of_attempts = false;    // the agent restarts it, and has done so `max_attempts` times
   bool awaits_restart = false;     // the same, and the delay after its exit has not passed
   bool removed_as_failed = false;  // it had failed when its allocation was deleted

@@ -34,6 +34,7 @@ std::set<model::ClusterPort> PublishedPortsOf(const net::NetworkState& state) {
 absl::StatusOr<std::string> AskOverSocket(const std::string& socket, const std::string& line) {
   constexpr timeval kTimeout{.tv_sec = 10, .tv_usec = 0};
   const auto failed = [&socket] {
+    if (errno == EAGAIN) errno = ETIMEDOUT;
     return absl::UnavailableError(
         absl::StrCat(socket, ": ", std::generic_category().message(errno)));
   };

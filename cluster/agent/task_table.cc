@@ -202,6 +202,7 @@ void TaskTable::BackOff(const Id& id, absl::Duration delay) {
 
 Background TaskTable::EndBackOff(Id id, absl::Duration delay) {
   KEELSON_AWAIT(loop_.Sleep(delay));
+  if (tasks_.at(id).progress != Task::Progress::kBackingOff) co_return;
   tasks_.at(id).progress = Task::Progress::kIdle;
   events_.changed(id);
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/backup/procedures.h"
@@ -54,13 +55,30 @@ absl::StatusOr<HostBackups> PlanBackup(Run& run, model::Millis time) {
   return absl::FailedPreconditionError(run.app().str() + " has no volume that gets backups");
 }
 
+// The engine cannot start a container on a full disk.
+absl::Status CheckRestart(const model::ClusterView& view, const model::VolumeBackup& backup) {
+  const auto host = view.hosts().find(backup.record.host);
+  if (backup.method != model::BackupMethod::kStop || host == view.hosts().end() ||
+      !host->second.info || !model::HasFailed(host->second.info->conditions.disk))
+    return absl::OkStatus();
+  const bool runs = absl::c_any_of(view.TasksOf(backup.record.owner.app()), [&](const auto* entry) {
+    return entry->first.host == host->first && entry->second.status &&
+           entry->second.status->running;
+  });
+  if (!runs) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      host->first, " has a full disk, so the services of ", backup.volume,
+      " could not start again after the backup; free some space, or run `kvctl stop` first"));
+}
+
 Future<model::BackupReport> SaveOn(Run& run, std::string host, model::BackupOrder order) {
   std::vector<std::string> names;
   for (model::OrderedVolume& volume : order.volumes) {
     volume.backup.parts = std::ssize(order.volumes);
     names.push_back(volume.backup.volume);
-    if (absl::Status valid = CheckData(run.view(), names.back(), volume.backup.record); !valid.ok())
-      co_return valid;
+    absl::Status valid = CheckData(run.view(), names.back(), volume.backup.record);
+    valid.Update(CheckRestart(run.view(), volume.backup));
+    if (!valid.ok()) co_return valid;
   }
   KEELSON_AWAIT(run.Report(absl::StrCat("backing up ", absl::StrJoin(names, ", "), " on ", host)));
   KEELSON_AWAIT_RESULT(report, run.Order(host, std::move(order)));

@@ -26,6 +26,26 @@ std::string FetchDirectory(const Site& site, const Step& step, const model::Volu
   return site.Scratch(absl::StrCat("runs/", step.order.run, "/", FileNameOf(backup.snapshot)));
 }
 
+// restic keeps retrying on a full disk, while the other services of the host cannot write.
+absl::Status RestoreWithinRoom(const restic::Repository& repository, const std::string& snapshot,
+                               const std::string& directory, const restic::Control& control) {
+  const auto size = repository.RestoredSize(snapshot, {.cancelled = control.cancelled});
+  if (!size.ok()) return size.status();
+  if (absl::Status room = rsync::CheckRoom(directory, size->bytes, size->files); !room.ok())
+    return room;
+  bool is_full = false;
+  const Cancelled cancelled = [&] {
+    is_full |= absl::IsResourceExhausted(rsync::CheckRoom(directory, 0, 0));
+    return is_full || control.cancelled();
+  };
+  absl::Status status =
+      repository.Restore(snapshot, directory, std::nullopt, {control.progress, cancelled});
+  if (status.ok() || !is_full) return status;
+  return absl::ResourceExhaustedError(
+      absl::StrCat("the disk of ", directory,
+                   " has filled up during the restore; free some space, or use --host"));
+}
+
 absl::Status FetchVolumes(const Site& site, const restic::Repository& repository,
                           const restic::Control& control, Step& step) {
   for (const model::OrderedVolume& volume : step.order.volumes) {
@@ -33,9 +53,7 @@ absl::Status FetchVolumes(const Site& site, const restic::Repository& repository
     const std::string directory = FetchDirectory(site, step, backup);
     RemoveTree(directory);
     if (absl::Status status = CreatePrivateDirectory(directory); !status.ok()) return status;
-    if (absl::Status status = rsync::CheckRoom(directory, backup.bytes, 0); !status.ok())
-      return status;
-    if (absl::Status status = repository.Restore(backup.snapshot, directory, std::nullopt, control);
+    if (absl::Status status = RestoreWithinRoom(repository, backup.snapshot, directory, control);
         !status.ok())
       return status;
     std::string path = absl::StrCat(directory, "/", backup.entry);
@@ -43,6 +61,7 @@ absl::Status FetchVolumes(const Site& site, const restic::Repository& repository
       return absl::DataLossError(absl::StrCat("the backup of ", backup.volume, " has no data"));
     if (backup.method == model::BackupMethod::kDump) {
       path = directory + "/data";
+      if (absl::Status room = rsync::CheckRoom(path, backup.bytes, 0); !room.ok()) return room;
       if (mkdir(path.c_str(), 0700) != 0 ||
           chown(path.c_str(), static_cast<uid_t>(backup.uid), static_cast<gid_t>(backup.gid)) !=
               0 ||

@@ -14,14 +14,13 @@ namespace {
 absl::Status FillSpool(const restic::Source& source, const OwnedFd& file,
                        const std::string& directory) {
   constexpr size_t kCheckEvery = 16 << 20;
-  constexpr int64_t kReserve = 256 << 20;  // The services may write to the same disk.
-  size_t unchecked = 0;
+  size_t unchecked = kCheckEvery;
   return source([&](std::string_view part) {
     if (!file.WriteAll(part)) return absl::ErrnoToStatus(errno, "can't write to " + directory);
     unchecked += part.size();
     if (unchecked < kCheckEvery) return absl::OkStatus();
     unchecked = 0;
-    absl::Status room = rsync::CheckRoom(directory, kReserve, 0);
+    absl::Status room = rsync::CheckRoom(directory, 2 * kCheckEvery, 0);
     if (!absl::IsResourceExhausted(room)) return room;
     return absl::ResourceExhaustedError(
         absl::StrCat("a dump needs a local copy, but the disk of ", directory,

@@ -101,8 +101,9 @@ Future<VolumeCopy> FindVolume(const Context& context, std::string name,
   });
   if (copies.size() == 1) co_return copies.front();
   if (copies.empty()) {
-    co_return Refused(absl::NotFoundError(
-        absl::StrCat("there is no volume ", name, "; `kvctl volume ls` lists the volumes")));
+    co_return Refused(
+        absl::NotFoundError(absl::StrCat("there is no volume ", name, host ? " on " + *host : "",
+                                         "; `kvctl volume ls` lists the volumes")));
   }
   std::vector<std::string> hosts;
   hosts.reserve(copies.size());

@@ -176,6 +176,18 @@ absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
   return snapshots;
 }
 
+absl::StatusOr<Repository::Size> Repository::RestoredSize(const std::string& id,
+                                                          const Control& control) const {
+  if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
+  std::string text;
+  const Command command{.words = {"stats", "--no-lock", "--json", "--mode=restore-size", id},
+                        .output = AppendTo(&text)};
+  if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
+  const auto json = ParseJson(text);
+  if (!json.ok()) return UnknownOutput(location());
+  return Size{json->IntOf("total_size"), json->IntOf("total_file_count")};
+}
+
 absl::Status Repository::Restore(const std::string& id, const std::string& directory,
                                  const std::optional<std::string>& only,
                                  const Control& control) const {

@@ -99,6 +99,12 @@ class Repository {
   absl::StatusOr<std::vector<Snapshot>> Snapshots(const Tags& tags = {},
                                                   const Control& control = {},
                                                   absl::Status* skipped = nullptr) const;
+  // Returns the space that Restore needs. The holes of sparse files count, since restic fills them.
+  struct Size {
+    int64_t bytes = 0;
+    int64_t files = 0;
+  };
+  absl::StatusOr<Size> RestoredSize(const std::string& id, const Control& control = {}) const;
   // Restores each /NAME, or `only` that one, as `directory`/NAME, with owners, modes and times.
   absl::Status Restore(const std::string& id, const std::string& directory,
                        const std::optional<std::string>& only = {},

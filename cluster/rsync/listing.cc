@@ -141,8 +141,9 @@ absl::Status CheckRoom(const std::string& path, int64_t bytes, int64_t inodes) {
     if (errno != ENOENT || !existing.has_relative_path()) return FileError("read", path, errno);
     existing = existing.parent_path();
   }
-  // The data grows while it is copied, and the service needs room to start.
-  const int64_t needed = bytes + bytes / 10 + 16 * kMiB;
+  // The data grows while it is copied. The reserve keeps the host from counting as full afterwards.
+  const int64_t size = static_cast<int64_t>(system.f_blocks) * system.f_frsize;
+  const int64_t needed = bytes + bytes / 10 + std::clamp(size / 100 * 3, 16 * kMiB, 768 * kMiB);
   const int64_t available = static_cast<int64_t>(system.f_bavail) * system.f_frsize;
   if (available < needed) {
     return absl::ResourceExhaustedError(

@@ -99,6 +99,13 @@ DataMoves PlanEvacuation(model::ClusterView view, const std::string& host, model
     if (move.ok()) plan.moves.push_back(*move);
     return move.status();
   };
+  for (const model::VolumeCopy& copy : model::VolumesIn(view)) {
+    if (copy.host != host || copy.record || !copy.users.empty() ||
+        copy.state != model::VolumeCopy::State::kValid)
+      continue;
+    plan.staying[copy.name] =
+        absl::FailedPreconditionError("no service uses it; `kvctl volume cp` can save its files");
+  }
   const VolumesByApp data = MovableDataByHost(view)[host];
   for (const auto& [app, names] : data) {
     if (attempt(names).ok()) continue;

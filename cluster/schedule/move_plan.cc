@@ -36,9 +36,10 @@ absl::Status CheckMovingHost(const model::ClusterView& view, const std::string& 
 absl::Status AddToMove(const model::ClusterView& view, const std::string& name, model::Move* move) {
   const auto found = view.resources().volumes().find(name);
   if (found == view.resources().volumes().end() || found->second.removed) {
-    return absl::NotFoundError(absl::StrCat(
-        "there is no volume ", name, " that can move; `kvctl volume ls` lists the volumes. ",
-        "Shared storage and the volumes of global services do not move"));
+    return absl::NotFoundError(absl::StrCat("there is no volume ", name,
+                                            " that can move; `kvctl volume ls` lists the volumes. ",
+                                            "Shared storage, the volumes of global services and "
+                                            "volumes that no service has used do not move"));
   }
   const model::Volume& record = found->second;
   if (move->from && move->from != record.host) {

@@ -47,6 +47,7 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
 }
 
 absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bool volumes) {
+  constexpr char kVolumesStay[] = "No volume is removed; repeat the command for that.\n";
   const Invocation& invocation = session.invocation();
   const control::Context& context = session.context();
   const model::AppId& app = target.app;
@@ -57,10 +58,13 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
     const auto waited = session.WaitInterruptibly(control::WaitForRemoval(context, app));
     if (!waited) {
       const ExitCode code = ReportDetached(invocation, app);
-      if (volumes) invocation.err() << "No volume is removed; repeat the command for that.\n";
+      if (volumes) invocation.err() << kVolumesStay;
       return code;
     }
-    if (!waited->ok()) return waited->status();
+    if (!waited->ok()) {
+      if (volumes) invocation.err() << kVolumesStay;
+      return waited->status();
+    }
   }
   if (volumes) return RemoveVolumes(session, target, *removal);
   if (!removal->was_known) return WarnOfUnknownApplication(invocation, app);

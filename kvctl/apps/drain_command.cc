@@ -44,9 +44,10 @@ ExitCode FollowDrain(Session& session, const std::string& host, const Evacuation
         << "The drain has stalled. The remaining containers stay until they can move.\n";
     return kFailed;
   }
-  if (data.is_complete && moved == kOk) return kOk;
   // Unused data that cannot move is no failure: scripts for release 8a4b631 rely on that.
-  invocation.err() << "No container runs on " << host << ", but not all of its data has moved.\n";
+  invocation.err() << "No container runs on " << host
+                   << (data.is_complete && moved == kOk ? ".\n"
+                                                        : ", but not all of its data has moved.\n");
   return moved;
 }
 

@@ -1,6 +1,7 @@
 // doctor: adds the conditions of the hosts to the checks of the store.
 #include "absl/strings/str_cat.h"
 #include "cluster/control/hosts.h"
+#include "cluster/control/volumes.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
@@ -33,6 +34,19 @@ Finding FindingOf(const std::string& host, const model::HostProblem& problem) {
   return failure("host network", "Check the firewalls and the MTU on and between the hosts.");
 }
 
+void AddMissingVolumes(const control::Context& context, std::vector<Finding>* findings) {
+  const auto copies = control::ListVolumes(context).Get();
+  if (!copies.ok()) return;
+  for (const control::VolumeCopy& copy : *copies) {
+    if (copy.state != model::VolumeCopy::State::kMissing) continue;
+    findings->push_back(
+        {Finding::Level::kFailure, "volumes", copy.host,
+         absl::StrCat("the valid copy of ", copy.name, " is missing from ", copy.host),
+         "Bring the host or its disk back, restore a backup with `kvctl volume restore`, or give "
+         "the data up with `kvctl volume rm`."});
+  }
+}
+
 // A store without hosts, or a user who may not list them, gets no findings.
 std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
   const Session session(invocation);
@@ -53,6 +67,7 @@ std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
                         .evidence = "no host reports a problem of its engine, network, ports or "
                                     "disk"});
   }
+  AddMissingVolumes(session.context(), &findings);
   AddVolumeBackupFindings(session.context(), &findings);
   for (Finding& finding : CopiesListing(session).Findings()) findings.push_back(std::move(finding));
   return findings;

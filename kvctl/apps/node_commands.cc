@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/hosts.h"
+#include "cluster/model/inventory.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/session.h"
@@ -161,8 +162,9 @@ control::Force ForceOf(const Invocation& invocation) {
 
 void WarnOfDataOn(const model::ClusterView& view, const std::string& host, std::ostream& out) {
   std::vector<std::string> names;
-  for (const auto& [name, volume] : view.resources().volumes()) {
-    if (volume.host == host && !volume.removed) names.push_back(name);
+  for (const model::VolumeCopy& copy : model::VolumesIn(view)) {
+    if (copy.host == host && copy.state == model::VolumeCopy::State::kValid)
+      names.push_back(copy.name);
   }
   if (names.empty()) return;
   out << "Warning: " << host << " has the valid copy of " << absl::StrJoin(names, ", ")
@@ -183,6 +185,8 @@ ExitCode RunNodeRm(Invocation& invocation) {
   }
   invocation.out() << host << " is removed\n";
   WarnOfDataOn(*view, host, invocation.err());
+  invocation.err() << "If the machine also runs a member of the store, that member still counts "
+                      "for the quorum; see `kvctl help member remove`.\n";
   return kOk;
 }
 

@@ -52,6 +52,7 @@ TEST_F(ResticTest, FilesAndTagsWithOddNamesComeBack) {
   ASSERT_TRUE(listed.ok() && listed->size() == 1) << listed.status();
   EXPECT_EQ(listed->front().tags, tags);
   EXPECT_EQ(listed->front().time, time);
+  EXPECT_EQ(repository_.RestoredSize(saved->id).value().bytes, 9);
   ASSERT_EQ(repository_.Restore(saved->id, At("out"), "-a[1]"), absl::OkStatus());
   EXPECT_EQ(ReadFileContent(At("out/-a[1]/file")).value_or(""), "text");
   EXPECT_FALSE(fs::exists(At("out/other")));

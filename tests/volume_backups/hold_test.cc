@@ -16,6 +16,23 @@ class HoldTest : public testing::ContainersFixture {
   bool overruled_ = false;
 };
 
+TEST_F(HoldTest, TheStatusOfAHeldContainerNamesTheBackup) {
+  EXPECT_EQ(states_["a"].message, "a backup is in progress");
+  containers_->Release(web_.id);
+  Run(absl::Seconds(5));
+  EXPECT_EQ(states_["a"].message, "");
+}
+
+TEST_F(HoldTest, AContainerThatCannotStartAgainIsRemovedWithoutItsRetryDelay) {
+  engine_.FailNext("POST /containers/" + engine_.Find(kWeb)->id + "/start",
+                   {500, R"({"message":"no space left on device"})"});
+  containers_->Release(web_.id);
+  Run();
+  ASSERT_EQ(engine_.Find(kWeb)->status, "exited");
+  Want({});
+  EXPECT_EQ(engine_.size(), 0u);
+}
+
 TEST_F(HoldTest, AHeldContainerStaysStoppedUntilItsReleaseAndNeverFails) {
   Want({web_});
   EXPECT_EQ(engine_.Find(kWeb)->status, "exited");

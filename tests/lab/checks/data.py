@@ -116,6 +116,7 @@ def removed_host_keeps_its_data(lab: Lab, _: int) -> str:
     require("orphan_rows" in lab.kvctl("node", "rm", "--force", "h3").stderr, "no warning names the volume")
     wait_until("`ps` says why it waits", lambda: "has left the cluster" in shop.kvctl("ps").stdout, 30)
     require(not shop.containers("db"), "the database has a container")
+    require("orphan_rows is missing" in lab.kvctl("doctor", check=False).stdout, "doctor omits the volume")
     lab.kvctl("volume", "rm", "orphan_rows")
     wait_until("it starts once the volume is given up", lambda: ready_host(shop), 60)
     return ""

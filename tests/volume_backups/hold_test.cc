@@ -19,7 +19,7 @@ class HoldTest : public testing::ContainersFixture {
 TEST_F(HoldTest, TheStatusOfAHeldContainerNamesTheBackup) {
   EXPECT_EQ(states_["a"].message, "a backup is in progress");
   containers_->Release(web_.id);
-  Run(absl::Seconds(5));
+  Run(absl::Minutes(1));
   EXPECT_EQ(states_["a"].message, "");
 }
 

@@ -1,4 +1,4 @@
-"""Conversions and backups of mirrored volumes keep their files."""
+"""Conversions, backups and repairs of mirrored volumes keep their files."""
 
 import json
 from typing import cast
@@ -27,6 +27,11 @@ def append_note(cluster: Cluster, note: str, expected: str, mirrored: bool) -> N
     require(found == [expected, str(int(mirrored))] * len(DIRECTORIES), f"the volumes have {found}")
 
 
+def primary_and_copy(cluster: Cluster) -> tuple[str, str]:
+    return next((one["host"], one["mirror"]["copy"]) for one in cluster.json("volume", "ls")["volumes"]
+                if one["volume"] == "notes_named" and one["mirror"])
+
+
 def remove(cluster: Cluster) -> None:
     cluster.kvctl("down", "-p", "notes", "--volumes")
     for one in cluster.json("volume", "ls")["volumes"]:
@@ -44,14 +49,33 @@ def conversion(cluster: Cluster, _: int) -> str:
     append_note(cluster, "a", "a", mirrored=False)
     cluster.up("notes", compose, "--copies", "2")
     append_note(cluster, "b", "ab", mirrored=True)
-    mirror = next(one["mirror"] for one in cluster.json("volume", "ls")["volumes"]
-                  if one["volume"] == "notes_named" and one["mirror"])
-    cluster.kvctl("volume", "move", "notes_named", mirror["copy"])
+    cluster.kvctl("volume", "move", "notes_named", primary_and_copy(cluster)[1])
     append_note(cluster, "c", "abc", mirrored=True)
     cluster.up("notes", compose, "--copies", "1")
     append_note(cluster, "d", "abcd", mirrored=False)
     remove(cluster)
     return ""
+
+
+@on_cluster("broken-primary", "services leave a primary without Docker, and a move repairs a read-only volume")
+def broken_primary(cluster: Cluster, _: int) -> str:
+    cluster.up("notes", json.dumps(PROJECT), "--copies", "2")
+    append_note(cluster, "a", "a", mirrored=True)
+    first, second = primary_and_copy(cluster)
+    cluster[first].sh("systemctl stop docker.socket docker")
+    seconds = wait_until("the service runs on the copy", lambda: cluster.kvctl(
+        "exec", "-p", "notes", "-T", "app", "true", check=False).returncode == 0, 400, 3)
+    append_note(cluster, "b", "ab", mirrored=True)
+    cluster[first].sh("systemctl start docker")
+    cluster.wait_until_ready()
+    cluster[second].sh("sync; echo test | tee /sys/fs/ext4/drbd*/trigger_fs_error")
+    wait_until("doctor reports the error",
+               lambda: "is read-only" in cluster.kvctl("doctor", check=False).stdout, 60, 2)
+    cluster.kvctl("volume", "move", "notes_named", first)
+    append_note(cluster, "c", "abc", mirrored=True)
+    require("is read-only" not in cluster.kvctl("doctor", check=False).stdout, "the error is still reported")
+    remove(cluster)
+    return f"the service ran again {seconds:.0f} s after the stop of Docker"
 
 
 @on_cluster("backup", "a snapshot of mirrored volumes is taken with cgroup v2, and restored into a mirror")

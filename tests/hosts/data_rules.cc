@@ -17,9 +17,8 @@ void DataRules::NoteRequestForNew(const std::string& volume) { ++volumes_[volume
 void DataRules::Check() {
   constexpr std::chrono::milliseconds kOften{50};
   cluster_.world().After(kOften, [this] { Check(); });
-  for (const auto& host : hosts_) {
-    if (host->has_power()) CheckHost(*host);
-  }
+  // The engine of a host without power keeps its last state, which may show a new container.
+  for (const auto& host : hosts_) CheckHost(*host);
 }
 
 void DataRules::CheckHost(const SimHost& host) {

@@ -293,7 +293,7 @@ Background Containers::RunResync() {
   last_resync_ = parts_.loop.Now();
   for (const Id& id : tasks_.Ids()) tasks_.Find(id)->name_not_restored = false;
   ReconcileAll();
-  if (source_) RemoveUnusedNetworks();
+  RemoveUnusedNetworks();
 }
 
 Background Containers::Inspect(std::string container) {
@@ -332,6 +332,8 @@ void Containers::OnEngineLost(const absl::Status& error) {
 }
 
 void Containers::RemoveUnusedNetworks() {
+  // Until the desired state is known, any network may be needed.
+  if (!source_) return;
   Detach(networks_.RemoveUnused([this](const std::string& network) {
     return std::any_of(tasks_.tasks().begin(), tasks_.tasks().end(), [&network](const auto& entry) {
       const Task& task = entry.second;

@@ -153,5 +153,19 @@ TEST_F(PruneTest, AStoppedContainerWhoseNetworkWasReplacedIsConnectedAgainAndKep
   EXPECT_EQ(states_["a"].address, "10.210.1.2");
 }
 
+TEST_F(PruneTest, AnAgentKeepsANetworkUntilItKnowsTheDesiredState) {
+  model::Allocation web = Web("a", R"({"image":"nginx","networks":{"lan":{}}})");
+  web.networks["lan"].ipam.config = {{.subnet = "172.28.0.0/16"}};
+  Want({web});
+  const size_t networks = engine_.networks().size();
+  engine_.Exit(kWeb, 0);
+  Prune();
+  agent::Containers& next = *agents_.emplace_back(StartAgent(states_));
+  next.MarkInterrupted({web.id});
+  next.Resync();
+  Run();
+  EXPECT_EQ(engine_.networks().size(), networks);
+}
+
 }  // namespace
 }  // namespace keelson

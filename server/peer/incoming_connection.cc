@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/peer/tls_stream.h"
+
 namespace keelson::server {
 
 IncomingConnection::IncomingConnection(AsioLoop& loop, Owner& owner,
@@ -53,6 +55,12 @@ void IncomingConnection::OnRead(const std::error_code& error, size_t bytes) {
 }
 
 absl::Status IncomingConnection::Greet() {
+  if (BeginsTlsRecord(reader_.buffered())) {
+    const std::string_view hint = "no TLS here\n";
+    std::error_code ignored;
+    stream_->Write(absl::MakeConstSpan(&hint, 1), ignored);
+    return absl::InvalidArgumentError(kSpeaksTls);
+  }
   const absl::StatusOr<ParsedHandshake> offer = ParseHandshake(reader_.buffered());
   if (!offer.ok()) return offer.status();
   if (offer->bytes == 0) return absl::OkStatus();

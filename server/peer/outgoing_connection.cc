@@ -115,6 +115,7 @@ void OutgoingConnection::OnRead(const std::error_code& error, size_t bytes) {
     return Break(error ? TroubleOf(error) : std::string(kClosed));
   }
   reader_->Filled(bytes);
+  if (BeginsTlsRecord(reader_->buffered())) return Break(kSpeaksTls);
   const absl::StatusOr<ParsedHandshake> answer = ParseHandshake(reader_->buffered());
   if (!answer.ok()) return Break(kNoMember);
   if (answer->bytes > 0) {

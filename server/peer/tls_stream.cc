@@ -97,6 +97,13 @@ class Flow : public std::enable_shared_from_this<Flow> {
   void OnWire(std::error_code error, size_t count) {
     if (error) return Fail(error, "");
     const std::string_view bytes(buffer_.data(), count);
+    if (!std::exchange(has_heard_, true) && !plain_too_ && !BeginsTlsRecord(bytes)) {
+      // A fatal "unexpected message", from which the other side learns that this one speaks TLS.
+      sealed_.append("\x15\x03\x03\x00\x02\x02\x0a", 7);
+      Push();
+      return Fail(asio::error::connection_aborted,
+                  "the other side speaks no TLS, but the URL is https");
+    }
     if (state_ == State::kSilent) {
       const bool plain = plain_too_ && bytes.front() != kHandshakeRecord;
       state_ = plain ? State::kPlain : State::kGreeting;
@@ -204,6 +211,7 @@ class Flow : public std::enable_shared_from_this<Flow> {
   const PeerTls& tls_;
   std::shared_ptr<TlsSession> session_;  // null once closed
   const bool plain_too_;
+  bool has_heard_ = false;
   State state_ = State::kSilent;
 
   std::array<char, 64 << 10> buffer_;  // of the wire's read

@@ -28,4 +28,10 @@ std::unique_ptr<PeerStream> MakeTlsServerStream(std::unique_ptr<PeerStream> wire
 std::unique_ptr<PeerStream> MakeTlsClientStream(std::unique_ptr<PeerStream> wire, Loop& loop,
                                                 const PeerTls& tls, const std::string& host);
 
+// Whether the first bytes of a connection are an alert or a handshake of TLS.
+inline bool BeginsTlsRecord(std::string_view bytes) {
+  return bytes.starts_with('\x15') || bytes.starts_with('\x16');
+}
+inline constexpr char kSpeaksTls[] = "the other side speaks TLS, but the URL is http";
+
 }  // namespace keelson::server

@@ -163,6 +163,18 @@ TEST_F(TlsPeersTest, AnAddressMaySpeakBothWhileAClusterChangesOver) {
   EXPECT_TRUE(RunUntil([&] { return a.FullyConnectedTo(plain) && a.FullyConnectedTo(modern); }));
 }
 
+TEST_F(TlsPeersTest, APeerThatSpeaksTheOtherSchemeIsNamedAsSuch) {
+  TestMember& secure = Add(1, "m1");
+  TestMember& plain = PeerNetworkTest::Add(2);
+  secure.network->SetPeers({{plain.id, {absl::StrReplaceAll(plain.url(), {{"http:", "https:"}})}}});
+  plain.network->SetPeers(
+      {{secure.id, {absl::StrReplaceAll(secure.url(), {{"https:", "http:"}})}}});
+  EXPECT_TRUE(RunUntil([&] {
+    return absl::StrContains(secure.network->Links().at(plain.id).trouble, "speaks no TLS") &&
+           absl::StrContains(plain.network->Links().at(secure.id).trouble, "speaks TLS");
+  }));
+}
+
 TEST_F(TlsPeersTest, WhoWantsToJoinAsksOverTlsToo) {
   TestMember& a = Add(1, "m1");
   a.known = {{raft::NodeId(1), 101, {a.url()}}};

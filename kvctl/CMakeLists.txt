@@ -31,6 +31,7 @@ if(KEELSON_WITH_GRPC)
       compose/command_line.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
       compose/project_verbs.cc compose/records.cc compose/reference.cc compose/verbs.cc
     DEPS kvctl_store)
+  keelson_library(kvctl_setup SRCS setup/commands.cc setup/session.cc DEPS kvctl_store keelson_setup)
   add_subdirectory(apps)
   keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc habits.cc help.cc invoke.cc run.cc
     DEPS kvctl_apps kvctl_store)

@@ -5,6 +5,7 @@
 #include "kvctl/apps/commands.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/run.h"
+#include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -31,19 +32,20 @@ const std::vector<Command>& AllCommands() {
   static const auto* commands = [] {
     auto* all = new std::vector<Command>;
     for (const auto family :
-         {KvCommands,           TreeCommands,      DiffCommands,           HistoryCommands,
-          RevertCommands,       TxnCommands,       WatchCommands,          LeaseCommands,
-          ClaimCommands,        MemberCommands,    EndpointCommands,       TopCommands,
-          DoctorCommands,       CheckCommands,     AlarmCommands,          SnapshotCommands,
-          BackupCommands,       TransferCommands,  PlanCommands,           UpCommands,
-          DownCommands,         ImageCommands,     ConfigCommands,         ChangeCommands,
-          RolloutCommands,      PsCommands,        RebalanceCommands,      WhyCommands,
-          EventsCommands,       LogsCommands,      ExecCommands,           RunCommands,
-          CopyCommands,         StatsCommands,     ComposeCommands,        VolumeCommands,
-          VolumeBackupCommands, MoveCommands,      MirroredVolumeCommands, TargetCommands,
-          ClusterCommands,      NodeCommands,      MirrorCommands,         IdentityCommands,
-          AuthCommands,         UserCommands,      RoleCommands,           AppRoleCommands,
-          ProfileCommands,      CompletionCommands}) {
+         {KvCommands,           TreeCommands,     DiffCommands,           HistoryCommands,
+          RevertCommands,       TxnCommands,      WatchCommands,          LeaseCommands,
+          ClaimCommands,        MemberCommands,   EndpointCommands,       TopCommands,
+          DoctorCommands,       CheckCommands,    AlarmCommands,          SnapshotCommands,
+          BackupCommands,       TransferCommands, PlanCommands,           UpCommands,
+          DownCommands,         ImageCommands,    ConfigCommands,         ChangeCommands,
+          RolloutCommands,      PsCommands,       RebalanceCommands,      WhyCommands,
+          EventsCommands,       LogsCommands,     ExecCommands,           RunCommands,
+          CopyCommands,         StatsCommands,    ComposeCommands,        JobsCommands,
+          IngressCommands,      CertCommands,     WebhookCommands,        VolumeCommands,
+          VolumeBackupCommands, MoveCommands,     MirroredVolumeCommands, TargetCommands,
+          ClusterCommands,      SetupCommands,    NodeCommands,           MirrorCommands,
+          IdentityCommands,     AuthCommands,     UserCommands,           RoleCommands,
+          AppRoleCommands,      ProfileCommands,  CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),
                   std::make_move_iterator(part.end()));

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cluster/model/allocation.h"
+#include "cluster/model/job_records.h"
 
 namespace keelson::agent {
 
@@ -13,8 +14,14 @@ LogKeeper::LogKeeper(const Parts& parts, Options options)
 
 client::Future<Done> LogKeeper::Keep(engine::Container container, Ending ending) {
   constexpr engine::LogTailLimits kLimits{.lines = 2000, .bytes = size_t{1} << 20};
-  const auto slot = model::SlotId::Parse(container.Label(engine::kSlotLabel));
-  if (!slot || container.Label(engine::kHashLabel) == model::kJobHash) co_return Done();
+  auto slot = model::SlotId::Parse(container.Label(engine::kSlotLabel));
+  if (!slot) co_return Done();
+  if (container.Label(engine::kHashLabel) == model::kJobHash) {
+    // The runs of a schedule share two slots, so that good runs do not push a failed one out.
+    slot->service.name = container.Label(model::kScheduleLabel);
+    slot->number = container.exit_code == 0 ? 1 : 2;
+    if (slot->service.name.empty()) co_return Done();
+  }
   KEELSON_AWAIT_RESULT(lines, parts_.link.Run(engine::ReadLogTail(container, kLimits)));
   // The engine cannot read the logs of some drivers.
   if (lines.ok() ? lines->empty() : engine::IsEngineError(lines.status())) co_return Done();

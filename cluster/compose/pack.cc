@@ -12,6 +12,7 @@
 #include "cluster/compose/backups.h"
 #include "cluster/compose/complete.h"
 #include "cluster/compose/copies.h"
+#include "cluster/compose/edge_keys.h"
 #include "cluster/compose/mounts.h"
 #include "cluster/compose/paths.h"
 
@@ -83,6 +84,7 @@ class Packer {
     document.Set("volumes", Used("volumes", volumes_));
     problems_ = PackBackups(project_, &document, &package_);
     if (problems_.empty()) problems_ = PackCopies(project_, &document, &package_);
+    if (problems_.empty()) problems_ = PackEdgeKeys(project_, &document, &package_);
     if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
     SortMembers(&document);
     auto application = model::ReadApplicationSpec(std::move(document));

@@ -8,6 +8,7 @@ keelson_library(keelson_control
     application_store.cc
     attachment.cc
     backups.cc
+    certificates.cc
     cluster_poller.cc
     cluster_reader.cc
     containers.cc
@@ -54,6 +55,8 @@ keelson_library(keelson_control
     removal.cc
     removed_containers.cc
     rollout_wait.cc
+    routes.cc
+    schedules.cc
     service_changes.cc
     service_image.cc
     service_selection.cc
@@ -67,7 +70,9 @@ keelson_library(keelson_control
     volume_choice.cc
     volume_creation.cc
     volumes.cc
-  DEPS keelson_client_core keelson_compose keelson_content keelson_copies keelson_stored_files keelson_engine keelson_model keelson_schedule)
+    webhooks.cc
+  DEPS keelson_client_core keelson_compose keelson_content keelson_copies keelson_stored_files keelson_engine keelson_model keelson_schedule
+       keelson_ingress keelson_jobs keelson_web)
 
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_control_adapters

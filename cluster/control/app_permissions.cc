@@ -2,6 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
+#include "cluster/model/event_records.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
@@ -14,7 +15,8 @@ using model::AppId;
 
 bool IsForApp(const Permission& permission, const AppId& app) {
   const std::string& begin = permission.range.begin();
-  return begin == model::AppPrefix(app) || begin == model::ExecKey(app);
+  return begin == model::AppPrefix(app) || begin == model::ExecKey(app) ||
+         begin == model::EventsPrefix(app);
 }
 
 bool IsForAnyApp(const Permission& permission) {
@@ -32,7 +34,8 @@ const Permission* FindPermission(const std::vector<Permission>& all, const KeyRa
 std::vector<Permission> AppPermissions(const AppId& app, AppAccess access) {
   const bool deploys = access == AppAccess::kDeploy;
   std::vector<Permission> all = {
-      {deploys ? Right::kReadWrite : Right::kRead, KeyRange::Prefix(model::AppPrefix(app))}};
+      {deploys ? Right::kReadWrite : Right::kRead, KeyRange::Prefix(model::AppPrefix(app))},
+      {Right::kRead, KeyRange::Prefix(model::EventsPrefix(app))}};
   for (const cluster_keys::Row& row : cluster_keys::kTable) {
     if (row.users != cluster_keys::AppUsers::kRead) continue;
     const bool is_prefix = row.prefix.ends_with('/');

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "base/await.h"
+#include "client/keelson/range_reader.h"
+#include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
@@ -56,6 +58,41 @@ Future<std::vector<model::Event>> EventStream::Next() {
       if (batch.kind == client::WatchBatch::Kind::kChanges) events.push_back(*std::move(event));
     }
   }
+  co_return std::move(events);
+}
+
+Future<std::vector<model::StoredEvent>> ReadEvents(const Context& context, std::optional<AppId> app,
+                                                   model::Millis since, model::Millis until) {
+  const client::CallOptions call{.read = {.stale_ok = true}};
+  const std::string root = app ? model::EventsPrefix(app) : cluster_keys::kEvents;
+  std::map<std::string, model::StoredEvent> sorted;
+  // Each round reads the period from the keys of one application.
+  for (std::string from = root; from < client::PrefixEnd(root);) {
+    KEELSON_AWAIT_VALUE(
+        first, context.client.kv().GetAsync(
+                   client::KeyRange::Between(from, client::PrefixEnd(root)), {.limit = 1}, call));
+    if (first.kvs.empty()) break;
+    const std::string group =
+        first.kvs[0].key.substr(0, first.kvs[0].key.find('/', sizeof cluster_keys::kEvents - 1)) +
+        "/";
+    from = client::PrefixEnd(group);
+    client::RangeReader reader(context.client.kv(),
+                               client::KeyRange::Between(group + model::EventStamp(since),
+                                                         group + model::EventStamp(until)),
+                               {}, call);
+    while (!reader.done()) {
+      KEELSON_AWAIT_VALUE(page, reader.NextAsync());
+      for (const client::KeyValue& pair : page) {
+        auto event = model::DecodeText<model::StoredEvent>(pair.value);
+        if (!event.ok())
+          context.Report(UnreadableRecord{absl::DataLossError(pair.key + " is not an event")});
+        if (event.ok()) sorted[pair.key.substr(group.size()) + group] = *std::move(event);
+      }
+    }
+  }
+  std::vector<model::StoredEvent> events;
+  events.reserve(sorted.size());
+  for (auto& [stamp, event] : sorted) events.push_back(std::move(event));
   co_return std::move(events);
 }
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/control/context.h"
-#include "cluster/model/event.h"
+#include "cluster/model/event_records.h"
 
 namespace keelson::control {
 
@@ -36,5 +36,9 @@ class EventStream {
   model::ClusterView view_;
   std::map<std::string, model::Event> latest_;  // by key
 };
+
+// The stored events from `since` until before `until`, sorted by time.
+Future<std::vector<model::StoredEvent>> ReadEvents(const Context& context, std::optional<AppId> app,
+                                                   model::Millis since, model::Millis until);
 
 }  // namespace keelson::control

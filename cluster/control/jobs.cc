@@ -6,33 +6,23 @@
 #include "base/check.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/cluster_poller.h"
+#include "cluster/model/job_records.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
 namespace {
 
-// Drops the settings that belong to the service as a whole: names, ports, replicas and supervision.
-model::ServiceSpec WithoutServiceSettings(model::ServiceSpec spec, const JobRequest& request) {
+model::ServiceSpec SpecOfJob(const model::ServiceSpec& service, const JobRequest& request) {
+  model::ServiceSpec spec = model::WithoutServiceSettings(service);
   spec.container_name = request.container_name;
-  spec.hostname.clear();
-  if (!request.publish_ports) spec.ports.clear();
+  if (request.publish_ports) spec.ports = service.ports;
   // A port of the whole cluster belongs to a release.
   for (model::PortSpec& port : spec.ports) port.mode = model::PortMode::kHost;
-  spec.expose.clear();
+  if (!request.use_aliases) return spec;
   for (auto& [name, attachment] : spec.networks) {
-    model::NetworkAttachment kept;
-    if (request.use_aliases) {
-      kept.aliases = attachment.aliases;
-      kept.aliases.push_back(request.service.name);
-    }
-    attachment = std::move(kept);
+    attachment.aliases = service.networks.at(name).aliases;
+    attachment.aliases.push_back(request.service.name);
   }
-  spec.depends_on.clear();
-  spec.deploy = {};
-  spec.healthcheck.reset();
-  spec.restart.reset();
-  spec.post_start.clear();
-  spec.pre_stop.clear();
   return spec;
 }
 
@@ -75,7 +65,7 @@ absl::StatusOr<model::Job> JobRecord(const StoredApplication& stored, const JobR
         absl::NotFoundError(absl::StrCat(app, " has no service ", request.service.name, "; it has ",
                                          absl::StrJoin(application.services, ", ", name))));
   }
-  model::ServiceSpec spec = WithoutServiceSettings(*service->second, request);
+  model::ServiceSpec spec = SpecOfJob(*service->second, request);
   ApplyOverrides(request, &spec);
   return model::Job{.spec = spec,
                     .networks = model::NetworksOf(spec, application),

@@ -14,6 +14,7 @@
 #include "cluster/control/image_pinning.h"
 #include "cluster/control/project_data.h"
 #include "cluster/control/recreation.h"
+#include "cluster/control/routes.h"
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/control/take_over.h"
@@ -142,6 +143,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
                                                              request.force_recreate, request.scope);
   package.application = SelectServices(package.application, request.services,
                                        RunningRelease(view, app), request.scope);
+  if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
   // The two checks run in parallel, because each may wait for a host that has just died.
   auto pinning = PinImages(context, view, {.dry_run = true}, &package);
   absl::Status compose_containers;
@@ -159,6 +161,10 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   Plan plan = MakePlan(view, package, recreated, context.now());
   for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;
+  for (const auto& [name, spec] : package.application.services) {
+    for (const auto& route : spec->routes)
+      plan.routes.push_back({model::RouteRecordOf({app, name}, route)});
+  }
   plan.backups = CoverageOf(view, package.application);
   plan.backup_settings = CheckBackups(view, package.application);
   AddPendingResolvers(view, &plan);

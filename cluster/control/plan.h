@@ -17,6 +17,7 @@
 #include "cluster/model/app_records.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/route_health.h"
 #include "cluster/schedule/together.h"
 
 namespace keelson::control {
@@ -55,6 +56,7 @@ struct Plan {
   std::vector<PendingFix> pending = {};
   std::vector<DiscoveryAdvice> discovery = {};
   model::BackupCoverage backups = {};
+  std::vector<model::RouteState> routes = {};
   std::optional<copies::Survival> survival = {};  // With two copies. `volumes` lacks those.
   // The failures that a deployment would meet.
   absl::Status secrets = {};

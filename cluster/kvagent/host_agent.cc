@@ -83,7 +83,10 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       host_({client, link_, workers_, disk_, sensors_}, HostOptions(flags, identity), HostEvents()),
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
-      peers_({loop_, workers_, docker_, host_.cache().view(), network_}, flags.name, tls_),
+      proxy_(client, host_, {flags.name, flags.data_directory, flags.run_directory, ProcessLog()}),
+      peers_({loop_, workers_, docker_, host_.cache().view(),
+              std::bind_front(&HostAgent::HasApplied, this)},
+             flags.name, tls_),
       mirrors_(flags, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_),
       data_({loop_, workers_, host_, peers_}, flags.data_directory),
       moves_({loop_, workers_, docker_, host_, peers_.client()}, flags.data_directory,
@@ -91,7 +94,8 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       targets_({client, host_, peers_.client()},
                {flags.name, flags.data_directory, Now, ProcessLog()}),
       backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
-      monitor_(loop_, workers_, host_) {}
+      monitor_(loop_, workers_, host_),
+      duties_({client, host_, Now, ProcessLog()}) {}
 
 Images::Options HostAgent::ImageOptions() {
   return {.path = flags_.data_directory + "/images.json",
@@ -164,7 +168,7 @@ absl::Status HostAgent::Start() {
   auto server = api::HostServer::Start(
       {.address = absl::StrCat("0.0.0.0:", flags_.port),
        .tls = tls_,
-       .network_has = [this](int64_t revision) { return network_.HasApplied(revision); },
+       .network_has = [this](int64_t revision) { return HasApplied(revision); },
        .open_ports = [this] { return ReadOnLoop(loop_, [this] { return network_.open_ports(); }); },
        .check_permission = StorePermissionCheck(client_),
        .find_volume_owner =
@@ -197,6 +201,8 @@ absl::Status HostAgent::Start() {
     moves_.Start();
     targets_.Start();
     monitor_.Start();
+    proxy_.Start();
+    duties_.Start();
     scope_.Spawn(CollectFiles());
     scope_.Spawn(SweepImages());
   });
@@ -216,6 +222,7 @@ void HostAgent::OnChange() {
 Background HostAgent::UpdateNetwork() {
   KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
   updating_network_ = false;
+  proxy_.OnViewChanged();
   // Until the view can be trusted, the network process keeps its last state.
   if (!host_.cache().is_complete() || host_.is_settling()) co_return;
   const model::ClusterView& view = host_.cache().view();

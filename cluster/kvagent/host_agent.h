@@ -16,11 +16,13 @@
 #include "cluster/api/host_server.h"
 #include "cluster/backup/backup_agent.h"
 #include "cluster/engine/docker_link.h"
+#include "cluster/ingress/host_proxy.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/data_agent.h"
 #include "cluster/kvagent/host_mirrors.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
+#include "cluster/kvagent/leader_duties.h"
 #include "cluster/kvagent/move_agent.h"
 #include "cluster/kvagent/peer_agents.h"
 #include "cluster/kvagent/system_sensors.h"
@@ -45,6 +47,11 @@ class HostAgent {
   Images::Options ImageOptions();
   Host::Events HostEvents();
   api::ImageHandler ImageHandler();
+
+  // Whether traffic follows the store's state at that revision. Any thread.
+  bool HasApplied(int64_t revision) const {
+    return network_.HasApplied(revision) && proxy_.HasApplied(revision);
+  }
 
   // On the loop.
   void OnChange();
@@ -75,6 +82,7 @@ class HostAgent {
   Images images_;
   Host host_;
   NetLink network_;
+  ingress::HostProxy proxy_;
   PeerAgents peers_;
   HostMirrors mirrors_;
   DataAgent data_;
@@ -82,6 +90,7 @@ class HostAgent {
   recovery::TargetAgent targets_;
   backup::BackupAgent backups_;
   HostMonitor monitor_;
+  LeaderDuties duties_;
   std::unique_ptr<api::HostServer> server_;
   std::set<std::string> revoked_;  // as the server knows them
   bool updating_network_ = false;

@@ -100,6 +100,7 @@ absl::Status Leave(const AgentFlags& flags) {
   if (!overlay.ok() && !absl::IsNotFound(overlay)) return overlay;
   absl::Status status = net::RemoveNetwork(NetworkOf(flags));
   status.Update(DetachMirrors(flags));
+  status.Update(ingress::RemoveProxy({flags.name, flags.data_directory, flags.run_directory}));
   return status;
 }
 

@@ -53,7 +53,7 @@ client::Future<Done> PeerAgents::Drain(std::string address) {
     KEELSON_AWAIT_RESULT(applied, std::move(call));
     first_error.Update(applied.status());
   }
-  while (!parts_.network.HasApplied(revision) && loop.Now() < deadline) {
+  while (!parts_.has_applied(revision) && loop.Now() < deadline) {
     KEELSON_AWAIT(loop.Sleep(kPollInterval));
   }
   KEELSON_AWAIT(AwaitOpenConnections(parts_, host_, address));

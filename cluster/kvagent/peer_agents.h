@@ -21,7 +21,7 @@ class PeerAgents {
     engine::Workers& workers;
     const engine::Docker& docker;
     const model::ClusterView& view;
-    const NetLink& network;
+    std::function<bool(int64_t store_revision)> has_applied;  // of this host's network and proxy
   };
 
   PeerAgents(const Parts& parts, std::string host, const client::TlsOptions& tls);

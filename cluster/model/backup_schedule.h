@@ -1,14 +1,13 @@
 // When backups are made, and which of them are kept. All times are UTC.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 
-#include "absl/time/civil_time.h"
+#include "cluster/model/cron.h"
 #include "cluster/model/ids.h"
 #include "cluster/model/origin.h"
 
@@ -18,7 +17,7 @@ class BackupSchedule {
  public:
   static constexpr char kForms[] =
       "hourly, daily, weekly, monthly, manual, an interval of at least 10s such as 6h, or five "
-      "numeric cron fields such as \"30 2 * * *\"";
+      "cron fields such as \"30 2 * * *\"";
 
   // Accepts kForms. Refuses a cron line that names no existing day.
   static std::optional<BackupSchedule> Parse(std::string_view text);
@@ -30,13 +29,8 @@ class BackupSchedule {
   friend bool operator==(const BackupSchedule&, const BackupSchedule&) = default;
 
  private:
-  bool ReadCron(std::string_view line);
-  bool HasDay(absl::CivilDay day) const;
-
   std::string text_ = "manual";
-  std::optional<Millis> interval_;
-  std::array<uint64_t, 5> cron_ = {};  // A bit for each minute, hour, day, month and weekday.
-  bool either_day_ = false;            // As in cron, if the line restricts both day and weekday.
+  std::optional<Cron> cron_;
 };
 
 // As restic's --keep-last, --keep-hourly and so on. Only periods that have a backup count.

@@ -4,13 +4,17 @@ namespace keelson::model {
 namespace {
 
 ServiceSpec PublicSpec(const ServiceSpec& spec) {
+  std::vector<RouteSpec> routes = spec.routes;
+  for (RouteSpec& route : routes) route.users.clear();
   return {.image = spec.image,
           .pinned = spec.pinned,
           .container_name = spec.container_name,
           .hostname = spec.hostname,
           .networks = spec.networks,
           .ports = spec.ports,
-          .proxy_protocol = spec.proxy_protocol};
+          .proxy_protocol = spec.proxy_protocol,
+          .routes = std::move(routes),
+          .canary = spec.canary};
 }
 
 // Unknown fields of the allocation are dropped, since they may be private.

@@ -1,5 +1,4 @@
-// An event: what one change of a record means to a user. Events are derived from the watch of the
-// other records and are not stored, so they cost the store nothing.
+// An event: what one change of a record means to a user. event_records.h has the stored form.
 #pragma once
 
 #include <optional>

@@ -6,6 +6,9 @@
 #include "cluster/model/backup_records.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/event_records.h"
+#include "cluster/model/ingress_records.h"
+#include "cluster/model/job_records.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
 
@@ -74,6 +77,15 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   status.Update(ApplyTo<StoreBackupRequest>(key, value, concerns));
   status.Update(ApplyTo<StoreBackupStatus>(key, value, concerns));
   status.Update(ApplyTo<RecoveryState>(key, value, concerns));
+  status.Update(ApplyTo<ScheduleStatus>(key, value, concerns));
+  status.Update(ApplyTo<Webhook>(key, value, concerns));
+  status.Update(ApplyTo<WebhookStatus>(key, value, concerns));
+  status.Update(ApplyTo<IngressSetting>(key, value, concerns));
+  status.Update(ApplyTo<Route>(key, value, concerns));
+  status.Update(ApplyTo<Certificate>(key, value, concerns));
+  status.Update(ApplyTo<Issuer>(key, value, concerns));
+  status.Update(ApplyTo<Canary>(key, value, concerns));
+  status.Update(ApplyTo<IngressReport>(key, value, concerns));
   return status;
 }
 

@@ -41,6 +41,9 @@ void Describe(Fields<ServiceSpec>& field) {
   field("x-priority", &ServiceSpec::priority);
   field("x-tolerations", &ServiceSpec::tolerations, kLenient);
   field("x-single-host", &ServiceSpec::single_host, kLenient);
+  field("schedule", &ServiceSpec::schedule);
+  field("routes", &ServiceSpec::routes);
+  field("canary", &ServiceSpec::canary);
   field("all_keys", &ServiceSpec::all_keys);
 }
 

@@ -10,9 +10,11 @@
 
 #include "cluster/model/container_spec.h"
 #include "cluster/model/deploy_spec.h"
+#include "cluster/model/job_spec.h"
 #include "cluster/model/mount_spec.h"
 #include "cluster/model/origin.h"
 #include "cluster/model/port_spec.h"
+#include "cluster/model/route_spec.h"
 
 namespace keelson::model {
 
@@ -62,6 +64,10 @@ struct ServiceSpec {
   StringList tolerations = {};
   // If false, the engine's socket and loopback ports do not keep the application on one host.
   bool single_host = true;
+  // Stored under these names, since 8a4b631 stored `x-schedule` and the like without applying them.
+  std::optional<ScheduleSpec> schedule = {};
+  std::vector<RouteSpec> routes = {};
+  std::optional<CanarySpec> canary = {};
 
   // Release 8a4b631 stored `annotations`, device reservations, the job modes and the timing of
   // restarts without applying them. They take effect only if a deployment has set this flag.

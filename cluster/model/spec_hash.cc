@@ -57,6 +57,9 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   for (MountSpec& mount : container.mounts) mount.bind.create_host_path = false;
   container.priority.reset();
   container.tolerations.clear();
+  container.schedule.reset();
+  container.routes.clear();
+  container.canary.reset();
   JsonValue parts = JsonValue::Array();
   parts.items.push_back(Encode(container, Style::kKnownOnly));
   JsonValue& networks = parts.items.emplace_back(JsonValue::Object());

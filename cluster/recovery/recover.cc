@@ -21,7 +21,8 @@ namespace {
 bool IsCopied(const std::string& key) {
   if (!IsClusterKey(key) || key == model::kDefaultCopiesKey) return true;
   return key.starts_with(absl::StrCat(cluster_keys::kSettings, "_/")) &&
-         !key.starts_with(model::BackupTarget::kKeys) && key != model::RecoveryState::kKeys &&
+         !key.starts_with(model::BackupTarget::kKeys) &&
+         !key.starts_with(cluster_keys::kWebhooks) && key != model::RecoveryState::kKeys &&
          key != model::StoreBackupRequest::kKeys;
 }
 

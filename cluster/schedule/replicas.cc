@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/best_task.h"
+#include "cluster/schedule/canary.h"
 #include "cluster/schedule/mutants.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/writers.h"
@@ -36,9 +37,13 @@ class ServiceReplicas {
         service_(service),
         avoid_(input.rollout.HostsThatRefused(service.service().name)),
         gate_(service, input.desired, input.rollout.status(), input.now),
+        canary_(CanaryHoldOf(input.app, service, input.cluster, input.rollout.status())),
         placer_(placer),
         result_(*result) {
     if (gate_.delayed_until()) result_.decision.RunAgainAt(*gate_.delayed_until());
+    const std::string& name = service.service().name;
+    if (canary_ && canary_->failed)
+      result_.failures.try_emplace(name, name + ": " + canary_->reason);
   }
 
   void Reconcile(size_t index) {
@@ -89,6 +94,10 @@ class ServiceReplicas {
         best.ready() || best.complete() || service_.stopped || service_.service().spec->exclusive;
     for (const SlotTask& task : slot.tasks) {
       if (&task == &best) continue;
+      if (canary_ && &task == PredecessorIn(slot)) {
+        Wait(slot, canary_->reason);
+        continue;
+      }
       // A restored store may bring back a task that must not run beside its successor.
       if (settled || (service_.stop_first && task.id->host == best.id->host)) {
         Remove(task, Cause::kReplaced, &result_.decision);
@@ -185,6 +194,8 @@ class ServiceReplicas {
       if (AwaitsPreStart(service_, slot)) return "waiting for the pre_start steps of replica 1";
     }
     if (auto writer = OtherWriter(input_.table, service_, slot)) return writer;
+    if (canary_ && canary_->placed && PredecessorIn(slot) != nullptr)
+      return "waiting for the canary";
     return gate_.Objection(slot);
   }
 
@@ -213,6 +224,7 @@ class ServiceReplicas {
       return Wait(slot, absl::StrCat("preempting less important containers on ", *host));
     }
     gate_.Admit(slot);
+    if (canary_) canary_->placed = true;
     const Cause cause = CauseOfReplacement(slot, service_.hashes);
     // Such a task serves no client, and its image may turn out to have a volume.
     RemoveIf(slot, cause,
@@ -265,6 +277,7 @@ class ServiceReplicas {
   const ServiceSlots& service_;
   const std::set<std::string>& avoid_;
   UpdateGate gate_;
+  std::optional<CanaryHold> canary_;
   Placer& placer_;
   ReplicasResult& result_;
 };

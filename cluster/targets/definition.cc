@@ -30,6 +30,8 @@ absl::StatusOr<restic::Access> AccessTo(const Definition& target, const std::str
   return access;
 }
 
+}  // namespace
+
 absl::Status SealValue(const client::Kv& kv, const std::string& text, model::SealedValue* value) {
   const auto sealed = client::Secrets(kv.core()).Seal(text);
   if (sealed.ok()) *value = {sealed->name, absl::Base64Escape(sealed->content)};
@@ -43,11 +45,9 @@ absl::Status OpenValue(const client::Kv& kv, const model::SealedValue& value, st
   if (opened.ok()) *text = *opened;
   if (!absl::IsPermissionDenied(opened.status())) return opened.status();
   return absl::PermissionDeniedError(
-      "the store does not open the target's credentials: that needs a host or an admin, and a kvd "
+      "the store does not open a sealed value: that needs a host or an admin, and a kvd "
       "of this version on all members");
 }
-
-}  // namespace
 
 void Describe(model::Fields<Definition>& field) {
   field("location", &Definition::location, model::kRequired);

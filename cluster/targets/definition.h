@@ -31,4 +31,8 @@ enum class Reader { kHost, kManager, kAdmin };
 absl::StatusOr<Definition> Unseal(const client::Kv& kv, const model::BackupTarget& target,
                                   Reader reader);
 
+// One value of any record whose sealed values the members open. Both block.
+absl::Status SealValue(const client::Kv& kv, const std::string& text, model::SealedValue* value);
+absl::Status OpenValue(const client::Kv& kv, const model::SealedValue& value, std::string* text);
+
 }  // namespace keelson::targets

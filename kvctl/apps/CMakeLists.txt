@@ -1,6 +1,7 @@
 keelson_library(kvctl_apps
   SRCS
     backup_output.cc
+    cert_commands.cc
     change_commands.cc
     cluster_commands.cc
     config_command.cc
@@ -14,13 +15,16 @@ keelson_library(kvctl_apps
     display.cc
     down_command.cc
     drain_command.cc
+    edge_output.cc
     edit_warning.cc
     events_command.cc
     exec_command.cc
     foreground.cc
     host_findings.cc
     image_commands.cc
+    ingress_commands.cc
     job_request.cc
+    jobs_commands.cc
     local_archive.cc
     log_output.cc
     logs_command.cc
@@ -28,6 +32,7 @@ keelson_library(kvctl_apps
     move_commands.cc
     move_output.cc
     node_commands.cc
+    node_rm_command.cc
     plan_command.cc
     progress_printer.cc
     project_flags.cc
@@ -49,5 +54,6 @@ keelson_library(kvctl_apps
     verbs.cc
     volume_backup_commands.cc
     volume_commands.cc
+    webhook_commands.cc
     why_command.cc
-  DEPS kvctl_compose kvctl_store keelson_control_adapters keelson_recovery PkgConfig::ARCHIVE)
+  DEPS kvctl_compose kvctl_setup kvctl_store keelson_control_adapters keelson_recovery PkgConfig::ARCHIVE)

@@ -1,47 +1,20 @@
-// events: print the changes of hosts, tasks and rollouts as they happen.
+// events: print the changes of hosts, tasks and rollouts, as they happen or from the store.
 #include <ostream>
-#include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/events.h"
 #include "kvctl/apps/commands.h"
-#include "kvctl/apps/display.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/compose/records.h"
 
 namespace keelson::kvctl {
 namespace {
 
-// The three fields of an event in the output.
-struct EventText {
-  std::string subject = {};  // "shop/web/1 on h2", "host h3" or "application shop"
-  std::string what = {};
-  std::string why = {};
-};
-
-EventText TextOfEvent(const model::HostEvent& event) {
-  return {"host " + event.host, event.live ? "is there" : "is lost"};
-}
-
-EventText TextOfEvent(const model::TaskEvent& event) {
-  const std::string on_host = " on " + event.task.host;
-  if (!event.observed) return {event.task.allocation.str() + on_host, "is gone"};
-  const auto& [slot, phase, ready, message] = *event.observed;
-  return {(slot ? slot->ToString() : "") + on_host, ReadinessName(phase, ready), message};
-}
-
-EventText TextOfEvent(const model::RolloutEvent& event) {
-  const std::string subject = "application " + event.app.str();
-  if (!event.progress) return {subject, "is gone"};
-  return {absl::StrCat(subject, ", release ", event.progress->release),
-          model::StepName(event.progress->step), event.progress->message};
-}
-
-void PrintEvent(const Invocation& invocation, const model::Event& event) {
-  const EventText text = std::visit([](const auto& typed) { return TextOfEvent(typed); }, event);
-  const std::string time =
-      absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
+void PrintEvent(const Invocation& invocation, const model::StoredEvent& text) {
+  const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(text.time),
+                                            absl::UTCTimeZone());
   std::ostream& out = invocation.out();
   if (invocation.flags().String("output") == "json") {
     out << JsonObject()
@@ -49,18 +22,48 @@ void PrintEvent(const Invocation& invocation, const model::Event& event) {
                .Text("subject", text.subject)
                .Text("what", text.what)
                .SomeText("why", text.why)
+               .SomeText("alert", text.alert)
+               .SomeBool("resolved", text.resolved)
                .Done();
   } else {
     out << time << "  " << text.subject << ": " << text.what << (text.why.empty() ? "" : ", ")
-        << text.why;
+        << EscapeMessage(text.why) << (text.alert.empty() ? "" : " [alert " + text.alert + "]");
   }
   out << "\n" << std::flush;
+}
+
+ExitCode PrintStoredEvents(const Session& session, const std::optional<model::AppId>& app) {
+  const Invocation& invocation = session.invocation();
+  const auto moment = [&](const char* flag, absl::Time fallback) {
+    return invocation.flags().Given(flag)
+               ? ParseMoment(invocation.flags().String(flag), absl::Now())
+               : fallback;
+  };
+  const auto since = moment("since", absl::UnixEpoch());
+  const auto until = moment("until", absl::Now() + absl::Hours(24));
+  if (!since.ok() || !until.ok())
+    return invocation.Misused(std::string((since.ok() ? until : since).status().message()));
+  if (*since >= *until)
+    return invocation.Misused("--since must lie in the past, and before --until");
+  const auto events = control::ReadEvents(session.context(), app, absl::ToUnixMillis(*since),
+                                          absl::ToUnixMillis(*until))
+                          .Get();
+  if (absl::IsPermissionDenied(events.status()) && !app) {
+    invocation.err() << "kvctl: you may not see all applications; select one with -p NAME\n";
+    return kFailed;
+  }
+  if (!events.ok()) return invocation.Report(events.status());
+  for (const model::StoredEvent& event : *events) PrintEvent(invocation, event);
+  session.WarnIfStale();
+  return session.ListingExitCode();
 }
 
 ExitCode RunEvents(Invocation& invocation) {
   const std::string& name = invocation.flags().String("project-name");
   const auto app = name.empty() ? std::nullopt : std::optional(model::AppId(name));
   const Session session(invocation);
+  if (invocation.flags().Given("since") || invocation.flags().Given("until"))
+    return PrintStoredEvents(session, app);
   control::EventStream stream(session.context(), app);
   const Stop::Listener listener(invocation.stop(), [&stream] { stream.Cancel(); });
   while (true) {
@@ -71,7 +74,11 @@ ExitCode RunEvents(Invocation& invocation) {
       return kFailed;
     }
     if (!events.ok()) return invocation.Report(events.status());
-    for (const model::Event& event : *events) PrintEvent(invocation, event);
+    for (const model::Event& event : *events) {
+      model::StoredEvent text = model::TextOf(event);
+      text.time = session.context().now();
+      PrintEvent(invocation, text);
+    }
   }
 }
 
@@ -83,14 +90,20 @@ std::vector<Command> EventsCommands() {
        .arguments = "",
        .summary = "Print the events of containers, applications and hosts, until Ctrl-C",
        .details =
-           "Covers all applications, unless -p selects one. With a service, --json, --since or "
-           "--until,\nthis is `kvctl compose events`, which prints the events of the engines.\n",
-       .examples = "  kvctl events\n  kvctl events -p shop -o json\n",
+           R"(Covers all applications, unless -p selects one. With --since or --until, the command prints the
+stored events and alerts of up to a week, and exits. With a service or --json, this is
+`kvctl compose events`, which prints the events of the engines.
+)",
+       .examples = "  kvctl events\n  kvctl events -p shop --since 24h -o json\n",
        .flags = {{.name = "project-name",
                   .kind = FlagSpec::Kind::kString,
                   .value_name = "NAME",
                   .help = "print only the events of this application",
-                  .short_name = "p"}},
+                  .short_name = "p"},
+                 {"since", FlagSpec::Kind::kString, "TIME",
+                  "print stored events from this time or age on, such as 2h"},
+                 {"until", FlagSpec::Kind::kString, "TIME",
+                  "print stored events before this time or age"}},
        .run = RunEvents}};
 }
 

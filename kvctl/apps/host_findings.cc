@@ -6,6 +6,7 @@
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/display.h"
+#include "kvctl/apps/edge_output.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/members/doctor.h"
 
@@ -69,6 +70,7 @@ std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
   }
   AddMissingVolumes(session.context(), &findings);
   AddVolumeBackupFindings(session.context(), &findings);
+  AddEdgeFindings(session.context(), &findings);
   for (Finding& finding : CopiesListing(session).Findings()) findings.push_back(std::move(finding));
   return findings;
 }

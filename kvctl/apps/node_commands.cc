@@ -1,13 +1,11 @@
-// node ls, inspect, label, taint, cordon, uncordon, drain, rm: the hosts that run containers.
+// node ls, inspect, label, taint, cordon, uncordon: the hosts that run containers.
 #include <algorithm>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
-#include "cluster/control/cluster_reader.h"
 #include "cluster/control/hosts.h"
-#include "cluster/model/inventory.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/session.h"
@@ -156,40 +154,6 @@ ExitCode RunNodeUncordon(Invocation& invocation) {
   return ChangeHost(invocation, control::UncordonHost);
 }
 
-control::Force ForceOf(const Invocation& invocation) {
-  return invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
-}
-
-void WarnOfDataOn(const model::ClusterView& view, const std::string& host, std::ostream& out) {
-  std::vector<std::string> names;
-  for (const model::VolumeCopy& copy : model::VolumesIn(view)) {
-    if (copy.host == host && copy.state == model::VolumeCopy::State::kValid)
-      names.push_back(copy.name);
-  }
-  if (names.empty()) return;
-  out << "Warning: " << host << " has the valid copy of " << absl::StrJoin(names, ", ")
-      << ". Do not erase its disk: the data is available again once it joins under the same name. "
-         "`kvctl volume rm` gives a volume up.\n";
-}
-
-ExitCode RunNodeRm(Invocation& invocation) {
-  const std::string& host = invocation.arguments()[0];
-  const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto removal = control::RemoveHost(session.context(), host, ForceOf(invocation)).Get();
-  if (!removal.ok()) return invocation.Report(removal.status());
-  if (*removal == control::HostRemoval::kRefusedLive) {
-    return invocation.Misused(absl::StrCat(host, " is live; run `kvctl node drain ", host,
-                                           " --wait`, stop its kvagent, and then remove it"));
-  }
-  invocation.out() << host << " is removed\n";
-  WarnOfDataOn(*view, host, invocation.err());
-  invocation.err() << "If the machine also runs a member of the store, that member still counts "
-                      "for the quorum; see `kvctl help member remove`.\n";
-  return kOk;
-}
-
 std::vector<Command> HostInfoCommands() {
   return {{.name = "node ls",
            .arguments = "",
@@ -228,34 +192,24 @@ std::vector<Command> HostInfoCommands() {
 }
 
 std::vector<Command> HostLifecycleCommands() {
-  return {
-      {.name = "node cordon",
-       .arguments = "NAME",
-       .summary = "Place no new containers on a host",
-       .details = "Running containers stay.\n",
-       .examples = "  kvctl node cordon h1\n",
-       .min_arguments = 1,
-       .max_arguments = 1,
-       .run = RunNodeCordon},
-      {.name = "node uncordon",
-       .arguments = "NAME",
-       .summary = "Let a host have containers again, after cordon or drain",
-       .details = "Running containers do not move to it; see `kvctl rebalance`.\n",
-       .examples = "  kvctl node uncordon h1\n",
-       .min_arguments = 1,
-       .max_arguments = 1,
-       .run = RunNodeUncordon},
-      NodeDrainCommand(),
-      {.name = "node rm",
-       .arguments = "NAME",
-       .summary = "Remove a host, and revoke its certificate",
-       .details = "The host needs a new token to join again. A warning names the volumes that it "
-                  "still has.\n",
-       .examples = "  kvctl node rm h1\n",
-       .flags = {{.name = "force", .help = "remove it even if it is live", .fallback = "false"}},
-       .min_arguments = 1,
-       .max_arguments = 1,
-       .run = RunNodeRm}};
+  return {{.name = "node cordon",
+           .arguments = "NAME",
+           .summary = "Place no new containers on a host",
+           .details = "Running containers stay.\n",
+           .examples = "  kvctl node cordon h1\n",
+           .min_arguments = 1,
+           .max_arguments = 1,
+           .run = RunNodeCordon},
+          {.name = "node uncordon",
+           .arguments = "NAME",
+           .summary = "Let a host have containers again, after cordon or drain",
+           .details = "Running containers do not move to it; see `kvctl rebalance`.\n",
+           .examples = "  kvctl node uncordon h1\n",
+           .min_arguments = 1,
+           .max_arguments = 1,
+           .run = RunNodeUncordon},
+          NodeDrainCommand(),
+          NodeRmCommand()};
 }
 
 }  // namespace

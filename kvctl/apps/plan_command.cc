@@ -11,6 +11,7 @@
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
+#include "kvctl/apps/edge_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/apps/verbs.h"
@@ -81,6 +82,7 @@ Answer PlanTable(const model::AppId& app, const control::Plan& plan) {
                     .Raw("waiting", waiting.Done())
                     .Raw("volumes", volumes.Done())
                     .Raw("pending", pending.Done())
+                    .Raw("routes", RoutesJson(plan.routes))
                     .Raw("backups", BackupsJson(plan.backups))
                     .Raw("copies", plan.survival ? SurvivalJson(*plan.survival) : "null")
                     .Done();
@@ -188,6 +190,7 @@ ExitCode ShowPlan(const Session& session, const control::PlanRequest& request) {
   }
   invocation.writer().Show(PlanTable(request.package.application.name, *plan));
   PrintPlanNotes(*plan, request.package.mounts, invocation.err());
+  PrintRoutes(plan->routes, invocation.err());
   session.WarnIfStale();
   return plan->CanRun() ? kOk : kFailed;
 }

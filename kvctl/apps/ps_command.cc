@@ -9,6 +9,7 @@
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/display.h"
+#include "kvctl/apps/edge_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/apps/target.h"
@@ -110,6 +111,7 @@ ExitCode RunPs(Invocation& invocation) {
   session.WarnIfStale();
   if (!status.message.empty()) invocation.err() << app->str() << ": " << status.message << "\n";
   PrintLostData(*list, invocation.err());
+  PrintRoutesAndJobs(session, *app);
   CopiesListing(session, *app).PrintWarnings(invocation.err());
   return session.ListingExitCode();
 }

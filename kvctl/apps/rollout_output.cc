@@ -5,7 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/control/copies.h"
 #include "cluster/control/rollout_wait.h"
+#include "cluster/control/routes.h"
 #include "cluster/control/service_wait.h"
+#include "kvctl/apps/edge_output.h"
 #include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {
@@ -28,6 +30,28 @@ std::optional<absl::StatusOr<T>> WaitWithTimeout(Session& session, client::Futur
   return control::Refused(absl::FailedPreconditionError(
       absl::StrCat("the services are not ready after ", seconds,
                    " s; the change continues, and `kvctl ps` shows its progress")));
+}
+
+ExitCode FollowRolloutAndCopies(Session& session, const control::Rollout& rollout) {
+  const Invocation& invocation = session.invocation();
+  const ExitCode code = FollowRollout(session, rollout);
+  const std::optional<model::DesiredState>& desired = rollout.requested;
+  if (code != kOk || !desired || (!desired->copies && !desired->mirror_bytes)) return code;
+  bool has_waited = false;
+  const auto print = [&](const std::string& text) {
+    has_waited = true;
+    invocation.err() << text << "\n";
+  };
+  const auto notices =
+      WaitWithTimeout(session, control::WaitForCopies(session.context(), rollout.app, print));
+  if (!notices) return ReportDetached(invocation, rollout.app);
+  if (!notices->ok()) {
+    invocation.err() << "The release stays in place, but its volumes are not as requested.\n";
+    return invocation.Report(notices->status());
+  }
+  for (const std::string& notice : **notices) invocation.err() << notice << "\n";
+  // A conversion restarts the services.
+  return has_waited ? FollowRollout(session, rollout) : kOk;
 }
 
 }  // namespace
@@ -73,24 +97,17 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
 
 ExitCode FollowDeployment(Session& session, const control::Rollout& rollout) {
   const Invocation& invocation = session.invocation();
-  const ExitCode code = FollowRollout(session, rollout);
-  const std::optional<model::DesiredState>& desired = rollout.requested;
-  if (code != kOk || !desired || (!desired->copies && !desired->mirror_bytes)) return code;
-  bool has_waited = false;
-  const auto print = [&](const std::string& text) {
-    has_waited = true;
-    invocation.err() << text << "\n";
-  };
-  const auto notices =
-      WaitWithTimeout(session, control::WaitForCopies(session.context(), rollout.app, print));
-  if (!notices) return ReportDetached(invocation, rollout.app);
-  if (!notices->ok()) {
-    invocation.err() << "The release stays in place, but its volumes are not as requested.\n";
-    return invocation.Report(notices->status());
-  }
-  for (const std::string& notice : **notices) invocation.err() << notice << "\n";
-  // A conversion restarts the services.
-  return has_waited ? FollowRollout(session, rollout) : kOk;
+  if (const ExitCode code = FollowRolloutAndCopies(session, rollout); code != kOk) return code;
+  const auto print = [&invocation](const std::string& text) { invocation.err() << text << "\n"; };
+  const auto routes =
+      WaitWithTimeout(session, control::WaitForRoutes(session.context(), rollout.app, print));
+  if (!routes) return ReportDetached(invocation, rollout.app);
+  if (!routes->ok()) return invocation.Report(routes->status());
+  if (PrintRoutes(**routes, invocation.err())) return kOk;
+  invocation.err() << "The containers of " << rollout.app.str()
+                   << " run, but not all routes serve. The release stays in "
+                   << "place, and the cluster keeps trying; `kvctl ingress ls` shows the state.\n";
+  return kFailed;
 }
 
 ExitCode FollowStart(Session& session, const control::Rollout& rollout,

@@ -13,7 +13,7 @@ namespace keelson::kvctl {
 // Returns kFailed if the rollout fails or is superseded. Ctrl-C ends only the wait, with kUnknown.
 // The command's --wait-timeout ends it with kFailed.
 ExitCode FollowRollout(Session& session, const control::Rollout& rollout);
-// The same, and then waits until the volumes have the copies that the deployment asks for.
+// The same, and then waits until the volumes have their copies and the routes serve.
 ExitCode FollowDeployment(Session& session, const control::Rollout& rollout);
 
 // The same, but waits only until the containers of `services` have started.

@@ -11,26 +11,19 @@
 #include "cluster/recovery/target_admin.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
+#include "kvctl/apps/edge_output.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/apps/target_flags.h"
 
 namespace keelson::kvctl {
 namespace {
 
-ExitCode ShowTargetChange(Invocation& invocation, const absl::Status& status,
-                          const std::string& message) {
-  if (!status.ok()) return invocation.Report(status);
-  invocation.writer().Show(
-      Answer{.plain = message + "\n", .json = JsonObject().Text("message", message).Done()});
-  return kOk;
-}
-
 ExitCode RunTargetAdd(Invocation& invocation) {
   const auto target = ReadNewTarget(invocation);
   if (!target.ok()) return invocation.Misused(std::string(target.status().message()));
   const Session session(invocation);
   invocation.err() << "Testing the target from every live host\n";
-  return ShowTargetChange(
+  return ShowOutcome(
       invocation, recovery::AddTarget(session.context(), *target),
       absl::StrCat(
           "Target ", target->name, " stored. Managers may now save the whole store to it.\n",
@@ -104,7 +97,7 @@ ExitCode RunTargetTest(Invocation& invocation) {
 ExitCode RunTargetRm(Invocation& invocation) {
   const Session session(invocation);
   const std::string& name = invocation.arguments()[0];
-  return ShowTargetChange(
+  return ShowOutcome(
       invocation, recovery::RemoveTarget(session.context(), name),
       "Target " + name + " removed. Its backups stay, and the recovery file opens them.");
 }
@@ -122,8 +115,7 @@ ExitCode RunTargetDefault(Invocation& invocation) {
                      ", keep ", RetentionText(setting->keep.value_or(model::kDefaultRetention)),
                      ".\nTo make a backup now: kvctl cluster backup");
   }
-  return ShowTargetChange(invocation, recovery::SetDefaultTarget(session.context(), setting),
-                          message);
+  return ShowOutcome(invocation, recovery::SetDefaultTarget(session.context(), setting), message);
 }
 
 ExitCode RunRecoveryFile(Invocation& invocation) {
@@ -132,8 +124,8 @@ ExitCode RunRecoveryFile(Invocation& invocation) {
     return invocation.Misused(std::string(valid.message()));
   }
   const Session session(invocation);
-  return ShowTargetChange(invocation, recovery::SaveRecoveryFile(session.context(), path),
-                          "Wrote " + path + ". Keep it outside the cluster.");
+  return ShowOutcome(invocation, recovery::SaveRecoveryFile(session.context(), path),
+                     "Wrote " + path + ". Keep it outside the cluster.");
 }
 
 Command TargetAddCommand() {

@@ -6,7 +6,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "kvctl/cli/settings.h"
 #include "kvctl/cli/text_input.h"
+#include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -53,7 +55,8 @@ absl::Status CheckSshFiles(const restic::Credentials& credentials) {
 
 std::vector<FlagSpec> NewTargetFlags() {
   constexpr auto kString = FlagSpec::Kind::kString;
-  return {{"recovery-file", kString, "FILE", "The file to create or update (required)"},
+  return {{"recovery-file", kString, "FILE",
+           "The file to create or update; required unless `kvctl init` wrote one"},
           {"ssh-key", kString, "FILE", "SFTP: a private key without a passphrase"},
           {"known-hosts", kString, "FILE", "SFTP: the server's keys, as ssh-keyscan prints them"},
           {"s3-cacert", kString, "FILE", "S3: the server's CA, if the hosts do not trust it"}};
@@ -71,13 +74,17 @@ absl::Status CheckRecoveryPath(const std::string& path) {
 absl::StatusOr<recovery::NewTarget> ReadNewTarget(const Invocation& invocation) {
   const auto location = restic::ParseLocation(invocation.arguments()[1]);
   if (!location.ok()) return location.status();
-  if (!invocation.flags().Given("recovery-file")) {
+  const bool named = invocation.flags().Given("recovery-file");
+  const std::string identity = IdentityOf(invocation.flags());
+  if (std::error_code error;
+      !named && (identity.empty() || !std::filesystem::exists(RecoveryFileIn(identity), error))) {
     return absl::InvalidArgumentError(
         "pass --recovery-file FILE: it receives the passwords, without which no backup opens");
   }
   recovery::NewTarget target{.name = invocation.arguments()[0],
                              .location = location->ToString(),
-                             .recovery_file = invocation.flags().String("recovery-file")};
+                             .recovery_file = named ? invocation.flags().String("recovery-file")
+                                                    : RecoveryFileIn(identity)};
   restic::Credentials& given = target.credentials;
   const bool sftp = location->kind == restic::Location::Kind::kSftp;
   const bool s3 = location->kind == restic::Location::Kind::kS3;

@@ -65,6 +65,11 @@ absl::Status NothingCame() {
 
 }  // namespace
 
+std::optional<std::string> AskPassword(const std::string& question,
+                                       const Environment& environment) {
+  return Ask(question, environment);
+}
+
 absl::StatusOr<Credentials> CredentialsOf(const ParsedFlags& flags, const CredentialFlags& names,
                                           const Environment& environment) {
   const std::string& user = flags.String(names.user);

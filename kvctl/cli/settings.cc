@@ -211,8 +211,9 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
   const auto first = ParseWith(command, *globals, words);
   if (!first.ok()) return first;
   auto profile = ChosenProfile(first->String(NameOfGlobal(command, kProfile)), environment);
-  // `login` makes the profile.
-  const bool makes_it = command.name == "login" && absl::IsNotFound(profile.status());
+  // These commands make the profile.
+  const bool makes_it =
+      (command.name == "login" || command.name == "init") && absl::IsNotFound(profile.status());
   if (!profile.ok() && !makes_it) return profile.status();
   if (profile.ok()) {
     KeepPasswordForItsUser(first->String(NameOfGlobal(command, kUser)), &*profile);

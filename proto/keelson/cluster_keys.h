@@ -29,8 +29,22 @@ inline constexpr char kApps[] = "/keelson/apps/";
 inline constexpr char kFiles[] = "/keelson/files/";
 inline constexpr char kExclusive[] = "/keelson/exclusive/";
 inline constexpr char kScheduler[] = "/keelson/scheduler";
+inline constexpr char kMachines[] = "/keelson/machines/";
 // Nothing is stored here. The permission to write exec/APP allows commands in APP's containers.
 inline constexpr char kExec[] = "/keelson/exec/";
+
+// The members open the sealed values `for_hosts` and `for_managers` of these records.
+inline constexpr char kRoutes[] = "/keelson/places/_/routes/";
+inline constexpr char kCertificates[] = "/keelson/places/_/certificates/";
+inline constexpr char kIssuers[] = "/keelson/places/_/issuers/";
+inline constexpr char kWebhooks[] = "/keelson/settings/_/webhooks/";
+
+// These lie below kFiles, which the scheduler leader may write and no agent watches. With a row of
+// their own, members of two versions would disagree on whether a write is permitted.
+inline constexpr char kEvents[] = "/keelson/files/_/events/";
+inline constexpr char kEventCursor[] = "/keelson/files/_/event-cursor";
+inline constexpr char kAlerts[] = "/keelson/files/_/alerts/";
+inline constexpr char kOutbox[] = "/keelson/files/_/outbox/";
 
 // Which hosts may read the keys. A manager reads all keys below kRoot.
 enum class HostReaders {
@@ -73,6 +87,7 @@ inline constexpr Row kTable[] = {
     // Any host may also read one file whose digest it knows.
     {kFiles, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
     {kExec, HostReaders::kManagers, HostWriters::kNone, AppUsers::kNo},
+    {kMachines, HostReaders::kManagers, HostWriters::kNone, AppUsers::kNo},
 };
 
 }  // namespace keelson::cluster_keys

@@ -26,6 +26,13 @@ namespace {
 absl::Status CheckMayDeploy(Node& node, const CallContext& context) {
   const auto& certificate = context.certificate;
   if (certificate != nullptr && certificate->role == kAdminRole) return absl::OkStatus();
+  // The scheduler leader seals the keys of certificates. It can give its host any secret anyway.
+  if (certificate != nullptr && certificate->role == kManagerRole) {
+    const storage::ReadViewPtr view = node.View();
+    const auto leader = view->Get(cluster_keys::kScheduler);
+    if (leader.ok() && *leader != nullptr && (*leader)->value == certificate->name)
+      return absl::OkStatus();
+  }
   if (certificate != nullptr && node.access().enabled()) {
     return CheckCaller(node, context, [](const Judge& judge) {
       return judge.MayWrite(storage::KeyRange::Prefix(cluster_keys::kFiles));

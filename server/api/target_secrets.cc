@@ -5,6 +5,7 @@
 #include "base/json_value.h"
 #include "base/sealed_text.h"
 #include "proto/keelson/backup_targets.h"
+#include "proto/keelson/cluster_keys.h"
 #include "server/node/node.h"
 #include "server/tls/cluster_authority.h"
 #include "storage/mvcc/read_view.h"
@@ -19,6 +20,7 @@ JsonValue SealedFieldOf(std::string_view record, const char* field) {
 }
 
 bool RecordGrants(std::string_view record, const std::string& role, const std::string& name) {
+  if (record.find(name) == std::string_view::npos) return false;
   const auto has = [&](const char* field) {
     return SealedFieldOf(record, field).TextOf("name").starts_with(name);
   };
@@ -33,7 +35,9 @@ bool RecordGrants(std::string_view record, const std::string& role, const std::s
 bool IsTargetSecretFor(const std::string& role, const std::string& name,
                        const storage::ReadView& view) {
   bool found = false;
-  for (const char* prefix : {backup_targets::kTargets, backup_targets::kTests}) {
+  for (const char* prefix :
+       {backup_targets::kTargets, backup_targets::kTests, cluster_keys::kIssuers,
+        cluster_keys::kWebhooks, cluster_keys::kCertificates, cluster_keys::kRoutes}) {
     const auto cursor = view.Range(storage::KeyRange::Prefix(prefix));
     while (cursor.ok() && !found && !(*cursor)->done()) {
       const absl::Status status = (*cursor)->Visit({}, [&](const storage::KeyValueRef& pair) {

@@ -38,7 +38,7 @@ TEST(AppPermissionsTest, AFurtherGrantTakesNothingAway) {
 TEST(AppPermissionsTest, WhatOtherApplicationsNeedStaysUntilTheLastGoes) {
   const Permissions two = With(With({}, "shop", AppAccess::kDeploy), "blog", AppAccess::kView);
   const Permissions taken = PermissionsToRevoke(two, model::AppId("shop"));
-  ASSERT_EQ(taken.size(), 1u);
+  ASSERT_EQ(taken.size(), 2u);
   EXPECT_EQ(taken[0].range, KeyRange::Prefix("/keelson/apps/shop/"));
   const Permissions one = With({}, "shop", AppAccess::kExec);
   EXPECT_EQ(PermissionsToRevoke(one, model::AppId("shop")).size(), one.size());

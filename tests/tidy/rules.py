@@ -19,7 +19,7 @@ OURS = {
     "client": ["base/", "proto/"],
     "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
               "cluster/schedule/", "cluster/control/", "cluster/copies/", "cluster/api/",
-              "cluster/recovery/", "cluster/restic/", "cluster/targets/",
+              "cluster/recovery/", "cluster/restic/", "cluster/setup/", "cluster/targets/",
               # Names of images, logins to registries, Docker's own programs: as hosts have them.
               "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
     "cluster": ["base/", "client/keelson/", "proto/"],
@@ -34,9 +34,11 @@ LAYERS = {
     "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["apply", "peer"],
                ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
-              ["access", "transfer"], ["apps"], ["."]],
-    "cluster": [["model", "net", "restic", "rsync"], ["compose", "content", "engine", "schedule", "targets"],
-                ["agent", "api", "copies"], ["backup", "mirror"], ["control", "drbd"], ["recovery"], ["kvagent"]],
+              ["access", "setup", "transfer"], ["apps"], ["."]],
+    "cluster": [["model", "net", "restic", "rsync", "web"],
+                ["compose", "content", "engine", "haproxy", "schedule", "targets"],
+                ["agent", "api", "copies"], ["backup", "events", "ingress", "jobs", "mirror"],
+                ["control", "drbd"], ["recovery", "setup"], ["kvagent"]],
 }
 
 TESTING = ["bench", "tests"]
@@ -44,7 +46,8 @@ TESTING = ["bench", "tests"]
 # The parts of cluster/ that may reach the operating system. The model, the controllers and the use cases may not.
 CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/content",
                  "cluster/control/adapters", "cluster/engine", "cluster/kvagent", "cluster/net",
-                 "cluster/backup", "cluster/drbd", "cluster/recovery", "cluster/restic", "cluster/targets", "cluster/rsync"]
+                 "cluster/backup", "cluster/drbd", "cluster/recovery", "cluster/restic", "cluster/targets", "cluster/rsync",
+                 "cluster/haproxy", "cluster/ingress", "cluster/setup", "cluster/web"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]
@@ -55,10 +58,10 @@ LIBRARIES = {
     "rocksdb/": ["storage/mvcc", "storage/snapshot", *TESTING],
     "asio": ["server/rpc", "server/peer", "server/loop", "server/kvd", "cluster/net", *TESTING],
     "nghttp2/": ["server/rpc", *TESTING],
-    "openssl/": ["base", "server/tls", "client/keelson/internal", "kvctl", *TESTING],
+    "openssl/": ["base", "server/tls", "client/keelson/internal", "cluster/web", "kvctl", *TESTING],
     "grpcpp/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
     "grpc/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
-    "curl/": ["cluster/engine", "kvctl/cli"],
+    "curl/": ["cluster/engine", "cluster/web", "kvctl/cli"],
     "yaml.h": ["base"],
     "crypt.h": ["server/access"],
     "archive": ["kvctl", "cluster/api"],

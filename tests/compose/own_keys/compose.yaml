@@ -8,6 +8,11 @@ services:
     x-proxy-protocol: true
     x-single-host: false
     x-tolerations: [gpu]
+    x-ports: [shop.test:80]
+    x-canary: true
+  nightly:
+    image: busybox
+    x-schedule: "@daily"
   rare:
     image: busybox
     privileged: true

@@ -1,0 +1,2 @@
+keelson_compile_quickly()
+keelson_library(keelson_events SRCS alerter.cc alerts.cc recorder.cc webhooks.cc DEPS keelson_agent)

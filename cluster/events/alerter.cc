@@ -1,0 +1,92 @@
+#include "cluster/events/alerter.h"
+
+#include "absl/strings/str_cat.h"
+#include "cluster/events/alerts.h"
+#include "cluster/model/codec.h"
+
+namespace keelson::events {
+namespace {
+
+struct OpenAlert {
+  model::StoredEvent event;
+  int64_t revision = 0;
+  model::Millis last_seen = 0;
+};
+using OpenAlerts = std::map<std::string, OpenAlert>;
+
+Alerts ChangedAlerts(const model::ClusterView& view, model::Millis now, OpenAlerts& open) {
+  constexpr model::Millis kQuietBeforeEnd = 60'000;  // A crash loop has calm moments.
+  constexpr model::Millis kRepeatAfter = 3'600'000;
+  Alerts changes = AlertsOf(view, now);
+  for (auto& [id, known] : open) {
+    if (const auto found = changes.find(id); found != changes.end()) {
+      known.last_seen = now;
+      const bool repeats = found->second.occurrence != known.event.occurrence &&
+                           now - known.event.time >= kRepeatAfter;
+      if (!repeats) changes.erase(found);
+    } else if (now - known.last_seen >= kQuietBeforeEnd) {
+      changes[id] = {
+          now, known.event.app, known.event.subject, "the alert has ended", "", known.event.alert,
+          true};
+    }
+  }
+  return changes;
+}
+
+client::Txn AlertTxn(const model::ClusterView& view, const std::string& id,
+                     const model::StoredEvent& event, int64_t revision) {
+  using client::Op;
+  const std::string key = cluster_keys::kAlerts + id;
+  const std::string name = absl::StrCat(model::EventStamp(event.time), "-", id);
+  const std::string text = model::EncodeText(event);
+  client::Txn txn;
+  txn.If(client::Compare::ModRevision(key).Equals(revision))
+      .Then(event.resolved ? Op::Delete(client::KeyRange::Key(key)) : Op::Put(key, text))
+      .Then(Op::Put(model::EventsPrefix(event.app) + name, text));
+  for (const auto& [webhook, record] : view.records().Of<model::Webhook>()) {
+    txn.Then(Op::Put(model::OutboxPrefix(webhook.name) + name, text));
+  }
+  return txn;
+}
+
+OpenAlerts OpenAlertsIn(const client::GetResult& stored, model::Millis now) {
+  OpenAlerts open;
+  for (const client::KeyValue& pair : stored.kvs) {
+    open[pair.key.substr(sizeof cluster_keys::kAlerts - 1)] = {
+        model::DecodeText<model::StoredEvent>(pair.value).value_or(model::StoredEvent()),
+        pair.mod_revision, now};
+  }
+  return open;
+}
+
+}  // namespace
+
+agent::Background RunAlerter(agent::LeaderContext context) {
+  OpenAlerts open;
+  std::optional<int64_t> read_in;  // The leadership for which `open` is that of the store.
+  while (true) {
+    KEELSON_AWAIT(context.Sleep(absl::Seconds(1)));
+    const std::optional<int64_t> fence = context.host.scheduler_fence();
+    if (!fence) continue;
+    if (read_in != fence) {
+      KEELSON_AWAIT_RESULT(
+          stored, context.client.kv().GetAsync(client::KeyRange::Prefix(cluster_keys::kAlerts)));
+      if (!stored.ok()) continue;
+      open = OpenAlertsIn(*stored, context.now());
+      read_in = fence;
+    }
+    const Alerts changes = ChangedAlerts(context.view(), context.now(), open);
+    for (const auto& [id, event] : changes) {
+      KEELSON_AWAIT_RESULT(
+          result, context.Commit(AlertTxn(context.view(), id, event, open[id].revision), *fence));
+      if (!result.ok() || !result->succeeded) {
+        read_in.reset();
+        break;
+      }
+      open[id] = {event, result->header.revision, event.time};
+      if (event.resolved) open.erase(id);
+    }
+  }
+}
+
+}  // namespace keelson::events

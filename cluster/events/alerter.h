@@ -1,0 +1,11 @@
+// Compares the alerts with the stored ones while this agent is the scheduler leader. One
+// transaction stores a change, its event, and its entry for each webhook.
+#pragma once
+
+#include "cluster/agent/leader_context.h"
+
+namespace keelson::events {
+
+agent::Background RunAlerter(agent::LeaderContext context);
+
+}  // namespace keelson::events

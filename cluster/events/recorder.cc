@@ -1,0 +1,167 @@
+#include "cluster/events/recorder.h"
+
+#include <deque>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cluster/model/codec.h"
+#include "cluster/model/event_records.h"
+
+namespace keelson::events {
+namespace {
+
+using client::KeyRange;
+
+// The revision of a change, and its key. One transaction may change many keys.
+using Position = std::pair<int64_t, std::string>;
+
+std::optional<model::StoredEvent> EventOfChange(const client::WatchEvent& change,
+                                                model::Millis now) {
+  using Kind = model::RecordKind;
+  const auto key = model::ParseKey(change.kv.key);
+  if (!key || (key->kind != Kind::kHostLive && key->kind != Kind::kTaskStatus &&
+               key->kind != Kind::kRolloutStatus))
+    return std::nullopt;
+  std::optional<model::AppId> app =
+      key->kind == Kind::kRolloutStatus ? std::optional(key->app) : std::nullopt;
+  const auto read = [&](const std::string* value) {
+    model::ClusterView view;
+    const bool readable = view.Apply(change.kv.key, value, 1).ok();
+    if (!view.tasks_by_app().empty()) app = view.tasks_by_app().begin()->first;
+    return readable ? model::EventOf(view, *key) : std::nullopt;
+  };
+  const auto before = read(change.prev_kv ? &change.prev_kv->value : nullptr);
+  const auto after =
+      read(change.type == client::WatchEvent::Type::kPut ? &change.kv.value : nullptr);
+  if (!after || before == after) return std::nullopt;
+  model::StoredEvent event = model::TextOf(*after);
+  event.time = now;
+  event.app = app;
+  return event;
+}
+
+// Follows one prefix during one leadership.
+class Recorder {
+ public:
+  Recorder(const agent::LeaderContext& context, int64_t fence, const char* prefix)
+      : context_(context),
+        fence_(fence),
+        prefix_(prefix),
+        cursor_key_(cluster_keys::kEventCursor + prefix_) {
+    scope_.Spawn(Run());
+  }
+
+ private:
+  agent::Background Run() {
+    for (bool compacted = false;;) {
+      KEELSON_AWAIT_RESULT(stored, context_.client.kv().GetAsync(KeyRange::Key(cursor_key_)));
+      if (stored.ok()) Begin(*stored, std::exchange(compacted, false));
+      for (bool follows = stored.ok(); follows;) {
+        while (follows && (!pending_.empty() || cursor_revision_ == 0)) {
+          KEELSON_AWAIT_RESULT(result, context_.Commit(TakeBatch(), fence_));
+          follows = result.ok() && result->succeeded;
+          if (follows) cursor_revision_ = result->header.revision;
+        }
+        if (!follows) break;
+        KEELSON_AWAIT_RESULT(batch, watcher_->NextAsync());
+        follows = batch.ok();
+        compacted = watcher_->compact_revision() != 0;
+        if (follows) Add(*batch);
+      }
+      KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
+    }
+  }
+
+  void Begin(const client::GetResult& stored, bool compacted) {
+    pending_.clear();
+    cursor_revision_ = stored.kvs.empty() ? 0 : stored.kvs[0].mod_revision;
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(stored.kvs.empty() ? "" : stored.kvs[0].value, absl::MaxSplits(' ', 1));
+    cursor_.second = parts.second;
+    if (!absl::SimpleAtoi(parts.first, &cursor_.first)) cursor_ = {fence_, ""};
+    if (compacted) cursor_ = {watcher_->compact_revision() + 1, ""};
+    watcher_ =
+        context_.client.Watch({{KeyRange::Prefix(prefix_), cursor_.first}}, {.prev_kv = true});
+  }
+
+  void Add(const client::WatchBatch& batch) {
+    for (const client::WatchEvent& change : batch.events) {
+      const Position position(change.kv.mod_revision, change.kv.key);
+      auto event = position > cursor_ ? EventOfChange(change, context_.now()) : std::nullopt;
+      if (event) pending_[position] = *std::move(event);
+    }
+  }
+
+  client::Txn TakeBatch() {
+    constexpr int kBatch = 50;
+    client::Txn txn;
+    for (int i = 0; i < kBatch && !pending_.empty(); ++i) {
+      const auto entry = pending_.extract(pending_.begin());
+      const model::StoredEvent& event = entry.mapped();
+      cursor_ = entry.key();
+      txn.Then(client::Op::Put(
+          absl::StrCat(model::EventsPrefix(event.app), model::EventStamp(event.time), "-",
+                       absl::Dec(cursor_.first, absl::kZeroPad14), "-", cursor_revision_, "-", i),
+          model::EncodeText(event)));
+    }
+    txn.If(client::Compare::ModRevision(cursor_key_).Equals(cursor_revision_))
+        .Then(client::Op::Put(cursor_key_, absl::StrCat(cursor_.first, " ", cursor_.second)));
+    return txn;
+  }
+
+  const agent::LeaderContext& context_;
+  const int64_t fence_;
+  const std::string prefix_;
+  const std::string cursor_key_;
+  Position cursor_;  // Of the last stored event.
+  int64_t cursor_revision_ = 0;
+  std::map<Position, model::StoredEvent> pending_;
+  std::unique_ptr<client::Watcher> watcher_;
+  agent::Scope scope_;
+};
+
+// The keys below `root` are GROUP/STAMP... Each group keeps its newest ones.
+agent::Background Prune(const agent::LeaderContext& context, std::string root, absl::Duration age,
+                        int64_t count) {
+  const client::Kv kv = context.client.kv();
+  for (std::string from = root; context.host.scheduler_fence();) {
+    KEELSON_AWAIT_RESULT(first, kv.GetAsync(KeyRange::Between(from, client::PrefixEnd(root)),
+                                            {.limit = 1, .keys_only = true}));
+    if (!first.ok() || first->kvs.empty()) break;
+    const std::string key = first->kvs[0].key;
+    const std::string group = key.substr(0, key.find('/', root.size())) + "/";
+    from = client::PrefixEnd(group);
+    KEELSON_AWAIT_RESULT(all, kv.GetAsync(KeyRange::Prefix(group), {.keys_only = true}));
+    if (!all.ok()) break;
+    std::string end = group + model::EventStamp(context.now() - absl::ToInt64Milliseconds(age));
+    if (std::ssize(all->kvs) > count) end = std::max(end, (all->kvs.end() - count)->key);
+    if (key < end) KEELSON_AWAIT(kv.DeleteAsync(KeyRange::Between(group, end)));
+  }
+}
+
+}  // namespace
+
+agent::Background RunRecorder(agent::LeaderContext context) {
+  std::deque<Recorder> recorders;
+  for (std::optional<int64_t> fence;;) {
+    KEELSON_AWAIT(context.Sleep(absl::Milliseconds(500)));
+    if (std::exchange(fence, context.host.scheduler_fence()) == context.host.scheduler_fence())
+      continue;
+    recorders.clear();
+    if (!fence) continue;
+    recorders.emplace_back(context, *fence, cluster_keys::kHosts);
+    recorders.emplace_back(context, *fence, cluster_keys::kApps);
+  }
+}
+
+agent::Background RunPruner(agent::LeaderContext context) {
+  agent::Scope scope;
+  while (true) {
+    KEELSON_AWAIT(context.Sleep(absl::Minutes(10)));
+    scope.Spawn(Prune(context, cluster_keys::kEvents, absl::Hours(7 * 24), 100'000));
+    scope.Spawn(Prune(context, cluster_keys::kOutbox, absl::Hours(24), 1000));
+  }
+}
+
+}  // namespace keelson::events

@@ -1,0 +1,18 @@
+// Delivers the waiting alerts while this agent is the scheduler leader: in order, at least once.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "cluster/agent/leader_context.h"
+#include "cluster/model/event_records.h"
+
+namespace keelson::events {
+
+// Posts JSON. InvalidArgument means that the receiver refuses this body, so it is not sent again.
+using Post = std::function<client::Future<client::Done>(const model::Webhook& webhook,
+                                                        const std::string& body)>;
+
+agent::Background RunWebhooks(agent::LeaderContext context, Post post);
+
+}  // namespace keelson::events

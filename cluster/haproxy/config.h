@@ -1,0 +1,59 @@
+// What HAProxy is to serve, and the text of its files. This part has no effect.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/model/route_spec.h"
+
+namespace keelson::haproxy {
+
+struct Server {
+  std::string address = {};  // IPv4
+  int64_t port = 0;
+  bool http2 = false;
+  int64_t weight = 1;  // From 0 to 256.
+
+  std::string name() const;
+  // What follows the name in the configuration, and in the command `add server`.
+  std::string Settings() const;
+  friend bool operator==(const Server&, const Server&) = default;
+};
+
+struct Backend {
+  model::RouteSpec route = {};
+  bool needs_login = false;  // If the route has no users then, every client is refused.
+  std::vector<Server> servers = {};
+};
+
+using Map = std::map<std::string, std::string>;
+
+struct Desired {
+  std::vector<Backend> backends = {};  // REQUIRES: model::FaultOf finds nothing in their routes.
+  Map certificates = {};               // By domain name: the chain and the key.
+  Map thumbprints = {};                // By domain name, for the challenges of ACME.
+};
+
+inline constexpr char kHttpsMap[] = "https.map";
+
+// The names that HAProxy knows things by. It points into a Desired.
+struct Layout {
+  std::map<std::string, const Backend*> backends = {};  // A spare one is null.
+  std::map<std::string, Map> maps = {};                 // By file.
+  Map certificates = {};                                // By file: the domain name.
+};
+
+// `assigned` is the running kHttpsMap: a route keeps its backend. `spares` is their present number.
+Layout LayOut(const Desired& desired, const Map& assigned, size_t spares);
+
+struct Site {
+  std::string directory = {};  // Has all files.
+  bool ipv6 = false;
+};
+
+// Changes if and only if the layout needs a reload. The running process reports its own.
+std::string FrameId(const Layout& layout, const Site& site);
+std::string ConfigText(const Layout& layout, const Site& site);
+
+}  // namespace keelson::haproxy

@@ -1,0 +1,87 @@
+#include "cluster/ingress/canaries.h"
+
+#include "absl/strings/str_cat.h"
+#include "cluster/model/spec_hash.h"
+
+namespace keelson::ingress {
+namespace {
+
+using model::Canary;
+
+// Whether ready containers of two different kinds serve it, one of them that of `document_hash`.
+bool RunsSideBySide(const model::ClusterView& view, const model::ServiceId& service,
+                    const std::string& document_hash) {
+  std::set<std::string> kinds;
+  bool has_new = false;
+  for (const auto* const entry : view.TasksOf(service.app)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || task.allocation->slot.service != service || !task.status ||
+        !task.status->ready())
+      continue;
+    kinds.insert(task.allocation->document_hash);
+    has_new |= task.allocation->document_hash.starts_with(document_hash);
+  }
+  return has_new && kinds.size() > 1;
+}
+
+Canary Judged(const model::ClusterView& view, const std::string& name, Canary canary,
+              const model::CanarySpec& spec, model::Millis now) {
+  constexpr int64_t kMinErrors = 3;
+  constexpr int64_t kMinErrorsEarly = 10;  // Many looks at few requests would fail good releases.
+  model::CanaryCounts sum;
+  for (const auto& [host, report] : view.records().Of<model::IngressReport>()) {
+    const auto found = report.canaries.find(name);
+    if (found == report.canaries.end() || found->second.started != canary.started) continue;
+    sum.new_requests += found->second.new_requests;
+    sum.new_errors += found->second.new_errors;
+    sum.old_requests += found->second.old_requests;
+    sum.old_errors += found->second.old_errors;
+  }
+  const auto percent = [](int64_t part, int64_t all) {
+    return 100.0 * static_cast<double>(part) / static_cast<double>(std::max<int64_t>(all, 1));
+  };
+  const bool ended = absl::Milliseconds(now - canary.started) >= spec.duration;
+  const double before = percent(sum.old_errors, sum.old_requests) * (ended ? 1 : 2);
+  const bool worse =
+      sum.new_errors >= (ended ? kMinErrors : kMinErrorsEarly) &&
+      percent(sum.new_errors, sum.new_requests) > before + static_cast<double>(spec.tolerance);
+  if (!ended && !worse) return canary;
+  canary.state = worse ? Canary::State::kFailed : Canary::State::kPassed;
+  canary.message =
+      absl::StrCat(sum.new_errors, " of ", sum.new_requests, " requests to the canary failed, and ",
+                   sum.old_errors, " of ", sum.old_requests, " to the former release");
+  return canary;
+}
+
+}  // namespace
+
+std::map<std::string, std::optional<Canary>> DecideCanaries(const model::ClusterView& view,
+                                                            model::Millis now) {
+  std::map<std::string, std::optional<Canary>> changes;
+  for (const auto& [key, canary] : view.records().Of<Canary>()) {
+    const auto app = view.apps().find(canary.app);
+    const auto status = app != view.apps().end() ? app->second.status : std::nullopt;
+    if (!status || status->release != canary.release || status->attempt != canary.attempt)
+      changes[key.name];
+  }
+  for (const auto& [id, app] : view.apps()) {
+    const model::Release* const release = ActiveReleaseOf(app);
+    if (release == nullptr || !app.status || app.status->good == release->number) continue;
+    for (const auto& [service, spec] : release->application.services) {
+      const std::string name = model::ServiceId{id, service}.ToString();
+      const std::optional<model::CanarySpec>& settings = spec->canary;
+      if (!settings || changes.contains(name)) continue;
+      const Canary* const stored = view.records().Find<Canary>({name});
+      if (stored == nullptr &&
+          RunsSideBySide(view, {id, service}, DocumentHash(spec, release->application))) {
+        changes[name] = Canary{id, release->number, app.status->attempt, now};
+      }
+      if (stored == nullptr || stored->state != Canary::State::kRunning) continue;
+      if (const Canary next = Judged(view, name, *stored, *settings, now); next != *stored)
+        changes[name] = next;
+    }
+  }
+  return changes;
+}
+
+}  // namespace keelson::ingress

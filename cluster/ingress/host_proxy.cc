@@ -1,0 +1,186 @@
+#include "cluster/ingress/host_proxy.h"
+
+#include <filesystem>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/atomic_file.h"
+#include "base/files.h"
+#include "base/sha256.h"
+#include "base/try.h"
+#include "cluster/model/codec.h"
+#include "cluster/targets/definition.h"
+#include "cluster/web/x509.h"
+
+namespace keelson::ingress {
+namespace {
+
+std::string PlanPath(const HostProxy::Options& options) {
+  return options.data_directory + "/ingress.json";
+}
+std::string ProxyDirectory(const HostProxy::Options& options) {
+  return std::filesystem::absolute(options.run_directory + "/ingress");
+}
+
+// The opened values lie in the run directory, so an agent that restarts needs no store for them.
+class OpenedValues {
+ public:
+  OpenedValues(client::Kv kv, std::string directory)
+      : kv_(std::move(kv)), directory_(std::move(directory)) {}
+
+  enum class Kind { kUsers, kCertificate };
+  // If the value cannot be opened, this returns no users, or the former certificate.
+  std::string Get(Kind kind, const std::string& name, const model::SealedValue& sealed) {
+    Sha256 digest;
+    digest.Add(absl::StrCat(kind == Kind::kUsers, name));
+    const std::string& path =
+        *used_.insert(directory_ + "/" + absl::BytesToHexString(digest.Finish())).first;
+    const std::pair<std::string, std::string> kept =
+        absl::StrSplit(ReadFileContent(path).value_or(""), absl::MaxSplits('\n', 1));
+    if (kept.first == sealed.name) return kept.second;
+    // Each further call would wait for the store again.
+    const bool is_down = absl::IsUnavailable(status_) || absl::IsDeadlineExceeded(status_);
+    const absl::StatusOr<std::string> text = is_down ? status_ : Open(kind, sealed, path);
+    if (!text.ok() && !is_down)
+      status_ = {text.status().code(),
+                 absl::StrCat("cannot open a secret of ", name, ": ", text.status().message())};
+    return text.value_or(kind == Kind::kUsers ? "" : kept.second);
+  }
+
+  // Deletes the values that were not asked for, and returns the last error.
+  absl::Status Finish() const {
+    std::error_code ignored;
+    for (const auto& file : std::filesystem::directory_iterator(directory_, ignored)) {
+      if (!used_.contains(file.path())) std::filesystem::remove(file, ignored);
+    }
+    return status_;
+  }
+
+ private:
+  absl::StatusOr<std::string> Open(Kind kind, const model::SealedValue& sealed,
+                                   const std::string& path) const {
+    std::string text;
+    KEELSON_TRY(targets::OpenValue(kv_, sealed, &text));
+    if (kind == Kind::kCertificate) {
+      KEELSON_TRY_VALUE(bundle, web::ReadBundle(text));
+      text = bundle.pem;
+    }
+    KEELSON_TRY(CreatePrivateDirectory(directory_));
+    KEELSON_TRY(
+        WriteFileAtomically(path, absl::StrCat(sealed.name, "\n", text), {.durable = false}));
+    return text;
+  }
+
+  const client::Kv kv_;
+  const std::string directory_;
+  std::set<std::string> used_;
+  absl::Status status_;
+};
+
+absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& plan,
+                                       const HostProxy::Options& options) {
+  if (plan.routes.empty()) {
+    KEELSON_TRY(RemoveProxy(options));
+    return haproxy::Traffic();
+  }
+  KEELSON_TRY(CreatePrivateDirectory(ProxyDirectory(options)));
+  OpenedValues values(kv, ProxyDirectory(options) + "/opened");
+  haproxy::Desired desired{.thumbprints = plan.thumbprints};
+  absl::Status status;
+  for (const auto& [record, servers, canaries] : plan.routes) {
+    haproxy::Backend backend{record.spec, !record.users_digest.empty(), servers};
+    if (record.for_hosts) {
+      backend.route.users = absl::StrSplit(
+          values.Get(OpenedValues::Kind::kUsers, record.spec.name(), *record.for_hosts), '\n',
+          absl::SkipEmpty());
+    }
+    if (const auto fault = model::FaultOf(backend.route)) {
+      status = absl::InvalidArgumentError("a route is not valid: " + *fault);
+      backend = {{record.spec.host, record.spec.path, 1}, true};
+    }
+    if (!model::FaultOf(backend.route)) desired.backends.push_back(std::move(backend));
+  }
+  for (const auto& [name, sealed] : plan.certificates) {
+    std::string pem = values.Get(OpenedValues::Kind::kCertificate, name, sealed);
+    if (!pem.empty()) desired.certificates[name] = std::move(pem);
+  }
+  status.Update(values.Finish());
+  auto traffic = haproxy::Apply(desired, ProxyDirectory(options));
+  // A full disk is reported elsewhere, and must not stop the proxy.
+  if (const std::string text = ToJson(plan);
+      ReadFileContent(PlanPath(options)).value_or("") != text) {
+    WriteFileAtomically(PlanPath(options), text, {.temporary_suffix = ".new", .durable = false})
+        .IgnoreError();
+  }
+  if (traffic.ok()) KEELSON_TRY(status);
+  return traffic;
+}
+
+}  // namespace
+
+absl::Status RemoveProxy(const HostProxy::Options& options) {
+  std::error_code ignored;
+  std::filesystem::remove(PlanPath(options), ignored);
+  return haproxy::Apply({}, ProxyDirectory(options)).status();
+}
+
+HostProxy::HostProxy(const client::Client& client, agent::Host& host, Options options)
+    : client_(client), loop_(client), host_(host), options_(std::move(options)), worker_(loop_, 1) {
+  if (auto saved = ReadHostPlan(ReadFileContent(PlanPath(options_)).value_or("")); saved.ok())
+    plan_ = *std::move(saved);
+}
+
+void HostProxy::Start() { scope_.Spawn(RepeatForever()); }
+
+void HostProxy::OnViewChanged() {
+  changed_ = true;
+  if (!std::exchange(applying_, true)) scope_.Spawn(ApplyUntilCurrent());
+}
+
+// This restarts a proxy that has died, and measures the canaries.
+agent::Background HostProxy::RepeatForever() {
+  while (true) {
+    // The saved plan may be older than the running proxy, so the store gets a moment to respond.
+    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(1)));
+    repeats_ = report_.error || (plan_ && !plan_->routes.empty());
+    OnViewChanged();
+  }
+}
+
+agent::Background HostProxy::ApplyUntilCurrent() {
+  while (std::exchange(changed_, false)) {
+    const model::ClusterView& view = host_.cache().view();
+    const bool trusted = host_.cache().is_complete() && !host_.is_settling();
+    if (!trusted && !plan_) break;
+    const HostPlan plan = trusted ? PlanFor(view, options_.host) : plan_.value_or(HostPlan());
+    const int64_t store_revision = view.revision();
+    const int64_t revision = trusted ? IngressRevisionOf(view) : 0;
+    if (std::exchange(repeats_, false) || plan != plan_ || revision != report_.revision) {
+      const auto serve = [this, kv = client_.kv(), plan] { return Serve(kv, plan, options_); };
+      KEELSON_AWAIT_RESULT(result, worker_.Run(serve));
+      plan_ = plan;
+      Report(plan, revision, result);
+    }
+    if (trusted) applied_ = store_revision;
+    if (!plan.routes.empty()) KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(20)));
+  }
+  applying_ = false;
+}
+
+void HostProxy::Report(const HostPlan& plan, int64_t revision,
+                       const absl::StatusOr<haproxy::Traffic>& result) {
+  const auto error =
+      result.ok() ? std::nullopt : std::optional(std::string(result.status().message()));
+  if (error && error != report_.error) options_.log.Warn("can't serve the routes", result.status());
+  report_.error = error;
+  report_.revision = revision;
+  const model::ClusterView& view = host_.cache().view();
+  if (result.ok())
+    CountCanaries(view, plan, std::exchange(traffic_, *result), *result, &report_.canaries);
+  const std::string key = model::KeyFor<model::IngressReport>({.scope = options_.host});
+  if (!plan.routes.empty()) return host_.publisher().Set(key, model::EncodeText(report_));
+  if (view.RevisionOf(key) != 0) host_.publisher().Set(key, std::nullopt);
+}
+
+}  // namespace keelson::ingress

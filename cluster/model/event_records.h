@@ -1,0 +1,54 @@
+// Stored events, alerts and webhooks. cluster/events/README.md describes the protocol.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cluster/model/event.h"
+#include "cluster/model/ingress_records.h"
+
+namespace keelson::model {
+
+struct StoredEvent {
+  Millis time = 0;
+  std::optional<AppId> app = {};
+  std::string subject = {};  // "shop/web/1 on h2", "host h3" or "application shop"
+  std::string what = {};
+  std::string why = {};
+  std::string alert = {};  // The kind of the alert that begins or ends, such as "host-lost".
+  bool resolved = false;
+  std::string occurrence = {};  // Tells one failure of a job or a backup from the next.
+};
+void Describe(Fields<StoredEvent>& field);
+
+// Has neither a time nor an application.
+StoredEvent TextOf(const Event& event);
+
+// The keys of one application's events, or of those of the cluster. They continue with EventStamp.
+std::string EventsPrefix(const std::optional<AppId>& app);
+// Stamps sort as their times do.
+std::string EventStamp(Millis time);
+
+// By the webhook's name. Admins write it.
+struct Webhook {
+  static constexpr const char* kKeys = cluster_keys::kWebhooks;
+
+  std::string host = {};          // Of the URL, whose other parts may be secret.
+  SealedValue for_managers = {};  // The URL.
+};
+void Describe(Fields<Webhook>& field);
+
+// By the same name. The scheduler leader writes it after each attempt.
+struct WebhookStatus {
+  static constexpr char kKeys[] = "/keelson/places/_/webhooks/";
+
+  Millis attempted = 0;
+  int64_t failures = 0;  // In a row.
+  std::optional<std::string> error = {};
+};
+void Describe(Fields<WebhookStatus>& field);
+
+// The keys of the events that wait for a webhook. They continue with EventStamp.
+std::string OutboxPrefix(const std::string& webhook);
+
+}  // namespace keelson::model

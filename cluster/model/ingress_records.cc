@@ -1,0 +1,77 @@
+#include "cluster/model/ingress_records.h"
+
+#include "cluster/model/codec.h"
+
+namespace keelson::model {
+
+void Describe(Fields<IngressSetting>& field) {
+  field("labels", &IngressSetting::labels, kAlways);
+  field("acme_url", &IngressSetting::acme_url, kAlways);
+  field("acme_email", &IngressSetting::acme_email);
+  field("acme_ca", &IngressSetting::acme_ca);
+  field("probe", &IngressSetting::probe, kAlways);
+}
+
+void Describe(Fields<Route>& field) {
+  field("app", &Route::app, kRequired);
+  field("service", &Route::service, kRequired);
+  field("spec", &Route::spec, kRequired);
+  field("users_digest", &Route::users_digest);
+  field("for_hosts", &Route::for_hosts);
+}
+
+std::span<const std::string_view> NamesOf(Certificate::Source) {
+  static constexpr std::string_view kNames[] = {"acme", "cluster", "user"};
+  return kNames;
+}
+
+void Describe(Fields<Certificate>& field) {
+  field("source", &Certificate::source, kRequired);
+  field("for_hosts", &Certificate::for_hosts);
+  field("issuer", &Certificate::issuer);
+  field("acme_url", &Certificate::acme_url);
+  field("begins", &Certificate::begins);
+  field("expires", &Certificate::expires);
+  field("renew", &Certificate::renew);
+  field("error", &Certificate::error);
+  field("orders", &Certificate::orders);
+  field("retry_at", &Certificate::retry_at);
+  field("order_server", &Certificate::order_server);
+  field("order", &Certificate::order);
+  field("for_managers", &Certificate::for_managers);
+}
+
+void Describe(Fields<Issuer>& field) {
+  field("public", &Issuer::public_part, kRequired);
+  field("for_managers", &Issuer::for_managers, kRequired);
+}
+
+std::span<const std::string_view> NamesOf(Canary::State) {
+  static constexpr std::string_view kNames[] = {"running", "passed", "failed"};
+  return kNames;
+}
+
+void Describe(Fields<Canary>& field) {
+  field("app", &Canary::app, kRequired);
+  field("release", &Canary::release);
+  field("attempt", &Canary::attempt);
+  field("started", &Canary::started);
+  field("state", &Canary::state, kRequired);
+  field("message", &Canary::message);
+}
+
+void Describe(Fields<CanaryCounts>& field) {
+  field("started", &CanaryCounts::started);
+  field("new_requests", &CanaryCounts::new_requests);
+  field("new_errors", &CanaryCounts::new_errors);
+  field("old_requests", &CanaryCounts::old_requests);
+  field("old_errors", &CanaryCounts::old_errors);
+}
+
+void Describe(Fields<IngressReport>& field) {
+  field("revision", &IngressReport::revision);
+  field("error", &IngressReport::error);
+  field("canaries", &IngressReport::canaries);
+}
+
+}  // namespace keelson::model

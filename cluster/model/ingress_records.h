@@ -1,0 +1,118 @@
+// The records of routes and certificates. cluster/ingress/README.md describes the protocol.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cluster/model/backup_target.h"
+#include "cluster/model/route_spec.h"
+#include "proto/keelson/cluster_keys.h"
+
+namespace keelson::model {
+
+void Describe(Fields<SealedValue>& field);
+
+// One record, which admins write.
+struct IngressSetting {
+  static constexpr char kKeys[] = "/keelson/settings/_/ingress";
+
+  bool labels = false;  // The labels of Traefik and VIRTUAL_HOST make routes.
+  std::string acme_url = "https://acme-v02.api.letsencrypt.org/directory";
+  std::string acme_email = {};
+  std::string acme_ca = {};  // PEM: the CA of the ACME server itself, if the hosts do not trust it.
+  bool probe = true;         // Before an order, the name must lead to the cluster.
+  Origin origin = {};
+};
+void Describe(Fields<IngressSetting>& field);
+
+// By RouteSpec::name(). The scheduler leader writes it, and so decides the owner.
+struct Route {
+  static constexpr const char* kKeys = cluster_keys::kRoutes;
+
+  AppId app = {};
+  std::string service = {};
+  RouteSpec spec = {};                        // Without its users.
+  std::string users_digest = {};              // Empty if it has none.
+  std::optional<SealedValue> for_hosts = {};  // The users, one on each line.
+  friend bool operator==(const Route&, const Route&) = default;
+};
+void Describe(Fields<Route>& field);
+
+// By the domain name, which begins with "*." only if a user has added the certificate.
+struct Certificate {
+  static constexpr const char* kKeys = cluster_keys::kCertificates;
+  enum class Source { kAcme, kCluster, kUser };
+
+  Source source = Source::kAcme;
+  std::optional<SealedValue> for_hosts = {};  // PEM: the chain, and then the key.
+  std::string issuer = {};
+  std::string acme_url = {};  // Of the server that has issued it.
+  Millis begins = 0;
+  Millis expires = 0;
+  bool renew = false;  // A user wants a new one now.
+
+  // The attempts to get the next one.
+  std::optional<std::string> error = {};
+  int64_t orders = 0;  // Since the last success. An order is counted before it is sent.
+  Millis retry_at = 0;
+  std::string order_server = {};                 // The ACME server of these attempts.
+  std::optional<std::string> order = {};         // The URL of the open order.
+  std::optional<SealedValue> for_managers = {};  // The key of that order.
+
+  Millis renews() const { return expires - (expires - begins) / 3; }
+};
+std::span<const std::string_view> NamesOf(Certificate::Source);
+void Describe(Fields<Certificate>& field);
+
+// The scheduler leader creates each of the two when it is first needed.
+struct Issuer {
+  static constexpr const char* kKeys = cluster_keys::kIssuers;
+  static constexpr char kAcme[] = "acme";
+  static constexpr char kCluster[] = "cluster";
+
+  std::string public_part = {};   // The thumbprint of the account's key, or the CA's certificate.
+  SealedValue for_managers = {};  // The key.
+};
+void Describe(Fields<Issuer>& field);
+
+// By APP/SERVICE. The scheduler leader writes it, and the rollout waits for its verdict.
+struct Canary {
+  static constexpr char kKeys[] = "/keelson/places/_/canaries/";
+  enum class State { kRunning, kPassed, kFailed };
+
+  AppId app = {};
+  int64_t release = 0;
+  int64_t attempt = 0;
+  Millis started = 0;
+  State state = State::kRunning;
+  std::string message = {};
+
+  std::set<AppId> apps() const { return {app}; }
+  friend bool operator==(const Canary&, const Canary&) = default;
+};
+std::span<const std::string_view> NamesOf(Canary::State);
+void Describe(Fields<Canary>& field);
+
+struct CanaryCounts {
+  Millis started = 0;  // Of the Canary that they belong to.
+  int64_t new_requests = 0;
+  int64_t new_errors = 0;
+  int64_t old_requests = 0;
+  int64_t old_errors = 0;
+  friend bool operator==(const CanaryCounts&, const CanaryCounts&) = default;
+};
+void Describe(Fields<CanaryCounts>& field);
+
+// Each host writes it while the cluster has a route.
+struct IngressReport {
+  static constexpr char kKeys[] = "/keelson/hosts/*/ingress";
+
+  int64_t revision = 0;  // Of the newest route or certificate that the host has tried to apply.
+  std::optional<std::string> error = {};
+  std::map<std::string, CanaryCounts> canaries = {};
+};
+void Describe(Fields<IngressReport>& field);
+
+}  // namespace keelson::model

@@ -1,0 +1,153 @@
+#include "cluster/model/route_health.h"
+
+#include <algorithm>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/sha256.h"
+#include "cluster/model/task_health.h"
+
+namespace keelson::model {
+namespace {
+
+using RouteTrouble = RouteProblem::Kind;
+
+std::optional<RouteProblem> ProblemOfRecord(const ClusterView& view, Route wanted) {
+  const Route* const stored = view.records().Find<Route>({wanted.spec.name()});
+  if (const PortClaim* const claim = ClaimOfWebPorts(view); claim != nullptr && stored == nullptr) {
+    return RouteProblem{RouteTrouble::kBroken,
+                        "the application " + claim->app.str() + " publishes port 80 or 443"};
+  }
+  if (stored != nullptr && stored->app != wanted.app) {
+    return RouteProblem{RouteTrouble::kBroken,
+                        "the route belongs to the application " + stored->app.str()};
+  }
+  if (stored != nullptr) wanted.for_hosts = stored->for_hosts;
+  if (stored != nullptr && *stored == wanted) return std::nullopt;
+  return RouteProblem{RouteTrouble::kPending, "the scheduler has not published the route yet"};
+}
+
+std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t revision) {
+  std::optional<RouteProblem> pending;
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live) continue;
+    const auto* const report = view.records().Find<IngressReport>({.scope = name});
+    if (report == nullptr || report->revision < revision) {
+      pending = {RouteTrouble::kPending, "the agent of " + name + " has not applied the route yet"};
+    } else if (report->error) {
+      return RouteProblem{RouteTrouble::kBroken,
+                          absl::StrCat("the proxy of ", name, " fails: ", *report->error)};
+    }
+  }
+  return pending;
+}
+
+std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route& route,
+                                           Millis now) {
+  if (auto problem = ProblemOfRecord(view, route)) return problem;
+  const std::string certificate = CertificateNameFor(view, route.spec.host);
+  const int64_t revision = std::max(view.RevisionOf(KeyFor<Route>({route.spec.name()})),
+                                    view.RevisionOf(KeyFor<Certificate>({certificate})));
+  auto proxies = ProblemOfProxies(view, revision);
+  auto tls = route.spec.uses_tls()
+                 ? ProblemOfCertificate(view.records().Find<Certificate>({certificate}), now)
+                 : std::nullopt;
+  if (proxies &&
+      (!tls || proxies->kind == RouteTrouble::kBroken || tls->kind == RouteTrouble::kWarning))
+    return proxies;
+  const auto serves = [&](const auto* task) {
+    return task->second.slot()->service.name == route.service &&
+           IsServing(view, task->first, task->second);
+  };
+  if (tls || std::ranges::any_of(view.TasksOf(route.app), serves)) return tls;
+  return RouteProblem{RouteTrouble::kWarning,
+                      route.service + " has no ready container, so the response is 503"};
+}
+
+}  // namespace
+
+IngressSetting IngressSettingOf(const ClusterView& view) {
+  const auto* const setting = view.records().Find<IngressSetting>({});
+  return setting != nullptr ? *setting : IngressSetting();
+}
+
+std::set<std::string> TlsNamesOf(const ClusterView& view) {
+  std::set<std::string> names;
+  for (const auto& [name, route] : view.records().Of<Route>()) {
+    if (route.spec.uses_tls() && IsDomainName(route.spec.host)) names.insert(route.spec.host);
+  }
+  return names;
+}
+
+std::string CertificateNameFor(const ClusterView& view, const std::string& host) {
+  const auto* const own = view.records().Find<Certificate>({host});
+  if (own != nullptr && own->source == Certificate::Source::kUser) return host;
+  const std::string wildcard = "*." + host.substr(host.find('.') + 1);
+  return view.records().Find<Certificate>({wildcard}) != nullptr ? wildcard : host;
+}
+
+const PortClaim* ClaimOfWebPorts(const ClusterView& view) {
+  for (const auto& [port, claim] : view.resources().ports()) {
+    if (port.id.protocol == "tcp" && (port.id.number == 80 || port.id.number == 443)) return &claim;
+  }
+  return nullptr;
+}
+
+Route RouteRecordOf(const ServiceId& service, RouteSpec spec) {
+  const std::vector<std::string> users = std::exchange(spec.users, {});
+  Route route{service.app, service.name, std::move(spec)};
+  if (users.empty()) return route;
+  Sha256 digest;
+  digest.Add(absl::StrJoin(users, "\n"));
+  route.users_digest = absl::BytesToHexString(digest.Finish());
+  return route;
+}
+
+std::optional<RouteProblem> ProblemOfCertificate(const Certificate* certificate, Millis now) {
+  if (certificate == nullptr || (!certificate->for_hosts && !certificate->error)) {
+    return RouteProblem{RouteTrouble::kPending, "the certificate is being ordered"};
+  }
+  const auto text = [](Millis time) {
+    return absl::FormatTime("%Y-%m-%d %H:%M UTC", absl::FromUnixMillis(time), absl::UTCTimeZone());
+  };
+  std::string cause = certificate->error.value_or("no renewal has been tried");
+  if (certificate->error)
+    absl::StrAppend(&cause, " (next attempt: ", text(certificate->retry_at), ")");
+  if (certificate->source == Certificate::Source::kUser) cause = "replace it with `kvctl cert add`";
+  if (!certificate->for_hosts)
+    return RouteProblem{RouteTrouble::kBroken, "there is no certificate: " + cause};
+  const Millis left = certificate->expires - now;
+  const Millis warning =
+      std::min<Millis>((certificate->expires - certificate->begins) / 4, 21 * 86'400'000LL);
+  if (left > warning && !certificate->error) return std::nullopt;
+  return RouteProblem{left > 0 ? RouteTrouble::kWarning : RouteTrouble::kBroken,
+                      absl::StrCat("the certificate ", left > 0 ? "expires" : "expired", " on ",
+                                   text(certificate->expires), "; ", cause)};
+}
+
+const Release* ActiveReleaseOf(const AppView& app) {
+  using Step = RolloutStatus::Step;
+  if (!app.desired || !app.status) return nullptr;
+  const bool back = app.status->step == Step::kRollingBack || app.status->step == Step::kRolledBack;
+  const auto found = app.releases.find(back ? app.status->good.value_or(0) : app.status->release);
+  return found != app.releases.end() ? &found->second : nullptr;
+}
+
+std::vector<RouteState> RouteStatesOf(const ClusterView& view, const std::optional<AppId>& only,
+                                      Millis now) {
+  std::vector<RouteState> states;
+  for (const auto& [id, app] : view.apps()) {
+    const Release* const release = ActiveReleaseOf(app);
+    if (release == nullptr || (only && id != *only)) continue;
+    for (const auto& [name, service] : release->application.services) {
+      for (const RouteSpec& spec : service->routes) {
+        const Route route = RouteRecordOf({id, name}, spec);
+        states.push_back({route, ProblemOfRoute(view, route, now)});
+      }
+    }
+  }
+  return states;
+}
+
+}  // namespace keelson::model

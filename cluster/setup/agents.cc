@@ -1,0 +1,84 @@
+#include "cluster/setup/agents.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/try.h"
+
+namespace keelson::setup {
+namespace {
+
+absl::StatusOr<std::optional<std::string>> RoleOf(const client::Client& client,
+                                                  const std::string& name) {
+  KEELSON_TRY_VALUE(identities, client.authority().List());
+  const auto found = std::ranges::find(identities, name, &client::JoinedIdentity::name);
+  return found != identities.end() ? std::optional(found->role) : std::nullopt;
+}
+
+absl::Status StartAgent(const Context& context, const client::Client& client,
+                        const Machine& machine, const Members& members) {
+  const Enrolment& place = machine.place;
+  std::vector<std::string> words = {"configure_agent", place.name, place.address.Text(),
+                                    place.network.Text(), absl::StrJoin(members.endpoints(), ",")};
+  KEELSON_TRY_VALUE(former, RoleOf(client, place.name));
+  if (machine.facts.has_identity && !former && !machine.named) {
+    context.progress("Warning: the certificate of " + place.name +
+                     " was revoked; `kvctl node add` admits it again");
+    return absl::OkStatus();
+  }
+  const std::string role = members.Includes(machine) || former == "manager" ? "manager" : "host";
+  if (former != role || !machine.facts.has_identity) {
+    context.progress(absl::StrCat(place.name, ": joining as a ", role));
+    KEELSON_TRY(machine.Run({"forget_identity"}));
+    // A name cannot change its role.
+    if (former == "host" && former != role) KEELSON_TRY(client.authority().Revoke(place.name));
+    KEELSON_TRY_VALUE(token, client.authority().CreateToken(role, absl::Minutes(10)));
+    words.push_back(token.token);
+  }
+  KEELSON_TRY(machine.Run(words));
+  const auto serves = [&machine] { return machine.Run({"agent_serves"}); };
+  KEELSON_TRY(WithLog(context.Wait(serves), machine, "kvagent"));
+  return machine.Run({"forget_token"});
+}
+
+absl::Status CheckReady(const client::Client& client, const std::string& name) {
+  KEELSON_TRY_VALUE(view, ReadCurrentView(client));
+  KEELSON_TRY(CheckHost(view, name));
+  const auto others =
+      std::ranges::count_if(view.hosts(), [](const auto& one) { return one.second.live; }) - 1;
+  const auto& info = view.hosts().at(name).info;
+  // In a large cluster, a host probes only a few others.
+  if (!info || std::ssize(info->conditions.peers) < std::min<ptrdiff_t>(others, 2)) {
+    return absl::FailedPreconditionError(name +
+                                         " has not reached the containers of other hosts yet");
+  }
+  return view.scheduler() ? absl::OkStatus()
+                          : absl::FailedPreconditionError("no manager schedules yet");
+}
+
+}  // namespace
+
+absl::Status ReconcileAgents(const Context& context, const client::Client& client,
+                             const Fleet& fleet, const Members& members) {
+  for (const Machine& machine : fleet) {
+    if (machine.leaving) continue;
+    if (machine.ssh) {
+      KEELSON_TRY(StartAgent(context, client, machine, members));
+      continue;
+    }
+    context.progress(absl::StrCat("Warning: ", machine.label(),
+                                  " keeps its former list of members (", machine.error.message(),
+                                  "). Once it is back, run `kvctl node add ",
+                                  machine.destination.ssh, "`."));
+  }
+  for (const Machine& machine : fleet) {
+    if (!machine.named) continue;
+    const auto ready = [&] { return CheckReady(client, machine.place.name); };
+    KEELSON_TRY(WithLog(context.Wait(ready), machine, "kvagent"));
+    context.progress(machine.label() + ": ready");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::setup

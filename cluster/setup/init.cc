@@ -1,0 +1,148 @@
+#include "cluster/setup/init.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/try.h"
+#include "client/keelson/identity.h"
+#include "cluster/model/ingress_records.h"
+#include "cluster/setup/inventory.h"
+#include "cluster/setup/member_plan.h"
+#include "cluster/setup/preflight.h"
+#include "cluster/targets/records.h"
+#include "cluster/targets/recovery_file.h"
+
+namespace keelson::setup {
+namespace {
+
+bool HasSecret(const Machine& machine) { return machine.facts.has_secret; }
+
+absl::Status RefuseOtherCluster(const InitRequest& request, const Fleet& fleet) {
+  const bool founded = std::ranges::any_of(fleet, HasSecret);
+  for (const Machine& machine : fleet) {
+    if (founded || (!machine.facts.has_identity && !machine.facts.has_member_data)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(machine.label(),
+                     " belongs to a cluster, but none of these machines has its secret; name a "
+                     "member of the store, too"));
+  }
+  const auto is_named = [&fleet](const std::string& endpoint) {
+    return std::ranges::any_of(fleet, [&](const Machine& one) {
+      return one.client_url() == endpoint || one.client_url() == "https://" + endpoint;
+    });
+  };
+  // A new store replaces the profile's only if all of its machines have been reinstalled.
+  const std::vector<std::string>& known = request.profile_endpoints;
+  if (std::ranges::all_of(known, is_named) || (founded && std::ranges::any_of(known, is_named))) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      "your profile belongs to the cluster at ", absl::StrJoin(known, ","),
+      "; `kvctl node add` enlarges that cluster, and --profile NAME sets up another one"));
+}
+
+absl::StatusOr<Nodes> Forecast(const Fleet& fleet) {
+  using State = Candidate::State;
+  std::vector<Candidate> candidates;
+  for (const Machine& one : fleet) {
+    candidates.push_back(
+        {one.place.name, HasSecret(one) ? State::kHealthyVoter : State::kReachable});
+  }
+  KEELSON_TRY_VALUE(members, ChooseMembers(std::move(candidates)));
+  Nodes nodes;
+  for (const Machine& one : fleet) {
+    nodes.push_back({one.place.name, one.place.address.Text(), one.destination.ssh,
+                     members.contains(one.place.name)});
+  }
+  return nodes;
+}
+
+// Each store gets a new id, so that the machines of two stores never count as one cluster.
+absl::Status Found(const Context& context, Fleet& fleet) {
+  const std::string cluster = targets::NewPassword().substr(0, 16);
+  for (Machine& machine : fleet) {
+    machine.place.cluster = cluster;
+    if (machine.facts.enrolment) KEELSON_TRY(machine.Run({"leave"}));
+  }
+  Machine& first = fleet.front();
+  context.progress(first.label() + ": starting the store");
+  KEELSON_TRY(Enrol(first));
+  first.facts.has_secret = first.facts.has_member_data = true;
+  return first.Run({"configure_member", first.place.name, first.place.address.Text(),
+                    first.place.name + "=" + first.peer_url(), "new", targets::NewPassword()});
+}
+
+absl::Status LogIn(const Context& context, const std::string& admin, const Fleet& fleet,
+                   const std::vector<std::string>& endpoints) {
+  const auto renewed = client::RenewIdentity(context.identity, endpoints,
+                                             {.timeout = absl::Seconds(3), .early = true});
+  if (renewed.ok() && renewed->role == "admin") return absl::OkStatus();
+  absl::Status status;
+  for (const Machine& machine : fleet) {
+    if (!HasSecret(machine)) continue;
+    const auto token = machine.Call({"read_admin_token"});
+    status = !token.ok()
+                 ? token.status()
+                 : client::JoinCluster({endpoints, *token, admin, context.identity}).status();
+    if (status.ok()) break;
+  }
+  return status;
+}
+
+// Admins log in by their certificates, so root needs no password.
+absl::Status EnablePermissions(const client::Access& access) {
+  for (const auto& added : {access.AddUserWithoutPassword("root"), access.AddRole("root")}) {
+    if (!absl::StrContains(added.status().message(), "already exists")) KEELSON_TRY(added.status());
+  }
+  KEELSON_TRY(access.GrantRole("root", "root").status());
+  return access.Enable().status();
+}
+
+absl::StatusOr<Store> StartStore(const Context& context, const InitRequest& request, Fleet& fleet) {
+  if (std::ranges::none_of(fleet, HasSecret)) {
+    KEELSON_TRY(InstallNamed(context, fleet, request.join.packages));
+    KEELSON_TRY(Found(context, fleet));
+  }
+  std::vector<std::string> endpoints;
+  for (const Machine& machine : fleet) {
+    if (!HasSecret(machine)) continue;
+    KEELSON_TRY(machine.Run({"start_member"}));
+    endpoints.push_back(machine.client_url());
+  }
+  context.progress("Logging in");
+  const auto log_in = [&] { return LogIn(context, request.admin, fleet, endpoints); };
+  KEELSON_TRY(WithLog(context.Wait(log_in), *std::ranges::find_if(fleet, HasSecret), "kvd"));
+  if (request.profile_endpoints.empty()) KEELSON_TRY(context.save_endpoints(endpoints));
+  return OpenStore(context, endpoints);
+}
+
+}  // namespace
+
+absl::StatusOr<Nodes> Init(const Context& context, const InitRequest& request) {
+  const JoinRequest& join = request.join;
+  Fleet fleet = NamedMachines(join.destinations);
+  Connect(fleet, context.ssh, context.progress);
+  KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress));
+  KEELSON_TRY(RefuseOtherCluster(request, fleet));
+  if (join.dry_run) return Forecast(fleet);
+  KEELSON_TRY_VALUE(store, StartStore(context, request, fleet));
+  KEELSON_TRY_VALUE(others, ReadInventory(*store));
+  if (others.empty()) {
+    context.progress("Switching permissions on");
+    KEELSON_TRY(EnablePermissions(store->access()));
+    KEELSON_TRY(targets::PutRecord(store->kv(), {}, model::IngressSetting{.labels = true}));
+  }
+  others.remove_if([&](const Machine& one) {
+    return std::ranges::count(fleet, one.place, &Machine::place) > 0;
+  });
+  if (!others.empty()) {
+    fleet.splice(fleet.begin(), others);
+    Connect(fleet, context.ssh, context.progress);
+    KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress));
+  }
+  return JoinNamed(context, *store, fleet, join);
+}
+
+}  // namespace keelson::setup

@@ -1,0 +1,21 @@
+// Turns machines into a cluster: the first one starts a store, and all are then added as nodes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/setup/nodes.h"
+
+namespace keelson::setup {
+
+struct InitRequest {
+  JoinRequest join = {};
+  std::string admin = {};  // The name under which the user logs in.
+  // Those of the profile that is to be written. The profile of another cluster is refused.
+  std::vector<std::string> profile_endpoints = {};
+};
+
+// Blocks. A repeated call continues an interrupted one, and changes nothing in a complete cluster.
+absl::StatusOr<Nodes> Init(const Context& context, const InitRequest& request);
+
+}  // namespace keelson::setup

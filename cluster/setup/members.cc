@@ -1,0 +1,133 @@
+#include "cluster/setup/members.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/try.h"
+#include "cluster/setup/member_plan.h"
+
+namespace keelson::setup {
+namespace {
+
+const client::Member* MemberOn(const std::vector<client::Member>& members, const Machine& machine) {
+  const auto found =
+      std::ranges::find(members, std::vector{machine.peer_url()}, &client::Member::peer_urls);
+  return found == members.end() ? nullptr : &*found;
+}
+
+absl::Status RefuseUnknownMembers(const std::vector<client::Member>& members, const Fleet& fleet) {
+  for (const client::Member& member : members) {
+    if (std::ranges::any_of(fleet,
+                            [&](const Machine& one) { return MemberOn(members, one) == &member; }))
+      continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the member at ", absl::StrJoin(member.peer_urls, ","),
+                     " was added by hand, so kvctl cannot "
+                     "choose the members; remove it with `kvctl member remove`"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Members> Members::Plan(const Context& context, const client::Client& client,
+                                      Fleet& fleet) {
+  using State = Candidate::State;
+  KEELSON_TRY_VALUE(list, client.cluster().List());
+  KEELSON_TRY(RefuseUnknownMembers(list.members, fleet));
+  Members plan(context, fleet);
+  std::vector<Candidate> candidates;
+  for (const Machine& machine : fleet) {
+    State state = machine.ssh ? State::kReachable : State::kUnreachable;
+    if (const client::Member* const member = MemberOn(list.members, machine)) {
+      // A reinstalled machine cannot return as the member that it was.
+      const bool wiped = machine.ssh && !machine.facts.has_member_data;
+      if (machine.ssh) state = State::kLearner;
+      if (!member->is_learner && !wiped) state = State::kSilentVoter;
+      if (CheckMember(client, *member).ok()) state = State::kHealthyVoter;
+    }
+    if (state <= State::kSilentVoter) plan.voting_.insert(machine.place.name);
+    if (state == State::kHealthyVoter) plan.healthy_.insert(machine.place.name);
+    if (!machine.leaving) candidates.push_back({machine.place.name, state});
+  }
+  KEELSON_TRY_VALUE(chosen, ChooseMembers(std::move(candidates)));
+  plan.chosen_ = std::move(chosen);
+  return plan;
+}
+
+std::vector<std::string> Members::endpoints() const {
+  std::set<std::string> urls;
+  for (const Machine& machine : fleet_) {
+    if (Includes(machine)) urls.insert(machine.client_url());
+  }
+  return {urls.begin(), urls.end()};
+}
+
+absl::Status Members::Grow(const client::Client& client) {
+  // The learner of an interrupted command starts again from nothing.
+  for (Machine& machine : fleet_) {
+    const std::set<std::string>& kept = Includes(machine) ? voting_ : healthy_;
+    if (!kept.contains(machine.place.name)) KEELSON_TRY(Remove(client, machine));
+  }
+  for (Machine& machine : fleet_) {
+    if (Includes(machine) && !voting_.contains(machine.place.name))
+      KEELSON_TRY(Add(client, machine));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Members::Shrink(const client::Client& client) {
+  for (Machine& machine : fleet_) {
+    if (!Includes(machine)) KEELSON_TRY(Remove(client, machine));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Members::Add(const client::Client& client, Machine& machine) {
+  const auto source = std::ranges::find_if(
+      fleet_, [this](const Machine& one) { return one.ssh && healthy_.contains(one.place.name); });
+  if (source == fleet_.end()) {
+    return absl::FailedPreconditionError(
+        "SSH reaches no member, so the cluster's secret cannot be copied");
+  }
+  KEELSON_TRY_VALUE(secret, source->Call({"read_secret"}));
+  context_.progress(machine.label() + ": becoming a member of the store");
+  KEELSON_TRY_VALUE(added, client.cluster().Add({machine.peer_url()}, {.learner = true}));
+  std::vector<std::string> peers;
+  for (const Machine& one : fleet_) {
+    if (MemberOn(added.members, one) != nullptr)
+      peers.push_back(one.place.name + "=" + one.peer_url());
+  }
+  KEELSON_TRY(machine.Run({"configure_member", machine.place.name, machine.place.address.Text(),
+                           absl::StrJoin(peers, ","), "existing", secret}));
+  KEELSON_TRY(machine.Run({"start_member"}));
+  return WithLog(context_.Wait([&] { return Promote(client, machine); }), machine, "kvd");
+}
+
+absl::Status Members::Promote(const client::Client& client, const Machine& machine) const {
+  KEELSON_TRY_VALUE(list, client.cluster().List());
+  const client::Member* const member = MemberOn(list.members, machine);
+  if (member == nullptr || member->name.empty()) {
+    return absl::FailedPreconditionError("the member " + machine.label() + " has not started");
+  }
+  // The leader refuses this until the learner has caught up.
+  if (member->is_learner) KEELSON_TRY(client.cluster().Promote(member->id).status());
+  return CheckMember(client, *member);
+}
+
+absl::Status Members::Remove(const client::Client& client, Machine& machine) const {
+  bool reported = false;
+  KEELSON_TRY(context_.Wait([&] {
+    KEELSON_TRY_VALUE(list, client.cluster().List());
+    const client::Member* const member = MemberOn(list.members, machine);
+    if (member == nullptr) return absl::OkStatus();
+    if (!std::exchange(reported, true)) context_.progress(machine.label() + ": leaving the store");
+    return client.cluster().Remove(member->id).status();
+  }));
+  if (!machine.facts.has_secret && !machine.facts.has_member_data) return absl::OkStatus();
+  machine.facts.has_secret = machine.facts.has_member_data = false;
+  return machine.Run({"retire_member"});
+}
+
+}  // namespace keelson::setup

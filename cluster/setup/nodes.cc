@@ -1,0 +1,140 @@
+#include "cluster/setup/nodes.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "base/try.h"
+#include "cluster/setup/agents.h"
+#include "cluster/setup/inventory.h"
+#include "cluster/setup/preflight.h"
+
+namespace keelson::setup {
+namespace {
+
+Nodes NodesOf(const Fleet& fleet, const Members& members) {
+  Nodes nodes;
+  for (const Machine& one : fleet) {
+    if (one.leaving) continue;
+    nodes.push_back(
+        {one.place.name, one.place.address.Text(), one.destination.ssh, members.Includes(one)});
+  }
+  std::ranges::sort(nodes, {}, &Node::name);
+  return nodes;
+}
+
+// No member that works is removed before the user and the agents know the remaining ones.
+absl::StatusOr<Store> Reconcile(const Context& context, const client::Client& client,
+                                const Fleet& fleet, Members& members) {
+  KEELSON_TRY(members.Grow(client));
+  KEELSON_TRY(context.save_endpoints(members.endpoints()));
+  KEELSON_TRY_VALUE(store, OpenStore(context, members.endpoints()));
+  KEELSON_TRY(ReconcileAgents(context, *store, fleet, members));
+  KEELSON_TRY(members.Shrink(*store));
+  return store;
+}
+
+// A join under the name of a user, or of a host that was set up by hand, would lock that one out.
+absl::Status RefuseTakenNames(const client::Client& client, const Fleet& fleet) {
+  KEELSON_TRY_VALUE(identities, client.authority().List());
+  KEELSON_TRY_VALUE(recorded, ReadInventory(client));
+  for (const client::JoinedIdentity& identity : identities) {
+    const auto has_name = [&](const Machine& one) { return one.place.name == identity.name; };
+    const auto machine = std::ranges::find_if(fleet, has_name);
+    if (machine == fleet.end() || machine->facts.enrolment ||
+        std::ranges::any_of(recorded, has_name))
+      continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the name ", identity.name, " is taken (role ", identity.role,
+                     "); choose another one with NAME=", machine->destination.ssh));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckMembersOfNamed(const Context& context, const client::Client& client,
+                                 const Fleet& fleet) {
+  KEELSON_TRY_VALUE(list, client.cluster().List());
+  for (const client::Member& member : list.members) {
+    const absl::Status health = CheckMember(client, member);
+    if (health.ok()) continue;
+    const auto machine = std::ranges::find(fleet, member.name, &Machine::label);
+    if (machine == fleet.end() || !machine->named) {
+      context.progress(absl::StrCat("Warning: ", health.message()));
+      continue;
+    }
+    KEELSON_TRY(machine->Run({"start_member"}));
+    KEELSON_TRY(
+        WithLog(context.Wait([&] { return CheckMember(client, member); }), *machine, "kvd"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status Enrol(const Machine& machine) {
+  const Enrolment& place = machine.place;
+  return machine.Run(
+      {"enrol", place.cluster, place.name, place.address.Text(), place.network.Text()});
+}
+
+absl::Status InstallNamed(const Context& context, Fleet& fleet, const Packages& packages) {
+  return ForEach(fleet, [&](Machine& machine) {
+    if (!machine.named) return absl::OkStatus();
+    KEELSON_TRY(machine.Run({"hold_member"}));
+    KEELSON_TRY(packages.Install(machine, {kServerPackage, kAgentPackage, kClientPackage},
+                                 context.progress));
+    return machine.Run({"start_engine"});
+  });
+}
+
+absl::StatusOr<Nodes> JoinNamed(const Context& context, const client::Client& client, Fleet& fleet,
+                                const JoinRequest& request) {
+  KEELSON_TRY(RefuseTakenNames(client, fleet));
+  KEELSON_TRY_VALUE(members, Members::Plan(context, client, fleet));
+  if (request.dry_run) return NodesOf(fleet, members);
+  KEELSON_TRY(InstallNamed(context, fleet, request.packages));
+  for (const Machine& machine : fleet) {
+    if (!machine.named) continue;
+    KEELSON_TRY(Enrol(machine));
+    KEELSON_TRY(RecordMachine(client, machine));
+  }
+  KEELSON_TRY_VALUE(store, Reconcile(context, client, fleet, members));
+  KEELSON_TRY(CheckMembersOfNamed(context, *store, fleet));
+  return NodesOf(fleet, members);
+}
+
+absl::StatusOr<Nodes> AddNodes(const Context& context, const client::Client& client,
+                               const JoinRequest& request) {
+  KEELSON_TRY_VALUE(fleet, ReadInventory(client));
+  if (fleet.empty()) {
+    return absl::FailedPreconditionError(
+        "`kvctl init` has not set up this cluster; `kvagent --help` explains how a host joins by "
+        "hand");
+  }
+  fleet.splice(fleet.end(), NamedMachines(request.destinations));
+  Connect(fleet, context.ssh, context.progress);
+  KEELSON_TRY(Preflight(fleet, request.settings, request.packages, context.progress));
+  return JoinNamed(context, client, fleet, request);
+}
+
+absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& client, Fleet fleet,
+                                 const std::string& name,
+                                 const std::function<absl::Status()>& remove_host) {
+  Machine& machine = *std::ranges::find(fleet, name, &Machine::label);
+  machine.leaving = true;
+  Connect(fleet, context.ssh, context.progress);
+  KEELSON_TRY_VALUE(members, Members::Plan(context, client, fleet));
+  KEELSON_TRY(RecordMachine(client, machine));
+  if (machine.ssh) KEELSON_TRY(machine.Run({"stop_agent"}));
+  KEELSON_TRY(remove_host());
+  KEELSON_TRY_VALUE(store, Reconcile(context, client, fleet, members));
+  if (const absl::Status left = machine.Run({"leave"}); !left.ok()) {
+    context.progress(
+        absl::StrCat("Warning: ", left.message(),
+                     ". The machine keeps its containers and, if it was a member, "
+                     "may keep the cluster's secret. Erase its disk before you give it away."));
+  }
+  KEELSON_TRY(ForgetMachine(*store, machine));
+  return NodesOf(fleet, members);
+}
+
+}  // namespace keelson::setup

@@ -1,0 +1,14 @@
+// Measures and checks all machines before any is changed.
+#pragma once
+
+#include "cluster/setup/checks.h"
+#include "cluster/setup/packages.h"
+
+namespace keelson::setup {
+
+// Gives the named machines their places, and reports warnings. An error lists every problem.
+// REQUIRES: Connect has run.
+absl::Status Preflight(Fleet& fleet, const JoinSettings& settings, const Packages& packages,
+                       const Progress& progress);
+
+}  // namespace keelson::setup

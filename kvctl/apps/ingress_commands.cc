@@ -1,0 +1,106 @@
+// ingress ls, ingress set: the routes, and the cluster's settings for them.
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/json.h"
+#include "cluster/control/certificates.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/codec.h"
+#include "kvctl/apps/commands.h"
+#include "kvctl/apps/edge_output.h"
+#include "kvctl/cli/text_input.h"
+
+namespace keelson::kvctl {
+namespace {
+
+ExitCode RunIngressLs(Invocation& invocation) {
+  const Session session(invocation);
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return invocation.Report(view.status());
+  const std::vector<model::RouteState> states =
+      RouteStatesOf(*view, std::nullopt, session.context().now());
+  Answer answer{.columns = {"URL", "APPLICATION", "SERVICE", "ACCESS", "PROBLEM"},
+                .json = JsonObject().Raw("routes", RoutesJson(states)).Done()};
+  for (const model::RouteState& state : states) {
+    const model::Route& route = state.route;
+    std::vector<std::string> access = route.spec.allow;
+    if (!route.users_digest.empty()) access.emplace_back("login");
+    answer.rows.push_back({state.url(), route.app.str(),
+                           absl::StrCat(route.service, ":", route.spec.port),
+                           access.empty() ? "public" : absl::StrJoin(access, ", "),
+                           state.problem ? state.problem->message : ""});
+    absl::StrAppend(&answer.plain, state.url(), "\n");
+  }
+  invocation.writer().Show(answer);
+  session.WarnIfStale();
+  return session.ListingExitCode();
+}
+
+ExitCode RunIngressSet(Invocation& invocation) {
+  const ParsedFlags& flags = invocation.flags();
+  const std::string& file = flags.String("acme-cacert");
+  const absl::StatusOr<std::string> ca =
+      file.empty() ? std::string() : ReadTextInput(file, invocation.in());
+  if (!ca.ok()) return invocation.Report(ca.status());
+  if (!file.empty() &&
+      (!absl::StrContains(*ca, "BEGIN CERTIFICATE") || absl::StrContains(*ca, "PRIVATE KEY"))) {
+    return invocation.Misused("--acme-cacert: " + file +
+                              " must have a certificate in the format PEM, and no key");
+  }
+  const std::string& url = flags.String("acme-url");
+  const std::string& email = flags.String("acme-email");
+  if (!url.empty() && !url.starts_with("https://"))
+    return invocation.Misused("--acme-url must begin with https://");
+  if (!email.empty() && !absl::StrContains(email, '@'))
+    return invocation.Misused("--acme-email must be an e-mail address");
+  const auto edit = [&](model::IngressSetting& setting) {
+    if (flags.Given("labels")) setting.labels = flags.Bool("labels");
+    if (flags.Given("probe")) setting.probe = flags.Bool("probe");
+    if (flags.Given("acme-url"))
+      setting.acme_url = url.empty() ? model::IngressSetting().acme_url : url;
+    if (flags.Given("acme-url") || flags.Given("acme-cacert")) setting.acme_ca = *ca;
+    if (flags.Given("acme-email")) setting.acme_email = email;
+  };
+  const Session session(invocation);
+  const auto setting = control::EditIngressSetting(session.context(), edit).Get();
+  if (!setting.ok()) return session.ReportFailedChange(setting.status());
+  invocation.writer().Show(
+      Answer{.plain = absl::StrCat("labels: ", setting->labels ? "true" : "false",
+                                   "\nprobe: ", setting->probe ? "true" : "false", "\nacme-url: ",
+                                   setting->acme_url, "\nacme-email: ", setting->acme_email, "\n"),
+             .json = model::EncodeText(*setting)});
+  return kOk;
+}
+
+}  // namespace
+
+std::vector<Command> IngressCommands() {
+  constexpr auto kString = FlagSpec::Kind::kString;
+  constexpr auto kBool = FlagSpec::Kind::kBool;
+  return {
+      {.name = "ingress ls",
+       .arguments = "",
+       .summary = "List the routes that ports 80 and 443 serve",
+       .details = "`x-ports: [\"shop.example.com:8000/https\"]` gives a service a route.\n",
+       .examples = "  kvctl ingress ls\n",
+       .default_output = OutputFormat::kTable,
+       .run = RunIngressLs},
+      {.name = "ingress set",
+       .arguments = "",
+       .summary = "Change the settings for routes and their certificates",
+       .details = "The command prints all settings. A change of --labels applies to each "
+                  "application at its next\n`kvctl up`. A change of --acme-url orders all "
+                  "certificates again. It needs an admin.\n",
+       .examples =
+           "  kvctl ingress set --acme-email ops@example.com\n  kvctl ingress set --labels=false\n",
+       .flags = {{"labels", kBool, "", "Make routes from Traefik's labels and from VIRTUAL_HOST"},
+                 {"probe", kBool, "", "Order a certificate only if its name leads to the cluster"},
+                 {"acme-url", kString, "URL",
+                  "The directory of the ACME server; \"\" means Let's Encrypt"},
+                 {"acme-cacert", kString, "FILE",
+                  "The CA of that server, if the hosts do not trust it"},
+                 {"acme-email", kString, "ADDRESS", "The contact of the ACME account"}},
+       .run = RunIngressSet}};
+}
+
+}  // namespace keelson::kvctl

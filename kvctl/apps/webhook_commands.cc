@@ -1,0 +1,116 @@
+// webhook add, ls, test, rm: where alerts go.
+#include <ostream>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/json.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/webhooks.h"
+#include "cluster/model/event_records.h"
+#include "kvctl/apps/commands.h"
+#include "kvctl/apps/edge_output.h"
+#include "kvctl/cli/password.h"
+#include "kvctl/cli/text_input.h"
+
+namespace keelson::kvctl {
+namespace {
+
+ExitCode RunWebhookTest(Invocation& invocation) {
+  const Session session(invocation);
+  return ShowOutcome(
+      invocation, control::TestWebhook(session.context(), invocation.arguments()[0]).Get().status(),
+      "The receiver has accepted a test message.");
+}
+
+ExitCode RunWebhookAdd(Invocation& invocation) {
+  if (invocation.arguments().size() > 1)
+    return invocation.Misused("the URL is a secret, so pass it on the standard input");
+  const absl::StatusOr<std::string> url =
+      invocation.in_is_terminal() ? AskPassword("URL", invocation.environment()).value_or("")
+                                  : ReadTextInput("-", invocation.in());
+  if (!url.ok()) return invocation.Report(url.status());
+  const Session session(invocation);
+  const auto stored = control::SetWebhook(session.context(), invocation.arguments()[0],
+                                          std::string(absl::StripAsciiWhitespace(*url)))
+                          .Get();
+  if (!stored.ok()) return invocation.Report(stored.status());
+  invocation.err() << "The webhook is stored. Sending a test message\n";
+  return RunWebhookTest(invocation);
+}
+
+ExitCode RunWebhookRm(Invocation& invocation) {
+  const Session session(invocation);
+  return ShowOutcome(
+      invocation,
+      control::RemoveWebhook(session.context(), invocation.arguments()[0]).Get().status(),
+      "The webhook is removed.");
+}
+
+ExitCode RunWebhookLs(Invocation& invocation) {
+  const Session session(invocation);
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return invocation.Report(view.status());
+  Answer answer{.columns = {"NAME", "HOST", "LAST ATTEMPT", "PROBLEM"}};
+  JsonArray array;
+  for (const auto& [key, webhook] : view->records().Of<model::Webhook>()) {
+    const auto* const found = view->records().Find<model::WebhookStatus>(key);
+    const model::WebhookStatus status = found != nullptr ? *found : model::WebhookStatus();
+    answer.rows.push_back({key.name, webhook.host,
+                           found != nullptr ? MomentText(status.attempted) : "-",
+                           status.error.value_or("")});
+    absl::StrAppend(&answer.plain, key.name, "\n");
+    array.Raw(JsonObject()
+                  .Text("name", key.name)
+                  .Text("host", webhook.host)
+                  .Int("attempted", status.attempted)
+                  .SomeText("problem", status.error.value_or(""))
+                  .Done());
+  }
+  answer.json = JsonObject().Raw("webhooks", array.Done()).Done();
+  invocation.writer().Show(answer);
+  session.WarnIfStale();
+  return session.ListingExitCode();
+}
+
+}  // namespace
+
+std::vector<Command> WebhookCommands() {
+  return {
+      {.name = "webhook add",
+       .arguments = "NAME",
+       .summary = "Send alerts to a URL",
+       .details =
+           R"(The cluster posts JSON for a lost host, a failing service, a failed release, job or backup, and a
+certificate that expires. The command reads the URL from the terminal or the standard input, stores
+it encrypted, and sends a test message. It needs an admin.
+)",
+       .examples = "  kvctl webhook add ops < url.txt\n",
+       .min_arguments = 1,
+       .max_arguments = 2,
+       .run = RunWebhookAdd},
+      {.name = "webhook ls",
+       .arguments = "",
+       .summary = "List the webhooks",
+       .details = "The list has the result of each webhook's last delivery.\n",
+       .examples = "  kvctl webhook ls\n",
+       .default_output = OutputFormat::kTable,
+       .run = RunWebhookLs},
+      {.name = "webhook test",
+       .arguments = "NAME",
+       .summary = "Send a test message to a webhook",
+       .details = "The scheduler leader sends it, as it sends alerts.\n",
+       .examples = "  kvctl webhook test ops\n",
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .run = RunWebhookTest},
+      {.name = "webhook rm",
+       .arguments = "NAME",
+       .summary = "Remove a webhook",
+       .details = "The alerts that wait for it are dropped.\n",
+       .examples = "  kvctl webhook rm ops\n",
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .run = RunWebhookRm}};
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,245 @@
+// init, node add, upgrade: the commands that set up machines over SSH.
+#include <unistd.h>
+
+#include <array>
+#include <filesystem>
+#include <ostream>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/json.h"
+#include "base/try.h"
+#include "cluster/setup/init.h"
+#include "cluster/setup/upgrade.h"
+#include "cluster/targets/recovery_file.h"
+#include "kvctl/cli/addresses.h"
+#include "kvctl/cli/profile_edit.h"
+#include "kvctl/cli/settings.h"
+#include "kvctl/setup/session.h"
+
+namespace keelson::kvctl {
+namespace {
+
+absl::StatusOr<std::optional<net::Subnet>> ReadRange(const ParsedFlags& flags,
+                                                     const std::string& name) {
+  if (!flags.Has(name) || !flags.Given(name)) return std::optional<net::Subnet>();
+  const auto range = net::Subnet::Parse(flags.String(name));
+  if (range && (name != "network" || range->prefix == 16)) return range;
+  return absl::InvalidArgumentError(absl::StrCat("--", name, " takes an IPv4 range",
+                                                 name == "network" ? " of the size /16" : "",
+                                                 ", such as 10.20.0.0/16"));
+}
+
+absl::StatusOr<setup::JoinSettings> ReadJoinSettings(const ParsedFlags& flags) {
+  using setup::Check;
+  const std::map<std::string, Check> checks = {{"system", Check::kSystem},
+                                               {"ports", Check::kPorts},
+                                               {"clock", Check::kClock},
+                                               {"disk", Check::kDisk}};
+  KEELSON_TRY_VALUE(network, ReadRange(flags, "network"));
+  KEELSON_TRY_VALUE(address_range, ReadRange(flags, "address-range"));
+  setup::JoinSettings settings{network, address_range};
+  if (!flags.Has("skip-checks")) return settings;
+  for (const std::string& name : flags.List("skip-checks")) {
+    if (!checks.contains(name))
+      return absl::InvalidArgumentError("--skip-checks takes system, ports, clock and disk");
+    settings.skipped.insert(checks.at(name));
+  }
+  return settings;
+}
+
+absl::StatusOr<setup::JoinRequest> ReadJoinRequest(const ParsedFlags& flags) {
+  std::vector<setup::Destination> destinations;
+  for (const std::string& argument : flags.arguments()) {
+    KEELSON_TRY_VALUE(destination, setup::ParseDestination(argument));
+    destinations.push_back(std::move(destination));
+  }
+  KEELSON_TRY_VALUE(settings, ReadJoinSettings(flags));
+  KEELSON_TRY_VALUE(packages, setup::Packages::Find(flags.String("packages")));
+  return setup::JoinRequest{destinations, packages, settings, flags.Bool("dry-run")};
+}
+
+// USER.COMPUTER. The dot keeps it apart from the names of hosts.
+std::string AdminName(std::map<std::string, std::string> variables) {
+  std::array<char, 256> computer{};
+  gethostname(computer.data(), computer.size() - 1);
+  const auto label = [](std::string text, const char* fallback) {
+    text = absl::AsciiStrToLower(text.substr(0, std::min<size_t>(text.find('.'), 31)));
+    return setup::IsHostName(text) ? text : fallback;
+  };
+  return label(variables["USER"], "admin") + "." + label(computer.data(), "computer");
+}
+
+void ShowNodes(Invocation& invocation, const setup::Nodes& nodes) {
+  Answer answer{.columns = {"NAME", "ADDRESS", "SSH", "MEMBER OF THE STORE"}};
+  JsonArray array;
+  for (const auto& [name, address, ssh, member] : nodes) {
+    answer.rows.push_back({name, address, ssh, member ? "yes" : "no"});
+    absl::StrAppend(&answer.plain, name, "\n");
+    array.Raw(JsonObject()
+                  .Text("name", name)
+                  .Text("address", address)
+                  .Text("ssh", ssh)
+                  .Bool("member", member)
+                  .Done());
+  }
+  answer.json = JsonObject().Raw("nodes", array.Done()).Done();
+  invocation.writer().Show(answer);
+  if (!invocation.flags().Bool("dry-run")) return WarnOfSingleMember(invocation, nodes);
+  invocation.err() << "The checks have passed. Nothing was changed.\n";
+}
+
+// A file that exists may be the only key to the backups of a former cluster.
+ExitCode FinishInit(Invocation& invocation, const std::string& identity) {
+  const std::string path = RecoveryFileIn(identity);
+  const std::string profile = ProfileNameOf(invocation);
+  const std::string kvctl = profile == "default" ? "kvctl" : "kvctl --profile " + profile;
+  invocation.err() << "You are logged in as an admin. `" << kvctl
+                   << " up` deploys a compose file.\n";
+  if (std::error_code error; std::filesystem::exists(path, error)) return kOk;
+  if (const auto status = targets::WriteRecoveryFile(path, {}); !status.ok())
+    return invocation.Report(status);
+  invocation.err() << "Nothing is backed up yet. `" << kvctl
+                   << " backup-target add` names a target, and adds its "
+                   << "passwords to the recovery file " << path << ".\n";
+  return kOk;
+}
+
+ExitCode RunInit(Invocation& invocation) {
+  for (const std::string flag : {"endpoints", "identity", "user", "cert", "key", "cacert"}) {
+    if (!invocation.flags().Given(flag)) continue;
+    return invocation.Misused("--" + flag +
+                              " does not apply to init; write USER@HOST, and pass a key "
+                              "with --ssh-option IdentityFile=FILE");
+  }
+  const auto join = ReadJoinRequest(invocation.flags());
+  if (!join.ok()) return invocation.Misused(std::string(join.status().message()));
+  const std::string profiles = ProfilesPath(invocation.environment().variables);
+  if (profiles.empty()) return invocation.Misused("$HOME is not set, so the login cannot be saved");
+  setup::Context context = SetupContextOf(invocation);
+  context.identity = profiles.substr(0, profiles.rfind('/') + 1) + ProfileNameOf(invocation);
+  context.save_endpoints = [&](const std::vector<std::string>& urls) {
+    return SaveProfile(profiles, ProfileNameOf(invocation),
+                       {{"endpoints", absl::StrJoin(urls, ",")}, {"identity", context.identity}});
+  };
+  Settings profile = ProfileOf(invocation);
+  const auto nodes =
+      setup::Init(context, {*join, AdminName(invocation.environment().all_variables),
+                            SplitAddresses({profile["endpoints"], profile["discovery-srv"]})});
+  if (!nodes.ok()) return ReportSetupFailure(invocation, nodes.status());
+  ShowNodes(invocation, *nodes);
+  return join->dry_run ? kOk : FinishInit(invocation, context.identity);
+}
+
+ExitCode RunNodeAdd(Invocation& invocation) {
+  const auto request = ReadJoinRequest(invocation.flags());
+  if (!request.ok()) return invocation.Misused(std::string(request.status().message()));
+  const setup::Context context = SetupContextOf(invocation);
+  if (context.identity.empty())
+    return invocation.Misused("you are not logged in; see `kvctl help init`");
+  const auto nodes = setup::AddNodes(context, invocation.client(), *request);
+  if (!nodes.ok()) return ReportSetupFailure(invocation, nodes.status());
+  ShowNodes(invocation, *nodes);
+  return kOk;
+}
+
+ExitCode RunUpgrade(Invocation& invocation) {
+  const auto request = ReadJoinRequest(invocation.flags());
+  if (!request.ok()) return invocation.Misused(std::string(request.status().message()));
+  const auto steps = setup::Upgrade(SetupContextOf(invocation), invocation.client(),
+                                    {request->destinations, request->packages, request->dry_run});
+  if (!steps.ok()) return ReportSetupFailure(invocation, steps.status());
+  const std::string& version = request->packages.version;
+  Answer answer{.columns = {"MACHINE", "PACKAGE", "FROM", "TO"}};
+  JsonArray array;
+  for (const auto& [machine, package, former] : *steps) {
+    answer.rows.push_back({machine, package, former, version});
+    absl::StrAppend(&answer.plain, machine, " ", package, "\n");
+    array.Raw(
+        JsonObject().Text("machine", machine).Text("package", package).Text("from", former).Done());
+  }
+  answer.json = JsonObject().Text("version", version).Raw("upgraded", array.Done()).Done();
+  invocation.writer().Show(answer);
+  invocation.err() << (request->dry_run ? "Nothing was changed"
+                                        : "These machines have version " + version)
+                   << ".\n";
+  return kOk;
+}
+
+std::vector<FlagSpec> PackageFlags(std::vector<FlagSpec> flags = {}) {
+  flags.push_back({"packages", FlagSpec::Kind::kString, "DIRECTORY",
+                   "Has Keelson's .deb files; the newest version is used", "."});
+  flags.push_back(
+      {"dry-run", FlagSpec::Kind::kBool, "", "Check the machines, and change nothing", "false"});
+  for (FlagSpec& flag : SshFlags()) flags.push_back(std::move(flag));
+  return flags;
+}
+
+std::vector<FlagSpec> JoinFlags(std::vector<FlagSpec> flags = {}) {
+  flags.push_back({"address-range", FlagSpec::Kind::kString, "RANGE",
+                   "Use each machine's address in this range, not the one of SSH"});
+  flags.push_back(
+      {"skip-checks", FlagSpec::Kind::kList, "NAMES", "Any of system, ports, clock and disk"});
+  return PackageFlags(std::move(flags));
+}
+
+Command InitCommand() {
+  return {
+      .name = "init",
+      .arguments = "MACHINE...",
+      .summary = "Set up a cluster on machines that SSH reaches",
+      .details =
+          R"(A machine is [NAME=][USER@]HOST[:PORT], with Debian 12. The user is root, or may use sudo.
+The command checks all machines before it changes any. It then installs Docker and Keelson, starts
+the store with TLS and permissions, and logs you in as an admin. One machine is enough; three
+survive the loss of one. After an error or an interruption, run the same command again.
+)",
+      .examples = R"(  kvctl init root@10.0.0.1 root@10.0.0.2 root@10.0.0.3
+  kvctl init --profile staging web1=admin@staging.example.com:2222
+)",
+      .flags = JoinFlags({{"network", FlagSpec::Kind::kString, "RANGE",
+                           "The addresses of containers; without it, 10.210.0.0/16"}}),
+      .min_arguments = 1,
+      .max_arguments = -1,
+      .default_output = OutputFormat::kTable,
+      .run = RunInit,
+      .asks_members = false};
+}
+
+}  // namespace
+
+std::vector<Command> SetupCommands() {
+  return {
+      InitCommand(),
+      {.name = "upgrade",
+       .arguments = "[MACHINE...]",
+       .summary = "Install a later version of Keelson, machine by machine",
+       .details =
+           R"(The command upgrades the members of the store and then the agents, over SSH. It stops at the first
+one that does not become healthy, and a later run continues there. Containers keep running.
+Name the machines if the cluster was set up by hand. There is no downgrade, so make a backup first.
+)",
+       .examples = "  kvctl upgrade --packages ~/Downloads\n  kvctl upgrade root@10.0.0.1 "
+                   "root@10.0.0.2 root@10.0.0.3\n",
+       .flags = PackageFlags(),
+       .max_arguments = -1,
+       .default_output = OutputFormat::kTable,
+       .run = RunUpgrade},
+      {.name = "node add",
+       .arguments = "MACHINE...",
+       .summary = "Add machines to a cluster that `kvctl init` has set up",
+       .details =
+           R"(A machine is [NAME=][USER@]HOST[:PORT]. It is checked and set up as by `kvctl init`. The store gets
+three members with the third machine, and five with the fifth. A machine that was reinstalled takes
+its former place. Running containers do not move; see `kvctl rebalance`.
+)",
+       .examples = "  kvctl node add root@10.0.0.2 root@10.0.0.3\n",
+       .flags = JoinFlags(),
+       .min_arguments = 1,
+       .max_arguments = -1,
+       .default_output = OutputFormat::kTable,
+       .run = RunNodeAdd}};
+}
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,37 @@
+// Connects one run of a command to cluster/setup.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/setup/nodes.h"
+#include "kvctl/cli/command.h"
+#include "kvctl/cli/profile.h"
+
+namespace keelson::kvctl {
+
+// The flags of every command that logs in to machines.
+std::vector<FlagSpec> SshFlags();
+
+std::string ProfileNameOf(const Invocation& invocation);
+// The settings of that profile; none if it does not exist.
+Settings ProfileOf(const Invocation& invocation);
+
+// The recovery file that `kvctl init` writes beside the user's certificate.
+inline std::string RecoveryFileIn(const std::string& identity) {
+  return identity + "/recovery.json";
+}
+
+// Prints progress on stderr. New endpoints are saved if the profile names the user's identity.
+setup::Context SetupContextOf(Invocation& invocation);
+
+// Prints the error, and how to continue.
+ExitCode ReportSetupFailure(Invocation& invocation, const absl::Status& status);
+
+// Warns if the store does not survive the loss of a machine.
+void WarnOfSingleMember(Invocation& invocation, const setup::Nodes& nodes);
+
+// init, node add and upgrade.
+std::vector<Command> SetupCommands();
+
+}  // namespace keelson::kvctl

@@ -1,0 +1,79 @@
+// The decisions of `kvctl init`. The scenarios init-* of tests/lab run it on machines.
+#include "absl/strings/str_join.h"
+#include "cluster/setup/checks.h"
+#include "cluster/setup/member_plan.h"
+#include "cluster/setup/packages.h"
+#include "gmock/gmock.h"
+
+namespace keelson::setup {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+// One letter for each of the machines 1, 2, ...: healthy, silent, learner, reachable, unreachable.
+std::string Chosen(const std::string& states) {
+  std::vector<Candidate> candidates;
+  for (const char letter : states) {
+    candidates.push_back({std::to_string(candidates.size() + 1),
+                          static_cast<Candidate::State>(std::string("hslru").find(letter))});
+  }
+  const auto chosen = ChooseMembers(candidates);
+  return chosen.ok() ? absl::StrJoin(*chosen, "") : "refused";
+}
+
+TEST(SetupTest, TheStoreHasOneThreeOrFiveMembersAndKeepsThoseThatWork) {
+  for (const auto& [states, chosen] : {std::pair("rh", "2"),
+                                       {"sh", "2"},
+                                       {"rhrl", "124"},
+                                       {"rhhs", "234"},
+                                       {"shhh", "234"},
+                                       {"uhhhrrr", "23456"}}) {
+    EXPECT_EQ(Chosen(states), chosen) << states;
+  }
+}
+
+TEST(SetupTest, TheStoreDoesNotShrinkOrLoseItsQuorumBecauseAMachineIsDown) {
+  for (const char* states : {"hhu", "hss", "s", ""}) EXPECT_EQ(Chosen(states), "refused") << states;
+}
+
+TEST(SetupTest, ADestinationIsNeverAnOptionOrACommand) {
+  for (const char* text :
+       {"-oProxyCommand=x", "a=-F", "ssh://-x", "me@-x", "a;b", "$(a)", "a,b", "root@", "a_b=c"}) {
+    EXPECT_FALSE(ParseDestination(text).ok()) << text;
+  }
+  EXPECT_EQ(ParseDestination(" Web1=me@a.example:2222").value().ssh, "ssh://me@a.example:2222");
+  EXPECT_EQ(ParseDestination("me@fd00::1").value().ssh, "me@fd00::1");
+}
+
+TEST(SetupTest, VersionsCompareByTheirNumbers) { EXPECT_TRUE(IsOlder("0.1.999", "0.1.1000")); }
+
+TEST(SetupTest, TheAddressRangeChoosesThePrivateAddress) {
+  Fleet fleet = NamedMachines({{"a"}, {"b"}});
+  fleet.front().facts = ParseFacts("hostname A.example\naddress 192.0.2.1/32\naddress 10.0.0.1/24");
+  fleet.back().facts = ParseFacts("hostname b\naddress 192.0.2.2/32");
+  Findings findings;
+  AssignPlaces(fleet, {.address_range = net::Subnet::Parse("10.0.0.0/8")}, "id", &findings);
+  EXPECT_EQ(fleet.front().label() + " " + fleet.front().peer_url(), "a https://10.0.0.1:2380");
+  EXPECT_THAT(findings.problems, ElementsAre("b: the machine has no address in 10.0.0.0/8"));
+}
+
+TEST(SetupTest, AMachineOfAnotherClusterIsRefused) {
+  Fleet fleet = NamedMachines({{"a"}, {"b"}});
+  fleet.front().facts = ParseFacts("cluster one a 10.0.0.1 10.210.0.0/16");
+  fleet.back().facts = ParseFacts("cluster two b 10.0.0.2 10.210.0.0/16");
+  Findings findings;
+  AssignPlaces(fleet, {}, "id", &findings);
+  EXPECT_THAT(findings.problems,
+              ElementsAre(HasSubstr("b: the machine belongs to another cluster")));
+}
+
+TEST(SetupTest, ASlowDiskGetsAWarningAndAVerySlowOneIsRefused) {
+  Findings findings;
+  for (const int millis : {2, 30, 400}) CheckSyncTime({}, absl::Milliseconds(millis), &findings);
+  EXPECT_THAT(findings.warnings, ElementsAre(HasSubstr("takes 30 ms")));
+  EXPECT_THAT(findings.problems, ElementsAre(HasSubstr("takes 400 ms")));
+}
+
+}  // namespace
+}  // namespace keelson::setup

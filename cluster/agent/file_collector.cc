@@ -90,14 +90,20 @@ client::Future<Done> FileCollector::DeleteIfExpired(std::string digest, int64_t 
 client::Future<Done> FileCollector::Collect(const model::ClusterView& view) {
   // The files are listed before the releases are read. A deployment that refers to a file after
   // that read has updated the file's `used` key after this listing, which fails the deletion.
-  KEELSON_AWAIT_VALUE(
-      listed, kv_.GetAsync(client::KeyRange::Prefix(cluster_keys::kFiles), {.keys_only = true}));
+  const std::string events = model::FilePrefix("_");  // They are many, and are no files.
+  const std::vector<client::KeyRange> ranges = {
+      client::KeyRange::Between(cluster_keys::kFiles, events),
+      client::KeyRange::Between(client::PrefixEnd(events),
+                                client::PrefixEnd(cluster_keys::kFiles))};
   std::map<std::string, int64_t> used_revisions;
-  for (const client::KeyValue& pair : listed.kvs) {
-    const auto key = model::ParseKey(pair.key);
-    if (!key) continue;
-    int64_t& revision = used_revisions[key->name];
-    if (key->kind == model::RecordKind::kFileUsed) revision = pair.mod_revision;
+  for (const client::KeyRange& range : ranges) {
+    KEELSON_AWAIT_VALUE(listed, kv_.GetAsync(range, {.keys_only = true}));
+    for (const client::KeyValue& pair : listed.kvs) {
+      const auto key = model::ParseKey(pair.key);
+      if (!key) continue;
+      int64_t& revision = used_revisions[key->name];
+      if (key->kind == model::RecordKind::kFileUsed) revision = pair.mod_revision;
+    }
   }
   if (used_revisions.empty()) co_return Done();
   KEELSON_AWAIT_VALUE(referenced, ReferencedFiles(view));

@@ -39,6 +39,7 @@ void ReadTask(const model::TaskStatus& status, Millis now, JobRun* run) {
     return End(State::kSucceeded, "", now, run);
   }
   if (!status.failing() && (status.phase != model::Phase::kFailed || status.refused())) return;
+  if (status.exit_code < 0) return End(State::kUnknown, status.message, now, run);
   if (status.exit_code != 0) run->exit_code = status.exit_code;
   End(State::kFailed, status.message, now, run);
 }

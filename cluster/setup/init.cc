@@ -114,6 +114,9 @@ absl::StatusOr<Store> StartStore(const Context& context, const InitRequest& requ
   context.progress("Logging in");
   const auto log_in = [&] { return LogIn(context, request.admin, fleet, endpoints); };
   KEELSON_TRY(WithLog(context.Wait(log_in), *std::ranges::find_if(fleet, HasSecret), "kvd"));
+  for (const Machine& machine : fleet) {
+    if (HasSecret(machine)) KEELSON_TRY(machine.Run({"end_founding"}));
+  }
   if (request.profile_endpoints.empty()) KEELSON_TRY(context.save_endpoints(endpoints));
   return OpenStore(context, endpoints);
 }

@@ -66,7 +66,7 @@ survey() {
   fi
   [ ! -f $etc/cluster.id ] || echo "cluster $(<$etc/cluster.id)"
   [ ! -f $etc/cluster.secret ] || echo secret
-  [ -z "$(ls -A $data 2>/dev/null)" ] || echo member-data
+  [ -z "$(find $data/ -name '*.wal' -print -quit 2>/dev/null)" ] || echo member-data
   [ ! -f $identity/cert.pem ] || echo identity
   [ ! -f $etc/kvagent.conf ] || echo agent-settings
 }
@@ -241,6 +241,12 @@ initial-advertise-peer-urls: https://$2:2380
 initial-cluster: $3
 initial-cluster-state: $4"
   put $etc/cluster.secret 400 keelson "$5"
+}
+
+# Otherwise the first member would start a second, empty store if it ever lost its data.
+end_founding() {
+  lock
+  put $etc/kvd.yaml 644 root "$(sed 's/^initial-cluster-state: new$/initial-cluster-state: existing/' $etc/kvd.yaml)"
 }
 
 start_member() { systemctl --quiet enable kvd; systemctl --no-block start kvd; }

@@ -40,6 +40,7 @@ TEST(AppPermissionsTest, WhatOtherApplicationsNeedStaysUntilTheLastGoes) {
   const Permissions taken = PermissionsToRevoke(two, model::AppId("shop"));
   ASSERT_EQ(taken.size(), 2u);
   EXPECT_EQ(taken[0].range, KeyRange::Prefix("/keelson/apps/shop/"));
+  EXPECT_EQ(taken[1].range, KeyRange::Prefix("/keelson/files/_/events/shop/"));
   const Permissions one = With({}, "shop", AppAccess::kExec);
   EXPECT_EQ(PermissionsToRevoke(one, model::AppId("shop")).size(), one.size());
 }

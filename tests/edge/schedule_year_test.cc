@@ -48,6 +48,18 @@ TEST_F(ScheduleYearTest, ANightlyJobInNewYorkRunsOnceOnEachDay) {
   ExpectOneRunEachDay("30 1", "America/New_York");
 }
 
+TEST_F(ScheduleYearTest, ARunWhoseExitNoAgentHasSeenIsUnknown) {
+  view_.Deploy(Packed("x-schedule: '@hourly'").value());
+  view_.Store({"web", "shop"}, model::ScheduleStatus{.runs = {{"web-run-1"}}});
+  const model::TaskStatus status{.slot = model::SlotId::Parse("shop/web-run-1/1"),
+                                 .phase = model::Phase::kFailed,
+                                 .exit_code = -1};
+  view_.Put(model::TaskStatusKey({"h1", model::AllocationId("a")}), ToJson(status));
+  const auto next = jobs::DecideSchedules(view_, 0, Zone).at(0).status;
+  EXPECT_EQ(next.value_or(model::ScheduleStatus()).runs.at(0).state,
+            model::JobRun::State::kUnknown);
+}
+
 TEST_F(ScheduleYearTest, OneRunMakesUpForAnOutage) {
   view_.Deploy(Packed("x-schedule: '@hourly'").value());
   for (const char* time : {"2027-01-01 00:10", "2027-01-09 00:10", "2027-01-09 00:11"})

@@ -49,6 +49,10 @@ def jobs(lab: Lab, _: int) -> str:
     require(runs("broken")[0]["exit_code"] == 7, str(runs("broken")))
     wait_until("the webhook has both failures", lambda: {"job nightly/broken", "job nightly/slow"} <= {
         json.loads(line)["subject"] for line in lab.user.news("receiver").splitlines()}, 60)
+    project.kvctl("rm", project.kvctl("jobs run", "--detach", "slow").stdout.strip())
+    project.kvctl("stop", "tick")
+    wait_until("`rm` cancels a run, and `stop` suspends a schedule", lambda: runs("slow")[1]["state"] == "cancelled"
+               and "next" not in lab.json("jobs", "-p", "nightly", "tick")["jobs"][0], 30)
     project.kvctl("down", "--volumes")
     events = lab.kvctl("events", "-p", "nightly", "--since", "10m").stdout
     require("release 1: ready" in events and "[alert job-failed]" in events, events)

@@ -123,6 +123,13 @@ def add_with_sudo(site: Provider, free: RentedMachine, asking: RentedMachine) ->
     site.user.run("kvctl", *words, "--packages", site.directory, stdin=password + "\n", timeout=1200)
 
 
+def first_member_loses_its_data(site: Provider, first: RentedMachine) -> None:
+    done = first.sh("systemctl stop kvd; rm -r /var/lib/keelson/data; timeout 20 systemctl start kvd", check=False)
+    require(done.returncode != 0, "the first member has started a second store")
+    site.kvctl("node", "add", first.login)
+    site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+
+
 @scenario("init-grows", "one machine grows to five and shrinks again, with 1, 3 or 5 members throughout")
 def init_grows(programs: Path) -> str:
     with provider(programs, 5) as site:
@@ -133,6 +140,7 @@ def init_grows(programs: Path) -> str:
         site.require_refusal(["node", "rm", "h1", "--force"], "at least one machine")
         add_with_sudo(site, h2, h3)
         site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+        first_member_loses_its_data(site, h1)
         say("reinstalling a member, and adding two machines")
         site.install_system(h3)
         site.kvctl("node", "add", h3.login, h4.login)

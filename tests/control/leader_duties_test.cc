@@ -18,6 +18,7 @@ class LeaderDutiesTest : public ControlTest {
 
   LeaderDutiesTest() {
     context_.now = [this] { return 1'800'000'000'000 + cluster_.world().now().nanos / 1'000'000; };
+    Pass(2);  // An agent that is killed during its first read would leak that coroutine.
     for (const auto& host : hosts_) {
       host->extensions.emplace_back([this](const auto& agent) { return StartDuties(agent); });
       WhenIdle(*host).KillAgent();

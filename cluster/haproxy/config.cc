@@ -139,7 +139,9 @@ std::string Text(const Layout& layout, const Site& site, const std::string& id, 
 std::string Server::name() const { return absl::StrCat(address, "_", port, http2 ? "_h2" : ""); }
 
 std::string Server::Settings() const {
-  return absl::StrCat(address, ":", port, " weight ", weight, http2 ? " proto h2" : "");
+  // A server from `add server` lacks the defaults of the pool, and would reuse no connection.
+  return absl::StrCat(address, ":", port, " weight ", weight, http2 ? " proto h2" : "",
+                      " pool-max-conn -1 pool-purge-delay 5s");
 }
 
 Layout LayOut(const Desired& desired, const Map& assigned, size_t spares) {

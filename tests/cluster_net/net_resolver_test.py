@@ -132,9 +132,15 @@ class ResolverTest(WithHosts):
         sh("h1", "echo 0 > /proc/sys/net/bridge/bridge-nf-call-iptables || true")
         sh("web2", "echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet; ip address flush dev lo; "
                    f"ip route add 127.0.0.0/8 via {WEB1}")
+        rules = sh("web1", "nft list chain ip keelson-dns prerouting")
+
+        def connects_without_the_rules() -> bool:
+            sh("web1", "nft flush chain ip keelson-dns prerouting")
+            return connects("web2", "127.0.0.1")
+        # This also fills the neighbour tables, so that only the rules can stop the next connection.
+        wait_until("the address is open without the rules", connects_without_the_rules, seconds=10)
+        sh("web1", "nft -f -", rules)
         self.assertFalse(connects("web2", "127.0.0.1"))
-        sh("web1", "nft flush chain ip keelson-dns prerouting")
-        self.assertTrue(connects("web2", "127.0.0.1"), "without the rule, the address is open")
 
     def test_a_containers_own_name_server_is_asked_from_its_namespace(self) -> None:
         self.start_container("web1")

@@ -43,9 +43,9 @@ const std::vector<Command>& AllCommands() {
           CopyCommands,         StatsCommands,    ComposeCommands,        JobsCommands,
           IngressCommands,      CertCommands,     WebhookCommands,        VolumeCommands,
           VolumeBackupCommands, MoveCommands,     MirroredVolumeCommands, TargetCommands,
-          ClusterCommands,      SetupCommands,    NodeCommands,           MirrorCommands,
-          IdentityCommands,     AuthCommands,     UserCommands,           RoleCommands,
-          AppRoleCommands,      ProfileCommands,  CompletionCommands}) {
+          ClusterCommands,      SetupCommands,    NodeCommands,           TunnelCommands,
+          MirrorCommands,       IdentityCommands, AuthCommands,           UserCommands,
+          RoleCommands,         AppRoleCommands,  ProfileCommands,        CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),
                   std::make_move_iterator(part.end()));

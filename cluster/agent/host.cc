@@ -195,6 +195,12 @@ void Host::SetFeature(const std::string& name, const absl::Status& result) {
   });
 }
 
+model::TunnelMode Host::tunnel_mode() const {
+  const model::ClusterView& view = cache_.view();
+  const bool has_setting = view.records().Find<model::TunnelSetting>({}) != nullptr;
+  return has_tunnel_key_ && !has_setting ? model::TunnelMode::kOn : model::TunnelModeOf(view);
+}
+
 void Host::OnStatus(const model::AllocationId& id, const std::optional<model::TaskStatus>& status) {
   report_.SetStatus(id, status);
   desired_.SetStatus(id, status);

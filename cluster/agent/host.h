@@ -23,6 +23,7 @@
 #include "cluster/agent/subnet_claim.h"
 #include "cluster/agent/view_cache.h"
 #include "cluster/engine/system_api.h"
+#include "cluster/model/tunnel.h"
 
 namespace keelson::agent {
 
@@ -81,6 +82,12 @@ class Host {
   void SetNetworkReport(const net::NetworkReport& report);
   // Publishes whether the host has the programs that a feature needs.
   void SetFeature(const std::string& name, const absl::Status& result);
+
+  // A host that has a key keeps encrypting until a setting tells it to stop. A store that was
+  // restored or reset therefore never causes clear text.
+  model::TunnelMode tunnel_mode() const;
+  void SetHasTunnelKey(bool has_key) { has_tunnel_key_ = has_key; }
+  bool has_tunnel_key() const { return has_tunnel_key_; }
 
   Volumes& volumes() { return volumes_; }
   Moves& moves() { return moves_; }
@@ -145,7 +152,8 @@ class Host {
   Heartbeat heartbeat_;
   bool has_desired_state_ = false;  // the containers have received one from the store
   bool desired_changed_ = false;    // since they last did
-  int settling_ = 0;                // restores within the settling time
+  bool has_tunnel_key_ = false;
+  int settling_ = 0;  // restores within the settling time
   Scope scope_;
 };
 

@@ -103,6 +103,7 @@ Background NetLink::SendUntilApplied() {
   while (sending_) {
     const int64_t revision = desired_.revision;
     const int64_t store_revision = store_revision_;
+    const bool encrypts = desired_.encrypts();
     std::set<model::ClusterPort> ports = PublishedPortsOf(desired_);
     const auto exchange = [socket = socket_, line = net::ToJson(desired_) + "\n"] {
       const auto response = AskOverSocket(socket, line);
@@ -124,7 +125,10 @@ Background NetLink::SendUntilApplied() {
       ports.erase(PortAt(failed.port, failed.protocol, failed.address));
     // A process that has a problem may have refused the state without trying its ports.
     if (report->problems.empty()) open_ports_ = std::move(ports);
-    const bool is_whole = report->problems.empty() && report->failed_ports.empty();
+    if (report->problems.empty() || !encrypts) encrypts_ = encrypts;
+    tunnel_problem_ = report->tunnel_problem;
+    const bool is_whole =
+        report->problems.empty() && report->failed_ports.empty() && !tunnel_problem_;
     repeat_at_ = last_response + absl::Seconds(is_whole ? 20 : 1);
     sending_ = revision != desired_.revision;
     applied_store_revision_ = sending_ ? store_revision : store_revision_;

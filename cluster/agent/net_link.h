@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -34,6 +35,10 @@ class NetLink {
   // The published ports that the network process has opened, according to its last response.
   const std::set<model::ClusterPort>& open_ports() const { return open_ports_; }
 
+  // Whether the network process has applied a state that encrypts, and no other one since.
+  bool encrypts() const { return encrypts_; }
+  const std::optional<std::string>& tunnel_problem() const { return tunnel_problem_; }
+
  private:
   Background SendUntilApplied();
   Background RepeatForever();
@@ -46,6 +51,8 @@ class NetLink {
   int64_t store_revision_ = 0;  // the newest that yields desired_
   std::atomic<int64_t> applied_store_revision_ = 0;
   std::set<model::ClusterPort> open_ports_;
+  bool encrypts_ = false;
+  std::optional<std::string> tunnel_problem_;
   bool sending_ = false;
   client::EventLoop::Instant repeat_at_;
   Scope scope_;

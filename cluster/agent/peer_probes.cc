@@ -6,12 +6,18 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/host_links.h"
+#include "cluster/model/tunnel.h"
 
 namespace keelson::agent {
 namespace {
 
-absl::Status StatusOfPing(const PingTarget& target, PingResult result) {
+absl::Status StatusOfPing(const PingTarget& target, PingResult result, model::TunnelMode mode) {
   if (result == PingResult::kOk) return absl::OkStatus();
+  if (result == PingResult::kNoResponse && mode == model::TunnelMode::kOn) {
+    return absl::UnavailableError(
+        "pings get no response; check `kvctl tunnel status`, and that firewalls allow its UDP port "
+        "and forwarding");
+  }
   if (result == PingResult::kNoResponse) {
     return absl::UnavailableError(
         "pings get no response; check that firewalls allow the VXLAN port and forwarding");
@@ -88,11 +94,13 @@ client::Future<Done> PeerProbes::ProbeOwnTarget(HostSubnet subnet) {
 
 client::Future<Done> PeerProbes::ProbePeers() {
   const std::vector<std::string> names = PeersToProbe(parts_.view, host_);
+  const bool has_tunnel = model::TunnelModeOf(parts_.view) != model::TunnelMode::kOff;
   std::vector<PingTarget> targets;
   for (const std::string& name : names) {
     const model::HostInfo& peer = *parts_.view.hosts().at(name).info;
-    targets.push_back({peer.probe_address, std::min(MtuBetweenContainers(parts_.report.info().mtu),
-                                                    MtuBetweenContainers(peer.mtu))});
+    const int64_t mtu =
+        std::min(MtuBetweenContainers(parts_.report.info().mtu), MtuBetweenContainers(peer.mtu));
+    targets.push_back({peer.probe_address, mtu - (has_tunnel ? net::kTunnelExtraBytes : 0)});
   }
   const auto ping = [this, targets] { return parts_.sensors.Ping(targets); };
   KEELSON_AWAIT_VALUE(results, parts_.workers.Run(ping));
@@ -114,7 +122,7 @@ void PeerProbes::Record(const std::string& peer, const PingTarget& target, PingR
   if (misses > 0 && misses < kFailsAfter) return;
   const auto known = peers_.find(peer);
   const auto last = known != peers_.end() ? std::optional(known->second) : std::nullopt;
-  const absl::Status status = StatusOfPing(target, result);
+  const absl::Status status = StatusOfPing(target, result, model::TunnelModeOf(parts_.view));
   if (!status.ok() && !model::HasFailed(last)) {
     log_.Warn("can't reach the containers of a host", status, JsonObject().Text("host", peer));
   }

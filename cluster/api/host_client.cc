@@ -2,30 +2,20 @@
 
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
-#include <grpcpp/create_channel.h>
 
 #include <chrono>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/keelson/host_credentials.h"
 #include "cluster/api/call_status.h"
+#include "cluster/api/host_channels.h"
 #include "proto/agents/host.grpc.pb.h"
 
 namespace keelson::api {
 namespace {
 
 namespace v1 = agents::v1;
-
-grpc::ChannelArguments ArgumentsFor(const HostAddress& host) {
-  grpc::ChannelArguments arguments;
-  // Otherwise a new channel would share the connection of the one that it replaces.
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  // A transparent retry may continue a stream after a failed write, which ends an upload early.
-  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
-  return arguments;
-}
 
 class GrpcProgram final : public RemoteProgram {
  public:
@@ -97,30 +87,23 @@ class GrpcProgram final : public RemoteProgram {
 
 }  // namespace
 
-HostClient::HostClient(const client::TlsOptions& tls) : credentials_(client::CallHosts(tls)) {}
+HostClient::HostClient(const client::TlsOptions& tls, GatewayLookup find_gateways)
+    : channels_(std::make_unique<HostChannels>(tls, std::move(find_gateways))) {}
 
 HostClient::~HostClient() = default;
 
 std::shared_ptr<grpc::Channel> HostClient::ChannelTo(const HostAddress& host) {
-  const std::lock_guard lock(mutex_);
-  auto& [incarnation, channel] = channels_[absl::StrCat(host.name, "@", host.address)];
-  if (std::exchange(incarnation, host.incarnation) != host.incarnation || channel == nullptr) {
-    channel = grpc::CreateCustomChannel(host.address, credentials_, ArgumentsFor(host));
-  }
-  return channel;
+  constexpr absl::Duration kPathTimeout = absl::Seconds(5);
+  return channels_->To(host, kPathTimeout);
 }
 
 std::shared_ptr<grpc::Channel> HostClient::NewWatchedChannel(const HostAddress& host) const {
-  grpc::ChannelArguments arguments = ArgumentsFor(host);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 5000);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 10000);
-  arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  return grpc::CreateCustomChannel(host.address, credentials_, arguments);
+  return channels_->NewWatched(host);
 }
 
 absl::Status HostClient::Reach(const HostAddress& host, absl::Duration timeout) {
   const auto until = std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout);
-  if (ChannelTo(host)->WaitForConnected(until)) return absl::OkStatus();
+  if (channels_->To(host, timeout)->WaitForConnected(until)) return absl::OkStatus();
   return absl::UnavailableError(absl::StrCat("the agent of ", host.name, " does not respond"));
 }
 

@@ -3,9 +3,7 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -91,9 +89,15 @@ class FileSink {
   virtual absl::Status Finish() = 0;
 };
 
+// Returns the agents that may relay calls to the others. It may block.
+using GatewayLookup = std::function<std::vector<HostAddress>()>;
+
+class HostChannels;
+
 class HostClient {
  public:
-  explicit HostClient(const client::TlsOptions& tls);
+  // With `find_gateways`, an agent that cannot be reached is called through one that can.
+  explicit HostClient(const client::TlsOptions& tls, GatewayLookup find_gateways = {});
   ~HostClient();
 
   // Checks that the agent accepts a connection within `timeout`. Other calls may wait much longer.
@@ -126,10 +130,7 @@ class HostClient {
   std::shared_ptr<grpc::Channel> NewWatchedChannel(const HostAddress& host) const;
 
  private:
-  const std::shared_ptr<grpc::ChannelCredentials> credentials_;
-  std::mutex mutex_;  // guards channels_
-  // By name and address: the incarnation, and the channel to it.
-  std::map<std::string, std::pair<int64_t, std::shared_ptr<grpc::Channel>>> channels_;
+  const std::unique_ptr<HostChannels> channels_;
 };
 
 }  // namespace keelson::api

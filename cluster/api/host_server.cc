@@ -43,6 +43,7 @@ class HostServer::Impl final : public v1::Host::Service {
     builder.RegisterService(containers_.get());
     if (options_.data.store != nullptr) builder.RegisterService(data_service_.get());
     if (options_.find_moved_tree) builder.RegisterService(moves_.get());
+    if (options_.find_agent) builder.RegisterService(relay_.get());
     // For HostClient::NewWatchedChannel.
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 2000);
     server_ = builder.BuildAndStart();
@@ -231,6 +232,7 @@ class HostServer::Impl final : public v1::Host::Service {
   const std::unique_ptr<grpc::Service> containers_ =
       MakeContainerService(docker_, authorizer_, callers_);
   const std::unique_ptr<grpc::Service> moves_ = MakeMoveService(callers_, options_.find_moved_tree);
+  const std::unique_ptr<grpc::Service> relay_ = MakeRelayService(callers_, options_.find_agent);
   std::unique_ptr<grpc::Server> server_;
 };
 

@@ -15,6 +15,7 @@
 #include "cluster/api/image_handler.h"
 #include "cluster/api/kept_log_handler.h"
 #include "cluster/api/move_calls.h"
+#include "cluster/api/relay_service.h"
 #include "cluster/engine/docker.h"
 #include "cluster/model/port_claim.h"
 
@@ -36,6 +37,7 @@ struct HostServerOptions {
   // Records that a user has removed the volume, and blocks until the store knows it. Any thread.
   std::function<absl::Status(const std::string& name)> forget_volume = {};
   TreeLookup find_moved_tree = {};
+  AgentLookup find_agent = {};
 };
 
 class HostServer {

@@ -13,12 +13,12 @@ namespace keelson::api {
 absl::StatusOr<std::set<model::ClusterPort>> ListOpenPortsOn(HostClient& client,
                                                              const HostAddress& host,
                                                              const model::AppId& app) {
+  const auto stub = agents::v1::Host::NewStub(client.ChannelTo(host));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(2));
   agents::v1::ListOpenPortsRequest request;
   request.set_application(app.str());
   agents::v1::ListOpenPortsResponse response;
-  const auto stub = agents::v1::Host::NewStub(client.ChannelTo(host));
   const absl::Status status = ToStatus(stub->ListOpenPorts(&context, request, &response), host);
   if (!status.ok()) return status;
   std::set<model::ClusterPort> ports;

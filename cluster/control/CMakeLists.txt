@@ -66,6 +66,7 @@ keelson_library(keelson_control
     take_over.cc
     task_reporter.cc
     tasks.cc
+    tunnel.cc
     undelivered_edits.cc
     volume_choice.cc
     volume_creation.cc

@@ -136,9 +136,10 @@ Future<HostRemoval> RemoveHost(const Context& context, std::string host, Force f
   if (!view.hosts().contains(host)) co_return NoSuchHost(host);
   if (view.IsLive(host) && force == Force::kNo) co_return HostRemoval::kRefusedLive;
   KEELSON_AWAIT_OK(DeleteJobsOn(context, view, host));
-  KEELSON_AWAIT_OK(context.client.kv().CommitAsync(DeleteHostRecords(view, host)));
+  // In the other order, a live agent could write its records again and remain a peer of the others.
   KEELSON_AWAIT_RESULT(revoked, context.authority->RevokeCertificate(host));
   if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
+  KEELSON_AWAIT_OK(context.client.kv().CommitAsync(DeleteHostRecords(view, host)));
   co_return HostRemoval::kRemoved;
 }
 

@@ -83,6 +83,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       host_({client, link_, workers_, disk_, sensors_}, HostOptions(flags, identity), HostEvents()),
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
+      tunnel_({loop_, workers_, host_, network_, [this] { OnChange(); }}, flags),
       proxy_(client, host_, {flags.name, flags.data_directory, flags.run_directory, ProcessLog()}),
       peers_({loop_, workers_, docker_, host_.cache().view(),
               std::bind_front(&HostAgent::HasApplied, this)},
@@ -164,25 +165,33 @@ Background HostAgent::ForgetVolume(std::string volume, client::Promise<Done> res
   result.Set(std::move(forgotten));
 }
 
+api::HostServerOptions HostAgent::ServerOptions() {
+  return {
+      .address = absl::StrCat("0.0.0.0:", flags_.port),
+      .tls = tls_,
+      .network_has = [this](int64_t revision) { return HasApplied(revision); },
+      .open_ports = [this] { return ReadOnLoop(loop_, [this] { return network_.open_ports(); }); },
+      .check_permission = StorePermissionCheck(client_),
+      .find_volume_owner =
+          [this](const std::string& name) {
+            return ReadOnLoop(loop_, [&] { return FindVolumeRecord(host_.cache().view(), name); });
+          },
+      .data_directory = flags_.data_directory + "/data",
+      .data = data_.Handler(),
+      .images = ImageHandler(),
+      .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
+                    .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
+      .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); },
+      .find_moved_tree = std::bind_front(&MoveAgent::FindTree, &moves_),
+      .find_agent =
+          [this](const std::string& name) {
+            return ReadOnLoop(loop_,
+                              [&] { return model::PeerAgentAddress(host_.cache().view(), name); });
+          }};
+}
+
 absl::Status HostAgent::Start() {
-  auto server = api::HostServer::Start(
-      {.address = absl::StrCat("0.0.0.0:", flags_.port),
-       .tls = tls_,
-       .network_has = [this](int64_t revision) { return HasApplied(revision); },
-       .open_ports = [this] { return ReadOnLoop(loop_, [this] { return network_.open_ports(); }); },
-       .check_permission = StorePermissionCheck(client_),
-       .find_volume_owner =
-           [this](const std::string& name) {
-             return ReadOnLoop(loop_, [&] { return FindVolumeRecord(host_.cache().view(), name); });
-           },
-       .data_directory = flags_.data_directory + "/data",
-       .data = data_.Handler(),
-       .images = ImageHandler(),
-       .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
-                     .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
-       .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); },
-       .find_moved_tree = std::bind_front(&MoveAgent::FindTree, &moves_)},
-      docker_);
+  auto server = api::HostServer::Start(ServerOptions(), docker_);
   if (!server.ok()) return server.status();
   server_ = *std::move(server);
   revoked_ = host_.local_state().revoked;
@@ -197,6 +206,7 @@ absl::Status HostAgent::Start() {
     mirrors_.Start();
     host_.Start();
     scope_.Spawn(FollowHostNetwork());
+    tunnel_.Start();
     data_.Start();
     moves_.Start();
     targets_.Start();
@@ -224,7 +234,7 @@ Background HostAgent::UpdateNetwork() {
   updating_network_ = false;
   proxy_.OnViewChanged();
   // Until the view can be trusted, the network process keeps its last state.
-  if (!host_.cache().is_complete() || host_.is_settling()) co_return;
+  if (!host_.cache().is_complete() || host_.is_settling() || tunnel_.awaits_key()) co_return;
   const model::ClusterView& view = host_.cache().view();
   auto state = NetworkStateOf(view, flags_.name, {flags_.range, host_network_.nameservers},
                               host_.statuses());
@@ -232,6 +242,7 @@ Background HostAgent::UpdateNetwork() {
     state->vxlan_port = static_cast<uint16_t>(flags_.vxlan_port);
     AddContainerSettings(host_.local_state().allocations, host_.statuses(), *state);
     host_.SetHostNetworkProblems(CheckHostNetwork(host_network_, view, *state));
+    AddTunnel(view, host_.tunnel_mode(), tunnel_.key(), *state);
     network_.Update(*std::move(state), view.revision());
   } else if (!absl::IsNotFound(state.status())) {
     net::NetworkReport report;

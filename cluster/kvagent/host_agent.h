@@ -26,6 +26,7 @@
 #include "cluster/kvagent/move_agent.h"
 #include "cluster/kvagent/peer_agents.h"
 #include "cluster/kvagent/system_sensors.h"
+#include "cluster/kvagent/tunnel_keeper.h"
 #include "cluster/recovery/target_agent.h"
 
 namespace keelson::agent {
@@ -47,6 +48,7 @@ class HostAgent {
   Images::Options ImageOptions();
   Host::Events HostEvents();
   api::ImageHandler ImageHandler();
+  api::HostServerOptions ServerOptions();
 
   // Whether traffic follows the store's state at that revision. Any thread.
   bool HasApplied(int64_t revision) const {
@@ -82,6 +84,7 @@ class HostAgent {
   Images images_;
   Host host_;
   NetLink network_;
+  TunnelKeeper tunnel_;
   ingress::HostProxy proxy_;
   PeerAgents peers_;
   HostMirrors mirrors_;

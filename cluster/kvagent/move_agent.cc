@@ -65,9 +65,7 @@ client::Future<Done> MoveAgent::Run(SharedMoveWork work, absl::Status (IncomingC
   std::shared_ptr<IncomingCopy> copy = incoming_[id];
   if (copy == nullptr) {
     api::HostAddress source{work->move.from.value_or("")};
-    const auto& hosts = parts_.host.cache().view().hosts();
-    if (const auto host = hosts.find(source.name); host != hosts.end() && host->second.info)
-      source.address = absl::StrCat(host->second.info->address, ":", host->second.info->port);
+    source.address = model::PeerAgentAddress(parts_.host.cache().view(), source.name).value_or("");
     const std::string lock = absl::StrCat(run_directory_, "/move-", absl::WebSafeBase64Escape(id));
     copy = incoming_[id] = std::make_shared<IncomingCopy>(
         IncomingCopy::Parts{disk_, parts_.hosts, source, lock}, std::move(work));

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "cluster/api/image_client.h"
 #include "cluster/api/layer_client.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/kvagent/connection_drain.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/model/platform.h"
+#include "cluster/model/tunnel.h"
 
 namespace keelson::agent {
 
@@ -21,7 +21,7 @@ std::vector<api::HostAddress> PeerAgents::LivePeers() const {
   for (const auto& [name, host] : parts_.view.hosts()) {
     if (name == host_ || !host.live || !host.info) continue;
     peers.push_back(
-        {name, absl::StrCat(host.info->address, ":", host.info->port), host.info->reporting_since});
+        {name, *model::PeerAgentAddress(parts_.view, name), host.info->reporting_since});
   }
   return peers;
 }

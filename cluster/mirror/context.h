@@ -41,6 +41,7 @@ struct Context {
   const std::string& name() const { return host.ledger().host(); }
   const model::ClusterView& view() const { return host.cache().view(); }
   std::string store() const { return StoreName(host.cache().epoch().cluster); }
+  bool is_tunneled() const { return host.tunnel_mode() == model::TunnelMode::kOn; }
   client::EventLoop loop() const { return client::EventLoop(client); }
   std::string MountPointOf(const std::string& mirror) const {
     return MountPointIn(data_directory, mirror);

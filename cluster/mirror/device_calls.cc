@@ -64,6 +64,10 @@ Device DeviceOf(const std::string& data_directory, const std::string& name,
 
 Peering PeeringOf(const Context& context, const model::Mirror& record) {
   const auto address_of = [&context](const std::optional<std::string>& name) {
+    if (context.is_tunneled()) {
+      const auto* const report = name ? model::FindTunnelReport(context.view(), *name) : nullptr;
+      return report != nullptr ? report->address : std::string();
+    }
     const auto& hosts = context.view().hosts();
     const auto host = name ? hosts.find(*name) : hosts.end();
     return host != hosts.end() && host->second.info ? host->second.info->address : std::string();

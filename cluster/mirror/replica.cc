@@ -113,6 +113,8 @@ Facts Replica::CurrentFacts() const {
   // The addresses that an earlier agent has given to DRBD are unknown.
   facts.addresses_changed = !peering_ || peering_->local_address != peering.local_address ||
                             peering_->peer_address != peering.peer_address;
+  facts.tunnel_changed = facts.is_valid && context_.host.cache().is_complete() &&
+                         saved_.tunneled != context_.is_tunneled();
   return facts;
 }
 
@@ -184,9 +186,11 @@ Future<Done> Replica::Connect() {
       model::DecodeText<model::MirrorSecret>(read.kvs.empty() ? "" : read.kvs[0].value);
   if (!secret.ok() || secret->epoch != saved_.record.epoch)
     co_return absl::AbortedError("the store has no secret for this epoch");
-  if (std::exchange(saved_.connected_epoch, secret->epoch) != secret->epoch)
-    KEELSON_AWAIT_OK(Save());
   Peering peering = peering_.emplace(CurrentPeering());
+  const model::SavedMirror before = saved_;
+  saved_.connected_epoch = secret->epoch;
+  saved_.tunneled = context_.is_tunneled();
+  if (saved_ != before) KEELSON_AWAIT_OK(Save());
   peering.secret = secret->secret;
   ++connects_;
   const DriverCall connect = [device = device_, peering](Driver& driver) {

@@ -76,6 +76,9 @@ Step AsPrimary(const Facts& facts) {
     return device.mounted ? Step::kUnmount : Step::kDemote;
   }
   if (!device.primary) return Step::kPromote;
+  // The copy follows once it has lost this connection.
+  if (facts.tunnel_changed && device.connection != Connection::kStandAlone)
+    return facts.copy_is_current ? Step::kFence : Step::kDisconnect;
   if (IsReplicating(device) && !facts.copy_is_current) return Step::kMarkCurrent;
   if (!device.mounted) return Step::kMount;
   return ShouldConnect(facts) ? Step::kConnect : Maintain(facts);

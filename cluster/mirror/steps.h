@@ -53,6 +53,8 @@ struct Facts {
   bool is_in_use = false;          // A container still runs on its volumes.
   bool may_connect = true;         // The last attempt is long enough ago.
   bool addresses_changed = false;  // Since that attempt.
+  // The cluster has switched the tunnel on or off since that attempt.
+  bool tunnel_changed = false;
   model::Millis now = 0;
 };
 

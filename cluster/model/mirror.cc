@@ -58,6 +58,7 @@ void Describe(Fields<SavedMirror>& field) {
   field("started_term", &SavedMirror::started_term);
   field("pairing", &SavedMirror::pairing);
   field("connected_epoch", &SavedMirror::connected_epoch);
+  field("tunneled", &SavedMirror::tunneled);
   field("retired_term", &SavedMirror::retired_term);
   field("filesystem_bytes", &SavedMirror::filesystem_bytes);
   field("verifying", &SavedMirror::verifying);

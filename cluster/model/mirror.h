@@ -103,6 +103,7 @@ struct SavedMirror {
   int64_t filesystem_bytes = 0;  // The size to which this host has formatted or grown it.
   std::optional<Verification> verifying = {};
   std::optional<Verification> verified = {};
+  bool tunneled = false;  // DRBD has the addresses inside the tunnel.
   friend bool operator==(const SavedMirror&, const SavedMirror&) = default;
 };
 void Describe(Fields<SavedMirror>& field);

@@ -11,6 +11,7 @@
 #include "cluster/model/job_records.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
+#include "cluster/model/tunnel.h"
 
 namespace keelson::model {
 namespace {
@@ -86,6 +87,8 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   status.Update(ApplyTo<Issuer>(key, value, concerns));
   status.Update(ApplyTo<Canary>(key, value, concerns));
   status.Update(ApplyTo<IngressReport>(key, value, concerns));
+  status.Update(ApplyTo<TunnelSetting>(key, value, concerns));
+  status.Update(ApplyTo<TunnelReport>(key, value, concerns));
   return status;
 }
 

@@ -8,6 +8,7 @@
 #include "cluster/net/bridge_ports.h"
 #include "cluster/net/commands.h"
 #include "cluster/net/overlay.h"
+#include "cluster/net/tunnel.h"
 
 namespace keelson::net {
 namespace {
@@ -26,12 +27,19 @@ DataPlane::DataPlane(Commands& commands, FlowTable& flows, Interfaces interfaces
 
 std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
   std::vector<std::string> problems;
-  const BridgePorts bridge = ReadBridgePorts(
-      commands_.Run({"ip", "-json", "-details", "link", "show"}, "").value_or(""), interfaces_);
+  const std::string links =
+      commands_.Run({"ip", "-json", "-details", "link", "show"}, "").value_or("");
+  const BridgePorts bridge = ReadBridgePorts(links, interfaces_);
   Collect(EnableHairpin(bridge.enable_hairpin), problems);
   // The firewall comes first: no container is reached before the rules about it hold.
   Collect(MendFirewall(state, bridge.mac), problems);
-  Collect(MendOverlay(state), problems);
+  // The path that carries the traffic is complete before the other one is taken down.
+  if (!state.encrypts()) Collect(MendOverlay(state), problems);
+  tunnel_status_ = ReconcileTunnel(commands_, interfaces_, state, links);
+  if (state.encrypts()) {
+    Collect(tunnel_status_, problems);
+    Collect(MendOverlay(state), problems);
+  }
   for (std::string& problem : engine_.Reconcile(state)) problems.push_back(std::move(problem));
   // Without the new rules, a flow would find its old container again.
   if (firewall_.has_value()) Collect(DeleteStaleFlows(state), problems);
@@ -117,8 +125,9 @@ std::vector<std::string> DataPlane::Remove() {
   firewall_.reset();
   engine_.Remove();
   Collect(commands_.Run({"nft", "-f", "-"}, FirewallRemoval()).status(), problems);
-  if (commands_.Run({"ip", "link", "show", "dev", interfaces_.vxlan}, "").ok()) {
-    Collect(commands_.Run({"ip", "link", "del", interfaces_.vxlan}, "").status(), problems);
+  for (const std::string& device : {interfaces_.vxlan, interfaces_.tunnel}) {
+    if (!commands_.Run({"ip", "link", "show", "dev", device}, "").ok()) continue;
+    Collect(commands_.Run({"ip", "link", "del", device}, "").status(), problems);
   }
   return problems;
 }

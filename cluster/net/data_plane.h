@@ -1,4 +1,4 @@
-// Keeps the kernel's network as the state wants it: overlay, firewall, and the engine's own rules.
+// Keeps the overlay, the tunnel, the firewall and the engine's own rules as the state wants them.
 #pragma once
 
 #include <optional>
@@ -25,6 +25,10 @@ class DataPlane {
   // all that failed.
   std::vector<std::string> Reconcile(const NetworkState& state);
 
+  // The result of the last Reconcile for the tunnel. Its failure is a problem only if the state
+  // encrypts, so that a switch that cannot be prepared leaves the host healthy.
+  const absl::Status& tunnel_status() const { return tunnel_status_; }
+
   // Removes all that Reconcile made.
   std::vector<std::string> Remove();
 
@@ -40,6 +44,7 @@ class DataPlane {
   FlowTable& flows_;
   const Interfaces interfaces_;
   EngineFirewall engine_;
+  absl::Status tunnel_status_;
   std::optional<FirewallPlan> firewall_;  // what was made last, if that went well
   std::string listed_;                    // what nft showed after that
   // The targets for which no stale flow is left. Absent if the rules may have been missing since.

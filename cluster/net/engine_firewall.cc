@@ -42,11 +42,18 @@ std::string WithAction(const char* action, const std::string& rule) {
 }
 
 // The engine drops what crosses its bridges, but consults the chain DOCKER-USER first.
-Rules UserRules(const Interfaces& interfaces) {
+Rules UserRules(const Interfaces& interfaces, bool has_tunnel) {
   const auto rule = [](const std::string& from, const std::string& to) {
     return absl::StrCat("-A DOCKER-USER -i ", from, " -o ", to, kOwnAccept);
   };
-  return {rule(interfaces.vxlan, interfaces.bridge), rule(interfaces.bridge, interfaces.vxlan)};
+  Rules rules = {rule(interfaces.vxlan, interfaces.bridge),
+                 rule(interfaces.bridge, interfaces.vxlan)};
+  if (!has_tunnel) return rules;
+  const std::string& tunnel = interfaces.tunnel;
+  // The last rule lets this host relay between two others.
+  rules.insert(rules.end(), {rule(tunnel, interfaces.bridge), rule(interfaces.bridge, tunnel),
+                             rule(tunnel, tunnel)});
+  return rules;
 }
 
 Rules FallbackRemoval(const Rules& listed) {
@@ -76,6 +83,7 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
   const auto collect = [&problems](const absl::Status& status) {
     if (!status.ok()) problems.emplace_back(ToStd(status.message()));
   };
+  has_tunnel_ = state.tunnel.has_value();
   const std::string tables = commands_.Run({"nft", "list", "tables"}, "").value_or("");
   const bool has_engine_table = absl::StrContains(tables, absl::StrCat(" ip ", kEngineTable, "\n"));
   const Lines listed = ListIptables("filter");
@@ -87,16 +95,18 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
   const bool flushed = backend_ == Backend::kIptables && !HasEngineRules(listed);
   collect(RestoreIptables("filter", MissingUserRules(listed)));
   collect(RestoreIptables("filter", flushed ? FallbackChanges(listed) : FallbackRemoval(listed)));
-  if (backend_ == Backend::kIptables)
-    collect(RestoreIptables("raw", MissingRawRules(state.subnet)));
   const bool lost_table = backend_ == Backend::kNftables && !has_engine_table;
   if ((flushed || lost_table) && !state.engine_networks.empty()) {
     problems.push_back(absl::StrCat("Docker's firewall rules were removed, and the network ",
                                     state.engine_networks.front(), " needs them: restart Docker"));
   }
-  if (has_engine_table) collect(OpenEngineTable(state.subnet));
-  if (absl::StrContains(tables, absl::StrCat(" inet ", kFirewalldTable, "\n"))) {
-    collect(JoinFirewalldZone());
+  for (const std::string& device : {interfaces_.vxlan, interfaces_.tunnel}) {
+    if (device == interfaces_.tunnel && !has_tunnel_) continue;
+    if (backend_ == Backend::kIptables)
+      collect(RestoreIptables("raw", MissingRawRules(state.subnet, device)));
+    if (has_engine_table) collect(OpenEngineTable(state.subnet, device));
+    if (absl::StrContains(tables, absl::StrCat(" inet ", kFirewalldTable, "\n")))
+      collect(JoinFirewalldZone(device));
   }
   return problems;
 }
@@ -130,7 +140,7 @@ absl::Status EngineFirewall::RestoreIptables(const char* table, const Lines& com
 EngineFirewall::Lines EngineFirewall::MissingUserRules(const Lines& listed) const {
   Lines commands;
   if (!Lists(listed, "-N DOCKER-USER")) return commands;
-  for (const std::string& rule : UserRules(interfaces_)) {
+  for (const std::string& rule : UserRules(interfaces_, has_tunnel_)) {
     if (!Lists(listed, rule)) commands.push_back(WithAction("-I", rule));
   }
   return commands;
@@ -139,10 +149,11 @@ EngineFirewall::Lines EngineFirewall::MissingUserRules(const Lines& listed) cons
 // From version 28, the engine drops packets to a container unless they come from the bridge or from
 // a trusted device. A network that an engine before 28.2 has created trusts no device, even after
 // an upgrade of the engine.
-EngineFirewall::Lines EngineFirewall::MissingRawRules(const Subnet& subnet) {
+EngineFirewall::Lines EngineFirewall::MissingRawRules(const Subnet& subnet,
+                                                      const std::string& device) {
   const std::string own =
-      absl::StrCat("-A PREROUTING -d ", subnet.Text(), " -i ", interfaces_.vxlan, kOwnAccept);
-  const std::string trusted = absl::StrCat("/32 -i ", interfaces_.vxlan, " -j ACCEPT");
+      absl::StrCat("-A PREROUTING -d ", subnet.Text(), " -i ", device, kOwnAccept);
+  const std::string trusted = absl::StrCat("/32 -i ", device, " -j ACCEPT");
   const std::string from_outside = absl::StrCat(" ! -i ", interfaces_.bridge, " ");
   for (const std::string& rule : StartingWith(ListIptables("raw"), "-A PREROUTING ")) {
     if (rule == own || rule.ends_with(trusted)) break;
@@ -174,6 +185,10 @@ EngineFirewall::Lines EngineFirewall::FallbackRules() {
   };
   add("-o ", bridge, " -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT");
   add("-i ", interfaces_.vxlan, " -o ", bridge, " -j ACCEPT");
+  if (has_tunnel_) {
+    for (const std::string& to : {bridge, interfaces_.tunnel})
+      add("-i ", interfaces_.tunnel, " -o ", to, " -j ACCEPT");
+  }
   const auto links = commands_.Run({"ip", "-json", "link", "show", "type", "bridge"}, "");
   const JsonValue bridges = ParseJson(links.value_or("[]")).value_or(JsonValue::Array());
   for (const JsonValue& other : bridges.items) {
@@ -205,8 +220,8 @@ EngineFirewall::Lines EngineFirewall::FallbackChanges(const Lines& listed) {
 // Docker's nftables backend has no chain like DOCKER-USER. It drops what comes to an unpublished
 // port from another device, and has the rule that MissingRawRules describes. Docker removes our
 // rules whenever it rewrites a chain, and that event brings them back.
-absl::Status EngineFirewall::OpenEngineTable(const Subnet& subnet) {
-  const std::string accept = absl::StrCat("iifname \"", interfaces_.vxlan, "\" accept");
+absl::Status EngineFirewall::OpenEngineTable(const Subnet& subnet, const std::string& device) {
+  const std::string accept = absl::StrCat("iifname \"", device, "\" accept");
   std::string insertions;
   const auto open_if_it_has = [&](const std::string& chain, const std::string& drop) {
     const std::string listed =
@@ -217,23 +232,26 @@ absl::Status EngineFirewall::OpenEngineTable(const Subnet& subnet) {
                     " comment \"keelson\"\n");
   };
   open_if_it_has("filter-forward-in__" + interfaces_.bridge, "drop");
-  open_if_it_has("raw-PREROUTING", absl::StrCat("iifname != \"", interfaces_.bridge, "\""));
+  // Docker's list of trusted devices never has the tunnel.
+  open_if_it_has("raw-PREROUTING", device == interfaces_.tunnel
+                                       ? "iifname != "
+                                       : absl::StrCat("iifname != \"", interfaces_.bridge, "\""));
   if (insertions.empty()) return absl::OkStatus();
   return commands_.Run({"nft", "-f", "-"}, insertions).status();
 }
 
 // The engine puts its bridges into the zone "docker". A zone that the operator has chosen for the
 // device is kept. firewall-cmd is slow, so it runs only if the device is in no zone.
-absl::Status EngineFirewall::JoinFirewalldZone() {
+absl::Status EngineFirewall::JoinFirewalldZone(const std::string& device) {
   const auto listed = commands_.Run({"nft", "list", "table", "inet", kFirewalldTable}, "");
-  if (!listed.ok() || absl::StrContains(*listed, absl::StrCat("\"", interfaces_.vxlan, "\""))) {
+  if (!listed.ok() || absl::StrContains(*listed, absl::StrCat("\"", device, "\""))) {
     return absl::OkStatus();
   }
-  const auto joined = commands_.Run(
-      {"firewall-cmd", "--zone=docker", "--change-interface=" + interfaces_.vxlan}, "");
+  const auto joined =
+      commands_.Run({"firewall-cmd", "--zone=docker", "--change-interface=" + device}, "");
   if (joined.ok()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
-      "firewalld blocks ", interfaces_.vxlan, " (", joined.status().message(),
+      "firewalld blocks ", device, " (", joined.status().message(),
       "): restart Docker, which creates the zone docker, or put the device into the zone trusted"));
 }
 

@@ -36,16 +36,17 @@ class EngineFirewall {
 
   Lines ListIptables(const char* table);
   absl::Status RestoreIptables(const char* table, const Lines& commands);
-  Lines MissingRawRules(const Subnet& subnet);
+  Lines MissingRawRules(const Subnet& subnet, const std::string& device);
   Lines MissingUserRules(const Lines& listed) const;
   bool HasEngineRules(const Lines& listed) const;
   Lines FallbackRules();
   Lines FallbackChanges(const Lines& listed);
-  absl::Status OpenEngineTable(const Subnet& subnet);
-  absl::Status JoinFirewalldZone();
+  absl::Status OpenEngineTable(const Subnet& subnet, const std::string& device);
+  absl::Status JoinFirewalldZone(const std::string& device);
 
   Commands& commands_;
   const Interfaces interfaces_;
+  bool has_tunnel_ = false;              // in the last state
   Backend backend_ = Backend::kUnknown;  // remembered, because a flush removes the evidence
 };
 

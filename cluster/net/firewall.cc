@@ -73,7 +73,7 @@ table ip keelson {
 	chain prerouting {
 		type filter hook prerouting priority raw; policy accept;
 		udp dport VXLAN_PORT @th,96,24 VXLAN_ID ip saddr != @peers drop
-		ip saddr @cluster iifname != { "lo", "BRIDGE", "DEVICE" } drop
+		ip saddr @cluster iifname != { "lo", "BRIDGE", "DEVICE", "TUNNEL" } drop
 	}
 	chain input {
 		type filter hook input priority filter; policy accept;
@@ -82,7 +82,7 @@ table ip keelson {
 	chain forward {
 		type filter hook forward priority filter; policy accept;
 		ip saddr @locked ip daddr != @cluster drop
-		ip saddr != @cluster oifname "DEVICE" ct direction original drop
+		ip saddr != @cluster oifname { "DEVICE", "TUNNEL" } ct direction original drop
 		ip saddr @cluster tcp flags syn tcp option maxseg size set rt mtu
 		ip daddr @cluster tcp flags syn tcp option maxseg size set rt mtu
 	}
@@ -195,7 +195,9 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
   plan.cluster = {state.subnet};
   for (const RemoteHost& host : state.hosts) plan.cluster.insert(host.subnet);
   Addresses& peers = plan.sets["ip keelson peers"];
-  for (const RemoteHost& host : state.hosts) peers.insert(host.address);
+  for (const RemoteHost& host : state.hosts) {
+    if (!state.encrypts() || host.is_switching) peers.insert(host.address);
+  }
   for (const Ipv4 local : state.local) plan.doors[local] = {"ip saddr @hosts accept"};
   for (const auto& [name, network] : state.networks) {
     const std::string set = SetOf(name);
@@ -212,6 +214,7 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
   plan.frame = absl::StrReplaceAll(kFrame, {{"SUBNET", state.subnet.Text()},
                                             {"BRIDGE", interfaces.bridge},
                                             {"DEVICE", interfaces.vxlan},
+                                            {"TUNNEL", interfaces.tunnel},
                                             {"VXLAN_PORT", absl::StrCat(state.vxlan_port)},
                                             {"VXLAN_ID", absl::StrCat(kVxlanId)}});
   return plan;

@@ -76,15 +76,20 @@ absl::Status KernelWatch::Start() {
 
 void KernelWatch::ReadLinks() {
   const auto vxlan = static_cast<int32_t>(::if_nametoindex(interfaces_.vxlan.c_str()));
+  const auto tunnel = static_cast<int32_t>(::if_nametoindex(interfaces_.tunnel.c_str()));
   const auto bridge = static_cast<int32_t>(::if_nametoindex(interfaces_.bridge.c_str()));
   bool disturbed = false;
   bool containers = false;
   const bool complete = ReadNetlink(links_->fd(), [&](const NetlinkMessage& message) {
     // The removal of an address removes a route, too.
-    if (message.type == RTM_DELROUTE) disturbed |= message.Number(sizeof(rtmsg), RTA_OIF) == vxlan;
+    if (message.type == RTM_DELROUTE) {
+      const auto device = message.Number(sizeof(rtmsg), RTA_OIF);
+      disturbed |= device == vxlan || device == tunnel;
+    }
     if (message.type != RTM_NEWLINK && message.type != RTM_DELLINK) return;
     const std::string_view name = message.Text(sizeof(ifinfomsg), IFLA_IFNAME);
-    disturbed |= name == interfaces_.vxlan || name == interfaces_.bridge;
+    disturbed |=
+        name == interfaces_.vxlan || name == interfaces_.tunnel || name == interfaces_.bridge;
     containers |= message.Number(sizeof(ifinfomsg), IFLA_MASTER) == bridge;
   });
   if (containers || !complete) events_.containers_changed();

@@ -76,7 +76,8 @@ class NetworkProcess {
 
   // On the loop.
   void Act(const ControlSteps& steps);
-  void Use(const std::shared_ptr<const DnsNames>& names, const Problems& problems);
+  void Use(const std::shared_ptr<const DnsNames>& names, const Problems& problems,
+           const absl::Status& tunnel);
   void OnApplied(const std::string& answer);
   void GiveTo(ControlClient successor);
   void Leave();
@@ -197,7 +198,9 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
   namespaces_.Use(current_);
   const Problems problems = Reconcile();
   saver_.AwaitBriefly();
-  Post([this, names = current_, problems] { Use(names, problems); });
+  Post([this, names = current_, problems, tunnel = data_plane_.tunnel_status()] {
+    Use(names, problems, tunnel);
+  });
 }
 
 Problems NetworkProcess::Reconcile() {
@@ -208,7 +211,8 @@ Problems NetworkProcess::Reconcile() {
 }
 
 // The kernel lets packets through by now, so names and ports may follow.
-void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Problems& problems) {
+void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Problems& problems,
+                         const absl::Status& tunnel) {
   in_use_ = true;
   dns_.Use(names);
   front_door_.Use(names->state().ports);
@@ -216,9 +220,9 @@ void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Pro
   const std::vector<PortProblem> published = front_door_.problems();
   ports.insert(ports.end(), published.begin(), published.end());
   const int64_t revision = names->state().revision;
-  if (ports.empty()) return OnApplied(StateResponse(revision, ports, problems));
-  worker_.Add([this, revision, ports, problems] {
-    const std::string answer = StateResponse(revision, ports, problems);
+  if (ports.empty()) return OnApplied(StateResponse(revision, ports, problems, tunnel));
+  worker_.Add([this, revision, ports, problems, tunnel] {
+    const std::string answer = StateResponse(revision, ports, problems, tunnel);
     Post([this, answer] { OnApplied(answer); });
   });
 }

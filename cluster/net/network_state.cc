@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/json_value.h"
 #include "base/view.h"
@@ -76,6 +77,8 @@ class StateReader {
     return text == "udp" ? Protocol::kUdp : Protocol::kTcp;
   }
 
+  std::optional<TunnelEnd> ReadTunnelEnd(const JsonValue* json, const std::string& place);
+  RemoteHost ReadHost(const JsonValue& json, const std::string& place);
   Member ReadMember(const JsonValue& json, const std::string& place);
   Network ReadNetwork(const JsonValue& json, const std::string& place);
   PublishedPort ReadPort(const JsonValue& json, const std::string& place);
@@ -87,6 +90,27 @@ class StateReader {
 
 std::string Place(std::string_view list, size_t index) {
   return absl::StrCat(ToAbsl(list), "[", index, "].");
+}
+
+std::optional<TunnelEnd> StateReader::ReadTunnelEnd(const JsonValue* json,
+                                                    const std::string& place) {
+  if (json == nullptr) return std::nullopt;
+  TunnelEnd end{json->TextOf("public_key"), Port(*json, place)};
+  if (!IsTunnelKey(end.public_key)) {
+    Refuse(place + "public_key", json->Find("public_key"), "a key of WireGuard");
+  }
+  return end;
+}
+
+RemoteHost StateReader::ReadHost(const JsonValue& json, const std::string& place) {
+  RemoteHost host{.name = json.TextOf("name"),
+                  .address = Address(json, "address", place),
+                  .subnet = Net(json, "subnet", place),
+                  .mtu = json.Find("mtu") != nullptr ? Mtu(json, place) : 0,
+                  .tunnel = ReadTunnelEnd(json.Find("tunnel"), place + "tunnel."),
+                  .is_switching = json.BoolOf("is_switching")};
+  if (json.Find("relay") != nullptr) host.relay = json.TextOf("relay");
+  return host;
 }
 
 Member StateReader::ReadMember(const JsonValue& json, const std::string& place) {
@@ -146,6 +170,10 @@ void StateReader::ReadHostSettings(const JsonValue& json, NetworkState& state) {
     state.vxlan_port = static_cast<uint16_t>(Number(json, "vxlan_port", "", 1, 65535));
   }
   state.engine_networks = json.TextsOf("engine_networks");
+  if (const JsonValue* const tunnel = json.Find("tunnel")) {
+    state.tunnel = {ReadTunnelEnd(tunnel->Find("own"), "tunnel.own."), tunnel->TextOf("key_file"),
+                    tunnel->BoolOf("encrypts")};
+  }
 }
 
 void StateReader::CheckWhole(const NetworkState& state) {
@@ -174,10 +202,7 @@ NetworkState StateReader::Read(const JsonValue& json) {
                      .subnet = Net(json, "subnet", ""),
                      .mtu = Mtu(json, "")};
   for (const JsonValue& host : json.ItemsOf("hosts")) {
-    const std::string place = Place("hosts", state.hosts.size());
-    const bool has_mtu = host.Find("mtu") != nullptr;
-    state.hosts.push_back({host.TextOf("name"), Address(host, "address", place),
-                           Net(host, "subnet", place), has_mtu ? Mtu(host, place) : 0});
+    state.hosts.push_back(ReadHost(host, Place("hosts", state.hosts.size())));
   }
   for (const auto& [name, network] : json.MembersOf("networks")) {
     state.networks[name] = ReadNetwork(network, "networks." + name + ".");
@@ -194,6 +219,13 @@ NetworkState StateReader::Read(const JsonValue& json) {
 }
 
 }  // namespace
+
+bool IsTunnelKey(std::string_view text) {
+  constexpr size_t kKeyBytes = 32;
+  std::string bytes;
+  return absl::Base64Unescape(ToAbsl(text), &bytes) && bytes.size() == kKeyBytes &&
+         absl::Base64Escape(bytes) == text;
+}
 
 const char* TextOf(Protocol protocol) { return protocol == Protocol::kTcp ? "tcp" : "udp"; }
 

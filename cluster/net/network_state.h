@@ -16,11 +16,37 @@ namespace keelson::net {
 enum class Protocol { kTcp, kUdp };
 const char* TextOf(Protocol protocol);
 
+// What the other hosts need to know of a host's WireGuard device.
+struct TunnelEnd {
+  std::string public_key = {};
+  uint16_t port = 0;
+
+  friend bool operator==(const TunnelEnd&, const TunnelEnd&) = default;
+};
+
+// Whether the text has the form of a key: 32 bytes in base64.
+bool IsTunnelKey(std::string_view text);
+
+// WireGuard adds 60 bytes to a packet, where VXLAN adds 50. The MTUs of a state are those of VXLAN.
+inline constexpr int kTunnelExtraBytes = 10;
+
+struct Tunnel {
+  std::optional<TunnelEnd> own = {};  // Absent if this host has no key.
+  std::string key_file = {};
+  // Packets to other hosts take the tunnel, or are dropped. Otherwise the device only receives.
+  bool encrypts = false;
+
+  friend bool operator==(const Tunnel&, const Tunnel&) = default;
+};
+
 struct RemoteHost {
   std::string name;
-  Ipv4 address;  // where its VXLAN packets go
+  Ipv4 address;  // where its VXLAN and WireGuard packets go
   Subnet subnet;
   int mtu = 0;  // of what its containers take; 0: as this host's
+  std::optional<TunnelEnd> tunnel = {};
+  std::optional<std::string> relay = {};  // the host that forwards to it in the tunnel
+  bool is_switching = false;              // it may still send VXLAN packets
 
   friend bool operator==(const RemoteHost&, const RemoteHost&) = default;
 };
@@ -110,6 +136,9 @@ struct NetworkState {
   uint16_t vxlan_port = kDefaultVxlanPort;
   // This host's networks with their own subnet. They depend on the engine's firewall rules.
   std::vector<std::string> engine_networks = {};
+  std::optional<Tunnel> tunnel = {};
+
+  bool encrypts() const { return tunnel && tunnel->encrypts; }
 
   friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };
@@ -128,6 +157,8 @@ struct NetworkReport {
   };
   std::vector<FailedPort> failed_ports = {};
   std::vector<std::string> problems = {};  // commands that failed, or why the state was refused
+  // Why the tunnel does not work. It is among `problems` only if the traffic depends on it.
+  std::optional<std::string> tunnel_problem = {};
 };
 absl::StatusOr<NetworkReport> ParseNetworkReport(std::string_view json);
 

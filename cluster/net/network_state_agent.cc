@@ -15,13 +15,26 @@ std::string ListJson(const std::vector<Item>& items, Write write) {
 
 std::string TextsJson(const std::vector<std::string>& texts) { return ListJson(texts, JsonString); }
 
+std::string TunnelEndJson(const TunnelEnd& end) {
+  return JsonObject().Text("public_key", end.public_key).Int("port", end.port).Done();
+}
+
+std::string TunnelJson(const Tunnel& tunnel) {
+  JsonObject object;
+  if (tunnel.own) object.Raw("own", TunnelEndJson(*tunnel.own));
+  return object.Text("key_file", tunnel.key_file).Bool("encrypts", tunnel.encrypts).Done();
+}
+
 std::string HostJson(const RemoteHost& host) {
-  return JsonObject()
-      .Text("address", host.address.Text())
+  JsonObject object;
+  object.Text("address", host.address.Text())
       .Text("subnet", host.subnet.Text())
       .SomeInt("mtu", host.mtu)
       .Text("name", host.name)
-      .Done();
+      .SomeText("relay", host.relay.value_or(""))
+      .SomeBool("is_switching", host.is_switching);
+  if (host.tunnel) object.Raw("tunnel", TunnelEndJson(*host.tunnel));
+  return object.Done();
 }
 
 std::string MemberJson(const Member& member) {
@@ -85,8 +98,9 @@ std::string ToJson(const NetworkState& state) {
                            .Raw("services", ListJson(network.services, ServiceJson))
                            .Done());
   }
-  return JsonObject()
-      .Text("host", state.host)
+  JsonObject object;
+  if (state.tunnel) object.Raw("tunnel", TunnelJson(*state.tunnel));
+  return object.Text("host", state.host)
       .Text("address", state.address.Text())
       .Text("subnet", state.subnet.Text())
       .Int("mtu", state.mtu)
@@ -108,6 +122,7 @@ absl::StatusOr<NetworkReport> ParseNetworkReport(std::string_view json) {
   if (!value.ok()) return value.status();
   NetworkReport report{.problems = value->TextsOf("problems")};
   if (value->Find("error") != nullptr) report.problems.push_back(value->TextOf("error"));
+  if (value->Find("tunnel") != nullptr) report.tunnel_problem = value->TextOf("tunnel");
   for (const JsonValue& port : value->ItemsOf("ports")) {
     report.failed_ports.push_back({port.IntOf("port"), port.TextOf("error"),
                                    port.TextOf("protocol"), port.TextOf("address")});

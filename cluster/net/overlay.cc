@@ -41,7 +41,7 @@ bool IsOurs(const JsonValue& link, const NetworkState& state) {
 }
 
 struct Way {
-  std::string via;
+  std::string via;  // "": directly on the device
   int64_t mtu = 0;  // 0: that of the device
 
   friend bool operator==(const Way&, const Way&) = default;
@@ -56,6 +56,12 @@ struct Wanted {
 
 Wanted WantedBy(const NetworkState& state) {
   Wanted wanted;
+  // Without forwarding entries the device drops every packet. No address of the cluster then
+  // follows the default route as clear text, even if the tunnel and the firewall are gone.
+  if (state.encrypts()) {
+    wanted.routes[state.range.Text()] = {};
+    return wanted;
+  }
   for (const RemoteHost& host : state.hosts) {
     if (host.subnet == state.subnet) continue;
     const std::string via = host.subnet.base.Text();
@@ -146,7 +152,11 @@ class Changes {
     for (const auto& [subnet, way] : missing) {
       // Kernels before 5.11 pass larger packets on unless the size is locked.
       const std::string size = way.mtu > 0 ? absl::StrCat(" mtu lock ", way.mtu) : "";
-      Ip("route replace ", subnet, " via ", way.via, " dev ", device_, " onlink", size);
+      if (way.via.empty()) {
+        Ip("route replace ", subnet, " dev ", device_);
+      } else {
+        Ip("route replace ", subnet, " via ", way.via, " dev ", device_, " onlink", size);
+      }
     }
   }
 

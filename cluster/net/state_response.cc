@@ -8,7 +8,7 @@
 namespace keelson::net {
 
 std::string StateResponse(int64_t revision, const std::vector<PortProblem>& ports,
-                          const std::vector<std::string>& problems) {
+                          const std::vector<std::string>& problems, const absl::Status& tunnel) {
   JsonValue list = JsonValue::Array();
   for (const PortProblem& port : ports) {
     JsonValue& item = list.items.emplace_back(
@@ -20,6 +20,7 @@ std::string StateResponse(int64_t revision, const std::vector<PortProblem>& port
   JsonValue response =
       JsonValue::Object({{"revision", JsonValue::Int(revision)}, {"ports", std::move(list)}});
   if (!problems.empty()) response.Set("problems", JsonValue::Texts(problems));
+  if (!tunnel.ok()) response.Set("tunnel", JsonValue::Text(std::string(tunnel.message())));
   return ToJson(response);
 }
 

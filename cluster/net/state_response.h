@@ -5,13 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "cluster/net/port_problem.h"
 
 namespace keelson::net {
 
 // Blocks if `ports` is not empty, since it searches for the programs that hold them.
 std::string StateResponse(int64_t revision, const std::vector<PortProblem>& ports,
-                          const std::vector<std::string>& problems);
+                          const std::vector<std::string>& problems, const absl::Status& tunnel);
 
 // For a state that cannot be read.
 std::string StateRefusal(const std::string& error);

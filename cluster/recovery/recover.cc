@@ -9,6 +9,7 @@
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
+#include "cluster/model/tunnel.h"
 #include "cluster/recovery/app_recovery.h"
 #include "cluster/recovery/cluster_backup.h"
 #include "cluster/recovery/target_admin.h"
@@ -23,7 +24,7 @@ bool IsCopied(const std::string& key) {
   return key.starts_with(absl::StrCat(cluster_keys::kSettings, "_/")) &&
          !key.starts_with(model::BackupTarget::kKeys) &&
          !key.starts_with(cluster_keys::kWebhooks) && key != model::RecoveryState::kKeys &&
-         key != model::StoreBackupRequest::kKeys;
+         key != model::StoreBackupRequest::kKeys && key != model::TunnelSetting::kKeys;
 }
 
 absl::Status CheckClusterIsNew(const client::Kv& kv) {

@@ -13,6 +13,7 @@
 #include "cluster/api/image_client.h"
 #include "cluster/model/cluster_view.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/tunnel.h"
 
 namespace keelson::recovery {
 namespace {
@@ -112,7 +113,7 @@ class Exporter {
     absl::Status status = absl::NotFoundError("no live host has it; run `kvctl up --build`");
     for (const auto& [name, host] : view.hosts()) {
       if (!host.live || !host.info) continue;
-      const api::HostAddress address{name, absl::StrCat(host.info->address, ":", host.info->port),
+      const api::HostAddress address{name, *model::PeerAgentAddress(view, name),
                                      host.info->reporting_since};
       const auto found = api::FindImageOn(agents_, address, image);
       if (found.ok() && found->id.empty()) continue;

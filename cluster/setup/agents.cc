@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/try.h"
+#include "cluster/model/tunnel.h"
 
 namespace keelson::setup {
 namespace {
@@ -19,8 +20,10 @@ absl::StatusOr<std::optional<std::string>> RoleOf(const client::Client& client,
 absl::Status StartAgent(const Context& context, const client::Client& client,
                         const Machine& machine, const Members& members) {
   const Enrolment& place = machine.place;
-  std::vector<std::string> words = {"configure_agent", place.name, place.address.Text(),
-                                    place.network.Text(), absl::StrJoin(members.endpoints(), ",")};
+  // A router may give the machine another address, which the agent then follows.
+  const std::string address = machine.behind_nat ? "" : place.address.Text();
+  std::vector<std::string> words = {"configure_agent", place.name, address, place.network.Text(),
+                                    absl::StrJoin(members.endpoints(), ",")};
   KEELSON_TRY_VALUE(former, RoleOf(client, place.name));
   if (machine.facts.has_identity && !former && !machine.named) {
     context.progress("Warning: the certificate of " + place.name +
@@ -52,6 +55,10 @@ absl::Status CheckReady(const client::Client& client, const std::string& name) {
   if (!info || std::ssize(info->conditions.peers) < std::min<ptrdiff_t>(others, 2)) {
     return absl::FailedPreconditionError(name +
                                          " has not reached the containers of other hosts yet");
+  }
+  if (model::TunnelModeOf(view) == model::TunnelMode::kOn) {
+    const std::vector<std::string> problems = model::TunnelProblemsOf(view, name);
+    if (!problems.empty()) return absl::FailedPreconditionError(name + " " + problems.front());
   }
   return view.scheduler() ? absl::OkStatus()
                           : absl::FailedPreconditionError("no manager schedules yet");

@@ -57,7 +57,8 @@ void ChoosePlace(Machine& machine, const Fleet& fleet, const JoinSettings& setti
   const auto address = ChooseAddress(machine, settings);
   std::string name = machine.facts.hostname.substr(0, machine.facts.hostname.find('.'));
   for (const Machine& known : fleet) {
-    if (!known.named && known.place.address == address) name = known.place.name;
+    if (!known.named && !known.behind_nat && !machine.behind_nat && known.place.address == address)
+      name = known.place.name;
   }
   machine.place.name = machine.destination.name.value_or(name);
   machine.place.address = address.value_or(net::Ipv4());
@@ -79,7 +80,9 @@ void CheckUnique(const Fleet& fleet, Findings* findings) {
   for (const Machine& machine : fleet) {
     const Enrolment& place = machine.place;
     if (place.address == net::Ipv4()) continue;
-    const Machine* const same_address = addresses.emplace(place.address, &machine).first->second;
+    // Machines behind different routers may have the same private address.
+    const Machine* const same_address =
+        machine.behind_nat ? &machine : addresses.emplace(place.address, &machine).first->second;
     const Machine* const same_name = names.emplace(place.name, &machine).first->second;
     if (same_address != &machine) {
       AddProblem(findings, machine, same_address->destination.ssh, " (", same_address->place.name,
@@ -93,7 +96,8 @@ void CheckUnique(const Fleet& fleet, Findings* findings) {
 
 void CheckFreePorts(const Machine& machine, Findings* findings) {
   std::vector<Port> ports = ClusterPorts();
-  ports.insert(ports.end(), {{"tcp", 2381}, {"tcp", 7601}});  // The metrics, on loopback.
+  // The metrics on loopback, and VXLAN, whose device also exists beside the tunnel.
+  ports.insert(ports.end(), {{"tcp", 2381}, {"tcp", 7601}, {"udp", 8472}});
   for (const Port& port : ports) {
     const auto holder = machine.facts.listeners.find(port);
     if (holder == machine.facts.listeners.end()) continue;
@@ -106,7 +110,7 @@ void CheckFreePorts(const Machine& machine, Findings* findings) {
 
 const std::vector<Port>& ClusterPorts() {
   static const auto* const ports =
-      new std::vector<Port>{{"tcp", 2379}, {"tcp", 2380}, {"tcp", 7600}, {"udp", 8472}};
+      new std::vector<Port>{{"tcp", 2379}, {"tcp", 2380}, {"tcp", 7600}, {"udp", 7600}};
   return *ports;
 }
 
@@ -120,12 +124,17 @@ void AssignPlaces(Fleet& fleet, const JoinSettings& settings, const std::string&
   for (Machine& machine : fleet) {
     if (!machine.named || !machine.error.ok()) continue;
     machine.place = machine.facts.enrolment.value_or(cluster);
+    machine.behind_nat |= settings.behind_nat;
     if (machine.facts.enrolment) {
       KeepPlace(machine, cluster, settings, findings);
     } else {
       ChoosePlace(machine, fleet, settings, findings);
     }
-    fleet.remove_if([&](const Machine& one) { return !one.named && one.place == machine.place; });
+    fleet.remove_if([&](const Machine& one) {
+      const bool is_same = !one.named && one.place == machine.place;
+      machine.behind_nat |= is_same && one.behind_nat;
+      return is_same;
+    });
   }
   CheckUnique(fleet, findings);
 }

@@ -21,6 +21,7 @@ struct Machine {
   Enrolment place = {};  // From the store's record, or chosen by AssignPlaces.
   bool named = false;    // The command line names it.
   bool leaving = false;
+  bool behind_nat = false;  // No other machine can connect to it, so it never becomes a member.
   std::unique_ptr<Ssh> ssh = {};  // Null if it cannot be reached.
   absl::Status error = {};        // The reason for that.
   Facts facts = {};

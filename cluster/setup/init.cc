@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "client/keelson/identity.h"
 #include "cluster/model/ingress_records.h"
+#include "cluster/model/tunnel.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/member_plan.h"
 #include "cluster/setup/preflight.h"
@@ -136,6 +137,7 @@ absl::StatusOr<Nodes> Init(const Context& context, const InitRequest& request) {
     context.progress("Switching permissions on");
     KEELSON_TRY(EnablePermissions(store->access()));
     KEELSON_TRY(targets::PutRecord(store->kv(), {}, model::IngressSetting{.labels = true}));
+    KEELSON_TRY(targets::PutRecord(store->kv(), {}, model::TunnelSetting{model::TunnelMode::kOn}));
   }
   others.remove_if([&](const Machine& one) {
     return std::ranges::count(fleet, one.place, &Machine::place) > 0;

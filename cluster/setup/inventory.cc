@@ -14,6 +14,7 @@ struct MachineRecord {
   std::string address = {};
   std::string network = {};
   bool leaving = false;
+  bool behind_nat = false;
 };
 
 void Describe(model::Fields<MachineRecord>& field) {
@@ -23,6 +24,7 @@ void Describe(model::Fields<MachineRecord>& field) {
   field("address", &MachineRecord::address, model::kRequired);
   field("network", &MachineRecord::network, model::kRequired);
   field("leaving", &MachineRecord::leaving);
+  field("behind_nat", &MachineRecord::behind_nat);
 }
 
 std::optional<Machine> DecodeMachine(const std::string& text) {
@@ -34,7 +36,8 @@ std::optional<Machine> DecodeMachine(const std::string& text) {
   if (!destination.ok() || !address || !network || !IsHostName(record->name)) return std::nullopt;
   return Machine{.destination = *destination,
                  .place = {record->cluster, record->name, *address, *network},
-                 .leaving = record->leaving};
+                 .leaving = record->leaving,
+                 .behind_nat = record->behind_nat};
 }
 
 }  // namespace
@@ -56,7 +59,8 @@ absl::StatusOr<Fleet> ReadInventory(const client::Client& client) {
 absl::Status RecordMachine(const client::Client& client, const Machine& machine) {
   const Enrolment& place = machine.place;
   const MachineRecord record{place.cluster,        place.name,           machine.destination.ssh,
-                             place.address.Text(), place.network.Text(), machine.leaving};
+                             place.address.Text(), place.network.Text(), machine.leaving,
+                             machine.behind_nat};
   return client.kv().Put(cluster_keys::kMachines + place.name, model::EncodeText(record)).status();
 }
 

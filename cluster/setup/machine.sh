@@ -184,7 +184,8 @@ install_uploaded() {
   for package in "$@"; do wanted+=("$cache/$package.deb"); done
   if [[ " $* " = *" keelson-agent "* ]]; then
     # Docker needs the first two. The others are those that the agent's package recommends.
-    for package in apparmor ca-certificates rsync restic openssh-client drbd-utils e2fsprogs kmod haproxy tzdata; do
+    for package in apparmor ca-certificates rsync restic openssh-client drbd-utils e2fsprogs kmod haproxy tzdata \
+      wireguard-tools wireguard-go; do
       is_installed $package '*' || wanted+=("$package")
     done
   fi
@@ -265,7 +266,7 @@ retire_member() {
 
 # --- The agent. ---
 
-# configure_agent NAME ADDRESS NETWORK ENDPOINTS [TOKEN]
+# configure_agent NAME ADDRESS NETWORK ENDPOINTS [TOKEN]: ADDRESS may be empty.
 configure_agent() {
   local text
   lock
@@ -273,7 +274,7 @@ configure_agent() {
     text=$(sed -E "/^#/! s|--join[ =][^ \"]*|--join $4|" $etc/kvagent.conf)
   else
     text="# kvctl keeps --join up to date. You may add flags: \`kvagent --help\` lists them.
-KVAGENT_FLAGS=\"--join $4 --name $1 --address $2 --network $3 --token-file $etc/host.token\""
+KVAGENT_FLAGS=\"--join $4 --name $1 ${2:+--address $2 }--network $3 --token-file $etc/host.token\""
   fi
   put $etc/kvagent.conf 644 root "$text"
   [ -z "${5:-}" ] || put $etc/host.token 600 root "$5"

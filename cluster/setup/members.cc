@@ -49,7 +49,11 @@ absl::StatusOr<Members> Members::Plan(const Context& context, const client::Clie
     }
     if (state <= State::kSilentVoter) plan.voting_.insert(machine.place.name);
     if (state == State::kHealthyVoter) plan.healthy_.insert(machine.place.name);
-    if (!machine.leaving) candidates.push_back({machine.place.name, state});
+    if (state <= State::kSilentVoter && machine.behind_nat) {
+      return absl::FailedPreconditionError(machine.label() +
+                                           " is a member of the store, and cannot be behind NAT");
+    }
+    if (!machine.leaving && !machine.behind_nat) candidates.push_back({machine.place.name, state});
   }
   KEELSON_TRY_VALUE(chosen, ChooseMembers(std::move(candidates)));
   plan.chosen_ = std::move(chosen);

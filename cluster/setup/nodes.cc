@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/model/tunnel.h"
 #include "cluster/setup/agents.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/preflight.h"
@@ -109,6 +110,11 @@ absl::StatusOr<Nodes> AddNodes(const Context& context, const client::Client& cli
     return absl::FailedPreconditionError(
         "`kvctl init` has not set up this cluster; `kvagent --help` explains how a host joins by "
         "hand");
+  }
+  KEELSON_TRY_VALUE(view, ReadCurrentView(client));
+  if (request.settings.behind_nat && model::TunnelModeOf(view) != model::TunnelMode::kOn) {
+    return absl::FailedPreconditionError(
+        "a host behind NAT needs the tunnel; run `kvctl tunnel enable` first");
   }
   fleet.splice(fleet.end(), NamedMachines(request.destinations));
   Connect(fleet, context.ssh, context.progress);

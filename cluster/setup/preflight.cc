@@ -43,9 +43,11 @@ absl::Status ProbeFrom(const Machine& from, const Fleet& fleet) {
   std::map<std::string, std::pair<std::string, std::string>>
       labels;  // Of the machine and the port.
   for (const Machine& to : fleet) {
-    if (&to == &from || !from.ssh || !to.ssh || (!IsNew(from) && !IsNew(to))) continue;
+    if (&to == &from || !from.ssh || !to.ssh || to.behind_nat || (!IsNew(from) && !IsNew(to)))
+      continue;
     const std::string address = to.place.address.Text();
     for (const Port& port : ClusterPorts()) {
+      if (from.behind_nat && port.number == 2380) continue;  // Only members call this port.
       // A tunnel does not respond. The agents probe it once they run.
       if (port.protocol == "udp" && to.facts.listeners.contains(port)) continue;
       words.push_back(absl::StrCat(address, "/", port.protocol, "/", port.number));
@@ -65,13 +67,15 @@ absl::Status ProbeFrom(const Machine& from, const Fleet& fleet) {
   if (ports.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       from.label(), " cannot reach ", absl::StrJoin(ports, ", nor ", absl::PairFormatter(" on ")),
-      "; open the ports in the firewalls, or choose other addresses with --address-range"));
+      "; open the ports in the firewalls, choose other addresses with --address-range, or use "
+      "`kvctl node add --behind-nat`"));
 }
 
 absl::Status ProbeFromHere(const Machine& to) {
   std::vector<uint16_t> closed = {2379, 7600};
-  std::erase_if(
-      closed, [&](uint16_t port) { return !IsNew(to) || AcceptsFromHere(to.place.address, port); });
+  std::erase_if(closed, [&](uint16_t port) {
+    return !IsNew(to) || to.behind_nat || AcceptsFromHere(to.place.address, port);
+  });
   if (closed.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       "this computer cannot reach ", to.label(), " (", to.place.address.Text(), ") on TCP ",

@@ -76,7 +76,10 @@ class Upgrader {
     if (!machine.ssh)
       return refusal(
           absl::StrCat(machine.error.message(), " (to leave it out, name the other machines)"));
+    // Machines behind NAT may share an address, so a machine that knows its name keeps it.
+    const std::optional<Enrolment>& enrolment = machine.facts.enrolment;
     for (const auto& [name, host] : before_.hosts()) {
+      if (enrolment && enrolment->name != name) continue;
       if (host.info && IsAddressOf("//" + host.info->address + ":", machine))
         machine.place.name = name;
     }

@@ -74,8 +74,8 @@ keelson_package(agent keelson-agent admin
   "containers over many hosts: the agent"
   "Keelson runs compose files on the hosts of a cluster and replaces what ran on a\nlost one. This package has kvagent, which runs once on each host."
   "docker.io | docker-ce" nftables iptables iproute2)
-# For moves, backups and second copies of volumes, routes and schedules. A host works without them, and reports the lack.
-set(CPACK_DEBIAN_AGENT_PACKAGE_RECOMMENDS "rsync, restic, drbd-utils, e2fsprogs, kmod, haproxy, ca-certificates, tzdata")
+# For moves, backups and second copies of volumes, routes, schedules and the tunnel. A host works without them, and reports the lack.
+set(CPACK_DEBIAN_AGENT_PACKAGE_RECOMMENDS "rsync, restic, drbd-utils, e2fsprogs, kmod, haproxy, ca-certificates, tzdata, wireguard-tools, wireguard-go")
 set(CPACK_DEBIAN_KVCTL_PACKAGE_RECOMMENDS "openssh-client, tzdata")
 keelson_package(kvctl keelson-client admin
   "command line of Keelson, for people and scripts"

@@ -49,6 +49,7 @@ keelson_library(kvctl_apps
     target.cc
     target_commands.cc
     target_flags.cc
+    tunnel_commands.cc
     up_command.cc
     up_request.cc
     verbs.cc

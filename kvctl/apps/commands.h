@@ -32,6 +32,7 @@ std::vector<Command> MirroredVolumeCommands();
 std::vector<Command> NodeCommands();
 Command NodeDrainCommand();
 Command NodeRmCommand();
+std::vector<Command> TunnelCommands();
 std::vector<Command> AppRoleCommands();
 std::vector<Command> TargetCommands();
 std::vector<Command> ClusterCommands();

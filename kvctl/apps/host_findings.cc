@@ -1,6 +1,8 @@
 // doctor: adds the conditions of the hosts to the checks of the store.
 #include "absl/strings/str_cat.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/hosts.h"
+#include "cluster/control/tunnel.h"
 #include "cluster/control/volumes.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
@@ -48,6 +50,22 @@ void AddMissingVolumes(const control::Context& context, std::vector<Finding>* fi
   }
 }
 
+void AddTunnelFindings(const control::Context& context, std::vector<Finding>* findings) {
+  const auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return;
+  const control::TunnelState state = control::TunnelStateOf(*view);
+  const bool is_on = state.mode == model::TunnelMode::kOn;
+  if (state.mode == model::TunnelMode::kPreparing) {
+    findings->push_back({Finding::Level::kWarning, "tunnel", "",
+                         "the switch to the tunnel is unfinished, so traffic is not encrypted",
+                         "Run `kvctl tunnel enable` again, or `kvctl tunnel disable`."});
+  }
+  for (const std::string& problem : state.problems) {
+    findings->push_back({is_on ? Finding::Level::kFailure : Finding::Level::kWarning, "tunnel", "",
+                         problem, "`kvctl tunnel status` lists all hosts."});
+  }
+}
+
 // A store without hosts, or a user who may not list them, gets no findings.
 std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
   const Session session(invocation);
@@ -68,6 +86,7 @@ std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
                         .evidence = "no host reports a problem of its engine, network, ports or "
                                     "disk"});
   }
+  AddTunnelFindings(session.context(), &findings);
   AddMissingVolumes(session.context(), &findings);
   AddVolumeBackupFindings(session.context(), &findings);
   AddEdgeFindings(session.context(), &findings);

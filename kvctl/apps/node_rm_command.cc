@@ -43,7 +43,7 @@ ExitCode RemoveMachine(const Session& session, const model::ClusterView& view, s
   const setup::Context context = SetupContextOf(invocation);
   if (context.identity.empty())
     return invocation.Misused("this needs an admin; see `kvctl help login`");
-  // An interrupted run may have deleted the records, and not yet revoked the certificate.
+  // A machine may have a certificate although its agent has never written a record.
   const auto remove_host = [&] {
     absl::Status status =
         control::RemoveHost(session.context(), host, control::Force::kYes).Get().status();

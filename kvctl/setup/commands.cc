@@ -40,6 +40,7 @@ absl::StatusOr<setup::JoinSettings> ReadJoinSettings(const ParsedFlags& flags) {
   KEELSON_TRY_VALUE(network, ReadRange(flags, "network"));
   KEELSON_TRY_VALUE(address_range, ReadRange(flags, "address-range"));
   setup::JoinSettings settings{network, address_range};
+  settings.behind_nat = flags.Has("behind-nat") && flags.Bool("behind-nat");
   if (!flags.Has("skip-checks")) return settings;
   for (const std::string& name : flags.List("skip-checks")) {
     if (!checks.contains(name))
@@ -192,8 +193,9 @@ Command InitCommand() {
       .details =
           R"(A machine is [NAME=][USER@]HOST[:PORT], with Debian 12. The user is root, or may use sudo.
 The command checks all machines before it changes any. It then installs Docker and Keelson, starts
-the store with TLS and permissions, and logs you in as an admin. One machine is enough; three
-survive the loss of one. After an error or an interruption, run the same command again.
+the store with TLS and permissions, connects the hosts by WireGuard, and logs you in as an admin.
+One machine is enough; three survive the loss of one. After an error or an interruption, run the
+same command again.
 )",
       .examples = R"(  kvctl init root@10.0.0.1 root@10.0.0.2 root@10.0.0.3
   kvctl init --profile staging web1=admin@staging.example.com:2222
@@ -234,8 +236,10 @@ Name the machines if the cluster was set up by hand. There is no downgrade, so m
 three members with the third machine, and five with the fifth. A machine that was reinstalled takes
 its former place. Running containers do not move; see `kvctl rebalance`.
 )",
-       .examples = "  kvctl node add root@10.0.0.2 root@10.0.0.3\n",
-       .flags = JoinFlags(),
+       .examples = "  kvctl node add root@10.0.0.2 root@10.0.0.3\n  kvctl node add --behind-nat "
+                   "me@192.168.1.20\n",
+       .flags = JoinFlags({{"behind-nat", FlagSpec::Kind::kBool, "",
+                            "The machines have no open port; they never become members", "false"}}),
        .min_arguments = 1,
        .max_arguments = -1,
        .default_output = OutputFormat::kTable,

@@ -1,5 +1,6 @@
 keelson_test(cluster_net_test
   SRCS control_core_test.cc data_plane_test.cc dns_desk_test.cc network_state_test.cc resolv_conf_test.cc targets_test.cc
+       tunnel_test.cc
   DEPS keelson_net_core)
 
 keelson_test(cluster_net_relay_test SRCS relay_test.cc DEPS keelson_net LABELS fast thread)

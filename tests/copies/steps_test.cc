@@ -38,6 +38,16 @@ TEST(StepsTest, ThePrimaryFencesACopyWhoseDiskHasFailed) {
   EXPECT_EQ(NextStep(facts), Step::kFence);
 }
 
+TEST(StepsTest, ThePrimaryFencesTheCopyBeforeItMovesTheConnectionIntoTheTunnel) {
+  Facts facts = HealthyFactsOf("h1");
+  facts.tunnel_changed = true;
+  EXPECT_EQ(NextStep(facts), Step::kFence);
+  facts.copy_is_current = false;
+  EXPECT_EQ(NextStep(facts), Step::kDisconnect);
+  facts.device.connection = Connection::kStandAlone;
+  EXPECT_EQ(NextStep(facts), Step::kConnect);
+}
+
 // DRBD marks a disk as inconsistent after an error in the data, and as failed after one in its
 // metadata.
 TEST(StepsTest, APrimaryWithADiskErrorMarksACompleteCopyAsCurrent) {

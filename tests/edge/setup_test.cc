@@ -58,6 +58,18 @@ TEST(SetupTest, TheAddressRangeChoosesThePrivateAddress) {
   EXPECT_THAT(findings.problems, ElementsAre("b: the machine has no address in 10.0.0.0/8"));
 }
 
+TEST(SetupTest, MachinesBehindNatMayHaveTheSameAddress) {
+  Fleet fleet = NamedMachines({{"a"}, {"b"}});
+  fleet.front().facts = ParseFacts("hostname a\naddress 192.168.1.10/24");
+  fleet.back().facts = ParseFacts("hostname b\naddress 192.168.1.10/24");
+  Findings findings;
+  AssignPlaces(fleet, {}, "id", &findings);
+  EXPECT_THAT(findings.problems, ElementsAre(HasSubstr("has the address 192.168.1.10, too")));
+  findings = {};
+  AssignPlaces(fleet, {.behind_nat = true}, "id", &findings);
+  EXPECT_THAT(findings.problems, ElementsAre());
+}
+
 TEST(SetupTest, AMachineOfAnotherClusterIsRefused) {
   Fleet fleet = NamedMachines({{"a"}, {"b"}});
   fleet.front().facts = ParseFacts("cluster one a 10.0.0.1 10.210.0.0/16");

@@ -32,18 +32,19 @@ class Lab:
         self.programs = Path(programs).resolve()
         for engine in (*engines, user_engine):
             engine.programs()  # downloads them once, before the engines start in parallel
-        self._root = Path(tempfile.mkdtemp(prefix="keelson-lab-", dir="/tmp"))  # No machine sees /tmp.
-        self._switch = Switch()
-        self.directory = self._root / "work"
+        self.root = Path(tempfile.mkdtemp(prefix="keelson-lab-", dir="/tmp"))  # No machine sees /tmp.
+        self.switch = Switch()
+        self.directory = self.root / "work"
         self.directory.mkdir()
-        self.shared = self._root / "shared"
+        self.shared = self.root / "shared"
         self.shared.mkdir()
-        self.hosts = [Host(self._switch, self._root / name, 11 + index, engines[index], self.programs,
+        self.hosts = [Host(self.switch, self.root / name, 11 + index, engines[index], self.programs,
                            [self.shared]) for index, name in enumerate(HOSTS)]
+        self.further_hosts: list[Host] = []  # Whoever adds one also stops it.
         for host in self.hosts:
             host.members = self.hosts
         self.endpoints = ",".join(host.client_url for host in self.hosts)
-        self.user = DockerHost(self._switch, self._root / "me", 1, user_engine, [self.directory, self.shared])
+        self.user = DockerHost(self.switch, self.root / "me", 1, user_engine, [self.directory, self.shared])
         self.user.environment |= {"HOME": "/home/me", "KVCTL_ENDPOINTS": self.endpoints}
         self._secret = os.urandom(32).hex() + "\n"
 
@@ -61,7 +62,7 @@ class Lab:
         self.stop()
 
     def __getitem__(self, name: str) -> Host:
-        return next(host for host in self.hosts if host.name == name)
+        return next(host for host in self.hosts + self.further_hosts if host.name == name)
 
     def on_all_hosts(self, action: Callable[[Host], object]) -> None:
         """Runs the action for all hosts in parallel."""
@@ -101,9 +102,9 @@ class Lab:
         host.start_member(*member_flags)
         host.start_engine()
 
-    def join(self, host: Host) -> None:
+    def join(self, host: Host, role: str = "manager") -> None:
         """Starts the agent of a host with a new token."""
-        host.write(HOST_TOKEN, self.kvctl("token", "create", "--role", "manager").stdout, 0o600)
+        host.write(HOST_TOKEN, self.kvctl("token", "create", "--role", role).stdout, 0o600)
         host.start_agent()
 
     def power_off(self) -> None:
@@ -118,8 +119,8 @@ class Lab:
 
     def stop(self) -> None:
         with contextlib.ExitStack() as steps:  # in reverse order, and each even if another fails
-            steps.callback(shutil.rmtree, self._root)
-            steps.callback(self._switch.close)
+            steps.callback(shutil.rmtree, self.root)
+            steps.callback(self.switch.close)
             steps.callback(self.user.power_off)
             steps.callback(self.power_off)
 

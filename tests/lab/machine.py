@@ -76,6 +76,11 @@ class Machine:
         self.run("ip", "address", "add", f"{self.address}/24", "dev", "eth0")
         self.set_link("up")
 
+    def connect(self, switch: Switch, device: str, address: str) -> None:
+        """Adds a link to another network, until the machine is off."""
+        switch.connect(self.name, self._init, self._mac, device)
+        self.sh(f"ip address add {address}/24 dev {device}; ip link set {device} up")
+
     def power_on(self) -> None:
         """Boots the machine. Subclasses also start the daemons that the machine starts at boot."""
         self.boot()

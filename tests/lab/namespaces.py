@@ -56,10 +56,10 @@ class Switch:
     def _ip(self, *words: str) -> None:
         run("nsenter", "--target", str(self._namespaces.pid), "--net", "ip", *words)
 
-    def connect(self, port: str, pid: int, mac: str) -> None:
-        """Gives the network namespace of the process an eth0 that leads to the switch."""
+    def connect(self, port: str, pid: int, mac: str, device: str = "eth0") -> None:
+        """Gives the network namespace of the process a device that leads to the switch."""
         self._ip("link", "add", port, "up", "master", "br0", "type", "veth",
-                 "peer", "name", "eth0", "address", mac, "netns", str(pid))
+                 "peer", "name", device, "address", mac, "netns", str(pid))
 
     def disconnect(self, port: str) -> None:
         self._ip("link", "delete", port)

@@ -15,6 +15,7 @@ from lab.debian import SOURCE
 from lab.engines import DEBIAN_12
 from lab.host import REGISTRY, DockerHost
 from lab.namespaces import Switch, child_of
+from lab.nat import PRIVATE_ADDRESS, ROUTER_ADDRESS, router
 from lab.platforms import Platform
 
 INSTALLED = ("systemd-sysv", "dbus", "apt", "mount", "iproute2", "procps", "openssh-server", "sudo")
@@ -119,10 +120,25 @@ class Provider(Platform):
         number = len(self.machines) + 1
         machine = RentedMachine(self._switch, self._root / f"h{number}", 10 + number, DEBIAN_12,
                                 [system_image().resolve()])
+        self._add(machine)
+        return machine
+
+    def rent_behind_nat(self) -> RentedMachine:
+        """Only the user reaches the machine, by a link of its own."""
+        number = len(self.machines) + 1
+        network = self._cleanup.enter_context(router(self._switch, self._root / f"router{number}", 30 + number))
+        self.user.connect(network, "eth1", "192.168.1.2")
+        machine = RentedMachine(network, self._root / f"h{number}", 10 + number, DEBIAN_12,
+                                [system_image().resolve()])
+        machine.address = PRIVATE_ADDRESS
+        self._add(machine)
+        machine.run("ip", "route", "add", "default", "via", ROUTER_ADDRESS)
+        return machine
+
+    def _add(self, machine: RentedMachine) -> None:
         self._cleanup.callback(machine.power_off)
         self.machines.append(machine)
         self.install_system(machine)
-        return machine
 
     def install_system(self, machine: RentedMachine) -> None:
         """Erases the machine's disk, and starts a fresh system that accepts the user's key."""

@@ -34,6 +34,7 @@ while read -r type path options; do
 done <<<"$(hierarchies)"
 mount -t tmpfs -o mode=755 tmpfs $root/dev
 cp -a /dev/{null,zero,full,random,urandom,tty} $root/dev
+cp -a --parents /dev/net/tun $root
 mount --mkdir -t devpts -o newinstance,ptmxmode=666,gid=5 devpts $root/dev/pts
 ln -s pts/ptmx $root/dev/ptmx
 cp /etc/{hostname,hosts,machine-id,resolv.conf} $root/etc

@@ -156,3 +156,23 @@ declare("partitions", "only one side of a partition acknowledges orders",
 declare("all-lost", "everything returns after a power loss of all hosts", [lose_all], 3)
 declare("maintenance", "a mirrored volume grows, moves, and outlasts restarts of agents and a reboot",
         [grow, restart_agents, move, reboot_primary])
+
+
+def switch_tunnel(cluster: Cluster, database: Database, primary: GuestHost, copy: GuestHost) -> Seconds:
+    begin = time.time()
+    cluster.kvctl("tunnel", "enable", "--wait-timeout", "10m")
+    programs = [one["wireguard"] for one in cluster.json("tunnel", "status")["hosts"]]
+    require(programs == ["kernel"] * len(cluster.hosts), f"the hosts use {programs}")
+    database.wait_for_copy()
+    connections = primary.sh("ss -Htn state established '( sport >= :23000 and sport <= :23999 ) or "
+                             "( dport >= :23000 and dport <= :23999 )'")
+    require("10.210." in connections and copy.address not in connections, f"DRBD has {connections}")
+    return {"pause": database.longest_pause(primary, begin)}
+
+
+@on_cluster("tunnel", "a mirror moves into the kernel's WireGuard under load, and fails over through it")
+def tunnel(cluster: Cluster, _: int) -> str:
+    figures = play(cluster, [switch_tunnel, lose_primary], 2)
+    cluster.kvctl("tunnel", "disable", "--wait-timeout", "10m")
+    Database(cluster).wait_for_copy()
+    return figures

@@ -15,7 +15,7 @@ PACKAGES = (
     "firewalld", "ufw",
     # Keelson's packages depend on the rest, or recommend it.
     "adduser", "docker.io", "nftables", "iptables", "iproute2", "drbd-utils", "e2fsprogs", "rsync",
-    "restic", "libgrpc++1.51", "librocksdb7.8", "libcurl4", "libarchive13", "libyaml-0-2",
+    "restic", "wireguard-tools", "libgrpc++1.51", "librocksdb7.8", "libcurl4", "libarchive13", "libyaml-0-2",
     "libjemalloc2", "liburing2")
 BOOT_MODULES = ("virtio_pci", "virtio_blk", "virtio_net", "virtio_console", "virtio_rng", "ext4")
 SETUP = """

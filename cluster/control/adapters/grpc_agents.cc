@@ -6,14 +6,31 @@
 #include "cluster/api/log_client.h"
 #include "cluster/api/port_client.h"
 #include "cluster/control/adapters/offload.h"
+#include "cluster/control/tasks.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/engine/logins.h"
 #include "cluster/engine/tool.h"
+#include "proto/keelson/cluster_keys.h"
 
 namespace keelson::control {
+namespace {
+
+std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client) {
+  const auto records = client.kv().Get(client::KeyRange::Prefix(cluster_keys::kHosts), {},
+                                       {.read = {.stale_ok = true}});
+  if (!records.ok()) return {};
+  model::ClusterView view;
+  for (const client::KeyValue& pair : records->kvs) {
+    view.Apply(pair.key, &pair.value, pair.mod_revision).IgnoreError();
+  }
+  return LiveAgents(view);
+}
+
+}  // namespace
 
 api::HostClient& GrpcAgents::hosts() {
-  std::call_once(created_, [this] { hosts_.emplace(tls_); });
+  std::call_once(created_,
+                 [this] { hosts_.emplace(tls_, [this] { return ReadLiveAgents(client_); }); });
   return *hosts_;
 }
 

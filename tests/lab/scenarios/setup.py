@@ -21,7 +21,7 @@ echo "$step" >>/root/steps
 kill -KILL $PPID
 """
 FIREWALL = """table inet provider { chain input { type filter hook input priority 0;
-  tcp dport { 2380, 7600 } drop; udp dport 8472 drop; }; }"""
+  tcp dport { 2380, 7600 } drop; udp dport 7600 drop; }; }"""
 
 
 def logins(site: Provider) -> list[str]:
@@ -50,6 +50,7 @@ def init(programs: Path) -> str:
         formed = time.monotonic()
         site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
         require(site.json("auth", "status")["enabled"], "permissions are off")
+        require(all(one["encrypts"] for one in site.json("tunnel", "status")["hosts"]), "the tunnel is off")
         shop = Shop(site)
         shop.configure(COMPOSE_FILE="compose.yaml:https.yaml", DOMAIN="shop.example.com")
         site.kvctl("ingress", "set", *ca.FLAGS)  # The lab does not reach Let's Encrypt.
@@ -85,7 +86,7 @@ def init_checks(programs: Path) -> str:
         site.require_refusal(
             ["init", *logins(site)], "10.210.7.0/24 overlaps", "ahead of this computer", "ubuntu 24.04",
             "TCP port 2379 is in use by sshd", f"this computer cannot reach h3 ({h3.address}) on TCP 7600",
-            f"h1 cannot reach h3 ({h3.address}) on TCP 2380, TCP 7600, UDP 8472")
+            f"h1 cannot reach h3 ({h3.address}) on TCP 2380, TCP 7600, UDP 7600")
         for machine in site.machines:
             require(machine.is_untouched() and "perl" not in machine.run("ss", "-lntup").stdout,
                     f"the checks have changed {machine.name}")
@@ -161,6 +162,20 @@ def init_grows(programs: Path) -> str:
         site.kvctl("node", "add", h2.login, h3.login)
         site.require_cluster(hosts="h2 h3 h5", members="h2 h3 h5")
         require("hello" in site.kvctl("get", "greeting").stdout, "the key is lost")
+        return ""
+
+
+@scenario("init-behind-nat", "node add admits a machine without an open port, and does not make it a member")
+def init_behind_nat(programs: Path) -> str:
+    with provider(programs, 2) as site:
+        site.kvctl("init", *logins(site))
+        home = site.rent_behind_nat()
+        site.require_refusal(["node", "add", home.login], "--behind-nat")
+        site.kvctl("node", "add", "--behind-nat", home.login)
+        site.kvctl("node", "add", home.login)  # The store remembers the flag.
+        site.require_cluster(hosts="h1 h2 h3", members="h1")
+        found = [one["behind_nat"] for one in site.json("tunnel", "status")["hosts"]]
+        require(found == [False, False, True], f"the hosts behind NAT are {found}")
         return ""
 
 

@@ -47,9 +47,9 @@ def break_server(part: str, root: Path) -> None:
         (root / "usr/bin/kvd").write_text("#!/bin/sh\necho this build is broken\nexit 1\n")
 
 
-def follow_manual(site: Provider, packages: Path) -> None:
+def follow_manual(site: Provider, packages: Path, omit: str = "") -> None:
     """The page is one shell session on the user's computer."""
-    script = "\n".join(Page(str(REPOSITORY / "docs/setup-by-hand.md")).lines)
+    script = "\n".join(Page(str(REPOSITORY / "docs/setup-by-hand.md")).lines).replace(omit, "")
     site.user.run("env", f"--chdir={packages}", "bash", "-eo", "pipefail", "-c",
                   script.replace("10.0.0.", "10.99.0.1"), timeout=1200)
     wait_until("the hosts are ready", lambda: site.kvctl("node", "ls").stdout.count(" ready ") == 3, 120)
@@ -60,6 +60,7 @@ def by_hand(programs: Path) -> str:
     with provider(programs, 3) as site:
         follow_manual(site, site.directory)
         site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+        wait_until("the hosts encrypt", lambda: site.kvctl("tunnel", "status", check=False).stdout.count(" yes ") == 3, 60)
         site.require_refusal(["init", site.machines[0].login], "set up here by hand")
         return ""
 
@@ -72,7 +73,7 @@ def upgrade(programs: Path) -> str:
         version = run(released_programs() / "kvagent", "--version").stdout.split()[-1]
         released = repack(site, version, make_released)
         site.user.install(released_programs() / "kvctl")
-        follow_manual(site, released)
+        follow_manual(site, released, omit="kvctl tunnel enable")
         shop = Shop(site)
         shop.up()
         site.user.install(programs / "kvctl")

@@ -13,7 +13,7 @@ from lab.check import check
 from lab.cluster import HOSTS, Lab
 from lab.commands import Failure, require, run, wait_until
 from lab.engine_proxy import read_head
-from lab.host import AGENT_DATA, AGENT_JOINED, Host
+from lab.host import AGENT_DATA, AGENT_JOINED, HOST_TOKEN, Host
 from lab.project import Project
 
 EVERYWHERE = """
@@ -172,6 +172,8 @@ def try_clock(host: Host, shift: str) -> str:
 def clocks_may_be_wrong(lab: Lab, count: int) -> str:
     h3 = lab["h3"]
     identity = h3.path(f"{AGENT_DATA}/identity")
+    # An earlier check may have revoked a certificate, which ends all tokens.
+    h3.write(HOST_TOKEN, lab.kvctl("token", "create", "--role", "manager").stdout, 0o600)
     h3.kill("kvagent")
     found = []
     try:

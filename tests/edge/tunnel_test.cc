@@ -75,7 +75,8 @@ TEST_F(TunnelRecordsTest, ALostHostAndAnOldAgentHoldTheSwitchBack) {
 
 TEST_F(TunnelRecordsTest, AMirrorOutsideTheTunnelIsAProblem) {
   model::MirrorHost host;
-  host.mirrors["shop"] = {.saved = {.record = {.primary = "h1", .copy = "h2"}}, .primary = true};
+  const model::Mirror record{.app = *model::AppId::Parse("shop"), .primary = "h1", .copy = "h2"};
+  host.mirrors["shop"] = {.saved = {.record = record}, .primary = true};
   view_.Store({.scope = "h1"}, host);
   EXPECT_THAT(TunnelProblemsOf(view_, "h1"), ElementsAre(HasSubstr("the mirror shop")));
   host.mirrors["shop"].saved.tunneled = true;

@@ -105,6 +105,10 @@ void ViewCache::ApplyEvent(const client::WatchEvent& event) {
     if (parsed && !put) revoked_.erase(parsed->name);
     return;
   }
+  // An endpoint stands in for an allocation that this host may not read. That of its own task may
+  // arrive before the allocation, and would yield a container without its command and its volumes.
+  if (access_ == Access::kOwnAllocations && key.starts_with(cluster_keys::kPlaces + host_ + "/"))
+    return;
   const bool logged = view_.unreadable().contains(key);
   const absl::Status read =
       view_.Apply(key, put ? &event.kv.value : nullptr, event.kv.mod_revision);

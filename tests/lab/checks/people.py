@@ -9,7 +9,7 @@ from lab.checks.project_data import volume_of, with_files
 from lab.cluster import Lab
 from lab.commands import require
 from lab.host import AGENT_DATA
-from lab.project import Project
+from lab.project import Project, on
 
 SHOP = """
   web:
@@ -124,4 +124,28 @@ def directories_have_owners(lab: Lab, _: int) -> str:
         require(people["dan"].does(shop, "down"), "dan cannot remove the application")
         people["dan"].kvctl("volume", "rm", mine, check=True)
         require(not host.path(f"{AGENT_DATA}/data/{mine}").exists(), "`volume rm` has left the directory")
+    return ""
+
+
+@check("plain-host", "a host that may read only its own allocations starts new services with all their settings",
+       spoils=True)
+def plain_host_runs_whole_services(lab: Lab, count: int) -> str:
+    h3 = lab["h3"]
+    h3.kill("kvagent")
+    lab.kvctl("node", "rm", "h3", "--force")
+    h3.sh(f"rm -r {AGENT_DATA}/identity")
+    lab.kvctl("user", "add", "root", "--no-password")
+    lab.kvctl("auth", "enable")
+    lab.join(h3, "host")
+    h3.wait_for_agent()
+    lab.wait_until_ready()
+    # Without a command in the image, the engine would refuse a container that lacks its settings.
+    lab.give_image("sleeper:1", lab.directory / "image", "ENV PATH=/bin", 'CMD ["sleep", "100000"]', to=h3)
+    for number in range(3):
+        project = Project(lab, f"plain{number}", f"  db: {{image: 'sleeper:1', environment: [A=b], volumes: [rows:/data], "
+                                                 f"{on('h3')}}}\nvolumes: {{rows: {{}}}}\n")
+        project.up()
+        container = project.inspect(project.the("db"))
+        require("A=b" in container["Config"]["Env"] and f"{project.name}_rows" in str(container["Mounts"]),
+                f"the container lacks its settings: {container['Config']}, {container['Mounts']}")
     return ""

@@ -1,4 +1,5 @@
 // kvctl: hands the process's surroundings to Run.
+#include <grpc/grpc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <unistd.h>
@@ -62,6 +63,9 @@ int main(int argc, char** argv) {
   }
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   std::thread([] { HearSignals(signals, stop); }).detach();
+  // This reference is never released. Once a write has filled a socket, the shutdown of gRPC would
+  // wait ten seconds for its backup poller.
+  grpc_init();
 
   Environment environment{.in = &std::cin, .out = &std::cout, .err = &std::cerr};
   environment.in_is_terminal = isatty(STDIN_FILENO) != 0;

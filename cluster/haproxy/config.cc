@@ -52,7 +52,9 @@ constexpr char kRouting[] =
   acl ambiguous var(req.host) -m sub /
   http-request deny status 400 if ambiguous || !{ var(req.path) -m beg / }
   http-request set-var(req.path) var(req.path),regsub(//+,/,g) if { path,url_dec -m sub // }
-  http-request del-header x-forwarded- -m beg
+  http-request del-header x-forwarded -m beg
+  http-request del-header x_forwarded -m beg
+  http-request del-header x_real_ip
   http-request del-header forwarded
   http-request set-header x-real-ip %[src]
   http-request add-header x-forwarded-proto @SCHEME@
@@ -115,6 +117,8 @@ std::string BackendHead(const std::string& name, const Backend& backend) {
   }
   if (!route.strip_path) return text;
   const absl::string_view prefix = absl::StripSuffix(route.path, "*");
+  // Another spelling of the prefix has chosen this route, too, but would not be removed.
+  absl::StrAppend(&text, "  http-request deny status 400 unless { path -m beg ", prefix, " }\n");
   return absl::StrCat(text, "  http-request add-header x-forwarded-prefix ", prefix,
                       "\n  http-request replace-path '^", prefix, "/?(.*)' '/\\1'\n");
 }

@@ -61,7 +61,14 @@ std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route&
            IsServing(view, task->first, task->second);
   };
   if (tls || std::ranges::any_of(view.TasksOf(route.app), serves)) return tls;
-  return RouteProblem{RouteTrouble::kWarning,
+  // A user may have stopped the service, or scaled it to zero.
+  const auto should_serve = [&](const auto* task) {
+    const std::optional<Allocation>& allocation = task->second.allocation;
+    return allocation && allocation->service() == route.service && !allocation->stopped;
+  };
+  return RouteProblem{std::ranges::any_of(view.TasksOf(route.app), should_serve)
+                          ? RouteTrouble::kBroken
+                          : RouteTrouble::kWarning,
                       route.service + " has no ready container, so the response is 503"};
 }
 

@@ -49,6 +49,9 @@ def require_routing(lab: Lab) -> None:
     require_page(lab, "http://plain.test/", {"name": "web", "x-forwarded-proto": "http"})
     require_page(lab, "http://other.test/", {"status": 404})
     require_page(lab, "https://shop.test/api/v1?a", {"name": "api", "path": "/v1?a", "x-forwarded-prefix": "/api"})
+    require_page(lab, "https://shop.test//api/v1", {"status": 400})
+    require("192.0.2.1" not in str(visit(lab.user, lab["h1"], "https://shop.test/", "-H", "X_Forwarded_For: 192.0.2.1")),
+            "a client's header with underscores reaches the container")
     require_page(lab, "https://shop.test/apiary", {"name": "web"})
     require_page(lab, "https://office.test/", {"status": 403})
     require_page(lab, "https://shop.test/admin/", {"name": "api"}, "--user", "ann:secret")

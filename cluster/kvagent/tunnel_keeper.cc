@@ -113,12 +113,15 @@ void TunnelKeeper::Publish(const net::TunnelDevice& device) {
   // The network process keeps its state while the agent restarts.
   const model::TunnelReport* const stored = model::FindTunnelReport(view, name_);
   const bool encrypts = parts_.network.encrypts() || (stored != nullptr && stored->encrypts);
-  model::TunnelReport report{
-      .public_key = key_.public_key,
-      .address = HostSubnet(range_, subnet).Address(0),
-      .userspace = PathExists("/sys/class/net/" + net::Interfaces().tunnel + "/tun_flags"),
-      .encrypts = mode == model::TunnelMode::kOn && encrypts,
-      .error = key_error_ ? key_error_ : parts_.network.tunnel_problem()};
+  // A device that is missing for a moment says nothing about the kernel.
+  const bool userspace =
+      device.port.empty() ? stored != nullptr && stored->userspace
+                          : PathExists("/sys/class/net/" + net::Interfaces().tunnel + "/tun_flags");
+  model::TunnelReport report{.public_key = key_.public_key,
+                             .address = HostSubnet(range_, subnet).Address(0),
+                             .userspace = userspace,
+                             .encrypts = mode == model::TunnelMode::kOn && encrypts,
+                             .error = key_error_ ? key_error_ : parts_.network.tunnel_problem()};
   AddHandshakes(view, name_, device, absl::Now(), report);
   host.publisher().Set(model::KeyFor<model::TunnelReport>({.scope = name_}),
                        model::EncodeText(report));

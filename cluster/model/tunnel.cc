@@ -29,6 +29,12 @@ void AddMissingPaths(const ClusterView& view, const std::string& host, const Tun
   for (const auto& [name, peer] : view.hosts()) {
     if (name == host || !peer.info || !HasTunnelKey(view, name)) continue;
     ++peers;
+    if (FindTunnelReport(view, name)->public_key == report.public_key) {
+      problems.push_back(absl::StrCat(
+          "has the same WireGuard key as ", name,
+          "; delete tunnel.key in the data directory of one agent, and restart that agent"));
+      continue;
+    }
     if (!peer.live || !report.unreached.contains(name) || RelayBetween(view, host, name)) continue;
     problems.push_back(absl::StrCat("has no WireGuard handshake with ", name, " (",
                                     peer.info->address, "); open UDP port ", peer.info->port,

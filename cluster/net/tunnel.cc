@@ -47,7 +47,8 @@ std::map<std::string, int64_t> DesiredTunnelRoutes(const NetworkState& state) {
     for (const int other : {host.mtu, NextHop(state, host).mtu}) {
       if (other > 0) mtu = std::min(mtu, other);
     }
-    routes[host.subnet.Text()] = mtu < state.mtu ? mtu - kTunnelExtraBytes : 0;
+    // wireguard-go pads a packet to a multiple of 16 bytes, up to the MTU of the device.
+    routes[host.subnet.Text()] = mtu < state.mtu ? (mtu - kTunnelExtraBytes) / 16 * 16 : 0;
   }
   return routes;
 }

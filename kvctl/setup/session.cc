@@ -73,9 +73,10 @@ ExitCode ReportSetupFailure(Invocation& invocation, const absl::Status& status) 
 
 void WarnOfSingleMember(Invocation& invocation, const setup::Nodes& nodes) {
   if (std::ranges::count(nodes, true, &setup::Node::member) != 1) return;
-  invocation.err()
-      << "The store runs only on " << std::ranges::find(nodes, true, &setup::Node::member)->name
-      << ". With three machines it survives the loss of one: see `kvctl help node add`.\n";
+  invocation.err() << "The store runs only on "
+                   << std::ranges::find(nodes, true, &setup::Node::member)->name
+                   << ". With three machines that are not behind NAT, it survives the loss of one: "
+                      "see `kvctl help node add`.\n";
 }
 
 }  // namespace keelson::kvctl

@@ -60,11 +60,11 @@ TEST_F(TunnelTest, ARemovedHostIsNoLongerAPeer) {
   EXPECT_EQ(ChangesAt(1000), "peer H3 remove");
 }
 
-TEST_F(TunnelTest, ARelayedRouteHasTheSmallestMtuOfThreeHosts) {
+TEST_F(TunnelTest, ARelayedRouteFitsTheSmallestOfThreeLinksAfterItsPadding) {
   state_.hosts[0].mtu = 1350;
   state_.hosts[1].relay = "h2";
   EXPECT_THAT(TunnelLinkChanges(state_, Interfaces(), ""),
-              HasSubstr("route replace 10.210.3.0/24 dev keelson-wg mtu lock 1340\n"));
+              HasSubstr("route replace 10.210.3.0/24 dev keelson-wg mtu lock 1328\n"));
 }
 
 TEST_F(TunnelTest, APreparedDeviceHasNoRoutes) {

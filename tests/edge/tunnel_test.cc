@@ -93,6 +93,7 @@ TEST_F(TunnelRecordsTest, AWrongOrRepeatedKeyExcludesOnlyItsHost) {
   EXPECT_EQ(net::ParseNetworkState(ToJson(state)).status(), absl::OkStatus());
   EXPECT_FALSE(state.hosts.at(0).tunnel || state.hosts.at(1).tunnel);
   EXPECT_TRUE(state.hosts.at(2).tunnel);
+  EXPECT_THAT(TunnelProblemsOf(view_, "h1"), ElementsAre(HasSubstr("same WireGuard key as h3")));
 }
 
 }  // namespace

@@ -30,7 +30,9 @@ def still_works(lab: Lab, shop: Project, container: str) -> list[str]:
         wrong.append("logs")
     if shop.kvctl("exec", "web", "true", check=False).returncode != 0:
         wrong.append("exec")
-    h1.docker("exec", container, "kill", "-9", "-1")
+    done = h1.run("docker", "exec", container, "kill", "-9", "-1", check=False)
+    # The end of the container may kill this command, too.
+    require(done.returncode in (0, 137), f"the processes were not killed: {done.stderr}")
     try:
         wait_until("a container that ends starts again",
                    lambda: lab.get(lab.pages(8080)[0]) is not None, 20)

@@ -93,3 +93,11 @@ def udp_clients_follow(lab: Lab, count: int) -> str:
     lab[project.the("echo")["host"]].power_off()
     lab.user.run("python3", "-c", AWAIT_ANSWER, lab["h1"].address, "2", timeout=80)
     return "one client throughout"
+
+
+@check("route-without-server", "up fails if the service behind a route has exited with 0", spoils=True)
+def route_needs_a_server(lab: Lab, count: int) -> str:
+    app = Project(lab, "ended", """  web: {<<: *base, command: "true", x-ports: ["ended.test:80/http"]}\n""")
+    done = app.up(check=False)
+    require(done.returncode == 1 and "no ready container" in done.stderr, f"up ends with {done}")
+    return ""

@@ -117,6 +117,18 @@ def failure_means_no_clear_text(lab: Lab, count: int) -> str:
     return ""
 
 
+@check("tunnel-mtu", "full packets reach a host whose link is smaller than the sender's", spoils=True)
+def small_link_carries_the_tunnel(lab: Lab, count: int) -> str:
+    lab["h2"].run("ip", "link", "set", "eth0", "mtu", "1300")
+    lab["h2"].restart_member()  # Its open connections have agreed on larger packets.
+    lab["h2"].restart_agent()
+    lab.kvctl("tunnel", "enable")
+    app = Project(lab, "narrow", STREAM)
+    app.up()
+    wait_for_stream(app)
+    return ""
+
+
 def require_access(lab: Lab, app: Project, service: str) -> None:
     require(f"this is {service}" in app.kvctl("logs", service).stdout, f"the log of {service} is missing")
     sent, back = lab.directory / f"{service}.sent", lab.directory / f"{service}.back"

@@ -43,6 +43,22 @@ backend unknown
   http-request return status 404 content-type text/plain string "No route has this name and path.\n"
 )";
 
+// If a container closes its connection without a response, HAProxy tells the client to repeat the
+// request, unless the request was the first of an HTTP/1.1 connection. So a request that may have
+// an effect passes through such a connection, and its client gets 502.
+constexpr char kRelay[] = R"(backend to_relay
+  option http-server-close
+  http-request set-header x-forwarded-route %[var(req.route)]
+  server relay /relay send-proxy-v2
+frontend relay
+  bind @DIR@/empty/relay accept-proxy user haproxy mode 600
+  http-request set-var(req.route) req.fhdr(x-forwarded-route)
+  http-request del-header x-forwarded-route
+  http-request disable-l7-retry
+  use_backend %[var(req.route)]
+  default_backend unknown
+)";
+
 // The route is chosen by the path as an application would decode it, so that another spelling does
 // not get past the login of a route. Only requests without an effect are repeated.
 constexpr char kRouting[] =
@@ -62,7 +78,11 @@ constexpr char kRouting[] =
   http-request add-header x-forwarded-port @PORT@
   http-request disable-l7-retry unless METH_GET
 @CHALLENGES@  option forwardfor
-  use_backend %[var(req.host),concat(,req.path),map_beg(@DIR@/@SCHEME@.map)]
+  http-request set-var(req.route) var(req.host),concat(,req.path),map_beg(@DIR@/@SCHEME@.map)
+  acl repeatable method GET HEAD OPTIONS
+  acl grpc req.fhdr(content-type) -m beg application/grpc
+  use_backend to_relay if !repeatable !grpc !{ var(req.route) -m str redirect }
+  use_backend %[var(req.route)]
   default_backend unknown
 )";
 
@@ -126,8 +146,9 @@ std::string BackendHead(const std::string& name, const Backend& backend) {
 enum class Servers { kLeftOut, kListed };
 
 std::string Text(const Layout& layout, const Site& site, const std::string& id, Servers servers) {
-  std::string text = absl::StrReplaceAll(kGlobal + Frontend("http", site) + Frontend("https", site),
-                                         {{"@ID@", id}, {"@DIR@", site.directory}});
+  std::string text = absl::StrReplaceAll(
+      absl::StrCat(kGlobal, kRelay, Frontend("http", site), Frontend("https", site)),
+      {{"@ID@", id}, {"@DIR@", site.directory}});
   for (const auto& [name, backend] : layout.backends) {
     text += BackendHead(name, backend != nullptr ? *backend : Backend());
     if (backend == nullptr || servers == Servers::kLeftOut) continue;

@@ -31,6 +31,10 @@ absl::Status WriteFiles(const Desired& desired, const Layout& layout, const Site
   }
   for (const char* const below : {"", "/empty", "/pem"})
     KEELSON_TRY(CreatePrivateDirectory(site.directory + below));
+  // After its chroot, the user haproxy connects to a socket in there.
+  std::error_code ignored;
+  std::filesystem::permissions(site.directory + "/empty", std::filesystem::perms::others_exec,
+                               std::filesystem::perm_options::add, ignored);
   for (const auto& [file, text] : files) {
     KEELSON_TRY(
         WriteFileAtomically(absl::StrCat(site.directory, "/", file), text, {.durable = false}));

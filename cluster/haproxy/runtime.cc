@@ -37,11 +37,16 @@ ServerState StateIn(const Row& head, const Row& row) {
     int64_t value = 0;
     return absl::SimpleAtoi(text(column), &value) ? value : 0;
   };
-  const int64_t errors = number("hrsp_5xx") + number("econ") + number("eresp") + number("wredis");
-  return {
-      !text("status").starts_with("MAINT"), number("uweight"),
-      errors + number("hrsp_1xx") + number("hrsp_2xx") + number("hrsp_3xx") + number("hrsp_4xx"),
-      errors};
+  const int64_t not_sent = number("econ") + number("wredis");
+  int64_t responses = 0;
+  for (const char* const kind : {"hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx"})
+    responses += number(kind);
+  return {.enabled = !text("status").starts_with("MAINT"),
+          .weight = number("uweight"),
+          .requests = number("stot"),
+          .errors = number("hrsp_5xx") + number("eresp") + not_sent,
+          .unanswered = number("stot") - responses - not_sent,
+          .open = number("scur")};
 }
 
 }  // namespace

@@ -24,32 +24,47 @@ bool RunsSideBySide(const model::ClusterView& view, const model::ServiceId& serv
   return has_new && kinds.size() > 1;
 }
 
+double Percent(int64_t part, int64_t all) {
+  return 100.0 * static_cast<double>(part) / static_cast<double>(std::max<int64_t>(all, 1));
+}
+
+model::CanaryCounts SumOfHosts(const model::ClusterView& view, const std::string& name,
+                               model::Millis started) {
+  model::CanaryCounts sum;
+  for (const auto& [host, report] : view.records().Of<model::IngressReport>()) {
+    const auto found = report.canaries.find(name);
+    if (found == report.canaries.end() || found->second.started != started) continue;
+    sum.new_requests += found->second.new_requests;
+    sum.new_errors += found->second.new_errors;
+    sum.new_unanswered += found->second.new_unanswered;
+    sum.old_requests += found->second.old_requests;
+    sum.old_errors += found->second.old_errors;
+    sum.old_unanswered += found->second.old_unanswered;
+  }
+  return sum;
+}
+
 Canary Judged(const model::ClusterView& view, const std::string& name, Canary canary,
               const model::CanarySpec& spec, model::Millis now) {
   constexpr int64_t kMinErrors = 3;
   constexpr int64_t kMinErrorsEarly = 10;  // Many looks at few requests would fail good releases.
-  model::CanaryCounts sum;
-  for (const auto& [host, report] : view.records().Of<model::IngressReport>()) {
-    const auto found = report.canaries.find(name);
-    if (found == report.canaries.end() || found->second.started != canary.started) continue;
-    sum.new_requests += found->second.new_requests;
-    sum.new_errors += found->second.new_errors;
-    sum.old_requests += found->second.old_requests;
-    sum.old_errors += found->second.old_errors;
-  }
-  const auto percent = [](int64_t part, int64_t all) {
-    return 100.0 * static_cast<double>(part) / static_cast<double>(std::max<int64_t>(all, 1));
-  };
+  constexpr double kSlowRequests = 25;     // Percent. Some responses are always still on their way.
+  const model::CanaryCounts sum = SumOfHosts(view, name, canary.started);
   const bool ended = absl::Milliseconds(now - canary.started) >= spec.duration;
-  const double before = percent(sum.old_errors, sum.old_requests) * (ended ? 1 : 2);
+  const double before = Percent(sum.old_errors, sum.old_requests) * (ended ? 1 : 2);
   const bool worse =
       sum.new_errors >= (ended ? kMinErrors : kMinErrorsEarly) &&
-      percent(sum.new_errors, sum.new_requests) > before + static_cast<double>(spec.tolerance);
+      Percent(sum.new_errors, sum.new_requests) > before + static_cast<double>(spec.tolerance);
   if (!ended && !worse) return canary;
-  canary.state = worse ? Canary::State::kFailed : Canary::State::kPassed;
+  const bool hangs = !worse && sum.new_unanswered >= kMinErrors &&
+                     Percent(sum.new_unanswered, sum.new_requests) >
+                         2 * Percent(sum.old_unanswered, sum.old_requests) + kSlowRequests;
+  canary.state = worse || hangs ? Canary::State::kFailed : Canary::State::kPassed;
   canary.message =
-      absl::StrCat(sum.new_errors, " of ", sum.new_requests, " requests to the canary failed, and ",
-                   sum.old_errors, " of ", sum.old_requests, " to the former release");
+      absl::StrCat(hangs ? sum.new_unanswered : sum.new_errors, " of ", sum.new_requests,
+                   " requests to the canary ", hangs ? "got no response" : "failed", ", and ",
+                   hangs ? std::max<int64_t>(sum.old_unanswered, 0) : sum.old_errors, " of ",
+                   sum.old_requests, " to the former release");
   return canary;
 }
 

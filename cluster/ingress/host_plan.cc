@@ -24,6 +24,7 @@ namespace {
 struct Target {
   haproxy::Server server;
   const model::Allocation* allocation = nullptr;
+  bool is_own = false;
 };
 
 std::string CanaryNameOf(const model::Route& route) {
@@ -47,7 +48,8 @@ std::vector<Target> TargetsOf(const model::ClusterView& view, const model::Route
     (near ? reachable : others)
         .push_back(
             {{address->Text(), spec->port, spec->protocol == model::RouteSpec::Protocol::kGrpc},
-             &*task.allocation});
+             &*task.allocation,
+             id.host == host});
   }
   return reachable.empty() ? others : reachable;
 }
@@ -112,7 +114,9 @@ HostPlan PlanFor(const model::ClusterView& view, const std::string& host) {
     if (!targets.empty()) WeighCanaries(view, targets, &route);
     std::set<std::string> names;  // An outdated status may repeat an address.
     for (const Target& target : targets) {
-      if (names.insert(target.server.name()).second) route.servers.push_back(target.server);
+      if (!names.insert(target.server.name()).second) continue;
+      route.servers.push_back(target.server);
+      if (target.is_own) route.own.push_back(target.server);
     }
   }
   std::string thumbprint;
@@ -153,6 +157,11 @@ void CountCanaries(const model::ClusterView& view, const HostPlan& plan, haproxy
     haproxy::ServerStates& now = after[route.record.spec.name()];
     for (const auto& [server, then] : before[route.record.spec.name()]) {
       const bool is_new = route.canaries.contains(server);
+      // The responses to requests that are open at the start must not offset later requests.
+      const bool is_first = former[found->first].started != sum.started;
+      (is_new ? sum.new_unanswered : sum.old_unanswered) +=
+          (is_first ? then.open : 0) +
+          (now[server].requests < then.requests ? 0 : now[server].unanswered - then.unanswered);
       (is_new ? sum.new_requests : sum.old_requests) +=
           std::max<int64_t>(now[server].requests - then.requests, 0);
       (is_new ? sum.new_errors : sum.old_errors) +=

@@ -14,7 +14,8 @@ namespace keelson::ingress {
 struct PlannedRoute {
   model::Route record = {};
   std::vector<haproxy::Server> servers = {};
-  std::set<std::string> canaries = {};  // The names of the servers that a new release has.
+  std::set<std::string> canaries = {};    // The names of the servers that a new release has.
+  std::vector<haproxy::Server> own = {};  // The servers on this host.
   friend bool operator==(const PlannedRoute&, const PlannedRoute&) = default;
 };
 

@@ -88,7 +88,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
   OpenedValues values(kv, ProxyDirectory(options) + "/opened");
   haproxy::Desired desired{.thumbprints = plan.thumbprints};
   absl::Status status;
-  for (const auto& [record, servers, canaries] : plan.routes) {
+  for (const auto& [record, servers, canaries, own] : plan.routes) {
     haproxy::Backend backend{record.spec, !record.users_digest.empty(), servers};
     if (record.for_hosts) {
       backend.route.users = absl::StrSplit(
@@ -159,6 +159,11 @@ agent::Background HostProxy::ApplyUntilCurrent() {
     if (std::exchange(repeats_, false) || plan != plan_ || revision != report_.revision) {
       const auto serve = [this, kv = client_.kv(), plan] { return Serve(kv, plan, options_); };
       KEELSON_AWAIT_RESULT(result, worker_.Run(serve));
+      const auto probe = [this, plan] {
+        return absl::StatusOr<std::set<std::string>>(ports_.RefusedRoutes(plan));
+      };
+      KEELSON_AWAIT_RESULT(refused, worker_.Run(probe));
+      report_.refused = refused.value_or(std::set<std::string>());
       plan_ = plan;
       Report(plan, revision, result);
     }

@@ -7,6 +7,7 @@
 
 #include "cluster/agent/host.h"
 #include "cluster/ingress/host_plan.h"
+#include "cluster/ingress/port_probe.h"
 
 namespace keelson::ingress {
 
@@ -38,6 +39,7 @@ class HostProxy {
   const client::EventLoop loop_;
   agent::Host& host_;
   const Options options_;
+  PortProbe ports_;  // The worker's.
   engine::Workers worker_;
   std::optional<HostPlan> plan_;  // The last one that was applied.
   bool applying_ = false;

@@ -97,6 +97,9 @@ absl::Status ApplyMiddleware(const std::string& name, const Groups& middlewares,
     } else if (key == "stripprefix.prefixes" &&
                absl::StripSuffix(value, "/") == absl::StripSuffix(route->path, "*")) {
       route->strip_path = true;
+    } else if (key == "stripprefix.prefixes") {
+      return absl::FailedPreconditionError(absl::StrCat("the middleware ", name, " strips ", value,
+                                                        ", which is not the router's PathPrefix"));
     } else if (!key.starts_with("redirectscheme.")) {
       return Unsupported(absl::StrCat("the setting ", key, " of the middleware ", name));
     }
@@ -154,11 +157,16 @@ absl::StatusOr<Routes> RoutesOfTraefik(const model::ServiceSpec& spec, const Gro
   Groups top = GroupsOf(spec.labels, "traefik.");
   if (bool enabled = true; absl::SimpleAtob(top["enable"][""], &enabled) && !enabled)
     return Routes();
-  if (top.contains("tcp") || top.contains("udp") || top.contains("frontend"))
-    return Unsupported("a label for TCP, UDP or Traefik 1");
+  for (const std::string kind : {"tcp", "udp", "frontend"}) {
+    if (!top.contains(kind)) continue;
+    return Unsupported(absl::StrCat("the label traefik.", kind, ".", top[kind].begin()->first,
+                                    kind == "frontend" ? " of Traefik 1" : ""));
+  }
   Routes routes;
   for (auto [name, router] : GroupsOf(spec.labels, "traefik.http.routers.")) {
     KEELSON_TRY_VALUE(protocol, ProtocolOfRouter(router));
+    if (router["rule"].empty())
+      return absl::FailedPreconditionError("the router " + name + " has no rule");
     KEELSON_TRY_VALUE(matched, ReadRule(router["rule"]));
     // Every route with TLS redirects, and such a router lacks the login of the one beside it.
     if (protocol == Protocol::kHttp && Redirects(router, middlewares)) continue;
@@ -180,6 +188,7 @@ absl::StatusOr<Routes> RoutesOfTraefik(const model::ServiceSpec& spec, const Gro
 
 absl::StatusOr<Routes> RoutesOfVariables(const model::ServiceSpec& spec) {
   StringMap variables = spec.process.environment;
+  if (!variables["VIRTUAL_HOST_MULTIPORTS"].empty()) return Unsupported("VIRTUAL_HOST_MULTIPORTS");
   Routes routes;
   for (const std::string& host : ListIn(variables["VIRTUAL_HOST"])) {
     for (const auto& [name, usual] : {std::pair("VIRTUAL_PROTO", "http"),
@@ -237,7 +246,7 @@ absl::Status AddRoutesOfLabels(model::ApplicationSpec* application) {
     if (!routes.ok()) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the labels or variables of ", name, " ask for a route, but ", routes.status().message(),
-          ". Remove the setting, or replace them with x-ports"));
+          ". Correct them, or give the service x-ports, which take precedence"));
     }
     if (routes->empty()) continue;
     model::ServiceSpec spec = *shared;

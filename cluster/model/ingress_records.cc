@@ -66,12 +66,15 @@ void Describe(Fields<CanaryCounts>& field) {
   field("new_errors", &CanaryCounts::new_errors);
   field("old_requests", &CanaryCounts::old_requests);
   field("old_errors", &CanaryCounts::old_errors);
+  field("new_unanswered", &CanaryCounts::new_unanswered);
+  field("old_unanswered", &CanaryCounts::old_unanswered);
 }
 
 void Describe(Fields<IngressReport>& field) {
   field("revision", &IngressReport::revision);
   field("error", &IngressReport::error);
   field("canaries", &IngressReport::canaries);
+  field("refused", &IngressReport::refused);
 }
 
 }  // namespace keelson::model

@@ -101,6 +101,8 @@ struct CanaryCounts {
   int64_t new_errors = 0;
   int64_t old_requests = 0;
   int64_t old_errors = 0;
+  int64_t new_unanswered = 0;
+  int64_t old_unanswered = 0;
   friend bool operator==(const CanaryCounts&, const CanaryCounts&) = default;
 };
 void Describe(Fields<CanaryCounts>& field);
@@ -112,6 +114,7 @@ struct IngressReport {
   int64_t revision = 0;  // Of the newest route or certificate that the host has tried to apply.
   std::optional<std::string> error = {};
   std::map<std::string, CanaryCounts> canaries = {};
+  std::set<std::string> refused = {};  // Routes whose port a container of this host has not opened.
 };
 void Describe(Fields<IngressReport>& field);
 

@@ -43,6 +43,28 @@ std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t re
   return pending;
 }
 
+// Only the hosts can tell that a route's port is wrong, or that an outdated route is served.
+std::optional<RouteProblem> ProblemOnHosts(const ClusterView& view, const Route& route) {
+  const bool is_protected = !route.users_digest.empty() || !route.spec.allow.empty();
+  std::optional<RouteProblem> warning;
+  for (const auto& [name, host] : view.hosts()) {
+    const auto* const report = view.records().Find<IngressReport>({.scope = name});
+    if (host.live && report != nullptr && report->refused.contains(route.spec.name())) {
+      return RouteProblem{RouteTrouble::kPending,
+                          absl::StrCat(route.service, " on ", name, " does not listen on port ",
+                                       route.spec.port, ", or only on its loopback address")};
+    }
+    if (host.live || !is_protected) continue;
+    if (report != nullptr &&
+        report->revision >= view.RevisionOf(KeyFor<Route>({route.spec.name()})))
+      continue;
+    warning = {RouteTrouble::kWarning, "the agent of " + name +
+                                           " is not live; if its proxy still runs, it may serve "
+                                           "the route with former logins and allowed addresses"};
+  }
+  return warning;
+}
+
 std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route& route,
                                            Millis now) {
   if (auto problem = ProblemOfRecord(view, route)) return problem;
@@ -60,7 +82,8 @@ std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route&
     return task->second.slot()->service.name == route.service &&
            IsServing(view, task->first, task->second);
   };
-  if (tls || std::ranges::any_of(view.TasksOf(route.app), serves)) return tls;
+  if (tls) return tls;
+  if (std::ranges::any_of(view.TasksOf(route.app), serves)) return ProblemOnHosts(view, route);
   // A user may have stopped the service, or scaled it to zero.
   const auto should_serve = [&](const auto* task) {
     const std::optional<Allocation>& allocation = task->second.allocation;

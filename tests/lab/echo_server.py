@@ -4,6 +4,7 @@ import base64
 import hashlib
 import json
 import os
+import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 WEBSOCKET_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"  # RFC 6455, 1.3
@@ -20,6 +21,12 @@ class Echo(BaseHTTPRequestHandler):
         received = self.rfile.read(int(self.headers["Content-Length"] or 0))
         if self.path == "/record":
             print(received.decode(), flush=True)
+        if self.path == "/drop":
+            print("dropped a request", flush=True)
+            self.close_connection = True
+            return
+        if os.environ.get("STATUS") == "hang":
+            threading.Event().wait()
         body = json.dumps({"name": os.environ.get("NAME"), "path": self.path, "bytes": len(received),
                            **{name.lower(): ",".join(self.headers.get_all(name, [])) for name in self.headers}})
         self.send_response(int(os.environ.get("STATUS", "200")))

@@ -59,6 +59,14 @@ def require_routing(lab: Lab) -> None:
         require_page(lab, f"https://shop.test{path}", {"status": status}, "--user", "ann:wrong")
 
 
+def require_post_arrives_once(lab: Lab, site: Project) -> None:
+    require_page(lab, "https://shop.test/api/", {"name": "api", "x-forwarded-for": lab.user.address}, "--data", "x")
+    require_page(lab, "https://office.test/", {"status": 403}, "--data", "x", "-H", "X-Forwarded-Route: spare_0")
+    require_page(lab, "https://shop.test/drop", {"status": 502, "version": "2"}, "--data", "x")
+    dropped = site.kvctl("logs", "web").stdout.count("dropped a request")
+    require(dropped == len(lab.hosts), f"{len(lab.hosts)} requests arrived {dropped} times")
+
+
 def require_own_certificate_replaces_ours(lab: Lab) -> None:
     self_signed(lab.user, "/root/own", "DNS:shop.test")
     for words, ca in ((("add", "/root/own.key", "/root/own.crt"), "/root/own.crt"), (("rm", "shop.test"), TRUSTED)):
@@ -86,6 +94,7 @@ def routes(programs: Path) -> str:
         require_routing(lab)
         lab.user.run("truncate", "--size=100M", "/root/large")
         require_page(lab, "https://shop.test/", {"bytes": 100 << 20}, "-X", "POST", "-T", "/root/large")
+        require_post_arrives_once(lab, site)
         stored = lab.kvctl("get", "--prefix", "/keelson/places/").stdout
         require("PRIVATE KEY" not in stored and login[-20:] not in stored, "every user can read a secret")
         thief = echo_project(lab, "thief", {"web": 'x-ports: ["shop.test:8000"]'}).up(check=False)
@@ -169,7 +178,32 @@ def canary(programs: Path) -> str:
         during = codes[codes.index("500"):codes.rindex("500")].split()
         share = during.count("500") / len(during)
         require(0.15 < share < 0.25, f"the canary got {share:.0%} of the requests")
+        lab.user.start("impatient", "curl", "--silent", "--rate", "30/s", "--max-time", "0.5", "--output", "/dev/null",
+                       "--connect-to", f"::{lab['h2'].address}:", "http://shop.test/[1-99999]")
+        shop.set(STATUS="hang")
+        hung = shop.up(check=False)
+        require(hung.returncode == 1 and "requests to the canary got no response" in hung.stderr, hung.stderr)
         shop.set(STATUS="201")
         shop.up()
         wait_until("only the new release responds", lambda: lab.user.news("visitor").endswith("201 " * 30), 60)
         return f"{codes.count('500')} requests failed, {share:.0%} while the canary ran"
+
+
+@scenario("route-problems", "a route to a closed port, and a login that a host may lack, are reported")
+def problems(programs: Path) -> str:
+    with Lab(programs) as lab:
+        start_registry(lab.user)
+        shop = echo_project(lab, "shop", {"web": 'x-ports: [{host: shop.test, protocol: http, port: "$TO", allow: ["$FROM"]}], '
+                                          'healthcheck: {test: [CMD, python, -V], interval: 5s}'},
+                            TO="8001", FROM="10.99.0.1")
+        closed = shop.up(check=False)
+        require(closed.returncode == 1 and "does not listen on port 8001" in closed.stderr, closed.stderr)
+        shop.set(TO="8000")
+        shop.up()
+        used = {one["host"] for one in shop.containers()}
+        idle = next(host for host in lab.hosts if host.name not in used)
+        idle.kill("kvagent")
+        shop.set(FROM="192.0.2.1")
+        warned = shop.up().stderr
+        require(f"the agent of {idle.name} is not live" in warned, warned)
+        return ""

@@ -16,4 +16,13 @@ inline std::optional<uint32_t> BitsOfIpAddress(const std::string& text) {
   return std::nullopt;
 }
 
+// Returns the 4 or 16 bytes of an address, and nothing for any other text.
+inline std::optional<std::string> BytesOfIpAddress(const std::string& text) {
+  const std::optional<uint32_t> bits = BitsOfIpAddress(text);
+  if (!bits || text.find('\0') != std::string::npos) return std::nullopt;
+  std::string bytes(*bits / 8, '\0');
+  inet_pton(*bits == 32 ? AF_INET : AF_INET6, text.c_str(), bytes.data());
+  return bytes;
+}
+
 }  // namespace keelson

@@ -69,6 +69,7 @@ class Member:
         self.data_dir = os.path.join(cluster.directory, name)
         self.log_path = os.path.join(cluster.directory, name + ".log")
         self.process = None
+        self.flags = []  # further ones
 
     @property
     def endpoint(self):
@@ -83,7 +84,7 @@ class Member:
                    # Health checks go without TLS, whatever others do.
                    "--listen-client-urls", ",".join(dict.fromkeys([client, f"http://{self.endpoint}"])),
                    "--advertise-client-urls", client,
-                   "--listen-peer-urls", peer, *self.cluster.tls_flags]
+                   "--listen-peer-urls", peer, *self.cluster.tls_flags, *self.flags]
         if not joins:
             command += ["--name", self.name, "--initial-advertise-peer-urls", peer,
                         "--initial-cluster", self.cluster.initial_cluster(),

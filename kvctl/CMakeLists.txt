@@ -12,7 +12,7 @@ if(KEELSON_WITH_GRPC)
       keys/diff_command.cc keys/history_command.cc keys/kv_arguments.cc keys/kv_commands.cc
       keys/lease_commands.cc keys/pages.cc keys/tree_command.cc keys/txn_command.cc keys/txn_text.cc
       keys/at_time.cc keys/revert_command.cc
-      keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc
+      keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc keys/znodes.cc keys/zookeeper_commands.cc
       transfer/backup_directory.cc transfer/backup_follower.cc transfer/backup_verify_command.cc
       transfer/change_file.cc transfer/log_poller.cc
       transfer/backup_command.cc transfer/mirror_command.cc transfer/preflight.cc transfer/save_file.cc

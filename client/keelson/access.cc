@@ -31,8 +31,7 @@ absl::StatusOr<AccessChange> Change(const std::shared_ptr<internal::Core>& core,
 authpb::Permission ToWire(const Permission& permission) {
   authpb::Permission wire;
   wire.set_permtype(static_cast<authpb::Permission::Type>(permission.right));
-  wire.set_key(permission.range.begin());
-  wire.set_range_end(permission.range.end());
+  internal::SetInterval(permission.range, wire);
   return wire;
 }
 
@@ -196,8 +195,7 @@ absl::StatusOr<AccessChange> Access::RevokePermission(const std::string& role,
                                                       const CallOptions& call) const {
   etcdserverpb::AuthRoleRevokePermissionRequest request;
   request.set_role(role);
-  request.set_key(range.begin());
-  request.set_range_end(range.end());
+  internal::SetInterval(range, request);
   return Change<etcdserverpb::AuthRoleRevokePermissionResponse>(core_, "RoleRevokePermission",
                                                                 request, call);
 }

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/glob.h"
+
 namespace keelson::client {
 namespace {
 
@@ -46,6 +48,20 @@ KeyRange KeyRange::Between(std::string_view begin, std::string_view end) {
 
 KeyRange KeyRange::Encoded(std::string_view begin, std::string_view end) {
   return KeyRange(std::string(begin), std::string(end));
+}
+
+KeyRange KeyRange::Glob(std::string_view pattern) {
+  if (pattern.empty()) return Key("");
+  KeyRange range = Prefix(keelson::Glob::LiteralOf(pattern).text);
+  range.glob_ = pattern;
+  return range;
+}
+
+KeyRange KeyRange::After(std::string_view key) const {
+  if (is_single_key()) return Between("", "");
+  KeyRange rest = *this;
+  rest.begin_ = std::string(key) + '\0';
+  return rest;
 }
 
 }  // namespace keelson::client

@@ -114,6 +114,7 @@ std::vector<Command> SnapshotCommands();
 std::vector<Command> BackupCommands();
 
 std::vector<Command> TreeCommands();
+std::vector<Command> ZooKeeperCommands();
 std::vector<Command> DiffCommands();
 std::vector<Command> HistoryCommands();
 std::vector<Command> RevertCommands();

@@ -1,6 +1,8 @@
 #include "kvctl/keys/kv_arguments.h"
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "base/glob.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -43,12 +45,49 @@ absl::StatusOr<bool> ReadSerializable(const ParsedFlags& flags) {
   return flags.Bool("serializable") || consistency == "s";
 }
 
+absl::StatusOr<KeyRange> ReadKeys(const ParsedFlags& flags) {
+  if (!flags.Bool("glob"))
+    return ReadRange(flags.arguments(), flags.Bool("prefix"), flags.Bool("from-key"));
+  if (flags.Bool("from-key"))
+    return absl::InvalidArgumentError("--glob and --from-key exclude each other");
+  return ReadPattern(flags);
+}
+
 }  // namespace
+
+FlagSpec GlobFlag() {
+  return Switch("glob", "KEY is a pattern: ? and * match within one level, ** across levels");
+}
+
+absl::StatusOr<KeyRange> ReadPattern(const ParsedFlags& flags) {
+  if (flags.Bool("prefix")) {
+    return absl::InvalidArgumentError(
+        "--glob and --prefix exclude each other; end the pattern in **");
+  }
+  if (flags.arguments().size() != 1) {
+    return absl::InvalidArgumentError(
+        "--glob takes one pattern; put it in quotes, so that the shell does not expand it");
+  }
+  const auto glob = Glob::Parse(flags.arguments()[0]);
+  if (!glob.ok()) return glob.status();
+  return KeyRange::Glob(flags.arguments()[0]);
+}
+
+absl::Status ExplainPatternRefusal(const absl::Status& status, const KeyRange& range) {
+  const bool is_refusal = absl::StrContains(status.message(), "key is not provided") ||
+                          absl::StrContains(status.message(), "watcher range is empty");
+  if (range.glob().empty() || !is_refusal) return status;
+  return client::WithOutcome(
+      absl::FailedPreconditionError(
+          "the server does not support --glob; upgrade kvd, or use --prefix"),
+      client::Outcome::kFailed);
+}
 
 std::vector<FlagSpec> GetFlags() {
   return {
       Switch("prefix", "every key that begins with KEY (all keys for \"\")"),
       Switch("from-key", "every key from KEY on, in byte order"),
+      GlobFlag(),
       {.name = "rev", .kind = Kind::kInt, .value_name = "N", .help = "as it was at revision N"},
       {.name = "limit", .kind = Kind::kInt, .value_name = "N", .help = "at most N pairs"},
       {.name = "sort-by",
@@ -84,6 +123,7 @@ std::vector<FlagSpec> DeleteFlags() {
   return {
       Switch("prefix", "every key that begins with KEY (all keys for \"\")"),
       Switch("from-key", "every key from KEY on, in byte order"),
+      GlobFlag(),
       Switch("prev-kv", "print the pairs that were deleted"),
   };
 }
@@ -109,7 +149,7 @@ absl::StatusOr<KeyRange> ReadRange(const std::vector<std::string>& arguments, bo
 }
 
 absl::StatusOr<GetArguments> ReadGetArguments(const ParsedFlags& flags) {
-  const auto range = ReadRange(flags.arguments(), flags.Bool("prefix"), flags.Bool("from-key"));
+  const auto range = ReadKeys(flags);
   if (!range.ok()) return range.status();
   const auto order = ReadOrder(flags.String("order"));
   if (!order.ok()) return order.status();
@@ -155,7 +195,7 @@ absl::StatusOr<PutArguments> ReadPutArguments(const ParsedFlags& flags) {
 }
 
 absl::StatusOr<DeleteArguments> ReadDeleteArguments(const ParsedFlags& flags) {
-  const auto range = ReadRange(flags.arguments(), flags.Bool("prefix"), flags.Bool("from-key"));
+  const auto range = ReadKeys(flags);
   if (!range.ok()) return range.status();
   return DeleteArguments{.range = *range, .options = {.prev_kv = flags.Bool("prev-kv")}};
 }

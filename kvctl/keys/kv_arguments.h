@@ -34,6 +34,12 @@ absl::StatusOr<GetArguments> ReadGetArguments(const ParsedFlags& flags);
 absl::StatusOr<PutArguments> ReadPutArguments(const ParsedFlags& flags);
 absl::StatusOr<DeleteArguments> ReadDeleteArguments(const ParsedFlags& flags);
 
+FlagSpec GlobFlag();
+// The one argument of a command with --glob. REQUIRES: the command declares --prefix.
+absl::StatusOr<client::KeyRange> ReadPattern(const ParsedFlags& flags);
+// Adds the cause if a server without patterns has refused `range`.
+absl::Status ExplainPatternRefusal(const absl::Status& status, const client::KeyRange& range);
+
 // KEY [RANGE_END] with --prefix and, where declared, --from-key.
 absl::StatusOr<client::KeyRange> ReadRange(const std::vector<std::string>& arguments, bool prefix,
                                            bool from_key);

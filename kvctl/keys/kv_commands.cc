@@ -61,7 +61,8 @@ ExitCode RunGet(Invocation& invocation) {
   if (const auto* code = std::get_if<ExitCode>(&revision)) return *code;
   arguments->options.revision = std::get<int64_t>(revision);
   const auto result = invocation.client().kv().Get(arguments->range, arguments->options, call);
-  if (!result.ok()) return invocation.Report(result.status());
+  if (!result.ok())
+    return invocation.Report(ExplainPatternRefusal(result.status(), arguments->range));
   const bool told = call.read.stale_ok || call.read.max_age || call.read.min_revision > 0;
   if (told) invocation.err() << "kvctl: " << AgeText(result->freshness) << "\n";
   invocation.writer().Get(*result, {.value_only = flags.Bool("print-value-only"),
@@ -100,7 +101,7 @@ ExitCode RunPut(Invocation& invocation) {
 // What a deletion would do.
 ExitCode ShowDeletion(Invocation& invocation, const client::KeyRange& range) {
   const auto found = invocation.client().kv().Get(range, {.count_only = true});
-  if (!found.ok()) return invocation.Report(found.status());
+  if (!found.ok()) return invocation.Report(ExplainPatternRefusal(found.status(), range));
   const std::string count = std::to_string(found->count);
   invocation.writer().Show({.plain = count + "\n",
                             .columns = {"WOULD BE DELETED"},
@@ -118,7 +119,7 @@ absl::StatusOr<bool> Confirmed(Invocation& invocation, const client::KeyRange& r
                     !invocation.flags().Bool("yes") && !range.is_single_key();
   if (!asks) return true;
   const auto found = invocation.client().kv().Get(range, {.count_only = true});
-  if (!found.ok()) return found.status();
+  if (!found.ok()) return ExplainPatternRefusal(found.status(), range);
   if (found->count <= 1) return true;
   invocation.err() << "Delete " << found->count << " keys? [y/N] " << std::flush;
   std::string answer;
@@ -137,7 +138,8 @@ ExitCode RunDelete(Invocation& invocation) {
     return kFailed;
   }
   const auto result = invocation.client().kv().Delete(arguments->range, arguments->options);
-  if (!result.ok()) return invocation.Report(result.status());
+  if (!result.ok())
+    return invocation.Report(ExplainPatternRefusal(result.status(), arguments->range));
   invocation.writer().Delete(*result);
   return kOk;
 }
@@ -183,6 +185,7 @@ do too; a member of etcd does not know it, so --max-age is refused there.
 )",
       .examples = R"(  kvctl get greeting                          one key
   kvctl get /config/ --prefix --keys-only     the names below /config/
+  kvctl get --glob '/svc/*/leader'            the matching keys; the server filters
   kvctl get "" --prefix --count-only          how many keys there are at all
   kvctl get greeting --rev 7 -o json          as it was at revision 7, for a program
   kvctl get /jobs/ --prefix --sort-by MODIFY --order DESCEND --limit 3
@@ -234,6 +237,7 @@ more than one key, unless --yes is given.
 )",
       .examples = R"(  kvctl del greeting
   kvctl del /tmp/ --prefix --dry-run          see first how many it would be
+  kvctl del --glob '/tmp/**.lock' --yes       the matching keys, in one revision
   kvctl del /tmp/ --prefix --yes --prev-kv    and print what was there
 )",
       .flags = flags,

@@ -48,6 +48,7 @@ ends no watch.
 )",
            .examples = R"(  kvctl watch greeting
   kvctl watch /config/ --prefix --prev-kv     with what was there before
+  kvctl watch --glob '/svc/*/leader'          only the matching keys
   kvctl watch greeting --rev 1                from the beginning of history
   kvctl watch a --also b --also c             several keys at once
   kvctl watch done --events 1                 wait for the next change

@@ -15,11 +15,15 @@ using Kind = FlagSpec::Kind;
 absl::StatusOr<std::vector<client::WatchTarget>> ReadTargets(const ParsedFlags& flags) {
   const bool prefix = flags.Bool("prefix");
   const int64_t revision = flags.Int("rev");
-  const auto first = ReadRange(flags.arguments(), prefix, /*from_key=*/false);
+  const bool glob = flags.Bool("glob");
+  const auto first =
+      glob ? ReadPattern(flags) : ReadRange(flags.arguments(), prefix, /*from_key=*/false);
   if (!first.ok()) return first.status();
   std::vector<client::WatchTarget> targets = {{.range = *first, .start_revision = revision}};
   for (const std::string& key : flags.List("also")) {
-    targets.push_back({.range = prefix ? client::KeyRange::Prefix(key) : client::KeyRange::Key(key),
+    targets.push_back({.range = glob     ? client::KeyRange::Glob(key)
+                                : prefix ? client::KeyRange::Prefix(key)
+                                         : client::KeyRange::Key(key),
                        .start_revision = revision});
   }
   return targets;
@@ -53,10 +57,11 @@ std::vector<FlagSpec> WatchFlags() {
       {.name = "prefix",
        .help = "every key that begins with KEY (all keys for \"\")",
        .fallback = "false"},
+      GlobFlag(),
       {.name = "also",
        .kind = Kind::kWords,
        .value_name = "KEY",
-       .help = "a further key (or prefix, with --prefix); may be repeated"},
+       .help = "a further key (or prefix or pattern, like KEY); may be repeated"},
       {.name = "rev",
        .kind = Kind::kInt,
        .value_name = "N",
@@ -108,6 +113,7 @@ absl::StatusOr<std::unique_ptr<Watching>> Watching::Open(const Invocation& invoc
   }
   auto targets = ReadTargets(flags);
   if (!targets.ok()) return targets.status();
+  const client::KeyRange first = targets->front().range;
   // The output outlives the watcher, which the client's thread may be telling of an interruption.
   std::unique_ptr<Watching> watching(new Watching(
       output, invocation.client().Watch(*std::move(targets),
@@ -117,6 +123,7 @@ absl::StatusOr<std::unique_ptr<Watching>> Watching::Open(const Invocation& invoc
                                            output->Interrupted(status);
                                          }})));
   watching->patience_ = invocation.flags().Duration("command-timeout");
+  watching->first_ = first;
   watching->wanted_ = flags.Int("events");
   watching->program_ = *std::move(program);
   return watching;
@@ -125,7 +132,8 @@ absl::StatusOr<std::unique_ptr<Watching>> Watching::Open(const Invocation& invoc
 ExitCode Watching::Follow() {
   const auto ready = watcher_->WaitReady(patience_);
   if (!ready.ok() && !absl::IsOutOfRange(ready.status())) {
-    return output_->Report(client::WithOutcome(ready.status(), client::Outcome::kFailed));
+    return output_->Report(client::WithOutcome(ExplainPatternRefusal(ready.status(), first_),
+                                               client::Outcome::kFailed));
   }
   int64_t seen = 0;
   while (true) {

@@ -53,9 +53,10 @@ class Watching {
 
   const std::shared_ptr<WatchOutput> output_;
   const std::unique_ptr<client::Watcher> watcher_;
-  absl::Duration patience_ = {};           // until the watch is accepted
-  int64_t wanted_ = 0;                     // events; 0: no limit
-  std::vector<std::string> program_ = {};  // run for each event; empty: none
+  client::KeyRange first_ = client::KeyRange::All();  // of the targets
+  absl::Duration patience_ = {};                      // until the watch is accepted
+  int64_t wanted_ = 0;                                // events; 0: no limit
+  std::vector<std::string> program_ = {};             // run for each event; empty: none
 };
 
 // Runs the lines of the input: `watch`, `progress`.

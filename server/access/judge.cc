@@ -7,6 +7,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
 #include "server/access/mutants.h"
+#include "server/access/pattern.h"
 #include "server/access/ranges.h"
 
 namespace keelson::server {
@@ -102,6 +103,14 @@ absl::Status Judge::MayUse(bool to_write, const KeyRange& range) const {
   return !to_write && IsOneFile(range) ? absl::OkStatus() : errors::PermissionDenied();
 }
 
+absl::Status Judge::MayUseSome(bool to_write, const KeyRange& range) const {
+  absl::Status status;
+  const KeySet* const allowed = AllowedKeys(to_write, &status);
+  if (allowed == nullptr) return status;
+  const std::optional<std::string> first = allowed->NextInside(range.begin);
+  return first && range.Contains(*first) ? absl::OkStatus() : errors::PermissionDenied();
+}
+
 absl::Status Judge::MayRead(const KeyRange& range) const { return MayUse(false, range); }
 absl::Status Judge::MayWrite(const KeyRange& range) const { return MayUse(true, range); }
 
@@ -142,6 +151,7 @@ absl::Status Judge::MayClaim(const std::string& key, const std::string* value) c
 }
 
 absl::Status Judge::May(const etcdserverpb::RangeRequest& request) const {
+  if (!request.keelson_glob().empty()) return MayReadSome(RangeOfPattern(request.keelson_glob()));
   return MayRead(ToRange(request.key(), request.range_end()));
 }
 
@@ -154,6 +164,7 @@ absl::Status Judge::May(const etcdserverpb::PutRequest& request) const {
 }
 
 absl::Status Judge::May(const etcdserverpb::DeleteRangeRequest& request) const {
+  if (!request.keelson_glob().empty()) return MayUseSome(true, RangeOf(request));
   const KeyRange range = ToRange(request.key(), request.range_end());
   const absl::Status status =
       range.single() ? MayWriteKey(request.key(), nullptr) : MayWrite(range);
@@ -196,6 +207,7 @@ absl::Status Judge::May(const v1::LogEntry& entry) const {
       const absl::Status status = MayWrite(range);
       return status.ok() ? MayRead(range) : status;
     }
+    case v1::LogEntry::kV2Write:  // which keys it needs depends on the node that it finds
     case v1::LogEntry::kLeaseGrant:
       return IsSomebody();
     case v1::LogEntry::kLeaseRevoke:
@@ -204,7 +216,8 @@ absl::Status Judge::May(const v1::LogEntry& entry) const {
     case v1::LogEntry::kAlarm:
     case v1::LogEntry::kAuthChange:
       return IsRoot();
-    // Members alone write these; a login proves who somebody is.
+    // Members alone write these; a login proves who somebody is, and znodes have their own ACLs.
+    case v1::LogEntry::kZookeeper:
     case v1::LogEntry::kLeaseExpire:
     case v1::LogEntry::kMemberAttributes:
     case v1::LogEntry::kClusterVersion:

@@ -60,6 +60,10 @@ class Judge {
   absl::Status MaySeeRole(const std::string& name) const;
   absl::Status MayRead(const storage::KeyRange& range) const;
   absl::Status MayWrite(const storage::KeyRange& range) const;
+  // Whether the caller may read at least one possible key of `range`.
+  absl::Status MayReadSome(const storage::KeyRange& range) const {
+    return MayUseSome(false, range);
+  }
   // To end a lease, or to tie a key to its end: all that are attached to it are written.
   absl::Status MayWriteKeysOf(int64_t lease) const;
 
@@ -67,6 +71,7 @@ class Judge {
   // Valid as long as the judge, and until the next question.
   const KeySet* AllowedKeys(bool to_write, absl::Status* refusal) const;
 
+  // A request with a pattern passes if some key could; each of its keys must be checked, too.
   absl::Status May(const etcdserverpb::RangeRequest& request) const;
   absl::Status May(const etcdserverpb::PutRequest& request) const;
   absl::Status May(const etcdserverpb::DeleteRangeRequest& request) const;
@@ -78,6 +83,7 @@ class Judge {
 
  private:
   absl::Status MayUse(bool to_write, const storage::KeyRange& range) const;
+  absl::Status MayUseSome(bool to_write, const storage::KeyRange& range) const;
   absl::Status May(const etcdserverpb::RequestOp& op) const;
   // Null: whatever the caller asks is allowed, or refused by `status`; or it is a host.
   const AccessTable::User* UserToAsk(absl::Status* status) const;

@@ -1,15 +1,9 @@
 # What stands between the front end and the handlers: it knows no node.
-keelson_library(keelson_gateway
-  SRCS gateway.cc gateway_call.cc gateway_errors.cc gateway_routes.cc http_port.cc json_codec.cc
-       json_messages.cc methods.cc rights.cc
+keelson_library(keelson_methods
+  SRCS gateway_routes.cc http_port.cc json_codec.cc methods.cc rights.cc
   DEPS keelson_access keelson_base keelson_proto absl::flat_hash_map absl::flat_hash_set absl::status
        absl::statusor absl::strings absl::str_format)
 
 keelson_library(keelson_api
-  SRCS auth_service.cc authority_admin.cc authority_service.cc authority_state.cc backup_service.cc claim.cc cluster_service.cc election_service.cc fresh_reads.cc fresh_watch.cc fresh_wish.cc gate.cc hash_reader.cc
-       health_checks.cc health_service.cc history_service.cc http_endpoints.cc kv_service.cc leader_observer.cc leader_wait.cc
-       lease_keys_reader.cc lease_service.cc local_client.cc lock_service.cc long_answer.cc
-       maintenance_service.cc paced_stream.cc permit.cc pair_encoding.cc range_messages.cc range_reader.cc
-       reflection_service.cc secret_keys.cc secrets_service.cc services.cc snapshot_messages.cc stored_json.cc
-       target_secrets.cc txn_reader.cc watch_service.cc write.cc
-  DEPS keelson_gateway keelson_access keelson_passwords keelson_point_in_time keelson_backup keelson_node keelson_watch keelson_lease keelson_apply keelson_tls keelson_proto)
+  SRCS gate.cc health_checks.cc http_endpoints.cc permit.cc write.cc
+  DEPS keelson_methods keelson_node keelson_watch)

@@ -81,6 +81,8 @@ void HttpPort::Handle(const HttpRequest& request, std::shared_ptr<HttpReply> rep
   if (gateway_ != nullptr && IsGatewayPath(request.path)) {
     return gateway_->Handle(request, std::move(reply));
   }
+  if (v2_ != nullptr && request.path.starts_with("/v2/"))
+    return v2_->Handle(request, std::move(reply));
   rest_.Handle(request, std::move(reply));
 }
 

@@ -39,9 +39,10 @@ class GuardedPages final : public HttpEndpoints {
 // Loop thread only.
 class HttpPort final : public HttpEndpoints {
  public:
-  // Both outlive it. `gateway` answers what is below /v3/; null: nobody does.
-  HttpPort(HttpPortOptions options, HttpEndpoints* gateway, HttpEndpoints& rest)
-      : options_(std::move(options)), gateway_(gateway), rest_(rest) {}
+  // All outlive it. `gateway` answers what is below /v3/, and `v2` below /v2/; null: nobody does.
+  HttpPort(HttpPortOptions options, HttpEndpoints* gateway, HttpEndpoints& rest,
+           HttpEndpoints* v2 = nullptr)
+      : options_(std::move(options)), gateway_(gateway), v2_(v2), rest_(rest) {}
 
   void Handle(const HttpRequest& request, std::shared_ptr<HttpReply> reply) override;
 
@@ -51,6 +52,7 @@ class HttpPort final : public HttpEndpoints {
 
   const HttpPortOptions options_;
   HttpEndpoints* const gateway_;
+  HttpEndpoints* const v2_;
   HttpEndpoints& rest_;
 };
 

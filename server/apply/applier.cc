@@ -5,22 +5,24 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
-#include "base/view.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
 #include "proto/keelson/request.pb.h"
-#include "server/access/judge.h"
 #include "server/access/mutants.h"
 #include "server/apply/author.h"
+#include "server/apply/delete_matching.h"
+#include "server/apply/entry_judge.h"
 #include "server/apply/errors.h"
 #include "server/apply/mutants.h"
 #include "server/apply/request_errors.h"
 #include "server/apply/revert.h"
 #include "server/apply/txn.h"
 #include "server/apply/validate.h"
+#include "server/v2store/write.h"
+#include "server/znodes/entry.h"
+#include "server/znodes/guard.h"
 #include "storage/mvcc/apply_batch.h"
+#include "storage/mvcc/mvcc_store.h"
 
 namespace keelson::server {
 namespace {
@@ -99,18 +101,6 @@ absl::Status UnknownEntry() {
       "a newer version wrote this log entry: upgrade kvd on this member, then start it again");
 }
 
-int64_t LeaseRecordTtl(std::string_view record) {
-  int64_t ttl = 0;
-  return absl::SimpleAtoi(ToAbsl(record.substr(0, record.find(' '))), &ttl) ? ttl : 0;
-}
-
-int64_t LeaseRecordRemaining(std::string_view record) {
-  const size_t blank = record.find(' ');
-  int64_t remaining = 0;
-  if (blank == std::string_view::npos) return 0;
-  return absl::SimpleAtoi(ToAbsl(record.substr(blank + 1)), &remaining) ? remaining : 0;
-}
-
 void PackLargeResponse(ApplyResult* result) {
   constexpr size_t kLarge = 64 << 10;
   constexpr int kHeaderField = 1;  // of every response
@@ -132,23 +122,14 @@ std::optional<ApplyResult> RecordedAnswer(uint32_t kind, const RequestId& id, ui
   return result;
 }
 
+void Applier::Load(storage::MvccStore& store) {
+  may_have_tree_ = zookeeper::HasTree(*store.NewBatch()).value_or(true);
+}
+
 // Before the names of writes are looked at: what was answered once is for who may ask now.
 absl::Status Applier::CheckRights(const LogEntry& entry, storage::ApplyBatch& batch) const {
   if (!access_->enabled() || kMutantRightsJudgedEarly) return absl::OkStatus();
-  const Caller caller{.user = entry.caller().user(),
-                      .revision = entry.caller().revision(),
-                      .identity = entry.caller().identity(),
-                      .role = entry.caller().role(),
-                      .member = entry.caller().member()};
-  const auto next_lease_key = [&batch](int64_t lease, std::string_view from) {
-    return batch.NextLeaseKey(lease, from);
-  };
-  const auto get = [&batch](std::string_view key) -> absl::StatusOr<std::optional<std::string>> {
-    const auto found = batch.Get(key);
-    if (!found.ok()) return found.status();
-    return *found == nullptr ? std::nullopt : std::optional((*found)->value);
-  };
-  return Judge(*access_, caller, {next_lease_key, get}).May(entry);
+  return EntryJudge(*access_, entry, batch).get().May(entry);
 }
 
 ApplyResult Applier::Apply(const LogEntry& entry, bool want_response, storage::ApplyBatch& batch) {
@@ -203,13 +184,14 @@ ApplyResult Applier::Decide(const LogEntry& entry, bool want_response, storage::
   ApplyResult result;
   result.status = CheckAlarms(entry);
   if (!result.status.ok()) return result;
-  const size_t lease_changes = lease_changes_.size();
+  const size_t lease_changes = leases_.change_count();
   SetStamp(entry, batch);
   batch.BeginRequest();
-  result.status = Run(entry, want_response, batch, &result);
+  if (may_have_tree_) result.status = zookeeper::CheckForeignWrite(entry, batch);
+  if (result.status.ok()) result.status = Run(entry, want_response, batch, &result);
   if (!result.status.ok()) {
     batch.AbortRequest();
-    lease_changes_.resize(lease_changes);
+    leases_.KeepChanges(lease_changes);
     result.response.reset();
     result.fatal = result.fatal || result.status.code() == absl::StatusCode::kDataLoss ||
                    result.status.code() == absl::StatusCode::kInternal;
@@ -225,7 +207,8 @@ absl::Status Applier::CheckAlarms(const LogEntry& entry) const {
       entry.has_put() || entry.has_lease_grant() || (entry.has_txn() && HasPut(entry.txn()));
   if (grows && facts_->HasAlarm(AlarmKind::kNoSpace)) return errors::NoSpace();
   const bool writes = grows || entry.has_delete_range() || entry.has_txn() || entry.has_compact() ||
-                      entry.has_lease_revoke() || entry.has_revert();
+                      entry.has_lease_revoke() || entry.has_revert() || entry.has_zookeeper() ||
+                      entry.has_v2_write();
   if (writes && facts_->IsClusterCorrupt()) return errors::Corrupt();
   return absl::OkStatus();
 }
@@ -238,6 +221,10 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
     case LogEntry::kPut:
       return operations.Put(entry.put(), Respond<etcdserverpb::PutResponse>(result));
     case LogEntry::kDeleteRange:
+      if (!entry.delete_range().keelson_glob().empty()) {
+        return DeleteMatching(entry.delete_range(), EntryJudge(*access_, entry, batch).get(), batch,
+                              Respond<etcdserverpb::DeleteRangeResponse>(result));
+      }
       return operations.Delete(entry.delete_range(),
                                Respond<etcdserverpb::DeleteRangeResponse>(result));
     case LogEntry::kTxn:
@@ -248,7 +235,7 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
           batch.revision());
       return status;
     case LogEntry::kLeaseGrant: {
-      status = GrantLease(entry.lease_grant().id(), entry.lease_grant().ttl(), batch);
+      status = leases_.Grant(entry.lease_grant().id(), entry.lease_grant().ttl(), batch);
       auto* response = Respond<etcdserverpb::LeaseGrantResponse>(result);
       response->mutable_header()->set_revision(batch.revision());
       response->set_id(entry.lease_grant().id());
@@ -256,14 +243,14 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
       return status;
     }
     case LogEntry::kLeaseRevoke:
-      status = RevokeLease(entry.lease_revoke().id(), batch);
+      status = leases_.Revoke(entry.lease_revoke().id(), batch);
       Respond<etcdserverpb::LeaseRevokeResponse>(result)->mutable_header()->set_revision(
           batch.revision());
       return status;
     case LogEntry::kLeaseExpire:
-      return ExpireLeases(entry, batch);
+      return leases_.Expire(entry.lease_expire(), batch);
     case LogEntry::kLeaseCheckpoint:
-      return CheckpointLeases(entry, batch);
+      return leases_.Checkpoint(entry.lease_checkpoint(), batch);
     case LogEntry::kAlarm:
       ChangeAlarm(entry, batch, result);
       return absl::OkStatus();
@@ -281,12 +268,29 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
       return Login(entry, batch, result);
     case LogEntry::kRevert:
       return Revert(entry, batch, result);
+    case LogEntry::kZookeeper:
+    case LogEntry::kV2Write:
+      return RunOtherProtocol(entry, want_response, batch, result);
     case LogEntry::REQUEST_NOT_SET:
       break;
   }
   // Passing over it would leave this member apart from those that know it.
   result->fatal = true;
   return UnknownEntry();
+}
+
+absl::Status Applier::RunOtherProtocol(const LogEntry& entry, bool want_response,
+                                       storage::ApplyBatch& batch, ApplyResult* result) {
+  const auto grant = [&](int64_t id, int64_t ttl) { return leases_.Grant(id, ttl, batch); };
+  const auto revoke = [&](int64_t id) { return leases_.Revoke(id, batch); };
+  if (entry.has_v2_write()) {
+    return v2::ApplyWrite(entry.v2_write(), entry.time_ms(),
+                          EntryJudge(*access_, entry, batch).get(), {grant, revoke}, batch,
+                          Respond<v1::V2Result>(result));
+  }
+  may_have_tree_ = true;
+  return zookeeper::ApplyEntry(entry.zookeeper(), entry.time_ms(), {grant, revoke}, batch,
+                               want_response ? Respond<v1::ZooKeeperResult>(result) : nullptr);
 }
 
 absl::Status Applier::ChangeAccess(const LogEntry& entry, storage::ApplyBatch& batch,
@@ -334,74 +338,6 @@ absl::Status Applier::Compact(int64_t revision, storage::ApplyBatch& batch) {
   if (revision > batch.revision()) return errors::FutureRevision();
   if (revision <= batch.compact_revision()) return errors::Compacted();
   return batch.SetCompactRevision(revision);
-}
-
-absl::Status Applier::GrantLease(int64_t id, int64_t ttl, storage::ApplyBatch& batch) {
-  const auto known = batch.GetLease(id);
-  if (!known.ok()) return known.status();
-  if (known->has_value()) return errors::LeaseExists();
-  batch.PutLease(id, absl::StrCat(ttl));
-  lease_changes_.push_back({id, ttl});
-  return absl::OkStatus();
-}
-
-absl::Status Applier::RevokeLease(int64_t id, storage::ApplyBatch& batch) {
-  const auto known = batch.GetLease(id);
-  if (!known.ok()) return known.status();
-  if (!known->has_value()) return errors::LeaseNotFound();
-  const auto keys = batch.LeaseKeys(id);
-  if (!keys.ok()) return keys.status();
-  return EndLease(id, *keys, batch);
-}
-
-absl::Status Applier::EndLease(int64_t id, const std::vector<std::string>& keys,
-                               storage::ApplyBatch& batch) {
-  for (const std::string& key : keys) {
-    if (const auto removed = batch.Delete(key); !removed.ok()) return removed.status();
-  }
-  batch.DeleteLease(id);
-  lease_changes_.push_back({id, 0});
-  return absl::OkStatus();
-}
-
-absl::Status Applier::CheckpointLeases(const LogEntry& entry, storage::ApplyBatch& batch) {
-  for (const auto& lease : entry.lease_checkpoint().lease()) {
-    const auto known = batch.GetLease(lease.id());
-    if (!known.ok()) return known.status();
-    if (!known->has_value()) continue;
-    const int64_t ttl = LeaseRecordTtl(**known);
-    const int64_t remaining = std::clamp<int64_t>(lease.remaining_ttl(), 0, ttl);
-    batch.PutLease(lease.id(),
-                   remaining == 0 ? absl::StrCat(ttl) : absl::StrCat(ttl, " ", remaining));
-    lease_changes_.push_back({lease.id(), ttl, remaining});
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Applier::ExpireLeases(const LogEntry& entry, storage::ApplyBatch& batch) {
-  // Finished requests are not taken back: whether all is too much shows before the first ends.
-  std::vector<std::vector<std::string>> keys;
-  for (const int64_t id : entry.lease_expire().id()) {
-    auto attached = batch.LeaseKeys(id);
-    if (!attached.ok()) return attached.status();
-    keys.push_back(*std::move(attached));
-  }
-  batch.LimitWork(0);
-  for (int i = 0; i < entry.lease_expire().id_size(); ++i) {
-    // Each lease gets a revision of its own, as if it had been revoked alone.
-    if (i > 0) {
-      batch.EndRequest();
-      batch.BeginRequest();
-    }
-    const int64_t id = entry.lease_expire().id(i);
-    const auto known = batch.GetLease(id);
-    if (!known.ok()) return known.status();
-    if (!known->has_value()) continue;
-    // A key has one lease: the ends before this one took none of its keys.
-    const absl::Status status = EndLease(id, keys[static_cast<size_t>(i)], batch);
-    if (!status.ok()) return status;
-  }
-  return absl::OkStatus();
 }
 
 void Applier::ChangeAlarm(const LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result) {

@@ -16,6 +16,7 @@
 #include "google/protobuf/message.h"
 #include "server/access/access_table.h"
 #include "server/apply/cluster_facts.h"
+#include "server/apply/lease_book.h"
 #include "server/apply/request_table.h"
 
 namespace keelson::v1 {
@@ -56,14 +57,6 @@ absl::Status UnknownEntry();
 // thread.
 void PackLargeResponse(ApplyResult* result);
 
-// A change of the granted leases, told to whoever keeps their deadlines once the batch committed.
-struct LeaseChange {
-  int64_t id = 0;
-  int64_t ttl_seconds = 0;  // 0: revoked
-  // Set: the lease was there before, and so much is left of it; 0: all of its TTL again.
-  std::optional<int64_t> remaining_seconds = {};
-};
-
 // The answer of what was applied under `id` before, which is its final one, as far as `store` has
 // it. `kind`: the number of the request's field in keelson.v1.LogEntry. `newest`: how many named
 // writes there were in the last slice that was told of. Loop thread, also beside a large entry.
@@ -74,7 +67,10 @@ class Applier {
  public:
   // All must outlive the applier.
   Applier(ClusterFacts* facts, AccessTable* access, RequestTable* requests)
-      : facts_(facts), access_(access), requests_(requests) {}
+      : facts_(facts), access_(access), requests_(requests), leases_(facts) {}
+
+  // Call it before entries are applied to `store`. REQUIRES: the store has no live batch.
+  void Load(storage::MvccStore& store);
 
   // Adds the effect of `entry` to `batch`. `want_response`: a client of this member waits for it.
   // Where the batch's limit of work ends it, the result's status says so (storage::IsTooMuchWork)
@@ -82,7 +78,7 @@ class Applier {
   ApplyResult Apply(const v1::LogEntry& entry, bool want_response, storage::ApplyBatch& batch);
 
   // The lease changes since the last call, in order.
-  std::vector<LeaseChange> TakeLeaseChanges() { return std::move(lease_changes_); }
+  std::vector<LeaseChange> TakeLeaseChanges() { return leases_.TakeChanges(); }
 
  private:
   absl::Status CheckRights(const v1::LogEntry& entry, storage::ApplyBatch& batch) const;
@@ -97,24 +93,16 @@ class Applier {
   void SetStamp(const v1::LogEntry& entry, storage::ApplyBatch& batch) const;
   absl::Status Revert(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
   absl::Status Compact(int64_t revision, storage::ApplyBatch& batch);
-  absl::Status GrantLease(int64_t id, int64_t ttl, storage::ApplyBatch& batch);
-  absl::Status RevokeLease(int64_t id, storage::ApplyBatch& batch);
-  // The lease exists; `keys` are all that are attached to it.
-  absl::Status EndLease(int64_t id, const std::vector<std::string>& keys,
-                        storage::ApplyBatch& batch);
-  absl::Status CheckpointLeases(const v1::LogEntry& entry, storage::ApplyBatch& batch);
-  absl::Status ExpireLeases(const v1::LogEntry& entry, storage::ApplyBatch& batch);
+  absl::Status RunOtherProtocol(const v1::LogEntry& entry, bool want_response,
+                                storage::ApplyBatch& batch, ApplyResult* result);
   void ChangeAlarm(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
 
   ClusterFacts* facts_;
   AccessTable* access_;
   RequestTable* requests_;
-  std::vector<LeaseChange> lease_changes_;
+  LeaseBook leases_;
+  // If false, the store has no ZooKeeper tree, and no write needs to be checked against it.
+  bool may_have_tree_ = false;
 };
-
-// A lease record of the store is its TTL, and behind a blank what is left of it where the log says
-// so; decimal. 0 for what is not there or can't be read.
-int64_t LeaseRecordTtl(std::string_view record);
-int64_t LeaseRecordRemaining(std::string_view record);
 
 }  // namespace keelson::server

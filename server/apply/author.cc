@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/keelson/entry.pb.h"
 #include "server/apply/cluster_facts.h"
+#include "server/znodes/acl.h"
 
 namespace keelson::server {
 namespace {
@@ -18,6 +19,12 @@ std::string EncodeAuthor(AuthorKind kind, std::string_view name) {
 std::string AuthorOf(const v1::LogEntry& entry, const ClusterFacts& facts) {
   if (!entry.has_caller()) return {};
   if (entry.has_lease_expire()) return EncodeAuthor(AuthorKind::kLeaseExpiry, "");
+  if (entry.has_zookeeper() && !entry.zookeeper().has_reap()) {
+    const v1::ZooKeeperId* const id = zookeeper::FirstProvenId(entry.zookeeper().writes().id());
+    if (id == nullptr) return {};
+    return EncodeAuthor(AuthorKind::kUser,
+                        std::string("zookeeper:").append(zookeeper::UserOf(*id)));
+  }
   const v1::Caller& caller = entry.caller();
   if (caller.member()) {
     const uint64_t id = entry.id().member();

@@ -15,7 +15,7 @@ class TxnRequest;
 
 namespace keelson::server {
 
-// All below these prefixes; server/api/authority_state.h says what it is.
+// All below these prefixes; server/v3/authority_state.h says what it is.
 inline constexpr std::string_view kAuthorityKey = cluster_keys::kAuthority;
 inline constexpr std::string_view kIdentityKeys = cluster_keys::kIdentities;
 inline constexpr std::string_view kRevokedKeys = cluster_keys::kRevoked;

@@ -10,16 +10,18 @@ namespace keelson::server {
 // 3: RequestId; a forwarded proposal is for one term.
 // 4: Caller, AuthChange, Login.
 // 5: revisions keep the time and the author of their entry; Revert.
+// 6: ZooKeeperEntry, V2Write, and a delete by a pattern.
 //
 // A new kind, or a new meaning of a field, gets the next number, and is proposed, or means it, only
 // once the cluster's version (ClusterFacts::version) has reached it: then every member reads it.
 inline constexpr uint32_t kFirstEntryVersion = 1;
-inline constexpr uint32_t kEntryVersion = 5;
+inline constexpr uint32_t kEntryVersion = 6;
 inline constexpr uint32_t kOneMemberCorruptVersion = 2;
 inline constexpr uint32_t kLeaseCheckpointVersion = 2;
 inline constexpr uint32_t kForwardTermVersion = 3;
 inline constexpr uint32_t kRequestIdVersion = 3;
 inline constexpr uint32_t kAuthVersion = 4;
 inline constexpr uint32_t kHistoryVersion = 5;
+inline constexpr uint32_t kProtocolsVersion = 6;
 
 }  // namespace keelson::server

@@ -1,4 +1,4 @@
-// The errors of writes that their clients named, Keelson's extension.
+// The errors of Keelson's extensions: writes that their clients named, patterns, other protocols.
 #pragma once
 
 #include "absl/status/status.h"
@@ -35,6 +35,23 @@ inline absl::Status RequestTooOld() {
 inline absl::Status NoRequestIdsYet() {
   return absl::UnavailableError(
       "keelson: request ids are taken once all members run a version that knows them");
+}
+
+inline absl::Status PatternWithKey() {
+  return absl::InvalidArgumentError("keelson: a request has either a pattern or a key, not both");
+}
+inline absl::Status PatternInTxn() {
+  return absl::InvalidArgumentError(
+      "keelson: a transaction cannot use a pattern; give a key, a prefix or a range");
+}
+inline absl::Status KeyOfOtherProtocol() {
+  return absl::PermissionDeniedError(
+      "keelson: the root of ZooKeeper's tree and the keys below keelson-v2/ are written only "
+      "through their own protocols");
+}
+inline absl::Status NotAllUpgraded() {
+  return absl::FailedPreconditionError(
+      "keelson: a member of the cluster is too old for this request; upgrade kvd on all members");
 }
 
 }  // namespace keelson::server::errors

@@ -10,7 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "proto/keelson/cluster_keys.h"
 #include "proto/keelson/entry.pb.h"
+#include "proto/keelson/zookeeper_keys.h"
 #include "server/apply/errors.h"
+#include "server/apply/request_errors.h"
 #include "storage/mvcc/apply_batch.h"
 
 namespace keelson::server {
@@ -150,6 +152,7 @@ class RevertPlan {
 
   absl::Status Note(const std::string& key, RevertChange::Action action, KeyValuePtr put,
                     int64_t ended_lease) {
+    if (put != nullptr && key == zookeeper_keys::kRootStat) return errors::KeyOfOtherProtocol();
     bytes_ += static_cast<int64_t>(key.size() + (put ? put->value.size() : 0));
     if (bytes_ > kMaxRevertBytes) {
       return RevertTooLarge(absl::StrCat("it writes more than ", kMaxRevertBytes >> 20, " MiB"));

@@ -6,8 +6,12 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "base/glob.h"
 #include "proto/etcd/rpc.pb.h"
+#include "proto/keelson/zookeeper_keys.h"
 #include "server/apply/errors.h"
+#include "server/apply/request_errors.h"
+#include "server/v2store/keys.h"
 
 namespace keelson::server {
 namespace {
@@ -16,7 +20,19 @@ using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 using OpList = google::protobuf::RepeatedPtrField<RequestOp>;
 
+template <typename Request>
+absl::Status ValidateKeys(const Request& request) {
+  if (request.keelson_glob().empty())
+    return request.key().empty() ? errors::EmptyKey() : absl::OkStatus();
+  if (!request.key().empty() || !request.range_end().empty()) return errors::PatternWithKey();
+  return Glob::Parse(request.keelson_glob()).status();
+}
+
 absl::Status ValidateOp(const RequestOp& op) {
+  if ((op.has_request_range() && !op.request_range().keelson_glob().empty()) ||
+      (op.has_request_delete_range() && !op.request_delete_range().keelson_glob().empty())) {
+    return errors::PatternInTxn();
+  }
   switch (op.request_case()) {
     case RequestOp::kRequestRange:
       return Validate(op.request_range());
@@ -113,8 +129,12 @@ absl::Status ValidateLists(const TxnRequest& request, int64_t max_ops, int may_n
 
 }  // namespace
 
+bool IsKeyOfOtherProtocol(std::string_view key) {
+  return key == zookeeper_keys::kRootStat || key.starts_with(v2::kOwnKeys);
+}
+
 absl::Status Validate(const etcdserverpb::RangeRequest& request) {
-  if (request.key().empty()) return errors::EmptyKey();
+  if (auto status = ValidateKeys(request); !status.ok()) return status;
   if (!etcdserverpb::RangeRequest::SortOrder_IsValid(request.sort_order()) ||
       !etcdserverpb::RangeRequest::SortTarget_IsValid(request.sort_target())) {
     return errors::InvalidSortOption();
@@ -124,13 +144,14 @@ absl::Status Validate(const etcdserverpb::RangeRequest& request) {
 
 absl::Status Validate(const etcdserverpb::PutRequest& request) {
   if (request.key().empty()) return errors::EmptyKey();
+  if (IsKeyOfOtherProtocol(request.key())) return errors::KeyOfOtherProtocol();
   if (request.ignore_value() && !request.value().empty()) return errors::ValueProvided();
   if (request.ignore_lease() && request.lease() != 0) return errors::LeaseProvided();
   return absl::OkStatus();
 }
 
 absl::Status Validate(const etcdserverpb::DeleteRangeRequest& request) {
-  return request.key().empty() ? errors::EmptyKey() : absl::OkStatus();
+  return ValidateKeys(request);
 }
 
 absl::Status Validate(const TxnRequest& request, int64_t max_ops) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
 
@@ -13,6 +14,9 @@ class TxnRequest;
 }  // namespace etcdserverpb
 
 namespace keelson::server {
+
+// Whether a put of `key` would forge a ZooKeeper tree or a record of the v2 API.
+bool IsKeyOfOtherProtocol(std::string_view key);
 
 absl::Status Validate(const etcdserverpb::RangeRequest& request);
 absl::Status Validate(const etcdserverpb::PutRequest& request);

@@ -70,6 +70,24 @@ void Audit::Record(const Entry& entry) {
   });
 }
 
+void Audit::Record(const AuditedCall& call) {
+  constexpr size_t kMaxKeys = 16;
+  if (!IsRecorded(call.changes) && !IsDenial(call.status)) return;
+  const bool is_list = call.keys.size() > 1;
+  std::string names;
+  for (size_t i = 0; i < std::min(call.keys.size(), kMaxKeys); ++i) {
+    names.append(i > 0 ? "," : is_list ? ",\"keys\":[" : ",\"key\":");
+    AppendAuditText(call.keys[i], &names);
+  }
+  if (is_list) absl::StrAppend(&names, "],\"key_count\":", call.keys.size());
+  Record(Entry{call.method,
+               call.peer,
+               {std::string(call.who), call.proof},
+               names,
+               call.status,
+               call.changes});
+}
+
 // Most lines share their second with the one before.
 void Audit::AppendTime() {
   constexpr int64_t kMicros = 1'000'000;

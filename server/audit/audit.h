@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "server/api/audited_call.h"
 #include "server/call/call.h"
 #include "server/seams/seams.h"
 
@@ -48,6 +49,9 @@ class Audit {
 
   // Records the calls of all methods that `methods` has now, and outlives them.
   void Extend(Methods& methods);
+
+  // Records a request of a protocol that has no methods.
+  void Record(const AuditedCall& call);
 
   // What follows is for the calls around calls (recorded_call.h).
 

@@ -25,6 +25,7 @@ using Name = AuditRow::Name;
 
 constexpr Name kKey{1, "key"};
 constexpr Name kRangeEnd{2, "range_end"};
+constexpr Name kGlob{1000, "glob"};
 constexpr Name kUser{1, "user"};
 constexpr Name kRole{1, "role"};
 constexpr Name kLease{1, "lease", Form::kId};
@@ -32,15 +33,16 @@ constexpr Name kMember{1, "member", Form::kId};
 constexpr Name kKeyOfLeader{2, "key", Form::kText, 1};
 
 constexpr AuditRow kRows[] = {
-    {"/etcdserverpb.KV/Range", Kind::kRead, {kKey, kRangeEnd}},
-    {"/etcdserverpb.KV/RangeStream", Kind::kRead, {kKey, kRangeEnd}},
+    {"/etcdserverpb.KV/Range", Kind::kRead, {kKey, kRangeEnd, kGlob}},
+    {"/etcdserverpb.KV/RangeStream", Kind::kRead, {kKey, kRangeEnd, kGlob}},
     {"/etcdserverpb.KV/Put", Kind::kChange, {kKey}},
-    {"/etcdserverpb.KV/DeleteRange", Kind::kChange, {kKey, kRangeEnd}},
+    {"/etcdserverpb.KV/DeleteRange", Kind::kChange, {kKey, kRangeEnd, kGlob}},
     {"/etcdserverpb.KV/Txn", Kind::kTxn},
     {"/etcdserverpb.KV/Compact", Kind::kChange, {Name{1, "revision", Form::kNumber}}},
     {"/etcdserverpb.Watch/Watch",
      Kind::kWatch,
-     {Name{1, "key", Form::kText, 1}, Name{2, "range_end", Form::kText, 1}}},
+     {Name{1, "key", Form::kText, 1}, Name{2, "range_end", Form::kText, 1},
+      Name{1000, "glob", Form::kText, 1}}},
     {"/etcdserverpb.Lease/LeaseGrant", Kind::kChange, {Name{2, "lease", Form::kId}}},
     {"/etcdserverpb.Lease/LeaseRevoke", Kind::kChange, {kLease}},
     {"/etcdserverpb.Lease/LeaseKeepAlive", Kind::kRead},

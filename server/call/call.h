@@ -1,6 +1,6 @@
 // One RPC as a handler sees it: a request, a caller, a responder, and no transport.
 //
-// The gRPC front end, the JSON gateway and the tests each implement Call; handlers in server/api
+// The gRPC front end, the JSON gateway and the tests each implement Call; handlers in server/v3
 // only use it. Bodies are serialized protobuf messages without gRPC's 5-byte prefix.
 //
 // Thread rule: everything here is called on the loop thread only. A Call never calls back into a
@@ -38,6 +38,7 @@ struct CallerCertificate {
   std::string key;   // SHA-256 of its public key
   std::vector<std::string> issuers = {};  // the same of those who vouch for it
   std::string common_name = {};           // whoever has issued it
+  std::string subject = {};               // likewise, in the form of RFC 2253
 };
 
 // Who asks, and on which conditions. Valid as long as the Call.
@@ -127,7 +128,7 @@ struct MethodCounts {
   }
 };
 
-// A method of a service. The registry that server/api fills and the front ends look up.
+// A method of a service. The registry that server/v3 fills and the front ends look up.
 struct Method {
   enum class Kind { kUnary, kServerStream, kClientStream, kBidi };
   std::string_view path;  // "/etcdserverpb.KV/Put"

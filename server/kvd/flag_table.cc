@@ -85,11 +85,32 @@ constexpr Flag kUpkeep[] = {
 
 constexpr Flag kHttp[] = {
     {"enable-grpc-gateway", &KvdFlags::enable_grpc_gateway, "serve the API as JSON, too"},
+    {"enable-v2", &KvdFlags::enable_v2, "serve etcd's v2 API below /v2/, on the same keys as v3"},
     {"cors", &KvdFlags::cors, "origins whose web pages may call: * or a list"},
     {"host-whitelist", &KvdFlags::host_whitelist,
      "names under which plain HTTP is answered: * or a list"},
     {"api-version", &KvdFlags::api_version,
      "etcd's version that clients are told, for those that insist on one"},
+};
+
+constexpr Flag kZooKeeper[] = {
+    {"listen-zookeeper-urls", &KvdFlags::listen_zookeeper_urls,
+     "URLs to serve ZooKeeper's clients on: tcp://HOST:PORT or tls://HOST:PORT. Unless "
+     "--auto-compaction-retention is given, one hour of history is then kept"},
+    {"zookeeper-min-session-timeout", &KvdFlags::zookeeper_min_session_timeout,
+     "shortest session timeout that a client gets"},
+    {"zookeeper-max-session-timeout", &KvdFlags::zookeeper_max_session_timeout,
+     "longest session timeout that a client gets"},
+    {"zookeeper-reap-interval", &KvdFlags::zookeeper_reap_interval,
+     "how often empty containers and expired TTL nodes are deleted (at least 20ms)"},
+    {"zookeeper-max-request-bytes", &KvdFlags::zookeeper_max_request_bytes,
+     "largest request, as ZooKeeper's jute.maxbuffer"},
+    {"zookeeper-super-digest", &KvdFlags::zookeeper_super_digest,
+     "USER:HASH of a digest that passes every ACL"},
+    {"zookeeper-jaas-file", &KvdFlags::zookeeper_jaas_file,
+     "JAAS file whose section Server has the users of SASL DIGEST-MD5"},
+    {"zookeeper-require-sasl", &KvdFlags::zookeeper_require_sasl,
+     "close connections that have not authenticated by SASL"},
 };
 
 constexpr Flag kTls[] = {
@@ -204,8 +225,7 @@ constexpr Flag kNoEffect[] = {
     {"client-key-file", kValue, "kvd connects to no client port"},
     {"skip-client-san-verification", kBool, "clients may come from anywhere"},
     {"v2-deprecation", kValue, "there is no v2 store"},
-    {"enable-v2", kBool, "the v2 API is not served"},
-    {"experimental-enable-v2v3", kValue, "the v2 API is not served"},
+    {"experimental-enable-v2v3", kValue, "--enable-v2 serves v2 on the keys of v3"},
     {"experimental-initial-corrupt-check", kBool, "every read of the disk is checked"},
     {"experimental-compact-hash-check-enabled", kBool, "see --corrupt-check-time"},
     {"experimental-enable-lease-checkpoint", kBool, "always on"},
@@ -283,6 +303,7 @@ constexpr FlagSection kSections[] = {
     {"Limits", kLimits},
     {"Upkeep", kUpkeep},
     {"HTTP", kHttp},
+    {"ZooKeeper", kZooKeeper},
     {"TLS", kTls},
     {"Users", kUsers},
     {"Logs and others", kLogs},

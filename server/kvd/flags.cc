@@ -12,6 +12,7 @@
 #include "server/kvd/flag_table.h"
 #include "server/kvd/problems.h"
 #include "server/kvd/tls_flags.h"
+#include "server/kvd/zookeeper_flags.h"
 #include "storage/fs/posix_fs.h"
 
 namespace keelson::server {
@@ -99,6 +100,7 @@ absl::StatusOr<KvdFlags> ParseFlags(const std::vector<std::string>& arguments,
     TakeConfigFile(path, *std::move(text), &flags, &given, &problems);
   }
   FillIn(&flags);
+  CheckZooKeeper(&flags, given, &problems);
   CheckFlags(flags, given, &problems);
   CheckTls(&flags, &problems);
   CheckAuth(&flags, &problems);

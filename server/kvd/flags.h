@@ -57,9 +57,21 @@ struct KvdFlags {
   Time corrupt_check_time = std::chrono::nanoseconds(0);
 
   bool enable_grpc_gateway = true;
+  bool enable_v2 = false;
   std::string cors = "*";
   std::string host_whitelist = "*";
   std::string api_version = "3.6.0";  // as kApiVersion
+
+  std::string listen_zookeeper_urls;
+  Time zookeeper_min_session_timeout = std::chrono::seconds(4);
+  Time zookeeper_max_session_timeout = std::chrono::seconds(40);
+  Time zookeeper_reap_interval = std::chrono::minutes(1);
+  int64_t zookeeper_max_request_bytes = 1048575;
+  std::string zookeeper_super_digest;
+  std::string zookeeper_jaas_file;
+  bool zookeeper_require_sasl = false;
+  bool compaction_yields_to_quota =
+      false;  // not a flag: the retention is the ZooKeeper port's default
 
   // TLS: of the client and metrics ports, then between members.
   std::string cert_file;

@@ -34,8 +34,8 @@ HttpSide::HttpSide(const KvdFlags& flags, const World& world, NodeEndpoints::Pag
       pages_(world.node, std::move(pages)),
       guarded_(pages_, world.admit),
       gateway_(world.methods, GatewayOptionsOf(world, lifetime_)),
-      client_port_(PortOptionsOf(flags), flags.enable_grpc_gateway ? &gateway_ : nullptr,
-                   guarded_) {}
+      client_port_(PortOptionsOf(flags), flags.enable_grpc_gateway ? &gateway_ : nullptr, guarded_,
+                   world.v2) {}
 
 absl::Status HttpSide::StartMonitor() {
   if (flags_.listen_metrics_urls.empty()) return absl::OkStatus();

@@ -7,12 +7,12 @@
 
 #include "absl/status/status.h"
 #include "base/logger.h"
-#include "server/api/gateway.h"
 #include "server/api/http_endpoints.h"
 #include "server/api/http_port.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/monitor.h"
 #include "server/seams/beside.h"
+#include "server/v3/gateway.h"
 
 namespace keelson::server {
 
@@ -30,6 +30,7 @@ class HttpSide {
     CallTimes* call_times;                      // null: nobody counts them
     std::shared_ptr<TlsContext> tls = nullptr;  // for https URLs
     GuardedPages::Admit admit = nullptr;        // to the pages; the gateway asks by itself
+    HttpEndpoints* v2 = nullptr;                // null: the v2 API is off
   };
 
   HttpSide(const KvdFlags& flags, const World& world, NodeEndpoints::Pages pages);

@@ -9,12 +9,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/logger.h"
+#include "base/try.h"
 #include "base/view.h"
 #include "proto/keelson/entry.pb.h"
-#include "server/api/authority_service.h"
 #include "server/api/methods.h"
-#include "server/api/secrets_service.h"
-#include "server/api/services.h"
 #include "server/apply/errors.h"
 #include "server/call/call_times.h"
 #include "server/kvd/admin_token.h"
@@ -30,12 +28,14 @@
 #include "server/kvd/loop_ring.h"
 #include "server/kvd/metrics.h"
 #include "server/kvd/observed.h"
+#include "server/kvd/other_protocols.h"
 #include "server/kvd/process_stats.h"
 #include "server/kvd/request_stats.h"
 #include "server/kvd/service_manager.h"
 #include "server/kvd/start_line.h"
 #include "server/kvd/tls_flags.h"
 #include "server/kvd/users.h"
+#include "server/kvd/zookeeper_flags.h"
 #include "server/log/log_output.h"
 #include "server/log/rate_limit.h"
 #include "server/loop/asio_loop.h"
@@ -47,6 +47,9 @@
 #include "server/peer/tls_stream.h"
 #include "server/rpc/front_end.h"
 #include "server/rpc/tls_port.h"
+#include "server/v3/authority_service.h"
+#include "server/v3/secrets_service.h"
+#include "server/v3/services.h"
 #include "storage/fs/posix_fs.h"
 
 namespace keelson::server {
@@ -122,6 +125,7 @@ class Kvd::Impl {
     if (!audit.ok()) return audit.status();
     audit_ = *std::move(audit);
     MakeServices();
+    if (auto status = MakeFrontEnd(); !status.ok()) return status;
     if (auto status = StartNode(); !status.ok()) return status;
     CatchSignals();
     return absl::OkStatus();
@@ -197,29 +201,43 @@ class Kvd::Impl {
     }
     if (audit_ != nullptr) audit_->Extend(methods);
     observed_.SetMethods(methods.All());
+  }
+
+  absl::Status MakeFrontEnd() {
+    Methods& methods = services_->methods();
     FrontEndOptions options = ClientPortOptions(flags_, logger_);
     // It costs two looks at the clock a call, some percent of the fastest reads.
     options.call_times = &call_times_;
     on_trouble_ = options.on_trouble;
     if (flags_.metrics == "extensive") call_times_.WantAll();
     WantFiguresOfMetrics(methods, &call_times_);
+    auto protocols =
+        OtherProtocols::Open(flags_, {*node_, services_->passwords(),
+                                      [this](const CallerCertificate* certificate, Right right) {
+                                        return Admit(certificate, right);
+                                      },
+                                      on_trouble_, audit_ != nullptr ? audit_->hook() : nullptr});
+    if (!protocols.ok()) return protocols.status();
+    protocols_ = *std::move(protocols);
     http_ = std::make_unique<HttpSide>(
         flags_,
         HttpSide::World{loop_, runner_, logger_, *node_, methods, options.max_receive_message_bytes,
                         options.call_times, certificates_.metrics,
                         [this](const CallerCertificate* certificate) {
                           return Admit(certificate, Right::kUser);
-                        }},
+                        },
+                        protocols_.v2.get()},
         NodeEndpoints::Pages{.metrics = [this] { return Metrics(); },
                              .debug_vars = [this] { return DebugVarsText(*node_); }});
     front_end_ =
         std::make_unique<FrontEnd>(loop_.context(), options, methods, http_->client_port());
+    return absl::OkStatus();
   }
 
   std::string Metrics() {
     return MetricsText({*node_, services_->methods(), front_end_->stats(), *peers_,
-                        http_->health_counts(), observed_, call_times_, certificates_,
-                        audit_.get()});
+                        http_->health_counts(), observed_, call_times_, certificates_, audit_.get(),
+                        protocols_.zookeeper.get()});
   }
 
   void ServeAuthority(Methods& methods) {
@@ -313,6 +331,7 @@ class Kvd::Impl {
     for (const ClientAddress& address : *addresses) {
       if (auto status = Listen(address); !status.ok()) return Quit(status);
     }
+    if (auto status = ListenForZooKeeper(); !status.ok()) return Quit(status);
     if (authority_ != nullptr) {
       admin_token_ = std::make_unique<AdminToken>(loop_, runner_, fs_, logger_,
                                                   *certificates_.authority, flags_.data_dir);
@@ -339,20 +358,38 @@ class Kvd::Impl {
     });
   }
 
-  absl::Status Listen(const ClientAddress& address) {
+  absl::Status Bind(const ClientAddress& address, SessionFactory sessions) {
     std::shared_ptr<TlsPort> tls;
     if (address.tls) {
       tls = std::make_shared<TlsPort>();
       tls->context = certificates_.client;
       tls->run_beside = HandshakeLane(client_handshakes_);
       tls->plain_too = address.plain;
-      tls->by_certificates = certificates_.authority != nullptr || flags_.client_cert_auth;
+      tls->by_certificates = certificates_.authority != nullptr || flags_.client_cert_auth ||
+                             (sessions && !flags_.trusted_ca_file.empty());
       tls->on_refused = on_trouble_;
     }
-    const absl::Status status = front_end_->Listen(address.endpoint, std::move(tls));
-    if (!status.ok()) {
-      return absl::Status(status.code(), absl::StrCat("--", address.flag, ": ", status.message()));
+    absl::Status status = front_end_->Listen(address.endpoint, std::move(tls), std::move(sessions));
+    if (status.ok()) return status;
+    return absl::Status(status.code(), absl::StrCat("--", address.flag, ": ", status.message()));
+  }
+
+  absl::Status ListenForZooKeeper() {
+    KEELSON_TRY_VALUE(addresses, ZooKeeperAddressesOf(flags_));
+    for (const ClientAddress& address : addresses) {
+      KEELSON_TRY(Bind(address, protocols_.zookeeper->sessions()));
+      logger_.Info(kKvdCaller, "serving ZooKeeper's clients",
+                   {{"address", front_end_->addresses().back()},
+                    {"tls", !address.tls    ? "off"
+                            : address.plain ? "optional"
+                                            : "required"},
+                    {"history-kept", flags_.auto_compaction_retention}});
     }
+    return absl::OkStatus();
+  }
+
+  absl::Status Listen(const ClientAddress& address) {
+    KEELSON_TRY(Bind(address, nullptr));
     const std::string at = front_end_->addresses().back();
     if (address.tls) logger_.Info(kKvdCaller, "serving client traffic securely", {{"address", at}});
     if (address.plain) {
@@ -432,6 +469,7 @@ class Kvd::Impl {
   std::unique_ptr<AuthorityService> authority_;  // these three only where the cluster is its own
   std::unique_ptr<SecretsService> secrets_;      // certificate authority
   std::unique_ptr<AdminToken> admin_token_;
+  OtherProtocols protocols_;
   std::unique_ptr<HttpSide> http_;
   std::unique_ptr<FrontEnd> front_end_;
   asio::signal_set signals_;

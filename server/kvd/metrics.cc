@@ -10,7 +10,6 @@
 #include "base/metrics_text.h"
 #include "base/view.h"
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/db_size.h"
 #include "server/api/http_endpoints.h"
 #include "server/api/methods.h"
 #include "server/call/call_times.h"
@@ -20,6 +19,8 @@
 #include "server/kvd/users.h"
 #include "server/node/node.h"
 #include "server/peer/asio_peer_network.h"
+#include "server/v3/db_size.h"
+#include "server/zookeeper/port.h"
 
 namespace keelson::server {
 namespace {
@@ -320,6 +321,17 @@ void AuditMetrics(const AuditLog* audit, MetricsPage* page) {
   if (audit != nullptr) page->Counter("keelson_audit_lines_dropped_total", audit->dropped());
 }
 
+void ZooKeeperMetrics(const zookeeper::Port* port, MetricsPage* page) {
+  if (port == nullptr) return;
+  const zookeeper::Stats& stats = port->stats();
+  page->Gauge("keelson_zookeeper_connections", port->connections());
+  page->Gauge("keelson_zookeeper_watches", port->watches());
+  page->Gauge("keelson_zookeeper_outstanding_requests", stats.outstanding);
+  page->Counter("keelson_zookeeper_responses_total", stats.responses);
+  page->Counter("keelson_zookeeper_response_seconds_total",
+                std::chrono::duration<double>(stats.total_latency).count());
+}
+
 void ProcessMetrics(MetricsPage* page) {
   const ProcessStats stats = ReadProcessStats();
   page->Counter("process_cpu_seconds_total", stats.cpu_seconds);
@@ -357,6 +369,7 @@ std::string MetricsText(const MetricsSources& sources) {
   CallMetrics(sources.methods, sources.call_times, &page);
   CertificateMetrics(sources.certificates, &page);
   AuditMetrics(sources.audit, &page);
+  ZooKeeperMetrics(sources.zookeeper, &page);
   ProcessMetrics(&page);
   return page.Take();
 }

@@ -15,6 +15,9 @@ class CallTimes;
 class Observed;
 struct Certificates;
 struct HealthCounts;
+namespace zookeeper {
+class Port;
+}
 
 // What is counted where. Loop thread only.
 struct MetricsSources {
@@ -26,7 +29,8 @@ struct MetricsSources {
   const Observed& observed;
   const CallTimes& call_times;
   const Certificates& certificates;
-  const AuditLog* audit = nullptr;  // null: there is none
+  const AuditLog* audit = nullptr;             // null: there is none
+  const zookeeper::Port* zookeeper = nullptr;  // likewise
 };
 
 // Asks for the times of calls that the page always shows.

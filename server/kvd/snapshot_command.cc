@@ -17,6 +17,7 @@
 #include "absl/strings/str_format.h"
 #include "base/flag_reader.h"
 #include "base/logger.h"
+#include "base/try.h"
 #include "server/etcd/etcd_backup.h"
 #include "server/etcd/etcd_dump.h"
 #include "server/kvd/backup_commands.h"
@@ -26,6 +27,7 @@
 #include "server/loop/system_random.h"
 #include "server/node/convert.h"
 #include "server/node/restore.h"
+#include "server/zookeeper/import.h"
 #include "storage/fs/posix_fs.h"
 #include "storage/snapshot/archive.h"
 
@@ -52,7 +54,9 @@ kvd snapshot verify FILE [--scratch-dir DIR]
 kvd snapshot restore FILE --data-dir DIR [flags]
     Makes the data directory of a member of a new cluster, with all keys, their history, leases,
     users and roles. Run it for each member, with the same file and the same --initial-cluster, then
-    start them with the same flags.
+    start them with the same flags. FILE may also be the dataDir of a stopped ZooKeeper server; its
+    znodes, zxids, ACLs and sessions are then kept.
+      --zookeeper-log-dir DIR             ZooKeeper's dataLogDir, if it has one
       --at REVISION|TIME|latest           the moment to restore from `kvctl backup --follow`;
                                           FILE may then be the directory of the backups
       --name NAME                         this member's name (default "default")
@@ -68,6 +72,8 @@ kvd snapshot restore FILE --data-dir DIR [flags]
       --mark-compacted                    all that is restored is compacted; only with
                                           --bump-revision
 )";
+
+constexpr char kZooKeeperLogFlag[] = "zookeeper-log-dir";
 
 constexpr int kDone = 0;
 constexpr int kFailed = 1;
@@ -282,8 +288,8 @@ absl::StatusOr<RestoreOptions> RestoreOptionsOf(const Flags& flags) {
   for (const auto& [name, value] : flags.values) {
     if (Has(kMemberFlags, name)) {
       for_member.push_back(absl::StrCat("--", name, "=", value));
-    } else if (name == "at") {
-      continue;  // RunRestore reads it
+    } else if (name == "at" || name == kZooKeeperLogFlag) {
+      continue;  // ChooseBackup reads it
     } else if (name == "bump-revision") {
       bump = value;
     } else if (Has(kSwitches, name) && (value == "true" || value == "false")) {
@@ -304,17 +310,35 @@ absl::StatusOr<RestoreOptions> RestoreOptionsOf(const Flags& flags) {
   return options;
 }
 
+// Returns null for an ordinary file, which RestoreMember opens.
+absl::StatusOr<std::shared_ptr<const Backup>> ChooseBackup(storage::FileSystem& fs,
+                                                           const Flags& flags) {
+  const std::string& path = flags.files[0];
+  const auto at = flags.values.find("at");
+  const auto logs = flags.values.find(kZooKeeperLogFlag);
+  const bool has_logs = logs != flags.values.end();
+  if (zookeeper::IsDataDirectory(fs, path)) {
+    if (at != flags.values.end())
+      return absl::InvalidArgumentError("--at does not apply to ZooKeeper's data");
+    KEELSON_TRY_VALUE(import, zookeeper::ReadDataDirectory(
+                                  fs, path, has_logs ? std::optional(logs->second) : std::nullopt));
+    for (const std::string& note : import.notes) std::fprintf(stderr, "kvd: %s\n", note.c_str());
+    return import.backup;
+  }
+  if (has_logs)
+    return absl::InvalidArgumentError(
+        absl::StrCat(path, " is not a data directory of ZooKeeper: it has no version-2"));
+  if (at != flags.values.end()) return OpenBackupAt(fs, path, at->second);
+  KEELSON_TRY(CheckRestoreWithoutMoment(fs, path));
+  return nullptr;
+}
+
 absl::Status RunRestore(const Flags& flags) {
   auto options = RestoreOptionsOf(flags);
   if (!options.ok()) return options.status();
   storage::PosixFileSystem fs;
-  if (const auto at = flags.values.find("at"); at != flags.values.end()) {
-    auto backup = OpenBackupAt(fs, options->archive, at->second);
-    if (!backup.ok()) return backup.status();
-    options->backup = *std::move(backup);
-  } else if (auto status = CheckRestoreWithoutMoment(fs, options->archive); !status.ok()) {
-    return status;
-  }
+  KEELSON_TRY_VALUE(backup, ChooseBackup(fs, flags));
+  options->backup = std::move(backup);
   absl::StatusOr<Restored> restored;
   {
     ProgressLine line;

@@ -24,6 +24,9 @@ class AuditLog {
   static absl::StatusOr<std::unique_ptr<AuditLog>> Open(const KvdFlags& flags, Loop& loop,
                                                         Node& node);
   void Extend(Methods& methods) { audit_->Extend(methods); }
+  AuditHook hook() {
+    return [this](const AuditedCall& call) { audit_->Record(call); };
+  }
   // Lines that could not be written in time, since the start.
   uint64_t dropped() const { return output_->dropped(); }
 

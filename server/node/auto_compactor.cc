@@ -32,6 +32,18 @@ std::optional<int64_t> AutoCompactor::Tick(Instant now, int64_t revision, bool l
   return due;
 }
 
+std::optional<int64_t> AutoCompactor::MakeRoom(Instant now, int64_t revision,
+                                               int64_t compact_revision) {
+  constexpr int64_t kMinRevisions = 16;
+  const int64_t kept = revision - compact_revision;
+  if (!policy_.yields_to_quota || under_way_ || now < next_room_ || kept <= kMinRevisions) {
+    return std::nullopt;
+  }
+  next_room_ = now + std::chrono::seconds(1);
+  under_way_ = revision - kept / 2;
+  return under_way_;
+}
+
 std::optional<int64_t> AutoCompactor::DuePeriodic(Instant now, int64_t revision) {
   samples_.push_back(revision);
   if (samples_.size() > samples_kept_) samples_.pop_front();

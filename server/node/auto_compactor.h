@@ -28,6 +28,10 @@ class AutoCompactor {
   // does. Once it was told, nothing more comes before Done. Call it often: it samples by itself.
   std::optional<int64_t> Tick(Instant now, int64_t revision, bool leads);
 
+  // The same for a store that is close to its quota: drops the older half of the history, at most
+  // once a second, if the policy allows it. REQUIRES: this member leads.
+  std::optional<int64_t> MakeRoom(Instant now, int64_t revision, int64_t compact_revision);
+
   // What Tick said was done (or had been before): counts from now. If not, it is tried again at the
   // next sample.
   void Done(Instant now, bool compacted);
@@ -43,6 +47,7 @@ class AutoCompactor {
   std::deque<int64_t> samples_;  // oldest first
   Instant next_sample_;
   Instant last_compaction_;
+  Instant next_room_;
   int64_t last_revision_ = 0;
   std::optional<int64_t> under_way_;
 };

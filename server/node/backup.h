@@ -25,6 +25,8 @@ class Backup {
 
   // Tells it from others; each member that is made from this file reads the same.
   virtual std::string mark() const = 0;
+  // Whether it is the last state of the server that it replaces, so that sessions may go on.
+  virtual bool is_final_state() const { return false; }
   // Compares the file with the checksum at its end.
   virtual absl::Status Verify(const Progress& progress) const = 0;
   // Makes the store in `root`, which is empty. `options` are for that store.

@@ -103,6 +103,7 @@ absl::Status Machine::Load() {
   if (auto status = facts_.Load(*store_); !status.ok()) return status;
   if (auto status = access_.Load(*store_); !status.ok()) return status;
   if (auto status = requests_.Load(*store_); !status.ok()) return status;
+  applier_.Load(*store_);
   request_position_ = requests_.newest();
   lease_count_ = 0;
   const auto count = [this](int64_t /*id*/, std::string_view /*record*/) { ++lease_count_; };

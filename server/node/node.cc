@@ -100,6 +100,7 @@ void Node::Impl::Stop(const absl::Status& status) {
   leases->FailAll(status);
   membership->FailAll(status);
   watches->EndAll(status);
+  ReportDiscontinuity();
 }
 
 // The bytes of a LogEntry: the ids, then the request as field `kind`, as it came.
@@ -165,6 +166,9 @@ void Node::Impl::Write(WriteKind kind, std::string_view request, WriteDone done,
     refusal = errors::NoRequestIdsYet();
   } else if (kind == WriteKind::kAuthChange && machine->facts().version() < kAuthVersion) {
     refusal = errors::NoUsersYet();
+  } else if ((kind == WriteKind::kZooKeeper || kind == WriteKind::kV2Write) &&
+             machine->facts().version() < kProtocolsVersion) {
+    refusal = errors::NotAllUpgraded();
   } else if (IsOfClients(kind) && !MayWait(kind, request.size())) {
     refusal = errors::TooManyRequests();
   }
@@ -257,6 +261,10 @@ bool Node::Impl::ProposeCheckpoints(const std::vector<LeaseCheckpoint>& checkpoi
 
 void Node::Impl::OnAccessChanged() {
   if (on_access_change) on_access_change();
+}
+
+void Node::Impl::ReportDiscontinuity() {
+  for (ApplyObserver* const observer : observers) observer->OnDiscontinuity();
 }
 
 void Node::Impl::OnFactsChanged() {
@@ -360,6 +368,8 @@ CallerDesk& Node::callers() { return *impl_->callers; }
 void Node::OnAccessChange(std::function<void()> changed) {
   impl_->on_access_change = std::move(changed);
 }
+void Node::AddObserver(ApplyObserver* observer) { impl_->observers.push_back(observer); }
+void Node::RemoveObserver(ApplyObserver* observer) { std::erase(impl_->observers, observer); }
 const raft::Configuration& Node::configuration() const { return impl_->core->configuration(); }
 NodeStatus Node::status() const { return impl_->Status(); }
 NodeCounters Node::counters() const { return impl_->Counters(); }

@@ -26,6 +26,7 @@
 #include "server/apply/applier.h"
 #include "server/apply/request_id.h"
 #include "server/lease/lease_table.h"
+#include "server/node/apply_observer.h"
 #include "server/node/identity.h"
 #include "server/node/leader_moves.h"
 #include "server/node/lease_desk.h"
@@ -200,6 +201,9 @@ class Node {
   // `changed` runs whenever users or roles, or whether they count, may have changed; before
   // watchers hear of anything that came later.
   void OnAccessChange(std::function<void()> changed);
+  // An observer must be removed before it ends, and not during one of its calls.
+  void AddObserver(ApplyObserver* observer);
+  void RemoveObserver(ApplyObserver* observer);
   const raft::Configuration& configuration() const;
   NodeStatus status() const;
   NodeCounters counters() const;

@@ -138,6 +138,7 @@ void Node::Impl::LeaveServiceIfCorrupt() {
   repair_sender->EndReign();
   repair_sender->DropKept();
   watches->EndAll(errors::Corrupt());
+  ReportDiscontinuity();
 }
 
 }  // namespace keelson::server

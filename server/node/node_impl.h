@@ -117,6 +117,7 @@ class Node::Impl {
   std::unique_ptr<MembershipDesk> membership;
   std::unique_ptr<CallerDesk> callers;
   std::function<void()> on_access_change;
+  std::vector<ApplyObserver*> observers;
   std::unique_ptr<WatchHub> watches;
   std::unique_ptr<SnapshotSender> snapshot_sender;
   std::unique_ptr<SnapshotReceiver> snapshot_receiver;
@@ -214,6 +215,7 @@ class Node::Impl {
   void TellReadyIfDue();
   void OnFactsChanged();
   void OnAccessChanged();
+  void ReportDiscontinuity();
   Proposals::Attempt SendProposal(uint64_t sequence, const Proposals::Payload& payload);
   Proposals::Attempt AppendProposal(const Proposals::Payload& payload);
   absl::StatusOr<raft::EntryId> ProposeWithTime(Proposals::Payload payload);

@@ -34,6 +34,8 @@ struct AutoCompaction {
   Mode mode = Mode::kOff;
   Duration period{};      // kPeriodic
   int64_t revisions = 0;  // kRevision
+  // Less history is kept while the store has more than three quarters of its quota.
+  bool yields_to_quota = false;
 };
 
 struct NodeOptions {

@@ -86,6 +86,7 @@ void Node::Impl::AfterRepairSwitch() {
   proposals->FailAll(errors::TimedOut());
   LoadLeases();
   watches->Restart(machine->store().revision(), machine->store().compact_revision());
+  ReportDiscontinuity();
   OnFactsChanged();
   OnAccessChanged();
   keeper->Replaced();

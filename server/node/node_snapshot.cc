@@ -200,6 +200,7 @@ void Node::Impl::AfterInstall(const raft::SnapshotMeta& meta) {
   const storage::MvccStore& store = machine->store();
   if (repair->damaged()) watches->Restart(store.revision(), store.compact_revision());
   watches->ResetStore(store.revision(), store.compact_revision());
+  ReportDiscontinuity();
   OnAccessChanged();
   snapshot_receiver->Installed();
   seams.logger->Info(

@@ -231,7 +231,9 @@ void Node::Impl::AfterSlice(AppliedSlice& slice, Instant begin, Instant end) {
                        {{"compact-revision", *slice.compacted}});
   }
   if (slice.access_changed) OnAccessChanged();
+  for (ApplyObserver* const observer : observers) observer->BeginSlice(slice.changes);
   Answer(slice, begin, end);
+  for (ApplyObserver* const observer : observers) observer->EndSlice();
   if (slice.facts_changed) OnFactsChanged();
   keeper->AfterApply();
   TellReadyIfDue();

@@ -133,7 +133,12 @@ void OwnEntries::ClearAlarmsThatPassed() {
 }
 
 void OwnEntries::CompactIfDue(Instant now) {
-  const auto due = compactor_.Tick(now, env_.machine().store().revision(), env_.core->IsLeader());
+  const storage::MvccStore& store = env_.machine().store();
+  auto due = compactor_.Tick(now, store.revision(), env_.core->IsLeader());
+  const int64_t quota = options_.quota_bytes;
+  if (!due && env_.core->IsLeader() && quota >= 0 && env_.machine().db_size() > quota / 4 * 3) {
+    due = compactor_.MakeRoom(now, store.revision(), store.compact_revision());
+  }
   if (!due) return;
   env_.logger->Info(kNodeCaller, "starting auto compaction", {{"revision", *due}});
   etcdserverpb::CompactionRequest request;

@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
+#include "proto/keelson/zookeeper_keys.h"
 #include "server/apply/authority_keys.h"
 #include "server/apply/cluster_facts.h"
 #include "server/node/backup.h"
@@ -76,13 +78,28 @@ Backup::Progress Telling(const RestoreOptions& options, const char* what) {
   return [&options, what](uint64_t done, uint64_t total) { options.progress(what, done, total); };
 }
 
+// A ZooKeeper client must not resume its session, because the backup may lack a lock that it
+// holds. The session's nodes stay for its timeout, in which their owner learns of the expiry.
+absl::Status LockOutSessions(storage::ApplyBatch& batch) {
+  batch.BeginRequest();
+  KEELSON_TRY_VALUE(root, batch.Get(zookeeper_keys::kRootStat));
+  KEELSON_TRY_VALUE(sessions, batch.Range(storage::KeyRange::Prefix(zookeeper_keys::kSessions)));
+  for (size_t i = 0; root != nullptr && i < sessions.size(); ++i) {
+    const std::string without_password = v1::ZooKeeperSession().SerializeAsString();
+    KEELSON_TRY(batch.Put(sessions[i]->key, without_password, sessions[i]->lease).status());
+  }
+  batch.EndRequest();
+  return absl::OkStatus();
+}
+
 // Nothing of the old cluster stays but its data.
-absl::Status MakeAnew(storage::MvccStore& store, int64_t bump_revision) {
+absl::Status MakeAnew(storage::MvccStore& store, const Backup& backup, int64_t bump_revision) {
   ClusterFacts facts;
   if (auto status = facts.Load(store); !status.ok()) return status;
   {
     const auto batch = store.NewBatch();
     facts.ForgetMembers(*batch);
+    if (!backup.is_final_state()) KEELSON_TRY(LockOutSessions(*batch));
     if (bump_revision > 0) batch->SkipRevisions(bump_revision);
     // Without an applied configuration the identity's counts.
     const auto committed = batch->Commit(store.applied(), std::string());
@@ -161,7 +178,7 @@ absl::StatusOr<Restored> RestoreMember(FileSystem& fs, const RestoreOptions& opt
   {
     auto opened = storage::OpenCurrent(&fs, root, store_options);
     if (!opened.ok()) return opened.status();
-    if (auto status = MakeAnew(*opened->store, options.bump_revision); !status.ok()) return status;
+    KEELSON_TRY(MakeAnew(*opened->store, **backup, options.bump_revision));
     applied = opened->store->applied();
     restored.revision = opened->store->revision();
     restored.keys = opened->store->key_count();

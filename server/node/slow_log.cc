@@ -56,6 +56,9 @@ std::string Describe(const v1::LogEntry& entry) {
       return absl::StrCat("put key:", Key(entry.put().key()),
                           " value_size:", entry.put().value().size());
     case v1::LogEntry::kDeleteRange:
+      if (const std::string& glob = entry.delete_range().keelson_glob(); !glob.empty()) {
+        return absl::StrCat("delete_range glob:", Key(glob));
+      }
       return absl::StrCat("delete_range key:", Key(entry.delete_range().key()),
                           " range_end:", Key(entry.delete_range().range_end()));
     case v1::LogEntry::kTxn:
@@ -85,6 +88,11 @@ std::string Describe(const v1::LogEntry& entry) {
     case v1::LogEntry::kRevert:
       return absl::StrCat("revert prefix:", Key(entry.revert().request().prefix()),
                           " revision:", entry.revert().request().revision());
+    case v1::LogEntry::kZookeeper:
+      return absl::StrCat("zookeeper session:", absl::Hex(entry.zookeeper().session()),
+                          " writes:", entry.zookeeper().writes().write_size());
+    case v1::LogEntry::kV2Write:
+      return absl::StrCat("v2 path:", Key(entry.v2_write().path()));
     case v1::LogEntry::REQUEST_NOT_SET:
       break;
   }

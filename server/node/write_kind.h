@@ -21,6 +21,8 @@ enum class WriteKind : uint32_t {
   kAuthChange = 21,
   kLogin = 22,
   kRevert = 23,
+  kZooKeeper = 24,
+  kV2Write = 25,
 };
 
 }  // namespace keelson::server

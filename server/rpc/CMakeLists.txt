@@ -4,7 +4,7 @@ keelson_library(keelson_rpc_wire
        http1_session.cc http2_config.cc http2_router.cc http2_rules.cc
        http2_session.cc http2_stream.cc
        http_date.cc http_exchange.cc http_text.cc message_deframer.cc request_head.cc
-       session.cc stream_body.cc stream_role.cc
+       stream_body.cc stream_role.cc
   DEPS keelson_base absl::flat_hash_map absl::inlined_vector absl::status absl::statusor absl::strings absl::time PkgConfig::NGHTTP2)
 
 keelson_library(keelson_rpc

@@ -23,8 +23,12 @@ constexpr size_t kLingerBytes = 4 << 20;
 }  // namespace
 
 Connection::Connection(SessionContext& context, ConnectionHost& host,
-                       std::shared_ptr<Transport> transport)
-    : context_(context), host_(host), transport_(std::move(transport)), out_(context.blocks) {}
+                       std::shared_ptr<Transport> transport, SessionFactory sessions)
+    : context_(context),
+      host_(host),
+      transport_(std::move(transport)),
+      sessions_(std::move(sessions)),
+      out_(context.blocks) {}
 
 Connection::~Connection() { Close(); }
 
@@ -59,16 +63,19 @@ void Connection::OnBytes(std::string_view bytes) {
 bool Connection::Sniff(std::string_view* bytes) {
   sniffed_.append(*bytes);
   const size_t common = std::min(sniffed_.size(), kHttp2Preface.size());
-  const bool maybe_http2 = kHttp2Preface.substr(0, common) == sniffed_.substr(0, common);
+  const bool maybe_http2 =
+      !sessions_ && kHttp2Preface.substr(0, common) == sniffed_.substr(0, common);
   if (maybe_http2 && common < kHttp2Preface.size()) return false;
   context_.deadlines.Clear(*this);
   state_ = State::kServing;
-  if (maybe_http2) {
-    session_.emplace(std::make_unique<Http2Session>(context_, *this, transport_->peer(),
-                                                    transport_->certificate()));
+  if (sessions_) {
+    session_ = sessions_(*this, transport_->peer(), transport_->certificate());
+  } else if (maybe_http2) {
+    session_ = std::make_unique<Http2Session>(context_, *this, transport_->peer(),
+                                              transport_->certificate());
   } else {
-    session_.emplace(std::make_unique<Http1Session>(context_, *this, transport_->peer(),
-                                                    transport_->certificate()));
+    session_ = std::make_unique<Http1Session>(context_, *this, transport_->peer(),
+                                              transport_->certificate());
   }
   if (draining_) session_->Drain();
   *bytes = sniffed_;

@@ -11,13 +11,12 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/output_queue.h"
+#include "server/call/session.h"
 #include "server/rpc/deadline_queue.h"
-#include "server/rpc/session.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/transport.h"
 
@@ -41,8 +40,9 @@ class Connection final : public SessionHost,
                          public Transport::Listener,
                          private DeadlineQueue::Entry {
  public:
-  // `context` and `host` must outlive the connection.
-  Connection(SessionContext& context, ConnectionHost& host, std::shared_ptr<Transport> transport);
+  // `context` and `host` must outlive the connection. Without `sessions` it speaks HTTP.
+  Connection(SessionContext& context, ConnectionHost& host, std::shared_ptr<Transport> transport,
+             SessionFactory sessions = nullptr);
   ~Connection();
 
   void Start();
@@ -84,9 +84,10 @@ class Connection final : public SessionHost,
   SessionContext& context_;
   ConnectionHost& host_;
   const std::shared_ptr<Transport> transport_;
+  const SessionFactory sessions_;
   State state_ = State::kSniffing;
   std::string sniffed_;  // bytes that do not tell the protocol yet
-  std::optional<Session> session_;
+  std::unique_ptr<Session> session_;
   OutputQueue out_;
   bool draining_ = false;
   bool dirty_ = false;

@@ -35,7 +35,8 @@ class FrontEnd::Impl final : public ConnectionHost,
        HttpEndpoints& endpoints)
       : loop_(loop), context_(std::move(options), methods, endpoints), timer_(loop) {}
 
-  absl::Status Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls);
+  absl::Status Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls,
+                      SessionFactory sessions);
   std::vector<std::string> addresses() const;
   void CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended);
   void FlushDirty();
@@ -51,7 +52,7 @@ class FrontEnd::Impl final : public ConnectionHost,
   class Grace;
 
   std::string_view ReasonToRefuse(StreamSocket& socket) const;
-  void Adopt(StreamSocket socket, TlsPort* tls);
+  void Adopt(StreamSocket socket, TlsPort* tls, const SessionFactory& sessions);
   void PostTurnEnd();
   void EndTurn();
   void ArmTimer();
@@ -75,8 +76,12 @@ class FrontEnd::Impl final : public ConnectionHost,
 class FrontEnd::Impl::Acceptor final : public std::enable_shared_from_this<Acceptor>,
                                        private DeadlineQueue::Entry {
  public:
-  Acceptor(Impl& impl, ListeningSocket socket, std::shared_ptr<TlsPort> tls)
-      : impl_(impl), socket_(std::move(socket)), tls_(std::move(tls)) {}
+  Acceptor(Impl& impl, ListeningSocket socket, std::shared_ptr<TlsPort> tls,
+           SessionFactory sessions)
+      : impl_(impl),
+        socket_(std::move(socket)),
+        tls_(std::move(tls)),
+        sessions_(std::move(sessions)) {}
   ~Acceptor() override { impl_.context_.deadlines.Clear(*this); }
 
   void Accept() {
@@ -85,7 +90,7 @@ class FrontEnd::Impl::Acceptor final : public std::enable_shared_from_this<Accep
           const auto self = weak.lock();
           if (!self || error == asio::error::operation_aborted) return;
           if (error) return self->Pause();
-          self->impl_.Adopt(std::move(socket), self->tls_.get());
+          self->impl_.Adopt(std::move(socket), self->tls_.get(), self->sessions_);
           self->Accept();
         });
   }
@@ -102,6 +107,7 @@ class FrontEnd::Impl::Acceptor final : public std::enable_shared_from_this<Accep
   Impl& impl_;
   ListeningSocket socket_;
   const std::shared_ptr<TlsPort> tls_;  // null: its clients speak without
+  const SessionFactory sessions_;
 };
 
 // The end of a shutdown's patience.
@@ -123,10 +129,12 @@ class FrontEnd::Impl::Grace final : private DeadlineQueue::Entry {
   DeadlineQueue::Time at_;
 };
 
-absl::Status FrontEnd::Impl::Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls) {
+absl::Status FrontEnd::Impl::Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls,
+                                    SessionFactory sessions) {
   auto socket = ListeningSocket::Open(loop_, endpoint);
   if (!socket.ok()) return socket.status();
-  acceptors_.push_back(std::make_shared<Acceptor>(*this, *std::move(socket), std::move(tls)));
+  acceptors_.push_back(
+      std::make_shared<Acceptor>(*this, *std::move(socket), std::move(tls), std::move(sessions)));
   acceptors_.back()->Accept();
   return absl::OkStatus();
 }
@@ -147,7 +155,7 @@ std::string_view FrontEnd::Impl::ReasonToRefuse(StreamSocket& socket) const {
   return "";
 }
 
-void FrontEnd::Impl::Adopt(StreamSocket socket, TlsPort* tls) {
+void FrontEnd::Impl::Adopt(StreamSocket socket, TlsPort* tls, const SessionFactory& sessions) {
   if (const std::string_view reason = ReasonToRefuse(socket); !reason.empty()) {
     ++context_.stats.connections_refused;
     if (context_.options.on_trouble) context_.options.on_trouble(PeerOf(socket), reason);
@@ -156,7 +164,7 @@ void FrontEnd::Impl::Adopt(StreamSocket socket, TlsPort* tls) {
   ++context_.stats.connections_accepted;
   std::shared_ptr<Transport> transport = std::make_shared<SocketTransport>(std::move(socket));
   if (tls != nullptr) transport = tls->Wrap(std::move(transport));
-  auto connection = std::make_shared<Connection>(context_, *this, std::move(transport));
+  auto connection = std::make_shared<Connection>(context_, *this, std::move(transport), sessions);
   connection->index = connections_.size();
   connections_.push_back(connection);
   connection->Start();
@@ -262,8 +270,9 @@ FrontEnd::FrontEnd(asio::io_context& loop, FrontEndOptions options, const Method
 
 FrontEnd::~FrontEnd() { impl_->Close(); }
 
-absl::Status FrontEnd::Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls) {
-  return impl_->Listen(endpoint, std::move(tls));
+absl::Status FrontEnd::Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls,
+                              SessionFactory sessions) {
+  return impl_->Listen(endpoint, std::move(tls), std::move(sessions));
 }
 
 void FrontEnd::CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended) {

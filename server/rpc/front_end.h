@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "server/call/call.h"
 #include "server/call/http.h"
+#include "server/call/session.h"
 #include "server/rpc/options.h"
 
 namespace asio {
@@ -42,7 +43,9 @@ class FrontEnd {
   // ":2379"; port 0 takes a free one) or on a Unix socket ("unix:/run/kvd.sock"; one that nobody
   // listens on any more is replaced). A name is resolved here, blocking, so call it at start-up.
   // May be called several times. With `tls` its clients speak TLS. The error names the endpoint.
-  absl::Status Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls = nullptr);
+  // With `sessions` its clients speak that protocol instead of HTTP.
+  absl::Status Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls = nullptr,
+                      SessionFactory sessions = nullptr);
 
   // Ends the connections whose certificate `is_ended`.
   void CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended);

@@ -17,32 +17,32 @@
 #include <string_view>
 
 #include "server/call/http.h"
+#include "server/call/session.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/http1_parser.h"
-#include "server/rpc/session.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/stream_body.h"
 
 namespace keelson::server {
 
-class Http1Session final : private DeadlineQueue::Entry {
+class Http1Session final : public Session, private DeadlineQueue::Entry {
  public:
   // `context` and `host` must outlive the session.
   Http1Session(SessionContext& context, SessionHost& host, std::string peer,
                std::shared_ptr<const CallerCertificate> certificate = nullptr);
   ~Http1Session() override;
 
-  void Receive(std::string_view bytes);
-  void ReceiveEof();
-  void Run();
-  void Produce(OutputQueue& out, size_t budget);
-  bool wants_read() const;
-  bool wants_write() const {
+  void Receive(std::string_view bytes) override;
+  void ReceiveEof() override;
+  void Run() override;
+  void Produce(OutputQueue& out, size_t budget) override;
+  bool wants_read() const override;
+  bool wants_write() const override {
     return !output_.empty() || (state_ == State::kReading && !input_.empty());
   }
-  bool finished() const { return state_ == State::kEnding && output_.empty(); }
-  void Drain();
-  void Abort();
+  bool finished() const override { return state_ == State::kEnding && output_.empty(); }
+  void Drain() override;
+  void Abort() override;
 
  private:
   enum class State { kReading, kAsking, kStreaming, kEnding };

@@ -8,17 +8,17 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/session.h"
 #include "server/rpc/abuse_policy.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/http2_stream.h"
-#include "server/rpc/session.h"
 #include "server/rpc/session_context.h"
 
 struct nghttp2_session;
 
 namespace keelson::server {
 
-class Http2Session final : private DeadlineQueue::Entry {
+class Http2Session final : public Session, private DeadlineQueue::Entry {
  private:
   class Timer final : public DeadlineQueue::Entry {
    public:
@@ -37,15 +37,15 @@ class Http2Session final : private DeadlineQueue::Entry {
                std::shared_ptr<const CallerCertificate> certificate = nullptr);
   ~Http2Session() override;
 
-  void Receive(std::string_view bytes);
-  void ReceiveEof();
-  void Run();
-  void Produce(OutputQueue& out, size_t budget);
-  bool wants_read() const;
-  bool wants_write() const;
-  bool finished() const;
-  void Drain();
-  void Abort();
+  void Receive(std::string_view bytes) override;
+  void ReceiveEof() override;
+  void Run() override;
+  void Produce(OutputQueue& out, size_t budget) override;
+  bool wants_read() const override;
+  bool wants_write() const override;
+  bool finished() const override;
+  void Drain() override;
+  void Abort() override;
 
   // For streams and their roles.
   SessionContext& context() { return context_; }

@@ -39,7 +39,8 @@ CallerCertificate CertificateOf(const TlsSession& session) {
   CallerCertificate certificate{.name = said.name,
                                 .role = said.role,
                                 .key = DigestOf(X509_get0_pubkey(shown)),
-                                .common_name = CommonNameOf(shown)};
+                                .common_name = CommonNameOf(shown),
+                                .subject = SubjectOf(shown)};
   for (const X509* issuer : session.issuers()) {
     certificate.issuers.push_back(DigestOf(X509_get0_pubkey(issuer)));
   }

@@ -87,7 +87,7 @@ void Batch::Release(RangeNode* node) {
 
 const EventBody* Batch::BodyFor(RangeNode* node, size_t first_hit, const Watcher& watcher,
                                 int64_t* units) {
-  const bool shared = first_hit == 0 && !watcher.fragment;
+  const bool shared = first_hit == 0 && !watcher.fragment && !watcher.filtered;
   std::optional<EventBody>& known = bodies_[watcher.variant()];
   if (shared && known) return &*known;
   if (maker_ == nullptr || !maker_->IsFor(first_hit, watcher)) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/watch/watch_stream.h"
+
 namespace keelson::server {
 namespace {
 
@@ -19,12 +21,13 @@ EventBodyMaker::EventBodyMaker(const std::vector<WatchEventPtr>& events,
       hits_(hits),
       first_(first),
       form_(watcher),
+      filter_(FilterOf(watcher)),
       limits_(limits),
       gathered_(first) {}
 
 bool EventBodyMaker::IsFor(size_t first, const Watcher& watcher) const {
   if (first != first_ || watcher.variant() != form_.variant()) return false;
-  if (watcher.fragment != form_.fragment) return false;
+  if (watcher.fragment != form_.fragment || FilterOf(watcher) != filter_) return false;
   return !watcher.fragment || watcher.id == form_.id;  // how long an id is tells where to cut
 }
 
@@ -44,6 +47,7 @@ bool EventBodyMaker::Gather(int64_t* units) {
     for (; gathered_ < end; ++gathered_) {
       WatchEvent& event = *events_[hits_[gathered_]];
       if (event.deleted() ? form_.no_delete : form_.no_put) continue;
+      if (filter_ != nullptr && !filter_->passes(event.key())) continue;
       if (body_.count++ == 0) body_.first_revision = event.revision();
       body_.last_revision = event.revision();
       elements_.push_back(&event.Encoded(form_.previous));

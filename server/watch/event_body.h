@@ -16,6 +16,8 @@
 
 namespace keelson::server {
 
+struct WatchFilter;
+
 struct EventBody {
   using Part = std::shared_ptr<const std::string>;
   std::vector<Part> parts;  // one response each; empty if no event passes
@@ -56,6 +58,7 @@ class EventBodyMaker {
   const std::vector<uint32_t>& hits_;
   const size_t first_;
   const Watcher form_;  // the flags and the id of whom it is made for
+  const std::shared_ptr<const WatchFilter> filter_;
   const Limits limits_;
 
   size_t gathered_ = 0;  // hits before it

@@ -102,6 +102,8 @@ void WatchHub::Impl::AddWatcher(WatchStream* stream, const WatchRequestCreate& r
   watcher->previous = request.prev_kv;
   watcher->fragment = request.fragment;
   watcher->notify = request.progress_notify;
+  watcher->filtered = request.filter != nullptr;
+  if (watcher->filtered) stream->filters.emplace(id, request.filter);
   watcher->starts_later = request.start_revision > feed_.published();
   watcher->next = request.start_revision != 0 ? request.start_revision : feed_.published() + 1;
   stream->watchers.emplace(id, std::move(added));
@@ -132,6 +134,7 @@ void WatchHub::Impl::Drop(Watcher* watcher) {
   }
   stream->notified -= watcher->notify;
   --watchers_;
+  if (watcher->filtered) stream->filters.erase(watcher->id);
   const size_t erased = stream->watchers.erase(watcher->id);
   KEELSON_CHECK(erased == 1, "a watcher is known to its stream");
 }
@@ -164,7 +167,7 @@ void WatchHub::Impl::CancelWhere(StreamId stream, Why why) {
     const storage::KeyRange& range = watcher->place == Watcher::Place::kWaiting
                                          ? found->waiting[watcher->slot].range
                                          : watcher->node->range;
-    std::string reason = why(range);
+    std::string reason = watcher->filtered ? FilterOf(*watcher)->reason_to_cancel() : why(range);
     if (!reason.empty()) cancelled.emplace_back(watcher.get(), std::move(reason));
   }
   for (const auto& [watcher, reason] : cancelled) {

@@ -38,6 +38,13 @@ class WatchSink {
   virtual void End(const absl::Status& status) = 0;
 };
 
+// Narrows a watcher to some keys of its range. The hub calls it only while the stream is open.
+struct WatchFilter {
+  std::function<bool(std::string_view key)> passes;
+  // CancelWhere asks this instead of its own argument.
+  std::function<std::string()> reason_to_cancel;
+};
+
 // A WatchCreateRequest with enums and flags taken apart; key and range_end as they came.
 struct WatchRequestCreate {
   std::string key = {};
@@ -49,6 +56,7 @@ struct WatchRequestCreate {
   bool no_delete = false;
   bool prev_kv = false;
   bool fragment = false;
+  std::shared_ptr<const WatchFilter> filter = nullptr;
 };
 
 // The range that a request means: no key is the first of all.

@@ -24,7 +24,8 @@ struct WatchStream {
   WatchHub::StreamId id = 0;
   std::shared_ptr<WatchSink> sink;
   bool require_leader = false;
-  absl::btree_map<int64_t, std::unique_ptr<Watcher>> watchers;  // by watch id
+  absl::btree_map<int64_t, std::unique_ptr<Watcher>> watchers;           // by watch id
+  absl::btree_map<int64_t, std::shared_ptr<const WatchFilter>> filters;  // likewise
   int64_t next_watch_id = 0;
   // Ids of watchers that a compaction cancelled. They stay taken until their client cancels them,
   // too, so that its late request can't hit another watcher.
@@ -38,5 +39,10 @@ struct WatchStream {
   size_t notified = 0;  // watchers that want progress notifications
   bool queued = false;  // in the queue of streams whose waiting watchers can be taken along
 };
+
+// Null for most watchers.
+inline std::shared_ptr<const WatchFilter> FilterOf(const Watcher& watcher) {
+  return watcher.filtered ? watcher.stream->filters.at(watcher.id) : nullptr;
+}
 
 }  // namespace keelson::server

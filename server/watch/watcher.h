@@ -34,6 +34,7 @@ struct Watcher {
   bool no_delete : 1 = false;
   bool previous : 1 = false;
   bool fragment : 1 = false;
+  bool filtered : 1 = false;      // its stream has a WatchFilter for it
   bool notify : 1 = false;        // wants progress notifications
   bool had_events : 1 = false;    // since the last tick of them
   bool starts_later : 1 = false;  // was created for a revision that was yet to come

@@ -1,5 +1,5 @@
 // Who joins a cluster that is its own certificate authority, by any member, and who is refused.
-#include "server/api/authority_service.h"
+#include "server/v3/authority_service.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,13 +8,13 @@
 #include "absl/strings/match.h"
 #include "client/keelson/internal/identity_files.h"
 #include "proto/etcd/v3lock.pb.h"
-#include "server/api/kv_service.h"
-#include "server/api/local_client.h"
-#include "server/api/lock_service.h"
-#include "server/api/maintenance_service.h"
 #include "server/api/methods.h"
 #include "server/tls/certificate.h"
 #include "server/tls/pem.h"
+#include "server/v3/kv_service.h"
+#include "server/v3/local_client.h"
+#include "server/v3/lock_service.h"
+#include "server/v3/maintenance_service.h"
 #include "tests/node/node_cluster.h"
 
 namespace keelson::testing {

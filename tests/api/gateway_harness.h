@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/api/gateway.h"
 #include "server/api/methods.h"
+#include "server/v3/gateway.h"
 #include "tests/fakes/fakes.h"
 
 namespace keelson::server {

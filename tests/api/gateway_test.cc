@@ -1,5 +1,5 @@
 // The JSON gateway: from a POST to a call and back, with every kind of method.
-#include "server/api/gateway.h"
+#include "server/v3/gateway.h"
 
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.h>

@@ -1,11 +1,11 @@
 // The answer to Hash and HashKV, made in slices.
-#include "server/api/hash_reader.h"
+#include "server/v3/hash_reader.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/long_answer.h"
+#include "server/v3/long_answer.h"
 #include "tests/mvcc/store_harness.h"
 
 namespace keelson::server {

@@ -8,7 +8,7 @@
 #include "base/utf8.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/json_codec.h"
-#include "server/api/json_messages.h"
+#include "server/v3/json_messages.h"
 
 namespace keelson::server {
 namespace {

@@ -1,11 +1,11 @@
 // The keys of a lease, read in slices and sent in parts.
-#include "server/api/lease_keys_reader.h"
+#include "server/v3/lease_keys_reader.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/long_answer.h"
+#include "server/v3/long_answer.h"
 #include "tests/mvcc/store_harness.h"
 
 namespace keelson::server {

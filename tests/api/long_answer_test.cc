@@ -1,5 +1,5 @@
 // A large answer beside the loop: at the client's pace, and gone with its client.
-#include "server/api/long_answer.h"
+#include "server/v3/long_answer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Answers of ranges, made in slices and in parts, against a plain reading of the same request.
-#include "server/api/range_reader.h"
+#include "server/v3/range_reader.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/access/ranges.h"
-#include "server/api/long_answer.h"
+#include "server/v3/long_answer.h"
 #include "tests/api/random_ranges.h"
 #include "tests/mvcc/store_harness.h"
 

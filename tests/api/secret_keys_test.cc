@@ -1,4 +1,4 @@
-#include "server/api/secret_keys.h"
+#include "server/v3/secret_keys.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Who gets names and keys for secrets of applications, and from which members.
-#include "server/api/secrets_service.h"
+#include "server/v3/secrets_service.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

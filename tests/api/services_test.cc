@@ -1,5 +1,5 @@
 // The wiring of the services, which kvd and the simulator share.
-#include "server/api/services.h"
+#include "server/v3/services.h"
 
 #include <gtest/gtest.h>
 

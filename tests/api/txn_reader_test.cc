@@ -1,14 +1,14 @@
 // Read-only transactions in slices and in parts, against the ones that are applied.
-#include "server/api/txn_reader.h"
+#include "server/v3/txn_reader.h"
 
 #include <gtest/gtest.h>
 
 #include <random>
 
 #include "absl/strings/str_cat.h"
-#include "server/api/long_answer.h"
 #include "server/apply/txn.h"
 #include "server/apply/validate.h"
+#include "server/v3/long_answer.h"
 #include "tests/api/random_ranges.h"
 #include "tests/mvcc/store_harness.h"
 

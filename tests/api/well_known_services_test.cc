@@ -6,10 +6,10 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/grpc/health.pb.h"
 #include "proto/grpc/reflection.pb.h"
-#include "server/api/health_service.h"
 #include "server/api/methods.h"
-#include "server/api/reflection_service.h"
 #include "server/apply/errors.h"
+#include "server/v3/health_service.h"
+#include "server/v3/reflection_service.h"
 #include "tests/fakes/fakes.h"
 
 namespace keelson::server {

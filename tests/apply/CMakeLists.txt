@@ -8,7 +8,7 @@ keelson_test(apply_test
 
 keelson_fuzz(fuzz_kv_requests
   SRCS fuzz_kv_requests.cc fuzz_oracle.cc fuzz_requests.cc
-  DEPS keelson_apply_harness keelson_api keelson_lease)
+  DEPS keelson_apply_harness keelson_v3 keelson_lease)
 
 keelson_fuzz(fuzz_access
   SRCS fuzz_access.cc fuzz_changes.cc fuzz_requests.cc

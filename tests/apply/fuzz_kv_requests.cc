@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "base/check.h"
-#include "server/api/range_reader.h"
 #include "server/apply/errors.h"
 #include "server/apply/txn.h"
 #include "server/apply/validate.h"
 #include "server/lease/lease_rules.h"
+#include "server/v3/range_reader.h"
 #include "storage/mvcc/apply_batch.h"
 #include "tests/apply/fuzz_oracle.h"
 #include "tests/apply/fuzz_requests.h"

@@ -9,7 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "proto/etcd/v3election.pb.h"
-#include "server/api/fresh_watch.h"
+#include "server/v3/fresh_watch.h"
 #include "tests/node/node_cluster.h"
 #include "tests/node/open_call.h"
 

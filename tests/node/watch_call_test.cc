@@ -6,9 +6,9 @@
 #include <string>
 
 #include "server/api/gate.h"
-#include "server/api/leader_wait.h"
 #include "server/api/methods.h"
 #include "server/apply/errors.h"
+#include "server/v3/leader_wait.h"
 #include "tests/node/node_cluster.h"
 #include "tests/node/open_call.h"
 

@@ -1,10 +1,10 @@
 keelson_library(keelson_sim_cluster
-  SRCS campaign.cc cluster.cc directory_copy.cc ledger.cc sim_loop.cc sim_member.cc sim_network.cc truth.cc world.cc
-  DEPS keelson_api keelson_node keelson_server_peer_codec)
+  SRCS campaign.cc cluster.cc directory_copy.cc ledger.cc sim_connection.cc sim_loop.cc sim_member.cc sim_network.cc truth.cc world.cc
+  DEPS keelson_v3 keelson_zookeeper keelson_node keelson_server_peer_codec)
 
 keelson_batches(batches keelson_sim
   early_loss.cc fresh_reader.cc kv_client.cc lease_client.cc liveness.cc log_damage.cc lost_entry.cc main.cc named_writer.cc nemesis.cc network_faults.cc process_faults.cc
-  reconfigurer.cc rights_client.cc run_seed.cc stamp_check.cc watch_client.cc wrong_directory.cc)
+  reconfigurer.cc rights_client.cc run_seed.cc stamp_check.cc watch_client.cc wrong_directory.cc zookeeper_requests.cc zookeeper_session.cc)
 add_executable(keelson_sim ${batches})
 target_link_libraries(keelson_sim PRIVATE keelson_sim_cluster)
 # A campaign runs for hours.

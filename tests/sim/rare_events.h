@@ -116,6 +116,13 @@ inline constexpr const char* kMustHappen[] = {
     "watch progress of known age",
     "watchers overtaken by compaction",
     "watchers that moved on",
+    "ZooKeeper events",
+    "ZooKeeper locks taken",
+    "ZooKeeper requests without a response",
+    "ZooKeeper sessions resumed",
+    "ZooKeeper sessions that expired",
+    "ZooKeeper watches restored",
+    "ZooKeeper writes",
 };
 
 }  // namespace keelson::sim

@@ -13,6 +13,7 @@
 #include "tests/sim/nemesis.h"
 #include "tests/sim/reconfigurer.h"
 #include "tests/sim/stamp_check.h"
+#include "tests/sim/zookeeper_client.h"
 
 namespace keelson::sim {
 namespace {
@@ -27,10 +28,11 @@ struct Clients {
   std::vector<std::unique_ptr<WatchClient>> watches;
   std::vector<std::unique_ptr<LeaseClient>> leases;
   std::vector<std::unique_ptr<NamedWriter>> named;
+  std::vector<std::unique_ptr<ZooKeeperClient>> zookeeper;  // in every third seed
   FreshReader fresh;
   std::unique_ptr<RightsClient> rights;  // where they are played
 
-  explicit Clients(SimCluster& cluster) : fresh(cluster) {
+  Clients(SimCluster& cluster, uint64_t seed) : fresh(cluster) {
     Dice& dice = cluster.dice();
     for (uint64_t i = 2 + dice.Below(4); i > 0; --i) Add(cluster, KvHabits::DrawWriter(dice));
     for (uint64_t i = 1 + dice.Below(3); i > 0; --i) Add(cluster, KvHabits::DrawReader(dice));
@@ -40,6 +42,10 @@ struct Clients {
     leases.push_back(std::make_unique<LeaseClient>(cluster, 0));
     for (int i = 1 + static_cast<int>(dice.Below(3)); i > 0; --i) {
       named.push_back(std::make_unique<NamedWriter>(cluster, i));
+    }
+    // The last two only read and watch.
+    for (int i = 0; seed % 3 == 0 && i < ZooKeeperClient::kClients + 2; ++i) {
+      zookeeper.push_back(std::make_unique<ZooKeeperClient>(cluster, i));
     }
     if (cluster.applies_one_by_one()) rights = std::make_unique<RightsClient>(cluster);
   }
@@ -51,12 +57,14 @@ struct Clients {
     for (auto& client : watches) client->Start();
     for (auto& client : leases) client->Start();
     for (auto& client : named) client->Start();
+    for (auto& client : zookeeper) client->Start();
     fresh.Start();
   }
   void Stop() {
     for (auto& client : kv) client->Stop();
     for (auto& client : leases) client->Stop();
     for (auto& client : named) client->Stop();
+    for (auto& client : zookeeper) client->Stop();
     if (rights) rights->Stop();
     fresh.Stop();
   }
@@ -182,7 +190,7 @@ void CheckStores(SimCluster& cluster) {
 SeedResult RunSeed(uint64_t seed) {
   SetSeedForReports(seed);
   SimCluster cluster(seed, Dice(seed).OneIn(6) ? 5 : 3);
-  Clients clients(cluster);
+  Clients clients(cluster, seed);
   Nemesis nemesis(cluster);
   Reconfigurer reconfigurer(cluster);
   if (clients.rights) {
@@ -213,6 +221,7 @@ SeedResult RunSeed(uint64_t seed) {
   AwaitLeases(cluster, clients);
   CheckStores(cluster);
   for (auto& lease : clients.leases) lease->CheckAtEnd();
+  for (auto& client : clients.zookeeper) client->CheckAtEnd();
   cluster.CollectCounters();
   if (clients.operations() < kMinOperations || nemesis.faults() < kMinFaults) {
     cluster.truth().Violated(absl::StrCat("only ", clients.operations(), " operations and ",

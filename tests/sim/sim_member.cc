@@ -6,7 +6,8 @@
 
 #include "base/check.h"
 #include "server/api/methods.h"
-#include "server/api/services.h"
+#include "server/v3/services.h"
+#include "server/zookeeper/port.h"
 #include "tests/sim/process_fs.h"
 
 namespace keelson::sim {
@@ -38,6 +39,8 @@ struct SimMember::Process {
   std::unique_ptr<server::Node> node;
   std::unique_ptr<SimPort> port;
   std::unique_ptr<server::Services> services;
+  std::unique_ptr<server::zookeeper::Port> zookeeper;  // from its first client on
+  std::vector<std::shared_ptr<SimConnection>> connections;
   std::vector<std::weak_ptr<FakeCall>> calls;  // some of them over
   std::vector<std::function<void()>> answers;  // queued until FlushAnswers
   uint64_t calls_made = 0;
@@ -121,6 +124,7 @@ void SimMember::EndTurn() {
 
 // As on a connection, clients hear of answers later, never from inside Send or Finish.
 void SimMember::FlushAnswers() {
+  std::erase_if(process_->connections, [](const auto& one) { return !one->Flush(); });
   for (auto& answer : std::exchange(process_->answers, {})) {
     world_.After(kOnTheWay, std::move(answer));
   }
@@ -216,6 +220,18 @@ std::shared_ptr<FakeCall> SimMember::Call(const std::string& method, const std::
   KEELSON_CHECK(found != nullptr, "the method exists");
   Receive([found, call, request] { found->start(call, request); });
   return call;
+}
+
+std::shared_ptr<SimConnection> SimMember::ConnectToZooKeeperPort(SimConnection::Events events) {
+  if (process_ == nullptr || !process_->serving) return nullptr;
+  if (process_->zookeeper == nullptr) {
+    process_->zookeeper =
+        std::make_unique<server::zookeeper::Port>(node(), server::zookeeper::Options());
+  }
+  auto connection = std::make_shared<SimConnection>(loop(), std::move(events));
+  process_->connections.push_back(connection);
+  connection->Open(process_->zookeeper->sessions());
+  return connection;
 }
 
 void SimMember::Receive(std::function<void()> task) {

@@ -11,6 +11,7 @@
 #include "server/node/node.h"
 #include "storage/fs/faulty_fs.h"
 #include "tests/fakes/fakes.h"
+#include "tests/sim/sim_connection.h"
 #include "tests/sim/sim_loop.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/world.h"
@@ -77,6 +78,8 @@ class SimMember {
                                  std::function<void(const absl::Status&)> on_finish,
                                  const FakeCall::Metadata& metadata = {},
                                  const std::string& user = "");
+  // Null where the process is down or not serving yet. The end of the process is not announced.
+  std::shared_ptr<SimConnection> ConnectToZooKeeperPort(SimConnection::Events events);
   // Runs `task`, in which clients use open calls, as a turn of the process. Does nothing if the
   // process is down.
   void Receive(std::function<void()> task);

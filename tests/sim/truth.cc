@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "proto/keelson/zookeeper_keys.h"
 
 namespace keelson::sim {
 namespace {
@@ -21,6 +22,10 @@ void OnAbort(int signal) {
 
 bool Same(const storage::Change& a, const storage::Change& b) {
   return a.rev == b.rev && a.deleted == b.deleted && *a.now == *b.now;
+}
+
+bool IsZooKeeperRecord(const std::string& key) {
+  return key.starts_with(zookeeper_keys::kRoot) && !key.starts_with(zookeeper_keys::kData);
 }
 
 }  // namespace
@@ -68,6 +73,7 @@ void Truth::OnApplied(const std::string& member, std::span<const storage::Change
       if (!change.deleted) kv = *change.now;
       versions_[change.now->key].push_back({revision, kv});
       if (change.deleted || change.now->value.empty() || values_repeat_) continue;
+      if (IsZooKeeperRecord(change.now->key)) continue;
       if (!values_.emplace(change.now->value, revision).second) {
         Violated(absl::StrCat("the write of ", change.now->value, " happened twice"));
       }

@@ -31,8 +31,9 @@ OURS = {
 # Folder -> its subfolders in layers, lowest first. A file may include its own subfolder and those
 # of lower layers. Each subfolder needs a place; "." stands for the files of the folder itself.
 LAYERS = {
-    "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["apply", "peer"],
-               ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"], ["audit"], ["kvd"]],
+    "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["v2store", "znodes"],
+               ["apply", "peer"], ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"],
+               ["v2", "v3", "zookeeper"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "setup", "transfer"], ["apps"], ["."]],
     "cluster": [["model", "net", "restic", "rsync", "web"],
@@ -63,6 +64,8 @@ LIBRARIES = {
     "grpc/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
     "curl/": ["cluster/engine", "cluster/web", "kvctl/cli"],
     "yaml.h": ["base"],
+    "zlib.h": ["server/zookeeper", "tests"],
+    "snappy.h": ["server/zookeeper"],
     "crypt.h": ["server/access"],
     "archive": ["kvctl", "cluster/api"],
     "google/protobuf/": ["storage", "server", "client", "cluster", "kvctl", *TESTING],
@@ -72,6 +75,7 @@ LIBRARIES = {
     # As programs outside of this tree name our own.
     "keelson/": ["tests/package"],
     "gtest/": ["tests"],
+    "fuzzer/": ["tests"],
     "gmock/": ["tests"],
     "benchmark/": ["bench"],
 }
@@ -88,7 +92,7 @@ EFFECTS = {
         ["base", "server/log", "server/loop", "client/keelson", "kvctl", "client/examples",
          *CLUSTER_EDGES, *TESTING],
     ("mutex", "shared_mutex", "atomic", "semaphore", "latch", "barrier"):
-        ["base", "storage/fs", "storage/mvcc", "server/api", "server/log", "server/loop", "server/tls",
+        ["base", "storage/fs", "storage/mvcc", "server/v3", "server/log", "server/loop", "server/tls",
          "client", *CLUSTER_EDGES, "cluster/control", "kvctl", *TESTING],
     ("fstream", "iostream", "filesystem"):
         ["base", "storage/fs", "client/keelson/internal", "kvctl", *CLUSTER_EDGES, *TESTING],
@@ -108,6 +112,7 @@ DRAWERS = {"util", "utils", "common", "misc", "helpers", "lib", "shared"}
 
 # Where nothing may reach the outside world but through a seam.
 PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", "server/node",
+        "server/v2", "server/v2store", "server/znodes", "server/zookeeper",
         "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
 IMPURE_HEADERS = ["base/atomic_file.h", "base/files.h", "base/owned_fd.h", "base/spawn.h",

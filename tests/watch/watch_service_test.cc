@@ -1,5 +1,5 @@
 // The Watch call: from bytes to the hub and back.
-#include "server/api/watch_service.h"
+#include "server/v3/watch_service.h"
 
 #include "tests/watch/watch_fixture.h"
 
@@ -33,7 +33,8 @@ class WatchServiceTest : public WatchFixture {
   std::unique_ptr<WatchCall> Begin(const FakeCall::Metadata& metadata = {}) {
     if (service_ == nullptr) {
       const auto nobody = [](const CallContext&) { return Caller{}; };
-      service_ = std::make_unique<WatchService>(hub(), WatchService::Hooks{nobody, permit_});
+      service_ =
+          std::make_unique<WatchService>(hub(), WatchService::Hooks{nobody, permit_, permit_});
     }
     auto begun = std::make_unique<WatchCall>();
     begun->call->SetMetadata(metadata);

@@ -117,8 +117,12 @@ KeyValue ToKeyValue(const mvccpb::KeyValue& kv) {
 
 RangeRequest ToWire(const KeyRange& range, const GetOptions& options) {
   RangeRequest wire;
-  wire.set_key(range.begin());
-  wire.set_range_end(range.end());
+  if (range.glob().empty()) {
+    SetInterval(range, wire);
+  } else {
+    wire.set_keelson_glob(range.glob());
+    wire.set_keelson_glob_from(range.begin());
+  }
   wire.set_limit(options.limit);
   wire.set_revision(options.revision);
   wire.set_sort_order(ToWire(options.order));
@@ -147,8 +151,8 @@ etcdserverpb::PutRequest ToWire(const std::string& key, const std::string& value
 
 etcdserverpb::DeleteRangeRequest ToWire(const KeyRange& range, const DeleteOptions& options) {
   etcdserverpb::DeleteRangeRequest wire;
-  wire.set_key(range.begin());
-  wire.set_range_end(range.end());
+  SetInterval(range, wire);
+  wire.set_keelson_glob(range.glob());
   wire.set_prev_kv(options.prev_kv);
   return wire;
 }
@@ -158,8 +162,7 @@ etcdserverpb::TxnRequest ToWire(const Txn& txn) {
   for (const Compare& compare : txn.compares()) {
     etcdserverpb::Compare& one = *wire.add_compare();
     one.set_result(ToWire(compare.relation()));
-    one.set_key(compare.range().begin());
-    one.set_range_end(compare.range().end());
+    SetInterval(compare.range(), one);
     SetOperand(compare, one);
   }
   for (const Op& op : txn.then_ops()) std::visit(OpToWire{*wire.add_success()}, op.form());

@@ -10,6 +10,15 @@
 
 namespace keelson::client::internal {
 
+// Leaves the key empty for a pattern. Servers refuse an empty key, so none of them takes the
+// pattern for its whole interval.
+template <typename Wire>
+void SetInterval(const KeyRange& range, Wire& wire) {
+  if (!range.glob().empty()) return;
+  wire.set_key(range.begin());
+  wire.set_range_end(range.end());
+}
+
 Header ToHeader(const etcdserverpb::ResponseHeader& header);
 KeyValue ToKeyValue(const mvccpb::KeyValue& kv);
 

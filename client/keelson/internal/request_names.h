@@ -1,5 +1,5 @@
 // Names for writes, by which a Keelson cluster applies each once however often it is sent
-// (server/api/README.md, "Writes that are applied once").
+// (server/v3/README.md, "Writes that are applied once").
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/glob.h"
+
 namespace keelson::client::internal {
 namespace {
 
@@ -54,12 +56,19 @@ ViewPtr PlainView() {
 
 KeyRange View::Enter(const KeyRange& range) const {
   if (prefix.empty()) return range;
+  if (!range.glob().empty()) return KeyRange::Glob(Glob::Escape(prefix) + range.glob());
   const std::string begin = prefix + range.begin();
   if (range.is_single_key()) return KeyRange::Key(begin);
   return KeyRange::Encoded(begin, EnterEnd(prefix, range.end()));
 }
 
-void Enter(const View& view, etcdserverpb::RangeRequest& request) { EnterRange(view, request); }
+void Enter(const View& view, etcdserverpb::RangeRequest& request) {
+  if (request.keelson_glob().empty()) return EnterRange(view, request);
+  request.set_keelson_glob(Glob::Escape(view.prefix) + request.keelson_glob());
+  // One zero byte stands for the first key, but the prefix itself is a key, too.
+  const std::string& from = request.keelson_glob_from();
+  request.set_keelson_glob_from(IsUnbounded(from) ? view.prefix : view.prefix + from);
+}
 
 void Enter(const View& view, etcdserverpb::PutRequest& request) {
   if (IsNoKey(request.key(), "")) return;
@@ -67,7 +76,8 @@ void Enter(const View& view, etcdserverpb::PutRequest& request) {
 }
 
 void Enter(const View& view, etcdserverpb::DeleteRangeRequest& request) {
-  EnterRange(view, request);
+  if (request.keelson_glob().empty()) return EnterRange(view, request);
+  request.set_keelson_glob(Glob::Escape(view.prefix) + request.keelson_glob());
 }
 
 void Enter(const View& view, etcdserverpb::TxnRequest& request) {

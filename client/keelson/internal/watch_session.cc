@@ -182,8 +182,11 @@ void WatchSession::SendCreate(size_t target) {
   state.created = false;
   etcdserverpb::WatchRequest request;
   auto& create = *request.mutable_create_request();
-  create.set_key(state.range.begin());
-  create.set_range_end(state.range.end());
+  // A server without patterns refuses the empty range.
+  const KeyRange interval = state.range.glob().empty() ? state.range : KeyRange::Between("", "");
+  create.set_key(interval.begin());
+  create.set_range_end(interval.end());
+  create.set_keelson_glob(state.range.glob());
   create.set_start_revision(state.next_revision);
   create.set_watch_id(WatchId(target));
   create.set_prev_kv(options_.prev_kv);

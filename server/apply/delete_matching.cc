@@ -1,0 +1,51 @@
+#include "server/apply/delete_matching.h"
+
+#include "base/glob.h"
+#include "base/try.h"
+#include "server/access/pattern.h"
+#include "server/apply/authority_keys.h"
+#include "server/apply/range_answer.h"
+#include "server/znodes/guard.h"
+#include "storage/mvcc/apply_batch.h"
+
+namespace keelson::server {
+namespace {
+
+absl::Status DeleteMatch(const storage::KeyValue& pair, bool wants_pair, const Judge& judge,
+                         storage::ApplyBatch& batch, etcdserverpb::DeleteRangeResponse* response) {
+  const auto key = storage::KeyRange::Single(pair.key);
+  if (!judge.MayRead(key).ok() && !judge.MayWrite(key).ok()) return absl::OkStatus();
+  etcdserverpb::DeleteRangeRequest one;
+  one.set_key(pair.key);
+  one.set_prev_kv(wants_pair);
+  KEELSON_TRY(judge.May(one));
+  KEELSON_TRY(CheckAuthorityKeys(one));
+  KEELSON_TRY(zookeeper::CheckOutsideTree(key, batch));
+  KEELSON_TRY(batch.Delete(pair.key).status());
+  response->set_deleted(response->deleted() + 1);
+  if (wants_pair) FillKeyValue(pair, true, response->add_prev_kvs());
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status DeleteMatching(const etcdserverpb::DeleteRangeRequest& request, const Judge& judge,
+                            storage::ApplyBatch& batch,
+                            etcdserverpb::DeleteRangeResponse* response) {
+  constexpr size_t kPage = 256;
+  KEELSON_TRY_VALUE(glob, Glob::Parse(request.keelson_glob()));
+  storage::KeyRange rest = RangeOf(request);
+  while (true) {
+    KEELSON_TRY_VALUE(page, batch.Range(rest, 0, kPage));
+    for (const storage::KeyValuePtr& pair : page) {
+      if (!glob.Matches(pair->key)) continue;
+      KEELSON_TRY(DeleteMatch(*pair, request.prev_kv(), judge, batch, response));
+    }
+    if (page.size() < kPage) break;
+    rest.begin = page.back()->key + '\0';
+  }
+  response->mutable_header()->set_revision(batch.revision());
+  return absl::OkStatus();
+}
+
+}  // namespace keelson::server

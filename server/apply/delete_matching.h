@@ -1,0 +1,22 @@
+// Deletes the keys that match a pattern.
+#pragma once
+
+#include "absl/status/status.h"
+#include "server/access/judge.h"
+
+namespace etcdserverpb {
+class DeleteRangeResponse;
+}
+namespace keelson::storage {
+class ApplyBatch;
+}
+
+namespace keelson::server {
+
+// A key for which the caller has no permission at all does not match. Any other matching key that
+// the caller may not delete fails the request, which must then be aborted.
+absl::Status DeleteMatching(const etcdserverpb::DeleteRangeRequest& request, const Judge& judge,
+                            storage::ApplyBatch& batch,
+                            etcdserverpb::DeleteRangeResponse* response);
+
+}  // namespace keelson::server

@@ -1,0 +1,26 @@
+// The permissions of an entry's caller, at the entry's place in the log.
+#pragma once
+
+#include "server/access/judge.h"
+
+namespace keelson::storage {
+class ApplyBatch;
+}
+
+namespace keelson::server {
+
+class EntryJudge {
+ public:
+  // `access` and `batch` outlive it.
+  EntryJudge(const AccessTable& access, const v1::LogEntry& entry, storage::ApplyBatch& batch);
+  EntryJudge(const EntryJudge&) = delete;
+  EntryJudge& operator=(const EntryJudge&) = delete;
+
+  const Judge& get() const { return judge_; }
+
+ private:
+  const Caller caller_;
+  const Judge judge_;
+};
+
+}  // namespace keelson::server

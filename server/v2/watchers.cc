@@ -1,0 +1,151 @@
+#include "server/v2/watchers.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "base/try.h"
+#include "server/v2/responses.h"
+#include "server/v2store/errors.h"
+#include "server/v2store/events.h"
+#include "server/v2store/keys.h"
+#include "server/v2store/lookup.h"
+
+namespace keelson::server::v2 {
+namespace {
+
+// A client that has not read so much is disconnected, and goes on from its index.
+constexpr size_t kMaxUnreadBytes = 16 << 20;
+
+struct HistorySlice {
+  std::vector<v1::V2Event> events;
+  int64_t reached = 0;
+};
+
+// Reads whole revisions from `from` on, as many as fit into one slice.
+absl::StatusOr<HistorySlice> ReadHistory(const storage::ReadView& view, int64_t from,
+                                         const std::string& path, bool recursive) {
+  constexpr storage::SliceBudget kSlice{
+      .max_keys = 4000, .max_bytes = 1 << 20, .max_micros = 10'000};
+  const auto is_wanted = [&](std::string_view key) {
+    return key == kEventKey || key == path || (recursive && IsBelow(key, path));
+  };
+  KEELSON_TRY_VALUE(cursor, view.History(from, is_wanted));
+  std::vector<storage::Change> changes;
+  while (!cursor->done() && cursor->reached() < from) KEELSON_TRY(cursor->Next(kSlice, &changes));
+  HistorySlice slice{EventsOf(changes), cursor->done() ? view.revision() : cursor->reached()};
+  std::erase_if(slice.events, [&](const auto& event) { return !Concerns(event, path, recursive); });
+  return slice;
+}
+
+}  // namespace
+
+uint64_t Watchers::Add(const KeysRequest& request, const Caller& caller,
+                       std::shared_ptr<HttpReply> reply) {
+  const int64_t revision = node_.store().revision();
+  const int64_t next =
+      request.wait_index == 0
+          ? revision + 1
+          : static_cast<int64_t>(std::min<uint64_t>(request.wait_index, INT64_MAX));
+  // The changes of the compaction revision have lost their previous values.
+  const int64_t oldest =
+      std::max(node_.store().compact_revision() + 1, revision - kMaxRevisionsBack);
+  const uint64_t id = ++last_id_;
+  if (next < oldest) {
+    const std::string cause =
+        absl::StrCat("the requested history has been cleared [", oldest, "/", next, "]");
+    reply->Respond(ErrorResponse(node_, MakeError(ErrorCode::kHistoryCleared, cause), revision));
+    return id;
+  }
+  reply->Begin(KeysResponse(node_, 200, revision, ""));
+  watchers_.emplace(id, Watcher{request.write.path(), request.write.recursive(), request.stream,
+                                next, caller, std::move(reply)});
+  CatchUp(id);
+  return id;
+}
+
+void Watchers::Remove(uint64_t id) {
+  const auto found = watchers_.find(id);
+  if (found == watchers_.end()) return;
+  live_.erase({found->second.path, id});
+  watchers_.erase(found);
+}
+
+void Watchers::End(uint64_t id) {
+  const auto found = watchers_.find(id);
+  if (found == watchers_.end()) return;
+  found->second.reply->End();
+  Remove(id);
+}
+
+void Watchers::CatchUp(uint64_t id) {
+  const Watcher& watcher = watchers_.at(id);
+  if (watcher.next > node_.store().revision()) {
+    live_.emplace(watcher.path, id);
+    return;
+  }
+  RunBeside(
+      node_.runner(), Runner::Lane::kRead, lifetime_,
+      [view = node_.View(), from = watcher.next, path = watcher.path,
+       recursive = watcher.recursive] { return ReadHistory(*view, from, path, recursive); },
+      [this, id](const absl::StatusOr<HistorySlice>& slice) {
+        if (!slice.ok()) return End(id);
+        for (const v1::V2Event& event : slice->events) Send(id, event);
+        const auto found = watchers_.find(id);
+        if (found == watchers_.end()) return;
+        found->second.next = slice->reached + 1;
+        CatchUp(id);
+      });
+}
+
+std::vector<uint64_t> Watchers::LiveWatchersOf(const v1::V2Event& event) const {
+  std::vector<uint64_t> ids;
+  const std::string& key = event.node().key();
+  // The watchers of the key, and of each directory above it.
+  for (size_t end = 0; end != key.npos;
+       end = end == key.size() ? key.npos : std::min(key.find('/', end + 1), key.size())) {
+    const std::string path = end == 0 ? "/" : key.substr(0, end);
+    for (auto at = live_.lower_bound({path, 0}); at != live_.end() && at->first == path; ++at)
+      ids.push_back(at->second);
+  }
+  if (!RemovesDirectory(event)) return ids;
+  for (auto at = live_.lower_bound({Below(key), 0}); at != live_.end() && IsBelow(at->first, key);
+       ++at) {
+    ids.push_back(at->second);
+  }
+  return ids;
+}
+
+void Watchers::BeginSlice(std::span<const storage::Change> changes) {
+  if (live_.empty()) return;
+  for (const v1::V2Event& event : EventsOf(changes)) {
+    for (const uint64_t id : LiveWatchersOf(event)) {
+      const Watcher& watcher = watchers_.at(id);
+      if (event.node().modified_index() < watcher.next) continue;
+      if (Concerns(event, watcher.path, watcher.recursive)) Send(id, event);
+    }
+  }
+}
+
+// The event of a directory shows no value, so every watcher at or below it may see that event.
+void Watchers::Send(uint64_t id, const v1::V2Event& event) {
+  const auto found = watchers_.find(id);
+  if (found == watchers_.end()) return;
+  const Watcher& watcher = found->second;
+  const Judge judge(node_.access(), watcher.caller);
+  if (!MayUse(judge, Use::kRead, watcher.path, nullptr)) return End(id);
+  const v1::V2Node& node = event.node();
+  const bool has_value = !node.dir() || (event.has_prev_node() && !event.prev_node().dir());
+  if ((has_value || IsBelow(node.key(), watcher.path)) &&
+      !judge.MayRead(storage::KeyRange::Single(node.key())).ok()) {
+    return;
+  }
+  watcher.reply->Write(EventJson(event, node_.ClusterTimeMs()));
+  if (!watcher.stream || watcher.reply->pending_bytes() > kMaxUnreadBytes) End(id);
+}
+
+// An empty response makes a client ask again, from its index.
+void Watchers::OnDiscontinuity() {
+  while (!watchers_.empty()) End(watchers_.begin()->first);
+}
+
+}  // namespace keelson::server::v2

@@ -1,0 +1,65 @@
+// The requests of the v2 API that wait for a change.
+//
+// A watcher with an index in the past first reads the store's history beside the loop. Once it has
+// reached the newest revision, it is live and gets its events from the apply step.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "proto/keelson/v2.pb.h"
+#include "server/call/http.h"
+#include "server/node/node.h"
+#include "server/seams/beside.h"
+#include "server/v2/keys_request.h"
+
+namespace keelson::server::v2 {
+
+// Loop thread only.
+class Watchers final : private ApplyObserver {
+ public:
+  // An older index gets the error 401, because every poll reads the history since its index.
+  static constexpr int64_t kMaxRevisionsBack = 100'000;
+
+  // `node` outlives it.
+  explicit Watchers(Node& node) : node_(node) { node.AddObserver(this); }
+  virtual ~Watchers() { node_.RemoveObserver(this); }
+
+  // Sends the head of the response, or the error 401. Returns the id for Remove.
+  uint64_t Add(const KeysRequest& request, const Caller& caller, std::shared_ptr<HttpReply> reply);
+  // Does nothing for a watcher that has ended.
+  void Remove(uint64_t id);
+  size_t size() const { return watchers_.size(); }
+
+ private:
+  struct Watcher {
+    std::string path;
+    bool recursive = false;
+    bool stream = false;
+    int64_t next = 0;  // the first revision that it has not seen
+    Caller caller;
+    std::shared_ptr<HttpReply> reply;
+  };
+
+  void BeginSlice(std::span<const storage::Change> changes) override;
+  void EndSlice() override {}
+  void OnDiscontinuity() override;
+
+  void CatchUp(uint64_t id);
+  std::vector<uint64_t> LiveWatchersOf(const v1::V2Event& event) const;
+  void Send(uint64_t id, const v1::V2Event& event);
+  void End(uint64_t id);
+
+  Node& node_;
+  std::map<uint64_t, Watcher> watchers_;
+  std::set<std::pair<std::string, uint64_t>> live_;  // by path
+  uint64_t last_id_ = 0;
+  Lifetime lifetime_;
+};
+
+}  // namespace keelson::server::v2

@@ -1,0 +1,71 @@
+#include "server/v2store/events.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "server/v2store/keys.h"
+#include "server/v2store/lookup.h"
+
+namespace keelson::server::v2 {
+namespace {
+
+using Changes = std::span<const storage::Change>;
+
+std::optional<v1::V2Event> RecordedEvent(Changes revision) {
+  const auto change = std::find_if(revision.begin(), revision.end(), [](const auto& one) {
+    return !one.deleted && one.now->key == kEventKey;
+  });
+  v1::V2Event event;
+  if (change == revision.end() || !event.ParseFromString(change->now->value) ||
+      event.node().modified_index() != change->rev.main) {
+    return std::nullopt;
+  }
+  for (const storage::Change& one : revision) {
+    if (one.now->key != event.node().key()) continue;
+    event.mutable_node()->set_value(one.now->value);
+    if (one.prev != nullptr && event.has_prev_node())
+      event.mutable_prev_node()->set_value(one.prev->value);
+  }
+  return event;
+}
+
+v1::V2Event EventOfV3Change(const storage::Change& change) {
+  v1::V2Event event;
+  event.set_action(change.deleted ? v1::V2Event::DELETE : v1::V2Event::SET);
+  *event.mutable_node() = FileOf(storage::KeyValueRef(*change.now));
+  if (change.prev == nullptr) return event;
+  *event.mutable_prev_node() = FileOf(storage::KeyValueRef(*change.prev));
+  event.mutable_node()->set_created_index(change.prev->create_revision);
+  return event;
+}
+
+}  // namespace
+
+std::vector<v1::V2Event> EventsOf(Changes changes) {
+  std::vector<v1::V2Event> events;
+  while (!changes.empty()) {
+    size_t count = 1;
+    while (count < changes.size() && changes[count].rev.main == changes[0].rev.main) ++count;
+    const Changes revision = changes.first(count);
+    changes = changes.subspan(count);
+    if (std::optional<v1::V2Event> event = RecordedEvent(revision)) {
+      if (!event->refresh()) events.push_back(*std::move(event));
+      continue;
+    }
+    for (const storage::Change& change : revision) {
+      const std::string& key = change.now->key;
+      if (key != "/" && IsPath(key)) events.push_back(EventOfV3Change(change));
+    }
+  }
+  return events;
+}
+
+bool Concerns(const v1::V2Event& event, std::string_view path, bool recursive) {
+  const std::string& key = event.node().key();
+  if (key == path) return true;
+  if (IsBelow(key, path)) return recursive && !IsHidden(key, path);
+  return RemovesDirectory(event) && IsBelow(path, key);
+}
+
+}  // namespace keelson::server::v2

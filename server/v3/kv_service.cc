@@ -1,0 +1,169 @@
+#include "server/v3/kv_service.h"
+
+#include <utility>
+
+#include "base/glob.h"
+#include "proto/etcd/rpc.pb.h"
+#include "server/access/judge.h"
+#include "server/api/gate.h"
+#include "server/api/methods.h"
+#include "server/api/permit.h"
+#include "server/api/write.h"
+#include "server/apply/authority_keys.h"
+#include "server/apply/errors.h"
+#include "server/apply/request_errors.h"
+#include "server/apply/validate.h"
+#include "server/node/node.h"
+#include "server/v3/paced_stream.h"
+#include "server/v3/range_messages.h"
+#include "server/v3/range_reader.h"
+#include "server/v3/read_answer.h"
+#include "server/v3/txn_reader.h"
+
+namespace keelson::server {
+namespace {
+
+using CallPtr = std::shared_ptr<Call>;
+
+// Counted against the quota for each pair, beside its bytes.
+constexpr int64_t kPairOverhead = 256;
+
+// Returns null without a pattern. Otherwise the filter passes the matching keys that the caller may
+// read, on any thread. REQUIRES: the request is valid and permitted.
+storage::ReadView::KeyFilter FilterOf(Node& node, const CallContext& context,
+                                      const etcdserverpb::RangeRequest& request) {
+  if (request.keelson_glob().empty()) return nullptr;
+  std::optional<KeySet> readable;  // none: all
+  const absl::Status status = CheckCaller(node, context, [&readable](const Judge& judge) {
+    absl::Status refusal;
+    if (const KeySet* const keys = judge.AllowedKeys(false, &refusal)) readable = *keys;
+    return refusal;
+  });
+  if (!status.ok()) readable.emplace();
+  return [glob = *Glob::Parse(request.keelson_glob()), readable](std::string_view key) {
+    return glob.Matches(key) && (!readable || readable->Covers(storage::KeyRange::Single(key)));
+  };
+}
+
+}  // namespace
+
+void KvService::AddTo(Methods& methods) {
+  using etcdserverpb::CompactionRequest;
+  using etcdserverpb::DeleteRangeRequest;
+  using etcdserverpb::PutRequest;
+  methods.AddUnary<etcdserverpb::RangeRequest>(
+      "/etcdserverpb.KV/Range", [this](CallPtr call, auto request, std::string_view) {
+        Range(std::move(call), std::move(request));
+      });
+  methods.Add("/etcdserverpb.KV/RangeStream", Method::Kind::kServerStream,
+              [this](CallPtr call, std::string_view bytes) {
+                etcdserverpb::RangeRequest request;
+                if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+                  return Answer(*call, Undecodable());
+                }
+                RangeStream(std::move(call), std::move(request));
+              });
+  methods.AddUnary<PutRequest>("/etcdserverpb.KV/Put", [this](const CallPtr& call,
+                                                              const PutRequest& put,
+                                                              std::string_view bytes) {
+    if (auto status = Check(put); !status.ok()) return Answer(*call, status);
+    const auto cost = static_cast<int64_t>(put.key().size() + put.value().size()) + kPairOverhead;
+    WriteAndAnswer<etcdserverpb::PutResponse>(node_, call, WriteKind::kPut, bytes, bytes,
+                                              CheckSpace(node_, cost));
+  });
+  methods.AddUnary<DeleteRangeRequest>(
+      "/etcdserverpb.KV/DeleteRange",
+      [this](const CallPtr& call, const DeleteRangeRequest& request, std::string_view bytes) {
+        if (auto status = Check(request); !status.ok()) return Answer(*call, status);
+        if (!request.keelson_glob().empty() && node_.facts().version() < kProtocolsVersion) {
+          return Answer(*call, errors::NotAllUpgraded());
+        }
+        WriteAndAnswer<etcdserverpb::DeleteRangeResponse>(node_, call, WriteKind::kDeleteRange,
+                                                          bytes);
+      });
+  methods.AddUnary<etcdserverpb::TxnRequest>(
+      "/etcdserverpb.KV/Txn", [this](CallPtr call, const etcdserverpb::TxnRequest& request,
+                                     std::string_view bytes) { Txn(call, request, bytes); });
+  methods.AddUnary<CompactionRequest>(
+      "/etcdserverpb.KV/Compact",
+      [this](const CallPtr& call, const CompactionRequest&, std::string_view bytes) {
+        WriteAndAnswer<etcdserverpb::CompactionResponse>(node_, call, WriteKind::kCompact, bytes);
+      });
+}
+
+template <typename Write>
+absl::Status KvService::Check(const Write& request) const {
+  absl::Status status = Validate(request);
+  return status.ok() && guards_authority_ ? CheckAuthorityKeys(request) : status;
+}
+
+void KvService::Range(CallPtr call, etcdserverpb::RangeRequest request) {
+  if (!request.serializable() && IsLearner(node_)) {
+    return Answer(*call, errors::NotSupportedForLearner());
+  }
+  if (auto status = Validate(request); !status.ok()) return Answer(*call, status);
+  if (request.serializable()) return ReadNow(std::move(call), std::move(request));
+  node_.WhenReadable([this, call = std::move(call),
+                      request = std::move(request)](const absl::Status& status) mutable {
+    if (!status.ok()) return Answer(*call, status);
+    ReadNow(std::move(call), std::move(request));
+  });
+}
+
+void KvService::RangeStream(CallPtr call, etcdserverpb::RangeRequest request) {
+  if (auto status = Validate(request); !status.ok()) return Answer(*call, status);
+  if (auto status = CheckStreamable(request); !status.ok()) return Answer(*call, status);
+  const auto stream = PacedStream::Open(node_.loop(), node_.runner(), call);
+  const bool serializable = request.serializable();
+  auto begin = [this, stream, call = std::move(call),
+                request = std::move(request)](const absl::Status& status) {
+    if (!status.ok()) return stream->Fail(status);
+    const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
+    if (!allowed.ok()) return stream->Fail(allowed);
+    etcdserverpb::ResponseHeader header;
+    node_.FillHeader(&header);
+    stream->Begin(std::make_unique<RangeMessages>(node_.View(), request, header,
+                                                  FilterOf(node_, call->context(), request)),
+                  {.compacted = IsCompactedSince(node_, header.revision())});
+  };
+  if (serializable) return begin(absl::OkStatus());
+  node_.WhenReadable(std::move(begin));
+}
+
+void KvService::ReadNow(CallPtr call, etcdserverpb::RangeRequest request) {
+  const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
+  if (!allowed.ok()) return Answer(*call, allowed);
+  auto filter = FilterOf(node_, call->context(), request);
+  AnswerRead(node_, std::move(call),
+             std::make_unique<RangeReader>(node_.View(), std::move(request),
+                                           RangeReader::kKeepBytes, std::move(filter)));
+}
+
+void KvService::Txn(CallPtr call, const etcdserverpb::TxnRequest& request, std::string_view bytes) {
+  if (auto status = Validate(request, node_.options().max_txn_ops); !status.ok()) {
+    return Answer(*call, status);
+  }
+  if (IsReadOnly(request)) {
+    if (IsSerializable(request)) return ReadOnlyTxn(std::move(call), request);
+    return node_.WhenReadable([this, call = std::move(call), request](const absl::Status& status) {
+      if (!status.ok()) return Answer(*call, status);
+      ReadOnlyTxn(call, request);
+    });
+  }
+  if (guards_authority_) {
+    if (auto status = CheckAuthorityKeys(request); !status.ok()) return Answer(*call, status);
+  }
+  absl::Status space;
+  if (HasPut(request)) {
+    space = CheckSpace(node_, static_cast<int64_t>(bytes.size()) + kPairOverhead);
+  }
+  WriteAndAnswer<etcdserverpb::TxnResponse>(node_, call, WriteKind::kTxn, bytes, bytes, space);
+}
+
+void KvService::ReadOnlyTxn(CallPtr call, const etcdserverpb::TxnRequest& request) {
+  const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
+  if (!allowed.ok()) return Answer(*call, allowed);
+  AnswerRead(node_, std::move(call), std::make_unique<TxnReader>(node_.View(), request));
+}
+
+}  // namespace keelson::server

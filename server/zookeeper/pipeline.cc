@@ -1,0 +1,303 @@
+#include "server/zookeeper/pipeline.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/check.h"
+#include "base/view.h"
+#include "server/znodes/entry.h"
+#include "server/zookeeper/audit.h"
+#include "server/zookeeper/mutants.h"
+#include "server/zookeeper/reads.h"
+
+namespace keelson::server::zookeeper {
+namespace {
+
+using Kind = Request::Kind;
+
+// Beyond these limits the connection is not read.
+constexpr size_t kMaxQueuedRequests = 1000;
+constexpr size_t kMaxQueuedBytes = 4 << 20;
+// Beyond this limit no further request is served until the client has read its responses.
+constexpr size_t kOutboxHighWater = 1 << 20;
+constexpr size_t kRequestsPerRun = 128;
+// The reads between the writes of an entry cannot wait for room in the outbox.
+constexpr size_t kMaxReadsInEntry = 64;
+// Counted against the quota for each operation, beside the request's bytes.
+constexpr size_t kOperationOverhead = 512;
+
+}  // namespace
+
+void Pipeline::Add(Request request) {
+  if (lifetime_.ended()) return;
+  queued_bytes_ += request.body.size();
+  ++parts_.context.stats.outstanding;
+  queue_.push_back(std::move(request));
+}
+
+bool Pipeline::is_full() const {
+  return queue_.size() >= kMaxQueuedRequests || queued_bytes_ >= kMaxQueuedBytes;
+}
+
+void Pipeline::Stop() {
+  if (lifetime_.ended()) return;
+  lifetime_.End();
+  parts_.context.stats.outstanding -= queue_.size();
+  for (size_t i = 0; i < proposed_; ++i) {
+    if (queue_[i].kind != Kind::kWrite) continue;
+    AuditRequest(parts_.context.options.audit, queue_[i], std::nullopt, parts_.peer,
+                 parts_.credentials.ids());
+  }
+}
+
+void Pipeline::Fail(const absl::Status& status) { parts_.owner.Close(ToStd(status.message())); }
+
+bool Pipeline::MayGoOn() const {
+  return grant_ && !lifetime_.ended() && !queue_.empty() && proposed_ == 0 && !syncing_ &&
+         long_reads_ == 0 && parts_.outbox.bytes() < kOutboxHighWater;
+}
+
+bool Pipeline::Run() {
+  if (!MayGoOn()) return false;
+  KEELSON_CHECK(!parts_.context.dispatcher.in_slice(), "the newest revision has been dispatched");
+  if (node_.OutOfService()) parts_.owner.Close("");
+  for (size_t served = 0; MayGoOn() && PassesSaslCheck(); ++served) {
+    if (served == kRequestsPerRun || (served > 0 && restorer_)) {
+      parts_.owner.Yield();
+      break;
+    }
+    RefuseIfImpossible(queue_.front());
+    if (queue_.front().kind == Kind::kWrite) {
+      Propose();
+    } else if (queue_.front().kind == Kind::kBarrier) {
+      ServeBarrier();
+    } else {
+      ServeRead(node_.store().revision());
+    }
+  }
+  return proposed_ > 0 || syncing_;
+}
+
+bool Pipeline::PassesSaslCheck() {
+  const OpCode opcode = queue_.front().opcode;
+  if (!parts_.context.options.require_sasl || parts_.credentials.Has("sasl") ||
+      opcode == OpCode::kSasl || opcode == OpCode::kAuth) {
+    return true;
+  }
+  Respond(Error::kSaslRequired);
+  parts_.owner.Finish();
+  return false;
+}
+
+void Pipeline::RefuseIfImpossible(Request& write) {
+  if (write.kind != Kind::kWrite) return;
+  const auto cost = static_cast<int64_t>(write.body.size() + write.operations * kOperationOverhead);
+  if (grant_->read_only && write.opcode == OpCode::kClose) {
+    write.kind = Kind::kBarrier;
+  } else if (grant_->read_only) {
+    write.Refuse(Error::kReadOnly);
+  } else if (write.grows && !node_.HasSpaceFor(cost)) {
+    write.Refuse(Error::kQuotaExceeded);
+  }
+}
+
+void Pipeline::Propose() {
+  v1::ZooKeeperEntry entry;
+  entry.set_session(grant_->session);
+  auto& writes = *entry.mutable_writes();
+  writes.set_attachment(grant_->attachment);
+  *writes.mutable_id() = parts_.credentials.ids();
+  size_t operations = 0;
+  size_t bytes = 0;
+  size_t reads = 0;
+  for (size_t i = 0; i < queue_.size() && queue_[i].kind != Kind::kBarrier; ++i) {
+    Request& request = queue_[i];
+    if (i > 0) RefuseIfImpossible(request);
+    if (request.kind != Kind::kWrite) {
+      if (++reads > kMaxReadsInEntry) break;
+      continue;
+    }
+    // A close can delete any number of nodes, so it has an entry of its own.
+    operations += request.opcode == OpCode::kClose ? kMaxEntryOperations : request.operations;
+    bytes += request.body.size();
+    if (i > 0 && (operations > kMaxEntryOperations || bytes > kMaxEntryBytes)) break;
+    auto& write = *writes.add_write();
+    write.set_opcode(static_cast<int32_t>(request.opcode));
+    write.set_body(request.body);
+    proposed_ = i + 1;
+  }
+  node_.Write(WriteKind::kZooKeeper, entry.SerializeAsString(),
+              lifetime_.IfAlive([this](const ApplyResult& applied) { OnApplied(applied); }));
+}
+
+// ZooKeeper has no error for an unknown outcome: a lost connection is how clients learn of one.
+void Pipeline::OnApplied(const ApplyResult& applied) {
+  if (!applied.status.ok() && kMutantUnknownIsFailed) {
+    while (proposed_ > 0) Respond(Error::kQuotaExceeded);
+    return;
+  }
+  if (!applied.status.ok()) return Fail(applied.status);
+  const auto& result = static_cast<const v1::ZooKeeperResult&>(*applied.response);
+  if (result.outcome() != v1::ZooKeeperResult::APPLIED) return parts_.owner.Close("");
+  const bool closes = is_closing_session();
+  ServeEntry(result);
+  if (closes) return parts_.owner.Finish();
+  if (!queue_.empty()) parts_.context.dispatcher.ResumeAfterSlice(parts_.connection);
+}
+
+void Pipeline::ServeEntry(const v1::ZooKeeperResult& result) {
+  int64_t revision = 0;
+  for (const v1::ZooKeeperResult::Response& response : result.response()) {
+    while (!lifetime_.ended() && queue_.front().kind != Kind::kWrite) {
+      ServeRead(kMutantReadSeesLaterWrite ? node_.store().revision() : revision);
+    }
+    revision = response.zxid();
+    if (!kMutantResponseBeforeEvent) parts_.context.dispatcher.AdvanceTo(revision);
+    if (lifetime_.ended()) return;
+    Respond({queue_.front().xid, revision, static_cast<Error>(response.error()), response.body()},
+            static_cast<Error>(response.cause()));
+  }
+  KEELSON_CHECK(proposed_ == 0, "each write of an entry has a response");
+}
+
+// REQUIRES: exactly the events up to `revision` were dispatched, so that a new watch misses none.
+void Pipeline::ServeRead(int64_t revision) {
+  const Request& request = queue_.front();
+  if (request.kind == Kind::kRefused)
+    return Respond({request.xid, revision, request.refusal}, request.refusal);
+  storage::ReadViewPtr view = node_.View();
+  const auto result = Read(request, {*view, revision, grant_->session, parts_.credentials.ids()},
+                           ReadPlace::kOnLoop);
+  if (!result.ok()) return Fail(result.status());
+  if (result->watch != 0) {
+    WatchTable& table = parts_.context.dispatcher.watches();
+    const absl::Status added = AddWatch(table, parts_.connection, result->path, result->watch);
+    if (!added.ok()) return Fail(added);
+  }
+  if (result->is_too_long) return ReadBesideLoop(std::move(view), revision);
+  Respond({request.xid, revision, result->error, result->body}, result->error);
+}
+
+void Pipeline::ReadBesideLoop(storage::ReadViewPtr view, int64_t revision) {
+  const auto request = std::make_shared<const Request>(TakeFront());
+  ++long_reads_;
+  RunBeside(
+      node_.runner(), Runner::Lane::kRead, lifetime_,
+      [request, view = std::move(view), revision, session = grant_->session,
+       ids = parts_.credentials.ids()] {
+        return Read(*request, {*view, revision, session, ids}, ReadPlace::kBesideLoop);
+      },
+      [this, request, revision,
+       slot = parts_.outbox.Reserve()](const absl::StatusOr<ReadResult>& result) {
+        if (!result.ok()) return Fail(result.status());
+        --long_reads_;
+        parts_.outbox.Fill(slot, {request->xid, revision, result->error, result->body});
+        Note(*request, result->error);
+      });
+}
+
+void Pipeline::ServeBarrier() {
+  const Request& request = queue_.front();
+  switch (request.opcode) {
+    case OpCode::kSync:
+      return ServeSync();
+    case OpCode::kAuth:
+    case OpCode::kSasl:
+      return ServeLogin();
+    case OpCode::kGetEphemerals:
+    case OpCode::kGetAllChildrenNumber:
+      return ServeRead(node_.store().revision());
+    case OpCode::kSetWatches:
+    case OpCode::kSetWatches2:
+      return ServeSetWatches();
+    case OpCode::kAddWatch:
+    case OpCode::kCheckWatches:
+    case OpCode::kRemoveWatches: {
+      const auto error =
+          ChangeWatch(request, parts_.context.dispatcher.watches(), parts_.connection);
+      if (!error.ok()) return Fail(error.status());
+      // The response to addWatch has a number as its body, which is 0.
+      const bool has_body = request.opcode == OpCode::kAddWatch && *error == Error::kOk;
+      return Respond(*error, std::string(has_body ? sizeof(int32_t) : 0, '\0'));
+    }
+    case OpCode::kReconfig:
+      return Respond(Error::kReconfigDisabled);
+    default:
+      Respond(request.opcode == OpCode::kClose ? Error::kOk : Error::kUnimplemented);
+      return parts_.owner.Finish();
+  }
+}
+
+void Pipeline::ServeSync() {
+  JuteReader in(queue_.front().body);
+  in.String();
+  if (!in.ok() || grant_->read_only)
+    return Respond(in.ok() ? Error::kReadOnly : Error::kUnreadable);
+  syncing_ = true;
+  const size_t path_bytes = queue_.front().body.size() - in.rest().size();
+  node_.WhenReadable(lifetime_.IfAlive([this, path_bytes](const absl::Status& status) {
+    if (!status.ok()) return Fail(status);
+    syncing_ = false;
+    Respond(Error::kOk, std::string_view(queue_.front().body).substr(0, path_bytes));
+  }));
+}
+
+void Pipeline::ServeLogin() {
+  const Request& request = queue_.front();
+  JuteReader in(request.body);
+  std::string body;
+  Error error = Error::kAuthFailed;
+  if (request.opcode == OpCode::kAuth) {
+    in.Int();
+    const std::string_view scheme = in.String();
+    const std::string_view secret = in.String();
+    if (in.ok() && parts_.credentials.Authenticate(scheme, secret)) error = Error::kOk;
+  } else if (const auto token = parts_.credentials.ContinueSasl(in.String(), node_.random())) {
+    JuteWriter(&body).String(*token);
+    error = Error::kOk;
+  } else {
+    JuteWriter(&body).Null();
+    if (parts_.context.options.require_sasl) error = Error::kSaslRequired;
+  }
+  Respond({request.xid, 0, error, body}, error);
+  if (error != Error::kOk) parts_.owner.Finish();
+}
+
+void Pipeline::ServeSetWatches() {
+  if (!restorer_) restorer_ = WatchRestorer::Parse(queue_.front());
+  if (!restorer_) return Respond(Error::kUnreadable);
+  const auto done =
+      restorer_->Step(*node_.View(), parts_.context.dispatcher.watches(), parts_.connection,
+                      [this](const Event& event) { parts_.outbox.Add(event); });
+  if (!done.ok()) return Fail(done.status());
+  if (!*done) return;
+  restorer_.reset();
+  Respond(Error::kOk);
+}
+
+void Pipeline::Respond(Error error, std::string_view body) {
+  Respond({queue_.front().xid, node_.store().revision(), error, body}, error);
+}
+
+void Pipeline::Respond(const Response& response, Error cause) {
+  parts_.outbox.Add(response);
+  Note(TakeFront(), cause);
+}
+
+Request Pipeline::TakeFront() {
+  Request request = std::move(queue_.front());
+  queue_.pop_front();
+  queued_bytes_ -= request.body.size();
+  --parts_.context.stats.outstanding;
+  if (proposed_ > 0) --proposed_;
+  return request;
+}
+
+void Pipeline::Note(const Request& request, Error cause) {
+  parts_.context.stats.AddResponse(node_.loop().Now() - request.received);
+  AuditRequest(parts_.context.options.audit, request, cause, parts_.peer, parts_.credentials.ids());
+  parts_.owner.OnResponse();
+}
+
+}  // namespace keelson::server::zookeeper

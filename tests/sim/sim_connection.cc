@@ -1,0 +1,57 @@
+#include "tests/sim/sim_connection.h"
+
+#include <utility>
+
+#include "tests/sim/sim_member.h"
+
+namespace keelson::sim {
+
+void SimConnection::InTurn(std::function<void()> task) {
+  const auto if_open = [weak = weak_from_this(), task = std::move(task)] {
+    if (!weak.expired()) task();
+  };
+  loop_.TurnAt(loop_.Now(), if_open, SimLoop::Source::kClients);
+}
+
+void SimConnection::Open(server::SessionFactory sessions) {
+  InTurn([this, sessions = std::move(sessions)] {
+    session_ = sessions(*this, "192.0.2.1:40000", nullptr);
+  });
+}
+
+void SimConnection::Send(std::string bytes) {
+  InTurn([this, bytes = std::move(bytes)] {
+    session_->Receive(bytes);
+    session_->Run();
+  });
+}
+
+void SimConnection::Close() {
+  InTurn([this] { is_closed_ = true; });
+}
+
+void SimConnection::Wake() {
+  is_awake_ = true;
+  if (is_flushing_) loop_.Post([] {});
+}
+
+bool SimConnection::Flush() {
+  if (session_ == nullptr) return true;
+  if (!is_closed_ && std::exchange(is_awake_, false)) {
+    is_flushing_ = true;
+    session_->Run();
+    OutputQueue out;
+    while (session_->wants_write()) session_->Produce(out, SIZE_MAX / 2);
+    is_flushing_ = false;
+    if (!out.empty()) {
+      loop_.world().After(SimMember::kOnTheWay,
+                          [tell = events_.on_bytes, bytes = out.ToString()] { tell(bytes); });
+    }
+  }
+  if (!is_closed_ && !session_->finished()) return true;
+  session_->Abort();
+  loop_.world().After(SimMember::kOnTheWay, events_.on_closed);
+  return false;
+}
+
+}  // namespace keelson::sim

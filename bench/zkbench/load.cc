@@ -99,11 +99,25 @@ int Load::Call(Slot& slot, const std::string& path) {
   }
   const std::string_view value = values_.NextStamped(slot.intended);
   const int size = static_cast<int>(value.size());
+  if (operation_ == Operation::kMulti) return CallMulti(slot, value);
   if (operation_ == Operation::kSet) {
     return zoo_aset(handle, path.c_str(), value.data(), size, -1, OnSet, &slot);
   }
   return zoo_acreate(handle, path.c_str(), value.data(), size, &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT,
                      OnCreated, &slot);
+}
+
+int Load::CallMulti(Slot& slot, std::string_view value) {
+  std::array<std::string, kMultiSize> paths;
+  std::array<zoo_op_t, kMultiSize> sets{};
+  for (size_t i = 0; i < kMultiSize; ++i) {
+    paths[i] = PathOf(keys_.Key(keys_.NextIndex()));
+    zoo_set_op_init(&sets[i], paths[i].c_str(), value.data(), static_cast<int>(value.size()), -1,
+                    nullptr);
+  }
+  return zoo_amulti(
+      slot.session->handle(), kMultiSize, sets.data(), slot.results.data(),
+      [](int code, const void* mine) { OnSet(code, nullptr, mine); }, &slot);
 }
 
 void Load::OnSet(int code, const Stat*, const void* slot) {

@@ -1,6 +1,7 @@
 // Reads and writes of single nodes, closed or open loop, counted as kvbench counts them.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -19,6 +20,7 @@ namespace keelson::zkbench {
 enum class Operation {
   kCreate,  // the nodes, one after the other
   kSet,
+  kMulti,     // sets of kMultiSize nodes
   kGet,       // what the server has
   kSyncedGet  // after a sync: as new as ZooKeeper can promise
 };
@@ -42,12 +44,15 @@ class Load : public kvbench::Actor {
   bool Done() const override { return done_; }
 
  private:
+  static constexpr size_t kMultiSize = 5;
+
   struct Slot {
     Load* load = nullptr;
     Session* session = nullptr;
     bool active = false;
     int64_t intended = 0;
     int64_t rests_until = 0;  // after an error
+    std::array<zoo_op_result_t, kMultiSize> results{};
   };
 
   static void OnSet(int code, const Stat*, const void* slot);
@@ -57,6 +62,7 @@ class Load : public kvbench::Actor {
   bool MayIssue(int64_t now) const;
   bool Issue(Slot& slot, int64_t intended);
   int Call(Slot& slot, const std::string& path);
+  int CallMulti(Slot& slot, std::string_view value);
   void Finish(Slot& slot, int code);
   kvbench::OpKind kind() const;
 

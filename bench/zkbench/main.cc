@@ -1,6 +1,6 @@
 // Load for ZooKeeper, with kvbench's flags and its report.
 //
-//   zkbench create|put|get|watch --endpoints HOST:PORT,... [--option value]...
+//   zkbench create|put|txn|get|watch --endpoints HOST:PORT,... [--option value]...
 //
 // `create` makes the nodes that the others use. `get` syncs first; with --serializable it doesn't.
 #include <cstdio>
@@ -99,7 +99,7 @@ int Main(std::vector<std::string> args) {
   const auto options = kvbench::ParseOptions(args);
   if (!options.ok() || options->command == kvbench::Command::kHelp) {
     std::fprintf(stderr, "zkbench: %s\n",
-                 options.ok() ? "create, put, get or watch, with kvbench's flags"
+                 options.ok() ? "create, put, txn, get or watch, with kvbench's flags"
                               : std::string(options.status().message()).c_str());
     return 2;
   }
@@ -107,6 +107,7 @@ int Main(std::vector<std::string> args) {
   if (create) MakeRoot(*options);
   const Operation operation = create                   ? Operation::kCreate
                               : options->name == "put" ? Operation::kSet
+                              : options->name == "txn" ? Operation::kMulti
                               : options->serializable  ? Operation::kGet
                                                        : Operation::kSyncedGet;
   const kvbench::RunResult result =

@@ -14,9 +14,11 @@ import sys
 import threading
 
 import programs
+import protocol_programs
 from members import PASSWORD, Members
 
 VERBS = ("kill", "stop", "start", "start-next", "join", "await-end")
+PROGRAMS = programs.PROGRAMS + protocol_programs.PROGRAMS
 
 
 class Results:
@@ -62,6 +64,7 @@ def run_program(program, command, members, results, errors_path, options):
     environment = {**program.environment(), "SERVER": members.server,
                    "TLS_FILES": options.certificates or "",
                    "AUTH_USER": program.user if options.auth else "", "AUTH_PASSWORD": PASSWORD,
+                   "ZOOKEEPER": ",".join(members.zookeeper),
                    "SPARE_ENDPOINT": members.spare.endpoint,
                    "SPARE_PEER_URL": members.peer_url(members.spare)}
     for name in ("REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"):  # they go before what a program asks for
@@ -109,6 +112,8 @@ def run_one(program, options, results):
     os.makedirs(logs, exist_ok=True)
     members = Members(options.server, options.bin, options.certificates)
     try:
+        if program.member_flags is not None:
+            members.add_protocols(program.member_flags)
         members.start()
         if options.auth:
             members.switch_auth_on()
@@ -142,7 +147,7 @@ def main():
                         help="with authentication on, by a user and a password")
     parser.add_argument("--bin", default=os.path.join(programs.ROOT, "build/release/bin"))
     parser.add_argument("--build", default=os.path.join(programs.ROOT, "build/clients"))
-    names = [each.name for each in programs.PROGRAMS]
+    names = [each.name for each in PROGRAMS]
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(names))
     options = parser.parse_args()
     options.build = os.path.abspath(options.build)
@@ -151,7 +156,7 @@ def main():
         parser.error(f"no program {', '.join(sorted(unknown))}; there are {', '.join(names)}")
     options.certificates = certificates_in(options.build) if options.tls else None
     results = Results()
-    for kind in programs.PROGRAMS:
+    for kind in PROGRAMS:
         credentials = options.tls or options.auth
         if kind.name in options.names or not (options.names or kind.only_by_name or
                                               (credentials and not kind.with_credentials)):

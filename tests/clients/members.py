@@ -39,6 +39,12 @@ class Members:
         self.server = self.cluster.server
         self.next = os.path.join(self.cluster.bin, "kvd_next")
         self.by_name = {}
+        self.zookeeper = []  # the addresses of that port, where it is on
+
+    def add_protocols(self, flags):
+        for member, port in zip(self.cluster.members, deploy.free_ports(random.sample(PORTS, 3))):
+            self.zookeeper.append(f"127.0.0.1:{port}")
+            member.flags = ["--enable-v2", f"--listen-zookeeper-urls=tcp://127.0.0.1:{port}", *flags]
 
     def start(self):
         self.cluster.start()

@@ -78,6 +78,9 @@ class Program:
     # How many seconds all of its scenarios may take.
     limit = 240
 
+    # With these flags, the members also serve ZooKeeper's protocol and the v2 API.
+    member_flags = None
+
     # The folder of its source, where that is not its name.
     folder = None
 

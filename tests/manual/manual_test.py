@@ -68,7 +68,7 @@ class Programs:
             if not found:
                 return "no such command"
             known += found
-        for flag in re.findall(r"(?<=\s)--[a-z][a-z-]*", line.split(" -- ")[0]):
+        for flag in re.findall(r"(?<=\s)--[a-z][a-z0-9-]*", line.split(" -- ")[0]):
             if not re.search(rf"{flag}\b", known):
                 return f"no flag {flag}"
         return ""

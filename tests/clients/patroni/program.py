@@ -18,6 +18,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import ask, expect, free_ports, run_scenarios, until, user
 
 ENDPOINTS = sys.argv[1].split(",")
+STORE = os.environ.get("PATRONI_TEST_STORE", "etcd3")
+HOSTS = os.environ["ZOOKEEPER"].split(",") if STORE == "zookeeper" else ENDPOINTS
 PATRONI = os.path.join(os.path.dirname(sys.executable), "patroni")
 TTL = 20
 
@@ -54,7 +56,7 @@ class Postgres:
         return {
             "scope": "keelson", "name": self.name,
             "restapi": {"listen": f"127.0.0.1:{self.rest_port}"},
-            "etcd3": {"hosts": ENDPOINTS, **tls_settings(), **user_settings()},
+            STORE: {"hosts": HOSTS, **tls_settings(), **user_settings()},
             "bootstrap": {
                 "dcs": {"ttl": TTL, "loop_wait": 2, "retry_timeout": 5, "synchronous_mode": True,
                         "postgresql": {"use_pg_rewind": True,

@@ -131,10 +131,17 @@ bool Node::Impl::OutOfService() const {
          machine->facts().IsOutOfService(identity.member.value());
 }
 
+// A store that has been replaced is right, and the end of its alarm may need a peer that lags.
+bool Node::Impl::MaySendState() const {
+  return !OutOfService() || repair->phase() == StoreRepair::Phase::kClearing;
+}
+
 void Node::Impl::LeaveServiceIfCorrupt() {
+  if (std::exchange(sends_state_, MaySendState()) && !sends_state_) {
+    for (const raft::PeerStatus& peer : core->View().peers) snapshot_sender->OnClosed(peer.id);
+    snapshot_sender->DropKept();
+  }
   if (std::exchange(left_service_, OutOfService()) || !left_service_) return;
-  for (const raft::PeerStatus& peer : core->View().peers) snapshot_sender->OnClosed(peer.id);
-  snapshot_sender->DropKept();
   repair_sender->EndReign();
   repair_sender->DropKept();
   watches->EndAll(errors::Corrupt());

@@ -66,6 +66,7 @@ class Node::Impl {
 
   // node_check.cc: damaged and differing states.
   bool OutOfService() const;
+  bool MaySendState() const;
   // Committed entries do not reach the store, or it has not caught up with them again.
   bool Detached() const { return feed_ != Feed::kLive; }
 
@@ -282,6 +283,7 @@ class Node::Impl {
   bool lease_promotion_due_ = false;
   bool peers_wait_ = false;    // more than commit notices was said to them since the last flush
   bool left_service_ = false;  // its clients were told
+  bool sends_state_ = true;
   bool verifying_ = false;     // files are being read
   uint64_t verify_next_ = 0;
   Instant verify_due_;

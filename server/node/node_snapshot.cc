@@ -130,7 +130,7 @@ void Node::Impl::MakeCheckpoint(CheckpointDone done) {
 }
 
 void Node::Impl::StartCheckpoint() {
-  if (OutOfService()) {
+  if (!MaySendState()) {
     for (const CheckpointDone& done : std::exchange(checkpoint_wanted_, {}))
       done(errors::Corrupt());
     return;

@@ -93,7 +93,7 @@ void Node::Impl::TakeReady(raft::Ready ready) {
   }
   for (const raft::SnapshotNeed& need : ready.need_snapshot) {
     // A wrong state stays where it is.
-    if (OutOfService()) {
+    if (!MaySendState()) {
       core->SnapshotSent(need.peer, false);
     } else {
       snapshot_sender->Send(need.peer, need.at_least);

@@ -100,6 +100,19 @@ TEST_F(StoreRepairTest, AFollowerWithDamagedTablesReturnsAndKeepsTheEvidence) {
   EXPECT_TRUE(cluster_->member(ill_).disk().Exists(dir + "/store/cause").value());
 }
 
+TEST_F(StoreRepairTest, AReplacedStoreIsSentToThePeerThatMustCommitTheEndOfItsAlarm) {
+  Start(3);
+  const size_t behind = (leader_ + 2) % 3;
+  cluster_->member(behind).Crash();
+  for (int i = 0; i < 60; ++i) ASSERT_TRUE(cluster_->Put(leader_, "more", value_).ok());
+  Flip(ill_, ".sst");
+  ASSERT_TRUE(cluster_->RunUntil(
+      [&] { return !cluster_->LogLines(ill_, "replaced the damaged store").empty(); }));
+  cluster_->member(leader_).Crash();
+  ASSERT_EQ(cluster_->member(behind).Start(), absl::OkStatus());
+  ExpectRepair(ill_);
+}
+
 TEST_F(StoreRepairTest, AReadThatMeetsDamageBeginsTheRepair) {
   Start(3, /*drop_log=*/true, WithoutChecks());
   Flip(ill_, ".sst");

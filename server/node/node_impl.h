@@ -284,7 +284,7 @@ class Node::Impl {
   bool peers_wait_ = false;    // more than commit notices was said to them since the last flush
   bool left_service_ = false;  // its clients were told
   bool sends_state_ = true;
-  bool verifying_ = false;     // files are being read
+  bool verifying_ = false;  // files are being read
   uint64_t verify_next_ = 0;
   Instant verify_due_;
   // The configurations in force and committed that the network was told.

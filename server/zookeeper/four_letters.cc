@@ -99,10 +99,12 @@ std::string WatchesText(const WatchTable& table) {
                       " paths\nTotal watches:", table.watches(), "\n");
 }
 
-// No session can be opened while other keys are in the place of the tree.
-bool HasRoomForTree(const storage::ReadView& view) {
-  return view.Get(zookeeper_keys::kRootStat).value_or(nullptr) != nullptr ||
-         view.Count(storage::KeyRange::Prefix(zookeeper_keys::kRoot)).value_or(1) == 0;
+// No session can be opened while a member is too old, or while other keys have the tree's prefix.
+bool CanHaveTree(Node& node) {
+  const storage::ReadViewPtr view = node.View();
+  return view->Get(zookeeper_keys::kRootStat).value_or(nullptr) != nullptr ||
+         (node.facts().version() >= kProtocolsVersion &&
+          view->Count(storage::KeyRange::Prefix(zookeeper_keys::kRoot)).value_or(1) == 0);
 }
 
 }  // namespace
@@ -117,7 +119,7 @@ std::string RunFourLetterWord(std::string_view word, Context& context) {
   if (word == "envi")
     return absl::StrCat("Environment:\nzookeeper.version=", VersionOf(context), "\n");
   const bool serves = context.can_serve() && (context.read_only || context.node.HasLeader()) &&
-                      HasRoomForTree(*context.node.View());
+                      CanHaveTree(context.node);
   if (word == "isro") return !serves ? "null" : context.read_only ? "ro" : "rw";
   if (word != "srvr" && word != "stat" && word != "mntr" && word != "conf" && word != "wchs") {
     return absl::StrCat(ToAbsl(word), " is not executed because it is not in the whitelist.\n");

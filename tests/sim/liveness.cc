@@ -38,6 +38,11 @@ class CoreAlone {
     begin_ = world.now();
     Ask();
     world.RunUntil(begin_ + kTimeToServe, [this] { return written_ && Unread().empty(); });
+    // A member that repairs its store loses a write's timeout for each snapshot that hides the end
+    // of its alarm.
+    if (written_ && Unread() == std::vector{cluster_.damaged_member}) {
+      world.RunUntil(begin_ + 2 * kTimeToServe, [this] { return Unread().empty(); });
+    }
     over_ = true;
     if (!written_ || !Unread().empty()) Report();
     const auto took = std::chrono::duration_cast<milliseconds>(world.now() - begin_).count();

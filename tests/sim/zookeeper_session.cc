@@ -12,13 +12,16 @@ ZooKeeperClient::ZooKeeperClient(SimCluster& cluster, int number)
     : cluster_(cluster),
       path_(absl::StrCat("/c", number)),
       writes_(number < kClients),
-      timeout_(std::chrono::seconds(writes_ ? 4 : 10)) {}
+      timeout_(std::chrono::seconds(writes_ ? 2 : 6)) {}
 
 void ZooKeeperClient::Start() { Tick(); }
 
+// Under faults, few leaders last for a session's timeout, so the client goes on after they end.
 void ZooKeeperClient::Stop() {
-  stopped_ = true;
-  Disconnect();
+  cluster_.world().After(std::chrono::seconds(6), [this] {
+    stopped_ = true;
+    Disconnect();
+  });
 }
 
 void ZooKeeperClient::Violated(const std::string& what) const {
@@ -41,9 +44,9 @@ void ZooKeeperClient::Tick() {
   for (uint64_t i = 1 + dice.Below(5); i > 0 && is_connected_ && pending_.size() < 20; --i)
     AskSomething();
   // Sometimes it stands still, so that its session expires.
-  const bool stalls = dice.OneIn(300);
+  const bool stalls = is_connected_ && dice.OneIn(25);
   if (stalls) Disconnect();
-  const Duration longest = stalls ? 2 * timeout_ : std::chrono::milliseconds(300);
+  const Duration longest = stalls ? 3 * timeout_ : std::chrono::milliseconds(300);
   cluster_.world().After(dice.Between(Duration(1), longest), [this] { Tick(); });
 }
 

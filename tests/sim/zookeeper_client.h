@@ -38,6 +38,7 @@ class ZooKeeperClient {
   void Tick();
   void Connect();
   void Disconnect();
+  void CutOffMember();
   void Ask(OpCode opcode, const std::string& body, Handler handler);
   void OnBytes(const std::string& bytes);
   void OnGreeting(JuteReader& in);
@@ -68,6 +69,7 @@ class ZooKeeperClient {
   int values_ = 0;
 
   uint64_t connection_number_ = 0;
+  SimMember* member_ = nullptr;
   std::weak_ptr<SimConnection> connection_;
   bool is_connecting_ = false;
   bool is_connected_ = false;

@@ -125,6 +125,13 @@ void ZooKeeperClient::CheckNoEventIsDue(int64_t zxid) const {
 }
 
 void ZooKeeperClient::CheckAtEnd() const {
+  const std::string root(zookeeper_keys::kRootStat);
+  const auto records = cluster_.truth().RangeAt(root, root + "\xff", cluster_.truth().newest());
+  v1::Znode node;
+  if (!records.empty() && node.ParseFromString(records[0].value) &&
+      node.children() != std::ssize(records) - 1) {
+    Violated("leaves a root that miscounts its children");
+  }
   int64_t last = 0;
   for (int number = 1; number <= values_; ++number) {
     const int64_t revision = cluster_.truth().RevisionOf(absl::StrCat(path_, "=", number));

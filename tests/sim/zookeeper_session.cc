@@ -1,3 +1,4 @@
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,20 +9,35 @@ namespace keelson::sim {
 
 using server::zookeeper::JuteWriter;
 
+constexpr std::array kTimeouts = {2, 2, 12, 1, 12};  // seconds, by client
+
 ZooKeeperClient::ZooKeeperClient(SimCluster& cluster, int number)
     : cluster_(cluster),
       path_(absl::StrCat("/c", number)),
       writes_(number < kClients),
-      timeout_(std::chrono::seconds(writes_ ? 2 : 6)) {}
+      timeout_(std::chrono::seconds(kTimeouts.at(static_cast<size_t>(number)))) {}
 
 void ZooKeeperClient::Start() { Tick(); }
 
 // Under faults, few leaders last for a session's timeout, so the client goes on after they end.
 void ZooKeeperClient::Stop() {
-  cluster_.world().After(std::chrono::seconds(6), [this] {
+  if (!writes_ && cluster_.dice().OneIn(2))
+    cluster_.world().After(std::chrono::milliseconds(2500), [this] { CutOffMember(); });
+  cluster_.world().After(std::chrono::seconds(7), [this] {
     stopped_ = true;
     Disconnect();
   });
+}
+
+// That outlasts a short session, or lets the member fall behind the log, but closes no connection.
+void ZooKeeperClient::CutOffMember() {
+  if (!is_connected_) return;
+  for (const auto& other : cluster_.members()) {
+    if (other.get() == member_) continue;
+    cluster_.network().Cut(member_->id(), other->id());
+    cluster_.network().Cut(other->id(), member_->id());
+  }
+  cluster_.world().After(std::chrono::milliseconds(2700), [this] { cluster_.network().Heal(); });
 }
 
 void ZooKeeperClient::Violated(const std::string& what) const {
@@ -44,9 +60,10 @@ void ZooKeeperClient::Tick() {
   for (uint64_t i = 1 + dice.Below(5); i > 0 && is_connected_ && pending_.size() < 20; --i)
     AskSomething();
   // Sometimes it stands still, so that its session expires.
-  const bool stalls = is_connected_ && dice.OneIn(25);
+  const bool stalls =
+      is_connected_ && writes_ && timeout_ < std::chrono::seconds(6) && dice.OneIn(25);
   if (stalls) Disconnect();
-  const Duration longest = stalls ? 3 * timeout_ : std::chrono::milliseconds(300);
+  const Duration longest = stalls ? std::chrono::seconds(6) : std::chrono::milliseconds(300);
   cluster_.world().After(dice.Between(Duration(1), longest), [this] { Tick(); });
 }
 
@@ -58,7 +75,8 @@ void ZooKeeperClient::Connect() {
   const auto on_closed = [this, number] {
     if (number == connection_number_) Disconnect();
   };
-  const auto connection = cluster_.AnyMember().ConnectToZooKeeperPort({on_bytes, on_closed});
+  member_ = &cluster_.AnyMember();
+  const auto connection = member_->ConnectToZooKeeperPort({on_bytes, on_closed});
   if (connection == nullptr) return;
   connection_ = connection;
   is_connecting_ = true;

@@ -33,8 +33,16 @@ if(KEELSON_WITH_GRPC)
     DEPS kvctl_store)
   keelson_library(kvctl_setup SRCS setup/commands.cc setup/session.cc DEPS kvctl_store keelson_setup)
   add_subdirectory(apps)
+  keelson_library(kvctl_services
+    SRCS services/ambassador.cc services/ambassador_command.cc services/live_sources.cc services/network_commands.cc
+      services/register_commands.cc services/service_commands.cc services/template_command.cc
+    DEPS kvctl_apps)
+  keelson_library(kvctl_generators
+    SRCS convert/conversion.cc convert/convert_command.cc convert/crane.cc convert/docker_run.cc convert/fleet.cc convert/unit_file.cc
+      tune/databases.cc tune/store.cc tune/tune_command.cc
+    DEPS kvctl_apps)
   keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc habits.cc help.cc invoke.cc run.cc
-    DEPS kvctl_apps kvctl_store)
+    DEPS kvctl_generators kvctl_services kvctl_apps kvctl_store)
 
   add_executable(kvctl main.cc)
   target_link_libraries(kvctl PRIVATE kvctl_lib)

@@ -5,6 +5,7 @@
 #include "kvctl/apps/commands.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/run.h"
+#include "kvctl/services/commands.h"
 #include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
@@ -31,22 +32,28 @@ Command VersionCommand() {
 const std::vector<Command>& AllCommands() {
   static const auto* commands = [] {
     auto* all = new std::vector<Command>;
-    for (const auto family :
-         {KvCommands,        TreeCommands,         DiffCommands,     HistoryCommands,
-          RevertCommands,    TxnCommands,          WatchCommands,    LeaseCommands,
-          ZooKeeperCommands, ClaimCommands,        MemberCommands,   EndpointCommands,
-          TopCommands,       DoctorCommands,       CheckCommands,    AlarmCommands,
-          SnapshotCommands,  BackupCommands,       TransferCommands, PlanCommands,
-          UpCommands,        DownCommands,         ImageCommands,    ConfigCommands,
-          ChangeCommands,    RolloutCommands,      PsCommands,       RebalanceCommands,
-          WhyCommands,       EventsCommands,       LogsCommands,     ExecCommands,
-          RunCommands,       CopyCommands,         StatsCommands,    ComposeCommands,
-          JobsCommands,      IngressCommands,      CertCommands,     WebhookCommands,
-          VolumeCommands,    VolumeBackupCommands, MoveCommands,     MirroredVolumeCommands,
-          TargetCommands,    ClusterCommands,      SetupCommands,    NodeCommands,
-          TunnelCommands,    MirrorCommands,       IdentityCommands, AuthCommands,
-          UserCommands,      RoleCommands,         AppRoleCommands,  ProfileCommands,
-          CompletionCommands}) {
+    for (const auto family : {KvCommands,           TreeCommands,     DiffCommands,
+                              HistoryCommands,      RevertCommands,   TxnCommands,
+                              WatchCommands,        LeaseCommands,    ZooKeeperCommands,
+                              ClaimCommands,        MemberCommands,   EndpointCommands,
+                              TopCommands,          DoctorCommands,   CheckCommands,
+                              AlarmCommands,        SnapshotCommands, BackupCommands,
+                              TransferCommands,     PlanCommands,     UpCommands,
+                              DownCommands,         ImageCommands,    ConfigCommands,
+                              ChangeCommands,       RolloutCommands,  PsCommands,
+                              RebalanceCommands,    WhyCommands,      EventsCommands,
+                              LogsCommands,         ExecCommands,     RunCommands,
+                              CopyCommands,         StatsCommands,    ComposeCommands,
+                              JobsCommands,         IngressCommands,  CertCommands,
+                              WebhookCommands,      ServiceCommands,  RegisterCommands,
+                              AmbassadorCommands,   NetworkCommands,  TemplateCommands,
+                              ConvertCommands,      TuneCommands,     VolumeCommands,
+                              VolumeBackupCommands, MoveCommands,     MirroredVolumeCommands,
+                              TargetCommands,       ClusterCommands,  SetupCommands,
+                              NodeCommands,         TunnelCommands,   MirrorCommands,
+                              IdentityCommands,     AuthCommands,     UserCommands,
+                              RoleCommands,         AppRoleCommands,  ProfileCommands,
+                              CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),
                   std::make_move_iterator(part.end()));

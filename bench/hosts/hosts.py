@@ -6,7 +6,7 @@
     bench/hosts/hosts.py --part place           50,000 containers of 500 applications, placed and started
     bench/hosts/hosts.py --part commit --rate 20    the same on hosts that do nothing: scheduler and store alone
     bench/hosts/hosts.py --part lose            a third of the hosts dies, then the scheduler
-    bench/hosts/hosts.py --part follow --hosts 500 --rate 20    hosts that follow all containers, as agents do
+    bench/hosts/hosts.py --part follow --hosts 500 --rate 20    whole agents on fake engines: the cost of one change
 
 Each agent has a connection of its own, a lease that it keeps alive, its keys, and a watch on its own allocations.
 Members and agents share this machine's cores.
@@ -130,22 +130,46 @@ def lose(store: Store, options: argparse.Namespace) -> dict[str, float]:
                 "placed_more_than_once": done["placed"] - placed - lost}
 
 
+def settle(agents: Played) -> dict[str, float]:
+    """Waits until no agent has seen a change for a second."""
+    wakes = -1.0
+    while wakes != (now := agents.figures())["wakes"]:
+        wakes = now["wakes"]
+        time.sleep(1)
+    return now
+
+
 def follow(store: Store, options: argparse.Namespace) -> dict[str, float]:
-    """What one change of a container costs if so many hosts follow all containers."""
-    count = int(options.rate * options.seconds)
-    with Played(options.tool, "followers", store.endpoints, options.hosts) as followers:
-        followers.wait(lambda now: now["complete"] == options.hosts, 120)
-        before = store.cpu_seconds(), followers.cpu_seconds()
-        began = time.monotonic()
-        with Played(options.tool, "changes", store.endpoints, count, options.rate) as changes:
-            done = changes.wait(lambda now: now["stored"] == count, options.patience)
-            followers.wait(lambda now: now["revision"] >= done["revision"], options.patience)
-        took = time.monotonic() - began
-        events = count * options.hosts
-        return {"followers": options.hosts, "changes_per_s": count / took,
-                "events_per_s": events / took,
-                "members_cpu_us_per_event": 1e6 * (store.cpu_seconds() - before[0]) / events,
-                "follower_cpu_us_per_event": 1e6 * (followers.cpu_seconds() - before[1]) / events}
+    """What the change of one container costs. Each host has ten containers, and so has each application."""
+    index, count = int(not options.no_index), int(options.rate * options.seconds)
+    with Played(options.tool, "real", store.endpoints, 1, 1, index) as manager, \
+            Played(options.tool, "real", store.endpoints, 2, options.hosts - 1, index) as agents:
+        manager.figures("join 1")
+        while agents.figures()["agents"] < options.hosts - 1:
+            print(agents.figures("join 20")["agents"], "agents", end="\r", file=sys.stderr)
+            agents.wait(lambda now: now["joined"] == now["agents"], options.patience)
+        settle(agents)
+        with Played(options.tool, "people", store.endpoints, options.hosts, 10, max(10_000 // options.hosts, 1)) as people:
+            people.wait(lambda now: now["apps_ready"] == options.hosts, options.patience)
+        first = settle(agents)
+
+        def cpu_during(command: str) -> list[float]:
+            before, began = [one.cpu_seconds() for one in (store, manager)], time.monotonic()
+            for step in range(count):
+                agents.figures(command)
+                time.sleep(max(began + (step + 1) / options.rate - time.monotonic(), 0))
+            return [one.cpu_seconds() - start for one, start in zip((store, manager), before, strict=True)]
+
+        quiet, busy = cpu_during(""), cpu_during("change 1")
+        last = settle(agents)
+        wakes = last["wakes"] - first["wakes"]
+        return {"hosts": options.hosts, "containers": manager.figures()["followed"],
+                "containers_that_an_agent_follows": first["followed"] / first["agents"],
+                "agents_woken_per_change": wakes / count,
+                "network_state_us_per_wake": (last["deriving_us"] - first["deriving_us"]) / wakes,
+                "members_cpu_us_per_change": 1e6 * (busy[0] - quiet[0]) / count,
+                "manager_cpu_us_per_change": 1e6 * (busy[1] - quiet[1]) / count,
+                "mb_per_agent": procstat.memory(agents.pid)["rss"] / 2**20 / options.hosts}
 
 
 PARTS = {"idle": idle, "place": place, "commit": commit, "lose": lose, "follow": follow}
@@ -164,6 +188,7 @@ def main() -> None:
                         help="applications brought a second, 0: all at once; follow: changes")
     parser.add_argument("--start-ms", type=int, default=1000, help="how long a container starts")
     parser.add_argument("--patience", type=float, default=120, help="seconds until all runs")
+    parser.add_argument("--no-index", action="store_true", help="follow: every agent follows all containers")
     parser.add_argument("--json", action="store_true", help="for programs")
     parser.add_argument("--data", default=os.path.join(ROOT, "build"), metavar="DIR",
                         help="where the members write; /dev/shm leaves the disk's own pauses out")

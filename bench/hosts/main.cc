@@ -4,8 +4,7 @@
 //   hosts_bench silent ENDPOINTS COUNT                       hosts that do nothing
 //   hosts_bench candidate ENDPOINTS NUMBER                   may place the containers of all hosts
 //   hosts_bench people ENDPOINTS APPS REPLICAS PER-SECOND    bring applications
-//   hosts_bench followers ENDPOINTS COUNT                    follow all hosts, as every agent does
-//   hosts_bench changes ENDPOINTS COUNT PER-SECOND           of containers' states
+//   hosts_bench real ENDPOINTS FIRST COUNT INDEX             whole agents; see real_agents.h
 //
 // Each line on standard input is answered with a line of JSON. The process ends with the input.
 #include <cstdio>
@@ -20,8 +19,8 @@
 #include "absl/synchronization/mutex.h"
 #include "bench/hosts/candidate.h"
 #include "bench/hosts/fleet.h"
-#include "bench/hosts/followers.h"
 #include "bench/hosts/people.h"
+#include "bench/hosts/real_agents.h"
 #include "bench/hosts/silent_hosts.h"
 
 namespace keelson::bench {
@@ -70,13 +69,11 @@ int Run(const std::vector<std::string>& words) {
                    .per_second = numbers[2]});
     return Answer([&people] { return people.Figures(); });
   }
-  if (words[0] == "followers" && numbers.size() == 1) {
-    Followers followers(endpoints, numbers[0]);
-    return Answer([&followers] { return followers.Figures(); });
-  }
-  if (words[0] == "changes" && numbers.size() == 2) {
-    Changes changes(endpoints, numbers[0], numbers[1]);
-    return Answer([&changes] { return changes.Figures(); });
+  if (words[0] == "real" && numbers.size() == 3) {
+    RealAgents agents({endpoints, numbers[0], numbers[1], numbers[2] != 0});
+    for (std::string line; std::getline(std::cin, line);)
+      std::cout << agents.Command(line) << std::endl;
+    std::_Exit(EXIT_SUCCESS);
   }
   return kUsage;
 }

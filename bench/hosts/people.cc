@@ -19,18 +19,18 @@ constexpr char kServices[] =
         "pinned": "registry.example/shop/web@sha256:%s",
         "environment": {"DATABASE": "postgres://db/shop", "LOG_LEVEL": "info", "WORKERS": "4"},
         "command": ["/bin/web", "--port", "8080"],
-        "networks": {"default": {}},
+        "networks": {"%s_default": {}},
         "deploy": {"replicas": %d, "update_config": {"parallelism": 10},
                    "resources": {"reservations": {"cpus": 1, "memory": 2147483648}}}}})";
 
 model::ApplicationSpec ApplicationOf(const std::string& app, size_t replicas) {
   JsonValue application = JsonValue::Object();
   application.Set("services",
-                  *ParseJson(absl::StrFormat(kServices, std::string(64, 'a'), replicas)));
+                  *ParseJson(absl::StrFormat(kServices, std::string(64, 'a'), app, replicas)));
   JsonValue network = JsonValue::Object();
   network.Set("name", JsonValue::Text(app + "_default"));
   JsonValue networks = JsonValue::Object();
-  networks.Set("default", std::move(network));
+  networks.Set(app + "_default", std::move(network));
   application.Set("networks", std::move(networks));
   return model::ReadApplicationSpec(std::move(application)).value();
 }

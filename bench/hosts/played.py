@@ -55,9 +55,9 @@ class Played:
         self.process.kill()
         self.process.wait()
 
-    def figures(self) -> dict[str, float]:
+    def figures(self, command: str = "") -> dict[str, float]:
         assert self.process.stdin is not None and self.process.stdout is not None
-        self.process.stdin.write("\n")
+        self.process.stdin.write(command + "\n")
         self.process.stdin.flush()
         line = self.process.stdout.readline()
         if not line:

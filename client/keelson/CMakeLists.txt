@@ -54,6 +54,7 @@ keelson_library(keelson_client_core
     recipes/lease_session.cc
     recipes/lock.cc
     recipes/queue.cc
+    recipes/registration.cc
     recipes/rw_lock.cc
   DEPS keelson_base keelson_proto OpenSSL::Crypto absl::status absl::statusor absl::strings absl::str_format
        absl::time)

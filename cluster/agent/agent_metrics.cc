@@ -64,7 +64,8 @@ std::string AnswerHttp(std::string_view head, const std::function<AgentMetrics()
   if (head.substr(0, method_end) != "GET") return answer("405 Method Not Allowed", "only GET\n");
   const std::string_view target = head.substr(method_end + 1, path_end - method_end - 1);
   if (target.substr(0, target.find('?')) != "/metrics") {
-    return answer("404 Not Found", "there is only /metrics\n");
+    return answer("404 Not Found",
+                  "the paths are /metrics, /services[/NAME] and /targets[/NAME]\n");
   }
   return answer("200 OK", ToText(metrics()));
 }

@@ -116,6 +116,11 @@ void Containers::Release(const Id& id) {
   Reconcile(id);
 }
 
+void Containers::SetWarning(const Id& id, const std::optional<std::string>& warning) {
+  if (!tasks_.tasks().contains(id)) return;
+  if (std::exchange(tasks_.FindOrAdd(id).observed.warning, warning) != warning) tasks_.Report(id);
+}
+
 void Containers::SetUsage(const std::map<Id, Usage>& usage) {
   for (const auto& [id, measured] : usage) {
     Task* const task = tasks_.Find(id);

@@ -83,6 +83,15 @@ class Containers {
   // Tasks that `usage` lacks keep their usage.
   void SetUsage(const std::map<Id, Usage>& usage);
 
+  // Adds a problem that does not stop the container to its status, or removes it.
+  void SetWarning(const Id& id, const std::optional<std::string>& warning);
+
+  // For containers that Keelson did not start. REQUIRES: SetSubnet has been called.
+  absl::StatusOr<std::string> ReserveAddress() {
+    return addresses().Reserve(tasks_.subnet(), tasks_.UsedAddresses());
+  }
+  AddressPool& addresses() { return start_.addresses(); }
+
   std::optional<engine::Container> Find(const Id& id) const;
   bool engine_is_up() const { return engine_ == Engine::kUp; }
   // The last request without a response, or OK if a resync has succeeded since.

@@ -29,6 +29,10 @@ bool Restarts(const Container& container, const Observed& observed) {
   return container.policy == "always" || container.policy == "unless-stopped";
 }
 
+bool IsCreateOnly(const std::optional<model::Allocation>& desired) {
+  return desired && desired->spec->create_only;
+}
+
 bool IsGoneOrGoing(const std::optional<Container>& container) {
   return !container || container->run == Container::Run::kRemoving ||
          container->run == Container::Run::kDead;
@@ -170,7 +174,8 @@ void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& 
   } else if (std::exchange(observed.may_have_run, false) && !observed.final_exit_code) {
     observed.final_exit_code = observed.last_exit_code.value_or(kUnknownExitCode);
   }
-  observed.final_exit_code = FinalExitCodeOf(observed);
+  // Other services need such a container, so it is created again if it is pruned.
+  observed.final_exit_code = IsCreateOnly(desired) ? std::nullopt : FinalExitCodeOf(observed);
 }
 
 Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {
@@ -186,7 +191,7 @@ Action Decide(const std::optional<model::Allocation>& desired, const Observed& o
   if (desired->stopped) return container.is_active() ? Action::kStop : Action::kNone;
   switch (container.run) {
     case Container::Run::kCreated:
-      return Action::kStart;
+      return IsCreateOnly(desired) ? Action::kNone : Action::kStart;
     case Container::Run::kExited:
       return Restarts(container, observed) && !observed.awaits_restart ? Action::kStart
                                                                        : Action::kNone;
@@ -235,6 +240,12 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.phase = desired && desired->stopped ? Phase::kStopped : Phase::kPreparing;
     status.message = observed.activity.value_or("");
   }
+  if (IsCreateOnly(desired) && container && container->run == Container::Run::kCreated &&
+      !desired->stopped) {
+    status.phase = Phase::kComplete;
+    status.message = "created, and never started";
+  }
+  status.warning = observed.warning;
   if (observed.held && status.message.empty()) status.message = "a backup is in progress";
   if (!desired && observed.removed_as_failed) status.health = Health::kFailing;
   if (container && observed.ended_unseen) DescribeEndedUnseen(status);

@@ -52,6 +52,7 @@ struct Observed {
   int failures = 0;                          // consecutive failed actions
   std::optional<std::string> activity = {};  // the step in progress, for users
   Usage usage = {};
+  std::optional<std::string> warning = {};
 };
 
 // The final exit code of a container that was removed before the agent saw its exit.

@@ -20,7 +20,8 @@ Host::Host(const Parts& parts, Options options, Events events)
       subnet_claim_(
           parts.client, cache_.view(),
           {options_.name, desired_.local().subnet, [this](int64_t number) { OnSubnet(number); },
-           events_.log, [this] { return report_.info().occupied_subnets; }}),
+           events_.log, [this] { return report_.info().occupied_subnets; },
+           SubnetsIn(options_.range)}),
       files_(parts.client, parts.workers, parts.disk,
              {options_.data_directory, options_.run_directory + "/secrets"}),
       ledger_({loop_, parts.workers, parts.disk, cache_.view(), report_},
@@ -81,7 +82,8 @@ Containers::Events Host::ContainerEvents() {
       .guard = [this](const auto& id,
                       const auto& container) { return locks_.Guard(id, container); },
       .deliver_content = events_.deliver_content,
-      .ensure_overlay_network = [this] { return engine_.EnsureOverlayNetwork(); }};
+      .ensure_overlay_network = [this] { return engine_.EnsureOverlayNetwork(); },
+      .render_templates = events_.render_templates};
   return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
           .drain = events_.drain,
           .start = start,
@@ -104,6 +106,7 @@ void Host::Start() {
   }
   locks_.Start();
   logs_.Start();
+  if (!options_.is_manager && !options_.serves_registry) cache_.AllowNarrowView();
   cache_.Start();
   heartbeat_.Start();
   engine_.Start();

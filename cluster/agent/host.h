@@ -49,12 +49,14 @@ class Host {
     bool is_manager = false;  // it may become the scheduler leader
     size_t max_batch = SchedulerLeader::kMaxBatch;
     int64_t vxlan_port = net::kDefaultVxlanPort;
+    bool serves_registry = false;  // it needs the tasks of all networks
   };
   struct Events {
     Drain drain = {};
     // Yields the name under which the engine has the service's image.
     std::function<client::Future<std::string>(const model::ServiceSpec& spec)> fetch_image = {};
     decltype(StartSteps::Services::deliver_content) deliver_content = {};
+    decltype(StartSteps::Services::render_templates) render_templates = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
     std::function<int64_t()> mtu = {};  // of the route to other hosts
     // The view, or the status of a local container, has changed.

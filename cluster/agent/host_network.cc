@@ -85,10 +85,10 @@ std::vector<OtherNetwork> ReadRoutes(std::string_view text) {
 }
 
 std::vector<int64_t> OccupiedSubnets(const HostNetwork& host, const std::string& range) {
-  constexpr int64_t kSubnets = 256;
+  const int64_t subnets = SubnetsIn(range);
   std::vector<int64_t> occupied;
   const auto whole = net::Subnet::Parse(range);
-  for (int64_t number = 0; whole && number < kSubnets; ++number) {
+  for (int64_t number = 0; whole && number < subnets; ++number) {
     const auto subnet = net::Subnet::Parse(HostSubnet(range, number).Cidr());
     if (subnet && FindOtherNetwork(host, *whole, *subnet) != nullptr) occupied.push_back(number);
   }
@@ -134,8 +134,10 @@ void AddContainerSettings(const Allocations& allocations, const TaskStatuses& st
     }
     const auto address = net::Ipv4::Parse(status.address);
     const std::vector<std::string>& dns = allocation->second.spec->resolver.dns;
-    if (address && attachments.overlay && (!dns.empty() || !attachments.local.empty())) {
-      state.container_dns.push_back({*address, dns, !attachments.local.empty()});
+    const model::StringMap& links = allocation->second.spec->registry_links;
+    if (address && attachments.overlay &&
+        (!dns.empty() || !attachments.local.empty() || !links.empty())) {
+      state.container_dns.push_back({*address, dns, !attachments.local.empty(), links});
     }
   }
   state.engine_networks.assign(engine_networks.begin(), engine_networks.end());

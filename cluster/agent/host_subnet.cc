@@ -2,12 +2,21 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/net/ipv4.h"
 
 namespace keelson::agent {
 
-HostSubnet::HostSubnet(const std::string& range, int64_t number)
-    : prefix_(
-          absl::StrCat(range.substr(0, range.find('.', range.find('.') + 1)), ".", number, ".")) {}
+int64_t SubnetsIn(const std::string& range) {
+  const auto whole = net::Subnet::Parse(range);
+  // With an invalid range the host still claims a subnet, and then reports the range.
+  return whole && whole->prefix < 24 ? int64_t{1} << (24 - whole->prefix) : 256;
+}
+
+HostSubnet::HostSubnet(const std::string& range, int64_t number) {
+  const net::Ipv4 base = net::Ipv4::Parse(range.substr(0, range.find('/'))).value_or(net::Ipv4());
+  prefix_ = net::Ipv4{base.bits + static_cast<uint32_t>(number << 8)}.Text();
+  prefix_.erase(prefix_.rfind('.') + 1);
+}
 
 std::string HostSubnet::Address(int last_byte) const { return absl::StrCat(prefix_, last_byte); }
 
@@ -18,7 +27,8 @@ absl::StatusOr<std::string> AddressPool::Reserve(const HostSubnet& subnet,
   for (int tried = kFirst; tried <= kLast; ++tried) {
     last_ = last_ < kLast ? last_ + 1 : kFirst;
     std::string address = subnet.Address(last_);
-    if (!used.contains(address) && reserved_.insert(address).second) return address;
+    if (!used.contains(address) && !foreign_.contains(address) && reserved_.insert(address).second)
+      return address;
   }
   return absl::FailedPreconditionError("all 252 container addresses of this host are in use");
 }

@@ -12,6 +12,9 @@ namespace keelson::agent {
 // The engine's name for the overlay network.
 inline constexpr char kOverlayNetwork[] = "keelson";
 
+// The number of /24 subnets in the range. Subnet 0 holds the addresses of services.
+int64_t SubnetsIn(const std::string& range);
+
 class HostSubnet {
  public:
   // Subnet 3 of the range 10.210.0.0/16 is 10.210.3.0/24.
@@ -35,9 +38,12 @@ class AddressPool {
   // FailedPrecondition if there is none.
   absl::StatusOr<std::string> Reserve(const HostSubnet& subnet, const std::set<std::string>& used);
   void Release(const std::string& address);
+  // Containers that Keelson did not start have these addresses.
+  void SetForeign(std::set<std::string> addresses) { foreign_ = std::move(addresses); }
 
  private:
   std::set<std::string> reserved_;  // for containers that are being created
+  std::set<std::string> foreign_;
   int last_ = 1;
 };
 

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/host_links.h"
 #include "cluster/agent/host_subnet.h"
@@ -31,6 +33,14 @@ std::optional<net::RemoteHost> PeerOf(const std::string& name, const model::Host
   return net::RemoteHost{name, *address, *subnet, static_cast<int>(MtuBetweenContainers(info.mtu))};
 }
 
+bool IsManagedName(const net::Network& network, const std::string& name) {
+  const auto equals = [&name](const auto& other) { return absl::EqualsIgnoreCase(name, other); };
+  return absl::c_any_of(network.names, equals) ||
+         absl::c_any_of(network.members, [&](const net::Member& member) {
+           return !member.service.empty() && absl::c_any_of(member.names, equals);
+         });
+}
+
 // Adds the containers and the published ports to a state that has its hosts.
 class TaskCollector {
  public:
@@ -42,6 +52,7 @@ class TaskCollector {
     if (view_.has_failed_probes()) FindReachableServices();
     for (const auto* const entry : view_.TasksOn(state_.host))
       AddLocal(entry->first, entry->second);
+    for (const model::Guest& guest : options_.guests) needed_.insert(guest.network);
     for (const auto& [id, task] : view_.tasks()) {
       if (!task.allocation && !task.former) continue;
       // This host's containers count even if the store considers the host lost.
@@ -53,6 +64,11 @@ class TaskCollector {
       }
       AddToNetworks(*task.allocation, status);
       if (status != nullptr && !status->address.empty()) AddPorts(id, *task.allocation, *status);
+    }
+    AddGuests(state_.host, options_.guests);
+    for (const auto& [name, report] : view_.records().Of<model::ForeignReport>()) {
+      if (name.scope != state_.host && view_.IsLive(name.scope))
+        AddGuests(name.scope, report.guests);
     }
     for (auto& [key, port] : ports_) state_.ports.push_back(std::move(port));
   }
@@ -120,6 +136,20 @@ class TaskCollector {
         const auto protocol = ProtocolOf(port);
         if (protocol) member.ports.push_back({"", static_cast<uint16_t>(port.target), *protocol});
       }
+      network.members.push_back(std::move(member));
+    }
+  }
+
+  // Every host can write its report, so a guest cannot take the name of a service or its container.
+  void AddGuests(const std::string& host, const std::vector<model::Guest>& guests) {
+    for (const model::Guest& guest : guests) {
+      const auto address = net::Ipv4::Parse(guest.address);
+      if (!address || !state_.range.Contains(*address) || !needed_.contains(guest.network))
+        continue;
+      if (host == state_.host) state_.local.push_back(*address);
+      net::Network& network = state_.networks[guest.network];
+      net::Member member{.address = *address, .names = guest.names, .ready = true};
+      std::erase_if(member.names, [&](const auto& name) { return IsManagedName(network, name); });
       network.members.push_back(std::move(member));
     }
   }

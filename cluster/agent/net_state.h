@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/model/cluster_view.h"
+#include "cluster/model/registry_records.h"
 #include "cluster/net/network_state.h"
 
 namespace keelson::agent {
@@ -16,6 +17,7 @@ using TaskStatuses = std::map<model::AllocationId, model::TaskStatus>;
 struct NetOptions {
   std::string range = "10.210.0.0/16";
   std::vector<std::string> nameservers = {};
+  std::vector<model::Guest> guests = {};  // of this host; they may be newer than those in the view
 };
 
 // `local` are the statuses of this host's containers, which may be newer than those in the view.

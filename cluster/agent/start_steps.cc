@@ -39,6 +39,7 @@ client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
       &StartSteps::CheckVolumes,      // again, with those that the image declares
       &StartSteps::DeliverContent,    //
       &StartSteps::FetchFiles,        //
+      &StartSteps::RenderTemplates,   //
       &StartSteps::CreateVolumes,     //
       &StartSteps::CreateNetworks,    //
       &StartSteps::WriteResolvConf,   //
@@ -59,6 +60,7 @@ client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
       &StartSteps::CheckVolumes,        //
       &StartSteps::FetchFiles,          // again, because secrets do not survive a reboot
+      &StartSteps::RenderTemplates,     //
       &StartSteps::WriteResolvConf,     // again, because the host's may have changed
       &StartSteps::ConnectNetworks,     //
       &StartSteps::AwaitFormerWriters,  //
@@ -130,6 +132,14 @@ StartSteps::Result StartSteps::FetchFiles(Attempt& attempt) {
   if (!attempt.container) parts_.tasks.SetActivity(attempt.allocation.id, "fetching files");
   KEELSON_AWAIT_VALUE(paths, parts_.files.Fetch(attempt.allocation.spec->mounts));
   attempt.options.paths = std::move(paths);
+  co_return Next::kContinue;
+}
+
+StartSteps::Result StartSteps::RenderTemplates(Attempt& attempt) {
+  if (attempt.allocation.spec->templates.empty()) co_return Next::kContinue;
+  KEELSON_AWAIT_VALUE(directory, services_.render_templates(attempt.allocation, attempt.container));
+  attempt.spec.mounts.push_back(
+      {model::MountType::kBind, directory, model::kTemplateDirectory, true});
   co_return Next::kContinue;
 }
 

@@ -44,11 +44,17 @@ class StartSteps {
         deliver_content = {};
     // EngineMonitor::EnsureOverlayNetwork. It may be null if the network always exists.
     std::function<client::Future<Done>()> ensure_overlay_network = {};
+    // Yields the host's directory with the service's rendered files. If the container exists, its
+    // targets then lead to these files.
+    std::function<client::Future<std::string>(const model::Allocation& allocation,
+                                              const std::optional<engine::Container>& container)>
+        render_templates = {};
   };
 
   StartSteps(const Parts& parts, Services services);
 
   void SetEngine(const engine::SystemInfo& system) { engine_ = system; }
+  AddressPool& addresses() { return addresses_; }
 
   // REQUIRES: the task is acting and desired. For Start it has a container, for Create it has none.
   client::Future<Done> Create(const model::AllocationId& id);
@@ -77,6 +83,7 @@ class StartSteps {
   Result FetchImage(Attempt& attempt);
   Result DeliverContent(Attempt& attempt);
   Result FetchFiles(Attempt& attempt);
+  Result RenderTemplates(Attempt& attempt);
   Result CreateVolumes(Attempt& attempt);
   Result CreateNetworks(Attempt& attempt);
   Result WriteResolvConf(Attempt& attempt);

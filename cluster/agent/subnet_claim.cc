@@ -26,7 +26,6 @@ std::set<int64_t> SubnetClaim::OccupiedOnAnyHost() const {
 }
 
 void SubnetClaim::Reconcile() {
-  constexpr int64_t kLastSubnet = 255;
   const auto& owners = view_.subnets();
   const auto current = owners.find(subnet_);
   if (current != owners.end() && current->second == options_.host) return;
@@ -34,7 +33,7 @@ void SubnetClaim::Reconcile() {
   // A restored store may have lost the claim. The same subnet spares the containers new addresses.
   std::optional<int64_t> free;
   if (subnet_ != 0 && current == owners.end() && !occupied.contains(subnet_)) free = subnet_;
-  for (int64_t number = 1; number <= kLastSubnet; ++number) {
+  for (int64_t number = 1; number < options_.subnets; ++number) {
     const auto owner = owners.find(number);
     if (owner == owners.end()) {
       if (!free && !occupied.contains(number)) free = number;
@@ -46,7 +45,8 @@ void SubnetClaim::Reconcile() {
   if (claiming_) return;
   if (!free) {
     return options_.log.Warn(
-        "no subnet is free: remove unused hosts with `kvctl node rm`, or choose a --network that "
+        "no subnet is free: remove unused hosts with `kvctl node rm`, or choose a wider --network "
+        "that "
         "the hosts' other networks do not overlap");
   }
   scope_.Spawn(Claim(*free));

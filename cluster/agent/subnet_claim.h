@@ -25,6 +25,7 @@ class SubnetClaim {
     AgentLog log = {};
     // Returns this host's HostInfo::occupied_subnets, which the view may not have yet.
     std::function<std::vector<int64_t>()> occupied = [] { return std::vector<int64_t>(); };
+    int64_t subnets = 256;  // in the cluster's range
   };
 
   // `client` and `view` outlive it.

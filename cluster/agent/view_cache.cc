@@ -3,9 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/mirror.h"
 
 namespace keelson::agent {
+namespace {
+
+// The records of other hosts that a narrow view needs. They are its first targets.
+constexpr const char* kPeerRecords[] = {"*/*", "*/moves/**"};
+
+}  // namespace
 
 ViewCache::ViewCache(const client::Client& client, std::string host, std::function<void()> changed,
                      AgentLog log)
@@ -13,11 +22,13 @@ ViewCache::ViewCache(const client::Client& client, std::string host, std::functi
       loop_(client),
       host_(std::move(host)),
       changed_(std::move(changed)),
-      log_(std::move(log)) {}
+      log_(std::move(log)),
+      index_(client, view_, host_, [this] { NotifySoon(); }) {}
 
 std::vector<client::WatchTarget> ViewCache::Targets() const {
-  std::vector<std::string> prefixes = {cluster_keys::kHosts, cluster_keys::kSettings,
-                                       cluster_keys::kSubnets, cluster_keys::kPlaces,
+  std::vector<std::string> prefixes = {narrow_ ? model::HostPrefix(host_) : cluster_keys::kHosts,
+                                       cluster_keys::kSettings, cluster_keys::kSubnets,
+                                       narrow_ ? cluster_keys::kResources : cluster_keys::kPlaces,
                                        cluster_keys::kRevoked};
   if (access_ == Access::kOwnAllocations) {
     prefixes.push_back(model::AllocationsPrefix(host_));
@@ -25,7 +36,10 @@ std::vector<client::WatchTarget> ViewCache::Targets() const {
     prefixes.insert(prefixes.end(), {cluster_keys::kAllocations, cluster_keys::kApps});
   }
   std::vector<client::WatchTarget> targets;
-  targets.reserve(prefixes.size() + 1);
+  for (const char* const pattern : kPeerRecords) {
+    if (narrow_)
+      targets.push_back({client::KeyRange::Glob(absl::StrCat(cluster_keys::kHosts, pattern))});
+  }
   for (const std::string& prefix : prefixes) {
     targets.push_back({.range = client::KeyRange::Prefix(prefix)});
   }
@@ -33,20 +47,59 @@ std::vector<client::WatchTarget> ViewCache::Targets() const {
   return targets;
 }
 
+// A template may name any service, and the host of a copy fetches the images of the primary.
+bool ViewCache::CanBeNarrow() const {
+  const auto has_template = [](const auto* entry) {
+    return entry->second.allocation && !entry->second.allocation->spec->templates.empty();
+  };
+  const auto is_here = [this](const auto& mirror) {
+    return mirror.second.primary == host_ || mirror.second.copy == host_;
+  };
+  return may_narrow_ && model::HasUsableIndex(view_, epoch_.cluster) &&
+         absl::c_none_of(view_.TasksOn(host_), has_template) &&
+         absl::c_none_of(view_.records().Of<model::Mirror>(), is_here);
+}
+
+// The view keeps its records until the next watch shows which of them remain.
+void ViewCache::SetNarrow(bool narrow) {
+  log_.Info(narrow ? "following only the containers of this host's networks"
+                   : "following all containers");
+  narrow_ = narrow;
+  access_ = Access::kOwnAllocations;
+  synced_.clear();
+  index_.Stop();
+  view_.UseEndpoints();
+  unconfirmed_.merge(view_.ForgetRevisions());
+}
+
 Background ViewCache::Watch() {
   constexpr absl::Duration kRetryDelay = absl::Seconds(5);
+  while (may_narrow_) {
+    KEELSON_AWAIT_RESULT(index,
+                         client_.kv().GetAsync(client::KeyRange::Key(model::IndexState::kKeys)));
+    if (index.ok() && !index->kvs.empty()) SetNarrow(true);
+    if (index.ok()) break;
+    KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(500)));
+  }
   while (true) {
     std::vector<client::WatchTarget> targets = Targets();
     targets_ = targets.size();
     watcher_ = client_.Watch(std::move(targets), {.initial_state = true});
     // A watch with `initial_state` ends only if the cluster refuses it.
     absl::Status refusal;
+    const bool was_narrow = narrow_;
     while (refusal.ok()) {
       KEELSON_AWAIT_RESULT(batch, watcher_->NextAsync());
       refusal = batch.status();
-      if (batch.ok()) Apply(*batch);
+      if (batch.ok() && was_narrow == narrow_) Apply(*batch);
     }
-    if (absl::IsPermissionDenied(refusal) && access_ == Access::kAll) {
+    if (narrow_ && absl::IsInvalidArgument(refusal)) {  // The member is too old for patterns.
+      may_narrow_ = false;
+      SetNarrow(false);
+    }
+    if (was_narrow != narrow_) {
+      KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
+    } else if (absl::IsPermissionDenied(refusal) && access_ == Access::kAll) {
       access_ = Access::kOwnAllocations;
       synced_.clear();
       view_ = {};
@@ -63,7 +116,7 @@ Background ViewCache::Watch() {
 void ViewCache::TrackProgress(const client::WatchBatch& batch) {
   using Kind = client::WatchBatch::Kind;
   if (batch.kind == Kind::kResyncBegin) {
-    if (!is_complete()) synced_.erase(batch.target);
+    if (!is_synced()) synced_.erase(batch.target);
     return;
   }
   if (batch.kind == Kind::kProgress && batch.target == client::WatchBatch::kAllTargets) {
@@ -76,9 +129,10 @@ void ViewCache::TrackProgress(const client::WatchBatch& batch) {
   if (is_state && model::WasRestoredOrReset(epoch_, now)) {
     // Only once for all targets: the scheduler's transactions compare these revisions.
     view_.ForgetRevisions();
+    index_.Stop();
     synced_.clear();
     epoch_ = now;
-    reached_ = 0;
+    reached_ = guests_revision_ = 0;
   }
   epoch_ = {now.cluster, std::max(epoch_.revision, now.revision)};
   if (batch.kind == Kind::kResyncEnd) synced_.insert(batch.target);
@@ -92,8 +146,15 @@ bool ViewCache::HasReached(int64_t revision) {
 
 void ViewCache::Apply(const client::WatchBatch& batch) {
   TrackProgress(batch);
-  for (const client::WatchEvent& event : batch.events) ApplyEvent(event);
-  if (is_complete() && !std::exchange(notifying_, true)) scope_.Spawn(Notify());
+  const bool is_of_peers = narrow_ && batch.target < std::size(kPeerRecords);
+  for (const client::WatchEvent& event : batch.events) {
+    if (!is_of_peers || !event.kv.key.starts_with(model::HostPrefix(host_))) ApplyEvent(event);
+  }
+  NotifySoon();
+}
+
+void ViewCache::NotifySoon() {
+  if (is_synced() && !std::exchange(notifying_, true)) scope_.Spawn(Notify());
 }
 
 void ViewCache::ApplyEvent(const client::WatchEvent& event) {
@@ -110,14 +171,28 @@ void ViewCache::ApplyEvent(const client::WatchEvent& event) {
   if (access_ == Access::kOwnAllocations && key.starts_with(cluster_keys::kPlaces + host_ + "/"))
     return;
   const bool logged = view_.unreadable().contains(key);
+  if (key.ends_with("/foreign"))
+    guests_revision_ = std::max(guests_revision_, event.kv.mod_revision);
+  unconfirmed_.erase(key);
+  // A derived key only advances the view's revision.
+  const bool keeps = put && !key.starts_with(model::kDerivedKeys);
   const absl::Status read =
-      view_.Apply(key, put ? &event.kv.value : nullptr, event.kv.mod_revision);
+      view_.Apply(key, keeps ? &event.kv.value : nullptr, event.kv.mod_revision);
   if (!read.ok() && !logged) log_.Warn("can't read a record of the store; ignoring it", read);
 }
 
 Background ViewCache::Notify() {
   KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
   notifying_ = false;
+  if (!is_synced()) co_return;
+  for (const auto& [key, revision] : std::exchange(unconfirmed_, {}))
+    view_.Apply(key, nullptr, 0, model::ClusterView::From::kUnordered).IgnoreError();
+  if (narrow_ != CanBeNarrow()) {
+    SetNarrow(!narrow_);
+    watcher_->Cancel();
+  } else if (narrow_) {
+    index_.Follow(model::GroupsOfHost(view_, host_));
+  }
   if (is_complete()) changed_();
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -10,6 +11,7 @@
 #include "client/keelson/client.h"
 #include "cluster/agent/agent_log.h"
 #include "cluster/agent/background.h"
+#include "cluster/agent/index_watch.h"
 #include "cluster/model/cluster_view.h"
 #include "cluster/model/store_epoch.h"
 #include "cluster/schedule/action.h"
@@ -24,11 +26,22 @@ class ViewCache {
   ViewCache(const client::Client& client, std::string host, std::function<void()> changed,
             AgentLog log = {});
 
+  // Lets the view have only the tasks of this host's networks, if the cluster has an endpoint index
+  // and the host needs no others. Call it before Start.
+  void AllowNarrowView() { may_narrow_ = true; }
+  bool is_narrow() const { return narrow_; }
+
   void Start() { scope_.Spawn(Watch()); }
 
   // While the view is not complete it may be partial, or mix the states of two store epochs.
   const model::ClusterView& view() const { return view_; }
-  bool is_complete() const { return targets_ > 0 && synced_.size() == targets_; }
+  bool is_complete() const {
+    return is_synced() && unconfirmed_.empty() && (!narrow_ || index_.is_complete());
+  }
+  // The revision that the tasks and the guests of other hosts have reached.
+  int64_t tasks_revision() const {
+    return narrow_ ? std::max(index_.revision(), guests_revision_) : view_.revision();
+  }
 
   // Whether the view is known to contain every change up to `revision`. If not, requests a progress
   // notification, so that a later call can succeed.
@@ -48,10 +61,14 @@ class ViewCache {
   enum class Access { kAll, kOwnAllocations };
 
   Background Watch();
+  bool is_synced() const { return targets_ > 0 && synced_.size() == targets_; }
+  bool CanBeNarrow() const;
+  void SetNarrow(bool narrow);
   std::vector<client::WatchTarget> Targets() const;
   void Apply(const client::WatchBatch& batch);
   void ApplyEvent(const client::WatchEvent& event);
   void TrackProgress(const client::WatchBatch& batch);
+  void NotifySoon();
   Background Notify();
 
   const client::Client& client_;
@@ -61,6 +78,11 @@ class ViewCache {
   const AgentLog log_;
   std::unique_ptr<client::Watcher> watcher_;
   model::ClusterView view_;
+  IndexWatch index_;
+  bool may_narrow_ = false;
+  bool narrow_ = false;
+  int64_t guests_revision_ = 0;
+  std::map<std::string, int64_t> unconfirmed_;  // keys that only an earlier watch has delivered
   std::set<std::string> revoked_;
   Access access_ = Access::kAll;
   size_t targets_ = 0;

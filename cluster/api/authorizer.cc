@@ -93,6 +93,11 @@ grpc::Status Authorizer::ForVolumeOf(const grpc::ServerContext& context, const s
   return status.error_code() == grpc::StatusCode::NOT_FOUND ? grpc::Status::OK : status;
 }
 
+grpc::Status Authorizer::ForAdmins(const grpc::ServerContext& context) {
+  const client::HostCaller caller = CallerIn(context);
+  return caller.role == "admin" ? grpc::Status::OK : Denied(caller, "an admin of the cluster");
+}
+
 grpc::Status Authorizer::ForPeers(const grpc::ServerContext& context) {
   const client::HostCaller caller = CallerIn(context);
   if (caller.role == "host" || caller.role == "manager" || caller.role == "admin") {

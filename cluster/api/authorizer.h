@@ -56,6 +56,7 @@ class Authorizer {
   }
   // Admits other hosts, and admins.
   static grpc::Status ForPeers(const grpc::ServerContext& context);
+  static grpc::Status ForAdmins(const grpc::ServerContext& context);
 
  private:
   grpc::Status Check(const grpc::ServerContext& context, const std::string& app,

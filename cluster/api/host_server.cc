@@ -44,6 +44,7 @@ class HostServer::Impl final : public v1::Host::Service {
     if (options_.data.store != nullptr) builder.RegisterService(data_service_.get());
     if (options_.find_moved_tree) builder.RegisterService(moves_.get());
     if (options_.find_agent) builder.RegisterService(relay_.get());
+    if (options_.discovery.find) builder.RegisterService(discovery_.get());
     // For HostClient::NewWatchedChannel.
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 2000);
     server_ = builder.BuildAndStart();
@@ -233,6 +234,8 @@ class HostServer::Impl final : public v1::Host::Service {
       MakeContainerService(docker_, authorizer_, callers_);
   const std::unique_ptr<grpc::Service> moves_ = MakeMoveService(callers_, options_.find_moved_tree);
   const std::unique_ptr<grpc::Service> relay_ = MakeRelayService(callers_, options_.find_agent);
+  const std::unique_ptr<grpc::Service> discovery_ =
+      MakeDiscoveryService(docker_, authorizer_, callers_, options_.discovery);
   std::unique_ptr<grpc::Server> server_;
 };
 

@@ -12,6 +12,7 @@
 #include "cluster/api/authorizer.h"
 #include "cluster/api/callers.h"
 #include "cluster/api/data_handler.h"
+#include "cluster/api/discovery_calls.h"
 #include "cluster/api/image_handler.h"
 #include "cluster/api/kept_log_handler.h"
 #include "cluster/api/move_calls.h"
@@ -38,6 +39,7 @@ struct HostServerOptions {
   std::function<absl::Status(const std::string& name)> forget_volume = {};
   TreeLookup find_moved_tree = {};
   AgentLookup find_agent = {};
+  DiscoveryHandler discovery = {};
 };
 
 class HostServer {

@@ -58,6 +58,7 @@ constexpr Key kConfigKeys[] = {
     {"file", kPath},
     {"environment"},
     {"content"},
+    {"x-template", kAny},
     Key{"external", kSwitch}.JudgedBy(JudgeForeignFile),
     Key{"labels", kPairs}.NotApplied(kNoLabels),
     Key{"template_driver"}.NotApplied(kNoDriver),

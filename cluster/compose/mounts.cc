@@ -11,6 +11,7 @@
 #include "cluster/compose/data_places.h"
 #include "cluster/compose/paths.h"
 #include "cluster/compose/sources.h"
+#include "cluster/compose/templated_config.h"
 
 namespace keelson::compose {
 namespace {
@@ -85,7 +86,11 @@ JsonValue Mounts::Of(const std::string& service, const JsonValue& spec,
   for (const char* section : {"configs", "secrets"}) {
     i = 0;
     for (const JsonValue& use : spec.ItemsOf(section)) {
-      add(FileOf(section, use, spec.TextOf("user")), absl::StrCat(section, ".", i++));
+      const std::string key = absl::StrCat(section, ".", i++);
+      if (key.starts_with("configs") &&
+          TemplateOptionsOf(project_, use.TextOf("source")) != nullptr)
+        continue;
+      add(FileOf(section, use, spec.TextOf("user")), key);
     }
   }
   return mounts;

@@ -12,6 +12,7 @@
 #include "cluster/compose/backups.h"
 #include "cluster/compose/complete.h"
 #include "cluster/compose/copies.h"
+#include "cluster/compose/discovery_keys.h"
 #include "cluster/compose/edge_keys.h"
 #include "cluster/compose/mounts.h"
 #include "cluster/compose/paths.h"
@@ -64,7 +65,7 @@ void PublishNumbers(JsonValue* ports) {
 class Packer {
  public:
   Packer(const Project& project, Files& files)
-      : project_(project), mounts_(project, files, &package_) {}
+      : project_(project), files_(files), mounts_(project, files, &package_) {}
 
   absl::StatusOr<Package> Run() {
     for (const Notice& notice : project_.notices) {
@@ -85,6 +86,7 @@ class Packer {
     problems_ = PackBackups(project_, &document, &package_);
     if (problems_.empty()) problems_ = PackCopies(project_, &document, &package_);
     if (problems_.empty()) problems_ = PackEdgeKeys(project_, &document, &package_);
+    if (problems_.empty()) problems_ = PackDiscoveryKeys(project_, files_, &document);
     if (!problems_.empty()) return absl::InvalidArgumentError(absl::StrJoin(problems_, "\n"));
     SortMembers(&document);
     auto application = model::ReadApplicationSpec(std::move(document));
@@ -199,6 +201,7 @@ class Packer {
   }
 
   const Project& project_;
+  Files& files_;
   Package package_;
   Mounts mounts_;
   std::vector<std::string> problems_;

@@ -51,6 +51,7 @@ keelson_library(keelson_control
     rebalance.cc
     recreation.cc
     released_files.cc
+    registry.cc
     releases.cc
     removal.cc
     removed_containers.cc
@@ -72,7 +73,7 @@ keelson_library(keelson_control
     volume_creation.cc
     volumes.cc
     webhooks.cc
-  DEPS keelson_client_core keelson_compose keelson_content keelson_copies keelson_stored_files keelson_engine keelson_model keelson_schedule
+  DEPS keelson_registry keelson_client_core keelson_compose keelson_content keelson_copies keelson_stored_files keelson_engine keelson_model keelson_schedule
        keelson_ingress keelson_jobs keelson_web)
 
 if(KEELSON_WITH_GRPC)

@@ -14,6 +14,7 @@
 #include "cluster/control/data_delivery.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/control/recreation.h"
+#include "cluster/control/registry.h"
 #include "cluster/control/routes.h"
 #include "cluster/control/service_changes.h"
 #include "cluster/control/shipped_files.h"
@@ -110,6 +111,7 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   package.application =
       SelectServices(package.application, request.services, current, request.scope);
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
+  if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   if (absl::Status valid = CheckBackups(view, package.application); !valid.ok()) co_return valid;
   KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));

@@ -14,6 +14,7 @@
 #include "cluster/control/image_pinning.h"
 #include "cluster/control/project_data.h"
 #include "cluster/control/recreation.h"
+#include "cluster/control/registry.h"
 #include "cluster/control/routes.h"
 #include "cluster/control/service_selection.h"
 #include "cluster/control/shipped_files.h"
@@ -144,6 +145,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   package.application = SelectServices(package.application, request.services,
                                        RunningRelease(view, app), request.scope);
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
+  if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
   // The two checks run in parallel, because each may wait for a host that has just died.
   auto pinning = PinImages(context, view, {.dry_run = true}, &package);
   absl::Status compose_containers;

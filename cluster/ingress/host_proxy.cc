@@ -154,7 +154,7 @@ agent::Background HostProxy::ApplyUntilCurrent() {
     const bool trusted = host_.cache().is_complete() && !host_.is_settling();
     if (!trusted && !plan_) break;
     const HostPlan plan = trusted ? PlanFor(view, options_.host) : plan_.value_or(HostPlan());
-    const int64_t store_revision = view.revision();
+    const int64_t store_revision = host_.cache().tasks_revision();
     const int64_t revision = trusted ? IngressRevisionOf(view) : 0;
     if (std::exchange(repeats_, false) || plan != plan_ || revision != report_.revision) {
       const auto serve = [this, kv = client_.kv(), plan] { return Serve(kv, plan, options_); };

@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "base/flag_reader.h"
 #include "cluster/net/resolv_conf.h"
+#include "cluster/net/socket_address.h"
 
 namespace keelson::agent {
 namespace {
@@ -78,9 +79,13 @@ const Flag kFlags[] = {
      .value = "PORT",
      .help = "of the containers' DNS",
      .number = &AgentFlags::dns_port},
+    {.name = "registry-dns",
+     .value = "IP[:PORT]",
+     .help = "an address of this host at which other machines resolve *.service.keelson",
+     .text = &AgentFlags::registry_dns},
     {.name = "metrics-address",
      .value = "IP:PORT",
-     .help = "where http://IP:PORT/metrics has metrics for Prometheus",
+     .help = "where http://IP:PORT/metrics has metrics for Prometheus, and /targets its targets",
      .text = &AgentFlags::metrics_address}};
 
 absl::Status Set(const Flag& flag, const std::string& value, AgentFlags* flags) {
@@ -114,6 +119,13 @@ absl::Status TakeFlag(FlagReader& reader, AgentFlags* flags) {
 }
 
 absl::Status CheckNetworkFlags(const AgentFlags& flags) {
+  const auto dns = net::SocketAddress::WithPort(flags.registry_dns, 53);
+  if (!flags.registry_dns.empty() &&
+      (!dns || dns->ipv4().value_or(net::Ipv4()) == net::Ipv4() || dns->port() == 0)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--registry-dns: \"", flags.registry_dns,
+        "\" must be one IPv4 address of this host, such as 10.0.0.1 or 10.0.0.1:8600"));
+  }
   if (flags.vxlan_port > UINT16_MAX) {
     return absl::InvalidArgumentError(
         absl::StrCat("--vxlan-port: ", flags.vxlan_port, " is not a port from 1 to 65535"));

@@ -28,6 +28,7 @@ struct AgentFlags {
   int64_t mtu = 0;  // 0: as measured
   std::vector<std::string> nameservers = {};
   int64_t dns_port = 53;
+  std::string registry_dns = {};  // IP or IP:PORT; empty if other machines get no responses
   std::string metrics_address = "127.0.0.1:7601";
 };
 

@@ -9,9 +9,9 @@
 #include "absl/time/clock.h"
 #include "base/version.h"
 #include "cluster/agent/host_links.h"
+#include "cluster/discovery/index_reads.h"
 #include "cluster/engine/logins.h"
 #include "cluster/kvagent/log.h"
-#include "cluster/kvagent/metrics_port.h"
 #include "cluster/kvagent/permissions.h"
 
 namespace keelson::agent {
@@ -36,7 +36,8 @@ Host::Options HostOptions(const AgentFlags& flags, const client::Identity& ident
           .run_directory = flags.run_directory,
           .boot = BootId(),
           .is_manager = identity.role == "manager",
-          .vxlan_port = flags.vxlan_port};
+          .vxlan_port = flags.vxlan_port,
+          .serves_registry = !flags.registry_dns.empty()};
 }
 
 void LogCollected(int64_t files) {
@@ -86,7 +87,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       tunnel_({loop_, workers_, host_, network_, [this] { OnChange(); }}, flags),
       proxy_(client, host_, {flags.name, flags.data_directory, flags.run_directory, ProcessLog()}),
       peers_({loop_, workers_, docker_, host_.cache().view(),
-              std::bind_front(&HostAgent::HasApplied, this)},
+              std::bind_front(&HostAgent::HasApplied, this), client},
              flags.name, tls_),
       mirrors_(flags, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_),
       data_({loop_, workers_, host_, peers_}, flags.data_directory),
@@ -96,7 +97,9 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
                {flags.name, flags.data_directory, Now, ProcessLog()}),
       backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_),
-      duties_({client, host_, Now, ProcessLog()}) {}
+      duties_({client, host_, Now, ProcessLog()}),
+      discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_) {
+}
 
 Images::Options HostAgent::ImageOptions() {
   return {.path = flags_.data_directory + "/images.json",
@@ -116,6 +119,10 @@ Host::Events HostAgent::HostEvents() {
           .fetch_image = fetch_image,
           .deliver_content = [this](const auto& allocation,
                                     const auto& mount) { return data_.Deliver(allocation, mount); },
+          .render_templates =
+              [this](const auto& allocation, const auto& container) {
+                return discovery_.templates().Prepare(allocation, container);
+              },
           .now = Now,
           .mtu = [this] { return MtuBetweenHosts(HostLinks(), host_network_.address, flags_.mtu); },
           .changed = [this] { OnChange(); },
@@ -187,7 +194,8 @@ api::HostServerOptions HostAgent::ServerOptions() {
           [this](const std::string& name) {
             return ReadOnLoop(loop_,
                               [&] { return model::PeerAgentAddress(host_.cache().view(), name); });
-          }};
+          },
+      .discovery = discovery_.Handler()};
 }
 
 absl::Status HostAgent::Start() {
@@ -197,13 +205,18 @@ absl::Status HostAgent::Start() {
   revoked_ = host_.local_state().revoked;
   server_->callers().Refuse(revoked_);
   // The containers must run even if the metrics port is in use.
-  const absl::Status metrics = ServeMetrics(
-      flags_.metrics_address, [this] { return ReadOnLoop(loop_, [this] { return Metrics(); }); });
+  const absl::Status metrics =
+      ServeMetricsPort(flags_.metrics_address, [this](const HttpCall& call) {
+        if (const auto response = discovery_.Respond(call)) return *response;
+        return AnswerHttp(call.head,
+                          [this] { return ReadOnLoop(loop_, [this] { return Metrics(); }); });
+      });
   if (!metrics.ok()) ProcessLog().Warn("can't serve /metrics", metrics);
   loop_.Post([this] {
     host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
     backups_.Start();
     mirrors_.Start();
+    discovery_.Start();
     host_.Start();
     scope_.Spawn(FollowHostNetwork());
     tunnel_.Start();
@@ -232,18 +245,21 @@ void HostAgent::OnChange() {
 Background HostAgent::UpdateNetwork() {
   KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
   updating_network_ = false;
+  discovery_.OnViewChanged();
   proxy_.OnViewChanged();
   // Until the view can be trusted, the network process keeps its last state.
   if (!host_.cache().is_complete() || host_.is_settling() || tunnel_.awaits_key()) co_return;
   const model::ClusterView& view = host_.cache().view();
-  auto state = NetworkStateOf(view, flags_.name, {flags_.range, host_network_.nameservers},
+  auto state = NetworkStateOf(view, flags_.name,
+                              {flags_.range, host_network_.nameservers, discovery_.guests()},
                               host_.statuses());
   if (state.ok()) {
     state->vxlan_port = static_cast<uint16_t>(flags_.vxlan_port);
     AddContainerSettings(host_.local_state().allocations, host_.statuses(), *state);
     host_.SetHostNetworkProblems(CheckHostNetwork(host_network_, view, *state));
     AddTunnel(view, host_.tunnel_mode(), tunnel_.key(), *state);
-    network_.Update(*std::move(state), view.revision());
+    discovery_.AddTo(*state);
+    network_.Update(*std::move(state), host_.cache().tasks_revision());
   } else if (!absl::IsNotFound(state.status())) {
     net::NetworkReport report;
     report.problems.emplace_back(state.status().message());
@@ -269,10 +285,9 @@ Background HostAgent::FollowHostNetwork() {
 
 Background HostAgent::SweepImages() {
   while (true) {
-    KEELSON_AWAIT(loop_.Sleep(absl::Minutes(1)));
-    if (!host_.cache().is_complete()) continue;
-    const auto needed = NeededImages(host_.cache().view());
-    if (needed) KEELSON_AWAIT(images_.Sweep(*needed));
+    KEELSON_AWAIT(loop_.Sleep(absl::Minutes(host_.cache().is_narrow() ? 15 : 1)));
+    KEELSON_AWAIT_RESULT(needed, discovery::ImagesToKeep(client_, host_.cache()));
+    if (needed.ok()) KEELSON_AWAIT(images_.Sweep(*needed));
   }
 }
 

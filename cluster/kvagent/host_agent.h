@@ -19,6 +19,7 @@
 #include "cluster/ingress/host_proxy.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/data_agent.h"
+#include "cluster/kvagent/host_discovery.h"
 #include "cluster/kvagent/host_mirrors.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
@@ -94,6 +95,7 @@ class HostAgent {
   backup::BackupAgent backups_;
   HostMonitor monitor_;
   LeaderDuties duties_;
+  HostDiscovery discovery_;
   std::unique_ptr<api::HostServer> server_;
   std::set<std::string> revoked_;  // as the server knows them
   bool updating_network_ = false;

@@ -100,6 +100,7 @@ absl::Status Leave(const AgentFlags& flags) {
   if (!overlay.ok() && !absl::IsNotFound(overlay)) return overlay;
   absl::Status status = net::RemoveNetwork(NetworkOf(flags));
   ::unlink(TunnelKeyFile(flags).c_str());
+  ::unlink(PluginSocketOf(flags).c_str());
   status.Update(DetachMirrors(flags));
   status.Update(ingress::RemoveProxy({flags.name, flags.data_directory, flags.run_directory}));
   return status;

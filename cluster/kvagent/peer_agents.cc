@@ -5,6 +5,7 @@
 
 #include "cluster/api/image_client.h"
 #include "cluster/api/layer_client.h"
+#include "cluster/discovery/index_reads.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/kvagent/connection_drain.h"
 #include "cluster/kvagent/log.h"
@@ -42,9 +43,12 @@ client::Future<Done> PeerAgents::Drain(std::string address) {
   const client::EventLoop& loop = parts_.loop;
   const client::EventLoop::Instant deadline = loop.Now() + kTimeout;
   while (IsReadyInStore(address) && loop.Now() < deadline) KEELSON_AWAIT(loop.Sleep(kPollInterval));
-  const int64_t revision = parts_.view.revision();
+  KEELSON_AWAIT_VALUE(audience,
+                      discovery::AwaitUnready(parts_.store, parts_.view, host_, address, deadline));
+  const int64_t revision = audience.revision;
   std::vector<client::Future<Done>> calls;
   for (const api::HostAddress& peer : LivePeers()) {
+    if (audience.hosts && !audience.hosts->contains(peer.name)) continue;
     calls.push_back(parts_.workers.Run(
         [this, peer, revision] { return client_.AwaitNetwork(peer, revision, kTimeout); }));
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/keelson/client.h"
 #include "cluster/agent/images.h"
 #include "cluster/agent/net_link.h"
 #include "cluster/api/host_client.h"
@@ -22,6 +23,7 @@ class PeerAgents {
     const engine::Docker& docker;
     const model::ClusterView& view;
     std::function<bool(int64_t store_revision)> has_applied;  // of this host's network and proxy
+    const client::Client& store;
   };
 
   PeerAgents(const Parts& parts, std::string host, const client::TlsOptions& tls);

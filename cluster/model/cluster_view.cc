@@ -129,6 +129,7 @@ int64_t ClusterView::RevisionOf(const std::string& key) const {
 }
 
 bool ClusterView::IsNew(const std::string& key, bool deleted, int64_t revision, From from) {
+  if (from == From::kUnordered) return true;
   int64_t& known = revisions_[key];
   // The watch delivers the reader's own write a second time.
   if (revision < known || (revision == known && !deleted)) return false;

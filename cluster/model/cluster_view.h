@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -69,8 +70,9 @@ class ClusterView {
   using Tasks = std::map<TaskId, Task>;
 
   enum class From {
-    kWatch,  // In the store's order.
-    kSelf,   // The reader's own write, which the watch will deliver again.
+    kWatch,      // In the store's order.
+    kSelf,       // The reader's own write, which the watch will deliver again.
+    kUnordered,  // The change has no revision, and always applies.
   };
 
   // Applies the change of `revision`; a null `value` is a deletion. Ignores a change that is older
@@ -87,8 +89,9 @@ class ClusterView {
   // For a reader that may not read all allocations: endpoints stand in for the missing ones.
   void UseEndpoints() { uses_endpoints_ = true; }
 
-  // Call after the store was restored or reset, since its revisions may now be lower.
-  void ForgetRevisions() { revisions_.clear(); }
+  // Call after the store was restored or reset, since its revisions may now be lower. Returns
+  // the revisions by key.
+  std::map<std::string, int64_t> ForgetRevisions() { return std::exchange(revisions_, {}); }
 
   const std::map<std::string, HostView>& hosts() const { return hosts_; }
   const std::map<AppId, AppView>& apps() const { return apps_; }

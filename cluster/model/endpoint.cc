@@ -10,11 +10,14 @@ ServiceSpec PublicSpec(const ServiceSpec& spec) {
           .pinned = spec.pinned,
           .container_name = spec.container_name,
           .hostname = spec.hostname,
+          .network_mode = spec.network_mode,
           .networks = spec.networks,
           .ports = spec.ports,
+          .expose = spec.expose,
           .proxy_protocol = spec.proxy_protocol,
           .routes = std::move(routes),
-          .canary = spec.canary};
+          .canary = spec.canary,
+          .listing = spec.listing};
 }
 
 // Unknown fields of the allocation are dropped, since they may be private.

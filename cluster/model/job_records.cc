@@ -70,6 +70,8 @@ ServiceSpec WithoutServiceSettings(ServiceSpec spec) {
   spec.schedule.reset();
   spec.routes.clear();
   spec.canary.reset();
+  spec.listing = {};
+  spec.create_only = false;
   return spec;
 }
 

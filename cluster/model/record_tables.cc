@@ -3,14 +3,17 @@
 #include <optional>
 #include <utility>
 
+#include "base/try.h"
 #include "cluster/model/backup_records.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/endpoint_index.h"
 #include "cluster/model/event_records.h"
 #include "cluster/model/ingress_records.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
+#include "cluster/model/registry_records.h"
 #include "cluster/model/tunnel.h"
 
 namespace keelson::model {
@@ -51,6 +54,9 @@ absl::Status RecordTables::ApplyTo(std::string_view key, const std::string* valu
   if (!name) return absl::OkStatus();
   auto record = value != nullptr ? DecodeText<T>(*value, KeepOrigin::kIfUnknown) : T();
   if (!record.ok()) return record.status();
+  if constexpr (requires { record->Validate(*name); }) {
+    if (value != nullptr) KEELSON_TRY(record->Validate(*name));
+  }
   auto& table = *std::any_cast<Table<T>>(&tables_.try_emplace(T::kKeys, Table<T>()).first->second);
   if (const auto old = table.extract(*name)) ReportApps(old.mapped(), concerns);
   if (value == nullptr) return absl::OkStatus();
@@ -89,6 +95,11 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   status.Update(ApplyTo<IngressReport>(key, value, concerns));
   status.Update(ApplyTo<TunnelSetting>(key, value, concerns));
   status.Update(ApplyTo<TunnelReport>(key, value, concerns));
+  status.Update(ApplyTo<Registration>(key, value, concerns));
+  status.Update(ApplyTo<CheckResult>(key, value, concerns));
+  status.Update(ApplyTo<ForeignReport>(key, value, concerns));
+  status.Update(ApplyTo<RegistrySetting>(key, value, concerns));
+  status.Update(ApplyTo<IndexState>(key, value, concerns));
   return status;
 }
 

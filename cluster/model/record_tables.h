@@ -3,6 +3,7 @@
 //   static constexpr char kKeys[] = "/keelson/hosts/*/moves/";  // The `*` is optional.
 //   void Describe(Fields<T>& field);                            // beside the type
 //   std::set<AppId> apps() const;  // optional: the applications that a change concerns
+//   absl::Status Validate(const RecordName&) const;  // optional: a failure makes it unreadable
 //
 // and a line in record_tables.cc.
 #pragma once

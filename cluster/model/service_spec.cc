@@ -44,6 +44,11 @@ void Describe(Fields<ServiceSpec>& field) {
   field("schedule", &ServiceSpec::schedule);
   field("routes", &ServiceSpec::routes);
   field("canary", &ServiceSpec::canary);
+  field("listing", &ServiceSpec::listing);
+  field("registry_links", &ServiceSpec::registry_links);
+  field("templates", &ServiceSpec::templates);
+  field("neighbours", &ServiceSpec::neighbours);
+  field("create_only", &ServiceSpec::create_only);
   field("all_keys", &ServiceSpec::all_keys);
 }
 

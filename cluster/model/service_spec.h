@@ -10,6 +10,7 @@
 
 #include "cluster/model/container_spec.h"
 #include "cluster/model/deploy_spec.h"
+#include "cluster/model/discovery_spec.h"
 #include "cluster/model/job_spec.h"
 #include "cluster/model/mount_spec.h"
 #include "cluster/model/origin.h"
@@ -68,6 +69,11 @@ struct ServiceSpec {
   std::optional<ScheduleSpec> schedule = {};
   std::vector<RouteSpec> routes = {};
   std::optional<CanarySpec> canary = {};
+  ListingSpec listing = {};
+  StringMap registry_links = {};  // By alias: a name below service.keelson.
+  std::vector<TemplateSpec> templates = {};
+  NeighbourSpec neighbours = {};
+  bool create_only = false;
 
   // Release 8a4b631 stored `annotations`, device reservations, the job modes and the timing of
   // restarts without applying them. They take effect only if a deployment has set this flag.

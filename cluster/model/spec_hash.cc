@@ -60,6 +60,8 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   container.schedule.reset();
   container.routes.clear();
   container.canary.reset();
+  container.listing = {};
+  container.registry_links.clear();
   JsonValue parts = JsonValue::Array();
   parts.items.push_back(Encode(container, Style::kKnownOnly));
   JsonValue& networks = parts.items.emplace_back(JsonValue::Object());

@@ -83,7 +83,10 @@ std::optional<TaskProblem> ProblemOf(const ClusterView& view, const Allocation& 
     if (!published) continue;
     if (auto problem = ProblemOfPort(view, *published)) return problem;
   }
-  return minor;
+  if (minor || task == view.tasks().end() || !task->second.status) return minor;
+  const TaskStatus& status = *task->second.status;
+  if (!status.warning || status.warning == status.message) return std::nullopt;
+  return TaskProblem{*status.warning};
 }
 
 bool IsServing(const ClusterView& view, const TaskId& id, const Task& task) {

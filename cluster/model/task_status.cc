@@ -78,6 +78,7 @@ void Describe(Fields<TaskStatus>& field) {
   field("cpus", &TaskStatus::cpus);
   field("doors", &TaskStatus::host_ports);
   field("outdated_resolver", &TaskStatus::outdated_resolver);
+  field("warning", &TaskStatus::warning);
   field("forgotten", &TaskStatus::orphan);
 }
 

@@ -59,6 +59,8 @@ struct TaskStatus {
   // Stored as "forgotten". Set if the store was restored or reset and does not know the container:
   // OrphanReportOf() its allocation.
   std::optional<Allocation> orphan = {};
+  // A problem that does not stop the container, such as a template that fails its check.
+  std::optional<std::string> warning = {};
   Origin origin = {};
 
   bool ready() const { return health == Health::kReady; }

@@ -1,12 +1,14 @@
 #include "cluster/net/dns_desk.h"
 
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
+#include "cluster/net/dns_registry.h"
 #include "cluster/net/service_addresses.h"
 
 namespace keelson::net {
@@ -83,12 +85,16 @@ DnsDesk::Verdict DnsDesk::Judge(std::string_view packet, Ipv4 asker, Transport t
   if (reading == DnsReading::kBroken) return refuse(DnsCode::kBadFormat);
   if (!query_.IsPlain()) return refuse(DnsCode::kNotImplemented);
   if (query_.edns_version != 0) return refuse(DnsCode::kBadVersion);
+  if (clients_ == DnsClients::kOtherMachines)
+    return AnswerFromRegistry(asker, limit, answer) ? Verdict::kAnswer : refuse(DnsCode::kRefused);
   if (!names_->state().subnet.Contains(asker)) return refuse(DnsCode::kRefused);
   const DnsScope* const scope = names_->ScopeOf(asker);
   if (scope == nullptr) {
-    const bool may_be_ours = query_.name.find('.') == std::string::npos;
+    const bool may_be_ours = query_.name.find('.') == std::string::npos ||
+                             RegistryNameOf(names_->state(), query_.name, asker);
     return may_be_ours ? Verdict::kLater : Verdict::kForward;
   }
+  if (AnswerFromRegistry(asker, limit, answer)) return Verdict::kAnswer;
   if (query_.klass == kDnsInternet && JudgeOurs(*scope, asker, limit, answer))
     return Verdict::kAnswer;
   return scope->internal ? refuse(DnsCode::kRefused) : Verdict::kForward;
@@ -127,6 +133,36 @@ bool DnsDesk::JudgeOurs(const DnsScope& scope, Ipv4 asker, size_t limit, std::st
     return true;
   }
   return JudgeReverse(scope, limit, answer);
+}
+
+// These responses are not cached: their records have the TTL 0, and the negative ones have no SOA.
+bool DnsDesk::AnswerFromRegistry(Ipv4 asker, size_t limit, std::string& answer) {
+  using Section = DnsWriter::Section;
+  const auto name = RegistryNameOf(names_->state(), query_.name, asker);
+  if (!name || query_.klass != kDnsInternet) return false;
+  std::vector<TargetAddress> found = FindInstances(*names_, *name, asker);
+  for (size_t left = found.size(); left > 1; --left)
+    std::swap(found[left - 1], found[Random() % left]);
+  DnsWriter writer(query_, limit, answer);
+  std::set<Ipv4> addresses;
+  std::set<TargetAddress> targets;
+  for (const TargetAddress& one : found) {
+    if (query_.type == DnsType::kA && addresses.insert(one.address).second)
+      writer.AddAddress(Section::kAnswer, DnsWriter::kAsked, 0, one.address);
+    if (query_.type != DnsType::kSrv || one.port == 0 || !targets.insert(one).second) continue;
+    std::string data = SrvData(one.port, DnsNameBytes(RegistryTargetOf(one.address)));
+    data[3] = 1;  // HAProxy sends no requests to a target of weight 0.
+    writer.Add(Section::kAnswer, DnsWriter::kAsked, DnsType::kSrv, 0, data);
+  }
+  for (const TargetAddress& one : targets) {
+    if (!addresses.insert(one.address).second) continue;
+    writer.AddAddress(Section::kAdditional, DnsNameBytes(RegistryTargetOf(one.address)), 0,
+                      one.address);
+  }
+  // NXDOMAIN would tell a resolver that no name below these exists (RFC 8020).
+  const bool has_children = name->empty() || name == "addr" || name == "_tcp" || name == "_udp";
+  writer.Finish(found.empty() && !has_children ? DnsCode::kNoSuchName : DnsCode::kNoError);
+  return true;
 }
 
 bool DnsDesk::JudgeReverse(const DnsScope& scope, size_t limit, std::string& answer) {

@@ -17,6 +17,9 @@ namespace keelson::net {
 // Nobody may go on for longer with an address that is gone.
 constexpr uint32_t kDnsTtlSeconds = 5;
 
+// Other machines get only the names of the registry, and nothing is forwarded for them.
+enum class DnsClients { kContainers, kOtherMachines };
+
 // Owned by the loop's thread.
 class DnsDesk {
  public:
@@ -25,7 +28,8 @@ class DnsDesk {
   enum class Transport { kUdp, kTcp };
 
   // `seed` of the order in which addresses are answered.
-  explicit DnsDesk(uint64_t seed) : random_(seed | 1) {}
+  explicit DnsDesk(uint64_t seed, DnsClients clients = DnsClients::kContainers)
+      : clients_(clients), random_(seed | 1) {}
 
   void Use(std::shared_ptr<const DnsNames> names) { names_ = std::move(names); }
 
@@ -39,6 +43,7 @@ class DnsDesk {
   using Members = std::vector<const DnsScope::Named*>;
 
   bool JudgeOurs(const DnsScope& scope, Ipv4 asker, size_t limit, std::string& answer);
+  bool AnswerFromRegistry(Ipv4 asker, size_t limit, std::string& answer);
   bool JudgeReverse(const DnsScope& scope, size_t limit, std::string& answer);
   void Addresses(const Members& members, const Member* asker, size_t limit, std::string& answer);
   void Services(const Members& members, size_t limit, std::string& answer);
@@ -46,6 +51,7 @@ class DnsDesk {
   const Members& Shuffled(const Members& members);
   uint64_t Random();
 
+  DnsClients clients_;
   std::shared_ptr<const DnsNames> names_;
   uint64_t random_;
   DnsQuery query_;

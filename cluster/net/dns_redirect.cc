@@ -10,6 +10,7 @@
 #include "base/owned_fd.h"
 #include "cluster/net/commands.h"
 #include "cluster/net/network_state.h"
+#include "cluster/net/service_addresses.h"
 
 namespace keelson::net {
 namespace {
@@ -61,29 +62,53 @@ absl::Status RemoveRedirect(Commands& commands) {
   return commands.Run({"nft", "-f", "-"}, kRedirectRemoval).status();
 }
 
-bool UsesEngineDns(const NetworkState& state, Ipv4 address) {
-  return std::any_of(
-      state.container_dns.begin(), state.container_dns.end(),
-      [address](const ContainerDns& dns) { return dns.address == address && dns.uses_engine_dns; });
+absl::Status AddClusterRoutes(Commands& commands, const NetworkState& state) {
+  std::string batch;
+  for (const Subnet& range : {state.range, kOverflowBlock})
+    absl::StrAppend(&batch, "route replace ", range.Text(), " via ", state.subnet.gateway().Text(),
+                    "\n");
+  return commands.Run({"ip", "-batch", "-"}, batch).status();
+}
+
+ContainerDns DnsSettingsOf(const NetworkState& state, Ipv4 address) {
+  for (const ContainerDns& dns : state.container_dns) {
+    if (dns.address == address) return dns;
+  }
+  return {address};
 }
 
 }  // namespace
 
+void DnsRedirect::ReleaseGuests(const ContainerNamespaces& namespaces) {
+  std::erase_if(guests_, [&](const auto& guest) {
+    const auto now = namespaces.find(guest.first);
+    if (now != namespaces.end() && now->second.port == guest.second.port) return false;
+    guest.second.Enter([this] { RemoveRedirect(commands_).IgnoreError(); });
+    redirected_.erase(guest.first);
+    return true;
+  });
+}
+
 absl::Status DnsRedirect::Reconcile(const NetworkState& state,
                                     const ContainerNamespaces& namespaces) {
+  ReleaseGuests(namespaces);
   absl::Status first_failure;
   for (const Ipv4 address : state.local) {
     const auto found = namespaces.find(address);
     if (found == namespaces.end()) continue;
     const NetworkNamespace& space = found->second;
     // A container can get the rule by mistake, while the state still describes its predecessor.
-    const bool wanted = !UsesEngineDns(state, address);
+    const ContainerDns settings = DnsSettingsOf(state, address);
+    const bool wanted = !settings.uses_engine_dns;
     const auto known = redirected_.find(address);
     if (wanted == (known != redirected_.end() && known->second == space.port)) continue;
     absl::Status status;
     const auto change = [&] {
       status = wanted ? AddRedirect(commands_, address, state.subnet.gateway())
                       : RemoveRedirect(commands_);
+      if (!settings.is_guest) return;
+      guests_[address] = space;
+      status.Update(AddClusterRoutes(commands_, state));
     };
     if (!space.Enter(change)) continue;  // The container has ended.
     if (!status.ok()) {

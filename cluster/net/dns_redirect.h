@@ -26,8 +26,11 @@ class DnsRedirect {
   absl::Status Reconcile(const NetworkState& state, const ContainerNamespaces& namespaces);
 
  private:
+  void ReleaseGuests(const ContainerNamespaces& namespaces);
+
   Commands& commands_;
   std::map<Ipv4, int> redirected_;  // the port of the namespace that has the rule
+  ContainerNamespaces guests_;      // Their own name server must work again after they have left.
 };
 
 }  // namespace keelson::net

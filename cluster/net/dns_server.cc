@@ -63,11 +63,12 @@ struct DnsServer::Connection {
   std::unique_ptr<Alarm> idle;
 };
 
-DnsServer::DnsServer(asio::io_context& loop, SocketStock& stock, uint16_t port)
+DnsServer::DnsServer(asio::io_context& loop, SocketStock& stock, uint16_t port, DnsClients clients)
     : loop_(loop),
       stock_(stock),
+      clients_(clients),
       port_(port),
-      desk_(std::random_device()()),
+      desk_(std::random_device()(), clients),
       forwarder_(loop),
       refuse_waiting_(std::make_unique<Alarm>(loop, [this] { RefuseWaiting(); })),
       batch_(std::make_unique<Batch>()) {}
@@ -75,23 +76,27 @@ DnsServer::DnsServer(asio::io_context& loop, SocketStock& stock, uint16_t port)
 DnsServer::~DnsServer() = default;
 
 void DnsServer::Use(std::shared_ptr<const DnsNames> names) {
-  const std::string ip = names->state().subnet.gateway().Text();
+  const std::optional<TargetAddress> at =
+      clients_ == DnsClients::kContainers ? TargetAddress{names->state().subnet.gateway(), port_}
+                                          : names->state().registry_dns;
+  const std::string ip = at ? at->address.Text() : "";
   names_ = names;
   for (const Ipv4 local : names->state().local) unmanaged_.erase(local);
   forwarder_.Use(names->state());
   desk_.Use(std::move(names));
-  if (ip != ip_) {
+  if (ip != ip_ || (at && at->port != port_)) {
     udp_.reset();
     tcp_.reset();
     ip_ = ip;
+    if (at) port_ = at->port;
   }
   OpenMissing();
   JudgeWaiting();
 }
 
 void DnsServer::OpenMissing() {
-  if (ip_.empty()) return;
   problems_.clear();
+  if (ip_.empty()) return;
   Listen(Protocol::kUdp);
   Listen(Protocol::kTcp);
 }

@@ -27,7 +27,9 @@ class WatchedSocket;
 // Owned by the loop's thread.
 class DnsServer {
  public:
-  DnsServer(asio::io_context& loop, SocketStock& stock, uint16_t port);
+  // A server for other machines listens where the state says, if anywhere.
+  DnsServer(asio::io_context& loop, SocketStock& stock, uint16_t port,
+            DnsClients clients = DnsClients::kContainers);
   ~DnsServer();
 
   // Opens the sockets, too, if they are missing or the bridge has another address now.
@@ -63,7 +65,8 @@ class DnsServer {
 
   asio::io_context& loop_;
   SocketStock& stock_;
-  const uint16_t port_;
+  const DnsClients clients_;
+  uint16_t port_;
   DnsDesk desk_;
   DnsForwarder forwarder_;
   std::shared_ptr<const DnsNames> names_;

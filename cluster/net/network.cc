@@ -46,6 +46,11 @@ void AllowManyFiles() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+bool DiffersOnlyInRegistry(NetworkState before, const NetworkState& now) {
+  before.revision = now.revision;
+  return std::exchange(before.registry, now.registry) != now.registry && before == now;
+}
+
 class NetworkProcess {
  public:
   explicit NetworkProcess(const NetworkOptions& options)
@@ -53,6 +58,7 @@ class NetworkProcess {
         core_(DescribeProcess(options.dns_port)),
         data_plane_(commands(), conntrack_, options.interfaces),
         dns_(loop_, stock_, options.dns_port),
+        registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
         front_door_(loop_, stock_, options.relay_threads),
         repair_(loop_, [this] { Repair(); }),
         guard_(loop_, options.guard_file, Logger()),
@@ -102,6 +108,7 @@ class NetworkProcess {
   std::shared_ptr<const DnsNames> current_;  // of the worker thread
   Problems told_;                            // of the worker thread
   DnsServer dns_;
+  DnsServer registry_dns_;
   FrontDoor front_door_;
   std::unique_ptr<LineServer> control_;
   std::unique_ptr<KernelWatch> kernel_;
@@ -194,10 +201,12 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
     return Post([this, problem] { OnApplied(StateRefusal(problem)); });
   }
   if (is_new) saver_.Save(text);
+  const bool only_names =
+      current_ != nullptr && told_.empty() && DiffersOnlyInRegistry(current_->state(), *state);
   current_ = std::make_shared<DnsNames>(*std::move(state));
   namespaces_.Use(current_);
-  const Problems problems = Reconcile();
-  saver_.AwaitBriefly();
+  const Problems problems = only_names ? Problems() : Reconcile();
+  if (!only_names) saver_.AwaitBriefly();
   Post([this, names = current_, problems, tunnel = data_plane_.tunnel_status()] {
     Use(names, problems, tunnel);
   });
@@ -215,10 +224,11 @@ void NetworkProcess::Use(const std::shared_ptr<const DnsNames>& names, const Pro
                          const absl::Status& tunnel) {
   in_use_ = true;
   dns_.Use(names);
+  registry_dns_.Use(names);
   front_door_.Use(names->state().ports);
   std::vector<PortProblem> ports = dns_.problems();
-  const std::vector<PortProblem> published = front_door_.problems();
-  ports.insert(ports.end(), published.begin(), published.end());
+  for (const auto& further : {front_door_.problems(), registry_dns_.problems()})
+    ports.insert(ports.end(), further.begin(), further.end());
   const int64_t revision = names->state().revision;
   if (ports.empty()) return OnApplied(StateResponse(revision, ports, problems, tunnel));
   worker_.Add([this, revision, ports, problems, tunnel] {
@@ -245,6 +255,7 @@ void NetworkProcess::GiveTo(ControlClient successor) {
   if (control_->FdOf(successor) < 0) return;  // It has exited in the meantime.
   std::vector<NamedSocket> sockets = {{kControlSocket, control_->fd()}};
   dns_.AddSockets(sockets);
+  registry_dns_.AddSockets(sockets);
   front_door_.AddSockets(sockets);
   const absl::Status given = GiveSockets(control_->FdOf(successor), sockets);
   if (!given.ok()) Log(std::string(ToStd(given.message())));
@@ -257,6 +268,7 @@ void NetworkProcess::Leave() {
   repair_.Stop();
   guard_.Stop();
   dns_.StopListening();
+  registry_dns_.StopListening();
   front_door_.StopListening();
   LookForEnd();
 }
@@ -268,6 +280,7 @@ void NetworkProcess::LookForEnd() {
 
 void NetworkProcess::Repair() {
   dns_.OpenMissing();
+  registry_dns_.OpenMissing();
   namespaces_.Resync();
   worker_.Add([this] {
     using Result = RepairTimer::Result;

@@ -83,6 +83,7 @@ class StateReader {
   Network ReadNetwork(const JsonValue& json, const std::string& place);
   PublishedPort ReadPort(const JsonValue& json, const std::string& place);
   void ReadHostSettings(const JsonValue& json, NetworkState& state);
+  void ReadRegistry(const JsonValue& json, NetworkState& state);
   void CheckWhole(const NetworkState& state);
 
   absl::Status status_;
@@ -164,7 +165,12 @@ void StateReader::ReadHostSettings(const JsonValue& json, NetworkState& state) {
   for (const JsonValue& dns : json.ItemsOf("container_dns")) {
     state.container_dns.push_back(
         {Address(dns, "address", Place("container_dns", state.container_dns.size())),
-         dns.TextsOf("nameservers"), dns.BoolOf("uses_engine_dns")});
+         dns.TextsOf("nameservers"),
+         dns.BoolOf("uses_engine_dns"),
+         {},
+         dns.BoolOf("is_guest")});
+    for (const auto& [alias, name] : dns.MembersOf("links"))
+      state.container_dns.back().links[alias] = name.text;
   }
   if (json.Find("vxlan_port") != nullptr) {
     state.vxlan_port = static_cast<uint16_t>(Number(json, "vxlan_port", "", 1, 65535));
@@ -173,6 +179,23 @@ void StateReader::ReadHostSettings(const JsonValue& json, NetworkState& state) {
   if (const JsonValue* const tunnel = json.Find("tunnel")) {
     state.tunnel = {ReadTunnelEnd(tunnel->Find("own"), "tunnel.own."), tunnel->TextOf("key_file"),
                     tunnel->BoolOf("encrypts")};
+  }
+}
+
+void StateReader::ReadRegistry(const JsonValue& json, NetworkState& state) {
+  const std::string place = "registry.";
+  const auto target = [&](const JsonValue* object) -> std::optional<TargetAddress> {
+    if (object == nullptr) return std::nullopt;
+    return TargetAddress{Address(*object, "address", place),
+                         static_cast<uint16_t>(Number(*object, "port", place, 0, 65535))};
+  };
+  state.registry_dns = target(json.Find("registry_dns"));
+  for (const auto& [name, instances] : json.MembersOf("registry")) {
+    for (const JsonValue& one : instances.items) {
+      state.registry[name].push_back({*target(&one), target(one.Find("published")),
+                                      ProtocolOf(one, place), one.TextsOf("tags"),
+                                      one.BoolOf("leader")});
+    }
   }
 }
 
@@ -214,6 +237,7 @@ NetworkState StateReader::Read(const JsonValue& json) {
     state.ports.push_back(ReadPort(port, Place("ports", state.ports.size())));
   }
   ReadHostSettings(json, state);
+  ReadRegistry(json, state);
   CheckWhole(state);
   return state;
 }

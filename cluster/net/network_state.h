@@ -114,8 +114,22 @@ struct ContainerDns {
   std::vector<std::string> nameservers = {};  // the service's `dns`, in place of the host's
   // The container is also in a network of the engine, whose names only the engine knows.
   bool uses_engine_dns = false;
+  std::map<std::string, std::string> links = {};  // by alias: a name below service.keelson
+  // Keelson did not start the container, so it may have another default route, and may leave.
+  bool is_guest = false;
 
   friend bool operator==(const ContainerDns&, const ContainerDns&) = default;
+};
+
+// A healthy instance of a service in the registry.
+struct RegistryInstance {
+  TargetAddress target;
+  std::optional<TargetAddress> published = {};  // for clients outside the container's networks
+  Protocol protocol = Protocol::kTcp;
+  std::vector<std::string> tags = {};
+  bool leader = false;
+
+  friend bool operator==(const RegistryInstance&, const RegistryInstance&) = default;
 };
 
 inline constexpr uint16_t kDefaultVxlanPort = 8472;
@@ -137,6 +151,8 @@ struct NetworkState {
   // This host's networks with their own subnet. They depend on the engine's firewall rules.
   std::vector<std::string> engine_networks = {};
   std::optional<Tunnel> tunnel = {};
+  std::map<std::string, std::vector<RegistryInstance>> registry = {};  // by service
+  std::optional<TargetAddress> registry_dns = {};  // where other machines can ask for those names
 
   bool encrypts() const { return tunnel && tunnel->encrypts; }
 

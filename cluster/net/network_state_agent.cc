@@ -64,25 +64,41 @@ std::string ServiceJson(const Service& service) {
       .Done();
 }
 
+std::string TargetJson(const TargetAddress& target) {
+  return JsonObject().Text("address", target.address.Text()).Int("port", target.port).Done();
+}
+
+std::string InstanceJson(const RegistryInstance& instance) {
+  JsonObject object;
+  if (instance.published) object.Raw("published", TargetJson(*instance.published));
+  return object.Text("address", instance.target.address.Text())
+      .Int("port", instance.target.port)
+      .Text("protocol", TextOf(instance.protocol))
+      .Raw("tags", TextsJson(instance.tags))
+      .SomeBool("leader", instance.leader)
+      .Done();
+}
+
 std::string PortJson(const PublishedPort& port) {
-  const auto target_json = [](const TargetAddress& target) {
-    return JsonObject().Text("address", target.address.Text()).Int("port", target.port).Done();
-  };
   return JsonObject()
       .Int("port", port.port)
       .Text("protocol", TextOf(port.protocol))
       .Text("address", port.address)
       .Bool("proxy_protocol", port.proxy_protocol)
       .SomeBool("beside_dns", port.beside_dns)
-      .Raw("targets", ListJson(port.targets, target_json))
+      .Raw("targets", ListJson(port.targets, TargetJson))
       .Done();
 }
 
 std::string DnsJson(const ContainerDns& dns) {
+  JsonObject links;
+  for (const auto& [alias, name] : dns.links) links.Text(alias, name);
   return JsonObject()
       .Text("address", dns.address.Text())
       .Raw("nameservers", TextsJson(dns.nameservers))
       .Bool("uses_engine_dns", dns.uses_engine_dns)
+      .Raw("links", links.Done())
+      .SomeBool("is_guest", dns.is_guest)
       .Done();
 }
 
@@ -100,6 +116,11 @@ std::string ToJson(const NetworkState& state) {
   }
   JsonObject object;
   if (state.tunnel) object.Raw("tunnel", TunnelJson(*state.tunnel));
+  JsonObject registry;
+  for (const auto& [name, instances] : state.registry)
+    registry.Raw(name, ListJson(instances, InstanceJson));
+  if (!state.registry.empty()) object.Raw("registry", registry.Done());
+  if (state.registry_dns) object.Raw("registry_dns", TargetJson(*state.registry_dns));
   return object.Text("host", state.host)
       .Text("address", state.address.Text())
       .Text("subnet", state.subnet.Text())

@@ -16,7 +16,8 @@ struct AppTask {
   bool engine_down = false;                   // The engine of its host does not respond.
   // It was adopted, and the desired state has not changed since: it counts as current.
   bool held = false;
-  bool removable = true;  // False for a held task, unless it duplicates an exclusive one.
+  bool removable = true;     // False for a held task, unless it duplicates an exclusive one.
+  bool left_behind = false;  // A service of `x-placement.with` has left its host.
 
   bool has_container() const { return status != nullptr && !status->container.empty(); }
   bool ready() const { return status != nullptr && status->ready(); }

@@ -38,7 +38,7 @@ std::map<std::string, Service> FreeServices(const model::AppView& app) {
   const Affinity affinity = AffinityOf(*application);
   for (const auto& [name, spec] : application->services) {
     Service service = ServiceOf(name, spec);
-    const bool spreads = !spec->deploy.placement.preferences.empty();
+    const bool spreads = !spec->deploy.placement.preferences.empty() || !spec->neighbours.empty();
     if (!service.beside.empty() || affinity.Attracts(service) || spreads) bound.insert(name);
     bound.insert(service.beside.begin(), service.beside.end());
     if (!service.global && !KeepsData(*spec)) services.emplace(name, std::move(service));

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/schedule/eligible.h"
+#include "cluster/schedule/neighbours.h"
 #include "cluster/schedule/objections.h"
 #include "cluster/schedule/spread.h"
 #include "cluster/schedule/stranded.h"
@@ -133,6 +134,7 @@ Placement::Penalties& Placement::PenaltiesFor(const model::AppId& app, const Ser
       if (!tie.Allows(usage_.NameOf(host))) forbid(host);
     }
   }
+  for (const auto& [host, why] : NeighbourObjections(usage_, app, service, replaced)) forbid(host);
   return penalties;
 }
 
@@ -226,6 +228,7 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
   std::vector<std::string>& no_cpus = objections[kNoCpus];
   std::vector<std::string>& no_memory = objections[kNoMemory];
   const Capacity cpus{.cpus = NeedOf(service).cpus};
+  auto neighbours = NeighbourObjections(usage_, app, service, replaced);
   for (size_t host = 0; host < usage_.table().size(); ++host) {
     const std::string& name = usage_.NameOf(host);
     if (penalties[host] < HostTable::kNever) {
@@ -233,6 +236,7 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
       continue;
     }
     std::string objection = Objection(host, app, service, replaced);
+    if (objection.empty()) objection = neighbours[host];
     if (objection.empty()) {
       objection = service.beside.empty()
                       ? absl::StrCat("is not ", must.value_or(""),
@@ -247,8 +251,10 @@ std::string Placement::WhyNone(const model::AppId& app, const Service& service,
 std::map<std::string, std::string> Placement::Explain(const model::AppId& app,
                                                       const Service& service) const {
   std::map<std::string, std::string> objections;
+  auto neighbours = NeighbourObjections(usage_, app, service, {});
   for (size_t host = 0; host < usage_.table().size(); ++host) {
-    objections[usage_.NameOf(host)] = Objection(host, app, service, {});
+    const std::string objection = Objection(host, app, service, {});
+    objections[usage_.NameOf(host)] = objection.empty() ? neighbours[host] : objection;
   }
   return objections;
 }

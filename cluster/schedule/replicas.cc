@@ -23,6 +23,7 @@ Cause CauseOfReplacement(const Slot& slot, const Hashes& hashes) {
   if (current == slot.tasks.end()) {
     return hashes.Match(*slot.tasks.back().allocation) ? Cause::kTaskFailed : Cause::kSpecChanged;
   }
+  if (current->left_behind) return Cause::kMoved;
   if (current->stranded) return Cause::kHostBroken;
   if (!current->stays) return current->live ? Cause::kHostDrained : Cause::kHostLost;
   return current->refused() ? Cause::kHostRefused : Cause::kMoved;

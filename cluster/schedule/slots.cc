@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/neighbours.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/volumes.h"
 
@@ -85,6 +86,14 @@ bool IsAbandoned(const AppTask& task, const VolumeIndex& index) {
     return task.complete() && index.Newest(mount.name).value_or(model::Volume()).copied;
   });
   return HasAbandonedCopy(allocation, data, index);
+}
+
+void FollowNeighbours(const Service& service, Placement& placement, SlotTask& task) {
+  if (service.spec->neighbours.with.empty() || !task.stays || task.held) return;
+  placement.CountQuestion();
+  task.left_behind =
+      HasLostNeighbour(placement.usage(), task.allocation->app(), service, task.id->host);
+  task.stays = !task.left_behind;
 }
 
 void SetUpdatePolicy(const model::AppId& app, const model::AppView& view,
@@ -176,6 +185,7 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
     SlotTask& added = slot->tasks.emplace_back(SlotTask{
         task, !abandoned && IsCurrent(task, service.hashes, *view.desired, rollout), abandoned});
     added.removable |= abandoned;
+    FollowNeighbours(service.service(), placement, added);
   }
   for (auto& [name, service] : table.services) {
     for (const Slot& slot : service.slots) Count(slot, rollout, service);

@@ -10,7 +10,8 @@ namespace keelson::schedule {
 namespace {
 
 // Adds `sign` to the count of `key`, and removes the key when nothing is left.
-void CountKey(std::map<std::string, int>& map, const std::string& key, int sign) {
+template <typename Key>
+void CountKey(std::map<Key, int>& map, const Key& key, int sign) {
   const auto found = map.try_emplace(key, 0).first;
   found->second += sign;
   KEELSON_CHECK(found->second >= 0, "only what was counted is taken away");
@@ -28,6 +29,7 @@ void UsageIndex::ReadAll() {
   replicas_.clear();
   ports_.clear();
   constraints_.clear();
+  apart_rules_.clear();
   for (const auto& [name, host] : view_.hosts()) hosts_.push_back({.name = name});
   for (size_t number = 0; number < hosts_.size(); ++number) ReadHost(number);
   for (const auto& [name, container] : view_.tasks()) ReadContainer(name);
@@ -110,7 +112,8 @@ void UsageIndex::ReadContainer(const model::TaskId& name) {
               .host = NumberOf(name.host),
               .reserved = Capacity::Needed(load.cpus, load.memory),
               .ports = std::move(load.host_ports),
-              .constraints = allocation.spec->deploy.placement.constraints};
+              .constraints = allocation.spec->deploy.placement.constraints,
+              .apart = allocation.spec->neighbours.apart};
   one.replicas = &replicas_[one.service];
   if (found->second.status) {
     one.measured = Capacity::Needed(found->second.status->cpus, found->second.status->memory);
@@ -123,6 +126,8 @@ void UsageIndex::Count(const Counted& one, int sign) {
   one.replicas->count += sign;
   Measure(one, sign);
   for (const std::string& constraint : one.constraints) CountKey(constraints_, constraint, sign);
+  for (const std::string& entry : one.apart)
+    CountKey(apart_rules_, std::pair(one.service, entry), sign);
   if (one.host != kNoHost) {
     CountCapacity(one, sign);
     for (const model::PortId& port : one.ports)
@@ -183,7 +188,8 @@ void UsageIndex::Add(size_t host, const model::AppId& app, const Service& servic
   Counted one{.service = {app, service.name},
               .host = host,
               .reserved = Capacity::Needed(service.cpus, service.memory),
-              .ports = service.host_ports};
+              .ports = service.host_ports,
+              .apart = service.spec->neighbours.apart};
   one.replicas = &replicas_[one.service];
   Count(one, 1);
   trial_.push_back(std::move(one));

@@ -81,6 +81,12 @@ class UsageIndex {
   // Constraints of the containers that are there, as they were written, and how many have each.
   const std::map<std::string, int>& constraints() const { return constraints_; }
 
+  // The containers of all services, in no particular order.
+  const auto& replicas() const { return replicas_; }
+  // The entries of `x-placement.apart` with their service, and how many containers have each.
+  using ApartRules = std::map<std::pair<model::ServiceId, std::string>, int>;
+  const ApartRules& apart_rules() const { return apart_rules_; }
+
   // Changes whenever anything above does.
   uint64_t version() const { return version_; }
 
@@ -99,6 +105,7 @@ class UsageIndex {
     Capacity measured = {};  // 0: not at all
     std::vector<model::PortId> ports = {};
     std::vector<std::string> constraints = {};
+    std::vector<std::string> apart = {};
   };
 
   struct ServiceHash {
@@ -127,6 +134,7 @@ class UsageIndex {
   std::unordered_map<model::ServiceId, Replicas, ServiceHash> replicas_;
   std::map<model::PortId, Holders> ports_;
   std::map<std::string, int> constraints_;
+  ApartRules apart_rules_;
 };
 
 }  // namespace keelson::schedule

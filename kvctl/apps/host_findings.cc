@@ -1,9 +1,12 @@
 // doctor: adds the conditions of the hosts to the checks of the store.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/hosts.h"
 #include "cluster/control/tunnel.h"
 #include "cluster/control/volumes.h"
+#include "cluster/registry/catalog.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
@@ -66,6 +69,26 @@ void AddTunnelFindings(const control::Context& context, std::vector<Finding>* fi
   }
 }
 
+void AddRegistryFindings(const control::Context& context, std::vector<Finding>* findings) {
+  const auto view = control::ReadCluster(context).Get();
+  if (!view.ok()) return;
+  for (const auto& [id, task] : view->tasks()) {
+    if (!task.allocation || !task.status || !task.status->warning) continue;
+    findings->push_back({Finding::Level::kWarning, "templates", id.host,
+                         task.allocation->slot.ToString() + ": " + *task.status->warning,
+                         "Correct the template, or the keys that it reads."});
+  }
+  const auto none = [](const model::Allocation&) { return false; };
+  for (const auto& [service, instances] : registry::CatalogOf(*view, none)) {
+    const auto failing =
+        std::ranges::find_if(instances, [](const auto& one) { return one.problem.has_value(); });
+    if (failing == instances.end()) continue;
+    findings->push_back({Finding::Level::kWarning, "registry", "",
+                         absl::StrCat(service, " ", failing->id, ": ", *failing->problem),
+                         "`kvctl service inspect " + service + "` lists all instances."});
+  }
+}
+
 // A store without hosts, or a user who may not list them, gets no findings.
 std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
   const Session session(invocation);
@@ -90,6 +113,7 @@ std::vector<Finding> DiagnoseHosts(Invocation& invocation) {
   AddMissingVolumes(session.context(), &findings);
   AddVolumeBackupFindings(session.context(), &findings);
   AddEdgeFindings(session.context(), &findings);
+  AddRegistryFindings(session.context(), &findings);
   for (Finding& finding : CopiesListing(session).Findings()) findings.push_back(std::move(finding));
   return findings;
 }

@@ -130,6 +130,8 @@ std::vector<Command> UserCommands();
 std::vector<Command> RoleCommands();
 std::vector<Command> ProfileCommands();
 std::vector<Command> ConfigCommands();
+std::vector<Command> ConvertCommands();
+std::vector<Command> TuneCommands();
 std::vector<Command> CompletionCommands();
 
 // Global flags whose names some commands have for something else: a compose file's --profile, a

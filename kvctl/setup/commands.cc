@@ -25,10 +25,10 @@ absl::StatusOr<std::optional<net::Subnet>> ReadRange(const ParsedFlags& flags,
                                                      const std::string& name) {
   if (!flags.Has(name) || !flags.Given(name)) return std::optional<net::Subnet>();
   const auto range = net::Subnet::Parse(flags.String(name));
-  if (range && (name != "network" || range->prefix == 16)) return range;
-  return absl::InvalidArgumentError(absl::StrCat("--", name, " takes an IPv4 range",
-                                                 name == "network" ? " of the size /16" : "",
-                                                 ", such as 10.20.0.0/16"));
+  if (range && (name != "network" || (range->prefix >= 8 && range->prefix <= 16))) return range;
+  return absl::InvalidArgumentError(
+      absl::StrCat("--", name, " takes an IPv4 range",
+                   name == "network" ? " of a size from /16 to /8" : "", ", such as 10.20.0.0/16"));
 }
 
 absl::StatusOr<setup::JoinSettings> ReadJoinSettings(const ParsedFlags& flags) {
@@ -200,8 +200,9 @@ same command again.
       .examples = R"(  kvctl init root@10.0.0.1 root@10.0.0.2 root@10.0.0.3
   kvctl init --profile staging web1=admin@staging.example.com:2222
 )",
-      .flags = JoinFlags({{"network", FlagSpec::Kind::kString, "RANGE",
-                           "The addresses of containers; without it, 10.210.0.0/16"}}),
+      .flags = JoinFlags(
+          {{"network", FlagSpec::Kind::kString, "RANGE",
+            "The addresses of containers, a /24 for each host; without it, 10.210.0.0/16"}}),
       .min_arguments = 1,
       .max_arguments = -1,
       .default_output = OutputFormat::kTable,

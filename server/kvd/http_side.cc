@@ -34,7 +34,9 @@ HttpSide::HttpSide(const KvdFlags& flags, const World& world, NodeEndpoints::Pag
       pages_(world.node, std::move(pages)),
       guarded_(pages_, world.admit),
       gateway_(world.methods, GatewayOptionsOf(world, lifetime_)),
-      client_port_(PortOptionsOf(flags), flags.enable_grpc_gateway ? &gateway_ : nullptr, guarded_,
+      registry_(world.methods, world.loop, guarded_),
+      client_port_(PortOptionsOf(flags), flags.enable_grpc_gateway ? &gateway_ : nullptr,
+                   flags.enable_grpc_gateway ? static_cast<HttpEndpoints&>(registry_) : guarded_,
                    world.v2) {}
 
 absl::Status HttpSide::StartMonitor() {

@@ -13,6 +13,7 @@
 #include "server/kvd/monitor.h"
 #include "server/seams/beside.h"
 #include "server/v3/gateway.h"
+#include "server/v3/registry_endpoints.h"
 
 namespace keelson::server {
 
@@ -48,6 +49,7 @@ class HttpSide {
   NodeEndpoints pages_;
   GuardedPages guarded_;
   Gateway gateway_;
+  RegistryEndpoints registry_;
   HttpPort client_port_;
   std::unique_ptr<Monitor> monitor_;
 };

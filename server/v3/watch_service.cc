@@ -139,15 +139,16 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
     const storage::KeyRange range = RangeOfPattern(pattern);
     create->key = range.begin;
     create->range_end = range.end.value_or(std::string(1, '\0'));
-    const auto passes = [this, glob](std::string_view key) {
-      return glob.Matches(key) &&
+    const auto shared = std::make_shared<const WatchPattern>(WatchPattern{pattern, glob});
+    const auto passes = [this, shared](std::string_view key) {
+      return shared->glob.Matches(key) &&
              (!hooks_.permit || hooks_.permit(caller_, storage::KeyRange::Single(key)).ok());
     };
     const auto reason_to_cancel = [this, range] {
       const absl::Status status = hooks_.permit_some(caller_, range);
       return status.ok() ? std::string() : ReasonOf(status);
     };
-    create->filter = std::make_shared<WatchFilter>(WatchFilter{passes, reason_to_cancel});
+    create->filter = std::make_shared<WatchFilter>(WatchFilter{passes, reason_to_cancel, shared});
     return Permit(range, hooks_.permit_some);
   }
 

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/view.h"
+#include "server/watch/watch_stream.h"
 
 namespace keelson::server {
 namespace {
@@ -17,9 +18,13 @@ std::strong_ordering CompareEnds(const End& a, const End& b) {
   return *a <=> *b;
 }
 
-std::strong_ordering Compare(const storage::KeyRange& a, const storage::KeyRange& b) {
-  const auto by_begin = a.begin <=> b.begin;
-  return by_begin != 0 ? by_begin : CompareEnds(a.end, b.end);
+std::strong_ordering Compare(const storage::KeyRange& range, const WatchPattern* pattern,
+                             const RangeNode& node) {
+  const auto by_begin = range.begin <=> node.range.begin;
+  const auto by_range = by_begin != 0 ? by_begin : CompareEnds(range.end, node.range.end);
+  if (by_range != 0) return by_range;
+  if (pattern == nullptr || !node.pattern) return (pattern == nullptr) <=> !node.pattern;
+  return pattern->text <=> node.pattern->text;
 }
 
 // Sets `max_end` from the node itself and its children.
@@ -50,10 +55,10 @@ void RotateLeft(Link& top) {
   Refresh(top.get());
 }
 
-RangeNode* Find(const Link& root, const storage::KeyRange& range) {
+RangeNode* Find(const Link& root, const storage::KeyRange& range, const WatchPattern* pattern) {
   RangeNode* node = root.get();
   while (node != nullptr) {
-    const auto order = Compare(range, node->range);
+    const auto order = Compare(range, pattern, *node);
     if (order == 0) return node;
     node = order < 0 ? node->left.get() : node->right.get();
   }
@@ -66,7 +71,7 @@ void Add(Link& top, Link added) {
     Refresh(top.get());
     return;
   }
-  const bool goes_left = Compare(added->range, top->range) < 0;
+  const bool goes_left = Compare(added->range, added->pattern.get(), *top) < 0;
   Link& child = goes_left ? top->left : top->right;
   Add(child, std::move(added));
   if (child->priority > top->priority) {
@@ -96,7 +101,7 @@ void Erase(Link& top, const RangeNode* node) {
     top = Merge(std::move(top->left), std::move(top->right));
     return;
   }
-  Erase(Compare(node->range, top->range) < 0 ? top->left : top->right, node);
+  Erase(Compare(node->range, node->pattern.get(), *top) < 0 ? top->left : top->right, node);
   Refresh(top.get());
 }
 
@@ -106,7 +111,8 @@ void Stab(RangeNode* node, std::string_view key, absl::FunctionRef<void(RangeNod
   if (largest && *largest <= key) return;
   Stab(node->left.get(), key, found);
   if (node->range.begin > key) return;
-  if (!node->range.end || key < *node->range.end) found(node);
+  const bool is_inside = !node->range.end || key < *node->range.end;
+  if (is_inside && (!node->pattern || node->pattern->glob.Matches(key))) found(node);
   Stab(node->right.get(), key, found);
 }
 
@@ -124,12 +130,13 @@ bool IsSingleKey(const storage::KeyRange& range) {
          range.end->starts_with(range.begin);
 }
 
-RangeNode* RangeIndex::FindOrAdd(const storage::KeyRange& range) {
+RangeNode* RangeIndex::FindOrAdd(const storage::KeyRange& range,
+                                 const std::shared_ptr<const WatchPattern>& pattern) {
   const bool single = IsSingleKey(range);
   if (single) {
     const auto found = singles_.find(ToAbsl(range.begin));
     if (found != singles_.end()) return found->second.get();
-  } else if (RangeNode* node = Find(root_, range)) {
+  } else if (RangeNode* node = Find(root_, range, pattern.get())) {
     return node;
   }
   auto added = std::make_unique<RangeNode>();
@@ -139,6 +146,7 @@ RangeNode* RangeIndex::FindOrAdd(const storage::KeyRange& range) {
   if (single) {
     singles_.emplace(ToAbsl(node->range.begin), std::move(added));
   } else {
+    node->pattern = pattern;
     node->priority = random_();
     Add(root_, std::move(added));
   }
@@ -148,7 +156,7 @@ RangeNode* RangeIndex::FindOrAdd(const storage::KeyRange& range) {
 void RangeIndex::Insert(Watcher* watcher, const storage::KeyRange& range) {
   KEELSON_CHECK(watcher->node == nullptr, "a watcher is in one index at a time");
   KEELSON_CHECK(!range.end || range.begin < *range.end, "a watched range is not empty");
-  RangeNode* node = FindOrAdd(range);
+  RangeNode* node = FindOrAdd(range, watcher->filtered ? FilterOf(*watcher)->pattern : nullptr);
   watcher->node = node;
   watcher->slot = static_cast<uint32_t>(node->watchers.size());
   node->watchers.push_back(watcher);

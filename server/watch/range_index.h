@@ -43,7 +43,8 @@ class RangeIndex {
   bool empty() const { return watchers_ == 0; }
 
  private:
-  RangeNode* FindOrAdd(const storage::KeyRange& range);
+  RangeNode* FindOrAdd(const storage::KeyRange& range,
+                       const std::shared_ptr<const WatchPattern>& pattern);
 
   Random random_;
   absl::flat_hash_map<absl::string_view, std::unique_ptr<RangeNode>> singles_;

@@ -20,6 +20,7 @@
 #include "server/call/call.h"
 #include "server/seams/seams.h"
 #include "server/watch/watch_response.h"
+#include "server/watch/watcher.h"
 #include "storage/mvcc/read_view.h"
 #include "storage/mvcc/types.h"
 
@@ -43,6 +44,8 @@ struct WatchFilter {
   std::function<bool(std::string_view key)> passes;
   // CancelWhere asks this instead of its own argument.
   std::function<std::string()> reason_to_cancel;
+  // If set, `passes` fails for all other keys.
+  std::shared_ptr<const WatchPattern> pattern = nullptr;
 };
 
 // A WatchCreateRequest with enums and flags taken apart; key and range_end as they came.

@@ -4,8 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
+#include "base/glob.h"
 #include "storage/mvcc/types.h"
 
 namespace keelson::server {
@@ -44,9 +46,16 @@ struct Watcher {
   size_t variant() const { return no_put * 4u + no_delete * 2u + previous; }
 };
 
+// Watchers with the same pattern share a node, so a key that does not match costs one comparison.
+struct WatchPattern {
+  std::string text;
+  Glob glob;
+};
+
 // A range and its watchers in one index, which owns it.
 struct RangeNode {
   storage::KeyRange range;
+  std::shared_ptr<const WatchPattern> pattern;  // null for a whole range, and for a single key
   RangeIndex* index = nullptr;
   std::vector<Watcher*> watchers;
 
@@ -56,8 +65,8 @@ struct RangeNode {
   uint32_t flushed = 0;  // watchers before it have had their share of the batch
   bool busy = false;
 
-  // Treap: ordered by (begin, end), a heap by `priority`; `max_end` is the largest end below and
-  // including this node.
+  // Treap: ordered by (begin, end, pattern), a heap by `priority`; `max_end` is the largest end
+  // below and including this node.
   std::unique_ptr<RangeNode> left;
   std::unique_ptr<RangeNode> right;
   uint64_t priority = 0;

@@ -118,8 +118,8 @@ Reply FakeEngine::Answer(const Request& request) {
     return JsonReply(200, JsonValue::Object({{"ServerVersion", JsonValue::Text("20.10.24")},
                                              {"OSType", JsonValue::Text("linux")},
                                              {"Architecture", JsonValue::Text("x86_64")},
-                                             {"NCPU", JsonValue::Int(2)},
-                                             {"MemTotal", JsonValue::Int(int64_t{4} << 30)}}));
+                                             {"NCPU", JsonValue::Int(cpus_)},
+                                             {"MemTotal", JsonValue::Int(cpus_ << 31)}}));
   }
   if (path[0] == "images") {
     return images_.Answer(request, [this](const std::string& image) {

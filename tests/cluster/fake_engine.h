@@ -25,6 +25,8 @@ class FakeEngine final : public engine::Link {
   client::Future<engine::Reply> Send(engine::Request request) override;
 
   FakeImages& images() { return images_; }
+  // The machine has 2 GiB for each CPU.
+  void SetCpus(int64_t cpus) { cpus_ = cpus; }
 
   // The machine reboots. Only containers with a matching restart policy run again.
   void Reboot();
@@ -103,6 +105,7 @@ class FakeEngine final : public engine::Link {
   std::map<std::string, engine::Reply> failures_;
   std::optional<std::string> times_out_;
   std::vector<std::string> asked_;  // methods and paths
+  int64_t cpus_ = 2;
   int64_t last_id_ = 0;
   int64_t last_volume_ = 0;
   int64_t program_end_ = 0;

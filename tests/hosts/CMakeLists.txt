@@ -1,6 +1,6 @@
 # Simulated hosts without faults; tests/control uses them, too.
 keelson_library(keelson_sim_hosts SRCS address_rules.cc member_link.cc rules.cc sim_host.cc
-  DEPS keelson_agent keelson_client_core keelson_fake_engine keelson_harness keelson_schedule keelson_sim_cluster)
+  DEPS keelson_discovery keelson_client_core keelson_fake_engine keelson_harness keelson_schedule keelson_sim_cluster)
 target_compile_options(keelson_sim_hosts PRIVATE $<$<CONFIG:Release>:-O2>)
 
 keelson_batches(batches keelson_hosts_sim

@@ -142,11 +142,11 @@ model::ApplicationSpec Person::RandomSpec() {
   spec.services["web"] = web;
   // A service needs a network to get an address. In the application blog, `web` and `renamed` start
   // their search for a free address at the same number.
-  spec.networks["default"] = {};
+  spec.networks[spec.name.str() + "_default"] = {};
   for (auto& [name, service] : spec.services) {
     if (!service->networks.empty()) continue;
     model::ServiceSpec attached = *service;
-    attached.networks["default"] = {};
+    attached.networks[spec.name.str() + "_default"] = {};
     service = std::move(attached);
   }
   return spec;

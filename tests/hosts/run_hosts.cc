@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/random_id.h"
+#include "cluster/agent/net_state.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/hosts/lasting_fault.h"
 #include "tests/hosts/one_at_most.h"
@@ -33,6 +34,23 @@ void AwaitQuiet(World& world, const Quiet& quiet, const Rules& rules) {
   if (const std::string trouble = quiet.Trouble(); !trouble.empty()) rules.Broken(trouble);
 }
 
+// A host that follows only its own networks must set them up as if it followed everything.
+void CheckNarrowView(SimCluster& cluster, const Rules& rules, const SimHost& host) {
+  const agent::ViewCache& cache = host.agent()->cache();
+  const auto agrees = [&] {
+    return cache.is_narrow() && cache.is_complete() &&
+           agent::NetworkStateOf(cache.view(), host.name(), {}) ==
+               agent::NetworkStateOf(rules.truth(), host.name(), {});
+  };
+  cluster.world().RunUntil(cluster.world().now() + kTimeout, agrees);
+  if (!agrees())
+    rules.Broken("the narrow view of " + host.name() + " yields another network than the store");
+  if (cache.view().tasks().size() < rules.truth().tasks().size())
+    cluster.Count("views without other networks");
+  if (cache.view().tasks().size() > cache.view().TasksOn(host.name()).size())
+    cluster.Count("views with indexed tasks");
+}
+
 }  // namespace
 
 SeedResult RunHosts(uint64_t seed) {
@@ -56,6 +74,8 @@ SeedResult RunHosts(uint64_t seed) {
   HostFaults::Hosts hosts;
   for (int i = 1; i <= (together ? 2 : kHosts); ++i) {
     hosts.push_back(std::make_unique<SimHost>(cluster, rules, i));
+    hosts.back()->keeps_index = seed % 4 == 1;
+    hosts.back()->is_manager = i <= 2 || !hosts.back()->keeps_index;
     hosts.back()->StartAgent();
   }
   OneAtMost one_at_most(cluster, rules, hosts);
@@ -91,6 +111,7 @@ SeedResult RunHosts(uint64_t seed) {
     AwaitQuiet(world, quiet, rules);
   }
   for (const auto& host : hosts) {
+    if (!host->is_manager) CheckNarrowView(cluster, rules, *host);
     if (host->disk().failed_writes() > 0) cluster.Count("hosts whose full disk refused a write");
   }
   SeedResult result;

@@ -64,6 +64,8 @@ inline constexpr const char* kHostsMustMeet[] = {
     "ports claimed",
     "service addresses written",
     "schedulers elected",
+    "views with indexed tasks",
+    "views without other networks",
     "volumes that started empty on request",
 };
 

@@ -7,6 +7,8 @@
 #include "absl/strings/str_split.h"
 #include "base/view.h"
 #include "client/keelson/internal/core.h"
+#include "cluster/discovery/index_keeper.h"
+#include "cluster/model/registry_records.h"
 #include "cluster/net/watchdog.h"
 
 namespace keelson::sim {
@@ -99,10 +101,11 @@ struct SimHost::Agent {
               .data_directory = "/var/lib/kvagent",
               .run_directory = testing::FakeDisk::kMemory,
               .boot = std::to_string(self.boots_),
-              .is_manager = true,
+              .is_manager = self.is_manager,
               // Many applications, or one after the other.
               .max_batch = self.cluster_.dice().OneIn(2) ? 1 : agent::SchedulerLeader::kMaxBatch},
              EventsOf(self)) {
+    if (self.keeps_index) index.emplace(agent::LeaderContext{client, host, {}, {}}, 1);
     for (const auto& extend : self.extensions)
       extensions.push_back(
           extend({host, {client, link, workers, self.disk_, sensors}, EventsOf(self)}));
@@ -126,7 +129,10 @@ struct SimHost::Agent {
                          self.cluster_.world().now().nanos / 1'000'000;
                 },
             .mtu = [] { return int64_t{1500}; },
-            .changed = [] {},
+            .changed =
+                [this] {
+                  if (index) index->OnViewChanged();
+                },
             .log = agent::AgentLog(log)};
   }
 
@@ -137,6 +143,7 @@ struct SimHost::Agent {
   EngineLink link;
   HostSensors sensors;
   agent::Host host;
+  std::optional<discovery::IndexKeeper> index;
   std::vector<std::shared_ptr<void>> extensions;
 };
 
@@ -169,6 +176,10 @@ void SimHost::StartAgent() {
       std::make_shared<Agent>(*this, std::make_shared<AgentLoop>(cluster_.world(), clock_ppm_));
   cluster_.Count("agents started");
   agent_->loop->Post([agent = agent_.get()] {
+    if (agent->index) {
+      agent->host.SetFeature(model::kRegistryFeature, absl::OkStatus());
+      agent->index->Start();
+    }
     agent->host.Start();
     agent->host.SetNetworkReport({});
   });

@@ -30,6 +30,8 @@ class SimHost {
   };
   std::vector<std::function<std::shared_ptr<void>(const AgentParts&)>> extensions;
   std::function<void()> on_power_loss = [] {};
+  bool is_manager = true;
+  bool keeps_index = false;  // as the scheduler leader, however small the cluster is
 
   void StartAgent();
   // kill -9: its containers run on.

@@ -91,6 +91,7 @@ class Host(DockerHost):
                  programs: Path, shared: Sequence[Path] = ()) -> None:
         super().__init__(switch, directory, number, engine, shared)
         self.programs = programs
+        self.agent_flags: list[str] = []  # in addition to the usual ones
         self.members: Sequence[Host] = [self]  # the initial members of the store
         self.agent_socket = PROXY_SOCKET if engine.plays_29 else ENGINE_SOCKET
 
@@ -114,7 +115,7 @@ class Host(DockerHost):
         """`flags` replace the usual ones."""
         flags = flags or ("--join", ",".join(host.client_url for host in self.members),
                           "--token-file", HOST_TOKEN, "--address", self.address,
-                          "--engine", self.agent_socket)
+                          "--engine", self.agent_socket, *self.agent_flags)
         self.start("kvagent", self.install(self.programs / "kvagent"), *flags, **environment)
 
     def wait_for_member(self) -> None:

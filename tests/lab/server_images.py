@@ -47,3 +47,12 @@ def kafka_root() -> Path:
             shutil.copy(jar, root / "kafka")
 
     return cached(f"kafka-{KAFKA_VERSION}-image", "making an image of Kafka", make)
+
+
+def coredns() -> Path:
+    """Debian 12 has no CoreDNS, so Go builds it with the one plugin that reads etcd."""
+    def make(scratch: Path, target: Path) -> None:
+        for source in (Path(__file__).parent / "coredns").iterdir():
+            (scratch / source.name).write_bytes(source.read_bytes())
+        run("env", "-C", scratch, "CGO_ENABLED=0", "go", "build", "-mod=mod", "-o", target / "coredns", timeout=1800)
+    return cached("coredns", "building CoreDNS", make) / "coredns"

@@ -41,8 +41,14 @@ TEST_F(ReleasedRecordsTest, AllocationsAndReleasesAreWrittenBackByteForByte) {
 
 TEST_F(ReleasedRecordsTest, EndpointsHaveTheContentThatTheyHad) {
   for (const auto& [id, task] : view_.tasks()) {
+    // The released version did not publish these two fields.
+    model::Allocation published = *task.allocation;
+    model::ServiceSpec spec = *published.spec;
+    spec.expose.clear();
+    spec.network_mode = {};
+    published.spec = spec;
     EXPECT_EQ(ReadEndpoint(records_.TextOf(EndpointKey(id)), id).value(),
-              model::Endpoint(*task.allocation))
+              model::Endpoint(published))
         << id.allocation.str();
   }
   EXPECT_TRUE(schedule::RepairEndpoints(view_).actions.empty());

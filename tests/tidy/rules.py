@@ -10,7 +10,7 @@ WAIVERS = 1
 # Folder -> what of ours it may include, by prefix; itself always.
 OURS = {
     "base": [],
-    "proto": [],
+    "proto": ["base/ip_address.h", "base/json_value.h"],
     "raft": ["base/"],
     "storage": ["base/", "proto/keelson/",
                 # Raft's value types, not its machine.
@@ -19,7 +19,7 @@ OURS = {
     "client": ["base/", "proto/"],
     "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
               "cluster/schedule/", "cluster/control/", "cluster/copies/", "cluster/api/",
-              "cluster/recovery/", "cluster/restic/", "cluster/setup/", "cluster/targets/",
+              "cluster/recovery/", "cluster/registry/", "cluster/restic/", "cluster/setup/", "cluster/targets/",
               # Names of images, logins to registries, Docker's own programs: as hosts have them.
               "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
     "cluster": ["base/", "client/keelson/", "proto/"],
@@ -35,10 +35,10 @@ LAYERS = {
                ["apply", "peer"], ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"],
                ["v2", "v3", "zookeeper"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
-              ["access", "setup", "transfer"], ["apps"], ["."]],
+              ["access", "setup", "transfer"], ["apps"], ["convert", "services", "tune"], ["."]],
     "cluster": [["model", "net", "restic", "rsync", "web"],
-                ["compose", "content", "engine", "haproxy", "schedule", "targets"],
-                ["agent", "api", "copies"], ["backup", "events", "ingress", "jobs", "mirror"],
+                ["compose", "content", "engine", "haproxy", "registry", "schedule", "targets"],
+                ["agent", "api", "copies"], ["backup", "discovery", "events", "ingress", "jobs", "mirror"],
                 ["control", "drbd"], ["recovery", "setup"], ["kvagent"]],
 }
 
@@ -48,7 +48,7 @@ TESTING = ["bench", "tests"]
 CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/content",
                  "cluster/control/adapters", "cluster/engine", "cluster/kvagent", "cluster/net",
                  "cluster/backup", "cluster/drbd", "cluster/recovery", "cluster/restic", "cluster/targets", "cluster/rsync",
-                 "cluster/haproxy", "cluster/ingress", "cluster/setup", "cluster/web"]
+                 "cluster/haproxy", "cluster/ingress", "cluster/setup", "cluster/web", "cluster/discovery", "cluster/registry"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]
@@ -67,7 +67,8 @@ LIBRARIES = {
     "zlib.h": ["server/zookeeper", "tests"],
     "snappy.h": ["server/zookeeper"],
     "crypt.h": ["server/access"],
-    "archive": ["kvctl", "cluster/api"],
+    "archive": ["kvctl", "cluster/api", "cluster/discovery"],
+    "kainjow/": ["cluster/registry"],
     "google/protobuf/": ["storage", "server", "client", "cluster", "kvctl", *TESTING],
     "jemalloc/": ["server/kvd"],
     "systemd/": ["server/kvd"],

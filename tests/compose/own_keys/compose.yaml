@@ -13,6 +13,17 @@ services:
   nightly:
     image: busybox
     x-schedule: "@daily"
+  data:
+    image: busybox
+    expose: [80]
+    x-create-only: true
+  listed:
+    image: busybox
+    links: [data]
+    x-link-variables: true
+    x-service: {tags: [blue]}
+    x-external-links: ["orders-db:db"]
+    x-placement: {apart: ["*/batch"]}
   rare:
     image: busybox
     privileged: true

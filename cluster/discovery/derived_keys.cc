@@ -1,0 +1,119 @@
+#include "cluster/discovery/derived_keys.h"
+
+#include <utility>
+
+#include "client/keelson/range_reader.h"
+
+namespace keelson::discovery {
+namespace {
+
+client::Future<DerivedKeys::Values> ReadPrefix(client::Kv kv, std::string prefix) {
+  DerivedKeys::Values values;
+  client::RangeReader reader(kv, client::KeyRange::Prefix(prefix));
+  while (!reader.done()) {
+    KEELSON_AWAIT_VALUE(page, reader.NextAsync());
+    for (client::KeyValue& pair : page) values[pair.key] = std::move(pair.value);
+  }
+  co_return std::move(values);
+}
+
+}  // namespace
+
+DerivedKeys::DerivedKeys(const agent::LeaderContext& context, int64_t fence, std::string prefix,
+                         const std::optional<std::string>& guard)
+    : context_(context), fence_(fence), prefix_(std::move(prefix)) {
+  if (guard) guard_ = context.Unchanged(*guard);
+  scope_.Spawn(Tick());
+}
+
+void DerivedKeys::Set(const std::string& key, std::optional<std::string> value) {
+  KEELSON_CHECK(key.starts_with(prefix_), "a derived key lies below its prefix");
+  const auto known = desired_.find(key);
+  if (known == desired_.end() ? !value : value == known->second) return;
+  if (value) {
+    desired_[key] = *std::move(value);
+  } else {
+    desired_.erase(known);
+  }
+  Enqueue(key);
+}
+
+void DerivedKeys::SetAll(Values values) {
+  desired_.swap(values);
+  EnqueueDifferences(values);
+}
+
+// New keys go first, so that a reader does not find a service empty in between.
+void DerivedKeys::EnqueueDifferences(const Values& other) {
+  for (const auto& [key, value] : desired_) {
+    const auto found = other.find(key);
+    if (found == other.end() || found->second != value) Enqueue(key);
+  }
+  for (const auto& [key, value] : other) {
+    if (!desired_.contains(key)) Enqueue(key);
+  }
+}
+
+void DerivedKeys::Enqueue(const std::string& key) {
+  if (queued_.insert(key).second) queue_.push_back(key);
+  Wake();
+}
+
+void DerivedKeys::Wake() {
+  if (!std::exchange(running_, true)) scope_.Spawn(Run());
+}
+
+// A comparison repairs a user's change, and a write with an unknown outcome that arrived late.
+agent::Background DerivedKeys::Tick() {
+  while (true) {
+    must_read_ = true;
+    Wake();
+    KEELSON_AWAIT(context_.Sleep(absl::Minutes(1)));
+  }
+}
+
+client::Txn DerivedKeys::TakeBatch() {
+  constexpr size_t kMaxWrites = 100;
+  constexpr size_t kMaxBytes = 512 << 10;
+  client::Txn txn;
+  if (guard_) txn.If(*guard_);
+  for (size_t writes = 0, bytes = 0; !queue_.empty() && writes < kMaxWrites && bytes < kMaxBytes;
+       ++writes) {
+    const std::string key = std::move(queue_.front());
+    queue_.pop_front();
+    queued_.erase(key);
+    const auto value = desired_.find(key);
+    txn.Then(value != desired_.end() ? client::Op::Put(key, value->second)
+                                     : client::Op::Delete(client::KeyRange::Key(key)));
+    if (value != desired_.end()) bytes += value->second.size();
+  }
+  return txn;
+}
+
+agent::Background DerivedKeys::Run() {
+  KEELSON_AWAIT(context_.Sleep(absl::ZeroDuration()));
+  for (bool logged = false; must_read_ || !queue_.empty();) {
+    absl::Status status;
+    if (std::exchange(must_read_, false)) {
+      KEELSON_AWAIT_RESULT(stored, ReadPrefix(context_.client.kv(), prefix_));
+      status = stored.status();
+      queue_.clear();
+      queued_.clear();
+      if (stored.ok()) EnqueueDifferences(*stored);
+    } else {
+      KEELSON_AWAIT_RESULT(written, context_.Commit(TakeBatch(), fence_));
+      // If the leadership or the guard has ended, the owner is about to destroy this object.
+      if (written.ok() && !written->succeeded) co_return;
+      status = written.status();
+    }
+    if (status.ok()) continue;
+    if (!std::exchange(logged, true))
+      context_.log.Warn("can't update the keys below " + prefix_, status);
+    must_read_ = true;
+    KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
+  }
+  was_complete_ = true;
+  running_ = false;
+}
+
+}  // namespace keelson::discovery

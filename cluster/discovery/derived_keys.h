@@ -1,0 +1,52 @@
+// Keeps all keys below a prefix equal to what the scheduler leader derives, during one leadership.
+// It writes only the differences, in the order of the changes.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cluster/agent/leader_context.h"
+
+namespace keelson::discovery {
+
+// Loop thread only.
+class DerivedKeys {
+ public:
+  using Values = std::map<std::string, std::string>;
+
+  // Set all keys in the turn of the construction: the other keys of the prefix are then deleted.
+  // With `guard`, a write succeeds only while that key is as it is now in the view.
+  DerivedKeys(const agent::LeaderContext& context, int64_t fence, std::string prefix,
+              const std::optional<std::string>& guard = {});
+
+  void Set(const std::string& key, std::optional<std::string> value);
+  void SetAll(Values values);
+
+  // Whether the store has had all keys at some moment.
+  bool was_complete() const { return was_complete_; }
+
+ private:
+  agent::Background Run();
+  agent::Background Tick();
+  void Wake();
+  void Enqueue(const std::string& key);
+  void EnqueueDifferences(const Values& other);
+  client::Txn TakeBatch();
+
+  const agent::LeaderContext& context_;
+  const int64_t fence_;
+  const std::string prefix_;
+  std::optional<client::Compare> guard_;
+  Values desired_;
+  std::deque<std::string> queue_;
+  std::set<std::string> queued_;
+  bool must_read_ = true;
+  bool was_complete_ = false;
+  bool running_ = false;
+  agent::Scope scope_;
+};
+
+}  // namespace keelson::discovery

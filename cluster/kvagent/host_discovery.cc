@@ -1,0 +1,202 @@
+#include "cluster/kvagent/host_discovery.h"
+
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "base/try.h"
+#include "cluster/agent/host_links.h"
+#include "cluster/discovery/dns_state.h"
+#include "cluster/discovery/guests.h"
+#include "cluster/discovery/network_plugin.h"
+#include "cluster/net/tcp_connect.h"
+#include "cluster/registry/layouts.h"
+#include "cluster/web/http.h"
+
+namespace keelson::agent {
+namespace {
+
+absl::Status RunHealthCheck(const model::Registration& instance) {
+  const absl::Duration timeout = absl::Seconds(instance.check->timeout);
+  if (!instance.check->http)
+    return net::ConnectTcp(absl::StrCat(instance.address, ":", instance.port), timeout).status();
+  KEELSON_TRY_VALUE(
+      response,
+      web::Fetch({.url = CheckedUrlOf(instance), .address = instance.address, .timeout = timeout}));
+  if (response.status / 100 == 2) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("the status is ", response.status));
+}
+
+std::string ErrorResponse(const char* code, const absl::Status& error) {
+  return JsonResponse(code, JsonObject().Text("error", std::string(error.message())).Done());
+}
+
+}  // namespace
+
+std::string PluginSocketOf(const AgentFlags& flags) {
+  return flags.engine.substr(0, flags.engine.rfind('/') + 1) + "docker/plugins/keelson.sock";
+}
+
+HostDiscovery::HostDiscovery(const AgentFlags& flags, const Host::Parts& parts, Host& host,
+                             const Host::Events& events, const engine::Docker& docker)
+    : flags_(flags),
+      loop_(parts.client),
+      host_(host),
+      events_(events),
+      docker_(docker),
+      checkers_(loop_, /*max_threads=*/64),
+      foreign_(
+          {loop_, parts.link, host, flags.name, flags.range, ProbeOnWorkers(), events.changed}),
+      templates_({parts.client, docker, host, flags.data_directory, events.log}),
+      index_({parts.client, host, events.now, events.log}),
+      registry_({parts.client, host, events.now, events.log}, ProbeOnWorkers()) {}
+
+template <typename T>
+absl::StatusOr<T> HostDiscovery::OnLoop(std::function<absl::StatusOr<T>()> work) {
+  const client::Promise<T> result(loop_);
+  loop_.Post([work = std::move(work), result] { result.Set(work()); });
+  return result.GetFuture().Get();
+}
+
+discovery::Probe HostDiscovery::ProbeOnWorkers() {
+  return [this](const model::Registration& instance) {
+    return checkers_.Run([instance] { return RunHealthCheck(instance); });
+  };
+}
+
+void HostDiscovery::Start() {
+  host_.SetFeature(model::kRegistryFeature, absl::OkStatus());
+  if (const absl::Status served = ServePlugin(); !served.ok())
+    events_.log.Warn("can't serve Docker's network driver", served);
+  foreign_.Start();
+  index_.Start();
+  scope_.Spawn(Tick());
+  std::thread([this] {
+    const auto forward = [this](const std::string& id) {
+      loop_.Post([this, id] { foreign_.OnEngineEvent(id); });
+    };
+    while (true) {
+      engine::WatchForeignContainers(docker_, forward).IgnoreError();
+      absl::SleepFor(absl::Seconds(1));
+      loop_.Post([this] { foreign_.Resync(); });
+    }
+  }).detach();
+}
+
+// A leadership can begin or end without a change of the view.
+Background HostDiscovery::Tick() {
+  while (true) {
+    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(1)));
+    registry_.Reconcile();
+  }
+}
+
+void HostDiscovery::OnViewChanged() {
+  index_.OnViewChanged();
+  registry_.Reconcile();
+  foreign_.OnViewChanged();
+  templates_.Reconcile();
+}
+
+void HostDiscovery::AddTo(net::NetworkState& state) const {
+  if (const auto at = net::SocketAddress::WithPort(flags_.registry_dns, 53))
+    state.registry_dns = {*at->ipv4(), at->port()};
+  foreign_.AddDnsSettings(state);
+  discovery::AddRegistry(host_.cache().view(), state);
+}
+
+absl::Status HostDiscovery::ServePlugin() {
+  using Bridge = discovery::NetworkPlugin::Bridge;
+  const auto bridge = [this] {
+    return OnLoop<Bridge>([this] {
+      return Bridge{foreign_.subnet().value_or(net::Subnet()).gateway().Text(),
+                    MtuBetweenContainers(events_.mtu())};
+    });
+  };
+  const auto reserve = [this](const auto& endpoint, const auto& network) {
+    return OnLoop<std::string>([&] { return foreign_.Reserve(endpoint, network); });
+  };
+  const auto release = [this](const std::string& endpoint) {
+    loop_.Post([this, endpoint] { foreign_.Release(endpoint); });
+  };
+  const discovery::NetworkPlugin plugin{docker_, commands_, bridge, reserve, release};
+  return ServeUnixSocket(PluginSocketOf(flags_), [plugin](const HttpCall& call) {
+    const auto json = plugin.Respond(call.target, call.body);
+    return JsonResponse(json ? "200 OK" : "404 Not Found", json.value_or("{}"));
+  });
+}
+
+// A registration must not open a path to this host's loopback ports, or into any application.
+absl::StatusOr<registry::Instance> HostDiscovery::FindInstance(const std::string& service,
+                                                               const std::string& id) const {
+  const auto has_id = [&id](const model::Allocation& one) { return one.id.str() == id; };
+  registry::Catalog catalog = registry::CatalogOf(host_.cache().view(), has_id);
+  for (const registry::Instance& instance : catalog[service]) {
+    if (instance.id != id) continue;
+    const auto range = net::Subnet::Parse(flags_.range);
+    const auto ip = net::Ipv4::Parse(instance.address.ip);
+    const bool is_inside =
+        instance.address.ip.starts_with("127.") || (range && ip && range->Contains(*ip));
+    if (instance.source != registry::Source::kProgram || !is_inside) return instance;
+    return absl::PermissionDeniedError(
+        "an ambassador does not lead to a program that has registered a loopback address, or the "
+        "address of a container");
+  }
+  return absl::NotFoundError(absl::StrCat(flags_.name, " does not know the instance ", id));
+}
+
+absl::Status HostDiscovery::ChangeGuest(api::GuestAction action, model::Guest guest) {
+  KEELSON_TRY_VALUE(subnet,
+                    OnLoop<std::optional<net::Subnet>>([this] { return foreign_.subnet(); }));
+  if (!subnet) return absl::FailedPreconditionError(flags_.name + " has no subnet yet");
+  if (action == api::GuestAction::kDetach) return discovery::DetachGuest(docker_, *subnet, guest);
+  const std::string reservation = absl::StrCat(guest.container, "@", absl::GetCurrentTimeNanos());
+  KEELSON_TRY_VALUE(address,
+                    OnLoop<std::string>([&] { return foreign_.Reserve(reservation, {}); }));
+  guest.address = address;
+  absl::Status attached = discovery::AttachGuest(docker_, *subnet, guest);
+  loop_.Post([this, reservation] { scope_.Spawn(ReleaseLater(reservation)); });
+  return attached;
+}
+
+// By then, an inspection of the container has shown the address.
+Background HostDiscovery::ReleaseLater(std::string reservation) {
+  KEELSON_AWAIT(loop_.Sleep(absl::Seconds(15)));
+  foreign_.Release(reservation);
+}
+
+api::DiscoveryHandler HostDiscovery::Handler() {
+  const auto find = [this](const std::string& service, const std::string& id) {
+    return OnLoop<registry::Instance>([&] { return FindInstance(service, id); });
+  };
+  return {find, std::bind_front(&HostDiscovery::ChangeGuest, this, api::GuestAction::kAttach),
+          std::bind_front(&HostDiscovery::ChangeGuest, this, api::GuestAction::kDetach)};
+}
+
+std::optional<std::string> HostDiscovery::Respond(const HttpCall& call) {
+  const std::vector<std::string> parts = absl::StrSplit(call.target, '/', absl::SkipEmpty());
+  if (call.method != "GET" || parts.empty() || parts.size() > 2 ||
+      (parts[0] != "services" && parts[0] != "targets"))
+    return std::nullopt;
+  std::optional<registry::Selector> selector;
+  if (parts.size() == 2) {
+    const auto parsed = registry::Selector::Parse(parts[1]);
+    if (!parsed.ok()) return ErrorResponse("400 Bad Request", parsed.status());
+    selector = *parsed;
+  }
+  // Prometheus keeps its targets after an error, and would drop them after a partial list.
+  const auto catalog = OnLoop<registry::Catalog>([this]() -> absl::StatusOr<registry::Catalog> {
+    if (host_.cache().is_narrow())
+      return absl::UnavailableError(
+          "this host knows only its own networks; ask a manager, or a host with --registry-dns");
+    if (!host_.cache().is_complete() || host_.is_settling())
+      return absl::UnavailableError("the agent has not read the store yet");
+    return registry::CatalogOf(host_.cache().view());
+  });
+  if (!catalog.ok()) return ErrorResponse("503 Service Unavailable", catalog.status());
+  return JsonResponse("200 OK", parts[0] == "targets" ? PrometheusTargets(*catalog, selector)
+                                                      : InstancesJson(*catalog, selector));
+}
+
+}  // namespace keelson::agent

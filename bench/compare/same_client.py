@@ -91,7 +91,7 @@ def main() -> None:
     parser.add_argument("--only", action="append", choices=GROUPS)
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    kinds = [ZooKeeper("ZooKeeper", "zookeeper"), KvdAsZooKeeper("Keelson", f"{BIN}/kvd")]
+    kinds: list[Any] = [ZooKeeper("ZooKeeper", "zookeeper"), KvdAsZooKeeper("Keelson", f"{BIN}/kvd")]
     figures: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
     with tempfile.TemporaryDirectory(dir="build") as directory:
         settings = cells.Settings(seconds=options.seconds, warmup=3, big_keys=options.nodes, failover_kills=1)

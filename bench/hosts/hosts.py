@@ -154,11 +154,11 @@ def follow(store: Store, options: argparse.Namespace) -> dict[str, float]:
         first = settle(agents)
 
         def cpu_during(command: str) -> list[float]:
-            before, began = [one.cpu_seconds() for one in (store, manager)], time.monotonic()
+            members, leader, began = store.cpu_seconds(), manager.cpu_seconds(), time.monotonic()
             for step in range(count):
                 agents.figures(command)
                 time.sleep(max(began + (step + 1) / options.rate - time.monotonic(), 0))
-            return [one.cpu_seconds() - start for one, start in zip((store, manager), before, strict=True)]
+            return [store.cpu_seconds() - members, manager.cpu_seconds() - leader]
 
         quiet, busy = cpu_during(""), cpu_during("change 1")
         last = settle(agents)

@@ -85,7 +85,9 @@ def check_python(tools: Path) -> bool:
     # They are scripts, and find their neighbours by sys.path: one run for each folder.
     runs: dict[tuple[Path, bool], list[str]] = defaultdict(list)
     for name in files:
-        runs[Path(name).parent, name in newest].append(name)
+        # A new file is also checked beside its neighbours, or its errors would appear only once it is old.
+        for is_newest in {False, name in newest}:
+            runs[Path(name).parent, is_newest].append(name)
     for (_, is_newest), names in runs.items():
         types = ["--disallow-untyped-defs"] if is_newest else []
         done = subprocess.run([tools / "mypy", *types, "--ignore-missing-imports", "--no-error-summary",

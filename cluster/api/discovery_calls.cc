@@ -189,7 +189,7 @@ absl::Status DialedConnection::Open(HostClient& client, const HostAddress& host,
   // If this write fails, the read fails too.
   call_->stream->Write(message);
   if (call_->stream->Read(&message)) return absl::OkStatus();
-  const absl::Status status = DiscoveryStatus(call_->stream->Finish(), host);
+  absl::Status status = DiscoveryStatus(call_->stream->Finish(), host);
   if (!status.ok() && !call_->cancelled) return status;
   return absl::UnavailableError("the agent of " + host.name + " does not respond");
 }

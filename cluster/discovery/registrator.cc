@@ -86,7 +86,8 @@ absl::Status ApplyAttributes(const Attributes& attributes, model::ContainerInsta
     if (name == "id") instance.id = value;
     if (name == "tags")
       record.tags = absl::StrSplit(value, absl::ByAnyChar(", "), absl::SkipEmpty());
-    if (!name.starts_with("check_") || value == "false" || record.protocol == "udp") continue;
+    if (!name.starts_with("check_") || record.protocol == "udp") continue;
+    if (name == "check_tcp" && value == "false") continue;
     if (!record.check) record.check.emplace();
     KEELSON_TRY(ReadCheckAttribute(name, value, *record.check));
   }
@@ -115,7 +116,13 @@ absl::StatusOr<std::vector<model::ContainerInstance>> InstancesOf(
     const auto is_meant = [&own](const auto& port) {
       return !own.first || own.first == port.first.number;
     };
-    if (!own.second.contains("name") || absl::c_any_of(ports, is_meant)) continue;
+    if (own.second.contains("ignore") || absl::c_any_of(ports, is_meant)) continue;
+    if (own.first && (own.second.contains("name") || shared.contains("name")))
+      return absl::FailedPreconditionError(
+          absl::StrCat("SERVICE_", *own.first,
+                       "_* names a port that other hosts cannot reach; publish the port with -p, "
+                       "and use its number inside the container"));
+    if (!own.second.contains("name")) continue;
     return absl::FailedPreconditionError(
         "it has a service name, but no port that other hosts can reach; publish the port with -p, "
         "or set SERVICE_IGNORE=true");

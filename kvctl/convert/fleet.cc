@@ -146,6 +146,13 @@ class UnitConverter {
     }
     for (const std::string& option : ApplyRunCommand(words, service_))
       Note(start, "the option " + option + " is not carried over");
+    if (JsonValue* const environment = service_.Find("environment")) {
+      // `-e NAME` passes on the unit's own variable.
+      for (JsonValue& one : environment->items) {
+        if (!absl::StrContains(one.text, '='))
+          one.text += "=" + Expand(start, "${" + one.text + "}", false);
+      }
+    }
     if (JsonValue* const ports = service_.Find("ports")) {
       for (JsonValue& port : ports->items) port = HostPortOf(port.text);
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -20,9 +21,9 @@ constexpr int64_t kMebibyte = 1 << 20;
 // The server's program, by the name of the image.
 std::optional<std::string> ServerOf(const model::ServiceSpec& spec) {
   static const std::map<std::string, std::string> servers = {
-      {"postgres", "postgres"},    {"postgis", "postgres"},    {"pgvector", "postgres"},
-      {"timescaledb", "postgres"}, {"mysql", "mysqld"},        {"mariadb", "mariadbd"},
-      {"redis", "redis-server"},   {"valkey", "valkey-server"}};
+      {"postgres", "postgres"}, {"postgresql", "postgres"},  {"postgis", "postgres"},
+      {"pgvector", "postgres"}, {"timescaledb", "postgres"}, {"mysql", "mysqld"},
+      {"mariadb", "mariadbd"},  {"redis", "redis-server"},   {"valkey", "valkey-server"}};
   const std::string name = spec.image.substr(spec.image.rfind('/') + 1);
   const auto found = servers.find(name.substr(0, name.find_first_of(":@")));
   if (found == servers.end() || spec.schedule || spec.create_only) return std::nullopt;
@@ -108,12 +109,30 @@ class DatabaseTuner {
                                 " directly.");
       return;
     }
+    if (const auto reason = OwnSizing(command)) {
+      result_.remarks.push_back("It is not tuned, because " + *reason + ".");
+      return;
+    }
     result_.command = command;
-    if (absl::c_any_of(spec_.mounts, [](const auto& one) {
-          return absl::StrContains(one.target, "conf") || one.target.ends_with(".cnf");
-        }))
-      result_.remarks.emplace_back(
-          "These arguments override the same settings in its configuration file.");
+  }
+
+  // A limit below the user's own size would evict keys, or get the server killed.
+  std::optional<std::string> OwnSizing(const std::vector<std::string>& command) const {
+    const std::string text =
+        absl::AsciiStrToLower(absl::StrReplaceAll(absl::StrJoin(command, " "), {{"-", "_"}}));
+    const auto mentions = [&text](const char* word) { return absl::StrContains(text, word); };
+    const auto is_configuration = [](const auto& mount) {
+      return absl::StrContains(mount.target, "conf") || mount.target.ends_with(".cnf") ||
+             mount.target.starts_with("/etc/mysql");
+    };
+    if ((command.size() > 1 && !command[1].starts_with('-')) || mentions("config_file") ||
+        mentions("__defaults_") || mentions("__include") ||
+        absl::c_any_of(spec_.mounts, is_configuration))
+      return "its configuration file may set its memory";
+    if (mentions("maxmemory") || mentions("shared_buffers") || mentions("buffer_pool_size") ||
+        absl::c_any_of(command, [](const std::string& word) { return word.starts_with("-B"); }))
+      return "its command has a memory size or an eviction policy";
+    return std::nullopt;
   }
 
   std::string CommandText() const {
@@ -132,7 +151,7 @@ class DatabaseTuner {
     set("shared_buffers", memory_ / 4, "a quarter; PostgreSQL also relies on the kernel's cache");
     set("effective_cache_size", memory_ * 3 / 4, "tells the planner the size of both caches");
     set("work_mem", std::max<int64_t>(memory_ / 4 / connections, 1),
-        absl::StrCat("a quarter, divided among ", connections, " connections"));
+        absl::StrCat("a quarter, divided among ", connections, " connections, but at least 1 MB"));
     set("maintenance_work_mem", maintenance,
         "a sixteenth, up to 2 GB, for VACUUM and CREATE INDEX");
     if (memory_ > 2048)

@@ -11,7 +11,7 @@ After=docker.service db.service
 [Service]
 Environment="TAG=1.2"
 ExecStartPre=-/usr/bin/docker rm %p%i
-ExecStart=/usr/bin/docker run --rm -it --name %p%i -p 8080:80 \
+ExecStart=/usr/bin/docker run --rm -it --name %p%i -e TAG -p 8080:80 \
   # a comment
   -e "GREETING=hello there" -m=64m --link pg:db --blkio-weight 5 web:${TAG} sh -c 'echo $HOME'
 ExecStartPost=/usr/bin/etcdctl set /web up
@@ -43,6 +43,7 @@ TEST(ConvertTest, UnitsBecomeServicesAndWhatIsLostIsNamed) {
   EXPECT_EQ(web.image, "web:1.2");
   EXPECT_THAT(*web.process.command, ElementsAre("sh", "-c", "echo $HOME"));
   EXPECT_EQ(web.process.environment.at("GREETING"), "hello there");
+  EXPECT_EQ(web.process.environment.at("TAG"), "1.2");
   EXPECT_EQ(web.limits.mem_limit, 64 << 20);
   EXPECT_TRUE(IsHostPort(web.ports.at(0)) && web.process.tty && web.depends_on.contains("db"));
   EXPECT_THAT(web.neighbours.apart, ElementsAre("web-*"));

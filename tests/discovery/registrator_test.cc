@@ -8,8 +8,7 @@ namespace {
 // Each port is published as 9000, for IPv4 and IPv6. Returns the instances as JSON, or the error.
 std::string Registered(const engine::Labels& variables, const std::vector<std::string>& ports,
                        bool meta_variables = false) {
-  engine::ForeignContainer container{{.name = "box", .labels = {{"SERVICE_8_ZONE", "a"}}},
-                                     variables};
+  engine::ForeignContainer container{{.name = "box", .labels = {{"SERVICE_ZONE", "a"}}}, variables};
   for (const std::string& port : ports) {
     for (const char* address : {"0.0.0.0", "::"})
       container.bindings.push_back({port, address, 9000});
@@ -45,6 +44,10 @@ TEST(RegistratorTest, AMissingPortOrAnUnknownCheckIsReported) {
   EXPECT_THAT(Registered({{"SERVICE_2_NAME", "db"}}, {"1/tcp"}), HasSubstr("publish the port"));
   EXPECT_THAT(Registered({{"SERVICE_NAME", "db"}, {"SERVICE_CHECK_TTL", "5s"}}, {"1/tcp"}),
               HasSubstr("SERVICE_CHECK_TTL is not supported"));
+  EXPECT_THAT(Registered({{"SERVICE_NAME", "db"}, {"SERVICE_CHECK_SCRIPT", "false"}}, {"1/tcp"}),
+              HasSubstr("SERVICE_CHECK_SCRIPT is not supported"));
+  EXPECT_THAT(Registered({{"SERVICE_NAME", "db"}, {"SERVICE_2_CHECK_TCP", "true"}}, {"1/tcp"}),
+              HasSubstr("SERVICE_2_* names a port"));
 }
 
 }  // namespace

@@ -37,6 +37,14 @@ TEST(TuneTest, AClientWithTheServersImageIsLeftAlone) {
   EXPECT_EQ(Tuned("db: {image: postgres, command: pg_dump}").limits.mem_limit, std::nullopt);
 }
 
+TEST(TuneTest, ADatabaseThatItsUserHasSizedGetsNoLimit) {
+  for (const char* const service : {"db: {image: redis, command: redis-server /etc/redis/cache}",
+                                    "db: {image: redis, command: --maxmemory-policy allkeys-lru}",
+                                    "db: {image: postgres, command: -B 8GB}",
+                                    "db: {image: mysql, command: --innodb-buffer-pool-size=8G}"})
+    EXPECT_EQ(Tuned(service).limits.mem_limit, std::nullopt) << service;
+}
+
 TEST(TuneTest, OnlySlowDisksOrLinksRaiseTheTimeouts) {
   EXPECT_EQ(kvctl::TimeoutsFor(2, 0.4).election_ms, 1000);
   EXPECT_EQ(kvctl::TimeoutsFor(256, 0.4).election_ms, 2600);

@@ -7,6 +7,7 @@
 #include "cluster/control/tunnel.h"
 #include "cluster/control/volumes.h"
 #include "cluster/registry/catalog.h"
+#include "cluster/registry/layouts.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
@@ -69,6 +70,40 @@ void AddTunnelFindings(const control::Context& context, std::vector<Finding>* fi
   }
 }
 
+void AddLinkFindings(const model::ClusterView& view, std::vector<Finding>* findings) {
+  std::set<std::pair<std::string, std::string>> links;  // From a service to a name.
+  for (const auto& [id, task] : view.tasks()) {
+    if (!task.allocation || !task.status || !task.status->running) continue;
+    for (const auto& [alias, name] : task.allocation->spec->registry_links)
+      links.emplace(task.allocation->slot.service.ToString(), name);
+  }
+  const registry::Catalog catalog = registry::CatalogOf(view);
+  for (const auto& [service, name] : links) {
+    const auto selector = registry::Selector::Parse(name);
+    if (selector.ok() && !registry::HealthyInstances(catalog, *selector).empty()) continue;
+    findings->push_back(
+        {Finding::Level::kWarning, "registry", "",
+         absl::StrCat(service, " links to ", name, ", which has no healthy instance"),
+         "Compare x-external-links with `kvctl service ls`."});
+  }
+}
+
+void AddExportFindings(const control::Context& context, const model::ClusterView& view,
+                       std::vector<Finding>* findings) {
+  const auto* const setting = view.records().Find<model::RegistrySetting>({});
+  if (setting == nullptr) return;
+  if (const auto access = context.client.access().Status(); !access.ok() || !access->enabled)
+    return;
+  for (const registry::Layout& layout : registry::kLayouts) {
+    const std::optional<std::string>& prefix = setting->*layout.prefix;
+    if (!prefix || prefix->starts_with(registry::kOwnExports)) continue;
+    findings->push_back({Finding::Level::kWarning, "registry", "",
+                         "the managers have no permission to update the export below " + *prefix,
+                         absl::StrCat("Run `kvctl service config --", layout.name,
+                                      " on`, and give its readers the new prefix.")});
+  }
+}
+
 void AddRegistryFindings(const control::Context& context, std::vector<Finding>* findings) {
   const auto view = control::ReadCluster(context).Get();
   if (!view.ok()) return;
@@ -78,6 +113,8 @@ void AddRegistryFindings(const control::Context& context, std::vector<Finding>* 
                          task.allocation->slot.ToString() + ": " + *task.status->warning,
                          "Correct the template, or the keys that it reads."});
   }
+  AddLinkFindings(*view, findings);
+  AddExportFindings(context, *view, findings);
   const auto none = [](const model::Allocation&) { return false; };
   for (const auto& [service, instances] : registry::CatalogOf(*view, none)) {
     const auto failing =

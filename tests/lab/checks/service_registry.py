@@ -45,6 +45,7 @@ def three_sources(lab: Lab, _: int) -> str:
         wait_until(f"a container reaches {place}", lambda place=place: fetches(project, "client", place), 30)
     lab.user.kill("pages")
     expect("leader.pages", "10.99.0.12")
+    require("links to outer.pages" in lab.kvctl("doctor", check=False).stdout, "the doctor misses a dead link")
     wait_until("the watch reports the failed check", lambda: "index.html fails" in lab.user.news("watch"), 30)
     lab.user.start("brief", "kvctl", "service", "register", "brief", "10.99.0.1:1", "--ttl", "2s")
     expect("brief", "10.99.0.1")
@@ -97,8 +98,9 @@ def containers_by_hand(lab: Lab, count: int) -> str:
 def permissions(lab: Lab, _: int) -> str:
     for command in ("user add root --no-password", "user add ann --no-password", "role add api", "user grant-role ann api",
                     "role grant-permission api readwrite /keelson/settings/_/services/api/ --prefix",
-                    "role grant-app api api look", "auth enable"):
+                    "role grant-app api api look", "service config --registrator on", "auth enable"):
         lab.kvctl(*command.split())
+    require("export below /services" in lab.kvctl("doctor", check=False).stdout, "the doctor misses a frozen export")
     ann = Person(lab, "ann")
     tls = tls_files(lab, f"{lab.directory}/config-ann")
     serve_pages(lab)

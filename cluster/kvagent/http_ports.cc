@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -91,8 +92,8 @@ absl::Status ServeMetricsPort(const std::string& address, HttpHandler handler) {
   OwnedFd listener(socket(at->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
   setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &kYes, sizeof(kYes));
   if (bind(listener.get(), &at->any, at->size) != 0 || listen(listener.get(), kWaiting) != 0) {
-    return absl::UnavailableError(
-        absl::StrCat("--metrics-address: can't listen at ", address, ": ", std::strerror(errno)));
+    return absl::UnavailableError(absl::StrCat("--metrics-address: can't listen at ", address, ": ",
+                                               std::generic_category().message(errno)));
   }
   std::thread(Serve, std::move(listener), std::move(handler)).detach();
   return absl::OkStatus();

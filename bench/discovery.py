@@ -71,12 +71,12 @@ def pgbench(lab: Lab) -> None:
     project.write("after.yaml", project.kvctl("tune").stdout)
     project.write("before.yaml", "services: {}")
     project.up()
-    project.kvctl("exec", "db", "sh", "-c", "pgbench -U postgres -i -s 50")
+    project.kvctl("exec", "db", "sh", "-c", "pgbench -U postgres -i -s 50 postgres")
     rates: dict[tuple[str, str], list[float]] = {}
     for state in ("before", "after") * 3:
         project.up("--file", str(project.directory / f"{state}.yaml"))
         for script in ("select-only", "tpcb-like"):
-            output = project.kvctl("exec", "db", "sh", "-c", f"pgbench -U postgres -M prepared -c 8 -T 15 -b {script}").stdout
+            output = project.kvctl("exec", "db", "sh", "-c", f"pgbench -U postgres -M prepared -c 8 -T 10 -b {script} postgres").stdout
             rates.setdefault((script, state), []).append(float(re.findall(r"tps = (\S+)", output)[0]))
     for (script, state), values in sorted(rates.items()):
         print(f"{script:12} {state:7} {statistics.median(values):8,.0f} tps ({min(values):,.0f} to {max(values):,.0f})")

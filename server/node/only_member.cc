@@ -1,14 +1,14 @@
-// Disaster recovery: the last member with the data goes on alone.
-//
-// Everything in its log is kept, also what it does not know to be committed: that may have been
-// acknowledged. One entry more makes it the only voter, under a term that nobody has seen. The
-// others count as removed, so that none of them, should it come back, is taken for a member.
-#include <utility>
+#include "server/node/only_member.h"
 
-#include "absl/strings/str_cat.h"
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "base/check.h"
 #include "raft/config_codec.h"
-#include "server/node/node_impl.h"
+#include "server/node/log_caller.h"
 
 namespace keelson::server {
 namespace {
@@ -45,36 +45,32 @@ raft::Configuration Alone(const raft::Configuration& before, const Identity& sel
 
 }  // namespace
 
-// Blocks, as all of Open.
-absl::Status Node::Impl::BecomeOnlyMember(storage::WalRecovery* found) {
-  const auto state = RecoverState(*found);
-  if (!state.ok()) return state.status();
-  const auto before = LatestConfiguration(*state);
+absl::StatusOr<bool> BecomeOnlyMember(const NodeContext& context, const raft::InitialState& state,
+                                      const storage::WalRecovery& found, storage::Wal& wal) {
+  const auto before = LatestConfiguration(state);
   if (!before.ok()) return before.status();
-  const raft::Configuration alone = Alone(*before, identity, options.peer_urls);
-  if (alone == *before) return absl::OkStatus();
+  const raft::Configuration alone = Alone(*before, context.identity, context.options.peer_urls);
+  if (alone == *before) return false;
   raft::PersistBatch batch;
   batch.seq = 1;
   batch.must_sync = true;
-  const raft::EntryId id{std::max(found->hard_state.term, found->last.term).Next(),
-                         found->last.index.Next()};
+  const raft::EntryId id{std::max(found.hard_state.term, found.last.term).Next(),
+                         found.last.index.Next()};
   batch.hard_state = raft::HardState{id.term, raft::NodeId(), id.index};
   batch.entries.push_back(
       raft::MakeEntry(id, raft::EntryType::kConfig,
                       std::make_shared<const std::string>(raft::EncodeConfiguration(alone))));
-  wal->Append(std::move(batch));
-  auto job = wal->TakeWrite();
+  wal.Append(std::move(batch));
+  auto job = wal.TakeWrite();
   KEELSON_CHECK(job != nullptr, "an entry is something to write");
   (void)job->Run();
-  if (auto status = wal->WriteDone(std::move(job)); !status.ok()) return status;
-  seams.logger->Warn("server/node",
-                     "--force-new-cluster: this member goes on alone; leave the flag out from the "
-                     "next start on, and add new members",
-                     {{"before", raft::Describe(*before)}});
-  // The core numbers its batches from 1 again.
-  wal = nullptr;
-  *found = {};
-  return OpenLog(found);
+  if (auto status = wal.WriteDone(std::move(job)); !status.ok()) return status;
+  context.logger->Warn(
+      kNodeCaller,
+      "--force-new-cluster: this member goes on alone; leave the flag out from the "
+      "next start on, and add new members",
+      {{"before", raft::Describe(*before)}});
+  return true;
 }
 
 }  // namespace keelson::server

@@ -1,0 +1,82 @@
+// Applies one slice of committed entries in each turn, and reports it to leases, watchers and
+// clients.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "raft/core.h"
+#include "server/access/caller_desk.h"
+#include "server/lease/lease_table.h"
+#include "server/node/apply_observers.h"
+#include "server/node/leadership.h"
+#include "server/node/lease_desk.h"
+#include "server/node/machine.h"
+#include "server/node/membership_desk.h"
+#include "server/node/node_context.h"
+#include "server/node/own_entries.h"
+#include "server/node/proposals.h"
+#include "server/node/snapshot_receiver.h"
+#include "server/node/space_policy.h"
+#include "server/node/store_feed.h"
+#include "server/node/store_health.h"
+#include "server/node/store_keeper.h"
+#include "server/node/store_repair.h"
+#include "server/node/store_switch.h"
+#include "server/seams/beside.h"
+#include "server/watch/watch_hub.h"
+
+namespace keelson::server {
+
+// Loop thread only.
+class ApplyLoop {
+ public:
+  struct Parts {  // They outlive it.
+    raft::Core& core;
+    const std::unique_ptr<Machine>& machine;
+    StoreKeeper& keeper;
+    Proposals& proposals;
+    LeaseTable& lease_table;
+    LeaseDesk& leases;
+    MembershipDesk& membership;
+    CallerDesk& callers;
+    WatchHub& watches;
+    OwnEntries& own_entries;
+    StoreSwitch& store_switch;
+    StoreRepair& repair;
+    ApplyObservers& observers;
+    SnapshotReceiver& snapshot_receiver;
+    StoreFeed& feed;
+    SpacePolicy& space;
+    StoreHealth& health;
+    Leadership& leadership;
+  };
+  ApplyLoop(NodeContext& context, const Parts& parts, std::function<void()> on_ready)
+      : context_(context), parts_(parts), on_ready_(std::move(on_ready)) {}
+
+  // While a store takes the place of another one nothing is applied.
+  bool MayApply() const;
+  void ApplySome();
+  void OnFactsChanged();
+  void TellReadyIfDue();
+  void AfterInstall(const raft::SnapshotMeta& meta);
+  void AfterRepairSwitch();
+  void AfterReplay();
+  void LoadLeases();
+
+ private:
+  void StartLarge();
+  void AfterLarge(Instant begin);
+  void Applied(AppliedSlice slice, Instant begin);
+  void AfterSlice(AppliedSlice& slice, Instant begin, Instant end);
+  void Answer(AppliedSlice& slice, Instant begin, Instant end);
+
+  NodeContext& context_;
+  const Parts parts_;
+  const std::function<void()> on_ready_;
+  bool told_ready_ = false;
+  Lifetime lifetime_;
+};
+
+}  // namespace keelson::server

@@ -1,0 +1,48 @@
+// Makes frozen copies of the store, for snapshots and backups.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "raft/core.h"
+#include "server/node/machine.h"
+#include "server/node/node_context.h"
+#include "server/node/snapshot_sender.h"
+#include "server/node/store_health.h"
+#include "server/node/store_keeper.h"
+#include "server/seams/beside.h"
+
+namespace keelson::server {
+
+using CheckpointDone = std::function<void(absl::StatusOr<SnapshotSender::CheckpointPtr>)>;
+
+// Loop thread only.
+class CheckpointMaker {
+ public:
+  struct Parts {  // They outlive it.
+    raft::Core& core;
+    const std::unique_ptr<Machine>& machine;
+    StoreKeeper& keeper;
+    StoreHealth& health;
+  };
+  CheckpointMaker(NodeContext& context, const Parts& parts) : context_(context), parts_(parts) {}
+
+  // Whose flushes end together share one: it costs files and time, and after a disk that was full
+  // for long there may be many.
+  void MakeCheckpoint(CheckpointDone done);
+  absl::StatusOr<raft::SnapshotMeta> MetaOf(const storage::SnapshotManifest& manifest) const;
+  absl::StatusOr<raft::Message> OfferSnapshot(raft::NodeId peer,
+                                              const storage::SnapshotManifest& manifest);
+
+ private:
+  void StartCheckpoint();
+
+  NodeContext& context_;
+  const Parts parts_;
+  uint64_t checkpoints_ = 0;
+  std::vector<CheckpointDone> checkpoint_wanted_;  // Their flushes have ended.
+  Lifetime lifetime_;
+};
+
+}  // namespace keelson::server

@@ -1,0 +1,96 @@
+#include "server/node/leadership.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "server/node/log_caller.h"
+
+namespace keelson::server {
+
+void Leadership::OnSoftState(const raft::SoftState& state) {
+  const bool led = soft_state_.role == raft::RoleKind::kLeader;
+  const bool leads = state.role == raft::RoleKind::kLeader;
+  if (state.leader != soft_state_.leader) {
+    if (!state.leader.IsNone()) ++leader_changes_;
+    leaderless_since_ = state.leader.IsNone() ? context_.loop->Now() : Instant{INT64_MAX};
+    leaderless_ticks_ = 0;
+    const bool lost = state.leader.IsNone();
+    const uint64_t leader = (lost ? soft_state_ : state).leader.value();
+    const MemberFacts* const known = parts_.machine->facts().FindMember(leader);
+    context_.logger->Info(kNodeCaller, lost ? "lost the leader" : "found a leader",
+                          {{"leader", Hex(leader)},
+                           {"name", known == nullptr ? std::string() : known->name},
+                           {"term", state.term.value()}});
+  }
+  const bool new_reign = leads && (!led || state.term != soft_state_.term);
+  soft_state_ = state;
+  if (led && (!leads || new_reign)) {
+    parts_.leases.OnDemoted();
+    parts_.snapshot_sender.EndReign();
+  }
+  if (new_reign) lease_promotion_due_ = true;
+  if (!leads) lease_promotion_due_ = false;
+  if (!led && !leads) return;
+  if (led != leads) {
+    context_.logger->Info(kNodeCaller, leads ? "became leader" : "stepped down",
+                          {{"term", state.term.value()}});
+  }
+}
+
+void Leadership::PromoteLeasesIfDue(const AppliedSlice& slice) {
+  if (!lease_promotion_due_ || parts_.feed.detached()) return;
+  for (const raft::EntryId& id : slice.ids) {
+    if (id.term != soft_state_.term) continue;
+    lease_promotion_due_ = false;
+    return parts_.leases.OnPromoted();
+  }
+}
+
+void Leadership::TickWithoutLeader() {
+  if (++leaderless_ticks_ != 3 * (context_.options.election_timeout / context_.options.heartbeat))
+    return;
+  parts_.watches.OnNoLeaderFor3Timeouts();
+  parts_.leases.OnNoLeaderFor3Timeouts();
+}
+
+void Leadership::HandOverIfUnfit(Instant now) {
+  const std::string_view why = UnfitToLead(now);
+  if (why.empty() || !parts_.core.IsLeader()) return;
+  const raft::StateView view = parts_.core.View();
+  if (!view.transfer_target.IsNone()) return;
+  const raft::PeerStatus* best = nullptr;
+  for (const raft::PeerStatus& peer : view.peers) {
+    const bool takes_over =
+        view.configuration.IsVoter(peer.id) && peer.recently_active &&
+        !parts_.health.IsDamagedPeer(peer.id) &&
+        !parts_.machine->facts().HasAlarm(peer.id.value(), AlarmKind::kDiskFull) &&
+        !parts_.machine->facts().HasAlarm(peer.id.value(), AlarmKind::kCorrupt);
+    if (takes_over && (best == nullptr || peer.match > best->match)) best = &peer;
+  }
+  if (best == nullptr) return;
+  context_.logger->Warn(kNodeCaller, why, {{"to", Hex(best->id.value())}});
+  // Refused where it is about to end anyway.
+  (void)parts_.core.TransferLeadership(best->id);
+}
+
+void Leadership::EndWatchesIfLeftBehind() {
+  if (!parts_.guard.full() || parts_.core.IsLeader() || parts_.core.leader().IsNone()) return;
+  const std::optional<uint64_t> anchor = parts_.freshness.Anchor(parts_.machine->applied());
+  if (!anchor ||
+      Freshness::AgeOf(*anchor, context_.loop->BootNanos()) > 3 * context_.options.election_timeout)
+    parts_.watches.OnNoLeaderFor3Timeouts();
+}
+
+// Why another member should lead; empty: nothing speaks against this one. A leader whose disk is
+// full or hangs would hold up writes that the others can take; one whose state is wrong would send
+// it.
+std::string_view Leadership::UnfitToLead(Instant now) {
+  if (!parts_.space.StoreIsBehind()) behind_since_ = now;
+  if (parts_.guard.full()) return "hands leadership over: its disk is full";
+  if (parts_.health.OutOfService()) return "hands leadership over: its data is corrupt";
+  const bool hangs = now - behind_since_ > 10 * context_.options.election_timeout;
+  return hangs ? "hands leadership over: its store can't be written" : "";
+}
+
+}  // namespace keelson::server

@@ -1,0 +1,62 @@
+// Follows the changes of the leader, and hands the leadership over if this member is unfit for it.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "raft/core.h"
+#include "server/node/disk_guard.h"
+#include "server/node/freshness.h"
+#include "server/node/lease_desk.h"
+#include "server/node/machine.h"
+#include "server/node/node_context.h"
+#include "server/node/snapshot_sender.h"
+#include "server/node/space_policy.h"
+#include "server/node/store_feed.h"
+#include "server/node/store_health.h"
+#include "server/watch/watch_hub.h"
+
+namespace keelson::server {
+
+// Loop thread only.
+class Leadership {
+ public:
+  struct Parts {  // They outlive it.
+    DiskGuard& guard;
+    raft::Core& core;
+    const std::unique_ptr<Machine>& machine;
+    Freshness& freshness;
+    LeaseDesk& leases;
+    WatchHub& watches;
+    SnapshotSender& snapshot_sender;
+    StoreFeed& feed;
+    SpacePolicy& space;
+    StoreHealth& health;
+  };
+  Leadership(NodeContext& context, const Parts& parts) : context_(context), parts_(parts) {}
+
+  void OnSoftState(const raft::SoftState& state);
+  void PromoteLeasesIfDue(const AppliedSlice& slice);
+  void TickWithoutLeader();
+  void HandOverIfUnfit(Instant now);
+  // A follower that cannot write its log keeps its leader, so its watches would fall silent.
+  void EndWatchesIfLeftBehind();
+  void Start() { leaderless_since_ = context_.loop->Now(); }
+  void OnStoreAttached() { lease_promotion_due_ = parts_.core.IsLeader(); }
+  Instant leaderless_since() const { return leaderless_since_; }
+  uint64_t changes() const { return leader_changes_; }
+
+ private:
+  std::string_view UnfitToLead(Instant now);
+
+  NodeContext& context_;
+  const Parts parts_;
+  raft::SoftState soft_state_;
+  Instant leaderless_since_;
+  int leaderless_ticks_ = 0;
+  uint64_t leader_changes_ = 0;
+  bool lease_promotion_due_ = false;
+  Instant behind_since_;  // The last tick at which the store was not behind.
+};
+
+}  // namespace keelson::server

@@ -1,0 +1,140 @@
+#include "server/node/space_policy.h"
+
+#include <algorithm>
+
+#include "raft/quorum.h"
+
+namespace keelson::server {
+namespace {
+
+// What `bytes` of a memtable take up as a table file: no more but for what describes its blocks.
+uint64_t TableBytes(uint64_t bytes) { return bytes + bytes / 16; }
+
+}  // namespace
+
+bool SpacePolicy::HasSpaceFor(int64_t cost) {
+  if (RefusesGrowth() || !DiskHasRoomFor(cost)) return false;
+  if (context_.options.quota_bytes < 0) return true;
+  if (parts_.machine->db_size() + cost < context_.options.quota_bytes) return true;
+  parts_.own_entries.RaiseQuotaAlarm();
+  return false;
+}
+
+bool SpacePolicy::RefusesGrowth() const {
+  if (parts_.guard.full()) return true;
+  const ClusterFacts& facts = parts_.machine->facts();
+  if (facts.alarms().empty()) return false;
+  if (facts.HasAlarm(AlarmKind::kNoSpace)) return true;
+  return !raft::HasQuorum(parts_.core.configuration(), [&facts](raft::NodeId id) {
+    return !facts.HasAlarm(id.value(), AlarmKind::kDiskFull);
+  });
+}
+
+bool SpacePolicy::HasRoomToFlush(uint64_t bytes) {
+  if (!parts_.guard.HasRoomFor(TableBytes(bytes))) {
+    parts_.guard.FoundNoSpace();
+    return false;
+  }
+  // Else it waits for the compactions that run.
+  return parts_.guard.HasRoomFor(TableBytes(bytes) + parts_.machine->store().compacting_bytes());
+}
+
+storage::Wal::Growth SpacePolicy::LogGrowth() const {
+  const uint64_t room = context_.options.wal_segment_bytes + context_.options.disk_reserve_bytes;
+  return !parts_.guard.full() && parts_.guard.HasRoomFor(room) ? storage::Wal::Growth::kAllowed
+                                                               : storage::Wal::Growth::kNone;
+}
+
+bool SpacePolicy::StoreIsSlow() const {
+  return parts_.keeper.flushes() &&
+         context_.write_limits.StoreIsSlow(parts_.keeper.unwritten_bytes());
+}
+
+bool SpacePolicy::StoreIsBehind() const {
+  return parts_.keeper.flushes() &&
+         !context_.write_limits.MayApply(parts_.keeper.unwritten_bytes());
+}
+
+bool SpacePolicy::SaveCommit() {
+  const raft::Index queued(parts_.machine->applied().value() + parts_.machine->backlog());
+  const absl::Status status = parts_.wal.WriteCommit(queued);
+  if (status.ok()) return true;
+  if (!absl::IsResourceExhausted(status)) {
+    context_.fatal(status);
+    return false;
+  }
+  commit_has_no_room_ = true;
+  parts_.guard.FoundNoSpace();
+  return false;
+}
+
+void SpacePolicy::OnFlushed(raft::EntryId applied) {
+  // Behind what is flushed the log is kept for members that lag, up to either limit.
+  const uint64_t by_count =
+      applied.index.value() - std::min(applied.index.value(), context_.options.keep_log_entries);
+  const uint64_t by_bytes = parts_.wal.LastBeyond(context_.options.keep_log_bytes).value();
+  if (parts_.repair.holds_log()) return;
+  DropLog(raft::Index(std::min(std::max(by_count, by_bytes), applied.index.value())));
+}
+
+void SpacePolicy::DropLogIfUnapplied() {
+  if (parts_.feed.stopped() && !parts_.repair.holds_log() && !parts_.store_switch.installing()) {
+    DropLog(std::min(parts_.wal.LastBeyond(4 * context_.options.keep_log_bytes),
+                     parts_.core.applied()));
+  }
+}
+
+void SpacePolicy::OnRoomChanged() {
+  if (context_.stopped) return;
+  if (parts_.guard.full()) parts_.snapshot_sender.DropKept();
+  RetryWhatFoundNoRoom();
+  PauseCompactionsWithoutRoom();
+  if (parts_.feed.caught_up()) parts_.own_entries.TellIfDiskIsFull(parts_.guard.full());
+}
+
+void SpacePolicy::TickSpace(Instant now) {
+  const bool active = parts_.guard.Tick(now);
+  RetryWhatFoundNoRoom();
+  if (active) PauseCompactionsWithoutRoom();
+  if (parts_.feed.caught_up()) parts_.own_entries.TellIfDiskIsFull(parts_.guard.full());
+}
+
+// What is still in memory has to fit on the disk too, and the disk is looked at only now and then.
+bool SpacePolicy::DiskHasRoomFor(int64_t cost) {
+  const uint64_t unwritten = parts_.machine->store().flush_bytes() + static_cast<uint64_t>(cost);
+  if (parts_.guard.HasRoomFor(TableBytes(unwritten) + context_.options.disk_reserve_bytes / 2))
+    return true;
+  parts_.guard.FoundNoSpace();
+  return false;
+}
+
+// A compaction that finds no room for its output is work for nothing, and takes the room of
+// flushes. Comes after RetryWhatFoundNoRoom, so that a flush that waited has the room first.
+void SpacePolicy::PauseCompactionsWithoutRoom() {
+  storage::MvccStore& store = parts_.machine->store();
+  const uint64_t flush = parts_.keeper.flushes() ? TableBytes(parts_.keeper.unwritten_bytes()) : 0;
+  const uint64_t beside = flush + context_.options.disk_reserve_bytes / 4;
+  store.PauseCompactions(!parts_.guard.HasRoomFor(store.disk_bytes() + beside) &&
+                         !parts_.guard.HasRoomFor(store.next_compaction_bytes() + beside));
+}
+
+void SpacePolicy::RetryWhatFoundNoRoom() {
+  commit_has_no_room_ = false;
+  parts_.journal.Retry();
+  if (parts_.guard.full()) parts_.keeper.WantDrop();
+  // Before the retry, because a flush of this store would report a full disk again.
+  if (!parts_.guard.full() && unwritable_generation_ == parts_.machine->generation())
+    parts_.keeper.MarkSpent();
+  if (!parts_.store_switch.installing()) parts_.keeper.Retry();
+  if (!parts_.feed.stopped()) parts_.store_switch.ReopenIfSpent();
+}
+
+void SpacePolicy::DropLog(raft::Index drop) {
+  if (drop.Next() <= parts_.core.first_index()) return;
+  if (!parts_.core.Compact(drop.Next()).ok())
+    return;  // nothing changed: tried again at the next flush
+  parts_.wal.Release(drop);
+  parts_.journal.Upkeep(LogGrowth());
+}
+
+}  // namespace keelson::server

@@ -108,7 +108,8 @@ def _count_forever(env, cluster):
 
 
 def _compact(env, cluster):
-    done = env.kvbench.tool("compact", cluster.endpoints, target="leader", physical=True, timeout=60)
+    done = env.kvbench.tool("compact", cluster.endpoints, target="leader", physical=True, timeout=60,
+                            **env.admin_flags())
     return {"disturbances": 1, "disturbance_ms": done["seconds"] * 1000}
 
 

@@ -1,5 +1,6 @@
 """The measurements. A group starts a fresh cluster and yields (cell name, metrics) one by one."""
 
+import contextlib
 import os
 import time
 from dataclasses import dataclass
@@ -29,6 +30,7 @@ class Settings:
     failover_kills: int = 3
     restarts: int = 3
     sync_seconds: float = 2
+    users: bool = False
 
 
 def settle():
@@ -199,11 +201,19 @@ class Environment:
         self.seed = 1
         self._next_slot = 0
 
+    @contextlib.contextmanager
     def cluster(self, kind):
         """A fresh cluster; ports alternate so that none waits for a closing one."""
         self._next_slot = (self._next_slot + 1) % 4
-        return Cluster(kind, self.base_port + 10 * self._next_slot, self.work_dir, self.kvbench,
-                       tls_flags=self.certificates.server_flags() if self.certificates else ())
+        with Cluster(kind, self.base_port + 10 * self._next_slot, self.work_dir, self.kvbench,
+                     tls_flags=self.certificates.server_flags() if self.certificates else ()) as cluster:
+            if self.settings.users:
+                self.certificates.enable_users(cluster.leader().endpoint)
+            yield cluster
+
+    def admin_flags(self) -> dict[str, str]:
+        """The flags of kvbench for a call that only root may make."""
+        return self.certificates.client_flags("root-") if self.settings.users else {}
 
     def preload(self, cluster, keys):
         """One put per key, in order; returns the report."""
@@ -219,12 +229,17 @@ def groups():
     """Name -> generator function, in the order in which they run."""
     from big import big  # here, because big.py needs this file
     from tls import connections
+    from workloads import kubernetes, leases, locks, ycsb
 
     return {
         "put": throughput("put", {}),
         "get": throughput("get", {}),
         "sget": throughput("get", {"serializable": True}),
         "txn": throughput("txn", {}),
+        "ycsb": ycsb,
+        "kubernetes": kubernetes,
+        "locks": locks,
+        "leases": leases,
         "syncs": syncs,
         "watch": watch,
         "failover": failover,

@@ -5,10 +5,10 @@ Both run as three members on loopback, started fresh for every group of cells, i
 alternate A/B, B/A, with their data on the same disk and every sync on. All load comes from kvbench
 and, unless the cell says otherwise, goes to the leader.
 
-  compare.py                          everything, 5 rounds: about half an hour
+  compare.py                          everything, 5 rounds: about an hour
   compare.py --quick                  a floor: one short round of everything, about 4 minutes
   compare.py --only put --rounds 7    one group; --only put/10x100 reports one cell of it
-  compare.py --subject /usr/bin/etcd  etcd against itself: ratios near 1 show the noise
+  compare.py --against HEAD~5         the regressions since a commit; HEAD shows the noise
   compare.py --baseline zookeeper     put, get, watch and fail-over beside ZooKeeper
 """
 
@@ -24,7 +24,9 @@ import sys
 import tempfile
 import time
 
+import peers
 import procstat
+import regressions
 import report
 import syncprobe
 from cells import CELL_ERRORS, Environment, Settings, groups
@@ -46,8 +48,10 @@ def parse_args(argv):
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--subject", default=os.path.join(bin_dir, "kvd"),
                         help="server to be judged (%(default)s)")
-    parser.add_argument("--baseline", default="/usr/bin/etcd",
-                        help="server to compare with; zookeeper: Debian's (%(default)s)")
+    peer = parser.add_mutually_exclusive_group()
+    peer.add_argument("--baseline", help="server to compare with; zookeeper: Debian's (etcd 3.7, built by Go)")
+    peer.add_argument("--against", metavar="COMMIT",
+                      help="compare with the kvd of a commit; a verdict needs three rounds")
     parser.add_argument("--kvbench", default=os.path.join(bin_dir, "kvbench"))
     parser.add_argument("--floor", default=os.path.join(bin_dir, "floor_bench"),
                         help="the least that a put and a get can cost; '': not measured")
@@ -64,6 +68,8 @@ def parse_args(argv):
                         help="smallest run that still exercises every cell; figures are rough")
     parser.add_argument("--tls", action="store_true",
                         help="clients and members speak TLS, with certificates on both sides")
+    parser.add_argument("--users", action="store_true",
+                        help="--tls, and the load comes from a user with a permission for its keys")
     parser.add_argument("--json", metavar="FILE", help="write everything there as JSON")
     parser.add_argument("--work-dir", default=os.path.join(ROOT, "build"),
                         help="where the data directories go; a real disk (%(default)s)")
@@ -84,6 +90,7 @@ def settings_of(args):
         settings.big_keys = args.big_keys
     if args.lag_writes:
         settings.lag_writes = args.lag_writes
+    settings.users = args.users
     return settings
 
 
@@ -203,13 +210,14 @@ class Comparison:
             "settings": vars(self.env.settings),
             "device": device,
             "summary": summary,
-            "targets": report.verdicts(summary),
+            "targets": regressions.verdicts(self.results) if self.args.against else report.verdicts(summary),
             "problems": self.problems,
             "rounds": self.results,
         }
 
 
 def make_kinds(args):
+    args.baseline = args.baseline or (peers.kvd_of(args.against) if args.against else peers.newest_etcd())
     subject = os.path.basename(args.subject)
     baseline = os.path.basename(args.baseline)
     if subject == baseline:
@@ -232,7 +240,7 @@ def main(argv):
         raise SystemExit(f"--work-dir {args.work_dir} is in memory: syncs would cost nothing there")
     kinds = make_kinds(args)
     work_dir = tempfile.mkdtemp(prefix="compare.", dir=args.work_dir)
-    certificates = Certificates(work_dir) if args.tls else None
+    certificates = Certificates(work_dir) if args.tls or args.users else None
     kvbench = Kvbench(args.kvbench, certificates.client_flags() if certificates else {})
     env = Environment(kvbench, settings_of(args), work_dir, args.base_port, certificates)
     comparison = Comparison(args, env, kinds)

@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 import compare  # pylint: disable=wrong-import-position
 import procstat  # pylint: disable=wrong-import-position
+import regressions  # pylint: disable=wrong-import-position
 import report  # pylint: disable=wrong-import-position
 import servers  # pylint: disable=wrong-import-position
 import syncprobe  # pylint: disable=wrong-import-position
@@ -70,7 +71,7 @@ class ReportTest(unittest.TestCase):
 
     def test_verdicts_compare_in_the_right_direction(self):
         summary = report.summarize({
-            "put/10x100": {"subject": [{"ops_per_s": 26}], "baseline": [{"ops_per_s": 10}]},
+            "put/10x100": {"subject": [{"ops_per_s": 61}], "baseline": [{"ops_per_s": 10}]},
             "big/memory-ranged": {"subject": [{"rss_mb": 60}], "baseline": [{"rss_mb": 100}]},
             "failover/gap": {"subject": [{"worst_gap_ms": 399}], "baseline": [{}]},
         })
@@ -95,6 +96,23 @@ class SelectionTest(unittest.TestCase):
     def test_an_unknown_group_is_refused(self):
         with self.assertRaises(SystemExit):
             compare.selected(["nonsense"])
+
+
+class RegressionsTest(unittest.TestCase):
+    def verdict(self, metric, old, new):
+        sides = {"baseline": [{metric: one} for one in old], "subject": [{metric: one} for one in new]}
+        return regressions.verdicts({"put/1x1": sides})[0]["met"]
+
+    def test_a_loss_in_every_round_is_a_regression(self):
+        self.assertIs(self.verdict("ops_per_s", [100, 105, 95], [80, 90, 85]), False)
+        self.assertIs(self.verdict("p99_ms", [8, 9, 8], [10, 11, 12]), False)
+
+    def test_a_loss_within_the_noise_is_none(self):
+        self.assertIs(self.verdict("ops_per_s", [100, 105, 88], [80, 90, 85]), True)
+
+    def test_too_few_rounds_give_no_verdict(self):
+        self.assertIsNone(self.verdict("ops_per_s", [100], [100]))
+        self.assertIsNone(self.verdict("ops_per_s", [100, 100, 100], []))
 
 
 class SyncProbeTest(unittest.TestCase):

@@ -10,20 +10,22 @@ from collections.abc import Iterator
 from typing import Any
 
 import procstat
+from servers import ClusterError
 
 IDLE = 1000
 SECONDS = 5
 
 
 class Certificates:
-    """One authority, one certificate for members and clients alike, in a directory."""
+    """One authority, one certificate for members and clients alike, and one for root."""
 
     def __init__(self, directory: str) -> None:
         self.directory = directory
         self._openssl("-keyout", "ca.key", "-out", "ca.pem", "-subj", "/CN=comparison")
-        self._openssl("-keyout", "key.pem", "-out", "cert.pem", "-subj", "/CN=member",
-                      "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "basicConstraints=CA:FALSE",
-                      "-addext", "subjectAltName=IP:127.0.0.1")
+        for prefix, name in (("", "member"), ("root-", "root")):
+            self._openssl("-keyout", f"{prefix}key.pem", "-out", f"{prefix}cert.pem", "-subj", f"/CN={name}",
+                          "-CA", "ca.pem", "-CAkey", "ca.key", "-addext", "basicConstraints=CA:FALSE",
+                          "-addext", "subjectAltName=IP:127.0.0.1")
 
     def _openssl(self, *arguments: str) -> None:
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
@@ -43,9 +45,20 @@ class Certificates:
                       f"--{prefix}client-cert-auth"]
         return flags
 
-    def client_flags(self) -> dict[str, str]:
-        return {"cacert": self.path("ca.pem"), "cert": self.path("cert.pem"),
-                "key": self.path("key.pem")}
+    def client_flags(self, prefix: str = "") -> dict[str, str]:
+        return {"cacert": self.path("ca.pem"), "cert": self.path(f"{prefix}cert.pem"),
+                "key": self.path(f"{prefix}key.pem")}
+
+    def enable_users(self, endpoint: str) -> None:
+        """The clients' certificate then names a user who may use only the keys of the load."""
+        flags = [f"--{name}={path}" for name, path in self.client_flags("root-").items()]
+        for command in ("user add root --no-password", "user add member --no-password", "role add load",
+                        "role grant-permission load readwrite bench/ --prefix", "user grant-role member load",
+                        "auth enable"):
+            done = subprocess.run(["etcdctl", "--endpoints", endpoint, *flags, *command.split()],
+                                  capture_output=True, text=True, check=False)
+            if done.returncode != 0:
+                raise ClusterError(f"etcdctl {command}: {done.stderr.strip()}")
 
 
 def handshakes(certificates: Certificates, port: int) -> float:

@@ -1,6 +1,7 @@
 #include "bench/kvbench/keyspace.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstring>
 
 #include "base/check.h"
@@ -37,9 +38,19 @@ KeySpace::KeySpace(const KeySpaceOptions& options, uint64_t seed, uint64_t worke
       buffer_(options.prefix) {
   const size_t least = prefix_size_ + DigitsOf(keys_ - 1);
   buffer_.resize(std::max(options.key_size, least), '0');
+  double sum = 0;
+  for (uint64_t rank = 1; options.zipfian && !sequential_ && rank <= keys_; ++rank)
+    popularity_.push_back(sum += std::pow(static_cast<double>(rank), -0.99));
 }
 
 uint64_t KeySpace::NextIndex() {
+  if (!popularity_.empty()) {
+    // A multiplication by a large prime spreads the popular keys over the key space.
+    constexpr uint64_t kPrime = 2'147'483'647;
+    const double draw = std::ldexp(static_cast<double>(random_.Next()), -64) * popularity_.back();
+    const auto rank = std::ranges::lower_bound(popularity_, draw) - popularity_.begin();
+    return static_cast<uint64_t>(rank) * kPrime % keys_;
+  }
   if (!sequential_) return random_.Below(keys_);
   const uint64_t index = next_ % keys_;
   next_ += step_;

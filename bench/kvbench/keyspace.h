@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace keelson::kvbench {
 
@@ -24,6 +25,7 @@ struct KeySpaceOptions {
   uint64_t keys = 10'000;
   size_t key_size = 24;  // raised where prefix and digits need more
   bool sequential = false;
+  bool zipfian = false;
 };
 
 // Keys are the prefix and a zero-padded decimal number below `keys`.
@@ -44,6 +46,7 @@ class KeySpace {
   uint64_t next_;
   Random random_;
   size_t prefix_size_;
+  std::vector<double> popularity_;  // The running sums of the ranks' weights, if zipfian.
   std::string buffer_;
 };
 

@@ -52,8 +52,8 @@ bool LoadDriver::HasRoom(const Connection& connection) const {
 void LoadDriver::Issue(Connection& connection, int64_t intended, int64_t now) {
   const uint32_t index = connection.free_slots.back();
   connection.free_slots.pop_back();
-  const PreparedOp op = builder_->Prepare(intended);
   Slot& slot = slots_[index];
+  const PreparedOp op = builder_->Prepare(intended, slot.sequence);
   slot.kind = op.kind;
   slot.active = true;
   slot.chunked = op.chunked;
@@ -167,7 +167,9 @@ int64_t LoadDriver::NextWake() const {
 
 void LoadDriver::OnMessage(uint64_t tag, std::string_view message) {
   Slot& slot = slots_[tag];
-  slot.answered = builder_->Finish(slot.kind, slot.key_index, message, stats_->of(slot.kind));
+  slot.answered = IsSequence(slot.kind)
+                      ? slot.sequence.OnResponse(message)
+                      : builder_->Finish(slot.kind, slot.key_index, message, stats_->of(slot.kind));
 }
 
 void LoadDriver::OnChunk(uint64_t tag, std::string_view part) { slots_[tag].counter.Feed(part); }
@@ -186,8 +188,23 @@ void LoadDriver::Judge(Slot& slot, const GrpcStatus& status, int64_t now) {
   }
 }
 
+// Returns whether the slot's operation goes on with another call.
+bool LoadDriver::SendNextCall(uint32_t index, int64_t now) {
+  Slot& slot = slots_[index];
+  if (!IsSequence(slot.kind) || !slot.answered || !slot.sequence.method()) return false;
+  Channel& channel = *connections_[slot.channel].channel;
+  slot.answered = false;
+  if (!channel.up() || !channel.h2().CanOpen()) return false;
+  slot.sent = now;
+  slot.stream =
+      channel.h2().Open({.method = *slot.sequence.method(), .tag = index, .half_close = true},
+                        slot.sequence.request());
+  return true;
+}
+
 void LoadDriver::OnClosed(uint64_t tag, const GrpcStatus& status) {
   const int64_t now = NowNanos();
+  if (status.code == kOk && SendNextCall(static_cast<uint32_t>(tag), now)) return;
   Slot& slot = slots_[tag];
   slot.active = false;
   --active_;

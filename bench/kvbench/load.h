@@ -64,6 +64,7 @@ class LoadDriver : public Actor, public StreamHandler, public ChannelOwner {
     int64_t intended = 0;
     int64_t sent = 0;
     RangeCounter counter;
+    CallSequence sequence;
   };
   struct Connection {
     std::unique_ptr<Channel> channel;
@@ -88,6 +89,7 @@ class LoadDriver : public Actor, public StreamHandler, public ChannelOwner {
   void ResumePaused(int64_t now);
   void ExpireOverdue(int64_t now);
   void FinishIfDrained(int64_t now);
+  bool SendNextCall(uint32_t index, int64_t now);
   void Judge(Slot& slot, const GrpcStatus& status, int64_t now);
 
   const LoadPlan plan_;

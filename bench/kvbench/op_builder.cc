@@ -25,7 +25,7 @@ OpBuilder::OpBuilder(const Options& options, uint64_t worker, uint64_t workers)
       total_weight_(static_cast<uint32_t>(TotalWeight(options))),
       random_(options.seed * 1'000'003 + worker),
       keys_(options.keys, random_.Next(), worker, workers),
-      values_(options.value_size, random_.Next()),
+      values_(std::max(options.value_size, options.max_value_size), random_.Next()),
       range_end_(PrefixEnd(options.keys.prefix)) {
   if (Uses(options, OpKind::kTxn)) mod_revisions_.resize(keys_.keys(), 0);
 }
@@ -47,7 +47,7 @@ OpKind OpBuilder::Pick() {
   return options_.mix.back().first;
 }
 
-PreparedOp OpBuilder::Prepare(int64_t now) {
+PreparedOp OpBuilder::Prepare(int64_t now, CallSequence& sequence) {
   PreparedOp op;
   op.kind = Pick();
   message_.clear();
@@ -67,6 +67,12 @@ PreparedOp OpBuilder::Prepare(int64_t now) {
     case OpKind::kTxn:
       PrepareTxn(now, op);
       break;
+    case OpKind::kLock:
+    case OpKind::kLeaseChurn:
+      sequence.Begin(op.kind, keys_.Key(keys_.NextIndex()), NextValue(now), options_.lease_ttl);
+      op.method = *sequence.method();
+      message_ = sequence.request();
+      break;
     case OpKind::kLeaseGrant:
     case OpKind::kKeepAlive:
       op.method = Method::kLeaseGrant;
@@ -78,7 +84,9 @@ PreparedOp OpBuilder::Prepare(int64_t now) {
 }
 
 std::string_view OpBuilder::NextValue(int64_t now) {
-  return options_.stamped ? values_.NextStamped(now) : values_.Next();
+  const std::string_view value = options_.stamped ? values_.NextStamped(now) : values_.Next();
+  const size_t spread = value.size() - options_.value_size;
+  return spread == 0 ? value : value.substr(0, options_.value_size + random_.Below(spread + 1));
 }
 
 bool OpBuilder::IsWatched(uint64_t key_index) const {
@@ -167,6 +175,9 @@ bool OpBuilder::Finish(OpKind kind, uint64_t key_index, std::string_view answer,
       const std::optional<LeaseResult> lease = DecodeLease(answer);
       return lease && lease->id != 0 && lease->ttl > 0;
     }
+    case OpKind::kLock:
+    case OpKind::kLeaseChurn:
+      break;  // CallSequence reads these responses.
   }
   return false;
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "bench/kvbench/call_sequence.h"
 #include "bench/kvbench/decode.h"
 #include "bench/kvbench/keyspace.h"
 #include "bench/kvbench/options.h"
@@ -32,8 +33,8 @@ class OpBuilder {
   bool wants_to_learn() const { return !mod_revisions_.empty(); }
   void Learn(std::string_view key, int64_t mod_revision);
 
-  // `now` goes into stamped values.
-  PreparedOp Prepare(int64_t now);
+  // `now` goes into stamped values. `sequence` belongs to the slot that sends the operation.
+  PreparedOp Prepare(int64_t now, CallSequence& sequence);
 
   // Takes the answer of a successful call; false if it is not a valid answer to the operation.
   bool Finish(OpKind kind, uint64_t key_index, std::string_view answer, OpStats& stats);

@@ -35,6 +35,14 @@ const std::vector<CommandSpec>& Commands() {
        "compare a key's mod_revision with the last one seen, then put; else read it"},
       {"mixed", Command::kLoad, {}, "a weighted mix of the above, given by --mix"},
       {"lease-grant", Command::kLoad, {{OpKind::kLeaseGrant, 1}}, "grant leases of --lease-ttl"},
+      {"lease-churn",
+       Command::kLoad,
+       {{OpKind::kLeaseChurn, 1}},
+       "grant a lease, attach a key to it, and revoke it"},
+      {"lock",
+       Command::kLoad,
+       {{OpKind::kLock, 1}},
+       "acquire and release one of --keys locks; the run must be shorter than --lease-ttl"},
       {"keepalive", Command::kKeepAlive, {}, "grant one lease per stream, then renew it in a loop"},
       {"watch", Command::kWatch, {}, "puts fanned out to watchers: events/s and delivery latency"},
       {"scan", Command::kScan, {}, "read every key once, in pages of --limit"},
@@ -59,9 +67,9 @@ absl::StatusOr<std::vector<std::pair<OpKind, uint32_t>>> ParseMix(std::string_vi
     size_t kind = 0;
     while (kind < kOpKindCount && NameOf(static_cast<OpKind>(kind)) != wanted) ++kind;
     if (kind == kOpKindCount || static_cast<OpKind>(kind) == OpKind::kKeepAlive) {
-      return absl::InvalidArgumentError(
-          Concat("--mix: '", wanted,
-                 "' is not one of put, get, get_serializable, range, txn, lease_grant"));
+      return absl::InvalidArgumentError(Concat("--mix: '", wanted,
+                                               "' is not one of put, get, get_serializable, range, "
+                                               "txn, lease_grant, lock, lease_churn"));
     }
     mix.emplace_back(static_cast<OpKind>(kind), weight);
   }
@@ -87,6 +95,16 @@ absl::Status ParseFlag(FlagReader& reader, Options& options) {
   return absl::InvalidArgumentError(Concat("unknown option --", name, "; see --help"));
 }
 
+absl::Status CheckDataOptions(const Options& options) {
+  if (options.max_value_size != 0 && options.max_value_size < options.value_size)
+    return absl::InvalidArgumentError("--max-value-size must be at least --value-size");
+  if (options.keys.zipfian && options.keys.sequential)
+    return absl::InvalidArgumentError("--zipfian can't be combined with --sequential or --batch");
+  if (options.compare && (options.command != Command::kWatch || options.watched < 100))
+    return absl::InvalidArgumentError("--compare needs the command watch, without --watched");
+  return absl::OkStatus();
+}
+
 absl::Status FinishOptions(const CommandSpec& command, Options& options) {
   options.mix = command.mix;
   if (command.name == "mixed") {
@@ -95,7 +113,7 @@ absl::Status FinishOptions(const CommandSpec& command, Options& options) {
     options.mix = *std::move(parsed);
   }
   if (options.command == Command::kWatch) {
-    options.mix = {{OpKind::kPut, 1}};
+    options.mix = {{options.compare ? OpKind::kTxn : OpKind::kPut, 1}};
     options.stamped = true;
     if (options.value_size < 8) return absl::InvalidArgumentError("watch needs --value-size >= 8");
   }
@@ -114,7 +132,7 @@ absl::Status FinishOptions(const CommandSpec& command, Options& options) {
     return absl::InvalidArgumentError("--watch-thread can't be combined with --max-lag");
   }
   if (options.threads > options.connections) options.threads = options.connections;
-  return absl::OkStatus();
+  return CheckDataOptions(options);
 }
 
 }  // namespace

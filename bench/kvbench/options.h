@@ -49,7 +49,8 @@ struct Options {
 
   KeySpaceOptions keys;
   size_t value_size = 256;
-  bool stamped = false;  // values begin with the time of sending (set by the watch load)
+  size_t max_value_size = 0;  // 0: all values have value_size
+  bool stamped = false;       // values begin with the time of sending (set by the watch load)
   uint64_t batch = 1;
   uint64_t preload = 0;
 
@@ -64,6 +65,7 @@ struct Options {
   uint64_t watch_connections = 10;
   uint64_t max_lag = 0;
   bool own_keys = false;
+  bool compare = false;
   uint64_t watched = 100;  // percent of the puts that go to watched keys, with own_keys
   bool watch_thread = false;
   uint64_t stuck = 0;

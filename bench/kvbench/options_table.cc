@@ -63,6 +63,11 @@ bool SetSequential(Options& options, std::string_view) {
   return true;
 }
 
+bool SetZipfian(Options& options, std::string_view) {
+  options.keys.zipfian = true;
+  return true;
+}
+
 bool SetJson(Options& options, std::string_view text) {
   options.json_path = std::string(text);
   return !text.empty();
@@ -107,7 +112,7 @@ void AddTrafficOptions(std::vector<OptionSpec>& table) {
        "open loop: send at this rate; latency counts from the intended time (0: closed loop)",
        SetNumber<&Options::rate>},
       {kShape, "mix", "NAME=WEIGHT,...",
-       "for mixed: put, get, get_serializable, range, txn, lease_grant", SetMix},
+       "for mixed: put, get, get_serializable, range, txn, lease_grant, lock, lease_churn", SetMix},
       {kLong, "duration", "SECONDS", "measured time (10)", SetNumber<&Options::duration_seconds>},
       {kLong, "warmup", "SECONDS", "time before it that is not measured (1)",
        SetNumber<&Options::warmup_seconds>},
@@ -126,6 +131,9 @@ void AddDataOptions(std::vector<OptionSpec>& table) {
       {kData, "key-size", "BYTES", "size of a key (24)", SetKeyNumber<&KeySpaceOptions::key_size>},
       {kData, "value-size", "BYTES", "size of a value; values do not compress (256)",
        SetNumber<&Options::value_size>},
+      {kData, "max-value-size", "BYTES", "choose each size between --value-size and this",
+       SetNumber<&Options::max_value_size>},
+      {kData, "zipfian", "", "prefer some keys, as YCSB does (exponent 0.99)", SetZipfian},
       {kData, "sequential", "", "walk the key space instead of choosing at random", SetSequential},
       {kData, "batch", "N", "keys per put, written as one transaction (1)",
        SetNumber<&Options::batch>},
@@ -154,6 +162,8 @@ void AddOtherOptions(std::vector<OptionSpec>& table) {
       {kWatchGroup, "max-lag", "PUTS",
        "do not put while more than so many puts are undelivered (0: no bound)",
        SetNumber<&Options::max_lag>},
+      {kWatchGroup, "compare", "", "write by compare-and-put, as the command txn does",
+       SetSwitch<&Options::compare>},
       {kWatchGroup, "own-keys", "",
        "each watcher has a key of its own, and each put goes to one of them (not to --keys)",
        SetSwitch<&Options::own_keys>},

@@ -5,6 +5,7 @@
 #include <memory>
 #include <thread>
 
+#include "base/try.h"
 #include "bench/kvbench/clock.h"
 #include "bench/kvbench/keepalive_load.h"
 #include "bench/kvbench/load.h"
@@ -148,6 +149,7 @@ absl::StatusOr<RunResult> RunWatch(const Options& options, const std::vector<End
   const uint64_t watched_keys = options.watch_streams * options.watchers;
   if (options.own_keys) single.keys.keys = options.watched == 100 ? watched_keys : 2 * watched_keys;
   Worker worker(single, targets, 0);
+  KEELSON_TRY(LearnKeys(single, targets.front(), worker.builder));
   WatchPlan plan;
   plan.targets = targets;
   plan.prefix = options.keys.prefix;

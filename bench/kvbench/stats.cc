@@ -15,7 +15,8 @@ int64_t NanosOf(const timeval& time) {
 
 std::string_view NameOf(OpKind kind) {
   static constexpr std::array<std::string_view, kOpKindCount> kNames = {
-      "put", "get", "get_serializable", "range", "txn", "lease_grant", "keepalive"};
+      "put",       "get",  "get_serializable", "range", "txn", "lease_grant",
+      "keepalive", "lock", "lease_churn"};
   return kNames[static_cast<size_t>(kind)];
 }
 

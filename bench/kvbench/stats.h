@@ -13,8 +13,18 @@
 
 namespace keelson::kvbench {
 
-enum class OpKind : uint8_t { kPut, kGet, kSerializableGet, kRange, kTxn, kLeaseGrant, kKeepAlive };
-inline constexpr size_t kOpKindCount = 7;
+enum class OpKind : uint8_t {
+  kPut,
+  kGet,
+  kSerializableGet,
+  kRange,
+  kTxn,
+  kLeaseGrant,
+  kKeepAlive,
+  kLock,
+  kLeaseChurn
+};
+inline constexpr size_t kOpKindCount = 9;
 std::string_view NameOf(OpKind kind);
 
 struct OpStats {

@@ -96,7 +96,8 @@ uint64_t WatchLoad::DeliveriesOfOnePut() const {
 }
 
 uint64_t WatchLoad::Expected() const {
-  return (puts_->ok_total() - puts_->of(OpKind::kPut).unwatched) * DeliveriesOfOnePut();
+  return (puts_->ok_total() - puts_->of(OpKind::kPut).unwatched - puts_->of(OpKind::kTxn).missed) *
+         DeliveriesOfOnePut();
 }
 
 uint64_t WatchLoad::LagInPuts() const {

@@ -64,6 +64,12 @@ std::string_view PathOf(Method method) {
       return "/etcdserverpb.Lease/LeaseKeepAlive";
     case Method::kStatus:
       return "/etcdserverpb.Maintenance/Status";
+    case Method::kLeaseRevoke:
+      return "/etcdserverpb.Lease/LeaseRevoke";
+    case Method::kLock:
+      return "/v3lockpb.Lock/Lock";
+    case Method::kUnlock:
+      return "/v3lockpb.Lock/Unlock";
   }
   return "";
 }
@@ -128,5 +134,14 @@ void EncodeWatchCreate(std::string_view key, std::string_view range_end, std::st
 void EncodeLeaseGrant(int64_t ttl_seconds, std::string& out) { PutInt(1, ttl_seconds, out); }
 
 void EncodeLeaseKeepAlive(int64_t lease, std::string& out) { PutInt(1, lease, out); }
+
+void EncodeLeaseRevoke(int64_t lease, std::string& out) { PutInt(1, lease, out); }
+
+void EncodeLock(std::string_view name, int64_t lease, std::string& out) {
+  PutBytes(1, name, out);
+  PutInt(2, lease, out);
+}
+
+void EncodeUnlock(std::string_view key, std::string& out) { PutBytes(1, key, out); }
 
 }  // namespace keelson::kvbench

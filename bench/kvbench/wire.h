@@ -18,8 +18,11 @@ enum class Method : uint8_t {
   kLeaseGrant,
   kLeaseKeepAlive,
   kStatus,
+  kLeaseRevoke,
+  kLock,
+  kUnlock,
 };
-inline constexpr int kMethodCount = 8;
+inline constexpr int kMethodCount = 11;
 
 // gRPC path, e.g. "/etcdserverpb.KV/Put".
 std::string_view PathOf(Method method);
@@ -50,5 +53,8 @@ void EncodeCompact(int64_t revision, bool physical, std::string& out);
 void EncodeWatchCreate(std::string_view key, std::string_view range_end, std::string& out);
 void EncodeLeaseGrant(int64_t ttl_seconds, std::string& out);
 void EncodeLeaseKeepAlive(int64_t lease, std::string& out);
+void EncodeLeaseRevoke(int64_t lease, std::string& out);
+void EncodeLock(std::string_view name, int64_t lease, std::string& out);
+void EncodeUnlock(std::string_view key, std::string& out);
 
 }  // namespace keelson::kvbench

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
+#include <vector>
 
 namespace keelson::kvbench {
 namespace {
@@ -17,6 +19,15 @@ TEST(KeySpaceTest, AKeySizeTooSmallForTheNumbersIsRaised) {
   KeySpace keys({.prefix = "p/", .keys = 1000, .key_size = 3}, 1, 0, 1);
   EXPECT_EQ(keys.Key(999), "p/999");
   EXPECT_EQ(keys.Key(1), "p/001");
+}
+
+TEST(KeySpaceTest, TheMostPopularOfAThousandZipfianKeysGets13PercentOfTheChoices) {
+  KeySpace keys({.keys = 1000, .zipfian = true}, 1, 0, 1);
+  std::vector<int> counts(1000);
+  for (int i = 0; i < 100'000; ++i) ++counts.at(keys.NextIndex());
+  std::ranges::sort(counts);
+  EXPECT_NEAR(counts.back(), 12'940, 400);
+  EXPECT_GT(counts.front(), 0);
 }
 
 TEST(KeySpaceTest, SequentialWorkersCoverEveryKeyOnce) {

@@ -179,8 +179,11 @@ class Sources final : public mustache::basic_context<std::string> {
     for (auto item = stack_.rbegin(); item != stack_.rend(); ++item) {
       if (const Data* const field = (*item)->get(name)) return field;
     }
-    if (name == "port" || name == "published_port")
-      Fail("an instance has no port; give its service `expose` or `x-service.port`");
+    if (name == "port" || name == "published_port") {
+      const Data* const id = get("id");
+      Fail(absl::StrCat(id->is_string() ? "the instance " + id->string_value() : "an instance",
+                        " has no port; give its service `expose` or `x-service.port`"));
+    }
     return &false_;
   }
 

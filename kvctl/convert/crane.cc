@@ -27,8 +27,9 @@ class CraneConverter {
   void Convert() {
     for (const auto& [key, node] : root_.members) {
       if (key == "containers" || key == "services") {
-        for (const auto& [name, container] : node.members) ReadKeys(name, container);
-        for (const YamlNode& container : node.items) ReadKeys(container.TextOf("name"), container);
+        for (const auto& [name, container] : node.members) ReadContainer(name, container);
+        for (const YamlNode& container : node.items)
+          ReadContainer(container.TextOf("name"), container);
       } else if (key == "networks" || key == "volumes") {
         for (const auto& [name, options] : node.members) {
           if (!options.members.empty()) Lose(options, absl::StrCat("the configuration of ", name));
@@ -43,6 +44,14 @@ class CraneConverter {
  private:
   void Lose(const YamlNode& at, const std::string& what) {
     conversion_.Note(absl::StrCat(path_, ":", at.line), what + " is not carried over");
+  }
+
+  void ReadContainer(const std::string& name, const YamlNode& keys) {
+    ReadKeys(name, keys);
+    const JsonValue& service = conversion_.Service(name);
+    if (service.Find("image") == nullptr && service.Find("build") == nullptr)
+      conversion_.Note(absl::StrCat(path_, ":", keys.line),
+                       name + " has no image; add one to its service");
   }
 
   void ReadKeys(const std::string& name, const YamlNode& keys) {

@@ -24,8 +24,8 @@ using WordList = std::vector<std::string>;
 using WordSet = std::set<std::string>;
 
 std::string ServiceOfUnit(const std::string& unit) {
-  return absl::StrReplaceAll(absl::StripSuffix(unit, ".service"),
-                             {{"@", "-"}, {".", "-"}, {":", "-"}});
+  const size_t end = absl::EndsWithIgnoreCase(unit, ".service") ? unit.rfind('.') : unit.size();
+  return absl::StrReplaceAll(unit.substr(0, end), {{"@", "-"}, {".", "-"}, {":", "-"}});
 }
 
 // The words after `docker`, also inside `sh -c`. Empty for any other command.

@@ -57,8 +57,10 @@ ExitCode RunNetworkLs(Invocation& invocation) {
     std::vector<std::string> texts;
     JsonValue guests = JsonValue::Array();
     for (const auto& [host, guest] : network.guests) {
-      texts.push_back(absl::StrCat(guest.container, " (", host, ", ",
-                                   view->IsLive(host) ? guest.address : "lost", ")"));
+      const bool is_renamed = !guest.names.empty() && guest.names != std::vector{guest.container};
+      texts.push_back(absl::StrCat(guest.container,
+                                   is_renamed ? " as " + absl::StrJoin(guest.names, "/") : "", " (",
+                                   host, ", ", view->IsLive(host) ? guest.address : "lost", ")"));
       guests.items.emplace_back(model::Encode(guest)).Set("host", JsonValue::Text(host));
     }
     answer.rows.push_back(

@@ -55,6 +55,20 @@ TEST(ConvertTest, UnitsBecomeServicesAndWhatIsLostIsNamed) {
     EXPECT_THAT(conversion.notes, Contains(HasSubstr(lost)));
 }
 
+TEST(ConvertTest, TheSuffixOfAUnitMayBeInCapitals) {
+  kvctl::Conversion conversion;
+  ASSERT_EQ(ConvertFleetUnit("web.SERVICE", "[Service]\nExecStart=/bin/docker run w", conversion),
+            absl::OkStatus());
+  EXPECT_TRUE(Converted(conversion).services.contains("web"));
+}
+
+TEST(ConvertTest, AContainerWithoutAnImageIsReported) {
+  kvctl::Conversion conversion;
+  ASSERT_EQ(ConvertCraneFile("crane.yml", "containers: {app: {tty: true}}", conversion),
+            absl::OkStatus());
+  EXPECT_THAT(conversion.notes, ElementsAre(HasSubstr("app has no image")));
+}
+
 TEST(ConvertTest, CranesDefaultGroupStartsWithItsDependencies) {
   kvctl::Conversion conversion;
   ASSERT_EQ(ConvertCraneFile("crane.yml", R"(containers:

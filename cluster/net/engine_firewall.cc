@@ -43,11 +43,17 @@ std::string WithAction(const char* action, const std::string& rule) {
 
 // The engine drops what crosses its bridges, but consults the chain DOCKER-USER first.
 Rules UserRules(const Interfaces& interfaces, bool has_tunnel) {
-  const auto rule = [](const std::string& from, const std::string& to) {
-    return absl::StrCat("-A DOCKER-USER -i ", from, " -o ", to, kOwnAccept);
+  const auto rule = [](const std::string& from, const std::string& to, const char* match = "") {
+    return absl::StrCat("-A DOCKER-USER -i ", from, " -o ", to, match, kOwnAccept);
   };
   Rules rules = {rule(interfaces.vxlan, interfaces.bridge),
                  rule(interfaces.bridge, interfaces.vxlan)};
+  // The engine lets the containers of its other bridges reach each other's published ports, too.
+  for (const char* const other : {"docker0", "br-+"}) {
+    rules.push_back(
+        rule(interfaces.bridge, other, " -m conntrack --ctstate DNAT ! --ctorigdst 127.0.0.0/8"));
+    rules.push_back(rule(other, interfaces.bridge, " -m conntrack --ctstate RELATED,ESTABLISHED"));
+  }
   if (!has_tunnel) return rules;
   const std::string& tunnel = interfaces.tunnel;
   // The last rule lets this host relay between two others.

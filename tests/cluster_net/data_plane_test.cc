@@ -71,6 +71,14 @@ class FakeKernel final : public Commands, public FlowTable {
       "-A FORWARD -i keelson0 -o keelson0 -j ACCEPT\n"
       "-A DOCKER-USER -i keelson-vx -o keelson0 -m comment --comment keelson -j ACCEPT\n"
       "-A DOCKER-USER -i keelson0 -o keelson-vx -m comment --comment keelson -j ACCEPT\n"
+      "-A DOCKER-USER -i keelson0 -o docker0 -m conntrack --ctstate DNAT ! --ctorigdst 127.0.0.0/8"
+      " -m comment --comment keelson -j ACCEPT\n"
+      "-A DOCKER-USER -i docker0 -o keelson0 -m conntrack --ctstate RELATED,ESTABLISHED"
+      " -m comment --comment keelson -j ACCEPT\n"
+      "-A DOCKER-USER -i keelson0 -o br-+ -m conntrack --ctstate DNAT ! --ctorigdst 127.0.0.0/8"
+      " -m comment --comment keelson -j ACCEPT\n"
+      "-A DOCKER-USER -i br-+ -o keelson0 -m conntrack --ctstate RELATED,ESTABLISHED"
+      " -m comment --comment keelson -j ACCEPT\n"
       "-A DOCKER-USER -j RETURN\n";
 };
 

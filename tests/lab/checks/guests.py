@@ -71,6 +71,24 @@ def driver(lab: Lab, count: int) -> str:
     return ""
 
 
+@check("port-by-hand", "a service reaches the port that `docker run -p` has published on its host, and no other port of that container")
+@check("port-by-hand-unstable", "the same on a current engine", engines=(UNSTABLE,) * 3)
+def port_on_same_host(lab: Lab, _: int) -> str:
+    host, project = lab["h2"], Project(lab, "beside", WEB)
+    project.up()
+    host.docker("network", "create", "aside")
+    for network in ("bridge", "aside"):
+        host.docker("run", "-d", "--init", "--name", "box", "--network", network, "-p", "8385:80", *HTTPD)
+        wait_until("the service reaches the published port", lambda: fetches(project, "web", f"{host.address}:8385"), 30)
+        address = host.docker("inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", "box").strip()
+        require(not fetches(project, "web", address), "the service reaches the container's own address")
+        host.docker("rm", "--force", "box")
+    host.docker("network", "rm", "aside")
+    rules = host.sh("iptables -S DOCKER-USER").stdout.splitlines()
+    require(len(rules) == len(set(rules)), f"the rules are inserted repeatedly: {rules}")
+    return ""
+
+
 @check("ambassador", "a client on the user's machine keeps counting while Redis moves", full=4, unit="moves", spoils=True)
 def redis_moves(lab: Lab, count: int) -> str:
     start_registry(lab.user)

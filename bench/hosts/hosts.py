@@ -16,6 +16,7 @@ import argparse
 import contextlib
 import json
 import os
+import statistics
 import sys
 import tempfile
 import time
@@ -146,29 +147,37 @@ def follow(store: Store, options: argparse.Namespace) -> dict[str, float]:
             Played(options.tool, "real", store.endpoints, 2, options.hosts - 1, index) as agents:
         manager.figures("join 1")
         while agents.figures()["agents"] < options.hosts - 1:
-            print(agents.figures("join 20")["agents"], "agents", end="\r", file=sys.stderr)
+            print(agents.figures("join 50")["agents"], "agents", end="\r", file=sys.stderr)
             agents.wait(lambda now: now["joined"] == now["agents"], options.patience)
         settle(agents)
-        with Played(options.tool, "people", store.endpoints, options.hosts, 10, max(10_000 // options.hosts, 1)) as people:
-            people.wait(lambda now: now["apps_ready"] == options.hosts, options.patience)
+        with Played(options.tool, "people", store.endpoints, options.hosts, 10, 0, 40) as people:
+            while (ready := people.figures()["apps_ready"]) < options.hosts:
+                print(ready, "applications", end="\r", file=sys.stderr)
+                people.wait(lambda now: now["apps_ready"] >= min(ready + 100, options.hosts), options.patience)
+        for _ in range(0, options.hosts, 100):
+            agents.figures("plan 100")
         first = settle(agents)
+        measured: list[Store | Played] = [store, manager, agents]
 
         def cpu_during(command: str) -> list[float]:
-            members, leader, began = store.cpu_seconds(), manager.cpu_seconds(), time.monotonic()
+            before, began = [one.cpu_seconds() for one in measured], time.monotonic()
             for step in range(count):
                 agents.figures(command)
                 time.sleep(max(began + (step + 1) / options.rate - time.monotonic(), 0))
-            return [store.cpu_seconds() - members, manager.cpu_seconds() - leader]
+            return [1e6 * (one.cpu_seconds() - was) / count for one, was in zip(measured, before, strict=True)]
 
-        quiet, busy = cpu_during(""), cpu_during("change 1")
+        rounds = [(cpu_during("change 0"), cpu_during("change 1")) for _ in range(3)]
+        cost = [statistics.median(busy[at] - quiet[at] for quiet, busy in rounds) for at in range(len(measured))]
         last = settle(agents)
         wakes = last["wakes"] - first["wakes"]
         return {"hosts": options.hosts, "containers": manager.figures()["followed"],
                 "containers_that_an_agent_follows": first["followed"] / first["agents"],
-                "agents_woken_per_change": wakes / count,
+                "agents_woken_per_change": wakes / count / len(rounds),
                 "network_state_us_per_wake": (last["deriving_us"] - first["deriving_us"]) / wakes,
-                "members_cpu_us_per_change": 1e6 * (busy[0] - quiet[0]) / count,
-                "manager_cpu_us_per_change": 1e6 * (busy[1] - quiet[1]) / count,
+                "members_cpu_us_per_change": cost[0],
+                "manager_cpu_us_per_change": cost[1],
+                "all_agents_cpu_us_per_change": cost[2],
+                "network_state_kb": last["state_bytes"] / 1000,
                 "mb_per_agent": procstat.memory(agents.pid)["rss"] / 2**20 / options.hosts}
 
 

@@ -3,7 +3,7 @@
 //   hosts_bench agents ENDPOINTS FIRST STEP COUNT START-MS   hosts; a container starts for START-MS
 //   hosts_bench silent ENDPOINTS COUNT                       hosts that do nothing
 //   hosts_bench candidate ENDPOINTS NUMBER                   may place the containers of all hosts
-//   hosts_bench people ENDPOINTS APPS REPLICAS PER-SECOND    bring applications
+//   hosts_bench people ENDPOINTS APPS REPLICAS PER-SECOND [AT-ONCE]    bring applications
 //   hosts_bench real ENDPOINTS FIRST COUNT INDEX             whole agents; see real_agents.h
 //
 // Each line on standard input is answered with a line of JSON. The process ends with the input.
@@ -62,11 +62,12 @@ int Run(const std::vector<std::string>& words) {
     Candidate candidate(endpoints, numbers[0]);
     return Answer([&candidate] { return candidate.Figures(); });
   }
-  if (words[0] == "people" && numbers.size() == 3) {
+  if (words[0] == "people" && (numbers.size() == 3 || numbers.size() == 4)) {
     People people({.endpoints = endpoints,
                    .apps = numbers[0],
                    .replicas = numbers[1],
-                   .per_second = numbers[2]});
+                   .per_second = numbers[2],
+                   .at_once = numbers.size() == 4 ? numbers[3] : SIZE_MAX});
     return Answer([&people] { return people.Figures(); });
   }
   if (words[0] == "real" && numbers.size() == 3) {

@@ -44,7 +44,7 @@ People::People(const Options& options)
                                {.range = client::KeyRange::Prefix(cluster_keys::kApps)}},
                               {.initial_state = true});
     Next();
-    for (size_t i = 0; i < options_.apps; ++i) {
+    for (size_t i = 0; i < std::min(options_.apps, options_.at_once); ++i) {
       const double due = options_.per_second > 0
                              ? static_cast<double>(i) / static_cast<double>(options_.per_second)
                              : 0;
@@ -96,7 +96,9 @@ void People::Take(const client::WatchBatch& batch) {
     if (!key || key->kind != model::RecordKind::kRolloutStatus || !put) continue;
     const auto step = model::ReadRolloutStatus(event.kv.value).value().step;
     if (step != model::RolloutStatus::Step::kReady) continue;
-    if (ready_.insert(key->app.str()).second) last_ready_ = now;
+    if (!ready_.insert(key->app.str()).second) continue;
+    last_ready_ = now;
+    if (ready_.size() + options_.at_once <= options_.apps) Bring(ready_.size() + options_.at_once);
   }
 }
 

@@ -20,8 +20,9 @@ class People {
   struct Options {
     std::vector<std::string> endpoints = {};
     size_t apps = 0;
-    size_t replicas = 0;    // containers of each
-    size_t per_second = 0;  // applications that are brought; 0: all at once
+    size_t replicas = 0;        // containers of each
+    size_t per_second = 0;      // applications that are brought; 0: all at once
+    size_t at_once = SIZE_MAX;  // further ones wait until another application is ready
   };
 
   explicit People(const Options& options);

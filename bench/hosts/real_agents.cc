@@ -1,12 +1,13 @@
 #include "bench/hosts/real_agents.h"
 
+#include <ctime>
 #include <future>
 #include <sstream>
 
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
 #include "bench/hosts/connection.h"
-#include "cluster/agent/net_state.h"
+#include "cluster/agent/network_planner.h"
 #include "cluster/discovery/dns_state.h"
 #include "cluster/discovery/index_keeper.h"
 #include "tests/cluster/fake_disk.h"
@@ -17,7 +18,15 @@ namespace {
 
 constexpr char kWideRange[] = "10.208.0.0/12";
 
+std::string NameOfHost(size_t number) { return absl::StrFormat("h%05d", 99999 - number); }
+
 int64_t WallClock() { return absl::ToUnixMillis(absl::Now()); }
+
+absl::Duration ThreadCpuTime() {
+  timespec time{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+  return absl::DurationFromTimespec(time);
+}
 
 class SoundSensors final : public agent::Sensors {
  public:
@@ -41,7 +50,7 @@ class SoundSensors final : public agent::Sensors {
 struct RealAgents::Agent {
   Agent(RealAgents& owner, size_t number)
       : fleet(owner),
-        name(absl::StrFormat("h%05d", 99999 - number)),
+        name(NameOfHost(number)),
         client(Connect(fleet.options_.endpoints, number, fleet.loop_)),
         workers(client::EventLoop(*client), 0),
         engine(client::EventLoop(*client)),
@@ -59,29 +68,32 @@ struct RealAgents::Agent {
               .fetch_image = [](const auto&) -> client::Future<std::string> { co_return "web:1"; },
               .now = WallClock,
               .mtu = [] { return int64_t{1500}; },
-              .changed = [this] { OnChange(); }}) {
+              .changed = [this] { OnChange(); }}),
+        planner(host, name, kWideRange) {
     engine.SetCpus(10);  // Each container of People reserves one.
     engine.images().Add("web:1");
     if (number == 1 && fleet.options_.index)
       index.emplace(agent::LeaderContext{*client, host, WallClock, {}}, 1).Start();
-    // Hosts that join at the same moment would all compete for the lowest free subnet.
-    client->kv()
-        .PutAsync(model::SubnetKey(static_cast<int64_t>(number)), name)
-        .Then([this](const auto&) {
-          host.SetFeature(model::kRegistryFeature, absl::OkStatus());
-          host.Start();
-          host.SetNetworkReport({});
-        });
+    host.SetFeature(model::kRegistryFeature, absl::OkStatus());
+    host.Start();
+    host.SetNetworkReport({});
   }
 
   void OnChange() {
     if (index) index->OnViewChanged();
     ++fleet.wakes_;
-    if (fleet.changes_ == 0) return;  // The cluster is still being set up.
-    const absl::Time begin = absl::Now();
-    auto state = agent::NetworkStateOf(host.cache().view(), name, {kWideRange}, host.statuses());
-    if (state.ok()) discovery::AddRegistry(host.cache().view(), *state);
-    fleet.deriving_ += absl::Now() - begin;
+    if (fleet.planned_ > 0) PlanNetwork();
+  }
+
+  // The work of kvagent up to the write to its network process.
+  void PlanNetwork() {
+    if (!host.cache().is_complete()) return;
+    const absl::Duration begin = ThreadCpuTime();
+    agent::NetworkPlan plan = planner.Plan({}, {}, {}).value();
+    discovery::AddRegistry(host.cache().view(), plan.state);
+    if (plan != sent) fleet.state_bytes_ = plan.Line().size();
+    sent = std::move(plan);
+    fleet.deriving_ += ThreadCpuTime() - begin;
   }
 
   RealAgents& fleet;
@@ -92,10 +104,22 @@ struct RealAgents::Agent {
   testing::FakeDisk disk;
   SoundSensors sensors;
   agent::Host host;
+  agent::NetworkPlanner planner;
+  agent::NetworkPlan sent;
   std::optional<discovery::IndexKeeper> index;
 };
 
-RealAgents::RealAgents(Options options) : options_(std::move(options)) {}
+RealAgents::RealAgents(Options options) : options_(std::move(options)) {
+  // Hosts that join at the same moment would all compete for the lowest free subnet.
+  const auto client =
+      Connect(options_.endpoints, 0, std::make_shared<client::internal::TimerThread>());
+  for (size_t number = options_.first; number < options_.first + options_.count; ++number) {
+    const auto claimed =
+        client->kv().Put(model::SubnetKey(static_cast<int64_t>(number)), NameOfHost(number));
+    KEELSON_CHECK(claimed.ok(), "the store takes the subnet of a host");
+  }
+}
+
 RealAgents::~RealAgents() = default;
 
 void RealAgents::ChangeHealth() {
@@ -107,21 +131,20 @@ void RealAgents::ChangeHealth() {
 }
 
 std::string RealAgents::Counters() const {
-  size_t joined = 0, ready = 0, followed = 0;
+  size_t joined = 0, followed = 0;
   for (const auto& agent : agents_) {
     const model::ClusterView& view = agent->host.cache().view();
-    joined += agent->host.cache().is_complete() && view.IsLive(agents_.back()->name) &&
-                      view.IsLive(agent->name)
-                  ? 1
-                  : 0;
+    const bool has_joined = agent->host.cache().is_complete() && view.IsLive(agent->name) &&
+                            view.IsLive(agents_.back()->name) &&
+                            view.hosts().at(agents_.back()->name).info;
+    joined += has_joined ? 1 : 0;
     followed += view.tasks().size();
-    for (const auto& [id, status] : agent->host.statuses()) ready += status.ready() ? 1 : 0;
   }
   return JsonObject()
       .Uint("agents", agents_.size())
       .Uint("joined", joined)
-      .Uint("ready", ready)
       .Uint("followed", followed)
+      .Uint("state_bytes", state_bytes_)
       .Int("wakes", wakes_)
       .Int("deriving_us", absl::ToInt64Microseconds(deriving_))
       .Done();
@@ -135,10 +158,11 @@ std::string RealAgents::Command(const std::string& line) {
   loop_->Post([&] {
     for (size_t done = 0; done < count; ++done) {
       if (verb == "change") ChangeHealth();
+      if (verb == "plan" && planned_ < agents_.size()) agents_[planned_++]->PlanNetwork();
       if (verb == "join" && agents_.size() < options_.count)
         agents_.push_back(std::make_unique<Agent>(*this, options_.first + agents_.size()));
     }
-    counters.set_value(Counters());
+    counters.set_value(verb == "change" ? "{}" : Counters());
   });
   return counters.get_future().get();
 }

@@ -22,8 +22,9 @@ class RealAgents {
   explicit RealAgents(Options options);
   ~RealAgents();
 
-  // "join N" starts N more agents, and "change N" changes the health of N containers. Every line
-  // returns the counters as JSON.
+  // "join N" starts N more agents, and "plan N" lets N more begin to derive their network states.
+  // These and an empty line return the counters as JSON. "change N" changes the health of N
+  // containers.
   std::string Command(const std::string& line);
 
  private:
@@ -37,6 +38,8 @@ class RealAgents {
       std::make_shared<client::internal::TimerThread>();
   std::vector<std::unique_ptr<Agent>> agents_;
   size_t changes_ = 0;
+  size_t planned_ = 0;
+  size_t state_bytes_ = 0;
   int64_t wakes_ = 0;
   absl::Duration deriving_;
 };

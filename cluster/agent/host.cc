@@ -67,7 +67,7 @@ ExclusiveLocks::Options Host::LockOptions() {
 
 MoveContext Host::ContextOfMoves() {
   const auto trusts_view = [this] {
-    return cache_.is_complete() &&
+    return cache_.is_complete() && !cache_.is_narrow() &&
            !model::WasRestoredOrReset(desired_.local().epoch, cache_.epoch());
   };
   return {loop_,    cache_.view(), desired_.local(),    report_,    publisher_, ledger_,
@@ -106,7 +106,8 @@ void Host::Start() {
   }
   locks_.Start();
   logs_.Start();
-  if (!options_.is_manager && !options_.serves_registry) cache_.AllowNarrowView();
+  if (!options_.is_manager && !options_.serves_registry)
+    cache_.AllowNarrowView([this] { return !moves_.is_idle() || ledger_.awaits_hosts(); });
   cache_.Start();
   heartbeat_.Start();
   engine_.Start();

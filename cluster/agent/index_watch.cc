@@ -20,14 +20,14 @@ void IndexWatch::Stop() {
   groups_.clear();
   unconfirmed_.clear();
   revision_ = 0;
-  for (const auto& [task, entries] : std::exchange(tasks_, {})) Show(task, {});
+  for (const auto& [subject, entries] : std::exchange(subjects_, {})) Show(subject, nullptr);
 }
 
 Background IndexWatch::Watch() {
   std::vector<client::WatchTarget> targets;
   for (const std::string& group : groups_) targets.push_back({client::KeyRange::Prefix(group)});
   while (true) {
-    for (const auto& [task, entries] : tasks_)
+    for (const auto& [subject, entries] : subjects_)
       unconfirmed_.insert(entries.keys.begin(), entries.keys.end());
     const auto watcher = client_.Watch(targets, {.initial_state = true});
     while (true) {
@@ -57,34 +57,45 @@ void IndexWatch::Apply(const client::WatchBatch& batch) {
 }
 
 void IndexWatch::Put(const client::KeyValue& pair) {
-  const auto task = model::TaskOfIndexKey(pair.key);
-  if (!task || task->host == host_) return;
+  const auto subject = model::SubjectOfIndexKey(pair.key);
+  if (!subject) return;
+  if (const auto* const task = std::get_if<model::TaskId>(&*subject);
+      task != nullptr && task->host == host_)
+    return;
   unconfirmed_.erase(pair.key);
-  Entries& entries = tasks_[*task];
+  Entries& entries = subjects_[*subject];
   entries.keys.insert(pair.key);
   if (pair.mod_revision <= entries.shown) return;
   entries.shown = pair.mod_revision;
-  // The view reports an entry that cannot be read as an unreadable endpoint and status.
-  Show(*task, model::DecodeText<model::IndexEntry>(pair.value).value_or(model::IndexEntry{"", ""}));
+  Show(*subject, &pair.value);
 }
 
 void IndexWatch::Erase(const std::string& key) {
-  const auto task = model::TaskOfIndexKey(key);
-  const auto found = task ? tasks_.find(*task) : tasks_.end();
-  if (found == tasks_.end()) return;
+  const auto subject = model::SubjectOfIndexKey(key);
+  const auto found = subject ? subjects_.find(*subject) : subjects_.end();
+  if (found == subjects_.end()) return;
   found->second.keys.erase(key);
   if (!found->second.keys.empty()) return;
-  tasks_.erase(found);
-  Show(*task, {});
+  subjects_.erase(found);
+  Show(*subject, nullptr);
 }
 
-void IndexWatch::Show(const model::TaskId& task, const model::IndexEntry& entry) {
-  const auto apply = [this](const std::string& key, const std::optional<std::string>& text) {
-    view_.Apply(key, text ? &*text : nullptr, 0, model::ClusterView::From::kUnordered)
-        .IgnoreError();
+void IndexWatch::Show(const model::IndexSubject& subject, const std::string* value) {
+  const auto apply = [this](const std::string& key, const std::string* text) {
+    view_.Apply(key, text, 0, model::ClusterView::From::kUnordered).IgnoreError();
   };
-  apply(model::EndpointKey(task), entry.endpoint);
-  apply(model::TaskStatusKey(task), entry.status);
+  const auto* const task = std::get_if<model::TaskId>(&subject);
+  if (task == nullptr)
+    return apply(model::ServiceAddressKey(std::get<model::AddressNumber>(subject)), value);
+  model::IndexEntry entry;
+  // The view reports an entry that cannot be read as an unreadable endpoint and status.
+  if (value != nullptr)
+    entry = model::DecodeText<model::IndexEntry>(*value).value_or(model::IndexEntry{"", ""});
+  // Most changes concern only the status.
+  if (value == nullptr ||
+      std::exchange(subjects_.at(subject).endpoint, entry.endpoint) != entry.endpoint)
+    apply(model::EndpointKey(*task), entry.endpoint ? &*entry.endpoint : nullptr);
+  apply(model::TaskStatusKey(*task), entry.status ? &*entry.status : nullptr);
 }
 
 }  // namespace keelson::agent

@@ -1,9 +1,11 @@
-// Brings the tasks of other hosts into a view from the endpoint index (model/endpoint_index.h).
+// Brings the tasks of other hosts and the addresses of services into a view from the endpoint index
+// (model/endpoint_index.h).
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -21,9 +23,9 @@ class IndexWatch {
              std::function<void()> changed)
       : client_(client), view_(view), host_(std::move(host)), changed_(std::move(changed)) {}
 
-  // Watches exactly these groups. The tasks of other groups leave the view once it is complete.
+  // Watches exactly these groups. The records of other groups leave the view once it is complete.
   void Follow(model::IndexGroups groups);
-  // Removes all tasks that it has brought.
+  // Removes all records that it has brought.
   void Stop();
 
   bool is_complete() const { return !groups_.empty() && synced_.size() == groups_.size(); }
@@ -35,12 +37,14 @@ class IndexWatch {
   void Apply(const client::WatchBatch& batch);
   void Put(const client::KeyValue& pair);
   void Erase(const std::string& key);
-  void Show(const model::TaskId& task, const model::IndexEntry& entry);
+  // A null `value` removes the subject.
+  void Show(const model::IndexSubject& subject, const std::string* value);
 
-  // A task has one entry in each of its groups, and they may arrive in any order.
+  // A subject has one entry in each of its groups, and they may arrive in any order.
   struct Entries {
     std::set<std::string> keys = {};
-    int64_t shown = 0;  // The revision of the one that the view has.
+    int64_t shown = 0;                         // The revision of the one that the view has.
+    std::optional<std::string> endpoint = {};  // As the view has read it.
   };
 
   const client::Client& client_;
@@ -49,7 +53,7 @@ class IndexWatch {
   const std::function<void()> changed_;
   model::IndexGroups groups_;
   std::set<size_t> synced_;
-  std::map<model::TaskId, Entries> tasks_;
+  std::map<model::IndexSubject, Entries> subjects_;
   std::set<std::string> unconfirmed_;  // Keys that only an earlier watch has delivered.
   int64_t revision_ = 0;
   std::unique_ptr<Scope> watching_;

@@ -25,6 +25,8 @@ class Moves {
   // Call it when the view has changed.
   void Reconcile();
 
+  bool is_idle() const { return journal_.moves.empty(); }
+
   // Whether a move keeps containers off this host's copy of `volume`.
   bool Blocks(const std::string& volume) const;
   // Yields once none does. Fails after some seconds.

@@ -74,14 +74,14 @@ NetLink::NetLink(client::EventLoop loop, engine::Workers& workers, std::string s
       socket_(std::move(socket)),
       applied_(std::move(applied)) {}
 
-void NetLink::Update(net::NetworkState state, int64_t store_revision) {
+void NetLink::Update(NetworkPlan plan, int64_t store_revision) {
   store_revision_ = store_revision;
-  state.revision = desired_.revision;
-  if (desired_.revision == 0 || state != desired_) {
-    desired_ = std::move(state);
-    ++desired_.revision;
+  plan.state.revision = desired_.state.revision;
+  if (desired_.state.revision == 0 || plan != desired_) {
+    desired_ = std::move(plan);
+    ++desired_.state.revision;
     if (!sending_) scope_.Spawn(SendUntilApplied());
-    if (desired_.revision == 1) scope_.Spawn(RepeatForever());
+    if (desired_.state.revision == 1) scope_.Spawn(RepeatForever());
   } else if (!sending_) {
     applied_store_revision_ = store_revision;
   }
@@ -101,11 +101,11 @@ Background NetLink::SendUntilApplied() {
   client::EventLoop::Instant last_response = loop_.Now();
   sending_ = true;
   while (sending_) {
-    const int64_t revision = desired_.revision;
+    const int64_t revision = desired_.state.revision;
     const int64_t store_revision = store_revision_;
-    const bool encrypts = desired_.encrypts();
-    std::set<model::ClusterPort> ports = PublishedPortsOf(desired_);
-    const auto exchange = [socket = socket_, line = net::ToJson(desired_) + "\n"] {
+    const bool encrypts = desired_.state.encrypts();
+    std::set<model::ClusterPort> ports = PublishedPortsOf(desired_.state);
+    const auto exchange = [socket = socket_, line = desired_.Line()] {
       const auto response = AskOverSocket(socket, line);
       return response.ok() ? net::ParseNetworkReport(*response) : response.status();
     };
@@ -130,7 +130,7 @@ Background NetLink::SendUntilApplied() {
     const bool is_whole =
         report->problems.empty() && report->failed_ports.empty() && !tunnel_problem_;
     repeat_at_ = last_response + absl::Seconds(is_whole ? 20 : 1);
-    sending_ = revision != desired_.revision;
+    sending_ = revision != desired_.state.revision;
     applied_store_revision_ = sending_ ? store_revision : store_revision_;
     applied_(*report);
   }

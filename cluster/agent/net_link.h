@@ -15,6 +15,14 @@
 
 namespace keelson::agent {
 
+struct NetworkPlan {
+  net::NetworkState state;           // Without its hosts.
+  model::Shared<std::string> hosts;  // As JSON.
+
+  std::string Line() const { return net::ToJson(state, *hosts) + "\n"; }
+  friend bool operator==(const NetworkPlan&, const NetworkPlan&) = default;
+};
+
 // Loop thread only, except for HasApplied.
 class NetLink {
  public:
@@ -25,7 +33,7 @@ class NetLink {
 
   // Sets the whole state, as derived from the store at `store_revision`. The link numbers the
   // states itself, and skips those that are replaced before they could be sent.
-  void Update(net::NetworkState state, int64_t store_revision);
+  void Update(NetworkPlan plan, int64_t store_revision);
 
   // Whether the network process has applied the store's state at that revision. Any thread.
   bool HasApplied(int64_t store_revision) const {
@@ -47,7 +55,7 @@ class NetLink {
   engine::Workers& workers_;
   const std::string socket_;
   const std::function<void(const net::NetworkReport& report)> applied_;
-  net::NetworkState desired_;
+  NetworkPlan desired_;
   int64_t store_revision_ = 0;  // the newest that yields desired_
   std::atomic<int64_t> applied_store_revision_ = 0;
   std::set<model::ClusterPort> open_ports_;

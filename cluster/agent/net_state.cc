@@ -214,6 +214,13 @@ class TaskCollector {
 absl::StatusOr<net::NetworkState> NetworkStateOf(const model::ClusterView& view,
                                                  const std::string& host, const NetOptions& options,
                                                  const TaskStatuses& local) {
+  auto state = StateOfHosts(view, host, options);
+  if (state.ok()) AddContainers(view, options, local, *state);
+  return state;
+}
+
+absl::StatusOr<net::NetworkState> StateOfHosts(const model::ClusterView& view,
+                                               const std::string& host, const NetOptions& options) {
   const auto self = view.hosts().find(host);
   if (self == view.hosts().end() || !self->second.info || self->second.info->subnet == 0) {
     return absl::NotFoundError("this host has no subnet yet");
@@ -236,9 +243,13 @@ absl::StatusOr<net::NetworkState> NetworkStateOf(const model::ClusterView& view,
     if (auto peer = PeerOf(name, *other.info, options.range))
       state.hosts.push_back(*std::move(peer));
   }
+  return state;
+}
+
+void AddContainers(const model::ClusterView& view, const NetOptions& options,
+                   const TaskStatuses& local, net::NetworkState& state) {
   TaskCollector(view, options, local, state).Collect();
   AddServices(view, state);
-  return state;
 }
 
 }  // namespace keelson::agent

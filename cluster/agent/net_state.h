@@ -27,4 +27,10 @@ absl::StatusOr<net::NetworkState> NetworkStateOf(const model::ClusterView& view,
                                                  const std::string& host, const NetOptions& options,
                                                  const TaskStatuses& local = {});
 
+// The two halves of NetworkStateOf. Only the first one reads all hosts.
+absl::StatusOr<net::NetworkState> StateOfHosts(const model::ClusterView& view,
+                                               const std::string& host, const NetOptions& options);
+void AddContainers(const model::ClusterView& view, const NetOptions& options,
+                   const TaskStatuses& local, net::NetworkState& state);
+
 }  // namespace keelson::agent

@@ -1,6 +1,7 @@
 #include "cluster/agent/restore_guard.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cluster/model/codec.h"
 
@@ -56,6 +57,25 @@ bool RestoreGuard::Update(const model::ClusterView& view, bool restored, model::
   if (AreRegisteredIn(view, peers)) return restored || ended > 0;
   peers = RegisteredIn(view);
   return true;
+}
+
+bool RestoreGuard::Follow(const model::ClusterView& view, model::ChangeLog::Mark* mark,
+                          model::Millis now) {
+  bool changed = false;
+  const auto update_peer = [&](const model::ChangeLog::Entry& entry) {
+    const auto* const named = std::get_if<model::ChangeLog::HostName>(&entry);
+    if (named == nullptr) return;
+    const auto host = view.hosts().find(named->name);
+    if (host == view.hosts().end() || !host->second.info) {
+      changed |= peers.erase(named->name) > 0;
+      return;
+    }
+    const model::Millis since = host->second.info->reporting_since;
+    const auto [peer, is_new] = peers.try_emplace(named->name, since);
+    changed |= is_new || std::exchange(peer->second, since) != since;
+  };
+  if (awaited.empty() && view.changes().Read(mark, update_peer)) return changed;
+  return Update(view, /*restored=*/false, now);
 }
 
 std::vector<std::string> RestoreGuard::Unregistered() const {

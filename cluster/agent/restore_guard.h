@@ -23,6 +23,10 @@ struct RestoreGuard {
   // Call it with each complete view. Returns whether the state has changed.
   bool Update(const model::ClusterView& view, bool restored, model::Millis now);
 
+  // The same for a store that was not restored. It reads only the hosts that have changed since
+  // `mark`, unless it awaits some.
+  bool Follow(const model::ClusterView& view, model::ChangeLog::Mark* mark, model::Millis now);
+
   // The awaited hosts that the store does not know. The host publishes them, because another host
   // may never have heard of them.
   std::vector<std::string> Unregistered() const;

@@ -123,10 +123,14 @@ void SchedulerLeader::StepDown() {
 
 void SchedulerLeader::LimitFailover() {
   const Instant now = loop_.Now();
-  std::set<std::string> lost;
-  for (const auto& [name, host] : cache_.view().hosts()) {
-    if (!host.live && HasMovable(cache_.view(), name)) lost.insert(name);
+  if (std::exchange(host_changes_, cache_.host_changes()) != cache_.host_changes()) {
+    without_lease_.clear();
+    for (const auto& [name, host] : cache_.view().hosts()) {
+      if (!host.live) without_lease_.insert(name);
+    }
   }
+  std::set<std::string> lost = without_lease_;
+  std::erase_if(lost, [this](const std::string& name) { return !HasMovable(cache_.view(), name); });
   limiter_.Update(lost, cache_.view().hosts().size(), now);
   const std::set<std::string>& delayed = limiter_.delayed();
   for (const std::string& name : delayed_) {

@@ -86,6 +86,8 @@ class SchedulerLeader {
   bool busy_ = false;               // a campaign or a write is in progress
   Instant paused_until_;
   std::optional<Instant> wakes_at_;
+  std::set<std::string> without_lease_;  // The hosts, as of `host_changes_`.
+  uint64_t host_changes_ = 0;
   Scope scope_;
 };
 

@@ -46,8 +46,7 @@ void SubnetClaim::Reconcile() {
   if (!free) {
     return options_.log.Warn(
         "no subnet is free: remove unused hosts with `kvctl node rm`, or choose a wider --network "
-        "that "
-        "the hosts' other networks do not overlap");
+        "that the hosts' other networks do not overlap");
   }
   scope_.Spawn(Claim(*free));
 }

@@ -7,12 +7,46 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
+#include "cluster/model/move.h"
 
 namespace keelson::agent {
 namespace {
 
-// The records of other hosts that a narrow view needs. They are its first targets.
-constexpr const char* kPeerRecords[] = {"*/*", "*/moves/**"};
+// The records of other hosts that a narrow view needs. They are its first targets, and the
+// summaries of the hosts follow.
+constexpr const char* kPeerRecords[] = {"*/live", "*/tunnel", "*/foreign"};
+constexpr size_t kSummariesTarget = std::size(kPeerRecords);
+
+std::vector<client::WatchTarget> NarrowTargets(const std::string& host) {
+  using client::KeyRange;
+  std::vector<client::WatchTarget> targets;
+  for (const char* const pattern : kPeerRecords)
+    targets.push_back({KeyRange::Glob(absl::StrCat(cluster_keys::kHosts, pattern))});
+  targets.push_back({KeyRange::Prefix(model::kIndexedHosts)});
+  targets.push_back({KeyRange::Prefix(model::HostPrefix(host))});
+  // The addresses come from the index.
+  targets.push_back({KeyRange::Between(cluster_keys::kResources, cluster_keys::kAddresses)});
+  targets.push_back({KeyRange::Between(KeyRange::Prefix(cluster_keys::kAddresses).end(),
+                                       KeyRange::Prefix(cluster_keys::kResources).end())});
+  return targets;
+}
+
+// A template may name any service. Moves and mirrors depend on the volumes that other hosts report.
+bool NeedsWholeView(const model::ClusterView& view, const std::string& host) {
+  const auto has_template = [](const auto* entry) {
+    return entry->second.allocation && !entry->second.allocation->spec->templates.empty();
+  };
+  const auto is_mirrored_here = [&host](const auto& mirror) {
+    return mirror.second.hosts().contains(host);
+  };
+  const auto moves_here = [&host](const auto& entry) {
+    const model::Move& move = entry.second;
+    return !move.is_finished() && (move.to == host || move.from == host);
+  };
+  return absl::c_any_of(view.TasksOn(host), has_template) ||
+         absl::c_any_of(view.records().Of<model::Mirror>(), is_mirrored_here) ||
+         absl::c_any_of(view.records().Of<model::Move>(), moves_here);
+}
 
 }  // namespace
 
@@ -26,20 +60,17 @@ ViewCache::ViewCache(const client::Client& client, std::string host, std::functi
       index_(client, view_, host_, [this] { NotifySoon(); }) {}
 
 std::vector<client::WatchTarget> ViewCache::Targets() const {
-  std::vector<std::string> prefixes = {narrow_ ? model::HostPrefix(host_) : cluster_keys::kHosts,
-                                       cluster_keys::kSettings, cluster_keys::kSubnets,
-                                       narrow_ ? cluster_keys::kResources : cluster_keys::kPlaces,
+  std::vector<std::string> prefixes = {cluster_keys::kHosts, cluster_keys::kSettings,
+                                       cluster_keys::kSubnets, cluster_keys::kPlaces,
                                        cluster_keys::kRevoked};
+  if (narrow_) prefixes = {cluster_keys::kSettings, cluster_keys::kSubnets, cluster_keys::kRevoked};
   if (access_ == Access::kOwnAllocations) {
     prefixes.push_back(model::AllocationsPrefix(host_));
   } else {
     prefixes.insert(prefixes.end(), {cluster_keys::kAllocations, cluster_keys::kApps});
   }
   std::vector<client::WatchTarget> targets;
-  for (const char* const pattern : kPeerRecords) {
-    if (narrow_)
-      targets.push_back({client::KeyRange::Glob(absl::StrCat(cluster_keys::kHosts, pattern))});
-  }
+  if (narrow_) targets = NarrowTargets(host_);
   for (const std::string& prefix : prefixes) {
     targets.push_back({.range = client::KeyRange::Prefix(prefix)});
   }
@@ -47,17 +78,29 @@ std::vector<client::WatchTarget> ViewCache::Targets() const {
   return targets;
 }
 
-// A template may name any service, and the host of a copy fetches the images of the primary.
+void ViewCache::TrackIndex() {
+  constexpr absl::Duration kTimeout = absl::Minutes(1);
+  if (!narrow_ || IndexHealthOf(view_, epoch_.cluster) != model::IndexHealth::kBehind) {
+    index_due_.reset();
+  } else if (!index_due_) {
+    index_due_ = loop_.Now() + kTimeout;
+    scope_.Spawn(NotifyAfter(kTimeout));
+  }
+}
+
+Background ViewCache::NotifyAfter(absl::Duration delay) {
+  KEELSON_AWAIT(loop_.Sleep(delay));
+  NotifySoon();
+}
+
+// A narrow view outlasts an election, because otherwise all hosts would read the whole store at
+// once.
 bool ViewCache::CanBeNarrow() const {
-  const auto has_template = [](const auto* entry) {
-    return entry->second.allocation && !entry->second.allocation->spec->templates.empty();
-  };
-  const auto is_here = [this](const auto& mirror) {
-    return mirror.second.primary == host_ || mirror.second.copy == host_;
-  };
-  return may_narrow_ && model::HasUsableIndex(view_, epoch_.cluster) &&
-         absl::c_none_of(view_.TasksOn(host_), has_template) &&
-         absl::c_none_of(view_.records().Of<model::Mirror>(), is_here);
+  if (!needs_all_ || (index_due_ && loop_.Now() >= *index_due_)) return false;
+  const model::IndexHealth health = IndexHealthOf(view_, epoch_.cluster);
+  const bool is_usable =
+      narrow_ ? health != model::IndexHealth::kUnusable : health == model::IndexHealth::kCurrent;
+  return is_usable && !needs_all_() && !NeedsWholeView(view_, host_);
 }
 
 // The view keeps its records until the next watch shows which of them remain.
@@ -74,7 +117,7 @@ void ViewCache::SetNarrow(bool narrow) {
 
 Background ViewCache::Watch() {
   constexpr absl::Duration kRetryDelay = absl::Seconds(5);
-  while (may_narrow_) {
+  while (needs_all_ && !needs_all_()) {
     KEELSON_AWAIT_RESULT(index,
                          client_.kv().GetAsync(client::KeyRange::Key(model::IndexState::kKeys)));
     if (index.ok() && !index->kvs.empty()) SetNarrow(true);
@@ -94,7 +137,7 @@ Background ViewCache::Watch() {
       if (batch.ok() && was_narrow == narrow_) Apply(*batch);
     }
     if (narrow_ && absl::IsInvalidArgument(refusal)) {  // The member is too old for patterns.
-      may_narrow_ = false;
+      needs_all_ = nullptr;
       SetNarrow(false);
     }
     if (was_narrow != narrow_) {
@@ -103,6 +146,7 @@ Background ViewCache::Watch() {
       access_ = Access::kOwnAllocations;
       synced_.clear();
       view_ = {};
+      ++host_changes_;
       view_.UseEndpoints();
       // The watcher must not be replaced inside its own callback.
       KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
@@ -146,9 +190,14 @@ bool ViewCache::HasReached(int64_t revision) {
 
 void ViewCache::Apply(const client::WatchBatch& batch) {
   TrackProgress(batch);
-  const bool is_of_peers = narrow_ && batch.target < std::size(kPeerRecords);
+  const bool is_of_peers = narrow_ && batch.target <= kSummariesTarget;
+  const std::string own = model::HostPrefix(host_);
   for (const client::WatchEvent& event : batch.events) {
-    if (!is_of_peers || !event.kv.key.starts_with(model::HostPrefix(host_))) ApplyEvent(event);
+    const std::string key =
+        narrow_ && batch.target == kSummariesTarget
+            ? model::InfoKey(event.kv.key.substr(sizeof model::kIndexedHosts - 1))
+            : event.kv.key;
+    if (!is_of_peers || !key.starts_with(own)) ApplyEvent(key, event);
   }
   NotifySoon();
 }
@@ -157,8 +206,7 @@ void ViewCache::NotifySoon() {
   if (is_synced() && !std::exchange(notifying_, true)) scope_.Spawn(Notify());
 }
 
-void ViewCache::ApplyEvent(const client::WatchEvent& event) {
-  const std::string& key = event.kv.key;
+void ViewCache::ApplyEvent(const std::string& key, const client::WatchEvent& event) {
   const bool put = event.type == client::WatchEvent::Type::kPut;
   if (key.starts_with(cluster_keys::kRevoked)) {
     const auto parsed = model::ParseKey(key);
@@ -173,6 +221,9 @@ void ViewCache::ApplyEvent(const client::WatchEvent& event) {
   const bool logged = view_.unreadable().contains(key);
   if (key.ends_with("/foreign"))
     guests_revision_ = std::max(guests_revision_, event.kv.mod_revision);
+  if (key.ends_with("/info") || key.ends_with("/live") || key.ends_with("/tunnel") ||
+      (key.starts_with(cluster_keys::kSettings) && key.find("/_/") == std::string::npos))
+    ++host_changes_;
   unconfirmed_.erase(key);
   // A derived key only advances the view's revision.
   const bool keeps = put && !key.starts_with(model::kDerivedKeys);
@@ -185,8 +236,10 @@ Background ViewCache::Notify() {
   KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
   notifying_ = false;
   if (!is_synced()) co_return;
+  host_changes_ += unconfirmed_.size();
   for (const auto& [key, revision] : std::exchange(unconfirmed_, {}))
     view_.Apply(key, nullptr, 0, model::ClusterView::From::kUnordered).IgnoreError();
+  TrackIndex();
   if (narrow_ != CanBeNarrow()) {
     SetNarrow(!narrow_);
     watcher_->Cancel();

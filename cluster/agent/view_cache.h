@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,9 +27,10 @@ class ViewCache {
   ViewCache(const client::Client& client, std::string host, std::function<void()> changed,
             AgentLog log = {});
 
-  // Lets the view have only the tasks of this host's networks, if the cluster has an endpoint index
-  // and the host needs no others. Call it before Start.
-  void AllowNarrowView() { may_narrow_ = true; }
+  // Lets the view have only the tasks of this host's networks and summaries of the other hosts, if
+  // the cluster has an endpoint index and the host needs no more. `needs_all` reports needs that
+  // the view does not show. Call it before Start.
+  void AllowNarrowView(std::function<bool()> needs_all) { needs_all_ = std::move(needs_all); }
   bool is_narrow() const { return narrow_; }
 
   void Start() { scope_.Spawn(Watch()); }
@@ -42,6 +44,9 @@ class ViewCache {
   int64_t tasks_revision() const {
     return narrow_ ? std::max(index_.revision(), guests_revision_) : view_.revision();
   }
+
+  // Grows with each change of a host's description, settings, lease or tunnel.
+  uint64_t host_changes() const { return host_changes_; }
 
   // Whether the view is known to contain every change up to `revision`. If not, requests a progress
   // notification, so that a later call can succeed.
@@ -62,11 +67,13 @@ class ViewCache {
 
   Background Watch();
   bool is_synced() const { return targets_ > 0 && synced_.size() == targets_; }
+  void TrackIndex();
+  Background NotifyAfter(absl::Duration delay);
   bool CanBeNarrow() const;
   void SetNarrow(bool narrow);
   std::vector<client::WatchTarget> Targets() const;
   void Apply(const client::WatchBatch& batch);
-  void ApplyEvent(const client::WatchEvent& event);
+  void ApplyEvent(const std::string& key, const client::WatchEvent& event);
   void TrackProgress(const client::WatchBatch& batch);
   void NotifySoon();
   Background Notify();
@@ -79,7 +86,9 @@ class ViewCache {
   std::unique_ptr<client::Watcher> watcher_;
   model::ClusterView view_;
   IndexWatch index_;
-  bool may_narrow_ = false;
+  std::function<bool()> needs_all_;                      // Null if the view is never narrow.
+  std::optional<client::EventLoop::Instant> index_due_;  // Set while the index is behind.
+  uint64_t host_changes_ = 0;
   bool narrow_ = false;
   int64_t guests_revision_ = 0;
   std::map<std::string, int64_t> unconfirmed_;  // keys that only an earlier watch has delivered

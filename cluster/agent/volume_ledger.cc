@@ -205,13 +205,17 @@ void VolumeLedger::MarkRemoved(const std::string& name) {
 void VolumeLedger::SetListing(std::vector<std::string> volumes,
                               std::vector<std::string> other_volumes) {
   RefreshGuard();
-  const LedgerState before = state_;
   std::sort(volumes.begin(), volumes.end());
   std::sort(other_volumes.begin(), other_volumes.end());
+  // The list of peers may be long, so it stays out of this frequent comparison.
+  RestoreGuard guard = std::exchange(state_.restore, {});
+  const LedgerState before = state_;
   state_.volumes = std::move(volumes);
   state_.other_volumes = std::move(other_volumes);
   Prune();
-  Commit(before);
+  const bool changed = state_ != before;
+  state_.restore = std::move(guard);
+  if (changed) Commit(before);
   WakeWaiters();
 }
 
@@ -266,11 +270,25 @@ void VolumeLedger::FollowRecords() {
 
 // The wait for a host also ends with time, without a change of the view.
 void VolumeLedger::RefreshGuard() {
-  if (!state_.restore.awaited.empty() && parts_.view.hosts().contains(host())) UpdateGuard(false);
+  if (awaits_hosts() && parts_.view.hosts().contains(host())) UpdateGuard(false);
+}
+
+Background VolumeLedger::SavePeersLater() {
+  KEELSON_AWAIT(parts_.loop.Sleep(absl::Seconds(30)));
+  saving_peers_ = false;
+  file_.MarkChanged();
 }
 
 void VolumeLedger::UpdateGuard(bool restored) {
-  if (state_.restore.Update(parts_.view, restored, options_.now())) file_.MarkChanged();
+  // Many hosts would rewrite their long lists for each host that starts. One that forgets a new
+  // peer in a crash learns of it from the others.
+  constexpr size_t kManyPeers = 100;
+  RestoreGuard& guard = state_.restore;
+  const bool is_urgent = restored || awaits_hosts() || guard.peers.size() < kManyPeers;
+  const bool changed = restored ? guard.Update(parts_.view, restored, options_.now())
+                                : guard.Follow(parts_.view, &mark_, options_.now());
+  if (changed && is_urgent) file_.MarkChanged();
+  if (changed && !is_urgent && !std::exchange(saving_peers_, true)) scope_.Spawn(SavePeersLater());
   std::vector<std::string> unregistered = state_.restore.Unregistered();
   if (unregistered == parts_.report.info().unregistered_hosts) return;
   parts_.report.AmendInfo([&](model::HostInfo& info) { info.unregistered_hosts = unregistered; });

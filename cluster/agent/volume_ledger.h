@@ -86,6 +86,7 @@ class VolumeLedger {
   void OnViewChanged(bool restored);
   // Returns a host that has not reported its volumes since the store was restored.
   std::optional<std::string> AwaitedHost();
+  bool awaits_hosts() const { return !state_.restore.awaited.empty(); }
   client::Future<Done> Flush() { return file_.Flush(); }
   // Yields once the store has what this host knows of `name`. Waits while the store is unavailable.
   client::Future<Done> AwaitPublished(std::string name);
@@ -101,6 +102,7 @@ class VolumeLedger {
   std::optional<model::Volume> SuccessorOf(const std::string& name, const model::Volume& own) const;
   void FollowRecords();
   void RefreshGuard();
+  Background SavePeersLater();
   void UpdateGuard(bool restored);
   void WakeWaiters();
   void Prune();
@@ -118,7 +120,10 @@ class VolumeLedger {
   uint64_t changes_ = 0;
   std::vector<client::Promise<Done>>
       waiters_;  // for the next change of the view, or the next listing
+  model::ChangeLog::Mark mark_;
+  bool saving_peers_ = false;
   SavedFile file_;
+  Scope scope_;
 };
 
 }  // namespace keelson::agent

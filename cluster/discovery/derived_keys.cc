@@ -82,6 +82,7 @@ client::Txn DerivedKeys::TakeBatch() {
     const std::string key = std::move(queue_.front());
     queue_.pop_front();
     queued_.erase(key);
+    if (differences_ > 0) --differences_;
     const auto value = desired_.find(key);
     txn.Then(value != desired_.end() ? client::Op::Put(key, value->second)
                                      : client::Op::Delete(client::KeyRange::Key(key)));
@@ -100,19 +101,20 @@ agent::Background DerivedKeys::Run() {
       queue_.clear();
       queued_.clear();
       if (stored.ok()) EnqueueDifferences(*stored);
+      differences_ = queue_.size();
     } else {
       KEELSON_AWAIT_RESULT(written, context_.Commit(TakeBatch(), fence_));
       // If the leadership or the guard has ended, the owner is about to destroy this object.
       if (written.ok() && !written->succeeded) co_return;
       status = written.status();
     }
+    was_complete_ |= status.ok() && differences_ == 0;
     if (status.ok()) continue;
     if (!std::exchange(logged, true))
       context_.log.Warn("can't update the keys below " + prefix_, status);
     must_read_ = true;
     KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
   }
-  was_complete_ = true;
   running_ = false;
 }
 

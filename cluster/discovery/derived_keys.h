@@ -25,7 +25,7 @@ class DerivedKeys {
   void Set(const std::string& key, std::optional<std::string> value);
   void SetAll(Values values);
 
-  // Whether the store has had all keys at some moment.
+  // Whether all differences of a comparison with the store have been written.
   bool was_complete() const { return was_complete_; }
 
  private:
@@ -43,6 +43,7 @@ class DerivedKeys {
   Values desired_;
   std::deque<std::string> queue_;
   std::set<std::string> queued_;
+  size_t differences_ = 0;  // The keys at the front of the queue that the last comparison found.
   bool must_read_ = true;
   bool was_complete_ = false;
   bool running_ = false;

@@ -1,22 +1,31 @@
 #include "cluster/discovery/index_keeper.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/images.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/registry_records.h"
 
 namespace keelson::discovery {
 
-void IndexKeeper::OnViewChanged() {
+// The index begins only after an upgrade has ended, since an older leader would not keep it.
+bool IndexKeeper::IsNeeded() const {
   const model::ClusterView& view = context_.view();
-  const bool is_needed =
-      view.hosts().size() >= min_hosts_ || view.records().Find<model::IndexState>({}) != nullptr;
-  const auto fence = is_needed && context_.host.cache().is_complete()
+  const auto is_older = [](const auto& entry) {
+    const model::HostView& host = entry.second;
+    return host.live && host.info && !host.info->features.contains(model::kRegistryFeature);
+  };
+  return view.records().Find<model::IndexState>({}) != nullptr ||
+         (view.hosts().size() >= min_hosts_ && absl::c_none_of(view.hosts(), is_older));
+}
+
+void IndexKeeper::OnViewChanged() {
+  const auto fence = context_.host.is_scheduler_leader() && IsNeeded()
                          ? context_.host.scheduler_fence()
                          : std::nullopt;
   if (std::exchange(fence_, fence) != fence) {
     keys_.reset();
-    groups_.clear();
     mark_ = {};
   }
   if (!fence) return;
@@ -24,24 +33,65 @@ void IndexKeeper::OnViewChanged() {
     keys_.emplace(context_, *fence, model::kIndexKeys);
     UpdateImages();
   }
-  const bool complete = view.changes().Read(&mark_, [this](const model::ChangeLog::Entry& entry) {
-    if (const auto* const task = std::get_if<model::TaskId>(&entry)) Update(*task);
-  });
-  if (complete) return;
-  for (const auto& [id, groups] : std::map(groups_)) Update(id);
+  const auto update = [this](const model::ChangeLog::Entry& entry) {
+    std::visit([this](const auto& changed) { Update(changed); }, entry);
+  };
+  if (!context_.view().changes().Read(&mark_, update)) UpdateAll();
+}
+
+void IndexKeeper::UpdateAll() {
+  const model::ClusterView& view = context_.view();
+  for (const std::string& name : std::set(hosts_)) Update(model::ChangeLog::HostName{name});
+  for (const auto& [name, host] : view.hosts()) Update(model::ChangeLog::HostName{name});
+  addresses_.clear();
+  for (const auto& [number, address] : view.resources().addresses()) {
+    addresses_[address.app].push_back(number);
+    Update(number);
+  }
+  for (const auto& [subject, groups] : std::map(groups_))
+    std::visit([this](const auto& known) { Update(known); }, subject);
   for (const auto& [id, task] : view.tasks()) Update(id);
 }
 
 void IndexKeeper::Update(const model::TaskId& id) {
   const auto task = context_.view().tasks().find(id);
-  model::IndexGroups groups;
-  if (task != context_.view().tasks().end()) groups = GroupsOfTask(task->second);
-  const std::string entry = groups.empty() ? "" : model::EncodeText(IndexEntryOf(task->second));
-  for (const std::string& group : groups) keys_->Set(IndexKey(group, id), entry);
-  for (const std::string& group : std::exchange(groups_[id], groups)) {
-    if (!groups.contains(group)) keys_->Set(IndexKey(group, id), std::nullopt);
+  if (task == context_.view().tasks().end()) return File(id, {}, "");
+  File(id, GroupsOfTask(task->second), model::EncodeText(IndexEntryOf(task->second)));
+}
+
+void IndexKeeper::Update(model::AddressNumber number) {
+  const auto& addresses = context_.view().resources().addresses();
+  const auto address = addresses.find(number);
+  if (address == addresses.end()) return File(number, {}, "");
+  File(number, GroupsOfAddress(address->second), ToJson(address->second));
+}
+
+void IndexKeeper::Update(const model::AppId& app) {
+  const std::vector<model::AddressNumber> numbers = context_.view().resources().AddressesOf(app);
+  for (const model::AddressNumber number : numbers) Update(number);
+  for (const model::AddressNumber former : std::exchange(addresses_[app], numbers)) {
+    if (!absl::c_linear_search(numbers, former)) Update(former);
   }
-  if (groups.empty()) groups_.erase(id);
+  if (numbers.empty()) addresses_.erase(app);
+}
+
+void IndexKeeper::Update(const model::ChangeLog::HostName& host) {
+  const auto found = context_.view().hosts().find(host.name);
+  if (found == context_.view().hosts().end() || !found->second.info) {
+    hosts_.erase(host.name);
+    return keys_->Set(model::kIndexedHosts + host.name, std::nullopt);
+  }
+  hosts_.insert(host.name);
+  keys_->Set(model::kIndexedHosts + host.name, ToJson(SummaryOf(found->second)));
+}
+
+void IndexKeeper::File(const model::IndexSubject& subject, const model::IndexGroups& groups,
+                       const std::string& entry) {
+  for (const std::string& group : groups) keys_->Set(IndexKey(group, subject), entry);
+  for (const std::string& group : std::exchange(groups_[subject], groups)) {
+    if (!groups.contains(group)) keys_->Set(IndexKey(group, subject), std::nullopt);
+  }
+  if (groups.empty()) groups_.erase(subject);
 }
 
 // Without the list, a host with a narrow view removes no image.
@@ -60,9 +110,9 @@ agent::Background IndexKeeper::Run() {
     OnViewChanged();
     if (!keys_ || !keys_->was_complete()) continue;
     if (second % 60 == 0) UpdateImages();
-    const model::IndexState complete{absl::StrCat(context_.host.cache().epoch().cluster)};
+    const model::IndexState complete{absl::StrCat(context_.host.cache().epoch().cluster), fence_};
     const auto* const state = context_.view().records().Find<model::IndexState>({});
-    if (state != nullptr && state->cluster == complete.cluster) continue;
+    if (state != nullptr && *state == complete) continue;
     client::Txn txn;
     txn.Then(client::Op::Put(model::IndexState::kKeys, model::EncodeText(complete)));
     KEELSON_AWAIT(context_.Commit(txn, *fence_));

@@ -3,6 +3,9 @@
 
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
+#include <vector>
 
 #include "cluster/discovery/derived_keys.h"
 #include "cluster/model/endpoint_index.h"
@@ -23,14 +26,25 @@ class IndexKeeper {
 
  private:
   agent::Background Run();
+  bool IsNeeded() const;
+  void UpdateAll();
   void Update(const model::TaskId& id);
+  void Update(model::AddressNumber number);
+  void Update(const model::AppId& app);
+  void Update(const model::ChangeLog::HostName& host);
+  void Update(const model::ChangeLog::VolumeName&) {}
+  void File(const model::IndexSubject& subject, const model::IndexGroups& groups,
+            const std::string& entry);
   void UpdateImages();
 
   const agent::LeaderContext context_;
   const size_t min_hosts_;
   std::optional<int64_t> fence_;
   std::optional<DerivedKeys> keys_;
-  std::map<model::TaskId, model::IndexGroups> groups_;
+  // These three describe what `keys_` has.
+  std::map<model::IndexSubject, model::IndexGroups> groups_;
+  std::map<model::AppId, std::vector<model::AddressNumber>> addresses_;
+  std::set<std::string> hosts_;
   model::ChangeLog::Mark mark_;
   agent::Scope scope_;
 };

@@ -31,7 +31,8 @@ std::optional<std::set<std::string>> HostsThatCall(const model::ClusterView& vie
 bool ShowsReady(const client::KeyValue& pair) {
   const auto entry = model::DecodeText<model::IndexEntry>(pair.value);
   if (!entry.ok() || !entry->endpoint || !entry->status) return false;
-  const auto status = model::ReadTaskStatus(*entry->status, *model::TaskOfIndexKey(pair.key));
+  const auto status = model::ReadTaskStatus(
+      *entry->status, std::get<model::TaskId>(*model::SubjectOfIndexKey(pair.key)));
   return status.ok() && status->ready();
 }
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_split.h"
 #include "cluster/engine/frames.h"
+#include "cluster/engine/system_api.h"
 
 namespace keelson::engine {
 namespace {
@@ -63,18 +64,13 @@ absl::Status WatchForeignContainers(const Docker& docker,
       {{"type", JsonValue::Texts({"container", "network"})},
        {"event", JsonValue::Texts({"start", "die", "destroy", "health_status", "pause", "unpause",
                                    "rename", "connect", "disconnect"})}});
-  Lines lines([&report](std::string_view line, bool) {
+  return ReceiveEvents(docker, filters, [&report](std::string_view line) {
     const JsonValue event = ParseJson(line).value_or(JsonValue());
     const JsonValue& attributes = Field(Field(event, "Actor"), "Attributes");
     const std::string id = event.TextOf("Type") == "network" ? attributes.TextOf("container")
                                                              : Field(event, "Actor").TextOf("ID");
     if (!id.empty() && !IsManaged(ReadLabels(attributes))) report(id);
-    return true;
   });
-  return docker.Receive({.path = "/events",
-                         .query = {{"filters", ToJson(filters)}},
-                         .timeout = absl::InfiniteDuration()},
-                        [&lines](std::string_view part) { return lines.Add(part, false); });
 }
 
 }  // namespace keelson::engine

@@ -41,8 +41,15 @@ absl::Status WatchContainers(const Docker& docker, const std::string& label,
        {"event",
         JsonValue::Texts({"start", "die", "destroy", "health_status", "pause", "unpause"})},
        {"label", JsonValue::Texts({label})}});
-  Lines lines([&report](std::string_view line, bool) {
+  return ReceiveEvents(docker, filters, [&report](std::string_view line) {
     if (const auto event = ReadContainerEvent(line)) report(*event);
+  });
+}
+
+absl::Status ReceiveEvents(const Docker& docker, const JsonValue& filters,
+                           const std::function<void(std::string_view)>& receive) {
+  Lines lines([&receive](std::string_view line, bool) {
+    receive(line);
     return true;
   });
   return docker.Receive({.path = "/events",

@@ -41,4 +41,9 @@ std::optional<ContainerEvent> ReadContainerEvent(std::string_view line);
 absl::Status WatchContainers(const Docker& docker, const std::string& label,
                              const std::function<void(const ContainerEvent&)>& report);
 
+// Calls `receive` with the JSON of each event that matches the engine's `filters`. Blocks until the
+// stream ends.
+absl::Status ReceiveEvents(const Docker& docker, const JsonValue& filters,
+                           const std::function<void(std::string_view)>& receive);
+
 }  // namespace keelson::engine

@@ -82,6 +82,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       file_collector_(client.kv(), {.now = Now, .removed = LogCollected}),
       images_({loop_, link_, workers_, disk_}, ImageOptions()),
       host_({client, link_, workers_, disk_, sensors_}, HostOptions(flags, identity), HostEvents()),
+      planner_(host_, flags.name, flags.range),
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
       tunnel_({loop_, workers_, host_, network_, [this] { OnChange(); }}, flags),
@@ -249,20 +250,14 @@ Background HostAgent::UpdateNetwork() {
   proxy_.OnViewChanged();
   // Until the view can be trusted, the network process keeps its last state.
   if (!host_.cache().is_complete() || host_.is_settling() || tunnel_.awaits_key()) co_return;
-  const model::ClusterView& view = host_.cache().view();
-  auto state = NetworkStateOf(view, flags_.name,
-                              {flags_.range, host_network_.nameservers, discovery_.guests()},
-                              host_.statuses());
-  if (state.ok()) {
-    state->vxlan_port = static_cast<uint16_t>(flags_.vxlan_port);
-    AddContainerSettings(host_.local_state().allocations, host_.statuses(), *state);
-    host_.SetHostNetworkProblems(CheckHostNetwork(host_network_, view, *state));
-    AddTunnel(view, host_.tunnel_mode(), tunnel_.key(), *state);
-    discovery_.AddTo(*state);
-    network_.Update(*std::move(state), host_.cache().tasks_revision());
-  } else if (!absl::IsNotFound(state.status())) {
+  auto plan = planner_.Plan(host_network_, tunnel_.key(), discovery_.guests());
+  if (plan.ok()) {
+    plan->state.vxlan_port = static_cast<uint16_t>(flags_.vxlan_port);
+    discovery_.AddTo(plan->state);
+    network_.Update(*std::move(plan), host_.cache().tasks_revision());
+  } else if (!absl::IsNotFound(plan.status())) {
     net::NetworkReport report;
-    report.problems.emplace_back(state.status().message());
+    report.problems.emplace_back(plan.status().message());
     host_.SetNetworkReport(report);
   }
 }

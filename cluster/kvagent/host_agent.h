@@ -13,6 +13,7 @@
 #include "cluster/agent/images.h"
 #include "cluster/agent/local_disk.h"
 #include "cluster/agent/net_link.h"
+#include "cluster/agent/network_planner.h"
 #include "cluster/api/host_server.h"
 #include "cluster/backup/backup_agent.h"
 #include "cluster/engine/docker_link.h"
@@ -84,6 +85,7 @@ class HostAgent {
   FileCollector file_collector_;
   Images images_;
   Host host_;
+  NetworkPlanner planner_;
   NetLink network_;
   TunnelKeeper tunnel_;
   ingress::HostProxy proxy_;

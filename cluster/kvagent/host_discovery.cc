@@ -115,7 +115,11 @@ absl::Status HostDiscovery::ServePlugin() {
     });
   };
   const auto reserve = [this](const auto& endpoint, const auto& network) {
-    return OnLoop<std::string>([&] { return foreign_.Reserve(endpoint, network); });
+    return OnLoop<std::string>([&] {
+      // An engine that is killed never deletes the endpoint.
+      scope_.Spawn(ReleaseLater(endpoint, absl::Minutes(2)));
+      return foreign_.Reserve(endpoint, network);
+    });
   };
   const auto release = [this](const std::string& endpoint) {
     loop_.Post([this, endpoint] { foreign_.Release(endpoint); });
@@ -156,13 +160,13 @@ absl::Status HostDiscovery::ChangeGuest(api::GuestAction action, model::Guest gu
                     OnLoop<std::string>([&] { return foreign_.Reserve(reservation, {}); }));
   guest.address = address;
   absl::Status attached = discovery::AttachGuest(docker_, *subnet, guest);
-  loop_.Post([this, reservation] { scope_.Spawn(ReleaseLater(reservation)); });
+  loop_.Post([this, reservation] { scope_.Spawn(ReleaseLater(reservation, absl::Seconds(15))); });
   return attached;
 }
 
 // By then, an inspection of the container has shown the address.
-Background HostDiscovery::ReleaseLater(std::string reservation) {
-  KEELSON_AWAIT(loop_.Sleep(absl::Seconds(15)));
+Background HostDiscovery::ReleaseLater(std::string reservation, absl::Duration delay) {
+  KEELSON_AWAIT(loop_.Sleep(delay));
   foreign_.Release(reservation);
 }
 

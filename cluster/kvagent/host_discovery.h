@@ -46,7 +46,7 @@ class HostDiscovery {
   absl::StatusOr<registry::Instance> FindInstance(const std::string& service,
                                                   const std::string& id) const;
   absl::Status ChangeGuest(api::GuestAction action, model::Guest guest);
-  Background ReleaseLater(std::string reservation);
+  Background ReleaseLater(std::string reservation, absl::Duration delay);
 
   const AgentFlags& flags_;
   const client::EventLoop loop_;

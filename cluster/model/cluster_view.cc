@@ -240,12 +240,14 @@ void ClusterView::UpdateIsolation(const std::string& changed) {
   const auto failed = [](const auto& peer) { return !peer.second.ok; };
   SetMember(with_failed_probes_, changed,
             found != hosts_.end() && found->second.live && found->second.info &&
-                absl::c_any_of(found->second.info->conditions.peers, failed));
+                (found->second.info->conditions.isolation ||
+                 absl::c_any_of(found->second.info->conditions.peers, failed)));
   if (all_succeeded && with_failed_probes_.empty()) return;
   const std::map<std::string, Condition> isolated = IsolatedHosts(hosts_);
   for (auto& [name, host] : hosts_) {
     const auto blame = isolated.find(name);
-    const auto isolation = blame != isolated.end() ? std::optional(blame->second) : std::nullopt;
+    auto isolation = host.live && host.info ? host.info->conditions.isolation : std::nullopt;
+    if (blame != isolated.end()) isolation = blame->second;
     if (std::exchange(host.isolation, isolation) != isolation) Log(ChangeLog::HostName{name});
   }
 }

@@ -63,6 +63,7 @@ void Describe(Fields<HostConditions>& field) {
   field("disk", &HostConditions::disk);
   field("failed_ports", &HostConditions::failed_ports);
   field("peers", &HostConditions::peers);
+  field("isolation", &HostConditions::isolation);
 }
 
 void Describe(Fields<HostInfo>& field) {

@@ -67,6 +67,8 @@ struct HostConditions {
   std::vector<FailedPort> failed_ports = {};
   // By host: whether its `probe_address` responds. In a large cluster a host probes only a few.
   std::map<std::string, Condition> peers = {};
+  // Only in the endpoint index, which omits the probes: HostView::isolation.
+  std::optional<Condition> isolation = {};
   Origin origin = {};
   friend bool operator==(const HostConditions&, const HostConditions&) = default;
 };

@@ -162,6 +162,9 @@ struct NetworkState {
 // InvalidArgument names the key, what it holds and what would be right.
 absl::StatusOr<NetworkState> ParseNetworkState(std::string_view json);
 std::string ToJson(const NetworkState& state);
+std::string ToJson(const std::vector<RemoteHost>& hosts);
+// Takes the JSON text `hosts` in place of `state.hosts`.
+std::string ToJson(const NetworkState& state, const std::string& hosts);
 
 // The response of the network process to a state.
 struct NetworkReport {

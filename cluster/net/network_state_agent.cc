@@ -104,7 +104,11 @@ std::string DnsJson(const ContainerDns& dns) {
 
 }  // namespace
 
-std::string ToJson(const NetworkState& state) {
+std::string ToJson(const std::vector<RemoteHost>& hosts) { return ListJson(hosts, HostJson); }
+
+std::string ToJson(const NetworkState& state) { return ToJson(state, ToJson(state.hosts)); }
+
+std::string ToJson(const NetworkState& state, const std::string& hosts) {
   JsonObject networks;
   for (const auto& [name, network] : state.networks) {
     networks.Raw(name, JsonObject()
@@ -125,7 +129,7 @@ std::string ToJson(const NetworkState& state) {
       .Text("address", state.address.Text())
       .Text("subnet", state.subnet.Text())
       .Int("mtu", state.mtu)
-      .Raw("hosts", ListJson(state.hosts, HostJson))
+      .Raw("hosts", hosts)
       .Text("range", state.range.Text())
       .Raw("networks", networks.Done())
       .Raw("local", ListJson(state.local, [](Ipv4 local) { return JsonString(local.Text()); }))

@@ -132,6 +132,14 @@ def state(number, revision=1):
             "nameservers": []}
 
 
+def large_state(number, hosts):
+    """The state of a cluster with a /12, of whose hosts only three exist."""
+    large = {**state(number, hosts), "range": "10.208.0.0/12"}
+    large["hosts"] += [{"name": f"far{n}", "address": f"198.18.{n // 256}.{n % 256}",
+                        "subnet": f"10.{211 + n // 256}.{n % 256}.0/24"} for n in range(hosts - 3)]
+    return large
+
+
 def make_hosts():
     run("ip", "-batch", "-", text="".join(
         f"netns add {PREFIX}{space}\n" for space in ["wire", "h1", "h2", "h3", *CONTAINERS]))
@@ -191,6 +199,13 @@ class HostsTest(unittest.TestCase):
         expected = {(a, b): CONTAINERS[a][1] if CONTAINERS[a][2] == CONTAINERS[b][2] else None
                     for a, b in pairs}
         self.assertEqual(self.reach(pairs), expected)
+
+    def test_the_kernel_takes_the_routes_and_rules_of_2000_hosts(self):
+        self.addCleanup(self.hosts[1].tell, state(1))
+        self.assertEqual(self.hosts[1].tell(large_state(1, 2000)), {"revision": 2000, "ports": []})
+        self.assertEqual(run("ip", "-n", PREFIX + "h1", "route", "show", "dev", "keelson-vx").count(" via "), 1999)
+        self.assertEqual(self.reach([("web1", "db"), ("blog2", "web1")]),
+                         {("web1", "db"): "10.210.1.9", ("blog2", "web1"): None})
 
     def test_names_lead_to_the_containers_of_the_askers_project(self):
         self.assertEqual(resolve("web1", "10.210.1.1", "db"), ["10.210.2.5"])

@@ -20,7 +20,11 @@ class MovesRun {
       rules_.OnApplied(changes);
       MaybeStrikeAtSwitch();
     };
-    for (const auto& host : hosts_) host->StartAgent();
+    for (const auto& host : hosts_) {
+      host->keeps_index = seed % 3 == 0;
+      host->is_manager = host == hosts_[0] || !host->keeps_index;
+      host->StartAgent();
+    }
   }
 
   SeedResult Run() {

@@ -162,6 +162,7 @@ class Core::Impl {
   HardState CurrentHardState() const;
   void HandOutCommitted();
   void HandOutPersist();
+  void ShrinkMemory();
   void ReportSoftState();
 
   bool IsCommitted(const ConfigHistory::At& at) const { return at.index <= log_.commit(); }

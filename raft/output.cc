@@ -30,9 +30,22 @@ Ready Core::Impl::TakeReady() {
   FlushForwardedReads(leader());
   HandOutPersist();
   ReportSoftState();
-  log_.ShrinkMemory(options_.memory_log_bytes, std::min(disk_.durable(), log_.commit()));
+  ShrinkMemory();
   dirty_ = false;
   return std::exchange(out_, Ready());
+}
+
+// Entries that nobody waits for are needed again only after a change of the leader or the members,
+// so few of them stay in memory.
+void Core::Impl::ShrinkMemory() {
+  const Index stored = std::min(disk_.durable(), log_.commit());
+  log_.ShrinkMemory(options_.memory_log_bytes, stored);
+  Index delivered = std::min(stored, log_.handed_out());
+  if (const auto* leader = std::get_if<Leader>(&role_)) {
+    for (const auto& [id, peer] : leader->peers)
+      delivered = std::min(delivered, peer.progress.match());
+  }
+  log_.ShrinkMemory(options_.memory_log_bytes / 32, delivered);
 }
 
 HardState Core::Impl::CurrentHardState() const {

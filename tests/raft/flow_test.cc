@@ -181,6 +181,20 @@ TEST(Pitfall24, ASlowFollowerDoesNotGrowTheLeadersMemory) {
   EXPECT_EQ(cluster.at(3).applied_payloads.size(), 500u);
 }
 
+TEST(Pitfall24, ManyEntriesStayInMemoryOnlyWhileAFollowerLacksThem) {
+  Options options = Cluster::DefaultOptions();
+  options.memory_log_bytes = 64'000;
+  Cluster cluster({1, 2, 3}, {}, options);
+  cluster.Elect(1);
+  cluster.StickDisk(3);
+  for (int i = 0; i < 200; ++i) cluster.Write(1, std::string(100, 'x'));
+  EXPECT_GE(cluster.core(1).View().memory_bytes, 20'000U);
+  EXPECT_LE(cluster.core(2).View().memory_bytes, 2000U);
+  cluster.FreeDisk(3);
+  cluster.Run(30);
+  EXPECT_LE(cluster.core(1).View().memory_bytes, 2000U);
+}
+
 TEST(Pitfall24, HeartbeatsGoOutWhenTheWindowIsFull) {
   Options options = Cluster::DefaultOptions();
   options.inflight_bytes = 100;

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/view.h"
 
 namespace keelson::server {
 
@@ -66,7 +67,7 @@ void Methods::Surround(std::string_view path, Around around) {
 }
 
 const Method* Methods::Find(std::string_view path) const {
-  const auto found = methods_.find(std::string(path));
+  const auto found = methods_.find(ToAbsl(path));
   return found == methods_.end() ? nullptr : &found->second;
 }
 

@@ -21,7 +21,11 @@ void Reads::Confirmed(uint64_t context, raft::Index index, Instant now) {
   if (now - found->second.front().since > limits_.slow) ++slow_total_;
   for (Read& read : found->second) read.confirmed = now;
   Batch& waiting = confirmed_[index];
-  std::move(found->second.begin(), found->second.end(), std::back_inserter(waiting));
+  if (waiting.empty()) {
+    waiting = std::move(found->second);
+  } else {
+    std::move(found->second.begin(), found->second.end(), std::back_inserter(waiting));
+  }
   asked_.erase(found);
 }
 

@@ -198,15 +198,13 @@ void GrpcCall::SendPart(SharedBody part, size_t rest) {
   context_.stats.message_bytes_sent += part.size();
   if (!begins) return stream_->Write(std::move(part));
   if (method_.counts != nullptr) ++method_.counts->messages_sent;
-  SharedBody framed;
-  framed.head.reserve(kMessagePrefixBytes + (part.head.size() < kJoinBelow ? part.head.size() : 0));
-  AppendMessagePrefix(part.size() + rest, &framed.head);
+  std::string prefix;
+  AppendMessagePrefix(part.size() + rest, &prefix);
   if (part.head.size() < kJoinBelow) {
-    framed.head.append(part.head);
-    framed.tail = std::move(part.tail);
-    return stream_->Write(std::move(framed));
+    part.head.insert(0, prefix);
+  } else {
+    stream_->Write({std::move(prefix), nullptr});
   }
-  stream_->Write(std::move(framed));
   stream_->Write(std::move(part));
 }
 

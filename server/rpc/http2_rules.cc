@@ -1,34 +1,33 @@
 #include "server/rpc/http2_rules.h"
 
-#include <algorithm>
+#include <array>
 #include <utility>
 
 namespace keelson::server {
 namespace {
 
-bool IsUpper(char c) { return c >= 'A' && c <= 'Z'; }
+// The classes of a byte. A text is in the classes that all its bytes are in.
+constexpr unsigned kNoUpperCase = 1;
+constexpr unsigned kFieldName = 2;    // a token of RFC 9110 in lower case
+constexpr unsigned kFieldValue = 4;   // no control character but the tab
+constexpr unsigned kPseudoValue = 8;  // printable ASCII without spaces
 
-// A token of RFC 9110 in lower case.
-bool IsNameChar(char c) {
-  constexpr std::string_view kMarks = "!#$%&'*+-.^_`|~";
-  return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
-         kMarks.find(c) != std::string_view::npos;
-}
+constexpr auto kByteClasses = [] {
+  std::array<unsigned, 256> classes{};
+  for (unsigned byte = 0; byte < classes.size(); ++byte) {
+    if (byte < 'A' || byte > 'Z') classes[byte] |= kNoUpperCase;
+    if (byte == '\t' || (byte >= 0x20 && byte != 0x7f)) classes[byte] |= kFieldValue;
+    if (byte > 0x20 && byte < 0x7f) classes[byte] |= kPseudoValue;
+  }
+  for (const char c : std::string_view("abcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`|~")) {
+    classes[static_cast<uint8_t>(c)] |= kFieldName;
+  }
+  return classes;
+}();
 
-// Bytes from 0x80 on are allowed; what tells lines and ends of text apart is not.
-bool IsValueChar(char c) {
-  const auto byte = static_cast<uint8_t>(c);
-  return byte == '\t' || (byte >= 0x20 && byte != 0x7f);
-}
-
-bool IsGoodValue(std::string_view value) {
-  return std::all_of(value.begin(), value.end(), IsValueChar);
-}
-
-// Printable ASCII without spaces.
-bool IsGoodPseudoValue(std::string_view value) {
-  return !value.empty() &&
-         std::all_of(value.begin(), value.end(), [](char c) { return c > 0x20 && c < 0x7f; });
+bool IsInClass(std::string_view text, unsigned wanted) {
+  for (const char c : text) wanted &= kByteClasses[static_cast<uint8_t>(c)];
+  return wanted != 0;
 }
 
 bool IsConnectionSpecific(std::string_view name) {
@@ -43,21 +42,22 @@ Http2Rules::Verdict Http2Rules::OnField(std::string_view name, std::string_view 
     return OnPseudo(name, value) ? Verdict::kTake : Verdict::kMalformed;
   }
   fields_begun_ = true;
-  if (std::any_of(name.begin(), name.end(), IsUpper)) return Verdict::kMalformed;
+  const bool good = !name.empty() && IsInClass(name, kFieldName);
+  if (!good && !IsInClass(name, kNoUpperCase)) return Verdict::kMalformed;
   if (IsConnectionSpecific(name) || (name == "te" && value != "trailers")) {
     return Verdict::kMalformed;
   }
   if (name == "content-length") {
     return OnContentLength(value) ? Verdict::kTake : Verdict::kMalformed;
   }
-  const bool good = !name.empty() && std::all_of(name.begin(), name.end(), IsNameChar);
-  return good && IsGoodValue(value) ? Verdict::kTake : Verdict::kDrop;
+  return good && IsInClass(value, kFieldValue) ? Verdict::kTake : Verdict::kDrop;
 }
 
 bool Http2Rules::OnPseudo(std::string_view name, std::string_view value) {
   if (fields_begun_) return false;
-  if (name == ":authority") return !std::exchange(authority_, true) && IsGoodValue(value);
-  if (!IsGoodPseudoValue(value)) return false;
+  if (name == ":authority")
+    return !std::exchange(authority_, true) && IsInClass(value, kFieldValue);
+  if (value.empty() || !IsInClass(value, kPseudoValue)) return false;
   if (name == ":method") return !std::exchange(method_, true);
   if (name == ":scheme") return !std::exchange(scheme_, true);
   if (name == ":path") return !std::exchange(path_, true) && (value[0] == '/' || value == "*");
@@ -79,7 +79,7 @@ bool Http2Rules::OnContentLength(std::string_view value) {
 bool Http2Rules::IsComplete() const { return method_ && scheme_ && path_; }
 
 bool Http2Rules::IsGoodTrailer(std::string_view name) {
-  return !name.empty() && name[0] != ':' && std::none_of(name.begin(), name.end(), IsUpper) &&
+  return !name.empty() && name[0] != ':' && IsInClass(name, kNoUpperCase) &&
          !IsConnectionSpecific(name) && name != "content-length";
 }
 

@@ -11,10 +11,12 @@
 #include "server/api/write.h"
 #include "server/apply/authority_keys.h"
 #include "server/apply/errors.h"
+#include "server/apply/range_answer.h"
 #include "server/apply/request_errors.h"
 #include "server/apply/validate.h"
 #include "server/node/node.h"
 #include "server/v3/paced_stream.h"
+#include "server/v3/pair_encoding.h"
 #include "server/v3/range_messages.h"
 #include "server/v3/range_reader.h"
 #include "server/v3/read_answer.h"
@@ -45,16 +47,34 @@ storage::ReadView::KeyFilter FilterOf(Node& node, const CallContext& context,
   };
 }
 
+bool AsksForOnePair(const etcdserverpb::RangeRequest& request) {
+  return request.range_end().empty() && request.keelson_glob().empty() && request.revision() <= 0 &&
+         !request.count_only();
+}
+
+// The most frequent read needs neither a view nor a RangeReader.
+void AnswerWithOnePair(Node& node, Call& call, const etcdserverpb::RangeRequest& request) {
+  const auto found = node.store().GetNewest(request.key());
+  if (!found.ok()) return Answer(call, found.status());
+  std::optional<storage::KeyValueRef> shown;
+  if (*found != nullptr && PassesFilter(request, storage::KeyValueRef(**found))) {
+    shown.emplace(**found);
+    if (request.keys_only()) shown->value = {};
+  }
+  etcdserverpb::ResponseHeader header;
+  node.FillHeader(&header);
+  call.Send({EncodeOneKeyRange(header, *found != nullptr, shown), nullptr});
+  call.Finish(absl::OkStatus());
+}
+
 }  // namespace
 
 void KvService::AddTo(Methods& methods) {
   using etcdserverpb::CompactionRequest;
   using etcdserverpb::DeleteRangeRequest;
   using etcdserverpb::PutRequest;
-  methods.AddUnary<etcdserverpb::RangeRequest>(
-      "/etcdserverpb.KV/Range", [this](CallPtr call, auto request, std::string_view) {
-        Range(std::move(call), std::move(request));
-      });
+  methods.Add("/etcdserverpb.KV/Range", Method::Kind::kUnary,
+              [this](CallPtr call, std::string_view bytes) { Range(std::move(call), bytes); });
   methods.Add("/etcdserverpb.KV/RangeStream", Method::Kind::kServerStream,
               [this](CallPtr call, std::string_view bytes) {
                 etcdserverpb::RangeRequest request;
@@ -97,16 +117,21 @@ absl::Status KvService::Check(const Write& request) const {
   return status.ok() && guards_authority_ ? CheckAuthorityKeys(request) : status;
 }
 
-void KvService::Range(CallPtr call, etcdserverpb::RangeRequest request) {
-  if (!request.serializable() && IsLearner(node_)) {
+void KvService::Range(CallPtr call, std::string_view bytes) {
+  // Moving a message costs more than allocating it.
+  auto request = std::make_shared<etcdserverpb::RangeRequest>();
+  if (!request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+    return Answer(*call, Undecodable());
+  }
+  if (!request->serializable() && IsLearner(node_)) {
     return Answer(*call, errors::NotSupportedForLearner());
   }
-  if (auto status = Validate(request); !status.ok()) return Answer(*call, status);
-  if (request.serializable()) return ReadNow(std::move(call), std::move(request));
+  if (auto status = Validate(*request); !status.ok()) return Answer(*call, status);
+  if (request->serializable()) return ReadNow(std::move(call), std::move(*request));
   node_.WhenReadable([this, call = std::move(call),
                       request = std::move(request)](const absl::Status& status) mutable {
     if (!status.ok()) return Answer(*call, status);
-    ReadNow(std::move(call), std::move(request));
+    ReadNow(std::move(call), std::move(*request));
   });
 }
 
@@ -130,9 +155,10 @@ void KvService::RangeStream(CallPtr call, etcdserverpb::RangeRequest request) {
   node_.WhenReadable(std::move(begin));
 }
 
-void KvService::ReadNow(CallPtr call, etcdserverpb::RangeRequest request) {
+void KvService::ReadNow(CallPtr call, etcdserverpb::RangeRequest&& request) {
   const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
   if (!allowed.ok()) return Answer(*call, allowed);
+  if (AsksForOnePair(request)) return AnswerWithOnePair(node_, *call, request);
   auto filter = FilterOf(node_, call->context(), request);
   AnswerRead(node_, std::move(call),
              std::make_unique<RangeReader>(node_.View(), std::move(request),

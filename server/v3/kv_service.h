@@ -29,9 +29,9 @@ class KvService {
  private:
   template <typename Write>
   absl::Status Check(const Write& request) const;
-  void Range(std::shared_ptr<Call> call, etcdserverpb::RangeRequest request);
+  void Range(std::shared_ptr<Call> call, std::string_view bytes);
   void RangeStream(std::shared_ptr<Call> call, etcdserverpb::RangeRequest request);
-  void ReadNow(std::shared_ptr<Call> call, etcdserverpb::RangeRequest request);
+  void ReadNow(std::shared_ptr<Call> call, etcdserverpb::RangeRequest&& request);
   void Txn(std::shared_ptr<Call> call, const etcdserverpb::TxnRequest& request,
            std::string_view bytes);
   void ReadOnlyTxn(std::shared_ptr<Call> call, const etcdserverpb::TxnRequest& request);

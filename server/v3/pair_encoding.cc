@@ -13,14 +13,16 @@ namespace {
 
 using google::protobuf::io::CodedOutputStream;
 
-// One-byte tags of mvccpb.KeyValue and of RangeResponse.kvs: field << 3 | wire type.
+// One-byte tags of mvccpb.KeyValue and of RangeResponse: field << 3 | wire type.
 constexpr uint8_t kKeyTag = 1 << 3 | 2;
 constexpr uint8_t kCreateTag = 2 << 3;
 constexpr uint8_t kModTag = 3 << 3;
 constexpr uint8_t kVersionTag = 4 << 3;
 constexpr uint8_t kValueTag = 5 << 3 | 2;
 constexpr uint8_t kLeaseTag = 6 << 3;
+constexpr uint8_t kResponseHeaderTag = 1 << 3 | 2;
 constexpr uint8_t kKvsTag = 2 << 3 | 2;
+constexpr uint8_t kRangeCountTag = 4 << 3;
 
 size_t NumberSize(int64_t value) {
   return value == 0 ? 0 : 1 + CodedOutputStream::VarintSize64(static_cast<uint64_t>(value));
@@ -77,6 +79,22 @@ void AppendPairField(const storage::KeyValueRef& pair, std::string* out) {
   at = PutNumber(kLeaseTag, pair.lease, at);
   KEELSON_CHECK(at == reinterpret_cast<uint8_t*>(out->data() + out->size()),
                 "the size was computed right");
+}
+
+std::string EncodeOneKeyRange(const etcdserverpb::ResponseHeader& header, bool exists,
+                              const std::optional<storage::KeyValueRef>& shown) {
+  constexpr size_t kTagsAndGrpcPrefix = 16;
+  const size_t header_size = header.ByteSizeLong();
+  std::string out;
+  out.reserve(kTagsAndGrpcPrefix + header_size + (shown ? PairFieldSize(*shown) : 0));
+  out.resize(1 + CodedOutputStream::VarintSize64(header_size) + header_size);
+  auto* const at = reinterpret_cast<uint8_t*>(out.data());
+  *at = kResponseHeaderTag;
+  header.SerializeWithCachedSizesToArray(
+      CodedOutputStream::WriteVarint64ToArray(header_size, at + 1));
+  if (shown) AppendPairField(*shown, &out);
+  if (exists) out.append({kRangeCountTag, 1});
+  return out;
 }
 
 }  // namespace keelson::server

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "storage/mvcc/types.h"
@@ -20,5 +21,9 @@ size_t PairFieldSize(const storage::KeyValueRef& pair);
 
 // Appends them.
 void AppendPairField(const storage::KeyValueRef& pair, std::string* out);
+
+// The whole RangeResponse for a single key. A key that the request filters out still `exists`.
+std::string EncodeOneKeyRange(const etcdserverpb::ResponseHeader& header, bool exists,
+                              const std::optional<storage::KeyValueRef>& shown);
 
 }  // namespace keelson::server

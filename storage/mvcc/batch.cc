@@ -278,7 +278,12 @@ void Batch::PutLease(int64_t id, std::string_view record) {
 void Batch::DeleteLease(int64_t id) { leases_.Set(LeaseRecordKey(id), std::nullopt); }
 
 absl::StatusOr<std::optional<std::string>> Batch::GetLease(int64_t id) {
-  return GetRaw(leases_, kLeases, LeaseRecordKey(id));
+  const std::string key = LeaseRecordKey(id);
+  if (const RawOverlay::Value* own = leases_.Find(key)) return *own;
+  if (const std::string* recent = core_->recent_leases.Find(key)) return *recent;
+  auto record = core_->db->Get({}, kLeases, key);
+  if (record.ok()) core_->recent_leases.Note(key, *record);
+  return record;
 }
 
 void Batch::PutMeta(std::string_view name, std::string_view value) {
@@ -290,13 +295,9 @@ void Batch::DeleteMeta(std::string_view name) {
 }
 
 absl::StatusOr<std::optional<std::string>> Batch::GetMeta(std::string_view name) {
-  return GetRaw(meta_, kMeta, std::string(kBlobPrefix).append(name));
-}
-
-absl::StatusOr<std::optional<std::string>> Batch::GetRaw(const RawOverlay& overlay, Family family,
-                                                         std::string_view key) const {
-  if (const RawOverlay::Value* value = overlay.Find(key)) return *value;
-  return core_->db->Get({}, family, key);
+  const std::string key = std::string(kBlobPrefix).append(name);
+  if (const RawOverlay::Value* own = meta_.Find(key)) return *own;
+  return core_->db->Get({}, kMeta, key);
 }
 
 }  // namespace keelson::storage

@@ -112,8 +112,6 @@ class Batch : private UndoSource {
   void NoteChanges();
   void NoteLatest();
   absl::Status Charge(uint64_t units);
-  absl::StatusOr<std::optional<std::string>> GetRaw(const RawOverlay& overlay, Family family,
-                                                    std::string_view key) const;
 
   StoreCore* const core_;
   RecordReader reader_;                            // of the committed state

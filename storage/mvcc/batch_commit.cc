@@ -40,6 +40,7 @@ absl::Status Batch::Prepare(raft::EntryId applied, std::optional<std::string> co
   configuration_ = std::move(configuration);
   NoteChanges();
   NoteLatest();
+  for (const auto& [key, record] : leases_.map()) core_->recent_leases.Note(key, record);
   return core_->counts.Balance(
       *core_->db,
       kBalanceKeysPerCommit + kBalanceKeysPerNewKey * static_cast<int64_t>(result_.changes.size()));

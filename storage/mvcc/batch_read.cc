@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "storage/mvcc/batch.h"
 #include "storage/mvcc/read_view.h"
 
@@ -41,6 +42,14 @@ absl::StatusOr<VersionPtr> Batch::VersionAt(const rocksdb::Iterator& latest) {
 template <typename Visit>
 absl::Status Batch::Walk(const KeyRange& range, Visit visit) {
   if (range.empty()) return absl::OkStatus();
+  if (range.single()) {  // An iterator would use neither the cache nor the bloom filters.
+    const absl::StatusOr<VersionPtr> version = Current(range.begin);
+    if (!version.ok() || *version == nullptr) return version.status();
+    const KeyValuePtr& pair = (*version)->kv;
+    KEELSON_TRY(Charge(1));
+    if (pair != nullptr) work_ += BytesWork(pair->value.size());
+    return visit(range.begin, *version).status();
+  }
   rocksdb::Slice end;
   if (range.end) end = ToSlice(*range.end);
   auto it = reader_.Iterate(kLatest, range.end ? &end : nullptr, false);

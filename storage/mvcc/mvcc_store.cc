@@ -89,6 +89,10 @@ class StoreImpl : public MvccStore {
     return core_.view;
   }
 
+  absl::StatusOr<KeyValuePtr> GetNewest(std::string_view key) override {
+    return core_.batch_open || core_.handed_over ? View()->Get(key) : core_.GetNewest(key);
+  }
+
   absl::Status ForEachLease(
       const std::function<void(int64_t, std::string_view)>& visit) const override {
     std::unique_ptr<rocksdb::Iterator> it(db().db().NewIterator(Committed(), db().family(kLeases)));

@@ -43,7 +43,7 @@ struct MvccOptions {
   // Opens as after PauseCompactions(true). Else RocksDB begins what is due before Open returns.
   bool compactions_paused = false;
   uint64_t block_cache_bytes = 32 << 20;
-  uint64_t recent_bytes = 8 << 20;  // newest versions of lately written keys, for their next put
+  uint64_t recent_bytes = 8 << 20;  // newest versions of keys that were read or written lately
   uint64_t held_keys = 16384;       // hot keys that reach RocksDB only just before a flush
   uint64_t file_bytes = 64 << 20;   // target size of a table file
   uint64_t block_bytes = 4 << 10;
@@ -90,6 +90,8 @@ class MvccStore {
   virtual std::unique_ptr<ApplyBatch> NewBatch() = 0;
   // The state after the last commit; the same view until the next one.
   virtual ReadViewPtr View() = 0;
+  // The same result as View()->Get(key). A key that was read or written lately comes from memory.
+  virtual absl::StatusOr<KeyValuePtr> GetNewest(std::string_view key) = 0;
 
   virtual absl::Status ForEachLease(
       const std::function<void(int64_t id, std::string_view record)>& visit) const = 0;

@@ -1,5 +1,5 @@
-// The newest versions of keys that were written lately, so that overwriting a hot key reads
-// nothing. Loop thread only.
+// The newest versions of keys that were read or written lately, so that a hot key needs no read
+// from RocksDB. Loop thread only.
 #pragma once
 
 #include <cstdint>

@@ -77,7 +77,8 @@ rocksdb::BlockBasedTableOptions TableOptions(Family family, uint64_t block_bytes
     table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   }
   // Looked up by names that mostly are not there.
-  if (family == kMeta) table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  if (family == kMeta || family == kLeases)
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   return table;
 }
 
@@ -133,19 +134,19 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   cf.level0_stop_writes_trigger = 1 << 20;
   cf.soft_pending_compaction_bytes_limit = 0;
   cf.hard_pending_compaction_bytes_limit = 0;
-  if (family == kLatest) {
-    cf.memtable_prefix_bloom_size_ratio = kLatestBloomShare;
-    cf.memtable_whole_key_filtering = true;
+  if (family != kMeta) {
     // A batch comes sorted: each insert starts where the one before it ended.
     cf.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
+  }
+  if (family == kLatest || family == kLeases) {
+    cf.memtable_prefix_bloom_size_ratio = kLatestBloomShare / (family == kLatest ? 1 : 8);
+    cf.memtable_whole_key_filtering = true;
+  }
+  if (family == kLatest) {
     cf.compaction_filter_factory = MakeLatestFilter(retention_);
     cf.table_properties_collector_factories = {MakeTombstoneCounter()};
   }
-  if (family == kUndo) {
-    // Keys only ever grow: each insert starts where the last one ended.
-    cf.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(1));
-    cf.compaction_filter_factory = MakeUndoFilter(retention_);
-  }
+  if (family == kUndo) cf.compaction_filter_factory = MakeUndoFilter(retention_);
   cf.table_factory.reset(
       rocksdb::NewBlockBasedTableFactory(TableOptions(family, options_.block_bytes, cache_)));
   return cf;

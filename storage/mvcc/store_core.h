@@ -1,5 +1,5 @@
-// What the store and its batch share. Loop thread; while a batch is handed over, `counts`, `recent`
-// and `held` belong to the batch's thread.
+// What the store and its batch share. Loop thread; while a batch is handed over, `counts`, `held`
+// and both caches belong to the batch's thread.
 #pragma once
 
 #include <memory>
@@ -8,6 +8,7 @@
 #include "storage/mvcc/codec.h"
 #include "storage/mvcc/count_index.h"
 #include "storage/mvcc/held_versions.h"
+#include "storage/mvcc/recent_leases.h"
 #include "storage/mvcc/recent_versions.h"
 #include "storage/mvcc/rocks_db.h"
 
@@ -24,11 +25,14 @@ struct StoreCore {
 
   // Writes about `max_bytes` of the held versions to "latest".
   absl::Status WriteHeld(uint64_t max_bytes);
+  // Reads through `recent`. REQUIRES: no batch is open, since a batch points to its slots.
+  absl::StatusOr<KeyValuePtr> GetNewest(std::string_view key);
 
   const std::shared_ptr<RocksDb> db;
   StoreState state;  // after the last commit
   CountIndex counts;
   RecentVersions recent;
+  RecentLeases recent_leases;
   std::shared_ptr<HeldVersions> held;  // since the last flush began
   int64_t key_count = 0;
   std::string configuration;

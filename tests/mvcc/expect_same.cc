@@ -115,6 +115,11 @@ void ExpectSame(const ReadView& view, const Model& model, std::mt19937_64& rando
 void ExpectSame(MvccStore& store, const Model& model, std::mt19937_64& random,
                 const KeySpace& space, const CheckOptions& options) {
   ExpectSame(*store.View(), model, random, space, options);
+  for (int i = 0; i < 8; ++i) {
+    const std::string key = RandomKey(random, space);
+    const KeyValuePtr pair = store.GetNewest(key).value();
+    EXPECT_EQ(pair ? std::optional(*pair) : std::nullopt, model.Get(key, 0)) << key;
+  }
   EXPECT_EQ(store.db_size(), model.DbSize());
   EXPECT_EQ(store.key_count(), static_cast<int64_t>(model.Range(KeyRange::All()).size()));
   for (int64_t lease = 1; lease <= space.leases; ++lease) {

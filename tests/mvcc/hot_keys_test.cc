@@ -53,6 +53,29 @@ TEST_F(HotKeysTest, AViewKeepsItsValueOverWritesAndAFlush) {
   EXPECT_THAT(ValuesIn(*view), ElementsAre("3", "cold"));
 }
 
+TEST_F(HotKeysTest, AGetSeesTheWriteOfAnotherThreadOnlyAfterItIsPublished) {
+  auto batch = store_->NewBatch();
+  batch->HandOver();
+  batch->BeginRequest();
+  ASSERT_TRUE(batch->Put("a", "4", 0).ok());
+  batch->EndRequest();
+  ASSERT_EQ(batch->Prepare(store_->applied(), std::nullopt), absl::OkStatus());
+  EXPECT_EQ(store_->GetNewest("a").value()->value, "3");
+  batch->Publish();
+  batch.reset();
+  EXPECT_EQ(store_->GetNewest("a").value()->value, "4");
+}
+
+TEST_F(HotKeysTest, AKeyThatAGetHasCachedFollowsLaterPutsAndDeletes) {
+  ASSERT_EQ(store_.Flush(), absl::OkStatus());
+  store_.PowerLoss();
+  EXPECT_EQ(store_->GetNewest("b").value()->value, "cold");
+  store_.Put("b", "warm");
+  EXPECT_EQ(store_->GetNewest("b").value()->value, "warm");
+  store_.DeleteRange(KeyRange::All());
+  EXPECT_EQ(store_->GetNewest("b").value(), nullptr);
+}
+
 TEST_F(HotKeysTest, AFlushMakesTheNewestValueDurable) {
   ASSERT_EQ(store_.Flush(), absl::OkStatus());
   store_.PowerLoss();

@@ -86,6 +86,9 @@ void ExecuteRead(const Step& step, ApplyBatch& batch, Model* model) {
     ASSERT_TRUE(keys.ok()) << keys.status();
     if (model) {
       EXPECT_EQ(*keys, model->LeaseKeys(step.number));
+      const auto lease = model->leases.find(step.number);
+      EXPECT_EQ(batch.GetLease(step.number).value(),
+                lease == model->leases.end() ? std::nullopt : std::optional(lease->second));
     }
   }
 }

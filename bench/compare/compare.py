@@ -28,6 +28,7 @@ import peers
 import procstat
 import regressions
 import report
+import summary_page
 import syncprobe
 from cells import CELL_ERRORS, Environment, Settings, groups
 from kvbench_tool import Kvbench
@@ -49,7 +50,7 @@ def parse_args(argv):
     parser.add_argument("--subject", default=os.path.join(bin_dir, "kvd"),
                         help="server to be judged (%(default)s)")
     peer = parser.add_mutually_exclusive_group()
-    peer.add_argument("--baseline", help="server to compare with; zookeeper: Debian's (etcd 3.7, built by Go)")
+    peer.add_argument("--baseline", help="server to compare with, or the word zookeeper (etcd 3.7, built by Go)")
     peer.add_argument("--against", metavar="COMMIT",
                       help="compare with the kvd of a commit; a verdict needs three rounds")
     parser.add_argument("--kvbench", default=os.path.join(bin_dir, "kvbench"))
@@ -70,13 +71,18 @@ def parse_args(argv):
                         help="clients and members speak TLS, with certificates on both sides")
     parser.add_argument("--users", action="store_true",
                         help="--tls, and the load comes from a user with a permission for its keys")
+    parser.add_argument("--summary", metavar="DIRECTORY",
+                        help="also measure ZooKeeper, and write performance.svg and table.md there")
     parser.add_argument("--json", metavar="FILE", help="write everything there as JSON")
     parser.add_argument("--work-dir", default=os.path.join(ROOT, "build"),
                         help="where the data directories go; a real disk (%(default)s)")
     parser.add_argument("--base-port", type=int, default=21200,
                         help="first of 40 ports on loopback (%(default)s)")
     parser.add_argument("--check", action="store_true", help="exit 1 if a target is missed")
-    return parser.parse_args(argv)
+    args = parser.parse_args(argv)
+    if args.summary and (args.tls or args.users or args.baseline or args.against):
+        parser.error("--summary has its own peers and no TLS; leave out --tls, --users, --baseline and --against")
+    return args
 
 
 def settings_of(args):
@@ -139,14 +145,15 @@ class Comparison:
         self.disturbed = []  # (percent of the CPU that others used, where)
 
     def run(self):
-        names, report_cell = selected(self.args.only, self.kinds.values())
+        names, report_cell = selected(self.args.only, [self.kinds["baseline"], self.kinds["subject"]])
         every = groups()
         turn = 0
         for name in names:
             default_rounds = 1 if self.args.quick else 5
             rounds = self.args.big_rounds if name in ONCE else self.args.rounds or default_rounds
             for number in range(rounds):
-                order = ["baseline", "subject"] if turn % 2 == 0 else ["subject", "baseline"]
+                sides = [side for side, kind in self.kinds.items() if name in (kind.groups or [name])]
+                order = sides if turn % 2 == 0 else sides[::-1]
                 turn += 1
                 self.probes.append(syncprobe.probe(self.env.work_dir))
                 if name in WITH_FLOOR and self.args.floor:
@@ -223,6 +230,8 @@ def make_kinds(args):
     if subject == baseline:
         subject, baseline = subject + "-B", baseline + "-A"
     kinds = {"baseline": kind_of(args.baseline, baseline), "subject": kind_of(args.subject, subject)}
+    if args.summary:
+        kinds["zookeeper"] = kind_of("zookeeper", "zookeeper")
     for kind in kinds.values():
         print(f"{kind.name}: {kind.binary}, {kind.version()}", file=sys.stderr)
     return kinds
@@ -259,6 +268,8 @@ def main(argv):
     if args.json:
         with open(args.json, "w", encoding="utf-8") as out:
             json.dump(document, out, indent=1)
+    if args.summary and not interrupted:
+        summary_page.write(comparison.results, args.summary)
     missed = any(target["met"] is not True for target in document["targets"])
     return 130 if interrupted else 1 if args.check and missed else 0
 

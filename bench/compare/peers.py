@@ -1,5 +1,6 @@
 """Builds the servers that a comparison needs, once, below build/peers."""
 
+import functools
 import os
 import shutil
 import subprocess
@@ -23,6 +24,15 @@ def newest_etcd() -> str:
     print("building etcd from bench/peers/etcd; the first build takes some minutes", file=sys.stderr)
     build("go", "build", "-C", ROOT / "bench/peers/etcd", "-buildvcs=false", "-o", BUILT / "etcd")
     return str(BUILT / "etcd")
+
+
+@functools.cache
+def zookeeper_classpath() -> str:
+    """Logback is left out, because without a configuration it logs every request."""
+    found = BUILT / "zookeeper.classpath"
+    build("mvn", "--quiet", "--batch-mode", "-f", ROOT / "bench/peers/zookeeper/pom.xml", "dependency:build-classpath",
+          "-DexcludeGroupIds=ch.qos.logback", f"-Dmdep.outputFile={found}")
+    return found.read_text().strip()
 
 
 def kvd_of(commit: str) -> str:

@@ -8,9 +8,9 @@ import time
 from typing import Any
 
 from kvbench_tool import Kvbench
+from peers import zookeeper_classpath
 from servers import Member, ServerKind
 
-JAR = "/usr/share/java/zookeeper.jar"
 # As its documentation advises: a heap that never swaps and doesn't grow, no limit on clients of one
 # address. Each write is synced, which is the default.
 CONFIGURATION = """tickTime=2000
@@ -24,11 +24,11 @@ dataDir={directory}
 clientPort={client_port}
 clientPortAddress=127.0.0.1
 """
-JAVA = ["java", "-Xms1g", "-Xmx1g", "-Dzookeeper.log.level=ERROR", "-cp", JAR]
+JAVA = ["java", "-Xms1g", "-Xmx1g", "-cp"]
 
 
 class ZooKeeper(ServerKind):
-    """Debian's `zookeeper`, never started as a service."""
+    """The version that bench/peers/zookeeper names."""
 
     groups = ("put", "get", "sget", "watch", "failover")
 
@@ -46,12 +46,12 @@ class ZooKeeper(ServerKind):
             file.writelines(lines)
         with open(os.path.join(member.data_dir, "myid"), "w", encoding="utf-8") as file:
             file.write(str(own + 1))
-        return JAVA + ["org.apache.zookeeper.server.quorum.QuorumPeerMain", path]
+        return JAVA + [zookeeper_classpath(), "org.apache.zookeeper.server.quorum.QuorumPeerMain", path]
 
     def version(self) -> str:
         advice = "`./dev bench --baseline zookeeper` installs what it needs"
         try:
-            result = subprocess.run(JAVA + ["org.apache.zookeeper.version.VersionInfoMain"],
+            result = subprocess.run(JAVA + [zookeeper_classpath(), "org.apache.zookeeper.version.VersionInfoMain"],
                                     capture_output=True, text=True, timeout=30, check=False)
         except OSError as error:
             raise SystemExit(f"cannot run ZooKeeper: {error}; {advice}") from error

@@ -6,6 +6,7 @@
     bench/scale/scale.py --part held --watchers 1000000
     bench/scale/scale.py --part leases --server /usr/bin/etcd
     bench/scale/scale.py --part pressure --seconds 60 --members 1       more large puts than the disk takes
+    bench/scale/scale.py --part large --gigabytes 50                    memory, restart, compaction and a new member
 
 One part at a time, so that each is short; figures go to standard output as JSON.
 """
@@ -21,6 +22,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.insert(0, os.path.join(ROOT, "bench", "compare"))
 
 import kvbench_tool  # noqa: E402
+import large  # noqa: E402
 import leases  # noqa: E402
 import pressure  # noqa: E402
 import procstat  # noqa: E402
@@ -60,11 +62,13 @@ def held(cluster, options):
             "problem": kvbench_tool.first_error(report)}
 
 
-PARTS = {"held": held, "leases": leases.leases, "pressure": pressure.pressure}
+PARTS = {"held": held, "large": large.large, "leases": leases.leases, "pressure": pressure.pressure}
 
 
 def new_cluster(binary, options, work, tool):
     kind = servers.kind_of(binary, os.path.basename(binary))
+    if options.part == "large":
+        return servers.Cluster(kind, options.base_port, work, tool, options.gigabytes << 31, members=1)
     return servers.Cluster(kind, options.base_port, work, tool, members=options.members)
 
 
@@ -98,7 +102,7 @@ def main():
     parser.add_argument("--against", help="writers: another server, in turns with --server")
     parser.add_argument("--rate", type=int, default=0, help="writers: puts offered per second")
     parser.add_argument("--kvbench", default=os.path.join(binaries, "kvbench"))
-    parser.add_argument("--etcdctl", default="etcdctl", help="to count leases")
+    parser.add_argument("--etcdctl", default="etcdctl", help="to count leases and to add a member")
     parser.add_argument("--watchers", type=int, default=10_000)
     parser.add_argument("--streams", type=int, help="of the held watchers (1000)")
     parser.add_argument("--leases", type=int, default=100_000)
@@ -107,6 +111,7 @@ def main():
                         help="leases: seconds that all may take to end")
     parser.add_argument("--members", type=int, default=servers.MEMBERS)
     parser.add_argument("--value-size", type=int, default=200_000, help="pressure: of a large put")
+    parser.add_argument("--gigabytes", type=int, default=50, help="large: the size of the store")
     parser.add_argument("--seconds", type=float, default=4)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--base-port", type=int, default=26_000)

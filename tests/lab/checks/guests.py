@@ -74,7 +74,7 @@ def driver(lab: Lab, count: int) -> str:
 @check("port-by-hand", "a service reaches the port that `docker run -p` has published on its host, and no other port of that container")
 @check("port-by-hand-unstable", "the same on a current engine", engines=(UNSTABLE,) * 3)
 def port_on_same_host(lab: Lab, _: int) -> str:
-    host, project = lab["h2"], Project(lab, "beside", WEB)
+    host, project = lab["h1"], Project(lab, "beside", WEB.replace("h2", "h1"))
     project.up()
     host.docker("network", "create", "aside")
     for network in ("bridge", "aside"):

@@ -82,6 +82,7 @@ class ImagePinner {
       }
     }
     if (failures.empty()) co_return Done();
+    NameSilentHosts(&failures);
     co_return absl::FailedPreconditionError(absl::StrJoin(failures, "\n"));
   }
 
@@ -90,6 +91,20 @@ class ImagePinner {
 
   static bool IsFromWorkstation(const ServiceImage& one) {
     return one.choice.action == Action::kBuild || one.choice.action == Action::kUpload;
+  }
+
+  // An image that was not found may be on a host that the survey has missed.
+  void NameSilentHosts(std::vector<std::string>* failures) const {
+    if (absl::c_none_of(services_,
+                        [](const auto& one) { return one.choice.action == Action::kFail; }))
+      return;
+    std::set<std::string> silent;
+    for (const api::HostAddress& host : LiveAgents(view_)) silent.insert(host.name);
+    for (const api::HostAddress& host : hosts_.responding) silent.erase(host.name);
+    if (silent.empty()) return;
+    failures->push_back(absl::StrCat(
+        "the images of ", absl::StrJoin(silent, ", "),
+        " are unknown, because no response came in time; check `kvctl node ls`, and try again"));
   }
 
   // Returns the services whose image comes from the workstation, as far as that is known.

@@ -65,6 +65,13 @@ TEST_F(ImagePinningTest, AChangedBuildGoesToAHostWithThePreviousImage) {
   EXPECT_THAT(StoredRelease(2), HasSubstr(ImageId('2')));
 }
 
+TEST_F(ImagePinningTest, AMissingImageNamesTheHostThatDidNotRespond) {
+  agents_.unreachable.insert("h2");
+  const compose::Package package = Shop(R"("web":{"image":"mine:1","pull_policy":"never"})");
+  EXPECT_THAT(Await(Deploy(context_, {.package = package})).status().ToString(),
+              HasSubstr("the images of h2 are unknown"));
+}
+
 TEST_F(ImagePinningTest, TheImageOfAServiceContextIsBuiltFirstAndOnce) {
   const std::vector<compose::Build> builds = {
       {.service = "a", .image = "a", .spec = {.context_services = {"base"}}},

@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from typing import Any
 
 import procstat
-from servers import ClusterError
 
 IDLE = 1000
 SECONDS = 5
@@ -58,7 +57,7 @@ class Certificates:
             done = subprocess.run(["etcdctl", "--endpoints", endpoint, *flags, *command.split()],
                                   capture_output=True, text=True, check=False)
             if done.returncode != 0:
-                raise ClusterError(f"etcdctl {command}: {done.stderr.strip()}")
+                raise ChildProcessError(f"etcdctl {command}: {done.stderr.strip()}")
 
 
 def handshakes(certificates: Certificates, port: int) -> float:

@@ -10,15 +10,15 @@ namespace keelson::server {
 absl::Status TieLog(NodeContext& context, const storage::Wal& wal, const Machine& machine,
                     const raft::Core& core) {
   if (!context.identity.log) {
-    const auto status = storage::WriteLogOwner(*context.fs, LogDirectory(context.options),
-                                               LogOwnerOf(context.identity));
+    auto status = storage::WriteLogOwner(*context.fs, LogDirectory(context.options),
+                                         LogOwnerOf(context.identity));
     if (!status.ok()) return status;
   }
   Identity tied = context.identity;
   tied.forced = context.identity.forced || context.options.force_new_cluster;
   tied.log = LogTie{context.options.wal_dir, wal.durable_group(), machine.generation(),
                     core.configuration().members.size() == 1};
-  const absl::Status status = SaveIdentity(*context.fs, context.options.data_dir, tied);
+  absl::Status status = SaveIdentity(*context.fs, context.options.data_dir, tied);
   // On a full disk the file stays as it was: what it says of the log is true, only older. That
   // there is none yet would be wrong.
   const bool knows_log = context.identity.log && context.identity.log->group > 0;

@@ -118,7 +118,6 @@ absl::Status KvService::Check(const Write& request) const {
 }
 
 void KvService::Range(CallPtr call, std::string_view bytes) {
-  // Moving a message costs more than allocating it.
   auto request = std::make_shared<etcdserverpb::RangeRequest>();
   if (!request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Answer(*call, Undecodable());

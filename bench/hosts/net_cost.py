@@ -7,11 +7,12 @@ The process runs in a network namespace of its own, with the kernel's real route
 """
 
 import contextlib
+import json
 import statistics
 import sys
 import time
 
-from net_harness import Host, program_of
+from net_harness import Host, program_of, wait_until
 from net_hosts_test import large_state
 
 SIZES = (125, 500, 2000)
@@ -23,11 +24,17 @@ exec "$@" """, "sh"]
 
 def time_change(host: Host, size: int, step: int) -> float:
     state = large_state(1, size)
-    state["networks"]["shop"]["members"] += [{"address": f"10.210.2.{100 + n}"} for n in range(step)]
-    began = time.monotonic()
-    if (response := host.tell(state)) != {"revision": size, "ports": []}:
-        raise SystemExit(f"the state of {size} hosts was not applied: {response}")
-    return time.monotonic() - began
+    state["networks"]["shop"]["members"].append({"address": f"10.210.2.{100 + step}"})
+    # An agent writes the keys in this order, and without blanks.
+    state["hosts"] = [{key: one[key] for key in ("address", "subnet", "mtu", "name") if key in one} for one in state["hosts"]]
+    line = json.dumps(state, separators=(",", ":")).encode() + b"\n"
+    with wait_until("the network process listens", host.call) as connection:
+        connection.settimeout(30)
+        began = time.monotonic()
+        connection.sendall(line)
+        if (response := json.loads(connection.makefile().readline())) != {"revision": size, "ports": []}:
+            raise SystemExit(f"the state of {size} hosts was not applied: {response}")
+        return time.monotonic() - began
 
 
 def main() -> None:

@@ -102,9 +102,9 @@ class ImagePinner {
     for (const api::HostAddress& host : LiveAgents(view_)) silent.insert(host.name);
     for (const api::HostAddress& host : hosts_.responding) silent.erase(host.name);
     if (silent.empty()) return;
-    failures->push_back(absl::StrCat(
-        "the images of ", absl::StrJoin(silent, ", "),
-        " are unknown, because no response came in time; check `kvctl node ls`, and try again"));
+    failures->push_back(absl::StrCat("the images of ", absl::StrJoin(silent, ", "),
+                                     " are unknown, because the agent or its engine did not list "
+                                     "them; check `kvctl node ls`, and try again"));
   }
 
   // Returns the services whose image comes from the workstation, as far as that is known.

@@ -1,6 +1,6 @@
 # Decisions and texts, without a socket or a thread.
 keelson_library(keelson_net_core
-  SRCS bridge_ports.cc control_core.cc data_plane.cc dns_desk.cc dns_message.cc dns_names.cc dns_registry.cc engine_firewall.cc firewall.cc flows.cc
+  SRCS bridge_ports.cc control_core.cc data_plane.cc dns_desk.cc dns_message.cc dns_names.cc dns_registry.cc engine_firewall.cc firewall.cc firewall_keeper.cc flows.cc
        ipv4.cc network_state.cc network_state_agent.cc overlay.cc probe_target.cc proxy_header.cc resolv_conf.cc
        service_addresses.cc service_rules.cc socket_address.cc targets.cc tunnel.cc watchdog.cc
   DEPS keelson_base absl::status absl::statusor absl::strings absl::str_format absl::time)

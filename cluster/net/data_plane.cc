@@ -19,11 +19,13 @@ void Collect(const absl::Status& status, std::vector<std::string>& problems) {
 
 }  // namespace
 
-DataPlane::DataPlane(Commands& commands, FlowTable& flows, Interfaces interfaces)
+DataPlane::DataPlane(Commands& commands, FlowTable& flows, TableEvents& events,
+                     Interfaces interfaces)
     : commands_(commands),
       flows_(flows),
       interfaces_(std::move(interfaces)),
-      engine_(commands, interfaces_) {}
+      engine_(commands, interfaces_),
+      firewall_(commands, events, interfaces_) {}
 
 std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
   std::vector<std::string> problems;
@@ -32,7 +34,21 @@ std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
   const BridgePorts bridge = ReadBridgePorts(links, interfaces_);
   Collect(EnableHairpin(bridge.enable_hairpin), problems);
   // The firewall comes first: no container is reached before the rules about it hold.
-  Collect(MendFirewall(state, bridge.mac), problems);
+  const auto firewall = firewall_.Reconcile(state, bridge.mac);
+  Collect(firewall.status(), problems);
+  if (!firewall.ok() || *firewall == FirewallKeeper::Found::kDamaged) flows_checked_.reset();
+  if (!paths_ || !HaveSamePaths(*paths_, state)) {
+    MendPaths(state, links, problems);
+    firewall_.RecordListing();
+  }
+  for (std::string& problem : engine_.Reconcile(state)) problems.push_back(std::move(problem));
+  // Without the new rules, a flow would find its old container again.
+  if (firewall.ok()) Collect(DeleteStaleFlows(state), problems);
+  return problems;
+}
+
+void DataPlane::MendPaths(const NetworkState& state, std::string_view links,
+                          std::vector<std::string>& problems) {
   // The path that carries the traffic is complete before the other one is taken down.
   if (!state.encrypts()) Collect(MendOverlay(state), problems);
   tunnel_status_ = ReconcileTunnel(commands_, interfaces_, state, links);
@@ -40,10 +56,7 @@ std::vector<std::string> DataPlane::Reconcile(const NetworkState& state) {
     Collect(tunnel_status_, problems);
     Collect(MendOverlay(state), problems);
   }
-  for (std::string& problem : engine_.Reconcile(state)) problems.push_back(std::move(problem));
-  // Without the new rules, a flow would find its old container again.
-  if (firewall_.has_value()) Collect(DeleteStaleFlows(state), problems);
-  return problems;
+  paths_ = problems.empty() && tunnel_status_.ok() ? std::optional(state) : std::nullopt;
 }
 
 absl::Status DataPlane::EnableHairpin(const std::string& batch) {
@@ -92,39 +105,11 @@ absl::Status DataPlane::MendOverlay(const NetworkState& state) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> DataPlane::ListFirewall() {
-  std::string all;
-  for (const char* const family : kFirewallFamilies) {
-    const auto listed = commands_.Run({"nft", "-s", "list", "table", family, "keelson"}, "");
-    if (!listed.ok()) return listed.status();
-    all += *listed;
-  }
-  return all;
-}
-
-absl::Status DataPlane::MendFirewall(const NetworkState& state,
-                                     const std::optional<std::string>& bridge_mac) {
-  FirewallPlan plan = PlanFirewall(state, interfaces_, bridge_mac);
-  const auto listed = firewall_.has_value() ? ListFirewall() : std::string();
-  const bool intact = firewall_.has_value() && listed.ok() && *listed == listed_;
-  if (intact && plan == *firewall_) return absl::OkStatus();
-  const std::string rules = intact ? FirewallChange(*firewall_, plan) : WholeFirewall(plan);
-  if (!intact) flows_checked_.reset();
-  firewall_.reset();
-  const auto done = commands_.Run({"nft", "-f", "-"}, rules);
-  if (!done.ok()) return done.status();
-  auto now = ListFirewall();
-  if (!now.ok()) return now.status();
-  listed_ = *std::move(now);
-  firewall_ = std::move(plan);
-  return absl::OkStatus();
-}
-
 std::vector<std::string> DataPlane::Remove() {
   std::vector<std::string> problems;
-  firewall_.reset();
+  paths_.reset();
   engine_.Remove();
-  Collect(commands_.Run({"nft", "-f", "-"}, FirewallRemoval()).status(), problems);
+  Collect(firewall_.Remove(), problems);
   for (const std::string& device : {interfaces_.vxlan, interfaces_.tunnel}) {
     if (!commands_.Run({"ip", "link", "show", "dev", device}, "").ok()) continue;
     Collect(commands_.Run({"ip", "link", "del", device}, "").status(), problems);

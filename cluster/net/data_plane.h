@@ -7,23 +7,28 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/net/engine_firewall.h"
-#include "cluster/net/firewall.h"
+#include "cluster/net/firewall_keeper.h"
 #include "cluster/net/flows.h"
 #include "cluster/net/interfaces.h"
 
 namespace keelson::net {
 
 class Commands;
-struct NetworkState;
 
 // One thread at a time; every call blocks.
 class DataPlane {
  public:
-  DataPlane(Commands& commands, FlowTable& flows, Interfaces interfaces);
+  DataPlane(Commands& commands, FlowTable& flows, TableEvents& events, Interfaces interfaces);
 
   // Compares what there is with `state` and changes what differs. Goes on after a failure; returns
   // all that failed.
   std::vector<std::string> Reconcile(const NetworkState& state);
+
+  // Reconcile reads what grows with the cluster only when the hosts have changed, and once after
+  // this call: the routes, neighbours and peers of all hosts, and the listing of the firewall.
+  void RequestInspection() { paths_.reset(); }
+  // Another process is about to write the same rules, which must not count as damage.
+  void ExpectSuccessor() { firewall_.RecordListing(); }
 
   // The result of the last Reconcile for the tunnel. Its failure is a problem only if the state
   // encrypts, so that a switch that cannot be prepared leaves the host healthy.
@@ -34,19 +39,18 @@ class DataPlane {
 
  private:
   absl::Status MendOverlay(const NetworkState& state);
-  absl::Status MendFirewall(const NetworkState& state,
-                            const std::optional<std::string>& bridge_mac);
+  void MendPaths(const NetworkState& state, std::string_view links,
+                 std::vector<std::string>& problems);
   absl::Status EnableHairpin(const std::string& batch);
   absl::Status DeleteStaleFlows(const NetworkState& state);
-  absl::StatusOr<std::string> ListFirewall();
 
   Commands& commands_;
   FlowTable& flows_;
   const Interfaces interfaces_;
   EngineFirewall engine_;
   absl::Status tunnel_status_;
-  std::optional<FirewallPlan> firewall_;  // what was made last, if that went well
-  std::string listed_;                    // what nft showed after that
+  FirewallKeeper firewall_;
+  std::optional<NetworkState> paths_;  // a state whose paths the kernel is known to have
   // The targets for which no stale flow is left. Absent if the rules may have been missing since.
   std::optional<ServiceTargets> flows_checked_;
 };

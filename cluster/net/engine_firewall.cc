@@ -90,8 +90,9 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
     if (!status.ok()) problems.emplace_back(ToStd(status.message()));
   };
   has_tunnel_ = state.tunnel.has_value();
-  const std::string tables = commands_.Run({"nft", "list", "tables"}, "").value_or("");
-  const bool has_engine_table = absl::StrContains(tables, absl::StrCat(" ip ", kEngineTable, "\n"));
+  // This listing names every table. `list tables` would first read the elements of all sets.
+  const std::string tables = commands_.Run({"nft", "list", "chains"}, "").value_or("");
+  const bool has_engine_table = absl::StrContains(tables, absl::StrCat(" ip ", kEngineTable, " {"));
   const Lines listed = ListIptables("filter");
   if (has_engine_table) {
     backend_ = Backend::kNftables;
@@ -111,7 +112,7 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
     if (backend_ == Backend::kIptables)
       collect(RestoreIptables("raw", MissingRawRules(state.subnet, device)));
     if (has_engine_table) collect(OpenEngineTable(state.subnet, device));
-    if (absl::StrContains(tables, absl::StrCat(" inet ", kFirewalldTable, "\n")))
+    if (absl::StrContains(tables, absl::StrCat(" inet ", kFirewalldTable, " {")))
       collect(JoinFirewalldZone(device));
   }
   return problems;

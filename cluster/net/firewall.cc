@@ -38,6 +38,14 @@ Addresses HostAddresses(const NetworkState& state) {
   return addresses;
 }
 
+// The rest of the range counts as outside, because another network of the host may lie in it. Rules
+// look a masked address up in this set: nft would read a set of intervals anew for every change.
+Addresses SubnetBases(const NetworkState& state) {
+  Addresses bases = {state.subnet.base};
+  for (const RemoteHost& host : state.hosts) bases.insert(host.subnet.base);
+  return bases;
+}
+
 // Containers of which every network is internal.
 Addresses LockedContainers(const NetworkState& state) {
   Addresses locked, free;
@@ -58,7 +66,7 @@ constexpr char kFrame[] = R"(table bridge keelson {
 	chain arrive {
 		ip daddr vmap @doors
 		ip saddr @hosts accept
-		ip saddr @cluster ip daddr { SUBNET, 224.0.0.0/4, 255.255.255.255 } drop
+		ip saddr & MASK == @cluster ip daddr { SUBNET, 224.0.0.0/4, 255.255.255.255 } drop
 	}
 	chain forward {
 		type filter hook forward priority 0; policy accept;
@@ -73,22 +81,22 @@ table ip keelson {
 	chain prerouting {
 		type filter hook prerouting priority raw; policy accept;
 		udp dport VXLAN_PORT @th,96,24 VXLAN_ID ip saddr != @peers drop
-		ip saddr @cluster iifname != { "lo", "BRIDGE", "DEVICE", "TUNNEL" } drop
+		ip saddr & MASK == @cluster iifname != { "lo", "BRIDGE", "DEVICE", "TUNNEL" } drop
 	}
 	chain input {
 		type filter hook input priority filter; policy accept;
-		ip saddr @locked ip daddr != @cluster drop
+		ip saddr @locked ip daddr & MASK != @cluster drop
 	}
 	chain forward {
 		type filter hook forward priority filter; policy accept;
-		ip saddr @locked ip daddr != @cluster drop
-		ip saddr != @cluster oifname { "DEVICE", "TUNNEL" } ct direction original drop
-		ip saddr @cluster tcp flags syn tcp option maxseg size set rt mtu
-		ip daddr @cluster tcp flags syn tcp option maxseg size set rt mtu
+		ip saddr @locked ip daddr & MASK != @cluster drop
+		ip saddr & MASK != @cluster oifname { "DEVICE", "TUNNEL" } ct direction original drop
+		ip saddr & MASK == @cluster tcp flags syn tcp option maxseg size set rt mtu
+		ip daddr & MASK == @cluster tcp flags syn tcp option maxseg size set rt mtu
 	}
 	chain postrouting {
 		type nat hook postrouting priority srcnat; policy accept;
-		ip saddr SUBNET ip daddr != @cluster oifname != "BRIDGE" masquerade
+		ip saddr SUBNET ip daddr & MASK != @cluster oifname != "BRIDGE" masquerade
 	}
 }
 )";
@@ -115,7 +123,6 @@ class Difference {
 
   // Rules name sets, so sets come first and go last.
   std::string Text() {
-    for (const char* const family : kFirewallFamilies) FillCluster(family);
     for (const auto& [set, addresses] : to_.sets) FillSet(set, addresses);
     for (const auto& [container, rules] : to_.doors) OpenDoor(container, rules);
     for (const auto& [container, rules] : from_.doors) {
@@ -136,17 +143,6 @@ class Difference {
 
   static std::string ChainOf(Ipv4 container) {
     return absl::StrCat("bridge keelson to_", container.Text());
-  }
-
-  void FillCluster(const char* family) {
-    const std::string set = absl::StrCat(family, " keelson cluster");
-    if (from_.cluster.empty()) Line("add set ", set, " { type ipv4_addr; flags interval; }");
-    for (const Subnet& subnet : from_.cluster) {
-      if (!to_.cluster.contains(subnet)) Line("delete element ", set, " { ", subnet.Text(), " }");
-    }
-    for (const Subnet& subnet : to_.cluster) {
-      if (!from_.cluster.contains(subnet)) Line("add element ", set, " { ", subnet.Text(), " }");
-    }
   }
 
   void FillSet(const std::string& set, const Addresses& addresses) {
@@ -192,8 +188,7 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
   plan.sets[kDownServices] = plan.services.down;
   plan.sets["bridge keelson hosts"] = HostAddresses(state);
   plan.sets["ip keelson locked"] = LockedContainers(state);
-  plan.cluster = {state.subnet};
-  for (const RemoteHost& host : state.hosts) plan.cluster.insert(host.subnet);
+  plan.sets["bridge keelson cluster"] = plan.sets["ip keelson cluster"] = SubnetBases(state);
   Addresses& peers = plan.sets["ip keelson peers"];
   for (const RemoteHost& host : state.hosts) {
     if (!state.encrypts() || host.is_switching) peers.insert(host.address);
@@ -210,8 +205,11 @@ FirewallPlan PlanFirewall(const NetworkState& state, const Interfaces& interface
       }
     }
   }
-  for (auto& [local, rules] : plan.doors) rules.emplace_back("ip saddr @cluster drop");
+  const std::string mask = state.subnet.mask().Text();
+  for (auto& [local, rules] : plan.doors)
+    rules.push_back(absl::StrCat("ip saddr & ", mask, " == @cluster drop"));
   plan.frame = absl::StrReplaceAll(kFrame, {{"SUBNET", state.subnet.Text()},
+                                            {"MASK", mask},
                                             {"BRIDGE", interfaces.bridge},
                                             {"DEVICE", interfaces.vxlan},
                                             {"TUNNEL", interfaces.tunnel},

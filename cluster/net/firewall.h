@@ -22,9 +22,6 @@ inline constexpr const char* kFirewallFamilies[] = {"bridge", "ip"};
 struct FirewallPlan {
   // "FAMILY keelson NAME" -> addresses.
   std::map<std::string, std::set<Ipv4>> sets;
-  // The subnets that the cluster uses: the set `cluster` of each table. The rest of the range
-  // counts as outside, because another network of the host may lie in it.
-  std::set<Subnet> cluster;
   // A container of this host -> the rules for what is sent to it.
   std::map<Ipv4, std::vector<std::string>> doors;
   // The chains in which packets begin. They change only with the host's own addresses.

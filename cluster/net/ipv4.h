@@ -34,6 +34,7 @@ struct Subnet {
   bool Overlaps(const Subnet& other) const { return Contains(other) || other.Contains(*this); }
   // The bridge's address, which the engine gives to the first one of a network.
   Ipv4 gateway() const { return {base.bits + 1}; }
+  Ipv4 mask() const { return Around({~uint32_t{0}}, prefix).base; }
 
   friend auto operator<=>(const Subnet&, const Subnet&) = default;
 };

@@ -17,15 +17,23 @@
 namespace keelson::net {
 namespace {
 
+absl::StatusOr<OwnedFd> SubscribeToRules() {
+  return OpenNetlink(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
+}
+
 bool IsDeletion(int type) {
   return type == NFT_MSG_DELTABLE || type == NFT_MSG_DELCHAIN || type == NFT_MSG_DELRULE ||
          type == NFT_MSG_DELSET || type == NFT_MSG_DELSETELEM;
 }
 
 // The table is the first attribute of every message about a table, chain, rule, set or element.
+std::string_view TableOf(const NetlinkMessage& message) {
+  return message.Text(sizeof(nfgenmsg), NFTA_TABLE_NAME);
+}
+
 bool AffectsContainers(const NetlinkMessage& message) {
   const int type = NFNL_MSG_TYPE(message.type);
-  const std::string_view table = message.Text(sizeof(nfgenmsg), NFTA_TABLE_NAME);
+  const std::string_view table = TableOf(message);
   if (table == "keelson") return IsDeletion(type);
   return table == "filter" || table == kEngineTable || table == kFirewalldTable;
 }
@@ -61,7 +69,7 @@ KernelWatch::KernelWatch(asio::io_context& loop, Interfaces interfaces, Events e
 
 absl::Status KernelWatch::Start() {
   auto links = OpenNetlink(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_IPV4_ROUTE);
-  auto rules = OpenNetlink(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
+  auto rules = SubscribeToRules();
   absl::Status status = links.status();
   status.Update(rules.status());
   if (links.ok()) {
@@ -79,21 +87,23 @@ void KernelWatch::ReadLinks() {
   const auto tunnel = static_cast<int32_t>(::if_nametoindex(interfaces_.tunnel.c_str()));
   const auto bridge = static_cast<int32_t>(::if_nametoindex(interfaces_.bridge.c_str()));
   bool disturbed = false;
+  bool paths = false;
   bool containers = false;
   const bool complete = ReadNetlink(links_->fd(), [&](const NetlinkMessage& message) {
     // The removal of an address removes a route, too.
     if (message.type == RTM_DELROUTE) {
       const auto device = message.Number(sizeof(rtmsg), RTA_OIF);
-      disturbed |= device == vxlan || device == tunnel;
+      paths |= device == vxlan || device == tunnel;
     }
     if (message.type != RTM_NEWLINK && message.type != RTM_DELLINK) return;
     const std::string_view name = message.Text(sizeof(ifinfomsg), IFLA_IFNAME);
-    disturbed |=
-        name == interfaces_.vxlan || name == interfaces_.tunnel || name == interfaces_.bridge;
+    paths |= name == interfaces_.vxlan || name == interfaces_.tunnel;
+    disturbed |= name == interfaces_.bridge;
     containers |= message.Number(sizeof(ifinfomsg), IFLA_MASTER) == bridge;
   });
   if (containers || !complete) events_.containers_changed();
-  if (disturbed || !complete) events_.disturbed();
+  if (paths || !complete) events_.paths_disturbed();
+  if (disturbed) events_.disturbed();
 }
 
 void KernelWatch::ReadRules() {
@@ -109,6 +119,27 @@ void KernelWatch::PollLegacyRules() {
   legacy_poll_.SetIn(std::chrono::milliseconds(500));
   const std::string summary = SummarizeLegacyRules();
   if (std::exchange(legacy_summary_, summary) != summary) events_.disturbed();
+}
+
+KernelTableEvents::KernelTableEvents() : socket_(SubscribeToRules()) {
+  // The events of all programs wait here between two calls, which are up to 30 s apart.
+  constexpr int kBytes = 8 << 20;
+  if (socket_.ok())
+    ::setsockopt(socket_->get(), SOL_SOCKET, SO_RCVBUFFORCE, &kBytes, sizeof kBytes);
+}
+
+std::optional<int> KernelTableEvents::TakeTransactionCount() {
+  if (!socket_.ok()) return std::nullopt;
+  int count = 0;
+  bool counted = false;
+  const bool complete = ReadNetlink(socket_->get(), [&](const NetlinkMessage& message) {
+    if (NFNL_MSG_TYPE(message.type) == NFT_MSG_NEWGEN) {  // This message ends each transaction.
+      counted = false;
+    } else if (TableOf(message) == "keelson" && !std::exchange(counted, true)) {
+      ++count;
+    }
+  });
+  return complete ? std::optional(count) : std::nullopt;
 }
 
 }  // namespace keelson::net

@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "cluster/net/events.h"
+#include "cluster/net/firewall_keeper.h"
 #include "cluster/net/interfaces.h"
 
 namespace keelson::net {
@@ -15,8 +16,10 @@ namespace keelson::net {
 class KernelWatch {
  public:
   struct Events {
-    // Something that the data plane depends on may have been changed or removed.
+    // The firewall rules or the bridge may have changed.
     std::function<void()> disturbed = {};
+    // A device or a route that leads to other hosts may have changed.
+    std::function<void()> paths_disturbed = {};
     // A container may have joined or left the bridge.
     std::function<void()> containers_changed = {};
   };
@@ -38,6 +41,17 @@ class KernelWatch {
   std::unique_ptr<WatchedSocket> rules_;
   Alarm legacy_poll_;
   std::string legacy_summary_;
+};
+
+// The kernel queues the events of a transaction before `nft` exits. One thread at a time.
+class KernelTableEvents final : public TableEvents {
+ public:
+  KernelTableEvents();
+
+  std::optional<int> TakeTransactionCount() override;
+
+ private:
+  const absl::StatusOr<OwnedFd> socket_;
 };
 
 }  // namespace keelson::net

@@ -38,6 +38,7 @@ namespace {
 constexpr std::chrono::milliseconds kLookForEnd{200};
 
 using Problems = std::vector<std::string>;
+using Scope = RepairTimer::Scope;
 
 void AllowManyFiles() {
   rlimit limit{};
@@ -56,11 +57,11 @@ class NetworkProcess {
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
         core_(DescribeProcess(options.dns_port)),
-        data_plane_(commands(), conntrack_, options.interfaces),
+        data_plane_(commands(), conntrack_, table_events_, options.interfaces),
         dns_(loop_, stock_, options.dns_port),
         registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
         front_door_(loop_, stock_, options.relay_threads),
-        repair_(loop_, [this] { Repair(); }),
+        repair_(loop_, [this](Scope scope) { Repair(scope); }),
         guard_(loop_, options.guard_file, Logger()),
         look_for_end_(loop_, [this] { LookForEnd(); }),
         namespaces_(commands(), options.interfaces.bridge,
@@ -88,7 +89,7 @@ class NetworkProcess {
   void GiveTo(ControlClient successor);
   void Leave();
   void LookForEnd();
-  void Repair();
+  void Repair(Scope scope);
 
   // On the worker thread.
   void Prepare(const std::string& text, bool is_new);
@@ -99,11 +100,13 @@ class NetworkProcess {
   const NetworkOptions options_;
   SystemCommands system_;
   Conntrack conntrack_;
+  KernelTableEvents table_events_;
   asio::io_context loop_;
   SocketStock stock_;
   OwnedFd predecessor_;  // until its sockets are in use here
   absl::Status ended_;
   ControlCore core_;
+  StateParser parser_;                       // of the worker thread
   DataPlane data_plane_;                     // of the worker thread
   std::shared_ptr<const DnsNames> current_;  // of the worker thread
   Problems told_;                            // of the worker thread
@@ -145,7 +148,8 @@ absl::Status NetworkProcess::Begin() {
   }
   kernel_ = std::make_unique<KernelWatch>(
       loop_, options_.interfaces,
-      KernelWatch::Events{.disturbed = [this] { repair_.RepairSoon(); },
+      KernelWatch::Events{.disturbed = [this] { repair_.RepairSoon(Scope::kThisHost); },
+                          .paths_disturbed = [this] { repair_.RepairSoon(Scope::kEverything); },
                           .containers_changed = [this] { namespaces_.Resync(); }});
   const absl::Status watching = kernel_->Start();
   if (!watching.ok()) Log(std::string(ToStd(watching.message())));
@@ -185,6 +189,7 @@ void NetworkProcess::Act(const ControlSteps& steps) {
   if (steps.give_sockets != 0) {
     worker_.Add([this, successor = steps.give_sockets] {
       saver_.Flush();  // The successor starts from the file.
+      data_plane_.ExpectSuccessor();
       Post([this, successor] { GiveTo(successor); });
     });
   }
@@ -194,7 +199,7 @@ void NetworkProcess::Act(const ControlSteps& steps) {
 
 void NetworkProcess::Prepare(const std::string& text, bool is_new) {
   if (text.empty()) return Post([this] { OnApplied(""); });
-  auto state = ParseNetworkState(text);
+  auto state = parser_.Parse(text);
   if (!state.ok()) {
     const std::string problem(ToStd(state.status().message()));
     Tell({problem});
@@ -247,7 +252,6 @@ void NetworkProcess::OnApplied(const std::string& answer) {
   }
   // Until a state is in use, clients wait in the sockets that were handed over.
   if (in_use_) stock_.Clear();
-  repair_.OnStateApplied();
   Act(core_.OnApplied(answer));
 }
 
@@ -278,12 +282,13 @@ void NetworkProcess::LookForEnd() {
   look_for_end_.SetIn(kLookForEnd);
 }
 
-void NetworkProcess::Repair() {
+void NetworkProcess::Repair(Scope scope) {
   dns_.OpenMissing();
   registry_dns_.OpenMissing();
   namespaces_.Resync();
-  worker_.Add([this] {
+  worker_.Add([this, scope] {
     using Result = RepairTimer::Result;
+    if (scope == Scope::kEverything) data_plane_.RequestInspection();
     const bool repaired = current_ == nullptr || Reconcile().empty();
     Post([this, repaired] {
       repair_.OnFinished(repaired ? Result::kRepaired : Result::kProblemsLeft);

@@ -10,6 +10,7 @@
 #include "cluster/net/conntrack.h"
 #include "cluster/net/data_plane.h"
 #include "cluster/net/hand_over.h"
+#include "cluster/net/kernel_watch.h"
 #include "cluster/net/network.h"
 #include "cluster/net/probe_target.h"
 #include "cluster/net/program_id.h"
@@ -37,7 +38,8 @@ absl::Status RemoveNetwork(const NetworkOptions& options) {
   Conntrack conntrack;
   Commands& commands = options.commands != nullptr ? *options.commands : system;
   RemoveProbeTarget(commands);
-  DataPlane data_plane(commands, conntrack, options.interfaces);
+  KernelTableEvents events;
+  DataPlane data_plane(commands, conntrack, events, options.interfaces);
   const std::vector<std::string> problems = data_plane.Remove();
   ::unlink(options.state_file.c_str());
   ::unlink(options.control_socket.c_str());

@@ -204,6 +204,11 @@ void StateReader::CheckWhole(const NetworkState& state) {
     const JsonValue subnet = JsonValue::Text(state.subnet.Text());
     Refuse("subnet", &subnet, absl::StrCat("a part of the range ", state.range.Text()));
   }
+  for (const RemoteHost& host : state.hosts) {
+    if (host.subnet.prefix == state.subnet.prefix) continue;
+    const JsonValue subnet = JsonValue::Text(host.subnet.Text());
+    Refuse("hosts", &subnet, "subnets of the same size as this host's");
+  }
   for (const std::string& nameserver : state.nameservers) {
     const JsonValue text = JsonValue::Text(nameserver);
     if (!ParseNameserver(nameserver)) Refuse("nameservers", &text, "IP addresses");
@@ -252,6 +257,30 @@ bool IsTunnelKey(std::string_view text) {
 }
 
 const char* TextOf(Protocol protocol) { return protocol == Protocol::kTcp ? "tcp" : "udp"; }
+
+bool HaveSamePaths(const NetworkState& a, const NetworkState& b) {
+  const auto paths = [](const NetworkState& s) {
+    return std::tie(s.host, s.address, s.range, s.subnet, s.mtu, s.vxlan_port, s.tunnel, s.hosts);
+  };
+  return paths(a) == paths(b);
+}
+
+absl::StatusOr<NetworkState> StateParser::Parse(std::string_view json) {
+  constexpr std::string_view kKey = R"("hosts":)";
+  const size_t key = json.find(kKey);
+  const size_t list = key == std::string_view::npos ? json.size() : key + kKey.size();
+  const bool repeats = !hosts_.empty() && json.substr(list).starts_with(hosts_json_);
+  auto state =
+      ParseNetworkState(repeats ? std::string(json).replace(list, hosts_json_.size(), "[]") : json);
+  if (!state.ok()) return state;
+  if (repeats) {
+    state->hosts = hosts_;
+  } else {
+    hosts_ = state->hosts;
+    hosts_json_ = ToJson(hosts_);
+  }
+  return state;
+}
 
 absl::StatusOr<NetworkState> ParseNetworkState(std::string_view json) {
   const auto value = ParseJson(json);

@@ -159,8 +159,22 @@ struct NetworkState {
   friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };
 
+// Whether both states have the same hosts, and reach them in the same way.
+bool HaveSamePaths(const NetworkState& a, const NetworkState& b);
+
 // InvalidArgument names the key, what it holds and what would be right.
 absl::StatusOr<NetworkState> ParseNetworkState(std::string_view json);
+
+// Parses one state after another, and skips the list of hosts while its text stays the same.
+class StateParser {
+ public:
+  absl::StatusOr<NetworkState> Parse(std::string_view json);
+
+ private:
+  std::vector<RemoteHost> hosts_;
+  std::string hosts_json_;
+};
+
 std::string ToJson(const NetworkState& state);
 std::string ToJson(const std::vector<RemoteHost>& hosts);
 // Takes the JSON text `hosts` in place of `state.hosts`.

@@ -12,14 +12,13 @@ namespace keelson::net {
 class RepairTimer {
  public:
   enum class Result { kRepaired, kProblemsLeft };
+  enum class Scope { kThisHost, kEverything };  // The latter includes the paths to all hosts.
 
   // `repair` starts a repair. No further one starts until OnFinished is called.
-  RepairTimer(asio::io_context& loop, std::function<void()> repair);
+  RepairTimer(asio::io_context& loop, std::function<void(Scope)> repair);
 
   // Something has changed the kernel's network.
-  void RepairSoon();
-  // A state was applied, which postpones the periodic repair.
-  void OnStateApplied();
+  void RepairSoon(Scope scope);
   void OnFinished(Result result);
   // No repair starts after this call.
   void Stop();
@@ -27,8 +26,10 @@ class RepairTimer {
  private:
   void Start();
 
-  const std::function<void()> repair_;
+  const std::function<void(Scope)> repair_;
   Alarm alarm_;
+  Alarm period_;
+  Scope scope_ = Scope::kThisHost;  // of the next repair
   bool requested_ = false;
   bool running_ = false;
   bool stopped_ = false;

@@ -26,7 +26,7 @@ table ip keelson {
 		type filter hook forward priority -10; policy accept;
 		iifname "BRIDGE" ip daddr @down_services jump refuse
 		iifname "BRIDGE" ip daddr OVERFLOW drop
-		ct state invalid ip protocol tcp ip saddr @cluster ip daddr SUBNET drop
+		ct state invalid ip protocol tcp ip saddr & MASK == @cluster ip daddr SUBNET drop
 	}
 	chain service_postrouting {
 		type nat hook postrouting priority 90; policy accept;
@@ -87,6 +87,7 @@ ServiceRules PlanServiceRules(const NetworkState& state, const Interfaces& inter
   std::vector<std::string>& local = plan.chains["bridge keelson route_locally"];
   if (bridge_mac) local = {"meta pkttype set host ether daddr set " + *bridge_mac};
   plan.frame = absl::StrReplaceAll(kServiceFrame, {{"SUBNET", state.subnet.Text()},
+                                                   {"MASK", state.subnet.mask().Text()},
                                                    {"OVERFLOW", kOverflowBlock.Text()},
                                                    {"BRIDGE", interfaces.bridge}});
   return plan;

@@ -40,14 +40,14 @@ constexpr char kFdb[] =
     R"([{"mac":"02:4b:0a:d2:02:00","dst":"10.99.0.12","flags":["self"],"state":"permanent"}])";
 
 // Remembers what is run. Lists back what nft was given.
-class FakeKernel final : public Commands, public FlowTable {
+class FakeKernel final : public Commands, public FlowTable, public TableEvents {
  public:
   absl::StatusOr<std::string> Run(const std::vector<std::string>& words,
                                   std::string_view input) override {
     const std::string command = absl::StrJoin(words, " ");
     ran.push_back(command + "\n" + std::string(input));
     if (command == broken) return absl::FailedPreconditionError(command + ": no");
-    if (command == "nft -f -") rules = input;
+    if (command == "nft -f -") Write(input);
     if (command == "nft -s list table ip keelson") return rules;
     if (command == "ip -json -details -batch -") return ip;
     if (command == "bridge -json fdb show dev keelson-vx") return std::string(kFdb);
@@ -60,6 +60,18 @@ class FakeKernel final : public Commands, public FlowTable {
     return absl::OkStatus();
   }
 
+  std::optional<int> TakeTransactionCount() override {
+    const int count = std::exchange(transactions, 0);
+    return loses_events ? std::nullopt : std::optional(count);
+  }
+
+  void Write(std::string_view text) {
+    rules = text;
+    ++transactions;
+  }
+
+  int transactions = 0;
+  bool loses_events = false;
   std::vector<Flow> flows;
   std::vector<std::string> ran;
   std::string broken;
@@ -152,7 +164,7 @@ TEST(FirewallTest, NamesOfNetworksAreSafeForNft) {
 
 TEST(DataPlaneTest, ChangesNothingThatIsRight) {
   FakeKernel kernel;
-  DataPlane plane(kernel, kernel, Interfaces());
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
   EXPECT_THAT(plane.Reconcile(ExampleState()), IsEmpty());
   kernel.ran.clear();
   EXPECT_THAT(plane.Reconcile(ExampleState()), IsEmpty());
@@ -161,12 +173,63 @@ TEST(DataPlaneTest, ChangesNothingThatIsRight) {
   EXPECT_THAT(kernel.ran, Not(Contains(HasSubstr("-I"))));
 }
 
+TEST(DataPlaneTest, AChangeOfAContainerReadsNothingThatGrowsWithTheCluster) {
+  FakeKernel kernel;
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
+  NetworkState state = ExampleState();
+  plane.Reconcile(state);
+  kernel.ran.clear();
+  state.networks["shop_default"].members.push_back({.address = *Ipv4::Parse("10.210.2.99")});
+  EXPECT_THAT(plane.Reconcile(state), IsEmpty());
+  EXPECT_EQ(kernel.rules, "add element bridge keelson net_shop_default { 10.210.2.99 }\n");
+  for (const char* const listing : {"list table ", "fdb show", "-batch"})
+    EXPECT_THAT(kernel.ran, Not(Contains(HasSubstr(listing))));
+}
+
+TEST(DataPlaneTest, AnInspectionRestoresALostRoute) {
+  FakeKernel kernel;
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
+  plane.Reconcile(ExampleState());
+  kernel.ip.clear();
+  plane.RequestInspection();
+  plane.Reconcile(ExampleState());
+  EXPECT_THAT(kernel.ran, Contains(HasSubstr("route replace 10.210.2.0/24")));
+}
+
+TEST(DataPlaneTest, WithoutEventsAListingTellsDamagedRulesFromIntactOnes) {
+  FakeKernel kernel;
+  kernel.loses_events = true;
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
+  plane.Reconcile(ExampleState());
+  kernel.ran.clear();
+  plane.Reconcile(ExampleState());
+  EXPECT_THAT(kernel.ran, Not(Contains(HasSubstr("nft -f"))));
+  kernel.Write("");
+  plane.Reconcile(ExampleState());
+  EXPECT_THAT(kernel.rules, HasSubstr("add table ip keelson"));
+}
+
+TEST(StateParserTest, EveryStateIsParsedAsIfItWereTheFirst) {
+  StateParser parser;
+  NetworkState state = ExampleState();
+  const auto expect_same = [&] { EXPECT_EQ(parser.Parse(ToJson(state)).value(), state); };
+  expect_same();
+  state.local.pop_back();
+  expect_same();
+  state.hosts.push_back({"h9", *Ipv4::Parse("10.99.0.19"), *Subnet::Parse("10.210.9.0/24")});
+  expect_same();
+  state.registry["hosts"].push_back({.target = {state.address, 80}});
+  expect_same();
+  state.hosts.clear();
+  expect_same();
+}
+
 TEST(DataPlaneTest, PutsRulesBackThatSomebodyRemoved) {
   FakeKernel kernel;
-  DataPlane plane(kernel, kernel, Interfaces());
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
   plane.Reconcile(ExampleState());
   const std::string whole = kernel.rules;
-  kernel.rules.clear();
+  kernel.Write("");
   kernel.chain = "-N DOCKER-USER\n-A DOCKER-USER -j RETURN\n";
   kernel.ran.clear();
   plane.Reconcile(ExampleState());
@@ -180,9 +243,9 @@ TEST(DataPlaneTest, DeletesFlowsThatBeganWhileTheRulesWereMissing) {
   NetworkState state = ExampleState();
   state.networks["shop_default"].services.push_back({service, {"web"}});
   FakeKernel kernel;
-  DataPlane plane(kernel, kernel, Interfaces());
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
   plane.Reconcile(state);
-  kernel.rules.clear();
+  kernel.Write("");
   kernel.flows.push_back({.requested = service, .reached = service});
   plane.Reconcile(state);
   EXPECT_THAT(kernel.flows, IsEmpty());
@@ -192,7 +255,7 @@ TEST(DataPlaneTest, AFailureDoesNotKeepTheRestFromBeingMended) {
   FakeKernel kernel;
   kernel.broken = "nft -f -";
   kernel.ip.clear();
-  DataPlane plane(kernel, kernel, Interfaces());
+  DataPlane plane(kernel, kernel, kernel, Interfaces());
   EXPECT_THAT(plane.Reconcile(ExampleState()), ElementsAre("nft -f -: no"));
   EXPECT_THAT(kernel.ran, Contains(HasSubstr("link add keelson-vx")));
 }

@@ -302,6 +302,16 @@ class HostsTest(unittest.TestCase):
         batch("h1", "link del keelson-vx\n")
         wait_until("the other host is reached", lambda: seen_from("web1", "10.210.2.5"), seconds=10)
 
+    def test_an_element_that_another_program_added_goes_with_the_next_state(self):
+        nft = ("nsenter", f"--net=/run/netns/{PREFIX}h3", "nft")
+        changed = state(3, 19)
+        changed["networks"]["shop"]["members"].append({"address": "10.210.2.201"})
+        self.hosts[3].tell(state(3, 18))
+        self.hosts[3].tell(changed)
+        run(*nft, "add element bridge keelson net_shop { 10.210.2.202 }")
+        self.hosts[3].tell(state(3, 20))
+        self.assertNotIn("10.210.2.20", run(*nft, "list set bridge keelson net_shop"))
+
     def test_after_many_changes_the_kernel_has_just_the_last_state(self):
         chance = random.Random(1)
         for revision in range(20, 50):

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -57,10 +58,16 @@ class Execution {
     child_.input() = OwnedFd();
     const int code = AwaitExit();
     if (command_.messages != nullptr) *command_.messages = messages_;
-    return !status_.ok() || code == 0 ? status_ : Diagnose(access_.location, code, messages_);
+    return !status_.ok() || code == 0 ? status_ : Explain(code);
   }
 
  private:
+  absl::Status Explain(int exit_code) const {
+    std::string from_ssh(4096, '\0');
+    from_ssh.resize(std::max<ssize_t>(pread(ssh_log_, from_ssh.data(), from_ssh.size(), 0), 0));
+    return Diagnose(access_.location, exit_code, from_ssh + "\n" + messages_);
+  }
+
   // Returns the path of a file in memory. It names this process, since ssh closes what it inherits.
   std::string Share(const std::string& content) {
     const OwnedFd& file = files_.emplace_back(memfd_create("keelson", MFD_CLOEXEC));
@@ -72,12 +79,16 @@ class Execution {
 
   std::string SshCommand() {
     const Location& server = access_.location;
+    // restic closes ssh's standard error when ssh exits, and so can lose the cause of a failure.
+    const std::string log = Share("");
+    ssh_log_ = files_.back().get();
     return absl::StrCat(
         "ssh -F none -oBatchMode=yes -oIdentitiesOnly=yes -oStrictHostKeyChecking=yes "
         "-oUpdateHostKeys=no -oGlobalKnownHostsFile=none -oConnectTimeout=15 "
         "-oServerAliveInterval=15 -oUserKnownHostsFile=",
         Share(access_.credentials.ssh_known_hosts), " -i ", Share(access_.credentials.ssh_key),
-        " -p ", server.port.value_or(22), " -l ", server.user, " -s ", server.host, " sftp");
+        " -E ", log, " -p ", server.port.value_or(22), " -l ", server.user, " -s ", server.host,
+        " sftp");
   }
 
   std::vector<std::string> Words(const std::string& program) {
@@ -103,7 +114,7 @@ class Execution {
         part.remove_prefix(static_cast<size_t>(sent));
       } else if (errno != EAGAIN && errno != EINTR) {
         const int code = AwaitExit();
-        status_.Update(Diagnose(access_.location, code, messages_));
+        status_.Update(Explain(code));
       }
     }
     return status_;
@@ -178,6 +189,7 @@ class Execution {
   const Command& command_;
   const Control& control_;
   std::vector<OwnedFd> files_;
+  int ssh_log_ = -1;  // one of those
   Child child_;
   absl::Status status_;
   std::string buffer_ = std::string(256 << 10, '\0');

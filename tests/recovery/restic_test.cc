@@ -1,7 +1,9 @@
 // The wrapper against the restic in PATH.
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -9,6 +11,7 @@
 #include <fstream>
 
 #include "base/files.h"
+#include "base/owned_fd.h"
 #include "cluster/restic/repository.h"
 #include "tests/harness/temp_dir.h"
 
@@ -148,6 +151,22 @@ TEST_F(ResticTest, EachMistakeHasItsOwnCode) {
             Code::kUnimplemented);
   EXPECT_EQ(repository_.Backup(At(""), {"repository", "none"}, {}).status().code(),
             Code::kDataLoss);
+}
+
+TEST_F(ResticTest, TheCauseThatSshNamesIsReportedEvenIfResticLosesIt) {
+  std::ofstream(At("mute")) << "#!/bin/sh\nexec restic \"$@\" 2>/dev/null\n";
+  fs::permissions(At("mute"), fs::perms::owner_all);
+  // A bound socket that does not listen refuses connections.
+  const OwnedFd closed(socket(AF_INET, SOCK_STREAM, 0));
+  sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+  socklen_t size = sizeof address;
+  ASSERT_EQ(bind(closed.get(), reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(getsockname(closed.get(), reinterpret_cast<sockaddr*>(&address), &size), 0);
+  const auto location =
+      ParseLocation("sftp://me@127.0.0.1:" + std::to_string(ntohs(address.sin_port)) + "//data");
+  const Repository refusing({*location, "word", {.ssh_key = "key", .ssh_known_hosts = "hosts"}},
+                            {.program = At("mute")});
+  EXPECT_EQ(refusing.Open().code(), Code::kUnavailable);
 }
 
 TEST_F(ResticTest, ATargetThatHangsIsUnavailable) {

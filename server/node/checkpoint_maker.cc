@@ -50,9 +50,17 @@ void CheckpointMaker::StartCheckpoint() {
   }
   std::shared_ptr<storage::CheckpointJob> job = storage::StartCheckpoint(
       parts_.machine->store(), context_.fs, StoreRoot(context_.options), ++checkpoints_);
+  Step(job, std::exchange(checkpoint_wanted_, {}));
+}
+
+// Flushes share the lane, and writes would stop if they had to wait until the whole store is read.
+void CheckpointMaker::Step(const std::shared_ptr<storage::CheckpointJob>& job,
+                           std::vector<CheckpointDone> wanted) {
   RunBeside(
-      *context_.runner, Runner::Lane::kStore, lifetime_, [job] { return job->Run(); },
-      [job, wanted = std::exchange(checkpoint_wanted_, {})](const absl::Status& status) {
+      *context_.runner, Runner::Lane::kStore, lifetime_,
+      [job, bytes = context_.options.flush_after_bytes] { return job->Step(bytes); },
+      [this, job, wanted = std::move(wanted)](const absl::Status& status) {
+        if (status.ok() && job->checkpoint() == nullptr) return Step(job, wanted);
         for (const CheckpointDone& done : wanted) {
           if (status.ok()) {
             done(job->checkpoint());

@@ -37,6 +37,7 @@ class CheckpointMaker {
 
  private:
   void StartCheckpoint();
+  void Step(const std::shared_ptr<storage::CheckpointJob>& job, std::vector<CheckpointDone> wanted);
 
   NodeContext& context_;
   const Parts parts_;

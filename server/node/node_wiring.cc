@@ -177,6 +177,7 @@ void Node::Impl::MakeSnapshotParts() {
     return checkpoints->OfferSnapshot(peer, manifest);
   };
   sending.term = [this] { return core->term(); };
+  sending.store_bytes = [this] { return machine->store().disk_bytes(); };
   sending.finished = [this](raft::NodeId peer, bool ok) { core->SnapshotSent(peer, ok); };
   SnapshotSender::Limits limits;
   limits.chunk_bytes = context.options.snapshot_chunk_bytes;
@@ -224,6 +225,10 @@ void Node::Impl::MakeRepairSender(SnapshotSender::Environment sending,
   };
   sending.finished = [this](raft::NodeId peer, bool ok) {
     if (!ok) context.peers.Send(peer, RepairMessage{RepairMessage::Kind::kRefused});
+  };
+  // The damaged member does not know the size of the state. This message renews its timeout.
+  sending.still_busy = [this](raft::NodeId peer) {
+    context.peers.Send(peer, RepairMessage{RepairMessage::Kind::kAccepted});
   };
   repair_sender = std::make_unique<SnapshotSender>(std::move(sending), limits);
 }

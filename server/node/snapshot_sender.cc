@@ -171,7 +171,8 @@ void SnapshotSender::SendRead(raft::NodeId peer, uint64_t stream,
   if (!env_.send(peer, std::move(message))) return End(peer, false, "not connected");
   transfer->sent += size;
   const auto pause = std::chrono::nanoseconds(size * 1000000000 / limits_.bytes_per_second);
-  transfer->not_before = std::max(transfer->not_before, env_.loop->Now()) + pause;
+  // The time that the read took counts as a part of the pause.
+  transfer->not_before = std::max(transfer->not_before + pause, env_.loop->Now());
   Continue(peer);
 }
 
@@ -184,11 +185,26 @@ void SnapshotSender::EndReign() {
   retry_at_.clear();
 }
 
+// One of the members reads the whole state to make the checkpoint, to resume a transfer, and to
+// verify what it has received. No message shows that progress.
+Duration SnapshotSender::TimeoutOf(const Transfer& transfer) const {
+  constexpr uint64_t kSlowDiskBytesPerSecond = 20 << 20;
+  if (transfer.begun && !transfer.offered) return limits_.no_progress;
+  const uint64_t bytes = std::max(transfer.total, env_.store_bytes());
+  return limits_.no_progress + std::chrono::seconds(bytes / kSlowDiskBytesPerSecond);
+}
+
 void SnapshotSender::Tick() {
   const Instant now = env_.loop->Now();
   std::vector<raft::NodeId> stuck;
   for (const auto& [peer, transfer] : transfers_) {
-    if (now - transfer.last_progress > limits_.no_progress) stuck.push_back(peer);
+    const Duration silence = now - transfer.last_progress, timeout = TimeoutOf(transfer);
+    if (silence > timeout) {
+      stuck.push_back(peer);
+    } else if (env_.still_busy && silence > limits_.no_progress / 2 &&
+               timeout > limits_.no_progress) {
+      env_.still_busy(peer);
+    }
   }
   for (const raft::NodeId peer : stuck) End(peer, false, "no progress");
   if (kept_ != nullptr && now >= kept_until_) DropKept();

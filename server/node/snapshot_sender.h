@@ -49,8 +49,11 @@ class SnapshotSender {
     std::function<absl::StatusOr<raft::Message>(raft::NodeId, const storage::SnapshotManifest&)>
         offer;
     std::function<raft::Term()> term;
+    std::function<uint64_t()> store_bytes;  // on the disk
     // The transfer ended (Core::SnapshotSent).
     std::function<void(raft::NodeId, bool ok)> finished;
+    // Hears at each tick of a transfer that is silent for long because it is large. May be null.
+    std::function<void(raft::NodeId)> still_busy;
   };
 
   struct Limits {
@@ -100,6 +103,7 @@ class SnapshotSender {
   void Continue(raft::NodeId peer);
   void SendRead(raft::NodeId peer, uint64_t stream,
                 const absl::StatusOr<storage::Checkpoint::Chunk>& chunk);
+  Duration TimeoutOf(const Transfer& transfer) const;
   void End(raft::NodeId peer, bool ok, const std::string& why);
   Transfer* Find(raft::NodeId peer, uint64_t stream);
 

@@ -74,7 +74,27 @@ void SpacePolicy::OnFlushed(raft::EntryId applied) {
       applied.index.value() - std::min(applied.index.value(), context_.options.keep_log_entries);
   const uint64_t by_bytes = parts_.wal.LastBeyond(context_.options.keep_log_bytes).value();
   if (parts_.repair.holds_log()) return;
-  DropLog(raft::Index(std::min(std::max(by_count, by_bytes), applied.index.value())));
+  DropLog(KeepForNewcomers(std::min(raft::Index(std::max(by_count, by_bytes)), applied.index)));
+}
+
+// Without the entries that were written during its snapshot, a member would need the next one at
+// once. The log may grow to the size of the store, beyond which another snapshot is cheaper.
+raft::Index SpacePolicy::KeepForNewcomers(raft::Index drop) {
+  const raft::StateView view = parts_.core.View();
+  const std::set<raft::NodeId> before = std::exchange(newcomers_, {});
+  raft::Index needless = drop;
+  for (const raft::PeerStatus& peer : view.peers) {
+    const bool is_new = peer.mode == raft::ProgressMode::kSnapshot || before.contains(peer.id);
+    if (!is_new || peer.match >= drop || !context_.peers.Connected(peer.id, PeerChannel::kSnapshot))
+      continue;
+    newcomers_.insert(peer.id);
+    needless = std::min(needless, peer.match);
+  }
+  const uint64_t margin = 4 * context_.options.keep_log_bytes;
+  if (newcomers_.empty() || !parts_.guard.HasRoomFor(margin + context_.options.disk_reserve_bytes))
+    return drop;
+  const uint64_t limit = margin + parts_.machine->store().disk_bytes();
+  return std::clamp(parts_.wal.LastBeyond(limit), needless, drop);
 }
 
 void SpacePolicy::DropLogIfUnapplied() {

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "raft/core.h"
 #include "server/node/disk_guard.h"
@@ -65,12 +66,14 @@ class SpacePolicy {
   bool DiskHasRoomFor(int64_t cost);
   void PauseCompactionsWithoutRoom();
   void RetryWhatFoundNoRoom();
+  raft::Index KeepForNewcomers(raft::Index drop);
   void DropLog(raft::Index drop);
 
   NodeContext& context_;
   const Parts parts_;
   const std::optional<uint64_t> unwritable_generation_;
   bool commit_has_no_room_ = false;
+  std::set<raft::NodeId> newcomers_;  // They receive a snapshot, or the entries that follow it.
 };
 
 }  // namespace keelson::server

@@ -32,7 +32,6 @@ class Verify : public VerifyJob {
     return absl::OkStatus();
   }
 
- private:
   std::vector<rocksdb::LiveFileMetaData> LiveFiles() const {
     std::vector<rocksdb::LiveFileMetaData> files;
     db_->db().GetLiveFilesMetaData(&files);
@@ -56,6 +55,7 @@ class Verify : public VerifyJob {
     return FromRocks(status, absl::StrCat("the check of ", path));
   }
 
+ private:
   bool IsLive(uint64_t number) const {
     const auto files = LiveFiles();
     return std::any_of(files.begin(), files.end(),
@@ -75,7 +75,7 @@ std::unique_ptr<VerifyJob> MakeVerifyJob(std::shared_ptr<RocksDb> db, uint64_t f
   return std::make_unique<Verify>(std::move(db), from, max_bytes);
 }
 
-absl::Status VerifyStoreFiles(FileSystem* fs, const std::string& dir) {
+absl::StatusOr<TableChecks> OpenTableChecks(FileSystem* fs, const std::string& dir) {
   MvccOptions options;
   options.fs = fs;
   options.dir = dir;
@@ -84,7 +84,11 @@ absl::Status VerifyStoreFiles(FileSystem* fs, const std::string& dir) {
   options.block_cache_bytes = 1 << 20;
   absl::StatusOr<std::shared_ptr<RocksDb>> db = RocksDb::Open(options, /*read_only=*/true);
   if (!db.ok()) return db.status();
-  return Verify(*std::move(db), 0, UINT64_MAX).Run();
+  const auto verify = std::make_shared<Verify>(*std::move(db), 0, UINT64_MAX);
+  TableChecks checks;
+  for (const rocksdb::LiveFileMetaData& file : verify->LiveFiles())
+    checks[file.relative_filename] = [verify, file] { return verify->Check(file); };
+  return checks;
 }
 
 }  // namespace keelson::storage

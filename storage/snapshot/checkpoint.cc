@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "storage/mvcc/verify_files.h"
 #include "storage/snapshot/file_checksum.h"
 #include "storage/snapshot/install.h"
@@ -19,10 +20,11 @@ class CheckpointJobImpl : public CheckpointJob {
       : links_(std::move(links)), fs_(fs), parent_(std::move(parent)), dir_(std::move(dir)) {}
   const char* name() const override { return "checkpoint"; }
 
-  absl::Status Run() override {
-    absl::Status status = fs_->CreateDirectories(parent_);
-    if (status.ok()) status = links_->Run();
-    if (status.ok()) status = Describe();
+  absl::Status Run() override { return Step(UINT64_MAX); }
+
+  absl::Status Step(uint64_t bytes) override {
+    absl::Status status = links_ != nullptr ? Begin() : absl::OkStatus();
+    if (status.ok()) status = DescribeTables(bytes);
     if (!status.ok()) fs_->RemoveAll(dir_).IgnoreError();
     return status;
   }
@@ -30,33 +32,52 @@ class CheckpointJobImpl : public CheckpointJob {
   std::shared_ptr<const Checkpoint> checkpoint() const override { return checkpoint_; }
 
  private:
-  // The identity comes from the files themselves, never from what the store remembers.
-  absl::Status Describe() {
-    absl::StatusOr<StoreSummary> summary = ReadStoreSummary(fs_, dir_);
-    if (!summary.ok()) return summary.status();
-    SnapshotManifest manifest;
-    manifest.id = summary->applied;
-    manifest.revision = summary->revision;
-    manifest.configuration = summary->configuration;
-    absl::StatusOr<std::vector<std::string>> names = fs_->List(dir_);
-    if (!names.ok()) return names.status();
-    for (const std::string& name : *names) {
-      absl::StatusOr<FileSum> sum = SumFile(fs_, JoinPath(dir_, name));
-      if (!sum.ok()) return sum.status();
-      manifest.files.push_back({name, sum->size, sum->crc32c});
+  absl::Status Begin() {
+    KEELSON_TRY(fs_->CreateDirectories(parent_));
+    KEELSON_TRY(std::exchange(links_, nullptr)->Run());
+    // The identity comes from the files themselves, never from what the store remembers.
+    KEELSON_TRY_VALUE(summary, ReadStoreSummary(fs_, dir_));
+    manifest_.id = summary.applied;
+    manifest_.revision = summary.revision;
+    manifest_.configuration = summary.configuration;
+    keys_ = summary.keys;
+    KEELSON_TRY_VALUE(names, fs_->List(dir_));
+    for (const std::string& name : names) {
+      if (!name.ends_with(".sst")) KEELSON_TRY(AddToManifest(name));
     }
-    if (manifest.files.empty()) return absl::DataLossError(absl::StrCat(dir_, " is empty"));
-    // The sums above would certify damaged bytes, too. The blocks are verified after them, so a
-    // bit that flips later no longer matches the manifest.
-    if (absl::Status status = VerifyStoreFiles(fs_, dir_); !status.ok()) return status;
-    checkpoint_ = std::make_shared<Checkpoint>(fs_, dir_, std::move(manifest), summary->keys);
+    if (manifest_.files.empty()) return absl::DataLossError(absl::StrCat(dir_, " is empty"));
+    KEELSON_TRY_VALUE(tables, OpenTableChecks(fs_, dir_));
+    tables_ = std::move(tables);
     return absl::OkStatus();
   }
 
-  const std::unique_ptr<BackgroundJob> links_;
+  // A sum would certify damaged bytes, too. A file is verified after its sum, so a bit that flips
+  // later no longer matches the manifest. The second read finds the file in the page cache.
+  absl::Status DescribeTables(uint64_t bytes) {
+    for (uint64_t read = 0; !tables_.empty(); read += manifest_.files.back().size) {
+      if (read >= bytes) return absl::OkStatus();
+      const auto table = tables_.extract(tables_.begin());
+      KEELSON_TRY(AddToManifest(table.key()));
+      KEELSON_TRY(table.mapped()());
+    }
+    std::ranges::sort(manifest_.files, {}, &SnapshotFile::name);
+    checkpoint_ = std::make_shared<Checkpoint>(fs_, dir_, std::move(manifest_), keys_);
+    return absl::OkStatus();
+  }
+
+  absl::Status AddToManifest(const std::string& name) {
+    KEELSON_TRY_VALUE(sum, SumFile(fs_, JoinPath(dir_, name)));
+    manifest_.files.push_back({name, sum.size, sum.crc32c});
+    return absl::OkStatus();
+  }
+
+  std::unique_ptr<BackgroundJob> links_;  // null after the first step
   FileSystem* const fs_;
   const std::string parent_;
   const std::string dir_;
+  SnapshotManifest manifest_;
+  int64_t keys_ = 0;
+  TableChecks tables_;  // those that are not in the manifest yet
   std::shared_ptr<const Checkpoint> checkpoint_;
 };
 

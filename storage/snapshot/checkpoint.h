@@ -52,7 +52,9 @@ class Checkpoint {
 // Makes a checkpoint of what the store has flushed when Run is called; flush first for a fresh one.
 class CheckpointJob : public BackgroundJob {
  public:
-  // After a successful Run.
+  // Does a part of Run: it reads whole table files until it has read `bytes`.
+  virtual absl::Status Step(uint64_t bytes) = 0;
+  // Null until Run or the last Step has succeeded.
   virtual std::shared_ptr<const Checkpoint> checkpoint() const = 0;
 };
 

@@ -59,6 +59,29 @@ TEST_F(LaggingPeerTest, WhoIsDeadCostsNoCheckpointAndGetsOneWhenItIsBack) {
   EXPECT_EQ(cluster_.node(lagging_).counters().snapshots_installed, 1u);
 }
 
+TEST(NewcomerTest, WritesDuringASlowSnapshotDoNotMakeASecondOneNecessary) {
+  server::NodeOptions options = NodeCluster::SmallOptions();
+  options.snapshot_bytes_per_second = 4 << 10;
+  options.snapshot_chunk_bytes = 1 << 10;
+  NodeCluster cluster(3, options);
+  const size_t leader = cluster.WaitForLeader(), lagging = (leader + 1) % 3;
+  const auto write = [&] {
+    for (int i = 0; i < 60; ++i)
+      ASSERT_TRUE(cluster.Put(leader, absl::StrCat("k", i), std::string(4000, 'v')).ok());
+  };
+  ASSERT_TRUE(cluster.WaitForRest());
+  cluster.member(lagging).Crash();
+  write();
+  ASSERT_TRUE(cluster.member(lagging).Start().ok());
+  ASSERT_TRUE(cluster.RunUntil(
+      [&] { return !cluster.LogLines(lagging, "receiving database snapshot").empty(); }));
+  write();
+  ASSERT_EQ(cluster.node(lagging).counters().snapshots_installed, 0u);
+  cluster.RunFor(seconds(60));
+  ASSERT_TRUE(cluster.WaitForRest());
+  EXPECT_EQ(cluster.node(lagging).counters().snapshots_installed, 1u);
+}
+
 TEST_F(LaggingPeerTest, WhoIsHeardButHearsNothingIsTriedNowAndThen) {
   const raft::NodeId from = cluster_.member(leader_).id();
   const raft::NodeId to = cluster_.member(lagging_).id();

@@ -44,6 +44,8 @@ class SnapshotSenderTest : public ::testing::Test {
     };
     env.offer = [](raft::NodeId, const storage::SnapshotManifest&) { return raft::Message(); };
     env.term = [] { return raft::Term(3); };
+    env.store_bytes = [this] { return store_bytes_; };
+    env.still_busy = [this](raft::NodeId) { busy_at_ = world_.now(); };
     env.finished = [this](raft::NodeId, bool ok) { ended_.push_back(ok); };
     sender_ = std::make_unique<SnapshotSender>(std::move(env), limits_);
   }
@@ -101,6 +103,8 @@ class SnapshotSenderTest : public ::testing::Test {
   std::vector<bool> ended_;
   bool connected_ = true;
   int checkpoints_ = 0;
+  Instant busy_at_;
+  uint64_t store_bytes_ = 0;
 };
 
 TEST_F(SnapshotSenderTest, AWholeStateGoesInAWindowThenTheOffer) {
@@ -179,6 +183,20 @@ TEST_F(SnapshotSenderTest, NothingGoesOnOverTheEndOfAReign) {
   EXPECT_EQ(checkpoints_, 1);
   sender_->OnAck(kPeer, {stream_before, 0, State::kInstalled, ""});
   EXPECT_THAT(ended_, IsEmpty());
+}
+
+TEST_F(SnapshotSenderTest, APeerHasTheTimeToVerifyALargeState) {
+  store_bytes_ = uint64_t{2} << 30;
+  sender_->Send(kPeer, raft::Index(1));
+  while (!Offered()) {
+    Ack(BytesSent());
+    RunFor(milliseconds(100));
+  }
+  RunFor(seconds(100));
+  EXPECT_EQ(busy_at_, world_.now());
+  EXPECT_THAT(ended_, IsEmpty());
+  RunFor(seconds(20));
+  EXPECT_THAT(ended_, ElementsAre(false));
 }
 
 TEST_F(SnapshotSenderTest, WhoStaysSilentIsGivenUp) {

@@ -1,10 +1,13 @@
 #include "server/kvd/client_port.h"
 
+#include <sched.h>
+
 #include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
 
+#include "server/kvd/process_stats.h"
 #include "server/log/rate_limit.h"
 
 namespace keelson::server {
@@ -17,6 +20,16 @@ std::chrono::milliseconds Millis(KvdFlags::Time time) {
 }
 
 }  // namespace
+
+size_t ClientThreadsOf(const KvdFlags& flags) {
+  // Fewer cores are busy with the loop, the log and RocksDB. More threads would wait for the loop.
+  constexpr int kLeastCores = 8, kMostThreads = 4;
+  if (flags.client_threads >= 0) return flags.client_threads;
+  cpu_set_t allowed;
+  if (HasCpuQuota() || ::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return 0;
+  const int cores = CPU_COUNT(&allowed);
+  return cores < kLeastCores ? 0 : std::min(cores / 4, kMostThreads);
+}
 
 FrontEndOptions ClientPortOptions(const KvdFlags& flags, const Logger& logger) {
   FrontEndOptions options;

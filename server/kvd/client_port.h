@@ -11,6 +11,9 @@
 
 namespace keelson::server {
 
+// The value of --client-threads, or its default on this machine.
+size_t ClientThreadsOf(const KvdFlags& flags);
+
 // `logger` outlives the front end.
 FrontEndOptions ClientPortOptions(const KvdFlags& flags, const Logger& logger);
 

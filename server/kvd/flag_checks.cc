@@ -57,6 +57,10 @@ void CheckLimits(const KvdFlags& flags, Problems* problems) {
         std::pair("max-learners", flags.max_learners)}) {
     if (value <= 0) problems->Add(BadValue(name, absl::StrCat(value), "a number above 0"));
   }
+  if (flags.client_threads < -1 || flags.client_threads > 64) {
+    problems->Add(BadValue("client-threads", absl::StrCat(flags.client_threads),
+                           "a number from 0 to 64, or -1"));
+  }
   // Lengths of messages are numbers of 31 bits to protobuf.
   constexpr int64_t kLargestRequest = 512 << 20;
   if (flags.max_request_bytes > kLargestRequest) {

@@ -29,6 +29,8 @@ constexpr Flag kMember[] = {
      "entries of the log kept for members that lag", true},
     {"busy-poll", &KvdFlags::busy_poll,
      "under load, poll an idle core for 0.2 ms before sleeping; never under a CPU quota"},
+    {"client-threads", &KvdFlags::client_threads,
+     "threads for clients' TLS, parsing and long reads (-1 = by the number of cores)"},
     {"io-uring", &KvdFlags::io_uring,
      "start small log writes without a thread, if kernel and disk are fit for it"},
     {"config-file", &KvdFlags::config_file,

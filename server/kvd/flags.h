@@ -21,6 +21,7 @@ struct KvdFlags {
   std::string name = "default";
   std::string data_dir;  // "" = NAME.etcd
   bool busy_poll = true;
+  int64_t client_threads = -1;  // -1: by the number of cores
   bool io_uring = true;
   std::string wal_dir;  // "" = in the data directory
   std::string listen_client_urls = "http://localhost:2379";

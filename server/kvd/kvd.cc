@@ -74,7 +74,7 @@ class Kvd::Impl {
             LevelOf(flags.log_level), [this](std::string_view line) { WriteLog(line); }, LogTimeNow,
             flags.log_format == "console" ? LogFormat::kConsole : LogFormat::kJson),
         loop_(LoopOptions()),
-        runner_(loop_),
+        runner_(loop_, ClientThreadsOf(flags)),
         random_(MakeSystemRandom()),
         signals_(loop_.context()) {}
 
@@ -206,6 +206,7 @@ class Kvd::Impl {
   absl::Status MakeFrontEnd() {
     Methods& methods = services_->methods();
     FrontEndOptions options = ClientPortOptions(flags_, logger_);
+    options.client_threads = ClientThreadsOf(flags_);
     // It costs two looks at the clock a call, some percent of the fastest reads.
     options.call_times = &call_times_;
     on_trouble_ = options.on_trouble;

@@ -22,8 +22,9 @@ class ThreadRunner final : public Runner {
     uint64_t busy_nanos = 0;         // sum of the work itself
   };
 
-  // `loop` outlives the runner; `done` callbacks are posted to it.
-  explicit ThreadRunner(Loop& loop);
+  // `loop` outlives the runner; `done` callbacks are posted to it. With several `read_threads`,
+  // jobs of the read lane overlap, but their `done`s keep the order.
+  explicit ThreadRunner(Loop& loop, size_t read_threads = 1);
   ~ThreadRunner() override;  // stops
 
   // Starts the threads. REQUIRES: not running.

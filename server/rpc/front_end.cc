@@ -1,13 +1,15 @@
 #include "server/rpc/front_end.h"
 
+#include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <optional>
 #include <utility>
 
+#include "server/rpc/acceptor.h"
+#include "server/rpc/client_thread.h"
 #include "server/rpc/connection.h"
-#include "server/rpc/listening_socket.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/socket_transport.h"
 #include "server/rpc/tls_port.h"
@@ -16,9 +18,6 @@ namespace keelson::server {
 namespace {
 
 using StreamSocket = asio::generic::stream_protocol::socket;
-
-// After accept() failed for want of descriptors or memory.
-constexpr std::chrono::milliseconds kAcceptPause{100};
 
 std::string PeerOf(const StreamSocket& socket) {
   asio::error_code error;
@@ -33,11 +32,16 @@ class FrontEnd::Impl final : public ConnectionHost,
  public:
   Impl(asio::io_context& loop, FrontEndOptions options, const MethodTable& methods,
        HttpEndpoints& endpoints)
-      : loop_(loop), context_(std::move(options), methods, endpoints), timer_(loop) {}
+      : loop_(loop), context_(std::move(options), methods, endpoints), timer_(loop) {
+    while (threads_.size() < context_.options.client_threads)
+      threads_.push_back(
+          std::make_unique<ClientThread>(loop, context_.options, methods, endpoints));
+  }
 
   absl::Status Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls,
                       SessionFactory sessions);
   std::vector<std::string> addresses() const;
+  void Adopt(OwnedFd socket, int family, TlsPort* tls);
   void CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended);
   void FlushDirty();
   void Shutdown(std::chrono::milliseconds grace, std::function<void()> done);
@@ -48,11 +52,11 @@ class FrontEnd::Impl final : public ConnectionHost,
   void OnClosed(Connection& connection) override;
 
  private:
-  class Acceptor;
   class Grace;
 
   std::string_view ReasonToRefuse(StreamSocket& socket) const;
   void Adopt(StreamSocket socket, TlsPort* tls, const SessionFactory& sessions);
+  void PassToThread(StreamSocket socket, const TlsPort* tls);
   void PostTurnEnd();
   void EndTurn();
   void ArmTimer();
@@ -67,47 +71,10 @@ class FrontEnd::Impl final : public ConnectionHost,
   std::vector<std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> dirty_;
   std::vector<std::shared_ptr<Connection>> closed_;  // destroyed at the end of the turn
+  std::vector<std::unique_ptr<ClientThread>> threads_;
   std::unique_ptr<Grace> grace_;
   std::function<void()> done_;
   bool turn_end_posted_ = false;
-};
-
-// One listening socket.
-class FrontEnd::Impl::Acceptor final : public std::enable_shared_from_this<Acceptor>,
-                                       private DeadlineQueue::Entry {
- public:
-  Acceptor(Impl& impl, ListeningSocket socket, std::shared_ptr<TlsPort> tls,
-           SessionFactory sessions)
-      : impl_(impl),
-        socket_(std::move(socket)),
-        tls_(std::move(tls)),
-        sessions_(std::move(sessions)) {}
-  ~Acceptor() override { impl_.context_.deadlines.Clear(*this); }
-
-  void Accept() {
-    socket_.acceptor().async_accept(
-        [weak = weak_from_this()](const asio::error_code& error, StreamSocket socket) {
-          const auto self = weak.lock();
-          if (!self || error == asio::error::operation_aborted) return;
-          if (error) return self->Pause();
-          self->impl_.Adopt(std::move(socket), self->tls_.get(), self->sessions_);
-          self->Accept();
-        });
-  }
-
-  std::string address() const { return socket_.address(); }
-
- private:
-  void Pause() {
-    impl_.context_.deadlines.Set(*this, impl_.context_.Now() + kAcceptPause);
-    impl_.PostTurnEnd();
-  }
-  void OnDeadline() override { Accept(); }
-
-  Impl& impl_;
-  ListeningSocket socket_;
-  const std::shared_ptr<TlsPort> tls_;  // null: its clients speak without
-  const SessionFactory sessions_;
 };
 
 // The end of a shutdown's patience.
@@ -133,8 +100,10 @@ absl::Status FrontEnd::Impl::Listen(std::string_view endpoint, std::shared_ptr<T
                                     SessionFactory sessions) {
   auto socket = ListeningSocket::Open(loop_, endpoint);
   if (!socket.ok()) return socket.status();
-  acceptors_.push_back(
-      std::make_shared<Acceptor>(*this, *std::move(socket), std::move(tls), std::move(sessions)));
+  auto adopt = [this, tls = std::move(tls), sessions = std::move(sessions)](StreamSocket accepted) {
+    Adopt(std::move(accepted), tls.get(), sessions);
+  };
+  acceptors_.push_back(std::make_shared<Acceptor>(*std::move(socket), std::move(adopt)));
   acceptors_.back()->Accept();
   return absl::OkStatus();
 }
@@ -148,7 +117,7 @@ std::vector<std::string> FrontEnd::Impl::addresses() const {
 // Why a connection that was just accepted must be closed, or "".
 std::string_view FrontEnd::Impl::ReasonToRefuse(StreamSocket& socket) const {
   const FrontEndOptions& options = context_.options;
-  if (connections_.size() >= options.max_connections) return "too many connections are open";
+  if (stats().connections_open >= options.max_connections) return "too many connections are open";
   if (TakesReservedFile(socket.native_handle(), options.sockets_of)) {
     return "too many files are open; raise the limit (ulimit -n, LimitNOFILE)";
   }
@@ -161,6 +130,7 @@ void FrontEnd::Impl::Adopt(StreamSocket socket, TlsPort* tls, const SessionFacto
     if (context_.options.on_trouble) context_.options.on_trouble(PeerOf(socket), reason);
     return;
   }
+  if (!threads_.empty() && !sessions) return PassToThread(std::move(socket), tls);
   ++context_.stats.connections_accepted;
   std::shared_ptr<Transport> transport = std::make_shared<SocketTransport>(std::move(socket));
   if (tls != nullptr) transport = tls->Wrap(std::move(transport));
@@ -169,6 +139,28 @@ void FrontEnd::Impl::Adopt(StreamSocket socket, TlsPort* tls, const SessionFacto
   connections_.push_back(connection);
   connection->Start();
   PostTurnEnd();
+}
+
+void FrontEnd::Impl::PassToThread(StreamSocket socket, const TlsPort* tls) {
+  const auto thread = std::min_element(threads_.begin(), threads_.end(), [](auto& a, auto& b) {
+    return a->stats().connections_open < b->stats().connections_open;
+  });
+  asio::error_code error;
+  const int family = socket.local_endpoint(error).protocol().family();
+  (*thread)->Adopt(OwnedFd(socket.release(error)), family, tls);
+}
+
+void FrontEnd::Impl::Adopt(OwnedFd socket, int family, TlsPort* tls) {
+  PostTurnEnd();
+  StreamSocket own(loop_);
+  asio::error_code error;
+  own.assign({family, 0}, socket.get(), error);
+  if (error) {
+    ++context_.stats.connections_refused;
+    return;
+  }
+  (void)socket.Release();
+  Adopt(std::move(own), tls, nullptr);
 }
 
 void FrontEnd::Impl::MarkDirty(Connection& connection) {
@@ -200,12 +192,14 @@ void FrontEnd::Impl::EndTurn() {
   FlushDirty();
   closed_.clear();
   ArmTimer();
+  if (context_.options.on_turn_end) context_.options.on_turn_end(stats());
   CheckDone();
 }
 
 void FrontEnd::Impl::FlushDirty() {
   // What becomes dirty meanwhile has its turn later, so that nobody is starved.
   for (const auto& connection : std::exchange(dirty_, {})) connection->Flush();
+  for (const auto& thread : threads_) thread->Flush();
 }
 
 void FrontEnd::Impl::ArmTimer() {
@@ -229,6 +223,7 @@ void FrontEnd::Impl::Shutdown(std::chrono::milliseconds grace, std::function<voi
     grace_ = std::make_unique<Grace>(*this);
     for (const auto& connection : std::vector(connections_)) connection->Drain();
   }
+  for (const auto& thread : threads_) thread->Shutdown(grace, [this] { PostTurnEnd(); });
   grace_->Shorten(context_.Now() + grace);
   PostTurnEnd();
 }
@@ -238,6 +233,7 @@ void FrontEnd::Impl::CloseConnections() {
 }
 
 void FrontEnd::Impl::CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended) {
+  for (const auto& thread : threads_) thread->CloseWhere(is_ended);
   for (const auto& connection : std::vector(connections_)) {
     const auto certificate = connection->certificate();
     if (certificate != nullptr && is_ended(*certificate)) connection->Close();
@@ -245,12 +241,13 @@ void FrontEnd::Impl::CloseWhere(const std::function<bool(const CallerCertificate
 }
 
 void FrontEnd::Impl::CheckDone() {
-  if (!grace_ || !connections_.empty()) return;
+  if (!grace_ || stats().connections_open > 0) return;
   if (const auto done = std::exchange(done_, nullptr)) done();
 }
 
 void FrontEnd::Impl::Close() {
   acceptors_.clear();
+  std::exchange(threads_, {}).clear();
   CloseConnections();
   dirty_.clear();
   closed_.clear();
@@ -261,6 +258,7 @@ void FrontEnd::Impl::Close() {
 FrontEndStats FrontEnd::Impl::stats() const {
   FrontEndStats stats = context_.stats;
   stats.connections_open = connections_.size();
+  for (const auto& thread : threads_) stats.Add(thread->stats());
   return stats;
 }
 
@@ -273,6 +271,10 @@ FrontEnd::~FrontEnd() { impl_->Close(); }
 absl::Status FrontEnd::Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls,
                               SessionFactory sessions) {
   return impl_->Listen(endpoint, std::move(tls), std::move(sessions));
+}
+
+void FrontEnd::Adopt(OwnedFd socket, int family, TlsPort* tls) {
+  impl_->Adopt(std::move(socket), family, tls);
 }
 
 void FrontEnd::CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended) {

@@ -1,5 +1,4 @@
-// The client port: gRPC over HTTP/2 and HTTP/1.1 on the same sockets, one thread, with or without
-// TLS.
+// The client port: gRPC over HTTP/2 and HTTP/1.1 on the same sockets, with or without TLS.
 //
 // Thread rule: constructed, used and destroyed on the one thread that runs `loop`; handlers and
 // endpoints are called there. Nothing here blocks.
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/owned_fd.h"
 #include "server/call/call.h"
 #include "server/call/http.h"
 #include "server/call/session.h"
@@ -47,7 +47,10 @@ class FrontEnd {
   absl::Status Listen(std::string_view endpoint, std::shared_ptr<TlsPort> tls = nullptr,
                       SessionFactory sessions = nullptr);
 
-  // Ends the connections whose certificate `is_ended`.
+  // Serves a connection that another front end has accepted. `family` is that of socket(2).
+  void Adopt(OwnedFd socket, int family, TlsPort* tls);
+
+  // Ends the connections whose certificate `is_ended`. Waits one turn for each client thread.
   void CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended);
 
   // What is listened on, as "ip:port" with the real port or "unix:PATH", in the order of Listen.

@@ -12,6 +12,7 @@
 namespace keelson::server {
 
 class CallTimes;
+struct FrontEndStats;
 
 struct FrontEndOptions {
   // The front end's clock; CallContext::deadline is on it. Must never go back.
@@ -27,6 +28,13 @@ struct FrontEndOptions {
 
   // Reports for the log why a connection was refused, ended or slowed down. May be null.
   std::function<void(std::string_view peer, std::string_view reason)> on_trouble = nullptr;
+
+  // Hears the counters after each turn. May be null.
+  std::function<void(const FrontEndStats&)> on_turn_end = nullptr;
+
+  // Threads that serve the connections of gRPC and HTTP in place of the loop. They read the clocks
+  // above and the table of methods. Handlers and `on_trouble` still run on the loop.
+  size_t client_threads = 0;
 
   // Connections open at once; one more is accepted and closed, as is one that takes a file which
   // the log or the store may need.
@@ -97,6 +105,19 @@ struct FrontEndStats {
   uint64_t http_requests = 0;       // requests handed to HttpEndpoints
   uint64_t message_bytes_received = 0;
   uint64_t message_bytes_sent = 0;
+
+  void Add(const FrontEndStats& other) {
+    connections_accepted += other.connections_accepted;
+    connections_refused += other.connections_refused;
+    connections_open += other.connections_open;
+    connections_struck += other.connections_struck;
+    reads_held_back += other.reads_held_back;
+    calls_started += other.calls_started;
+    calls_open += other.calls_open;
+    http_requests += other.http_requests;
+    message_bytes_received += other.message_bytes_received;
+    message_bytes_sent += other.message_bytes_sent;
+  }
 };
 
 }  // namespace keelson::server

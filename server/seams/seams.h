@@ -56,7 +56,8 @@ using Random = std::function<uint64_t()>;
 // Runs what would block the loop: WAL syncs, flushes, checkpoints, long reads.
 class Runner {
  public:
-  // Jobs of one lane run one after the other, in order; lanes run side by side.
+  // Jobs of one lane run one after the other, in order; lanes run side by side. The work of
+  // kRead may overlap, but its `done`s keep the order.
   enum class Lane {
     kWal,       // log writes and syncs
     kStore,     // flush, compaction, checkpoint, snapshot files, segment pool

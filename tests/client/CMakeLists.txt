@@ -82,6 +82,8 @@ if(KEELSON_WITH_GRPC)
     SRCS stale_reads_wire_test.cc DEPS keelson_client keelson_harness)
   keelson_wire_test(watch_storm_wire_test
     SRCS watch_copy.cc watch_storm_wire_test.cc DEPS keelson_client keelson_harness TIMEOUT 300)
+  # A machine with few cores starts no client threads by itself.
+  set_property(TEST access_wire_test watch_storm_wire_test APPEND PROPERTY ENVIRONMENT ETCD_CLIENT_THREADS=2)
   foreach(name access_wire_test client_wire_test kvctl_access_wire_test kvctl_wire_test
                stale_reads_wire_test)
     add_test(NAME ${name}_etcd COMMAND ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name})
@@ -98,5 +100,6 @@ if(KEELSON_SANITIZED)
     set_tests_properties(${name} PROPERTIES LABELS process TIMEOUT 240
       ENVIRONMENT "KEELSON_TEST_SERVER=$<TARGET_FILE:kvd>;TSAN_OPTIONS=${KEELSON_TSAN_OPTIONS}")
   endforeach()
+  set_property(TEST kvctl_wire_test APPEND PROPERTY ENVIRONMENT ETCD_CLIENT_THREADS=2)
 endif()
 add_subdirectory(recipes)

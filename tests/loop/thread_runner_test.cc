@@ -19,6 +19,22 @@ namespace {
 
 using Lane = Runner::Lane;
 
+TEST(ThreadRunner, ReadsOverlapOnSeveralThreadsAndTheLoopHearsOfThemInOrder) {
+  AsioLoop loop;
+  ThreadRunner runner(loop, /*read_threads=*/2);
+  runner.Start();
+  std::latch last_has_run(1);
+  std::string done;
+  runner.Run(
+      Lane::kRead, [&] { last_has_run.wait(); }, [&] { done += 'a'; });
+  runner.Run(
+      Lane::kRead, [] {}, [&] { done += 'b'; });
+  runner.Run(
+      Lane::kRead, [&] { last_has_run.count_down(); }, [&] { done += 'c'; });
+  while (done.size() < 3) RunTurn(loop);
+  EXPECT_EQ(done, "abc");
+}
+
 TEST(ThreadRunner, RunsTheJobsOfALaneInOrderAndTheirDonesOnTheLoop) {
   constexpr int kJobs = 1000;
   AsioLoop loop;

@@ -12,7 +12,7 @@ keelson_test(rpc_session_test
   DEPS rpc_test_support)
 
 keelson_test(rpc_front_end_test
-  SRCS front_end_test.cc listening_socket_test.cc tls_port_test.cc
+  SRCS client_threads_test.cc front_end_test.cc listening_socket_test.cc tls_port_test.cc
   DEPS rpc_test_support keelson_rpc keelson_harness keelson_tls_testing
   LABELS fast thread)
 
@@ -21,6 +21,18 @@ if(KEELSON_WITH_GRPC)
     SRCS grpc_client_test.cc
     DEPS rpc_test_support keelson_rpc keelson_proto_grpc)
 endif()
+
+# The same suites with client threads. The scenarios that are left out read counters or reports at
+# once, which arrive a turn later from a thread.
+foreach(name rpc_front_end_test rpc_grpc_client_test)
+  if(TEST ${name})
+    get_test_property(${name} LABELS labels)
+    add_test(NAME ${name}_threads COMMAND ${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/${name}
+      --gtest_filter=-*OneLessLetsTheNextIn:*PingsTooOften*:*IsToldSo:*WhoIsRefusedIsTold)
+    set_tests_properties(${name}_threads PROPERTIES LABELS "${labels}" TIMEOUT 120
+      ENVIRONMENT "WITH_CLIENT_THREADS=1;TSAN_OPTIONS=${KEELSON_TSAN_OPTIONS}")
+  endif()
+endforeach()
 
 keelson_fuzz(fuzz_http1 SRCS fuzz_http1.cc DEPS keelson_rpc_wire)
 keelson_fuzz(fuzz_http2 SRCS fuzz_http2.cc DEPS rpc_test_support)

@@ -21,6 +21,8 @@ class ThreadedLoop {
 
   // REQUIRES: not running.
   void Start();
+  // Runs `task` on the loop, and blocks until it has ended. REQUIRES: running.
+  void RunAndWait(const std::function<void()>& task);
   // Ends the loop after its turn, and the thread; blocks. Does nothing if it does not run.
   void Stop();
 

@@ -8,6 +8,6 @@ keelson_library(keelson_rpc_wire
   DEPS keelson_base absl::flat_hash_map absl::inlined_vector absl::status absl::statusor absl::strings absl::time PkgConfig::NGHTTP2)
 
 keelson_library(keelson_rpc
-  SRCS client_thread.cc front_end.cc listening_socket.cc mailbox.cc relayed_call.cc relayed_reply.cc
+  SRCS client_thread.cc front_end.cc listening_socket.cc relayed_call.cc relayed_reply.cc
        socket_transport.cc tls_port.cc
   DEPS keelson_rpc_wire keelson_server_loop keelson_tls keelson_asio)

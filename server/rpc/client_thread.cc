@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 
-#include <future>
 #include <utility>
 
 #include "server/rpc/tls_port.h"
@@ -39,10 +38,7 @@ FrontEndOptions ClientThread::OwnOptions() {
   options.client_threads = 0;
   options.call_times = nullptr;
   options.on_trouble = OnMain(options.on_trouble);
-  options.on_turn_end = [this](const FrontEndStats& stats) {
-    const std::lock_guard lock(mutex_);
-    stats_ = stats;
-  };
+  options.on_turn_end = [this](const FrontEndStats& stats) { stats_.Set(stats); };
   return options;
 }
 
@@ -84,18 +80,14 @@ void ClientThread::Adopt(OwnedFd socket, int family, const TlsPort* tls) {
 }
 
 void ClientThread::CloseWhere(const std::function<bool(const CallerCertificate&)>& is_ended) {
-  const auto closed = std::make_shared<std::promise<void>>();
-  const std::future<void> done = closed->get_future();
   // The responses so far leave first: one of them may confirm the revocation.
   Flush();
   relay_.to_main->SetLimited(false);
-  thread_.loop().Post([this, &is_ended, closed] {
+  thread_.RunAndWait([this, &is_ended] {
     relay_.to_thread->Receive();
     front_end_->FlushDirty();
     front_end_->CloseWhere(is_ended);
-    closed->set_value();
   });
-  done.wait();
   relay_.to_main->SetLimited(true);
 }
 
@@ -106,8 +98,7 @@ void ClientThread::Shutdown(std::chrono::milliseconds grace, const std::function
 }
 
 FrontEndStats ClientThread::stats() const {
-  const std::lock_guard lock(mutex_);
-  FrontEndStats stats = stats_;
+  FrontEndStats stats = stats_.Get();
   stats.connections_open += adopted_ - stats.connections_accepted - stats.connections_refused;
   return stats;
 }

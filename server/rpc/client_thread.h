@@ -4,9 +4,9 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 
 #include "base/owned_fd.h"
+#include "server/loop/latest.h"
 #include "server/loop/threaded_loop.h"
 #include "server/rpc/front_end.h"
 #include "server/rpc/relay.h"
@@ -44,8 +44,7 @@ class ClientThread {
   RelayedEndpoints endpoints_;
   std::map<const TlsPort*, std::shared_ptr<TlsPort>> ports_;
   uint64_t adopted_ = 0;
-  mutable std::mutex mutex_;
-  FrontEndStats stats_;                  // The mutex guards it.
+  Latest<FrontEndStats> stats_;
   std::unique_ptr<FrontEnd> front_end_;  // It belongs to the thread while that runs.
 };
 

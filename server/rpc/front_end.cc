@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "server/rpc/acceptor.h"
 #include "server/rpc/client_thread.h"
 #include "server/rpc/connection.h"
+#include "server/rpc/port_acceptor.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/socket_transport.h"
 #include "server/rpc/tls_port.h"
@@ -67,7 +67,7 @@ class FrontEnd::Impl final : public ConnectionHost,
   SessionContext context_;
   asio::steady_timer timer_;
   std::optional<DeadlineQueue::Time> armed_;  // what the timer waits for
-  std::vector<std::shared_ptr<Acceptor>> acceptors_;
+  std::vector<std::shared_ptr<PortAcceptor>> acceptors_;
   std::vector<std::shared_ptr<Connection>> connections_;
   std::vector<std::shared_ptr<Connection>> dirty_;
   std::vector<std::shared_ptr<Connection>> closed_;  // destroyed at the end of the turn
@@ -103,7 +103,7 @@ absl::Status FrontEnd::Impl::Listen(std::string_view endpoint, std::shared_ptr<T
   auto adopt = [this, tls = std::move(tls), sessions = std::move(sessions)](StreamSocket accepted) {
     Adopt(std::move(accepted), tls.get(), sessions);
   };
-  acceptors_.push_back(std::make_shared<Acceptor>(*std::move(socket), std::move(adopt)));
+  acceptors_.push_back(std::make_shared<PortAcceptor>(*std::move(socket), std::move(adopt)));
   acceptors_.back()->Accept();
   return absl::OkStatus();
 }

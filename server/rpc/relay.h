@@ -8,7 +8,7 @@
 #include "absl/container/node_hash_map.h"
 #include "server/call/call.h"
 #include "server/call/http.h"
-#include "server/rpc/mailbox.h"
+#include "server/loop/mailbox.h"
 #include "server/rpc/options.h"
 
 namespace keelson::server {

@@ -19,7 +19,7 @@ namespace keelson::server {
 class LoopThread {
  public:
   explicit LoopThread(FrontEndOptions options = {}) {
-    if (std::getenv("WITH_CLIENT_THREADS") != nullptr) options.client_threads = 2;
+    if (secure_getenv("WITH_CLIENT_THREADS") != nullptr) options.client_threads = 2;
     front_end = std::make_unique<FrontEnd>(loop, std::move(options), methods, endpoints);
     const absl::Status status = front_end->Listen("127.0.0.1:0");
     KEELSON_CHECK(status.ok(), "the loopback has a free port");

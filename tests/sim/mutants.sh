@@ -54,8 +54,8 @@ try() {
     # One job runs the seeds in order and ends at the first that fails, naming it.
     KEELSON_MUTANT=$mutant "$sim" --first $((seed + 1)) --seeds $((seeds - seed)) --jobs 1 \
       >"$log" 2>&1 || code=$?
-    rule=$(grep -m1 -E '^(violation at |[^ ]+:[0-9]+: check failed: )' "$log" |
-      grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')
+    rule=$(grep -a -m1 -E '^(violation at |[^ ]+:[0-9]+: check failed: )' "$log" |
+      tr -cd '[:print:]\n' | grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')
     if [ "$code" -ne 1 ] || [ -z "$rule" ]; then
       seed=- rule="NOT CAUGHT (exit code $code: $(tail -1 "$log"))"
       break

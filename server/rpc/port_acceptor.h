@@ -11,11 +11,11 @@
 
 namespace keelson::server {
 
-class Acceptor : public std::enable_shared_from_this<Acceptor> {
+class PortAcceptor : public std::enable_shared_from_this<PortAcceptor> {
  public:
   using Socket = asio::generic::stream_protocol::socket;
 
-  Acceptor(ListeningSocket socket, std::function<void(Socket)> accepted)
+  PortAcceptor(ListeningSocket socket, std::function<void(Socket)> accepted)
       : socket_(std::move(socket)),
         accepted_(std::move(accepted)),
         pause_(socket_.acceptor().get_executor()) {}

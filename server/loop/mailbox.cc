@@ -1,4 +1,4 @@
-#include "server/rpc/mailbox.h"
+#include "server/loop/mailbox.h"
 
 #include <asio/post.hpp>
 #include <utility>

@@ -214,13 +214,17 @@ EngineFirewall::Lines EngineFirewall::FallbackChanges(const Lines& listed) {
     commands.emplace_back(":KEELSON-FORWARD - [0:0]");  // creates or empties the chain
     commands.insert(commands.end(), wanted.begin(), wanted.end());
   }
-  if (!Lists(listed, kFallbackJump)) {
-    // The operator's rules in DOCKER-USER keep their precedence.
-    const Lines forward = StartingWith(listed, "-A FORWARD ");
-    const auto user = std::find(forward.begin(), forward.end(), kUserJump);
+  // The operator's rules in DOCKER-USER keep their precedence, also if that jump returns later.
+  const Lines forward = StartingWith(listed, "-A FORWARD ");
+  const auto user = std::find(forward.begin(), forward.end(), kUserJump);
+  const auto own = std::find(forward.begin(), forward.end(), kFallbackJump);
+  const bool is_too_early = user != forward.end() && own < user;
+  if (own == forward.end() || is_too_early) {
     const auto position = user == forward.end() ? 1 : user - forward.begin() + 2;
     commands.push_back(absl::StrCat("-I FORWARD ", position, " -j KEELSON-FORWARD"));
   }
+  if (is_too_early)
+    commands.push_back(WithAction("-D", kFallbackJump));  // It deletes the first one.
   return commands;
 }
 

@@ -113,8 +113,9 @@ class FirewallTest(WithHosts):
         self.assertFalse(connects("wire", CONTAINERS["web1"][1]))
 
     def test_the_substitute_rules_stay_until_the_engine_has_restored_those_of_the_bridge(self) -> None:
-        sh("h2", "iptables -F; iptables -A FORWARD -j DOCKER-USER")
-        self.tell(2)
+        for command in ("iptables -F", "iptables -A FORWARD -j DOCKER-USER"):
+            sh("h2", command)
+            self.tell(2)
         self.assertEqual(sh("h2", "iptables -S FORWARD").splitlines()[1:],
                          ["-A FORWARD -j DOCKER-USER", "-A FORWARD -j KEELSON-FORWARD"])
         sh("h2", "iptables -I FORWARD -i keelson0 ! -o keelson0 -j ACCEPT")

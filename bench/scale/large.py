@@ -125,6 +125,7 @@ def large(cluster: Cluster, options: argparse.Namespace) -> dict[str, Any]:
     figures["restart_s"] = store.restart_seconds()
     figures["usual_p99_ms"] = store.worst_p99_ms(lambda: True)
     figures["compaction_p99_ms"] = store.compaction_p99_ms()
+    say(", ".join(f"{name} {value:.1f}" for name, value in figures.items()))
     if shutil.disk_usage(cluster.work_dir).free >= needed * 1e9:
         figures |= store.join()
     else:

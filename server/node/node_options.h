@@ -92,7 +92,7 @@ struct NodeOptions {
   bool probe_sync_method = true;
   size_t snapshot_chunk_bytes = 1 << 20;
   size_t snapshot_window_bytes = 4 << 20;
-  uint64_t snapshot_bytes_per_second = 1 << 30;
+  uint64_t snapshot_bytes_per_second = 100 << 20;
 
   // Entries in one message to a peer, and what is on the way to it unacknowledged.
   size_t append_message_bytes = 1 << 20;

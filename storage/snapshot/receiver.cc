@@ -14,6 +14,10 @@ namespace {
 // Besides the snapshot itself there must be room for what the store writes meanwhile.
 constexpr uint64_t kSpareBytes = 8 << 20;
 
+// Syncs hold the transfer to the pace of the disk. Otherwise gigabytes would gather in the page
+// cache, and the log's syncs would wait behind their write-back.
+constexpr uint64_t kSyncEveryBytes = 4 << 20;
+
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(FileSystem* fs, std::string root, SnapshotManifest manifest)
@@ -98,7 +102,10 @@ absl::Status SnapshotReceiver::Write(SnapshotPosition at, std::string_view bytes
   if (!status.ok()) return status;
   crc_ = Crc32c(bytes, crc_);
   next_.offset += bytes.size();
-  return next_.offset == info.size ? FinishFile() : absl::OkStatus();
+  if (next_.offset == info.size) return FinishFile();
+  // After a failure the file is incomplete, so the next transfer writes it anew.
+  const bool is_due = at.offset / kSyncEveryBytes != next_.offset / kSyncEveryBytes;
+  return is_due ? file_->DataSync() : absl::OkStatus();
 }
 
 absl::Status SnapshotReceiver::FinishFile() {

@@ -39,7 +39,7 @@ Addresses HostAddresses(const NetworkState& state) {
 }
 
 // The rest of the range counts as outside, because another network of the host may lie in it. Rules
-// look a masked address up in this set: nft would read a set of intervals anew for every change.
+// look a masked address up in this set: nft would reread a set of intervals for every change.
 Addresses SubnetBases(const NetworkState& state) {
   Addresses bases = {state.subnet.base};
   for (const RemoteHost& host : state.hosts) bases.insert(host.subnet.base);

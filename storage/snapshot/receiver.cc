@@ -103,7 +103,7 @@ absl::Status SnapshotReceiver::Write(SnapshotPosition at, std::string_view bytes
   crc_ = Crc32c(bytes, crc_);
   next_.offset += bytes.size();
   if (next_.offset == info.size) return FinishFile();
-  // After a failure the file is incomplete, so the next transfer writes it anew.
+  // After a failure the file is incomplete, so the next transfer rewrites it.
   const bool is_due = at.offset / kSyncEveryBytes != next_.offset / kSyncEveryBytes;
   return is_due ? file_->DataSync() : absl::OkStatus();
 }

@@ -22,7 +22,7 @@ std::chrono::milliseconds Millis(KvdFlags::Time time) {
 }  // namespace
 
 size_t ClientThreadsOf(const KvdFlags& flags) {
-  // Fewer cores are busy with the loop, the log and RocksDB. More threads would wait for the loop.
+  // The first cores serve the loop, the log and RocksDB. Both limits are estimates.
   constexpr int kLeastCores = 8, kMostThreads = 4;
   if (flags.client_threads >= 0) return flags.client_threads;
   cpu_set_t allowed;

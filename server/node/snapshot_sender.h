@@ -52,7 +52,7 @@ class SnapshotSender {
     std::function<uint64_t()> store_bytes;  // on the disk
     // The transfer ended (Core::SnapshotSent).
     std::function<void(raft::NodeId, bool ok)> finished;
-    // Hears at each tick of a transfer that is silent for long because it is large. May be null.
+    // Is called at each tick while a member reads a large state and sends nothing. May be null.
     std::function<void(raft::NodeId)> still_busy;
   };
 

@@ -37,6 +37,16 @@ class Shop:
                         "--command", statement)
         return [line.split("|") for line in done.stdout.splitlines()]
 
+    def require_no_errors(self) -> None:
+        """A failure shows how far the failed orders came: to nginx, or to the database."""
+        try:
+            self.ledger.require_no_errors()
+        except Failure as failure:
+            failed = {entry.order.id for entry in self.ledger.entries() if entry.error}
+            stored = failed & {key for key, in self.query("SELECT id FROM orders")}
+            lines = [line for line in self.run("logs", "proxy").stdout.splitlines() if '" 201 ' not in line]
+            raise Failure("\n".join([*lines[-20:], f"{failure}; the database has {len(stored)} of them"])) from None
+
     def verify_ledger(self) -> int:
         """Requires that every acknowledged order is stored and gets shipped. Returns their number.
 

@@ -234,7 +234,7 @@ def nginx_follows_every_change(lab: Lab, count: int) -> str:
             for words in (("scale", "web=4"), ("scale", "web=2"), ("rollout", "undo")):
                 shop.run(*words)
                 shop.ledger.wait_for_orders(2)
-            shop.ledger.require_no_errors()
-    shop.ledger.require_no_errors()
+            shop.require_no_errors()
+    shop.require_no_errors()
     require(started("proxy") == proxy, "nginx was restarted, and has thus resolved the name again")
     return f"{shop.verify_ledger()} orders"

@@ -264,10 +264,7 @@ TEST_F(KvctlTransferTest, TopShowsRatesOfOneInterval) {
 
 TEST_F(KvctlTransferTest, TheDoctorFindsNothingWrongWithAHealthyMember) {
   const Ran doctor = Kvctl("doctor");
-  // The disk of a busy test machine can really be slow.
-  const std::string others = absl::StrReplaceAll(doctor.out, {{"FAILURE disk:", ""}});
-  EXPECT_FALSE(absl::StrContains(others, "FAILURE")) << doctor.out;
-  EXPECT_EQ(doctor.code == kOk, others == doctor.out) << doctor.out;
+  EXPECT_EQ(doctor.code, kOk) << doctor.out;
   EXPECT_NE(doctor.out.find("hint shape: the store has one voter"), std::string::npos)
       << doctor.out;
   EXPECT_NE(doctor.out.find("ok quorum: 1 of 1 voters respond"), std::string::npos) << doctor.out;

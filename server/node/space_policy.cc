@@ -1,11 +1,15 @@
 #include "server/node/space_policy.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "raft/quorum.h"
 
 namespace keelson::server {
 namespace {
+
+// A reader, a busy file or a restart can cut short the drop that follows a compaction.
+constexpr Duration kDropInterval = std::chrono::seconds(10);
 
 // What `bytes` of a memtable take up as a table file: no more but for what describes its blocks.
 uint64_t TableBytes(uint64_t bytes) { return bytes + bytes / 16; }
@@ -114,6 +118,10 @@ void SpacePolicy::OnRoomChanged() {
 
 void SpacePolicy::TickSpace(Instant now) {
   const bool active = parts_.guard.Tick(now);
+  if (now >= next_drop_) {
+    next_drop_ = now + kDropInterval;
+    parts_.keeper.WantDrop();
+  }
   RetryWhatFoundNoRoom();
   if (active) PauseCompactionsWithoutRoom();
   if (parts_.feed.caught_up()) parts_.own_entries.TellIfDiskIsFull(parts_.guard.full());

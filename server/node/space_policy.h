@@ -73,6 +73,7 @@ class SpacePolicy {
   const Parts parts_;
   const std::optional<uint64_t> unwritable_generation_;
   bool commit_has_no_room_ = false;
+  Instant next_drop_{};
   std::set<raft::NodeId> newcomers_;  // They receive a snapshot, or the entries that follow it.
 };
 

@@ -279,11 +279,12 @@ void StoreImpl::SetPace(uint64_t unflushed) {
 }
 
 std::unique_ptr<BackgroundJob> StoreImpl::StartDropHistory() {
+  const bool left_over = db().retention().TakeLeftOver();
+  if (core_.state.compact_revision <= dropped_below_ && !left_over) return nullptr;
   absl::StatusOr<int64_t> compacted = flushed_compact_revision();
   if (!compacted.ok()) return nullptr;  // the disk's failure shows in the next flush
   if (kMutantDropBeforeFlush) compacted = core_.state.compact_revision;
   const int64_t bound = db().retention().Advance(*compacted);
-  const bool left_over = db().retention().TakeLeftOver();
   if (bound <= dropped_below_ && !left_over) return nullptr;
   dropped_below_ = bound;
   return MakeDropHistoryJob(core_.db, bound);

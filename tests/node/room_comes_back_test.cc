@@ -72,5 +72,32 @@ TEST_F(LittleRoomTest, HistoryThatAReaderHeldAtItsCompactionGivesItsRoomBackAfte
   EXPECT_LT(StoreBytes(), 100'000u);
 }
 
+class HeldHistoryTest : public LittleRoomTest {
+ protected:
+  void DeleteAndCompactDuringARead() {
+    PutValues(200);
+    const storage::ReadViewPtr reader = cluster_.node(0).View();
+    ASSERT_TRUE(cluster_.Delete(0, "k/", "k0").ok());
+    ASSERT_TRUE(cluster_.Compact(0, cluster_.node(0).store().revision()).ok());
+    cluster_.RunFor(std::chrono::seconds(30));
+    ASSERT_GT(StoreBytes(), 2'000'000);
+  }
+  bool SpaceReturns() {
+    return cluster_.RunUntil([this] { return StoreBytes() < 200'000; });
+  }
+};
+
+TEST_F(HeldHistoryTest, ItsSpaceReturnsWhenTheReadEnds) {
+  DeleteAndCompactDuringARead();
+  EXPECT_TRUE(SpaceReturns()) << StoreBytes();
+}
+
+TEST_F(HeldHistoryTest, ItsSpaceReturnsAfterARestart) {
+  DeleteAndCompactDuringARead();
+  member().Crash();
+  ASSERT_TRUE(member().Start().ok());
+  EXPECT_TRUE(SpaceReturns()) << StoreBytes();
+}
+
 }  // namespace
 }  // namespace keelson::testing

@@ -91,6 +91,7 @@ class RangeLimit::Meter {
       bytes_ += static_cast<int64_t>(pair.key.size() + pair.value.size()) + kHeldKeyOverhead;
     });
     if (bytes_ > limit_) {
+      // The client library recognizes this refusal by its first words.
       status_ = absl::ResourceExhaustedError(absl::StrCat(
           "the ranges of this write hold more than ", limit_,
           " bytes (--max-delete-bytes); use smaller ranges, or `kvctl del --in-parts`"));
@@ -122,13 +123,16 @@ bool RangeLimit::Concerns(const etcdserverpb::TxnRequest& request) const {
   return IsInForce() && !HeldRangesOf(request).empty();
 }
 
-void RangeLimit::Check(const etcdserverpb::DeleteRangeRequest& request, Done done) {
-  Continue(std::make_shared<Meter>(node_, HeldRangesOf(request)), std::move(done));
+template <typename Request>
+void RangeLimit::Check(const Request& request, Done done) {
+  node_.WhenReadable([this, ranges = HeldRangesOf(request),
+                      done = std::move(done)](const absl::Status& status) mutable {
+    if (!status.ok()) return done(status);
+    Continue(std::make_shared<Meter>(node_, std::move(ranges)), std::move(done));
+  });
 }
-
-void RangeLimit::Check(const etcdserverpb::TxnRequest& request, Done done) {
-  Continue(std::make_shared<Meter>(node_, HeldRangesOf(request)), std::move(done));
-}
+template void RangeLimit::Check(const etcdserverpb::DeleteRangeRequest&, Done);
+template void RangeLimit::Check(const etcdserverpb::TxnRequest&, Done);
 
 void RangeLimit::Continue(const std::shared_ptr<Meter>& meter, Done done) {
   if (meter->done()) return done(meter->status());

@@ -13,7 +13,7 @@ namespace keelson::server {
 
 class Node;
 
-// It measures this member's present state, so concurrent writes can let a request exceed the limit.
+// It measures with a linearizable read. Concurrent writes can still let a request exceed the limit.
 // Loop thread only.
 class RangeLimit {
  public:
@@ -25,9 +25,9 @@ class RangeLimit {
   bool Concerns(const etcdserverpb::DeleteRangeRequest& request) const;
   bool Concerns(const etcdserverpb::TxnRequest& request) const;
 
-  // Calls `done` at once if the ranges are short, and otherwise reads them beside the loop.
-  void Check(const etcdserverpb::DeleteRangeRequest& request, Done done);
-  void Check(const etcdserverpb::TxnRequest& request, Done done);
+  // Reads the ranges of a delete or a transaction; long ones are read beside the loop.
+  template <typename Request>
+  void Check(const Request& request, Done done);
 
  private:
   class Meter;

@@ -13,24 +13,28 @@ namespace {
 
 class RangeLimitTest : public ::testing::Test {
  protected:
-  // The keys k10 to k49 hold 400 kB, which is more than the loop reads itself.
-  void Start(int64_t limit_above_bytes = 0) {
+  // Returns the leader.
+  size_t StartEmpty(size_t members, int64_t limit_above_bytes = 0) {
     server::NodeOptions options = NodeCluster::SmallOptions();
     options.max_delete_bytes = 300'000;
     options.limit_deletes_above_bytes = limit_above_bytes;
-    cluster_ = std::make_unique<NodeCluster>(1, options);
-    cluster_->WaitForLeader();
-    for (int i = 10; i < 50; ++i)
-      ASSERT_TRUE(cluster_->Put(0, absl::StrCat("k", i), std::string(10'000, 'v')).ok());
+    cluster_ = std::make_unique<NodeCluster>(members, options);
+    return cluster_->WaitForLeader();
   }
+  // The keys k10 to k49 hold 400 kB, which is more than the loop reads itself.
+  void Fill(size_t leader) {
+    for (int i = 10; i < 50; ++i)
+      ASSERT_TRUE(cluster_->Put(leader, absl::StrCat("k", i), std::string(10'000, 'v')).ok());
+  }
+  void Start(int64_t limit_above_bytes = 0) { Fill(StartEmpty(1, limit_above_bytes)); }
   template <typename Request>
   static Request& Cover(Request* request, const char* begin = "k", const char* end = "l") {
     request->set_key(begin);
     request->set_range_end(end);
     return *request;
   }
-  absl::Status Delete() {
-    return cluster_->Call(0, "/etcdserverpb.KV/DeleteRange", delete_).status;
+  absl::Status Delete(size_t member = 0) {
+    return cluster_->Call(member, "/etcdserverpb.KV/DeleteRange", delete_).status;
   }
   absl::Status Commit() { return cluster_->Call(0, "/etcdserverpb.KV/Txn", txn_).status; }
   int64_t Keys() { return cluster_->node(0).store().key_count(); }
@@ -51,6 +55,17 @@ TEST_F(RangeLimitTest, ALargeDeleteIsRefusedAndItsHalfSucceeds) {
   Cover(&delete_, "k", "k30");
   EXPECT_EQ(Delete(), absl::OkStatus());
   EXPECT_EQ(Keys(), 20);
+}
+
+TEST_F(RangeLimitTest, AFollowerCountsTheKeysThatItHasNotYetReceived) {
+  const size_t leader = StartEmpty(3);
+  const size_t follower = (leader + 1) % 3;
+  ASSERT_TRUE(cluster_->Put(follower, "k10", "v").ok());
+  cluster_->network().Cut(cluster_->member(leader).id(), cluster_->member(follower).id());
+  Fill(leader);
+  cluster_->network().Heal();
+  Cover(&delete_);
+  ExpectRefusal(Delete(follower));
 }
 
 TEST_F(RangeLimitTest, ASmallStoreHasNoLimit) {

@@ -58,6 +58,29 @@ TEST_F(KvctlClusterTest, AFullStoreIsUnhealthyAsItsHealthPageSays) {
   EXPECT_NE(health.out.find("\"health\":false"), std::string::npos) << health.out;
 }
 
+class KvctlDeleteLimitTest : public KvctlClusterTest {
+ protected:
+  // The last values exceed the limit even alone.
+  void SetUp() override {
+    if (keelson::testing::FindServerBinary().value_or("").find("kvd") == std::string::npos)
+      GTEST_SKIP() << "only kvd limits deletes";
+    ASSERT_NO_FATAL_FAILURE(StartOne({"--max-delete-bytes=10000"}));
+    for (size_t i = 0; i < 8; ++i)
+      ASSERT_EQ(Kvctl({"put", absl::StrCat("k", i)}, std::string(1 + i * 2000, 'x')).code, kOk);
+  }
+};
+
+TEST_F(KvctlDeleteLimitTest, ARefusedDeleteHasFailedForCertain) {
+  const Ran refused = Kvctl({"del", "k", "--prefix"});
+  EXPECT_EQ(refused.code, kFailed) << refused.err;
+  EXPECT_NE(refused.err.find("--max-delete-bytes"), std::string::npos) << refused.err;
+}
+
+TEST_F(KvctlDeleteLimitTest, ThePartsOfADeleteShrinkUntilTheyFit) {
+  EXPECT_EQ(Kvctl({"del", "k", "--prefix", "--in-parts"}).out, "8\n");
+  EXPECT_EQ(Kvctl({"get", "k", "--prefix", "--count-only"}).out, "0\n");
+}
+
 TEST_F(KvctlClusterTest, AChangeOfTheMembersIsConfirmedOnATerminal) {
   StartOne();
   const Ran listed = Kvctl({"member", "list"});

@@ -31,6 +31,7 @@ bool IsRefusalText(absl::string_view text) {
   return text == "etcdserver: no leader" || text == "etcdserver: too many requests" ||
          text == "etcdserver: mvcc: database space exceeded" ||
          absl::StartsWith(text, "grpc: received message larger than max") ||
+         absl::StartsWith(text, "the ranges of this write hold more than ") ||
          text == "raft proposal dropped" ||
          text == "etcdserver: re-configuration failed due to not enough started members" ||
          text == "etcdserver: unhealthy cluster" || absl::StartsWith(text, "auth: ");

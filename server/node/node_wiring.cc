@@ -155,6 +155,7 @@ void Node::Impl::MakeStoreSwitch() {
     applier->AfterInstall(meta);
   };
   environment.on_failed = context.fatal;
+  environment.on_damaged = [this](const absl::Status& status) { health->OnStoreFailed(status); };
   store_switch = std::make_unique<StoreSwitch>(std::move(environment));
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "server/node/log_caller.h"
+#include "server/node/repair_record.h"
 
 namespace keelson::server {
 namespace {
@@ -61,7 +62,7 @@ void StoreSwitch::Save(const raft::SnapshotMeta& meta, storage::OpenedStore open
 void StoreSwitch::Finish(const raft::SnapshotMeta& meta, storage::OpenedStore opened) {
   auto old = machine().Replace(std::move(opened));
   if (!old.ok()) return env_.on_failed(old.status());
-  Retire(*std::move(old));
+  RetireReplaced(*std::move(old));
   installing_ = false;
   env_.on_installed(meta);
 }
@@ -91,7 +92,7 @@ void StoreSwitch::SwitchToSubstitute(const std::shared_ptr<storage::OpenedStore>
         if (!status.ok()) return env_.on_failed(status);
         auto old = machine().Replace(std::move(*store));
         if (!old.ok()) return env_.on_failed(old.status());
-        Retire(*std::move(old));
+        RetireReplaced(*std::move(old));
         installing_ = false;
         done();
       });
@@ -111,9 +112,9 @@ void StoreSwitch::ReopenIfSpent() {
           env_.guard->FoundNoSpace();
           return env_.keeper->ReplacingFailed();
         }
-        if (!status.ok()) return env_.on_failed(status);
+        if (!status.ok()) return AbandonReopen(status);
         successor_ = env_.make_machine(job->TakeOpened());
-        if (auto loaded = successor_->Load(); !loaded.ok()) return env_.on_failed(loaded);
+        if (auto loaded = successor_->Load(); !loaded.ok()) return AbandonReopen(loaded);
         Replay();
       });
 }
@@ -131,12 +132,12 @@ void StoreSwitch::Replay() {
     return RunBeside(*env_.runner, Runner::Lane::kApply, lifetime_, successor_->StartLarge(),
                      [this] {
                        auto slice = successor_->FinishLarge();
-                       if (!slice.ok()) return env_.on_failed(slice.status());
+                       if (!slice.ok()) return AbandonReopen(slice.status());
                        Replay();
                      });
   }
   if (auto slice = successor_->ApplySlice(env_.apply); !slice.ok()) {
-    return env_.on_failed(slice.status());
+    return AbandonReopen(slice.status());
   }
   env_.loop->Post(lifetime_.IfAlive([this] { Replay(); }));
 }
@@ -149,6 +150,18 @@ void StoreSwitch::TakeSuccessor() {
       kNodeCaller, "the store is open again after a full disk",
       {{"applied-index", machine().applied().value()}, {"generation", machine().generation()}});
   env_.keeper->Replaced();
+}
+
+// CURRENT names the successor, if there is one, so it stays until the repair brings another store.
+void StoreSwitch::AbandonReopen(const absl::Status& status) {
+  if (!IsStoreDamage(status)) return env_.on_failed(status);
+  env_.on_damaged(status);
+  env_.keeper->ReplacingFailed();
+}
+
+void StoreSwitch::RetireReplaced(storage::OpenedStore store) {
+  Retire(std::move(store));
+  if (const auto abandoned = std::move(successor_)) Retire(abandoned->TakeStore());
 }
 
 // Its views stay; once the last of them is gone its files go too.

@@ -54,6 +54,8 @@ class StoreSwitch {
     // The machine has the state of this snapshot.
     std::function<void(const raft::SnapshotMeta&)> on_installed;
     std::function<void(const absl::Status&)> on_failed;  // the member can't go on
+    // The spent store cannot be reopened, and needs a repair.
+    std::function<void(const absl::Status&)> on_damaged;
   };
 
   explicit StoreSwitch(Environment environment) : env_(std::move(environment)) {}
@@ -80,6 +82,8 @@ class StoreSwitch {
   void Finish(const raft::SnapshotMeta& meta, storage::OpenedStore opened);
   void Replay();
   void TakeSuccessor();
+  void AbandonReopen(const absl::Status& status);
+  void RetireReplaced(storage::OpenedStore store);
   void SwitchToSubstitute(const std::shared_ptr<storage::OpenedStore>& store,
                           const std::function<void()>& done);
   Machine& machine() const { return **env_.machine; }

@@ -120,6 +120,21 @@ TEST_F(StoreRepairTest, ACheckpointThatMeetsADamagedManifestBeginsTheRepair) {
   ExpectRepair(ill_);
 }
 
+TEST_F(StoreRepairTest, DamageThatShowsWhenTheStoreReopensAfterAFullDiskIsRepaired) {
+  Start(3, /*drop_log=*/true, WithoutChecks());
+  ASSERT_TRUE(cluster_->Put(ill_, "unflushed", "1").ok());
+  storage::FaultyFileSystem& disk = cluster_->member(ill_).disk();
+  cluster_->node(ill_).MakeCheckpoint([](const auto&) {});  // It begins with a flush.
+  disk.LeaveFree(0);
+  ASSERT_TRUE(
+      cluster_->RunUntil([&] { return !cluster_->LogLines(ill_, "is to be reopened").empty(); }));
+  Flip(ill_, "MANIFEST");
+  disk.LeaveFree(64 << 20);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->LogLines(ill_, "is repaired").empty(); }));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->node(ill_).RefusesGrowth(); }));
+  ExpectRepair(ill_);
+}
+
 TEST_F(StoreRepairTest, AManifestWithoutItsLastRecordGivesNoOlderCheckpoint) {
   Start(3);
   storage::FaultyFileSystem& disk = cluster_->member(ill_).disk();

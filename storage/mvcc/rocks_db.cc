@@ -11,6 +11,7 @@
 #include "storage/mvcc/manifest_tail.h"
 #include "storage/mvcc/memory_metadata_fs.h"
 #include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/table_guard.h"
 
 namespace keelson::storage {
 namespace {
@@ -40,11 +41,10 @@ RocksDb::~RocksDb() {
 }
 
 absl::StatusOr<std::shared_ptr<RocksDb>> RocksDb::Open(const MvccOptions& options, bool read_only) {
-  std::shared_ptr<rocksdb::FileSystem> fs;
-  if (options.fs != nullptr) fs = MakeRocksFileSystem(options.fs);
+  std::shared_ptr<rocksdb::FileSystem> fs = GuardTables(
+      options.fs != nullptr ? MakeRocksFileSystem(options.fs) : rocksdb::FileSystem::Default());
   if (options.metadata_in_memory) {
-    auto overlay = MakeMemoryMetadataFileSystem(fs != nullptr ? fs : rocksdb::FileSystem::Default(),
-                                                options.dir);
+    auto overlay = MakeMemoryMetadataFileSystem(fs, options.dir);
     if (!overlay.ok()) return overlay.status();
     fs = *std::move(overlay);
   }

@@ -64,7 +64,7 @@ rocksdb::BlockBasedTableOptions TableOptions(Family family, uint64_t block_bytes
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
   table.block_size = block_bytes;
-  table.format_version = 5;
+  table.format_version = 5;  // table_guard.h relies on this version and this checksum.
   table.checksum = rocksdb::kXXH3;
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;

@@ -1,0 +1,108 @@
+#include "storage/mvcc/table_guard.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "rocksdb/table.h"
+
+namespace keelson::storage {
+namespace {
+
+// The footer has the type of the checksums, the extents of the metaindex and the index, padding,
+// the version and a magic number. A block is followed by its compression type and its checksum.
+constexpr uint64_t kFooterBytes = 53;
+constexpr size_t kVersionOffset = 41;
+constexpr uint32_t kVersion = 5;
+constexpr uint64_t kTrailerBytes = 5;
+constexpr std::string_view kPropertiesKey = "rocksdb.properties";
+
+class TableTail {
+ public:
+  TableTail(const rocksdb::FSRandomAccessFile& file, uint64_t size) : file_(file), size_(size) {}
+
+  // It is also false after a failed read.
+  bool IsSound() {
+    if (size_ < kFooterBytes) return false;
+    const auto footer = Read({size_ - kFooterBytes, kFooterBytes});
+    if (!footer || footer->front() != rocksdb::kXXH3) return false;
+    if (GetLittle<uint32_t>(footer->data() + kVersionOffset) != kVersion) return false;
+    std::string_view rest = std::string_view(*footer).substr(1);
+    const auto metaindex = ReadBlock(TakeExtent(rest));
+    if (!metaindex || !TakeExtent(rest)) return false;
+    // The metaindex stores each key whole, with its value behind it.
+    const size_t key = metaindex->find(kPropertiesKey);
+    if (key == std::string::npos) return false;
+    rest = std::string_view(*metaindex).substr(key + kPropertiesKey.size());
+    return ReadBlock(TakeExtent(rest)).has_value();
+  }
+
+  const rocksdb::IOStatus& read_status() const { return read_status_; }
+
+ private:
+  struct Extent {
+    uint64_t offset = 0;
+    uint64_t size = 0;
+  };
+
+  std::optional<Extent> TakeExtent(std::string_view& bytes) const {
+    Extent extent;
+    if (!TakeVarint(&bytes, &extent.offset) || !TakeVarint(&bytes, &extent.size)) return {};
+    if (extent.offset > size_ || extent.size > size_ - extent.offset) return {};
+    return extent;
+  }
+
+  std::optional<std::string> Read(Extent extent) {
+    std::string scratch(extent.size, '\0');
+    rocksdb::Slice bytes;
+    read_status_ = file_.Read(extent.offset, extent.size, {}, &bytes, scratch.data(), nullptr);
+    if (!read_status_.ok() || bytes.size() != extent.size) return {};
+    return bytes.ToString();
+  }
+
+  // Neither block is ever compressed, so its checksum is the lower half of its hash.
+  std::optional<std::string> ReadBlock(std::optional<Extent> extent) {
+    if (!extent) return {};
+    auto block = Read({extent->offset, extent->size + kTrailerBytes});
+    if (!block || (*block)[extent->size] != rocksdb::kNoCompression) return {};
+    const auto checksum = static_cast<uint32_t>(XXH3_64bits(block->data(), extent->size));
+    if (GetLittle<uint32_t>(block->data() + extent->size + 1) != checksum) return {};
+    return block;
+  }
+
+  const rocksdb::FSRandomAccessFile& file_;
+  const uint64_t size_;
+  rocksdb::IOStatus read_status_;
+};
+
+class TableGuard : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+  const char* Name() const override { return "KeelsonTableGuard"; }
+
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
+                                        const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (!status.ok() || !path.ends_with(".sst")) return status;
+    uint64_t size = 0;
+    status = target()->GetFileSize(path, {}, &size, debug);
+    if (!status.ok()) return status;
+    TableTail tail(**file, size);
+    if (tail.IsSound() || !tail.read_status().ok()) return tail.read_status();
+    return rocksdb::IOStatus::Corruption("the footer or the properties are damaged", path);
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> GuardTables(const std::shared_ptr<rocksdb::FileSystem>& fs) {
+  return std::make_shared<TableGuard>(fs);
+}
+
+}  // namespace keelson::storage

@@ -119,9 +119,8 @@ void Core::Impl::Handle(NodeId from, Term, const HeartbeatResponse& response) {
   if (peer == nullptr) return;
   Progress& progress = peer->progress;
   // It counts like an append's answer, which may have been lost. While probing that answer decides.
-  const bool streaming = progress.mode() == ProgressMode::kReplicate;
   peer->forgot = response.match < progress.match();
-  if (streaming && response.match > progress.match()) {
+  if (progress.mode() != ProgressMode::kProbe && response.match > progress.match()) {
     Acknowledged(*leader, progress, response.match);
   }
   AnswerRound(*leader, from, response.read);

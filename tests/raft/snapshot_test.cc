@@ -47,6 +47,23 @@ TEST(Snapshot, OneThatFailedIsAskedForAgain) {
   EXPECT_EQ(cluster.core(3).commit(), Index(2));
 }
 
+TEST(Snapshot, AHeartbeatResponseReplacesTheLostAcknowledgementOfOne) {
+  Cluster cluster({1, 2, 3});
+  cluster.Elect(1);
+  cluster.Isolate(3);
+  cluster.Write(1, "x");
+  CompactAll(cluster, 1);
+  cluster.Heal();
+  cluster.Step(Message{NodeId(3), NodeId(1), Term(1), 1003,
+                       AppendResponse{.rejected = Index(2), .hint = {Term(1), Index(1)}}});
+  cluster.Turn(1);
+  const auto mode = [&] { return cluster.core(1).View().peers.back().mode; };
+  cluster.Step(Message{NodeId(3), NodeId(1), Term(1), 1003, HeartbeatResponse{.match = Index(1)}});
+  ASSERT_EQ(mode(), ProgressMode::kSnapshot);
+  cluster.Step(Message{NodeId(3), NodeId(1), Term(1), 1003, HeartbeatResponse{.match = Index(2)}});
+  EXPECT_NE(mode(), ProgressMode::kSnapshot);
+}
+
 TEST(Snapshot, ASilentPeerIsNotOfferedOne) {
   Cluster cluster({1, 2, 3});
   cluster.Elect(1);

@@ -18,6 +18,17 @@ constexpr size_t kMostMembers = 5;
 // Members that ever were, those included that never got in.
 constexpr size_t kMostEver = 14;
 
+// Whether only `victim` and the member with the damaged store hold some committed entries.
+bool HasLastIntactCopy(SimCluster& cluster, SimMember& victim) {
+  SimMember* const damaged = cluster.damaged_member;
+  if (damaged == nullptr || damaged == &victim || !damaged->up()) return false;
+  const std::vector<SimMember*> members = cluster.Current();
+  return std::none_of(members.begin(), members.end(), [&](SimMember* other) {
+    return other != &victim && other != damaged && other->up() &&
+           other->node().core().View().durable >= damaged->node().core().commit();
+  });
+}
+
 }  // namespace
 
 Reconfigurer::Reconfigurer(SimCluster& cluster) : cluster_(cluster) {
@@ -190,7 +201,7 @@ void Reconfigurer::LoseLogFirst(SimMember& victim) {
 void Reconfigurer::LoseDisk(const raft::Configuration& now) {
   SimMember* const victim = cluster_.Find(Any(now.voters));
   KEELSON_CHECK(victim != nullptr, "every member was made here");
-  if (!MayLoseDisk(*victim, now)) return;
+  if (!MayLoseDisk(*victim, now) || HasLastIntactCopy(cluster_, *victim)) return;
   cluster_.Count("disks lost");
   victim->Crash();
   if (cluster_.dice().OneIn(2)) LoseLogFirst(*victim);

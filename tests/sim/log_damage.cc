@@ -60,6 +60,8 @@ void LogDamage::Strike(const std::vector<SimMember*>& victims) {
   if (SomeLogIsUnderRepair(cluster_) || !std::all_of(victims.begin(), victims.end(), may_strike)) {
     return;
   }
+  // In a joint membership nobody drops a damaged entry (rule 6 of storage/wal/REPAIR.md).
+  if (victims.size() > 1 && cluster_.ledger().membership().IsJoint()) return;
   Dice& dice = cluster_.dice();
   std::vector<Group> damaged;
   for (SimMember* const victim : victims) {

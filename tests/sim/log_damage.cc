@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/bytes.h"
 #include "base/check.h"
@@ -111,7 +112,10 @@ void LogDamage::FlipAndStart(SimMember& member, const Group& group, uint64_t fli
     return cluster_.Count(repair.log_damaged ? "damaged logs that needed a peer"
                                              : "damaged logs rebuilt without a peer");
   }
-  if (!absl::IsDataLoss(started)) {
+  // A damaged last group can look like a torn write. The identity file then shows that it is lost.
+  const bool misses_group =
+      absl::StrContains(started.message(), absl::StrCat("knows group ", group.number, ";"));
+  if (!absl::IsDataLoss(started) && !misses_group) {
     cluster_.truth().Violated(absl::StrCat(member.name(), " does not start: ", started.ToString()));
   }
   cluster_.Count("starts refused for a damaged log");

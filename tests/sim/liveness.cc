@@ -137,6 +137,15 @@ class CoreAlone {
   }
 
   void Report() {
+    for (SimMember* const member : core_) {
+      if (!member->up()) continue;
+      const raft::Core& core = member->node().core();
+      cluster_.world().Tell(absl::StrCat(
+          member->name(), " (", member->id().value(), "): term ", core.term().value(), ", last ",
+          core.last().term.value(), "/", core.last().index.value(), ", commit ",
+          core.commit().value(), ", from ", core.configuration_index().value(), " on ",
+          raft::Describe(core.configuration())));
+    }
     std::string names;
     for (const SimMember* const member : core_) absl::StrAppend(&names, " ", member->name());
     cluster_.truth().Violated(absl::StrCat(

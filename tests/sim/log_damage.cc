@@ -23,13 +23,9 @@ bool SomeLogIsUnderRepair(SimCluster& cluster) {
 bool LogDamage::MayStrike(SimMember& victim) {
   constexpr uint64_t kRoomToRebuild = 32 << 20;
   const auto is_wiped = [](const auto& member) { return member->wiped() && !member->retired(); };
-  // The vote of an unknown disk does not outweigh the victim's refusal (raft/README.md).
-  const auto helps = [&](raft::NodeId id) {
-    return id != victim.id() && cluster_.ledger().membership().IncarnationOf(id) != 0;
-  };
   return victim.up() && victim.disk().FreeBytes("/").value_or(0) > kRoomToRebuild &&
          std::none_of(cluster_.members().begin(), cluster_.members().end(), is_wiped) &&
-         cluster_.ledger().Decide(helps);
+         cluster_.ledger().Decide([&victim](raft::NodeId id) { return id != victim.id(); });
 }
 
 // The offsets are those of a frame in storage/wal/README.md.
@@ -61,8 +57,6 @@ void LogDamage::Strike(const std::vector<SimMember*>& victims) {
   if (SomeLogIsUnderRepair(cluster_) || !std::all_of(victims.begin(), victims.end(), may_strike)) {
     return;
   }
-  // In a joint membership nobody drops a damaged entry (rule 6 of storage/wal/REPAIR.md).
-  if (victims.size() > 1 && cluster_.ledger().membership().IsJoint()) return;
   Dice& dice = cluster_.dice();
   std::vector<Group> damaged;
   for (SimMember* const victim : victims) {

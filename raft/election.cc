@@ -22,8 +22,9 @@ void Core::Impl::CampaignSoon(uint64_t heartbeats) {
 }
 
 // Also whoever drops out by an entry that is not committed yet may have to be elected to commit it:
-// it can be the only one that has it (thesis 4.2.2).
+// it can be the only one that has it (thesis 4.2.2). So may a learner (README.md, "Roles").
 bool Core::Impl::MayDecide() const {
+  if (blocks_election_ && configuration().IsLearner(id())) return true;
   return configuration().IsVoter(id()) || configs_.committed().configuration.IsVoter(id());
 }
 
@@ -58,7 +59,7 @@ NodeId Core::Impl::leader() const {
 
 void Core::Impl::Campaign(Campaigning how) {
   KEELSON_CHECK(!std::holds_alternative<Leader>(role_), "a leader does not campaign");
-  KEELSON_CHECK(MayDecide(), "only a voter campaigns");
+  KEELSON_CHECK(MayDecide(), "a member campaigns that no election needs");
   const bool pre = how == Campaigning::kPreVote;
   ResetElectionTimer();
   if (pre && now_ < hurry_until_) CampaignSoon(2);
@@ -183,6 +184,7 @@ void Core::Impl::BecomeLeader() {
   auto& leader = std::get<Leader>(role_);
   leader.heartbeat_at = now_;
   hurry_until_ = 0;
+  blocks_election_ = false;
   SyncPeers(leader);
   for (auto& [peer_id, peer] : leader.peers) {
     const auto said = candidate.incarnations.find(peer_id);
@@ -206,6 +208,7 @@ void Core::Impl::YieldTo(NodeId other, const VoteRequest& request) {
 
 void Core::Impl::Handle(NodeId from, Term term, const VoteRequest& request) {
   const bool up_to_date = request.last >= std::max(log_.last(), promised_);
+  if (!up_to_date) blocks_election_ = true;
   if (request.pre) {
     const bool grant = term > term_ && up_to_date && !HearsLeader() && !OwnIdentityRefused();
     Message answer = Make(from, VoteResponse{.pre = true, .granted = grant});

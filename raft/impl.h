@@ -179,6 +179,7 @@ class Core::Impl {
   Role role_;
   uint64_t election_deadline_ = 0;  // tick at which a member without leader campaigns
   uint64_t hurry_until_ = 0;        // the leader was lost: retries follow each other quickly
+  bool blocks_election_ = false;    // has refused an older log since it last heard a leader
   ForwardedReads reads_;
   NodeId reads_asked_of_;
   uint64_t reads_asked_at_ = 0;

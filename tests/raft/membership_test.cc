@@ -284,6 +284,38 @@ TEST(Pitfall15, ALearnerThatDoesNotKnowOfItsPromotionVotesWhenAsked) {
   cluster.Elect(2);
 }
 
+TEST(Pitfall15, ALearnerWhoseLogBlocksTheElectionReplicatesItAndHandsOver) {
+  Cluster cluster({1, 2, 3}, {4});
+  cluster.Elect(1);
+  cluster.Isolate(1);
+  ASSERT_TRUE(Propose(cluster, 1, {Change(ConfChangeType::kPromote, 4)}).ok());
+  cluster.Settle();
+  // Member 2 wins the next term, but only the learner receives its first entry.
+  cluster.Restart(3);
+  while (cluster.core(2).role() == RoleKind::kFollower) cluster.Tick(2);
+  for (int round = 0; round < 10 && !cluster.core(2).IsLeader(); ++round) {
+    for (const uint64_t id : {2, 3}) cluster.Turn(id), cluster.Persist(id);
+    cluster.Deliver([](const Message& message) { return message.to != NodeId(1); });
+  }
+  cluster.Cut(2, 3);
+  cluster.Settle();
+  cluster.Stop(2);
+  cluster.Restart(1);
+  cluster.Heal();
+  ASSERT_GT(cluster.core(4).last(), cluster.core(1).last());
+  ASSERT_GT(cluster.core(1).last(), cluster.core(3).last());
+
+  cluster.Run(60);
+  const uint64_t leader = cluster.core(4).leader().value();
+  ASSERT_TRUE(leader == 1 || leader == 3) << leader;
+  EXPECT_TRUE(cluster.core(1).configuration().IsLearner(NodeId(4)));
+  const EntryId written = cluster.Write(leader, "x");
+  EXPECT_EQ(cluster.core(leader).commit(), written.index);
+  cluster.Isolate(4);
+  cluster.Run(60);
+  EXPECT_EQ(cluster.core(4).role(), RoleKind::kFollower);
+}
+
 TEST(Membership, ALearnerNeverCampaigns) {
   Cluster cluster({1, 2, 3}, {4});
   cluster.Elect(1);

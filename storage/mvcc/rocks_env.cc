@@ -26,19 +26,11 @@ class StoppedClock : public rocksdb::SystemClock {
 
 }  // namespace
 
-namespace {
-
-std::shared_ptr<rocksdb::FileSystem> OrDefault(std::shared_ptr<rocksdb::FileSystem> fs) {
-  return fs != nullptr ? std::move(fs) : rocksdb::FileSystem::Default();
-}
-
-}  // namespace
-
 // RocksDB reaches files both through the environment's own methods (the wrapped one's) and through
 // its file system: both must lead to `fs`.
 RocksEnv::RocksEnv(std::shared_ptr<rocksdb::FileSystem> fs, bool manual)
-    : EnvWrapper(rocksdb::NewCompositeEnv(OrDefault(fs))), manual_(manual) {
-  file_system_ = OrDefault(std::move(fs));
+    : EnvWrapper(rocksdb::NewCompositeEnv(fs)), manual_(manual) {
+  file_system_ = std::move(fs);
   system_clock_ = manual ? std::make_shared<StoppedClock>() : rocksdb::SystemClock::Default();
 }
 

@@ -16,7 +16,6 @@ namespace keelson::storage {
 // Any thread. Must outlive the databases opened with it.
 class RocksEnv : public rocksdb::EnvWrapper {
  public:
-  // `fs` null: RocksDB's own POSIX file system.
   RocksEnv(std::shared_ptr<rocksdb::FileSystem> fs, bool manual);
   ~RocksEnv() override;
   const char* Name() const override { return "KeelsonEnv"; }

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
-#include "raft/quorum.h"
 #include "server/node/entry_lookup.h"
 #include "server/node/log_caller.h"
 #include "server/node/mutants.h"
@@ -136,6 +135,7 @@ void LogRepair::AskPeers() {
   if (!request) return;
   std::set<raft::NodeId> peers = heard_;
   for (const auto& [id, info] : core_->configuration().members) peers.insert(id);
+  for (const auto& [id, info] : core_->committed_configuration().members) peers.insert(id);
   peers.erase(core_->id());
   for (const raft::NodeId peer : peers) environment_.send(peer, *request);
 }
@@ -166,8 +166,10 @@ void LogRepair::OnResponse(raft::NodeId from, const EntriesResponse& response) {
   RestoreIntactEntries();
   if (core_->last() != before) return AskPeers();
   if (response.outcome != EntriesResponse::Outcome::kAbsent) return;
-  lacking_.insert(from);
-  if (NoOtherVoterHas(response.request.first) || kMutantOneDenialDropsEntry) {
+  lacking_[from] = connected_[from];
+  const IntactLog log{core_->id(), before, core_->committed_configuration(),
+                      core_->configuration()};
+  if (MayDropDamagedEnd(log, *aside_, lacking_) || kMutantOneDenialDropsEntry) {
     Finish("repaired the log by dropping damaged entries that were never committed");
   }
 }
@@ -180,28 +182,6 @@ void LogRepair::FillSetAside(const EntriesResponse& response) {
     if (kept == nullptr || (kept->has_head && kept->entry.checksum != entry.checksum)) return;
     *kept = {.entry = entry, .has_head = true, .intact = true};
   }
-}
-
-// A committed entry is on a quorum. The voters must be certain: no change of the membership may be
-// pending or set aside, and no voter may have an unknown disk.
-bool LogRepair::NoOtherVoterHas(raft::Index index) {
-  const raft::Configuration& configuration = core_->configuration();
-  if (index <= aside_->commit || aside_->entries.back().entry.id() != aside_->promised ||
-      core_->configuration_index() != core_->committed_configuration_index() ||
-      raft::HasQuorum(configuration, [&](raft::NodeId id) { return id == core_->id(); })) {
-    return false;
-  }
-  const storage::SalvagedEntry* const joint = aside_->Find(index.Prev());
-  if (joint == nullptr || joint->entry.id() != core_->last()) return false;
-  for (const auto* kept = aside_->Find(index); kept != nullptr;
-       kept = aside_->Find(kept->entry.index.Next())) {
-    if (!kept->has_head || kept->entry.type == raft::EntryType::kConfig) return false;
-  }
-  const auto lacks = [&](raft::NodeId id) {
-    return id == core_->id() || (lacking_.contains(id) && configuration.IncarnationOf(id) != 0);
-  };
-  return !configuration.voters.empty() && !configuration.IsJoint() &&
-         std::all_of(configuration.voters.begin(), configuration.voters.end(), lacks);
 }
 
 void LogRepair::Finish(const char* message) {

@@ -11,6 +11,7 @@
 
 #include "base/logger.h"
 #include "raft/core.h"
+#include "server/node/drop_rule.h"
 #include "server/seams/beside.h"
 #include "server/seams/peer_network.h"
 #include "storage/wal/set_aside.h"
@@ -38,6 +39,7 @@ class LogRepair : public raft::LogReader {
   // REQUIRES: called once, before the core has had any input.
   void Start(raft::Core* core);
   void Tick();
+  void OnConnected(const PeerHello& peer) { connected_[peer.id] = peer.incarnation; }
   // Sees every message. Returns whether the message belongs to log repair.
   bool OnMessage(raft::NodeId from, const PeerMessage& message);
   // The leader of this term counts on entries up to `index` that the log no longer has.
@@ -61,21 +63,21 @@ class LogRepair : public raft::LogReader {
   void AskPeers();
   void OnResponse(raft::NodeId from, const EntriesResponse& response);
   void FillSetAside(const EntriesResponse& response);
-  bool NoOtherVoterHas(raft::Index index);
   void Finish(const char* message);
 
   Environment environment_;
   raft::Core* core_ = nullptr;
   Lifetime lifetime_;
   std::set<raft::NodeId> heard_;  // the shortened log may not know all members
+  Incarnations connected_;        // from the last handshake with each peer
   uint64_t damages_found_;
   int idle_ticks_ = 0;  // since the repair last made progress
 
   // Damage that the start found.
   std::optional<storage::SetAside> aside_;
   raft::Term start_term_;
-  raft::EntryId last_seen_;         // the end of the log at the last progress
-  std::set<raft::NodeId> lacking_;  // peers that do not have the entry after last_seen_
+  raft::EntryId last_seen_;  // the end of the log at the last progress
+  Incarnations lacking_;     // peers that do not have the entry after last_seen_
   bool finishing_ = false;
 
   // Damage that a read found.

@@ -35,6 +35,7 @@ void Node::Impl::Start(PeerNetwork* peer_network) {
     state_check->OnConnected();
     cluster_clock.ReportSoon();
     repair->OnConnected(peer.id);
+    log_repair->OnConnected(peer);
   };
   network_events.on_closed = [this](raft::NodeId peer) { OnClosed(peer); };
   network_events.admit = [this](const PeerHello& peer) { return roster->Admit(peer); };

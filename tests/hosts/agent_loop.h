@@ -15,7 +15,7 @@ class AgentLoop final : public client::internal::Scheduler {
  public:
   // `clock_ppm`: by how many parts in a million its machine's clock is too fast.
   AgentLoop(World& world, int64_t clock_ppm)
-      : world_(world), loop_(std::make_unique<SimLoop>(world, clock_ppm)) {}
+      : world_(world), clock_ppm_(clock_ppm), loop_(std::make_unique<SimLoop>(world, clock_ppm)) {}
 
   client::internal::Instant Now() const override {
     return absl::Nanoseconds(loop_ ? static_cast<int64_t>(loop_->BootNanos()) : world_.now().nanos);
@@ -26,6 +26,11 @@ class AgentLoop final : public client::internal::Scheduler {
   TimerId After(absl::Duration delay, std::function<void()> task) override {
     constexpr TimerId kNever = ~TimerId{0};
     if (!loop_) return kNever;
+    // A real timer never fires before its own clock has advanced by the delay. The nanoseconds
+    // cover the steps in which a slow clock falls behind.
+    if (clock_ppm_ < 0 && delay > absl::ZeroDuration()) {
+      delay = (delay + absl::Nanoseconds(-2 * clock_ppm_)) * 1'000'000 / (1'000'000 + clock_ppm_);
+    }
     return loop_->After(absl::ToChronoNanoseconds(std::max(delay, absl::ZeroDuration())),
                         std::move(task));
   }
@@ -42,6 +47,7 @@ class AgentLoop final : public client::internal::Scheduler {
 
  private:
   World& world_;
+  const int64_t clock_ppm_;
   std::unique_ptr<SimLoop> loop_;
 };
 

@@ -14,7 +14,7 @@ keelson_test(node_test
   DEPS keelson_node_cluster TIMEOUT 240)
 
 keelson_test(log_repair_test
-  SRCS log_repair_test.cc
+  SRCS drop_rule_test.cc log_repair_test.cc
   DEPS keelson_node_cluster TIMEOUT 240)
 
 keelson_test(machine_test

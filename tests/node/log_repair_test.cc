@@ -173,6 +173,42 @@ TEST(LogRepairTest, ADamagedEntryThatNoOtherVoterHasIsDropped) {
   EXPECT_EQ(cluster.Get(leader, "3"), ValueOf(3));
 }
 
+TEST(LogRepairTest, AnUncommittedEntryIsDroppedOnceTheThirdMemberHasStartedForTheFirstTime) {
+  NodeCluster cluster(3, NodeCluster::SmallOptions(), /*random=*/1, /*running=*/2);
+  PutFour(cluster);
+  const size_t leader = cluster.WaitForLeader();
+  cluster.member(1 - leader).Crash();
+  ASSERT_FALSE(cluster.Put(leader, "k", "never committed").ok());
+  cluster.member(leader).Crash();
+  DamageLogAt(cluster.member(leader), "never committed");
+  for (int m = 0; m < 3; ++m) ASSERT_EQ(cluster.member(m).Start(), absl::OkStatus());
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.node(2).HasLeader(); }));
+  ExpectRepaired(cluster, leader);
+  EXPECT_EQ(cluster.Get(leader, "k"), "-");
+  EXPECT_EQ(cluster.Get(2, "3"), ValueOf(3));
+}
+
+TEST(LogRepairTest, AnUncommittedEntryAfterAPendingChangeOfTheMembershipIsDropped) {
+  NodeCluster cluster(2);
+  PutFour(cluster);
+  const size_t leader = cluster.WaitForLeader();
+  cluster.network().Cut(cluster.member(leader).id(), cluster.member(1 - leader).id());
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls("http://node:9");
+  add.set_islearner(true);
+  cluster.Call(leader, "/etcdserverpb.Cluster/MemberAdd", add, std::chrono::milliseconds(50));
+  ASSERT_EQ(cluster.node(leader).core().configuration().learners.size(), 1U);
+  cluster.member(1 - leader).Crash();
+  cluster.network().Heal();
+  ASSERT_FALSE(cluster.Put(leader, "k", "never committed").ok());
+  cluster.member(leader).Crash();
+  DamageLogAt(cluster.member(leader), "never committed");
+  for (int m = 0; m < 2; ++m) ASSERT_EQ(cluster.member(m).Start(), absl::OkStatus());
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.node(leader).HasLeader(); }));
+  EXPECT_EQ(cluster.Get(leader, "k"), "-");
+  EXPECT_EQ(cluster.Get(leader, "3"), ValueOf(3));
+}
+
 class RollbackTest : public ::testing::Test {
  protected:
   // The leader and `rolled_back_` acknowledge a write that the copy and `behind_` do not have.

@@ -96,6 +96,9 @@ server::PeerRefusal SimPort::Judge(const server::PeerHello& other) {
 
 void SimPort::Deliver(const server::PeerHello& from, const std::string& frame) {
   if (!network_.Admitted(from, *this)) return;
+  if (std::exchange(greeted_[from.id], from.process_nonce) != from.process_nonce) {
+    events_.on_connected(from);
+  }
   auto message = server::DecodeFrame(frame);
   KEELSON_CHECK(message.ok(), "what a member encodes another one decodes");
   events_.on_message(from.id, *std::move(message));

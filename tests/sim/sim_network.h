@@ -56,6 +56,7 @@ class SimPort final : public server::PeerNetwork {
   uint32_t required_version_ = 1;
   std::map<raft::NodeId, uint64_t> guests_;  // by the nonce of their process
   std::map<std::pair<raft::NodeId, uint64_t>, server::PeerRefusal> verdicts_;
+  std::map<raft::NodeId, uint64_t> greeted_;  // the process that on_connected last reported
   std::map<raft::NodeId, Instant> refused_at_;
   std::vector<Frame> unsent_;
 };

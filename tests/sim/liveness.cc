@@ -37,14 +37,20 @@ class CoreAlone {
     World& world = cluster_.world();
     begin_ = world.now();
     Ask();
-    world.RunUntil(begin_ + kTimeToServe, [this] { return written_ && Unread().empty(); });
+    const auto serves = [this] { return written_ && Unread().empty(); };
+    world.RunUntil(begin_ + kTimeToServe / 2, serves);
+    if (!serves()) {
+      // The injected stalls can limit apply to the clients' rate, so that a backlog never shrinks.
+      for (SimMember* const member : core_) member->EndApplyStalls();
+      world.RunUntil(begin_ + kTimeToServe, serves);
+    }
     // A member that repairs its store loses a write's timeout for each snapshot that hides the end
     // of its alarm.
     if (written_ && Unread() == std::vector{cluster_.damaged_member}) {
       world.RunUntil(begin_ + 2 * kTimeToServe, [this] { return Unread().empty(); });
     }
     over_ = true;
-    if (!written_ || !Unread().empty()) Report();
+    if (!serves()) Report();
     const auto took = std::chrono::duration_cast<milliseconds>(world.now() - begin_).count();
     cluster_.Count("milliseconds until cores served", static_cast<uint64_t>(took));
   }
@@ -131,8 +137,9 @@ class CoreAlone {
   void Call(SimMember& member, const std::string& method, const std::string& request,
             std::function<void()> on_success) {
     member.Call(method, request, nullptr,
-                [on_success = std::move(on_success)](const absl::Status& status) {
-                  if (status.ok()) on_success();
+                [this, &member, on_success = std::move(on_success)](const absl::Status& status) {
+                  if (status.ok()) return on_success();
+                  cluster_.world().Tell(absl::StrCat(member.name(), ": ", status.ToString()));
                 });
   }
 
@@ -143,8 +150,8 @@ class CoreAlone {
       cluster_.world().Tell(absl::StrCat(
           member->name(), " (", member->id().value(), "): term ", core.term().value(), ", last ",
           core.last().term.value(), "/", core.last().index.value(), ", commit ",
-          core.commit().value(), ", from ", core.configuration_index().value(), " on ",
-          raft::Describe(core.configuration())));
+          core.commit().value(), ", applied ", core.applied().value(), ", from ",
+          core.configuration_index().value(), " on ", raft::Describe(core.configuration())));
     }
     std::string names;
     for (const SimMember* const member : core_) absl::StrAppend(&names, " ", member->name());

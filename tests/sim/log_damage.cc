@@ -20,6 +20,15 @@ bool SomeLogIsUnderRepair(SimCluster& cluster) {
   });
 }
 
+bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member) {
+  const raft::Index base = member.node().core().View().base.index;
+  const std::vector<SimMember*> members = cluster.Current();
+  const auto has_copy = [&](SimMember* other) {
+    return other != &member && other->up() && other->node().core().View().durable >= base;
+  };
+  return std::none_of(members.begin(), members.end(), has_copy) && SomeLogIsUnderRepair(cluster);
+}
+
 bool LogDamage::MayStrike(SimMember& victim) {
   constexpr uint64_t kRoomToRebuild = 32 << 20;
   const auto is_wiped = [](const auto& member) { return member->wiped() && !member->retired(); };

@@ -14,6 +14,8 @@ namespace keelson::sim {
 
 // Whether a member, running or not, still lacks entries of its damaged log.
 bool SomeLogIsUnderRepair(SimCluster& cluster);
+// Whether damage to a log has left entries whose only intact copy is in this member's store.
+bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member);
 
 class LogDamage {
  public:

@@ -102,6 +102,7 @@ void Nemesis::DamageStore() {
   if (cluster_.damaged_member == nullptr) cluster_.damaged_member = &Any();
   SimMember& member = *cluster_.damaged_member;
   if (!member.up() || cluster_.Current().size() < 3) return;
+  if (StoreHasLastIntactCopy(cluster_, member)) return;
   storage::FaultyFileSystem& disk = member.disk();
   const std::string root = member.options().data_dir + "/member/db";
   const auto generation = storage::ReadCurrent(disk, root);

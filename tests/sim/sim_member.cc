@@ -175,6 +175,10 @@ void SimMember::SetSlowDisk(Duration extra) {
   if (process_) process_->runner.SetSlowness(extra);
 }
 
+void SimMember::EndApplyStalls() {
+  if (process_) process_->runner.EndApplyStalls();
+}
+
 void SimMember::Wipe() {
   KEELSON_CHECK(process_ == nullptr, "a running process has its disk");
   wiped_ = true;

@@ -52,6 +52,8 @@ class SimMember {
   void Resume();
   bool paused() const { return paused_; }
   void SetSlowDisk(Duration extra);
+  // No large entry takes unusually long until the next start.
+  void EndApplyStalls();
 
   // The disk is replaced by an empty one, as after its loss. REQUIRES: down.
   void Wipe();

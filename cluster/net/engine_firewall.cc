@@ -89,6 +89,7 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
   const auto collect = [&problems](const absl::Status& status) {
     if (!status.ok()) problems.emplace_back(ToStd(status.message()));
   };
+  changed_iptables_ = false;
   has_tunnel_ = state.tunnel.has_value();
   // This listing names every table. `list tables` would first read the elements of all sets.
   const std::string tables = commands_.Run({"nft", "list", "chains"}, "").value_or("");
@@ -141,7 +142,9 @@ absl::Status EngineFirewall::RestoreIptables(const char* table, const Lines& com
   if (commands.empty()) return absl::OkStatus();
   const std::string input =
       absl::StrCat("*", table, "\n", absl::StrJoin(commands, "\n"), "\nCOMMIT\n");
-  return commands_.Run({"iptables-restore", "-w", "5", "--noflush"}, input).status();
+  const auto done = commands_.Run({"iptables-restore", "-w", "5", "--noflush"}, input);
+  changed_iptables_ |= done.ok();
+  return done.status();
 }
 
 EngineFirewall::Lines EngineFirewall::MissingUserRules(const Lines& listed) const {

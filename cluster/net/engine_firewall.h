@@ -25,6 +25,8 @@ class EngineFirewall {
 
   // Adds the rules that are missing. Continues after a failure, and returns all problems.
   std::vector<std::string> Reconcile(const NetworkState& state);
+  // Whether the last Reconcile has written to iptables.
+  bool changed_iptables() const { return changed_iptables_; }
 
   // Removes the rules from iptables. The others end with the engine's network and the device.
   void Remove();
@@ -46,6 +48,7 @@ class EngineFirewall {
 
   Commands& commands_;
   const Interfaces interfaces_;
+  bool changed_iptables_ = false;
   bool has_tunnel_ = false;              // in the last state
   Backend backend_ = Backend::kUnknown;  // remembered, because a flush removes the evidence
 };

@@ -219,6 +219,11 @@ void NetworkProcess::Prepare(const std::string& text, bool is_new) {
 
 Problems NetworkProcess::Reconcile() {
   Problems problems = data_plane_.Reconcile(current_->state());
+  if (data_plane_.changed_iptables()) {
+    Post([this] {
+      if (kernel_ != nullptr) kernel_->ForgetLegacyRules();
+    });
+  }
   if (auto problem = namespaces_.problem()) problems.push_back(*std::move(problem));
   Tell(problems);
   return problems;

@@ -157,9 +157,11 @@ class FirewallTest(WithHosts):
         self.addCleanup(host.close)
         host.start()
         host.tell(state(3))
-        for _ in range(2):  # The events of the start may cause the first repair.
-            sh("h3", "iptables-legacy -F; iptables-legacy -X")
-            self.assert_repaired(lambda: connects("blog2", "10.99.0.1"))
+        # A flush directly after a repair leaves the table as the last poll has seen it.
+        for _ in range(5):
+            sh("h3", "iptables-legacy-restore -w", "*filter\n:FORWARD DROP\nCOMMIT\n")
+            self.assert_repaired(lambda: "KEELSON-FORWARD" in sh("h3", "iptables-legacy -w -S"))
+        self.assertEqual(seen_from("blog2", "10.99.0.1"), "10.99.0.13")
 
     def test_another_network_inside_the_range_is_reached_by_the_host_and_its_containers(self) -> None:
         batch("wire", "address add 10.210.77.1/24 dev wire\n")

@@ -69,7 +69,11 @@ bool MayDropDamagedEnd(const IntactLog& log, const storage::SetAside& aside,
       if (id != log.member && may_lead && !lacks(id)) return false;
     }
   }
-  if (raft::HasQuorum(log.latest, lacks)) return true;
+  // An unreadable configuration may record a disk that held the entry and was wiped since.
+  const auto never_had = [&](raft::NodeId id) {
+    return lacks(id) && (configurations.complete || configurations.IncarnationOf(id) != 0);
+  };
+  if (raft::HasQuorum(log.latest, never_had)) return true;
   const auto may_have_committed = [&](const raft::Configuration& configuration) {
     return raft::HasQuorum(configuration, [&](raft::NodeId id) { return !lacks(id); });
   };

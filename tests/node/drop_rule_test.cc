@@ -92,6 +92,21 @@ TEST_F(DropRuleTest, TheResponseOfAWipedMemberDoesNotCount) {
   EXPECT_FALSE(MayDropDamagedEnd(log_, aside_, {{NodeId(2), 2}, {NodeId(3), 99}}));
 }
 
+TEST_F(DropRuleTest, AnEntryIsKeptIfItMayBeTheOnlyRecordOfAVotersDisk) {
+  log_.latest.members[NodeId(3)].incarnation = 0;
+  log_.committed = log_.latest;
+  EXPECT_TRUE(DropsIfLackedBy({2, 3}));
+  damaged().entry.type = EntryType::kConfig;
+  EXPECT_FALSE(DropsIfLackedBy({2, 3}));
+}
+
+TEST_F(DropRuleTest, AnUnrecordedDiskDoesNotMatterIfAQuorumOfRecordedDisksLacksTheEntry) {
+  log_.latest = Voters({1, 2, 3, 4, 5});
+  log_.latest.members[NodeId(5)].incarnation = 0;
+  damaged().has_head = false;
+  EXPECT_TRUE(DropsIfLackedBy({2, 3, 4, 5}));
+}
+
 TEST_F(DropRuleTest, AnEntryIsKeptIfTheMemberHasBecomeTheOnlyVoterAfterIt) {
   log_.committed = log_.latest = Voters({1, 2});
   EXPECT_TRUE(DropsIfLackedBy({2}));

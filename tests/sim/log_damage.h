@@ -14,7 +14,7 @@ namespace keelson::sim {
 
 // Whether a member, running or not, still lacks entries of its damaged log.
 bool SomeLogIsUnderRepair(SimCluster& cluster);
-// Whether damage to a log has left entries whose only intact copy is in this member's store.
+// Whether a log is damaged, and no running peer has all that this member has only in its store.
 bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member);
 
 class LogDamage {

@@ -72,6 +72,16 @@ constexpr char kLoginNeedsMajority[] =
     "A login with a password needs a majority of the members, and a client certificate does not. "
     "`kvctl endpoint status` shows which members respond.";
 
+constexpr char kUnknownCa[] =
+    "The member's certificate comes from an unknown CA. Pass that CA with --cacert FILE, or run "
+    "`kvctl login` with a token if the cluster has its own CA.";
+
+// These are OpenSSL's texts for a chain without its root, and with it.
+bool IsUnknownCa(absl::string_view text) {
+  return absl::StrContains(text, "unable to get local issuer certificate") ||
+         absl::StrContains(text, "self-signed certificate");
+}
+
 std::string Advice(const absl::Status& status) {
   const absl::string_view text = status.message();
   if (absl::StrContains(text, "leader transfer took too long")) {
@@ -90,6 +100,7 @@ std::string Advice(const absl::Status& status) {
   }
   if (absl::StrContains(text, "the agent of ")) return "`kvctl node ls` shows the hosts' status.";
   if (absl::StrContains(text, "no member could be reached")) {
+    if (IsUnknownCa(text)) return kUnknownCa;
     return "Check that the cluster runs at this address. --endpoints, KVCTL_ENDPOINTS or your "
            "profile can name other members.";
   }
@@ -171,7 +182,9 @@ std::string TlsAdvice(const Invocation& invocation, const std::string& endpoint,
     return absl::StrCat(why, "\n", RenewedNow(invocation));
   }
   const bool knows_nobody = invocation.flags().String("cacert").empty();
-  if (!knows_nobody || !HasOwnAuthority(absl::StrCat("https://", address))) return why;
+  if (!knows_nobody || !HasOwnAuthority(absl::StrCat("https://", address))) {
+    return IsUnknownCa(why) ? absl::StrCat(why, "\n", kUnknownCa) : why;
+  }
   return absl::StrCat(address,
                       " belongs to a cluster with its own CA: run `kvctl login` with a token");
 }

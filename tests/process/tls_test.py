@@ -1,6 +1,7 @@
 """Members and clients that speak TLS by files: tls_test.py BIN, from the repository's root."""
 
 import json
+import socket
 import subprocess
 import sys
 import threading
@@ -92,6 +93,18 @@ class TlsTest(TlsMembers):
         self.kvctl("get", "a", "--server-name=elsewhere.example")
         self.issue("m1")
         self.kvctl("get", "a")
+
+    def test_an_unknown_ca_is_explained_even_if_the_first_endpoint_does_not_respond(self) -> None:
+        for name in ("m1", "client"):
+            self.issue(name)
+        self.peers = {"m1": self.peers["m1"]}
+        self.start("m1", "https", "https", "https", self.shows("m1"))
+        self.wait("it serves", lambda: self.healthy(["m1"], "https"))
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            for first in (f"https://127.0.0.1:{silent.getsockname()[1]},", ""):
+                run = self.run_kvctl(f"--endpoints={first}{self.endpoints('https', ['m1'])}",
+                                     "--dial-timeout=4s", "--command-timeout=30s", "get", "a")
+                self.assertRegex(run.stderr, "--cacert FILE.*kvctl login")
 
     def test_a_cluster_changes_over_to_tls_while_it_serves(self) -> None:
         for name in [*self.names, "client"]:

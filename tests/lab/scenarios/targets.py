@@ -8,7 +8,7 @@ from lab import backup_targets
 from lab.backup_targets import RECOVERY_FILE, Target
 from lab.check import scenario
 from lab.cluster import Lab
-from lab.commands import Done, require, say, wait_until
+from lab.commands import REPOSITORY, Done, require, say, wait_until
 
 
 def refused(done: Done, words: str) -> None:
@@ -26,8 +26,10 @@ def require_sealed(lab: Lab) -> None:
                for field in ("password", "cluster_password", "recovery_key", "s3_secret", "ssh_key")
                if field in entry]
     for host in lab.hosts:
-        found = host.run("grep", "-rlFf", "-", "/var/lib/kvd", "/var/lib/kvagent", "/tmp",
-                         stdin="\n".join(secrets), check=False).stdout
+        files = host.run("grep", "-rlFf", "-", "/var/lib/kvd", "/var/lib/kvagent", "/tmp",
+                         stdin="\n".join(secrets), check=False).stdout.splitlines()
+        # The hosts see this repository, which has the test's credentials and may be in /tmp.
+        found = [name for name in files if not Path(name).is_relative_to(REPOSITORY)]
         logs = host.news("kvd") + host.news("kvagent")
         require(not found and not any(one in logs for one in secrets), f"{host.name} shows a secret: {found}")
 

@@ -29,8 +29,8 @@ class KernelWatch {
   // After an error, the sources that could be opened are still watched.
   absl::Status Start();
 
-  // Call this after a write to iptables. If a flush undoes the write before the next poll, that poll
-  // would otherwise see no change.
+  // Call this after a write to iptables. If a flush undoes the write before the next poll, that
+  // poll would otherwise see no change.
   void ForgetLegacyRules() { legacy_summary_.clear(); }
 
  private:

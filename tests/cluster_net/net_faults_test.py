@@ -161,7 +161,7 @@ class FirewallTest(WithHosts):
         for _ in range(5):
             sh("h3", "iptables-legacy-restore -w", "*filter\n:FORWARD DROP\nCOMMIT\n")
             self.assert_repaired(lambda: "KEELSON-FORWARD" in sh("h3", "iptables-legacy -w -S"))
-        self.assertEqual(seen_from("blog2", "10.99.0.1"), "10.99.0.13")
+            self.assertEqual(seen_from("blog2", "10.99.0.1"), "10.99.0.13")
 
     def test_another_network_inside_the_range_is_reached_by_the_host_and_its_containers(self) -> None:
         batch("wire", "address add 10.210.77.1/24 dev wire\n")

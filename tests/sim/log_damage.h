@@ -14,7 +14,7 @@ namespace keelson::sim {
 
 // Whether a member, running or not, still lacks entries of its damaged log.
 bool SomeLogIsUnderRepair(SimCluster& cluster);
-// Whether a log is damaged, and no running peer has all that this member has only in its store.
+// Whether a log is under repair, and all running peers lack entries that this member has compacted.
 bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member);
 
 class LogDamage {

@@ -2,15 +2,56 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
+#include <optional>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "raft/quorum.h"
 #include "server/node/log_directory.h"
+#include "storage/wal/set_aside.h"
 #include "storage/wal/wal_format.h"
 
 namespace keelson::sim {
+namespace {
+
+// Returns the entry that the member waits for, if it may be a configuration.
+std::optional<raft::EntryId> DamagedConfigurationOf(SimMember& member) {
+  auto aside = storage::ReadSetAside(member.disk(), server::LogDirectory(member.options()),
+                                     {member.node().status().cluster_id, member.id().value()});
+  if (!aside.ok() || !aside->has_value()) return std::nullopt;
+  const storage::SalvagedEntry* const next = (*aside)->Find(member.node().core().last().index + 1);
+  if (next == nullptr || next->intact) return std::nullopt;
+  if (next->has_head && next->entry.type != raft::EntryType::kConfig) return std::nullopt;
+  return next->entry.id();
+}
+
+bool LostOnlyDiskRecord(SimMember& member, const std::vector<SimMember*>& members) {
+  const auto damaged = DamagedConfigurationOf(member);
+  if (!damaged) return false;
+  for (SimMember* const other : members) {
+    const raft::EntryId last = other->node().core().last();
+    if (last.term >= damaged->term && last.index >= damaged->index) return false;
+  }
+  const raft::Configuration known = member.node().core().View().configuration;
+  const auto is_peer = [&](raft::NodeId id) { return id != member.id(); };
+  const auto is_recorded = [&](raft::NodeId id) {
+    return is_peer(id) && known.IncarnationOf(id) != 0;
+  };
+  return raft::HasQuorum(known, is_peer) && !raft::HasQuorum(known, is_recorded);
+}
+
+}  // namespace
+
+bool StoppedForDamagedDiskRecord(SimCluster& cluster) {
+  const std::vector<SimMember*> members = cluster.Current();
+  const auto has_lost = [&](SimMember* member) { return LostOnlyDiskRecord(*member, members); };
+  return cluster.Leader() == nullptr &&
+         std::all_of(members.begin(), members.end(), std::mem_fn(&SimMember::up)) &&
+         std::any_of(members.begin(), members.end(), has_lost);
+}
 
 bool SomeLogIsUnderRepair(SimCluster& cluster) {
   return std::any_of(cluster.members().begin(), cluster.members().end(), [](const auto& member) {

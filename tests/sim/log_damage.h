@@ -1,7 +1,7 @@
 // Flips bits in the logs of stopped members, and starts them again.
 //
-// Every entry keeps an intact copy: members are damaged in different entries, no repair is under
-// way, and no disk is lost meanwhile. A member may refuse to start; it then gets its bits back.
+// Every committed entry keeps an intact copy: members are damaged in different entries, no repair
+// is under way, and no disk is lost meanwhile. A member that refuses to start gets its bits back.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +16,9 @@ namespace keelson::sim {
 bool SomeLogIsUnderRepair(SimCluster& cluster);
 // Whether a log is under repair, and all running peers lack entries that this member has compacted.
 bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member);
+// Whether the cluster has stopped as docs/repair.md requires: the only copy of an entry that may
+// record a voter's disk is damaged, and the intact members are a quorum only with that voter.
+bool StoppedForDamagedDiskRecord(SimCluster& cluster);
 
 class LogDamage {
  public:

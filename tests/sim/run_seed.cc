@@ -118,7 +118,6 @@ void Settle(SimCluster& cluster, const Clients& clients, Reconfigurer& reconfigu
   cluster.HealEverything();
   reconfigurer.OnlyRepair();
   World& world = cluster.world();
-  const Truth& truth = cluster.truth();
   const Instant give_up = world.now() + std::chrono::seconds(40);
   const auto settled = [&] {
     if (!reconfigurer.AtRest() || RemovedThatGoesOn(cluster) != nullptr) return false;
@@ -134,6 +133,10 @@ void Settle(SimCluster& cluster, const Clients& clients, Reconfigurer& reconfigu
   // Leases that nobody keeps alive end within this time, but for those that AwaitLeases is about.
   world.RunUntil(world.now() + std::chrono::seconds(14));
   world.RunUntil(give_up, settled);
+}
+
+void CheckAtRest(SimCluster& cluster, const Clients& clients, Reconfigurer& reconfigurer) {
+  const Truth& truth = cluster.truth();
   if (!reconfigurer.AtRest()) truth.Violated("a change of membership does not come to its end");
   if (SimMember* const left = RemovedThatGoesOn(cluster); left != nullptr) {
     truth.Violated(
@@ -185,6 +188,15 @@ void CheckStores(SimCluster& cluster) {
   }
 }
 
+void CheckAtEnd(SimCluster& cluster, const Clients& clients, Reconfigurer& reconfigurer) {
+  if (StoppedForDamagedDiskRecord(cluster)) return cluster.Count("clusters that need a restore");
+  CheckAtRest(cluster, clients, reconfigurer);
+  AwaitLeases(cluster, clients);
+  CheckStores(cluster);
+  for (auto& lease : clients.leases) lease->CheckAtEnd();
+  for (auto& client : clients.zookeeper) client->CheckAtEnd();
+}
+
 }  // namespace
 
 SeedResult RunSeed(uint64_t seed) {
@@ -218,10 +230,7 @@ SeedResult RunSeed(uint64_t seed) {
   }
   clients.Stop();
   Settle(cluster, clients, reconfigurer);
-  AwaitLeases(cluster, clients);
-  CheckStores(cluster);
-  for (auto& lease : clients.leases) lease->CheckAtEnd();
-  for (auto& client : clients.zookeeper) client->CheckAtEnd();
+  CheckAtEnd(cluster, clients, reconfigurer);
   cluster.CollectCounters();
   if (clients.operations() < kMinOperations || nemesis.faults() < kMinFaults) {
     cluster.truth().Violated(absl::StrCat("only ", clients.operations(), " operations and ",

@@ -130,6 +130,7 @@ Background NetLink::SendUntilApplied() {
     const bool is_whole =
         report->problems.empty() && report->failed_ports.empty() && !tunnel_problem_;
     repeat_at_ = last_response + absl::Seconds(is_whole ? 20 : 1);
+    applied_number_ = revision;
     sending_ = revision != desired_.state.revision;
     applied_store_revision_ = sending_ ? store_revision : store_revision_;
     applied_(*report);

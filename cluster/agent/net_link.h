@@ -40,6 +40,10 @@ class NetLink {
     return applied_store_revision_ >= store_revision;
   }
 
+  // The link's own numbers of the newest state, and of the one in the last response.
+  int64_t desired_number() const { return desired_.state.revision; }
+  int64_t applied_number() const { return applied_number_; }
+
   // The published ports that the network process has opened, according to its last response.
   const std::set<model::ClusterPort>& open_ports() const { return open_ports_; }
 
@@ -56,6 +60,7 @@ class NetLink {
   const std::string socket_;
   const std::function<void(const net::NetworkReport& report)> applied_;
   NetworkPlan desired_;
+  int64_t applied_number_ = 0;
   int64_t store_revision_ = 0;  // the newest that yields desired_
   std::atomic<int64_t> applied_store_revision_ = 0;
   std::set<model::ClusterPort> open_ports_;

@@ -117,6 +117,12 @@ void ForeignContainers::Release(const std::string& endpoint) {
   Publish();
 }
 
+std::optional<net::Ipv4> ForeignContainers::MemberAddressOf(const std::string& endpoint) const {
+  const auto found = reserved_.find(endpoint);
+  if (found == reserved_.end() || !found->second.network) return std::nullopt;
+  return net::Ipv4::Parse(found->second.address);
+}
+
 const model::ForeignReport& ForeignContainers::LastReport() const {
   if (report_) return *report_;
   const auto* const stored =

@@ -41,6 +41,8 @@ class ForeignContainers {
   absl::StatusOr<std::string> Reserve(const std::string& endpoint,
                                       const std::optional<std::string>& network);
   void Release(const std::string& endpoint);
+  // Absent unless the endpoint was reserved with a network.
+  std::optional<net::Ipv4> MemberAddressOf(const std::string& endpoint) const;
 
   // Until the engine has been read, these are the guests that the previous agent published.
   std::vector<model::Guest> guests() const;

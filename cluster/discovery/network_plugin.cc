@@ -68,6 +68,16 @@ PluginResult JoinPluginEndpoint(const NetworkPlugin& plugin, const std::string& 
   return JsonObject().Raw("InterfaceName", device.Done()).Text("Gateway", bridge.gateway).Done();
 }
 
+// The engine calls this after Join, and before the container's program runs.
+PluginResult CompletePluginEndpoint(const NetworkPlugin& plugin, const JsonValue& request) {
+  if (!engine::Field(request, "Options").ItemsOf("com.docker.network.portmap").empty())
+    return absl::InvalidArgumentError(
+        "the driver keelson publishes no ports; start the container in Docker's bridge network, "
+        "and run `kvctl network attach`");
+  plugin.await_dns(request.TextOf("EndpointID"));
+  return "{}";
+}
+
 PluginResult CallPlugin(const NetworkPlugin& plugin, const std::string& method,
                         const JsonValue& request) {
   const std::set<std::string> without_effect = {"DeleteNetwork",    "Leave",
@@ -77,13 +87,7 @@ PluginResult CallPlugin(const NetworkPlugin& plugin, const std::string& method,
   if (method == "GetCapabilities") return R"({"Scope":"local","ConnectivityScope":"global"})";
   if (method == "CreateNetwork") return CreatePluginNetwork(request);
   if (without_effect.contains(method)) return "{}";
-  if (method == "ProgramExternalConnectivity") {
-    if (engine::Field(request, "Options").ItemsOf("com.docker.network.portmap").empty())
-      return "{}";
-    return absl::InvalidArgumentError(
-        "the driver keelson publishes no ports; start the container in Docker's bridge network, "
-        "and run `kvctl network attach`");
-  }
+  if (method == "ProgramExternalConnectivity") return CompletePluginEndpoint(plugin, request);
   const std::string endpoint = request.TextOf("EndpointID");
   if (!registration::IsWord(endpoint, 64, "")) return absl::UnimplementedError(method);
   if (method == "CreateEndpoint") return CreatePluginEndpoint(plugin, request);

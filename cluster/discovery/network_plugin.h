@@ -26,6 +26,8 @@ struct NetworkPlugin {
                                             const std::optional<std::string>& network)>
       reserve;
   std::function<void(const std::string& endpoint)> release;
+  // Delays the start of the endpoint's container until its DNS works, for some seconds at most.
+  std::function<void(const std::string& endpoint)> await_dns;
 
   // Returns the JSON of the response, which may report an error, or nothing for an unknown method.
   std::optional<std::string> Respond(const std::string& path, const std::string& body) const;

@@ -99,8 +99,8 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_),
       duties_({client, host_, Now, ProcessLog()}),
-      discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_) {
-}
+      discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_,
+                 network_) {}
 
 Images::Options HostAgent::ImageOptions() {
   return {.path = flags_.data_directory + "/images.json",

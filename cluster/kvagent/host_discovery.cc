@@ -1,5 +1,6 @@
 #include "cluster/kvagent/host_discovery.h"
 
+#include <chrono>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +11,8 @@
 #include "cluster/discovery/dns_state.h"
 #include "cluster/discovery/guests.h"
 #include "cluster/discovery/network_plugin.h"
+#include "cluster/net/dns_redirect.h"
+#include "cluster/net/interfaces.h"
 #include "cluster/net/tcp_connect.h"
 #include "cluster/registry/layouts.h"
 #include "cluster/web/http.h"
@@ -39,12 +42,14 @@ std::string PluginSocketOf(const AgentFlags& flags) {
 }
 
 HostDiscovery::HostDiscovery(const AgentFlags& flags, const Host::Parts& parts, Host& host,
-                             const Host::Events& events, const engine::Docker& docker)
+                             const Host::Events& events, const engine::Docker& docker,
+                             const NetLink& network)
     : flags_(flags),
       loop_(parts.client),
       host_(host),
       events_(events),
       docker_(docker),
+      network_(network),
       checkers_(loop_, /*max_threads=*/64),
       foreign_(
           {loop_, parts.link, host, flags.name, flags.range, ProbeOnWorkers(), events.changed}),
@@ -124,11 +129,43 @@ absl::Status HostDiscovery::ServePlugin() {
   const auto release = [this](const std::string& endpoint) {
     loop_.Post([this, endpoint] { foreign_.Release(endpoint); });
   };
-  const discovery::NetworkPlugin plugin{docker_, commands_, bridge, reserve, release};
+  const auto await_dns = [this](const std::string& endpoint) {
+    if (const absl::Status ready = AwaitDns(endpoint); !ready.ok())
+      loop_.Post([this, ready] { events_.log.Warn("a container starts before its DNS", ready); });
+  };
+  const discovery::NetworkPlugin plugin{docker_, commands_, bridge, reserve, release, await_dns};
   return ServeUnixSocket(PluginSocketOf(flags_), [plugin](const HttpCall& call) {
     const auto json = plugin.Respond(call.target, call.body);
     return JsonResponse(json ? "200 OK" : "404 Not Found", json.value_or("{}"));
   });
+}
+
+absl::Status HostDiscovery::AwaitDns(const std::string& endpoint) {
+  struct Awaited {
+    std::optional<net::Ipv4> address;
+    std::optional<net::Subnet> subnet;
+    int64_t state;
+  };
+  const auto read = [&] {
+    return Awaited{foreign_.MemberAddressOf(endpoint), foreign_.subnet(),
+                   network_.desired_number()};
+  };
+  KEELSON_TRY_VALUE(awaited, OnLoop<Awaited>(read));
+  if (!awaited.address || !awaited.subnet) return absl::OkStatus();
+  net::ContainerNamespaces spaces;
+  KEELSON_TRY(net::UpdateContainerNamespaces(net::Interfaces().bridge, *awaited.subnet, spaces));
+  // Before version 28, the engine creates the namespace after its last call of the driver.
+  const auto space = spaces.find(*awaited.address);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  while (std::chrono::steady_clock::now() < deadline) {
+    KEELSON_TRY_VALUE(applied, OnLoop<int64_t>([this] { return network_.applied_number(); }));
+    if (applied >= awaited.state &&
+        (space == spaces.end() || !net::LacksDnsRedirect(commands_, space->second)))
+      return absl::OkStatus();
+    absl::SleepFor(absl::Milliseconds(10));
+  }
+  return absl::DeadlineExceededError(
+      absl::StrCat("`kvagent net` has not set up ", awaited.address->Text(), " within 5 s"));
 }
 
 // A registration must not open a path to this host's loopback ports, or into any application.

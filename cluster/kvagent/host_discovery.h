@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "cluster/agent/net_link.h"
 #include "cluster/api/discovery_calls.h"
 #include "cluster/discovery/foreign_containers.h"
 #include "cluster/discovery/index_keeper.h"
@@ -23,7 +24,7 @@ class HostDiscovery {
  public:
   // The references outlive it. It calls `events.changed` if the network needs a new state.
   HostDiscovery(const AgentFlags& flags, const Host::Parts& parts, Host& host,
-                const Host::Events& events, const engine::Docker& docker);
+                const Host::Events& events, const engine::Docker& docker, const NetLink& network);
 
   // Call it before Host::Start.
   void Start();
@@ -43,6 +44,7 @@ class HostDiscovery {
   discovery::Probe ProbeOnWorkers();
   Background Tick();
   absl::Status ServePlugin();
+  absl::Status AwaitDns(const std::string& endpoint);  // On the plugin's thread.
   absl::StatusOr<registry::Instance> FindInstance(const std::string& service,
                                                   const std::string& id) const;
   absl::Status ChangeGuest(api::GuestAction action, model::Guest guest);
@@ -53,6 +55,7 @@ class HostDiscovery {
   Host& host_;
   const Host::Events events_;
   const engine::Docker& docker_;
+  const NetLink& network_;
   net::SystemCommands commands_;
   engine::Workers checkers_;
   discovery::ForeignContainers foreign_;

@@ -79,6 +79,12 @@ ContainerDns DnsSettingsOf(const NetworkState& state, Ipv4 address) {
 
 }  // namespace
 
+bool LacksDnsRedirect(Commands& commands, const NetworkNamespace& space) {
+  bool lacks = false;
+  space.Enter([&] { lacks = !commands.Run({"nft", "list", "table", "keelson-dns"}, "").ok(); });
+  return lacks;
+}
+
 void DnsRedirect::ReleaseGuests(const ContainerNamespaces& namespaces) {
   std::erase_if(guests_, [&](const auto& guest) {
     const auto now = namespaces.find(guest.first);

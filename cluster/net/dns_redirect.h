@@ -16,6 +16,9 @@ namespace keelson::net {
 class Commands;
 struct NetworkState;
 
+// Whether the namespace exists and does not have the rule. Any thread; it blocks.
+bool LacksDnsRedirect(Commands& commands, const NetworkNamespace& space);
+
 // One thread at a time; every call blocks.
 class DnsRedirect {
  public:

@@ -71,6 +71,19 @@ def driver(lab: Lab, count: int) -> str:
     return ""
 
 
+@check("network-driver-slow", "a current engine starts such a container only when its DNS works, also on a slow host",
+       engines=(UNSTABLE,) * 3, spoils=True)
+def driver_on_slow_host(lab: Lab, _: int) -> str:
+    host = lab["h1"]
+    Project(lab, "slow", WEB).up()
+    host.docker("network", "create", "-d", "keelson", "--ipam-driver", "null", "slow_default")
+    host.write("/srv/slow-nft", '#!/bin/sh\n[ "$1" = list ] || sleep 0.5\nexec /srv/nft "$@"\n', 0o755)
+    host.sh("cp /usr/sbin/nft /srv/nft && mount --bind /srv/slow-nft /usr/sbin/nft")
+    page = host.docker("run", "--rm", "--network", "slow_default", "demo:1", "wget", "-qO-", "http://web/index.html")
+    require("hello" in page, f"the container has received {page!r}")
+    return ""
+
+
 @check("port-by-hand", "a service reaches the port that `docker run -p` has published on its host, and no other port of that container")
 @check("port-by-hand-unstable", "the same on a current engine", engines=(UNSTABLE,) * 3)
 def port_on_same_host(lab: Lab, _: int) -> str:

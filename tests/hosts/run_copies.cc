@@ -41,6 +41,8 @@ class CopiesRun {
   }
 
  private:
+  using Image = model::MirrorReport::Image;
+
   static constexpr std::chrono::seconds kLimit{240};
 
   Duration Between(int min, int max) {
@@ -126,6 +128,13 @@ class CopiesRun {
     const bool is_ready = !apps.empty() && apps.begin()->second.status &&
                           apps.begin()->second.status->step == model::RolloutStatus::Step::kReady;
     if (!is_ready || backup_.began()) Up();
+    std::string trouble = AwaitHealing();
+    if (!trouble.empty() && backup_.began() && DiscardRevivedMirrors()) trouble = AwaitHealing();
+    if (!trouble.empty()) sim_.rules.Broken(trouble);
+  }
+
+  // Returns the trouble that is left after kLimit.
+  std::string AwaitHealing() {
     const Quiet quiet(sim_.rules, sim_.hosts);
     for (const Instant end = world_.now() + kLimit; true;) {
       const size_t before = sim_.mirrors.AcknowledgedOn("shop_rows");
@@ -133,9 +142,27 @@ class CopiesRun {
       std::string trouble = sim_.mirrors.Trouble() + quiet.Trouble();
       if (sim_.mirrors.AcknowledgedOn("shop_rows") == before)
         trouble += "; nothing writes to shop_rows";
-      if (trouble.empty()) return;
-      if (world_.now() > end) sim_.rules.Broken(trouble);
+      if (trouble.empty() || world_.now() > end) return trouble;
     }
+  }
+
+  // A restore can bring back a removed mirror that only its primary has deleted. The cluster cannot
+  // know that the last image is empty, and leaves it to the user. Returns whether there was one.
+  bool DiscardRevivedMirrors() {
+    const model::ClusterView& view = sim_.rules.truth();
+    bool found = false;
+    for (const auto& [key, mirror] : view.records().Of<model::Mirror>()) {
+      const auto image_is = [&, name = key.name](const auto& host, Image image) {
+        const model::MirrorReport* const report = FindMirrorReport(view, name, host);
+        return report != nullptr && report->image == image;
+      };
+      if (!image_is(mirror.primary, Image::kMissing) || image_is(mirror.copy, Image::kMissing) ||
+          !VolumesOfMirror(view, key.name).empty())
+        continue;
+      Track("removal of a revived mirror", control::DiscardMirrorCopy(sim_.context, key.name, {}));
+      found = true;
+    }
+    return found;
   }
 
   MirroredCluster sim_;

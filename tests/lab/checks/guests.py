@@ -77,6 +77,7 @@ def driver_on_slow_host(lab: Lab, _: int) -> str:
     host = lab["h1"]
     Project(lab, "slow", WEB).up()
     host.docker("network", "create", "-d", "keelson", "--ipam-driver", "null", "slow_default")
+    # The delay is the injected fault: it lets the container overtake the rules for its DNS.
     host.write("/srv/slow-nft", '#!/bin/sh\n[ "$1" = list ] || sleep 0.5\nexec /srv/nft "$@"\n', 0o755)
     host.sh("cp /usr/sbin/nft /srv/nft && mount --bind /srv/slow-nft /usr/sbin/nft")
     page = host.docker("run", "--rm", "--network", "slow_default", "demo:1", "wget", "-qO-", "http://web/index.html")

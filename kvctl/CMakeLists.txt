@@ -18,7 +18,7 @@ if(KEELSON_WITH_GRPC)
       transfer/backup_command.cc transfer/mirror_command.cc transfer/preflight.cc transfer/save_file.cc
       transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
-      members/doctor.cc members/doctor_repairs.cc members/doctor_command.cc members/endpoint_commands.cc members/load.cc
+      members/doctor.cc members/doctor_repairs.cc members/doctor_command.cc members/endpoint_commands.cc members/finalize.cc members/load.cc
       members/member_commands.cc members/member_names.cc members/metrics.cc members/survey.cc
       members/replace_command.cc members/top_command.cc
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc access/login_advice.cc

@@ -20,6 +20,7 @@ keelson_library(keelson_client_core
     secrets.cc
     stm.cc
     txn.cc
+    upgrade.cc
     watch.cc
     internal/convert.cc
     internal/core.cc

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/members/doctor.h"
+#include "kvctl/members/finalize.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -68,6 +69,7 @@ ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocati
     return one.check == "quorum" && one.level == Level::kFailure;
   });
   if (has_majority) {
+    if (auto held = FindHeldUpgrade(invocation.client())) findings.push_back(*std::move(held));
     for (Finding& finding : more(invocation)) findings.push_back(std::move(finding));
     std::stable_sort(findings.begin(), findings.end(),
                      [](const Finding& a, const Finding& b) { return a.level > b.level; });

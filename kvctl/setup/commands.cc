@@ -16,6 +16,7 @@
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/profile_edit.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/members/finalize.h"
 #include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
@@ -146,6 +147,15 @@ ExitCode RunNodeAdd(Invocation& invocation) {
 }
 
 ExitCode RunUpgrade(Invocation& invocation) {
+  if (const ParsedFlags& flags = invocation.flags(); flags.Bool("finalize")) {
+    if (flags.arguments().empty() && !flags.Given("packages") && !flags.Given("ssh-option") &&
+        !flags.Given("wait-timeout")) {
+      return RunFinalize(invocation);
+    }
+    return invocation.Misused(
+        "--finalize installs nothing, so it takes no machine, --packages, --ssh-option or "
+        "--wait-timeout; run it after the upgrade");
+  }
   const auto request = ReadJoinRequest(invocation.flags());
   if (!request.ok()) return invocation.Misused(std::string(request.status().message()));
   const auto steps = setup::Upgrade(SetupContextOf(invocation), invocation.client(),
@@ -165,6 +175,8 @@ ExitCode RunUpgrade(Invocation& invocation) {
   invocation.err() << (request->dry_run ? "Nothing was changed"
                                         : "These machines have version " + version)
                    << ".\n";
+  if (const auto held = FindHeldUpgrade(invocation.client()))
+    invocation.err() << "Note: " << held->evidence << ". " << held->advice << "\n";
   return kOk;
 }
 
@@ -221,11 +233,16 @@ std::vector<Command> SetupCommands() {
        .details =
            R"(The command upgrades the members of the store and then the agents, over SSH. It stops at the first
 one that does not become healthy, and a later run continues there. Containers keep running.
-Name the machines if the cluster was set up by hand. There is no downgrade, so make a backup first.
+Name the machines if the cluster was set up by hand.
+
+The store keeps writing the formats of the previous release, so you can install that release again.
+--finalize ends this period, and cannot be undone. It needs no SSH, and refuses unless all members
+are upgraded and healthy.
 )",
        .examples = "  kvctl upgrade --packages ~/Downloads\n  kvctl upgrade root@10.0.0.1 "
-                   "root@10.0.0.2 root@10.0.0.3\n",
-       .flags = PackageFlags(),
+                   "root@10.0.0.2 root@10.0.0.3\n  kvctl upgrade --finalize\n",
+       .flags = PackageFlags({{"finalize", FlagSpec::Kind::kBool, "",
+                               "Switch to the new formats, and give up the way back", "false"}}),
        .max_arguments = -1,
        .default_output = OutputFormat::kTable,
        .run = RunUpgrade},

@@ -74,6 +74,8 @@ constexpr Row kRows[] = {
     {"/keelson.v1.History/Stamps", Right::kKeys},
     {"/keelson.v1.History/RevisionAt", Right::kUser},
     {"/keelson.v1.History/Revert", Right::kKeys},
+    {"/keelson.v1.Upgrade/Status", Right::kUser},
+    {"/keelson.v1.Upgrade/Finalize", Right::kRoot},
     {"/keelson.v1.Backup/ReadLog", Right::kRoot},
     {"/keelson.v1.Backup/HashState", Right::kRoot},
     {"/keelson.v1.Secrets/Seal", Right::kUser},

@@ -105,6 +105,8 @@ constexpr AuditRow kRows[] = {
     {"/keelson.v1.History/Revert",
      Kind::kChange,
      {Name{1, "prefix"}, Name{2, "revision", Form::kNumber}, Name{3, "dry_run", Form::kNumber}}},
+    {"/keelson.v1.Upgrade/Status", Kind::kRead},
+    {"/keelson.v1.Upgrade/Finalize", Kind::kChange},
     {"/keelson.v1.Backup/ReadLog", Kind::kRead},
     {"/keelson.v1.Backup/HashState", Kind::kRead},
     {"/keelson.v1.Secrets/Seal", Kind::kChange},

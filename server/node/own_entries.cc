@@ -81,6 +81,9 @@ void OwnEntries::RaiseVersion() {
     const MemberFacts* const known = facts().FindMember(id.value());
     lowest = std::min(lowest, known == nullptr ? kFirstEntryVersion : known->version);
   }
+  // A new cluster leaves the first version when its last member starts. Any other cluster has been
+  // upgraded, and keeps the way back until its user finalizes the upgrade.
+  if (facts().version() > kFirstEntryVersion) lowest = std::min(lowest, kLastAutomaticVersion);
   if (lowest <= facts().version()) return;
   v1::ClusterVersion version;
   version.set_version(lowest);

@@ -24,6 +24,7 @@
 #include "server/v3/mutants.h"
 #include "server/v3/reflection_service.h"
 #include "server/v3/target_secrets.h"
+#include "server/v3/upgrade_service.h"
 #include "server/v3/watch_service.h"
 
 namespace keelson::server {
@@ -85,6 +86,7 @@ struct Services::Parts {
     cluster.AddTo(methods);
     maintenance.AddTo(methods);
     AddBackupService(node, methods);
+    AddUpgradeService(node, methods);
     auth.AddTo(methods);
     node.OnAccessChange([this] { watch.JudgeAgain(); });
     lock.AddTo(methods);

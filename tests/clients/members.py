@@ -88,6 +88,8 @@ class Members:
                 self.cluster.wait_healthy([member])
             except SystemExit as ended:
                 return " ".join(str(ended).split())
+        elif verb == "finalize":
+            self.cluster.kvctl("upgrade", "--finalize", members=[member])
         elif verb == "join":
             self.join(member)
         elif verb == "await-end":

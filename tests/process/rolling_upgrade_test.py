@@ -5,6 +5,7 @@
 
 import os
 import re
+import subprocess
 import sys
 import time
 import urllib.request
@@ -48,17 +49,54 @@ def until_version(members, wanted):
     return True
 
 
+def kvctl(cluster, *words):
+    return subprocess.run([os.path.join(cluster.bin, "kvctl"), "--endpoints", cluster.endpoints(), *words],
+                          capture_output=True, text=True, timeout=60)
+
+
+def until_doctor_says(cluster, text):
+    """A member publishes its version shortly after it has begun to serve."""
+    deadline = time.monotonic() + 20
+    while text not in (said := kvctl(cluster, "doctor").stdout) and time.monotonic() < deadline:
+        pass
+    expect(f"doctor says: {text.strip()}", text in said, said)
+
+
+def expect_refusal(cluster, what, text, *words):
+    done = kvctl(cluster, "upgrade", "--finalize", *words)
+    expect(what, done.returncode in (1, 2) and text in done.stderr, done.stderr)
+
+
 def test_upgrade(cluster):
     one, other, last = cluster.members
     expect("a new cluster decides on its version", until_version(cluster.members, newest_version()))
     restart(cluster, one, "kvd_next")
     restart(cluster, other, "kvd_next")
     expect("it stays while a member is of the old version", version(one) == newest_version())
-    restart(cluster, one, "kvd")
-    expect("an upgraded member may go back until then", True)
-    restart(cluster, one, "kvd_next")
+    until_doctor_says(cluster, f"have not started with the new kvd: {last.name}\n")
+    expect_refusal(cluster, "the finalize names the old member", f"new kvd: {last.name}")
     restart(cluster, last, "kvd_next")
-    expect("it rises when the last member is upgraded", until_version(cluster.members, newest_version() + 1))
+    until_doctor_says(cluster, "the upgrade is not finalized")
+    cluster.kvctl("upgrade", "--finalize", "--dry-run")
+    for program in ("kvd", "kvd_next"):
+        for member in cluster.members:
+            restart(cluster, member, program)
+    expect("all members may go back until the finalize", version(one) == newest_version())
+
+
+def test_finalize(cluster):
+    last = cluster.members[-1]
+    until_doctor_says(cluster, "the upgrade is not finalized")
+    expect_refusal(cluster, "the finalize ignores no machine", "installs nothing", "--packages=.")
+    last.kill()
+    cluster.wait_healthy(cluster.members[:-1])
+    expect_refusal(cluster, "the way back stays open while a member is down", f"{last.name} is not healthy")
+    last.start()
+    cluster.wait_healthy([last])
+    expect("the finalize succeeds", '"finalized":true' in cluster.kvctl("upgrade", "--finalize", "-o", "json"))
+    expect("it raises the version", until_version(cluster.members, newest_version() + 1))
+    expect("it can be repeated", "no upgrade to finalize" in cluster.kvctl("upgrade", "--finalize"))
+    expect("doctor no longer reminds of it", "finalize" not in kvctl(cluster, "doctor").stdout)
 
 
 def test_too_old(cluster):
@@ -85,6 +123,7 @@ def main():
         cluster.start()
         cluster.wait_healthy()
         test_upgrade(cluster)
+        test_finalize(cluster)
         test_too_old(cluster)
     finally:
         cluster.stop()

@@ -77,6 +77,8 @@ constexpr RpcRow kRows[] = {
     {"/keelson.v1.History/Stamps", For::kOwners, "key: 'hers/a' revisions: 1"},
     {"/keelson.v1.History/RevisionAt", For::kUsers, ""},
     {"/keelson.v1.History/Revert", For::kOwners, "prefix: 'hers/' revision: 1 dry_run: true"},
+    {"/keelson.v1.Upgrade/Status", For::kUsers, ""},
+    {"/keelson.v1.Upgrade/Finalize", For::kRoot, ""},
     {"/keelson.v1.Backup/ReadLog", For::kRoot, ""},
     {"/keelson.v1.Backup/HashState", For::kRoot, ""},
     {"/keelson.v1.Secrets/Seal", For::kIdentities, ""},

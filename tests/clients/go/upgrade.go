@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// rollingUpgrade brings every member to the next version, one after the other, under load. As long
-// as one is of the old version, the others may go back; once none is, the old one is kept out.
+// rollingUpgrade brings every member to the next version, one after the other, under load. Members
+// may go back until the upgrade is finalized; after that, the old version is kept out.
 func rollingUpgrade(ctx context.Context, s *session) error {
 	first, last := s.endpoints[0], s.endpoints[len(s.endpoints)-1]
 	const undecided = "0"
@@ -46,6 +46,12 @@ func rollingUpgrade(ctx context.Context, s *session) error {
 		return fmt.Errorf("while a member is old the version is %s, not %s: %v", version, old, err)
 	}
 	if err := restart("start-next", last); err != nil {
+		return err
+	}
+	if err := load.wait(500); err != nil {
+		return err
+	}
+	if err := s.ask("finalize", last); err != nil {
 		return err
 	}
 	for _, member := range s.endpoints {

@@ -1,38 +1,18 @@
 #include "base/files.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <filesystem>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "base/owned_fd.h"
+#include "base/bounded_read.h"
 
 namespace keelson {
-namespace {
-
-absl::Status ReadError(const std::string& path) {
-  const int error = errno;
-  const std::string text =
-      absl::StrCat("can't read ", path, ": ", std::generic_category().message(error));
-  return error == ENOENT ? absl::NotFoundError(text) : absl::FailedPreconditionError(text);
-}
-
-}  // namespace
 
 absl::StatusOr<std::string> ReadFileContent(const std::string& path) {
-  const OwnedFd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.ok()) return ReadError(path);
-  std::string content;
-  char part[16384];
-  while (true) {
-    const ssize_t count = read(file.get(), part, sizeof(part));
-    if (count == 0) return content;
-    if (count < 0 && errno != EINTR) return ReadError(path);
-    if (count > 0) content.append(part, static_cast<size_t>(count));
-  }
+  // The program's own files grow with the cluster and its volumes.
+  auto content = ReadInputFile(path, size_t{1} << 30);
+  if (!absl::IsResourceExhausted(content.status())) return content;
+  return absl::FailedPreconditionError(content.status().message());
 }
 
 absl::Status CreatePrivateDirectory(const std::string& path) {

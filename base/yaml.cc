@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "base/json_value.h"
 #include "base/view.h"
 #include "base/yaml_scalar.h"
 
@@ -289,6 +291,22 @@ std::string Explained(std::string_view problem) {
   return std::string(problem);
 }
 
+// JSON escapes a character beyond U+FFFF as two surrogates, which libyaml refuses. Returns a JSON
+// text with these characters unescaped, and nothing for a text that needs no change.
+std::optional<std::string> WithoutSurrogatePairs(std::string_view text) {
+  if (text.find("\\ud") == text.npos && text.find("\\uD") == text.npos) return std::nullopt;
+  if (!ParseJson(text).ok()) return std::nullopt;
+  constexpr size_t kPairBytes = 12;
+  std::string plain;
+  while (!text.empty()) {
+    const bool pair = (text.starts_with("\\ud") || text.starts_with("\\uD")) && text[3] >= '8';
+    const std::string part(text.substr(0, pair ? kPairBytes : text[0] == '\\' ? 2 : 1));
+    plain += pair ? ParseJson('"' + part + '"').value().text : part;
+    text.remove_prefix(part.size());
+  }
+  return plain;
+}
+
 class Parser {
  public:
   explicit Parser(std::string_view text) : text_(text) {
@@ -373,6 +391,8 @@ size_t CountNodes(const YamlNode& node) {
 }
 
 absl::StatusOr<std::vector<YamlNode>> ReadYaml(std::string_view text, int file) {
+  const std::optional<std::string> json = WithoutSurrogatePairs(text);
+  if (json) text = *json;
   Composer composer;
   if (auto status = Parser(text).Run(&composer); !status.ok()) return status;
   Expander expander(composer.nodes(), file);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/atomic_file.h"
+#include "base/bounded_read.h"
 #include "base/files.h"
 #include "client/keelson/authority.h"
 #include "client/keelson/client.h"
@@ -78,7 +79,7 @@ absl::StatusOr<Identity> Loaded(const std::string& directory, absl::Time now_the
 // same key is the same.
 absl::StatusOr<std::string> KeyToJoinWith(const std::string& directory) {
   const std::string path = NextKeyFile(directory);
-  auto kept = ReadFileContent(path);
+  auto kept = ReadInputFile(path);
   if (kept.ok() && internal::CertificateRequest(*kept).ok()) return kept;
   std::string key = internal::NewPrivateKey();
   if (const auto status = WriteFileAtomically(path, key); !status.ok()) return status;
@@ -120,7 +121,7 @@ absl::StatusOr<v1::IdentityResponse> AskToJoinBelieving(const JoinOptions& optio
 // The authority may have been replaced more often than a handshake tells of, or its secret. Adds
 // those that the ones known so far vouch for; returns whether there are any.
 bool LearnNewAuthorities(const std::string& trust_file, const ClaimedAuthorities& claimed) {
-  const auto known = ReadFileContent(trust_file);
+  const auto known = ReadInputFile(trust_file);
   if (!known.ok()) return false;
   const std::string found = internal::NewlyVouchedFor(*known, claimed.certificates);
   return !found.empty() && WriteFileAtomically(trust_file, *known + found).ok();
@@ -176,7 +177,7 @@ TlsOptions TlsOfIdentity(const std::string& directory) {
 
 absl::StatusOr<Identity> LoadIdentity(const std::string& directory) {
   const std::string path = CertFile(directory);
-  const auto cert = ReadFileContent(path);
+  const auto cert = ReadInputFile(path);
   if (!cert.ok()) return Here(cert.status());
   const auto facts = internal::ReadCertificate(*cert);
   if (!facts.ok()) {
@@ -205,7 +206,7 @@ absl::StatusOr<Identity> RenewIdentity(const std::string& directory,
       renewed.ok() && renewed->expires != identity->expires) {
     return renewed;
   }
-  const auto key = ReadFileContent(identity->tls.key_file);
+  const auto key = ReadInputFile(identity->tls.key_file);
   if (!key.ok()) return Here(key.status());
   const auto request = internal::CertificateRequest(*key);
   if (!request.ok()) {

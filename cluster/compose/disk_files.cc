@@ -4,9 +4,9 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <istream>
 
+#include "base/bounded_read.h"
 #include "cluster/compose/files.h"
 
 namespace keelson::compose {
@@ -50,21 +50,6 @@ absl::StatusOr<Entry> EntryOf(const fs::path& path, const fs::file_status& statu
   return entry;
 }
 
-// Reads on until there is nothing more, or too much.
-absl::StatusOr<std::string> ReadAll(std::istream& in, uint64_t most) {
-  constexpr size_t kPiece = 64 << 10;
-  std::string bytes;
-  while (in.good()) {
-    const size_t before = bytes.size();
-    bytes.resize(before + kPiece);
-    in.read(bytes.data() + before, kPiece);
-    bytes.resize(before + static_cast<size_t>(in.gcount()));
-    if (bytes.size() > most) return absl::ResourceExhaustedError("too large");
-  }
-  if (in.bad()) return absl::FailedPreconditionError("it can't be read");
-  return bytes;
-}
-
 class Disk : public Files {
  public:
   explicit Disk(std::istream& in) : in_(in) {}
@@ -93,12 +78,10 @@ class Disk : public Files {
   }
 
   absl::StatusOr<std::string> Read(const std::string& path, uint64_t most) override {
-    if (path == "-") return ReadAll(in_, most);
+    if (path == "-") return ReadBounded(in_, most);
     std::error_code error;
     if (fs::is_directory(path, error)) return absl::FailedPreconditionError("it is a directory");
-    std::ifstream file(path, std::ios::binary);
-    if (!file.is_open()) return ErrorOf({errno, std::generic_category()});
-    return ReadAll(file, most);
+    return ReadBounded(path, most);
   }
 
  private:

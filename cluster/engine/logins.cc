@@ -4,8 +4,6 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <fstream>
-#include <sstream>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -13,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
+#include "base/bounded_read.h"
 #include "base/json_value.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/engine/tool.h"
@@ -115,11 +114,11 @@ std::string LoginDirectory() {
 
 absl::StatusOr<std::string> LoginFor(const std::string& directory, const std::string& image) {
   const std::string path = directory + "/config.json";
-  std::ifstream in(path);
-  if (!in) return "";
-  std::ostringstream text;
-  text << in.rdbuf();
-  const auto config = ParseJson(text.str());
+  const auto text = ReadTextFile(path);
+  // Docker also goes on without a file that it cannot open.
+  if (absl::IsNotFound(text.status()) || absl::IsFailedPrecondition(text.status())) return "";
+  if (!text.ok()) return absl::InvalidArgumentError(text.status().message());
+  const auto config = ParseJson(*text);
   if (!config.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat(path, " is not valid JSON: `docker login` needs it"));

@@ -4,13 +4,12 @@
 #include <array>
 #include <csignal>
 #include <cstdio>
-#include <fstream>
 #include <iostream>
-#include <sstream>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/bounded_read.h"
 #include "base/version.h"
 #include "client/keelson/client.h"
 #include "client/keelson/identity.h"
@@ -41,11 +40,10 @@ std::string MachineName() {
 absl::StatusOr<client::Identity> ObtainIdentity(const AgentFlags& flags) {
   std::string token = flags.token;
   if (!flags.token_file.empty()) {
-    std::ifstream file(flags.token_file);
-    std::ostringstream text;
-    text << file.rdbuf();
-    if (!file) return absl::NotFoundError("--token-file: can't read " + flags.token_file);
-    token = text.str();
+    const auto text = ReadTextFile(flags.token_file);
+    if (!text.ok())
+      return absl::NotFoundError(absl::StrCat("--token-file: ", text.status().message()));
+    token = std::string(absl::StripAsciiWhitespace(*text));
   }
   const std::string directory = IdentityDirectory(flags);
   const auto known = client::LoadIdentity(directory);

@@ -7,8 +7,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/atomic_file.h"
+#include "base/bounded_read.h"
 #include "base/check.h"
-#include "base/files.h"
 #include "base/text_file.h"
 #include "cluster/model/codec.h"
 
@@ -36,7 +36,7 @@ void Describe(model::Fields<RecoveryFile>& field) {
 }
 
 absl::StatusOr<RecoveryFile> ReadRecoveryFile(const std::string& path) {
-  const auto bytes = ReadFileContent(path);
+  const auto bytes = ReadInputFile(path);
   if (!bytes.ok()) return bytes.status();
   const auto text = TextOfFile(*bytes);
   auto file = text.ok() ? model::DecodeText<RecoveryFile>(*text) : text.status();

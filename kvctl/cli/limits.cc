@@ -26,6 +26,11 @@ std::optional<client::MemberStatus> StatusOfAny(const client::Client& client,
   return std::nullopt;
 }
 
+size_t MaxRequestBytes(const client::Client& client, const std::vector<std::string>& endpoints) {
+  const auto status = StatusOfAny(client, endpoints);
+  return status ? static_cast<size_t>(status->max_request_bytes) : 0;
+}
+
 bool IsTooLarge(const absl::Status& status) {
   return absl::StrContains(status.message(), "etcdserver: request is too large") ||
          absl::StrContains(status.message(), "grpc: received message larger than max");

@@ -15,6 +15,9 @@ namespace keelson::kvctl {
 std::optional<client::MemberStatus> StatusOfAny(const client::Client& client,
                                                 const std::vector<std::string>& endpoints);
 
+// Returns the size of the largest request that the cluster accepts, or 0 if no member reports it.
+size_t MaxRequestBytes(const client::Client& client, const std::vector<std::string>& endpoints);
+
 // Whether a request was refused for its bytes, or for its number of operations.
 bool IsTooLarge(const absl::Status& status);
 bool HasTooManyOps(const absl::Status& status);

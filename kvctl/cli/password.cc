@@ -8,6 +8,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "base/bounded_read.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -47,7 +48,7 @@ class EchoOff {
 
 std::optional<std::string> NextLine(const Environment& environment) {
   std::string line;
-  if (!std::getline(*environment.in, line)) return std::nullopt;
+  if (!ReadBoundedLine(*environment.in, &line)) return std::nullopt;
   if (!line.empty() && line.back() == '\r') line.pop_back();
   return line;
 }
@@ -59,7 +60,9 @@ std::optional<std::string> Ask(const std::string& question, const Environment& e
   return NextLine(environment);
 }
 
-absl::Status NothingCame() {
+absl::Status NothingCame(const Environment& environment) {
+  if (environment.in->bad())
+    return absl::InvalidArgumentError(InputTooLarge(kMaxInputBytes).message());
   return absl::InvalidArgumentError("no password was given: the input has ended");
 }
 
@@ -95,7 +98,7 @@ absl::StatusOr<Credentials> CredentialsOf(const ParsedFlags& flags, const Creden
 absl::StatusOr<std::string> AskNewPassword(const std::string& user,
                                            const Environment& environment) {
   const auto password = Ask(absl::StrCat("New password of ", user), environment);
-  if (!password) return NothingCame();
+  if (!password) return NothingCame(environment);
   if (password->empty()) return absl::InvalidArgumentError("the password is empty");
   const auto again = Ask("The same again", environment);
   if (again.value_or(*password) == *password) return *password;
@@ -104,7 +107,7 @@ absl::StatusOr<std::string> AskNewPassword(const std::string& user,
 
 absl::StatusOr<std::string> ReadPassword(const Environment& environment) {
   const auto password = NextLine(environment);
-  if (!password) return NothingCame();
+  if (!password) return NothingCame(environment);
   return *password;
 }
 

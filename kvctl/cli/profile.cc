@@ -16,6 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/bounded_read.h"
 #include "base/text_file.h"
 #include "kvctl/output/text.h"
 
@@ -90,21 +91,6 @@ class File {
 
 absl::Status System(const std::string& path) {
   return absl::InvalidArgumentError(absl::StrCat(path, ": ", std::strerror(errno)));
-}
-
-absl::StatusOr<std::string> ReadAll(const std::string& path, int fd) {
-  std::string text(kMaxFile + 1, '\0');
-  size_t size = 0;
-  while (size < text.size()) {
-    const ssize_t got = read(fd, text.data() + size, text.size() - size);
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return System(path);
-    if (got == 0) break;
-    size += static_cast<size_t>(got);
-  }
-  if (size > kMaxFile) return absl::InvalidArgumentError(absl::StrCat(path, " is above 1 MiB"));
-  text.resize(size);
-  return text;
 }
 
 bool HoldsSecrets(const Profiles& profiles, const std::vector<FlagSpec>& specs) {
@@ -187,9 +173,8 @@ absl::StatusOr<Profiles> ReadProfiles(const std::string& path, const std::vector
   if (file.fd() < 0) return System(path);
   struct stat about = {};
   if (fstat(file.fd(), &about) != 0) return System(path);
-  auto bytes = ReadAll(path, file.fd());
-  if (!bytes.ok()) return bytes.status();
-  const auto text = TextOfFile(*std::move(bytes));
+  auto text = ReadBounded(file.fd(), kMaxFile);
+  if (text.ok()) text = TextOfFile(*std::move(text));
   if (!text.ok()) {
     return absl::InvalidArgumentError(absl::StrCat(path, ": ", text.status().message()));
   }

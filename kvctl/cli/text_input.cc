@@ -6,7 +6,6 @@
 #include <fstream>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/text_file.h"
@@ -30,26 +29,6 @@ std::string WayOfBackup(std::string_view bytes) {
   return "";
 }
 
-// Reads in blocks, because the standard input is slow byte by byte. The blocks are freed while they
-// are joined: a string that grows would need twice the size of the input.
-std::string ReadAll(std::istream& in) {
-  constexpr std::streamsize kBlockBytes = 1 << 20;
-  std::vector<std::string> blocks;
-  size_t total = 0;
-  while (in.good()) {
-    std::string& block = blocks.emplace_back(kBlockBytes, '\0');
-    block.resize(static_cast<size_t>(in.read(block.data(), kBlockBytes).gcount()));
-    total += block.size();
-  }
-  std::string bytes;
-  bytes.reserve(total);
-  for (std::string& block : blocks) {
-    bytes += block;
-    std::string().swap(block);
-  }
-  return bytes;
-}
-
 absl::Status Bad(const std::string& name, std::string_view what) {
   return absl::InvalidArgumentError(
       absl::StrCat(NameOfInput(name), absl::string_view(what.data(), what.size())));
@@ -63,7 +42,8 @@ std::string NameOfInput(const std::string& name) {
   return IsStandardInput(name) ? "" : absl::StrCat(name, ": ");
 }
 
-absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in) {
+absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in,
+                                      const LargerLimit& limit) {
   std::ifstream file;
   if (!IsStandardInput(name)) {
     std::error_code ignored;
@@ -72,14 +52,20 @@ absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in)
     if (!file.is_open()) return Bad(name, std::strerror(errno));
   }
   std::istream& source = file.is_open() ? file : in;
-  std::string bytes = ReadAll(source);
-  if (source.bad()) return Bad(name, "the input could not be read");
-  if (const std::string way = WayOfBackup(bytes); !way.empty()) return Bad(name, way);
+  std::string way;
+  auto bytes = ReadBounded(source, [&](const std::string& head) {
+    way = WayOfBackup(head);
+    return way.empty() && limit ? limit(head) : kMaxInputBytes;
+  });
+  if (bytes.ok()) way = WayOfBackup(*bytes);
+  if (!way.empty()) return Bad(name, way);
+  if (!bytes.ok()) return Bad(name, std::string(bytes.status().message()));
   return bytes;
 }
 
-absl::StatusOr<std::string> ReadTextInput(const std::string& name, std::istream& in) {
-  auto bytes = ReadInput(name, in);
+absl::StatusOr<std::string> ReadTextInput(const std::string& name, std::istream& in,
+                                          const LargerLimit& limit) {
+  auto bytes = ReadInput(name, in, limit);
   if (!bytes.ok()) return bytes;
   auto text = TextOfFile(*std::move(bytes));
   if (!text.ok()) return Bad(name, std::string(text.status().message()));

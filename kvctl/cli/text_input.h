@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "base/bounded_read.h"
 
 namespace keelson::kvctl {
 
@@ -16,9 +17,11 @@ std::string NameOfInput(const std::string& name);
 
 // All bytes of the file `name`, or of `in` if that is the standard input. InvalidArgument names the
 // file; for a backup of a whole member or of etcd it says what to do with that.
-absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in);
+absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in,
+                                      const LargerLimit& limit = nullptr);
 
 // The same as text, however it was saved (base/text_file.h).
-absl::StatusOr<std::string> ReadTextInput(const std::string& name, std::istream& in);
+absl::StatusOr<std::string> ReadTextInput(const std::string& name, std::istream& in,
+                                          const LargerLimit& limit = nullptr);
 
 }  // namespace keelson::kvctl

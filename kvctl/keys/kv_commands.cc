@@ -1,12 +1,13 @@
 // get, put, del, compact.
 #include <istream>
-#include <iterator>
 #include <ostream>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/bounded_read.h"
 #include "base/json.h"
 #include "kvctl/cli/command.h"
+#include "kvctl/cli/limits.h"
 #include "kvctl/keys/at_time.h"
 #include "kvctl/keys/delete_in_parts.h"
 #include "kvctl/keys/kv_arguments.h"
@@ -84,7 +85,13 @@ ExitCode RunPut(Invocation& invocation) {
       return invocation.Misused(
           "no value was given; write it after the key, or send it: kvctl put KEY < FILE");
     }
-    arguments->value = std::string(std::istreambuf_iterator<char>(invocation.in()), {});
+    auto value = ReadBounded(invocation.in(), [&invocation](const std::string&) {
+      return MaxRequestBytes(invocation.client(), invocation.endpoints());
+    });
+    if (!value.ok())
+      return invocation.Report(client::WithOutcome(
+          absl::InvalidArgumentError(value.status().message()), client::Outcome::kFailed));
+    arguments->value = *std::move(value);
     if (arguments->value->empty()) {
       // More often a variable that was not set, or a command that failed, than what is meant.
       return invocation.Misused(

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/text_file.h"
 #include "kvctl/cli/command.h"
+#include "kvctl/cli/limits.h"
 #include "kvctl/cli/text_input.h"
 #include "kvctl/keys/txn_text.h"
 
@@ -17,7 +18,9 @@ absl::StatusOr<client::Txn> ReadFromPerson(const Invocation& invocation) {
 
 // Refuses an empty text: what was to write it has probably failed.
 absl::StatusOr<client::Txn> ReadFromFile(const Invocation& invocation, const std::string& name) {
-  auto bytes = ReadInput(name, invocation.in());
+  auto bytes = ReadInput(name, invocation.in(), [&invocation](const std::string&) {
+    return MaxRequestBytes(invocation.client(), invocation.endpoints());
+  });
   if (!bytes.ok()) return bytes.status();
   // A program may write values that are no text. A person has more often saved the file as such.
   const auto text = TextOfFile(*bytes);

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/bounded_read.h"
 #include "kvctl/keys/kv_arguments.h"
 #include "kvctl/output/text.h"
 
@@ -90,7 +91,7 @@ struct Lines {
 // Reads lines up to an empty one or the end, giving each to `take`.
 absl::Status ReadBlock(Lines& lines, const std::function<absl::Status(std::string_view)>& take) {
   std::string line;
-  while (std::getline(lines.in, line)) {
+  while (ReadBoundedLine(lines.in, &line)) {
     ++lines.number;
     const std::string_view text = Stripped(line);
     if (text.empty()) return absl::OkStatus();
@@ -99,6 +100,7 @@ absl::Status ReadBlock(Lines& lines, const std::function<absl::Status(std::strin
           absl::StrCat("line ", lines.number, " (", View(text), "): ", status.message()));
     }
   }
+  if (lines.in.bad()) return InputTooLarge(kMaxInputBytes);
   if (!lines.must_end) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "the input ended early, so nothing was sent; end each block with an empty line");

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "base/bounded_read.h"
 #include "kvctl/keys/watching.h"
 #include "kvctl/output/text.h"
 
@@ -41,6 +42,10 @@ class Watches {
     return worst;
   }
 
+  void Complain(const absl::Status& status) {
+    if (!status.ok()) output_->Misused(std::string(status.message()));
+  }
+
  private:
   struct Running {
     std::unique_ptr<Watching> watching = {};
@@ -60,10 +65,6 @@ class Watches {
     return absl::OkStatus();
   }
 
-  void Complain(const absl::Status& status) {
-    if (!status.ok()) output_->Misused(std::string(status.message()));
-  }
-
   const Invocation& invocation_;
   const std::shared_ptr<WatchOutput> output_;
   std::vector<Running> running_;
@@ -73,8 +74,10 @@ class Watches {
 
 ExitCode WatchInteractively(Invocation& invocation) {
   Watches watches(invocation);
-  for (std::string line; std::getline(invocation.in(), line);) watches.Run(line);
-  return watches.Wait();
+  for (std::string line; ReadBoundedLine(invocation.in(), &line);) watches.Run(line);
+  if (!invocation.in().bad()) return watches.Wait();
+  watches.Complain(InputTooLarge(kMaxInputBytes));
+  return std::max(watches.Wait(), kFailed);
 }
 
 }  // namespace keelson::kvctl

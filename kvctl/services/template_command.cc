@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
-#include "base/files.h"
+#include "base/bounded_read.h"
 #include "base/signal_names.h"
 #include "base/subprocess.h"
 #include "base/text_file.h"
@@ -41,7 +41,7 @@ absl::Status RunScriptOn(const std::string& script, const std::string& path) {
 }
 
 absl::Status SignalProcessIn(const std::string& pid_file, int signal) {
-  KEELSON_TRY_VALUE(text, ReadFileContent(pid_file));
+  KEELSON_TRY_VALUE(text, ReadInputFile(pid_file));
   pid_t process = 0;
   if (!absl::SimpleAtoi(text, &process) || process < 1)
     return absl::AbortedError(pid_file + " has no process id");

@@ -5,7 +5,6 @@
 //        v                                                v
 //      failed                             compacted away, refused: failed
 //                                         signal, or caught up with --once: done
-#include <fstream>
 #include <memory>
 #include <ostream>
 
@@ -14,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "base/bounded_read.h"
 #include "base/json.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
@@ -49,9 +49,10 @@ class Mirror {
                            : absl::InvalidArgumentError("--rev: give a revision after 1");
     }
     if (state_path_.empty()) return absl::OkStatus();
-    std::ifstream file(state_path_);
-    std::string text;
-    if (!file.is_open() || !std::getline(file, text)) return absl::OkStatus();
+    const auto read = ReadTextFile(state_path_);
+    if (absl::IsNotFound(read.status()) || (read.ok() && read->empty())) return absl::OkStatus();
+    if (!read.ok()) return absl::InvalidArgumentError(read.status().message());
+    const std::string text = read->substr(0, read->find('\n'));
     if (absl::SimpleAtoi(text, &revision_) && revision_ > 0) return absl::OkStatus();
     return absl::InvalidArgumentError(absl::StrCat(state_path_, " holds no revision"));
   }

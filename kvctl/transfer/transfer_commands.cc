@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "base/text_file.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
@@ -234,9 +235,23 @@ void ShowDryRun(Invocation& invocation, int64_t pairs) {
        .json = JsonObject().Int("would_import", pairs).Done()});
 }
 
+// An export has no limit of its size, so a large input must prove to be one by its first key.
+bool BeginsAsExport(const std::string& head) {
+  // The head may end inside a character, and a character has up to four bytes.
+  absl::StatusOr<std::string> text;
+  for (size_t cut = 0; cut < 4 && !text.ok(); ++cut)
+    text = TextOfFile(head.substr(0, head.size() - cut));
+  // Parsing another large JSON document would need many times its size in memory.
+  if (!text.ok() || text->find("\"key\"") > size_t{64} << 10) return false;
+  const auto stop = [](const client::KeyValue&) { return absl::CancelledError(); };
+  return absl::IsCancelled(ReadExport(*text, stop));
+}
+
 // Everything is checked before anything is stored, so a bad file changes nothing.
 ExitCode ImportFile(Invocation& invocation, const std::string& name, const KeyMap& map) {
-  const auto read = ReadTextInput(name, invocation.in());
+  const auto read = ReadTextInput(name, invocation.in(), [](const std::string& head) {
+    return BeginsAsExport(head) ? SIZE_MAX : kMaxInputBytes;
+  });
   if (!read.ok()) return invocation.Misused(std::string(read.status().message()));
   const std::string& text = *read;
   Tally tally;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/bounded_read.h"
 #include "base/view.h"
 #include "server/kvd/auth_flags.h"
 #include "server/kvd/flag_checks.h"
@@ -13,7 +14,6 @@
 #include "server/kvd/problems.h"
 #include "server/kvd/tls_flags.h"
 #include "server/kvd/zookeeper_flags.h"
-#include "storage/fs/posix_fs.h"
 
 namespace keelson::server {
 namespace {
@@ -61,16 +61,9 @@ std::string SectionText(const FlagSection& section) {
 }  // namespace
 
 absl::StatusOr<std::string> ReadWholeFile(const std::string& path) {
-  storage::PosixFileSystem fs;
-  auto file = fs.Open(path, storage::OpenMode::kReadOnly);
-  if (!file.ok()) return file.status();
-  const auto size = (*file)->Size();
-  if (!size.ok()) return size.status();
-  std::string text(*size, '\0');
-  const auto read = (*file)->ReadAt(0, text.size(), text.data());
-  if (!read.ok()) return read.status();
-  text.resize(*read);
-  return text;
+  auto bytes = ReadBounded(path, kMaxInputBytes);
+  if (bytes.ok()) return bytes;
+  return absl::Status(bytes.status().code(), absl::StrCat(path, ": ", bytes.status().message()));
 }
 
 absl::StatusOr<KvdFlags> ParseFlags(const std::vector<std::string>& arguments,

@@ -195,7 +195,7 @@ TEST(ConfigFileTest, AFileThatCannotBeReadIsNamed) {
   const auto flags = ParseFlags({"--config-file=/no/such/file.yml"});
   EXPECT_TRUE(absl::IsNotFound(flags.status()));
   EXPECT_EQ(flags.status().message(),
-            "--config-file: open of '/no/such/file.yml': No such file or directory");
+            "--config-file: /no/such/file.yml: No such file or directory");
 }
 
 }  // namespace

@@ -119,8 +119,8 @@ PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", 
         "server/v2", "server/v2store", "server/znodes", "server/zookeeper",
         "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
-IMPURE_HEADERS = ["base/atomic_file.h", "base/files.h", "base/owned_fd.h", "base/spawn.h",
-                  "base/subprocess.h", "base/worker_pool.h"]
+IMPURE_HEADERS = ["base/atomic_file.h", "base/bounded_read.h", "base/files.h", "base/owned_fd.h",
+                  "base/spawn.h", "base/subprocess.h", "base/worker_pool.h"]
 
 CALL = r"(?<![\w.>])(?:std::|::)?"
 BANNED_IN_PURE = {

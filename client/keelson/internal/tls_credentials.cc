@@ -11,7 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/files.h"
+#include "base/bounded_read.h"
 #include "client/keelson/internal/identity_files.h"
 #include "client/keelson/internal/server_verifier.h"
 
@@ -34,7 +34,7 @@ absl::Status CheckTls(const TlsOptions& options) {
        {std::pair("ca_file", options.ca_file), std::pair("cert_file", options.cert_file),
         std::pair("key_file", options.key_file)}) {
     if (path.empty()) continue;
-    const auto text = ReadFileContent(path);
+    const auto text = ReadInputFile(path);
     // gRPC would only say that no member can be reached.
     if (!text.ok()) {
       absl::StrAppend(&unreadable, unreadable.empty() ? "" : "; ", text.status().message(),

@@ -1,12 +1,11 @@
 #include "cluster/control/adapters/local_workstation.h"
 
-#include <fstream>
-#include <sstream>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/bounded_read.h"
 #include "base/json_value.h"
 #include "cluster/control/adapters/build_command.h"
 #include "cluster/control/adapters/offload.h"
@@ -75,13 +74,7 @@ absl::StatusOr<LocalWorkstation::Engine> LocalWorkstation::FindEngine() {
 }
 
 Future<std::string> LocalWorkstation::ReadFile(std::string path) {
-  return Offload(client_, [path]() -> absl::StatusOr<std::string> {
-    std::ifstream in(path, std::ios::binary);
-    std::ostringstream bytes;
-    bytes << in.rdbuf();
-    if (!in) return absl::NotFoundError(absl::StrCat(path, ": the file can no longer be read"));
-    return bytes.str();
-  });
+  return Offload(client_, [path] { return ReadInputFile(path); });
 }
 
 Future<std::string> LocalWorkstation::EnginePlatform() {

@@ -23,6 +23,8 @@
 
 namespace keelson::server {
 
+class Account;
+
 // A message body that several streams may share: `head` is this stream's own bytes, `tail` the
 // shared ones; on the wire they are one message, head first. Either may be empty.
 struct SharedBody {
@@ -52,6 +54,10 @@ struct CallContext {
   std::optional<std::chrono::steady_clock::time_point> deadline;
   // Null where nobody was asked for one.
   std::shared_ptr<const CallerCertificate> certificate = nullptr;
+  // The connection's share of the member's budget. Null for the member's own calls.
+  std::shared_ptr<Account> account = nullptr;
+  // The transport keeps the parts of a message in memory until the message is complete.
+  bool gathers_parts = false;
 
   // The first value of `key` (lower case), or nullopt.
   std::optional<std::string_view> Find(std::string_view key) const {

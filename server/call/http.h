@@ -15,6 +15,7 @@
 
 namespace keelson::server {
 
+class Account;
 struct CallerCertificate;
 
 // Whole, body and all. The views are valid during HttpEndpoints::Handle only.
@@ -26,6 +27,7 @@ struct HttpRequest {
   std::string_view peer;                                           // "127.0.0.1:43210"
   std::vector<std::pair<std::string, std::string>> headers;        // names in lower case
   std::shared_ptr<const CallerCertificate> certificate = nullptr;  // as of a CallContext
+  std::shared_ptr<Account> account = nullptr;                      // likewise
 
   // The first value of `name` (lower case); empty if there is none.
   std::string_view Find(std::string_view name) const {

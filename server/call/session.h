@@ -14,6 +14,7 @@
 
 namespace keelson::server {
 
+class Account;
 struct CallerCertificate;
 
 // What a session asks of the connection it lives on.
@@ -21,6 +22,8 @@ class SessionHost {
  public:
   // There is work for Run or Produce: let both be called before the loop's turn ends.
   virtual void Wake() = 0;
+  // Null if the port has no budget.
+  virtual std::shared_ptr<Account> account() const { return nullptr; }
 
  protected:
   ~SessionHost() = default;
@@ -46,6 +49,10 @@ class Session {
   virtual bool wants_write() const = 0;
   // Nothing more will be said or heard: the connection may close once its output is written.
   virtual bool finished() const = 0;
+
+  // The memory of requests that have not arrived completely, and of output that waits for Produce.
+  virtual size_t partial_bytes() const { return 0; }
+  virtual size_t unread_bytes() const { return 0; }
 
   // Takes no new requests and finishes when the open ones have.
   virtual void Drain() = 0;

@@ -43,7 +43,7 @@ class InputFilesTest(unittest.TestCase):
         self.run_line("truncate -s 2G big")
         for line in ("kvctl put k < big", "kvctl txn < big", "kvctl txn -i < big", "kvctl watch -i < big",
                      "kvctl import big", "kvctl convert big", "kvctl template big", "kvctl cert add big",
-                     "kvctl login --token-file big", "kvctl --cacert big get k", "kvctl --user ann get k < big",
+                     "kvctl login --token-file big", "kvctl --cacert big get k", "kvctl user add ann --interactive=false < big",
                      "kvctl cluster recover big --dry-run", "kvd --config-file big", self.agent("big")):
             self.expect_refusal(line, TOO_LARGE)
 

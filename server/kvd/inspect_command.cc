@@ -17,8 +17,9 @@ constexpr char kUsage[] =
     R"(usage: kvd inspect DIR [-o table|json]
 
 Describes the data directory of a stopped member (DIR is its --data-dir): its owner, the members of
-the cluster, and the positions of log and store. The whole log is read and verified. Nothing is
-changed.
+the cluster, the end of the log, and the number of keys. The whole log is read and verified. Nothing
+is changed. The member with the newest data has the highest term, and then the highest index, in the
+line "last".
 
 example:
   kvd inspect /var/lib/keelson/data
@@ -26,6 +27,10 @@ example:
 
 std::string KindOf(const Inspection& found, raft::NodeId id) {
   return found.members.IsLearner(id) ? "learner" : "voter";
+}
+
+uint64_t LastTermOf(const Inspection& found) {
+  return found.log.index.terms().At(found.log.index.last()).value();
 }
 
 std::string JsonOf(const std::vector<std::string>& texts) {
@@ -50,11 +55,14 @@ std::string JsonOf(const Inspection& found) {
       .Text("memberId", Hex(found.identity.member.value()))
       .Text("name", found.identity.name)
       .Raw("members", members.Done())
+      .Int("revision", found.state.revision)
+      .Int("keys", found.state.keys)
       .Raw("log", JsonObject()
                       .Text("dir", found.log_dir)
                       .Uint("firstIndex", base.Next().value())
                       .Uint("lastIndex", found.log.index.last().value())
-                      .Uint("commitIndex", found.commit.value())
+                      .Uint("lastTerm", LastTermOf(found))
+.Uint("commitIndex", found.commit.value())
                       .Uint("term", found.log.hard.term.value())
                       .Uint("bytes", found.log.bytes)
                       .Bool("tornTail", found.log.cut_torn_tail)
@@ -92,15 +100,16 @@ void PrintTable(const Inspection& found) {
                        : absl::StrCat("no entry behind ", base.value()));
   if (found.log.cut_torn_tail) Line("", "the last write was torn and does not count");
   for (const std::string& note : found.notes) Line("", note);
+  Line("last", absl::StrCat("term ", LastTermOf(found), ", index ", last.value()));
   Line("store", found.store_dir);
-  std::string state = absl::StrCat(found.store.keys, " keys at revision ", found.store.revision);
-  if (found.store.compact_revision > 0) {
-    absl::StrAppend(&state, ", compacted to ", found.store.compact_revision);
+  std::string state = absl::StrCat(found.state.keys, " keys at revision ", found.state.revision);
+  if (found.state.compact_revision > 0) {
+    absl::StrAppend(&state, ", compacted to ", found.state.compact_revision);
   }
-  const raft::Index applied = found.store.applied.index;
+  const raft::Index applied = found.state.applied.index;
   if (last > applied) {
-    absl::StrAppend(&state, "; the next start applies entries ", applied.Next().value(), " to ",
-                    last.value());
+    absl::StrAppend(&state, "; entries ", applied.Next().value(), " to ", last.value(),
+                    " of the log may hold further writes");
   }
   Line("", state);
 }

@@ -337,6 +337,7 @@ absl::Status RunRestore(const Flags& flags) {
   auto options = RestoreOptionsOf(flags);
   if (!options.ok()) return options.status();
   storage::PosixFileSystem fs;
+  KEELSON_TRY(BeginRestore(fs, *options));
   KEELSON_TRY_VALUE(backup, ChooseBackup(fs, flags));
   options->backup = std::move(backup);
   absl::StatusOr<Restored> restored;

@@ -68,8 +68,8 @@ std::string DescribeIgnoredFlags(const NodeOptions& options, const Identity& ide
   if (log_is_empty) {
     absl::StrAppend(&text,
                     ". This member has never heard of a leader: if the first start had them wrong, "
-                    "remove ",
-                    DirectoryFlags(options), ", and start again");
+                    "move ",
+                    DirectoryFlags(options), " away, and start again");
   } else if (now.members.size() == 1 && identity.initial_configuration.members.size() == 1 &&
              options.initial_cluster.size() > 1) {
     absl::StrAppend(&text,

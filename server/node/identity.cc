@@ -58,7 +58,7 @@ std::string Encode(const Identity& identity) {
 absl::StatusOr<Identity> Decode(std::string_view bytes, const std::string& path) {
   const auto damaged = [&path](std::string_view why) {
     return absl::DataLossError(absl::StrCat(
-        path, ": ", ToAbsl(why), "; restore the directory, or remove the member and add it again"));
+        path, ": ", ToAbsl(why), "; put an intact copy of this file back, or move the directory aside and replace the member (kvctl member replace)"));
   };
   uint32_t crc = 0;
   if (!TakeLittle(&bytes, &crc)) return damaged("too short");
@@ -115,8 +115,8 @@ absl::Status CheckFresh(storage::FileSystem& fs, const NodeOptions& options) {
     }
     return absl::FailedPreconditionError(
         absl::StrCat(IdentityPath(options.data_dir), " is missing, but ", dir,
-                     " is not empty; restore the directory, or remove the member and add it again, "
-                     "on an empty one"));
+                     " is not empty; put the file back, or move the directory aside and "
+                     "replace the member (kvctl member replace)"));
   }
   return absl::OkStatus();
 }

@@ -38,7 +38,7 @@ struct Identity {
   std::string name;
   // What the member starts from when its store is empty; no members for one that joins.
   raft::Configuration initial_configuration;
-  bool forced = false;             // made the only member of its cluster at some start
+  bool forced = false;             // the last start had --force-new-cluster
   std::string token;               // of the first start; "" if that was not kept
   std::optional<LogTie> log = {};  // nullopt: written by a version that did not keep it
 };

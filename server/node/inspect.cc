@@ -5,17 +5,55 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "raft/config_codec.h"
 #include "server/node/log_directory.h"
 #include "server/node/machine.h"
 #include "storage/snapshot/install.h"
 #include "storage/wal/commit_file.h"
+#include "storage/wal/salvage.h"
+#include "storage/wal/set_aside.h"
 
 namespace keelson::server {
 namespace {
 
 using storage::FileSystem;
 using storage::JoinPath;
+
+// Applies the committed entries to the store, in memory.
+absl::Status ReplayCommitted(const storage::SegmentPlan& plan,
+                             const std::vector<std::string>& segments, Inspection* found) {
+  const raft::EntryId applied = found->store.applied;
+  if (std::min(found->commit, found->log.index.last()) <= applied.index) return absl::OkStatus();
+  if (found->log.index.terms().base().index > applied.index) {
+    found->notes.emplace_back("the store ends before the log begins, so it needs a repair");
+    return absl::OkStatus();
+  }
+  KEELSON_TRY_VALUE(log, storage::SalvageLog(plan, segments, {}, applied));
+  storage::MvccOptions options;
+  options.fs = plan.fs;
+  options.dir = found->store_dir;
+  options.must_exist = options.metadata_in_memory = true;
+  options.manual_background = options.compactions_paused = true;
+  KEELSON_TRY_VALUE(opened, storage::MvccStore::Open(options));
+  Machine machine({.store = std::move(opened)}, Origin{.member = UINT64_MAX});
+  KEELSON_TRY(machine.Load());
+  for (storage::SalvagedEntry& kept : log.entries) {
+    if (kept.entry.index <= applied.index) continue;
+    if (kept.entry.index > found->commit || !kept.intact) break;
+    machine.Enqueue({std::move(kept.entry)});
+  }
+  while (machine.has_work()) {
+    KEELSON_TRY(machine.ApplySlice({}).status());
+    if (!machine.front_is_large()) continue;
+    machine.StartLarge()();
+    KEELSON_TRY(machine.FinishLarge().status());
+  }
+  const storage::MvccStore& store = machine.store();
+  found->state = {store.applied(), store.revision(), store.compact_revision(),
+                  std::string(store.configuration()), store.key_count()};
+  return absl::OkStatus();
+}
 
 absl::Status InspectLog(FileSystem& fs, Inspection* found) {
   const Identity& identity = found->identity;
@@ -42,7 +80,9 @@ absl::Status InspectLog(FileSystem& fs, Inspection* found) {
   if (!log.ok()) return log.status();
   found->log = *std::move(log);
   found->commit = std::max(found->commit, found->log.hard.commit);
-  return absl::OkStatus();
+  KEELSON_TRY_VALUE(aside, storage::ReadSetAside(fs, plan.dir, plan.identity));
+  if (aside) found->notes.push_back("later entries wait for a repair: " + aside->cause);
+  return ReplayCommitted(plan, segments, found);
 }
 
 absl::Status InspectStore(FileSystem& fs, const std::string& root, Inspection* found) {
@@ -51,10 +91,14 @@ absl::Status InspectStore(FileSystem& fs, const std::string& root, Inspection* f
   found->store_dir = storage::GenerationDir(root, *generation);
   auto summary = storage::ReadStoreSummary(&fs, found->store_dir);
   if (!summary.ok()) return summary.status();
-  found->store = *std::move(summary);
+  found->state = found->store = *std::move(summary);
+  return absl::OkStatus();
+}
+
+absl::Status InspectMembers(Inspection* found) {
   found->members = found->identity.initial_configuration;
-  if (found->store.configuration.empty()) return absl::OkStatus();
-  const auto stored = DecodeAppliedConfiguration(found->store.configuration);
+  if (found->state.configuration.empty()) return absl::OkStatus();
+  const auto stored = DecodeAppliedConfiguration(found->state.configuration);
   if (!stored.ok()) return stored.status();
   auto members = raft::DecodeConfiguration(stored->configuration);
   if (!members.ok()) return members.status();
@@ -88,6 +132,7 @@ absl::StatusOr<Inspection> Inspect(FileSystem& fs, const std::string& data_dir) 
   found.log_dir = LogDirectory(options);
   absl::Status status = InspectStore(fs, JoinPath(member, "db"), &found);
   if (status.ok()) status = InspectLog(fs, &found);
+  if (status.ok()) status = InspectMembers(&found);
   if (absl::IsDataLoss(status)) {
     const std::string message(status.message());
     return absl::DataLossError(message.substr(0, message.find("; ")) +

@@ -25,7 +25,8 @@ struct Inspection {
 
   std::string store_dir;
   storage::StoreSummary store;  // as it was last written out; the log has the rest
-  // Of the store; of the first start if the store has none.
+  storage::StoreSummary state;  // the store with the committed entries of the log
+  // Of the state; of the first start if the state has none.
   raft::Configuration members;
 };
 

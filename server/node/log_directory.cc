@@ -29,15 +29,15 @@ std::string Describe(const LogOwner& found, const Identity& identity) {
 
 std::string IfLost(const Identity& identity) {
   if (identity.log && identity.log->group == 0) {
-    return "This member's first start ended before it had a log: empty --data-dir and --wal-dir, "
+    return "This member's first start ended before it had a log: move --data-dir and --wal-dir aside, "
            "and start again.";
   }
   return absl::StrCat(
-      "If the log is lost, remove member ", Hex(identity.member.value()),
-      " from the cluster and add it again with an empty --data-dir (kvctl member replace); "
+      "If the log is lost, move --data-dir aside, remove member ", Hex(identity.member.value()),
+      " from the cluster and add it again (kvctl member replace); "
       "the only member "
       "of a cluster begins again with a snapshot (kvd snapshot restore).",
-      identity.log ? "" : " If this member has never served, empty --data-dir, and start again.");
+      identity.log ? "" : " If this member has never served, move --data-dir aside, and start again.");
 }
 
 // Whether `dir` holds the log of `identity`, as far as it says.

@@ -15,14 +15,15 @@ absl::Status TieLog(NodeContext& context, const storage::Wal& wal, const Machine
     if (!status.ok()) return status;
   }
   Identity tied = context.identity;
-  tied.forced = context.identity.forced || context.options.force_new_cluster;
+  tied.forced = context.options.force_new_cluster;
   tied.log = LogTie{context.options.wal_dir, wal.durable_group(), machine.generation(),
                     core.configuration().members.size() == 1};
   absl::Status status = SaveIdentity(*context.fs, context.options.data_dir, tied);
   // On a full disk the file stays as it was: what it says of the log is true, only older. That
-  // there is none yet would be wrong.
+  // there is none yet would be wrong, and so would it be to forget --force-new-cluster.
   const bool knows_log = context.identity.log && context.identity.log->group > 0;
-  if (!status.ok() && !(absl::IsResourceExhausted(status) && knows_log)) return status;
+  const bool may_stay = knows_log && (context.identity.forced || !tied.forced);
+  if (!status.ok() && !(absl::IsResourceExhausted(status) && may_stay)) return status;
   if (status.ok()) context.identity = std::move(tied);
   return absl::OkStatus();
 }

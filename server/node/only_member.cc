@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "raft/config_codec.h"
+#include "raft/quorum.h"
 #include "server/node/log_caller.h"
 
 namespace keelson::server {
@@ -43,12 +44,22 @@ raft::Configuration Alone(const raft::Configuration& before, const Identity& sel
   return alone;
 }
 
+// A member that was added with a wrong address has never started, and holds no writes.
+bool OthersHaveJoined(const raft::Configuration& configuration, raft::NodeId self) {
+  const auto has_started = [self](const auto& member) {
+    return member.first != self && member.second.incarnation != 0;
+  };
+  return std::any_of(configuration.members.begin(), configuration.members.end(), has_started) ||
+         raft::HasQuorum(configuration, [self](raft::NodeId id) { return id != self; });
+}
+
 }  // namespace
 
 absl::StatusOr<bool> BecomeOnlyMember(const NodeContext& context, const raft::InitialState& state,
                                       const storage::WalRecovery& found, storage::Wal& wal) {
   const auto before = LatestConfiguration(state);
   if (!before.ok()) return before.status();
+  if (context.identity.forced && OthersHaveJoined(*before, context.identity.member)) return false;
   const raft::Configuration alone = Alone(*before, context.identity, context.options.peer_urls);
   if (alone == *before) return false;
   raft::PersistBatch batch;

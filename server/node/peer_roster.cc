@@ -15,11 +15,10 @@ namespace {
 
 absl::Status Removed(const NodeOptions& options) {
   return MarkMemberRemoved(absl::FailedPreconditionError(absl::StrCat(
-      "this member has been removed from the cluster; its data directory is of no further use. To "
-      "have a member here again: empty --data-dir ",
-      options.data_dir,
-      ", add it as a new one (kvctl member add), and start it with --initial-cluster-state "
-      "existing")));
+      "this member has been removed from the cluster. Keep --data-dir ", options.data_dir,
+      ": if another member was started with --force-new-cluster, it may hold writes that the "
+      "cluster lacks (kvd inspect). To have a member here again, move the directory aside, add a "
+      "new member (kvctl member add), and start it with --initial-cluster-state existing")));
 }
 
 absl::Status WrongDirectory(const NodeOptions& options, raft::NodeId self) {
@@ -29,7 +28,7 @@ absl::Status WrongDirectory(const NodeOptions& options, raft::NodeId self) {
       ": without that one it may have forgotten its votes and writes. Start it on that one, or "
       "remove it (kvctl member remove ",
       id,
-      "), empty the directory and add it as a new member (kvctl member add); kvctl member "
+      "), move the directory aside and add it as a new member (kvctl member add); kvctl member "
       "replace ",
       id, " removes and adds it"));
 }

@@ -35,6 +35,9 @@ class Recovery {
   absl::StatusOr<Recovered> Run();
 
  private:
+  bool IsNewlyForced() const {
+    return context_.options.force_new_cluster && !context_.identity.forced;
+  }
   absl::Status OpenStore();
   absl::Status OpenPlaceholder(const absl::Status& damage);
   absl::StatusOr<raft::Configuration> StoredConfiguration() const;
@@ -155,8 +158,8 @@ absl::Status Recovery::OpenLog(storage::WalRecovery* found) {
   if (found->is_new && !applied.index.IsNone()) {
     return absl::DataLossError(absl::StrCat(
         dir,
-        " holds no log although the store has applied entries; its votes are lost: remove "
-        "this member from the cluster and add it again with an empty --data-dir"));
+        " holds no log although the store has applied entries; its votes are lost: put the log back, or "
+        "keep a copy of --data-dir and replace this member (kvctl member replace)"));
   }
   if (found->base.index > applied.index && result_.lost_store.ok()) {
     const absl::Status too_old = absl::DataLossError(
@@ -167,10 +170,10 @@ absl::Status Recovery::OpenLog(storage::WalRecovery* found) {
   if (result_.lost_store.ok()) return FinishSnapshotInstall(found);
   const bool hopeless =
       context_.identity.log && context_.identity.log->alone && !found->base.index.IsNone();
-  if (!hopeless && !context_.options.force_new_cluster) return absl::OkStatus();
+  if (!hopeless && !IsNewlyForced()) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(
       result_.lost_store.message(),
-      "; no other member can repair the store: restore a backup (kvd snapshot restore)"));
+      "; no other member can repair the store: move --data-dir aside, and restore a backup (kvd snapshot restore)"));
 }
 
 absl::StatusOr<std::unique_ptr<storage::Wal>> Recovery::OpenOrRebuildLog(
@@ -186,14 +189,14 @@ absl::StatusOr<std::unique_ptr<storage::Wal>> Recovery::OpenOrRebuildLog(
     }
     const bool alone =
         configuration.members.size() == 1 && configuration.IsMember(context_.identity.member);
-    return !alone && !context_.options.force_new_cluster;
+    return !alone && !IsNewlyForced();
   };
   const std::string dir = LogDirectory(context_.options);
   auto opened = storage::OpenOrRebuildLog(context_.fs, dir, wal_options, rebuild, found);
   if (!opened.ok()) return opened;
   auto aside = storage::ReadSetAside(*context_.fs, dir, wal_options.identity);
   if (!aside.ok()) return aside.status();
-  if (aside->has_value() && context_.options.force_new_cluster) {
+  if (aside->has_value() && IsNewlyForced()) {
     return absl::DataLossError(absl::StrCat(
         "--force-new-cluster would lose entries that this member has not repaired yet (",
         (*aside)->cause, "); use another member, or restore a backup"));
@@ -234,8 +237,8 @@ absl::Status Recovery::FinishSnapshotInstall(storage::WalRecovery* found) {
         absl::StrCat(LogDirectory(context_.options), ": the log ends at entry ",
                      found->last.index.value(), " but the store has applied entry ",
                      applied.index.value(), " of term ", applied.term.value(),
-                     "; put the newest files of the log back, or remove this member from "
-                     "the cluster and add it again with an empty --data-dir"));
+                     "; put the newest files of the log back, or keep a copy of --data-dir "
+                     "and replace this member (kvctl member replace)"));
   }
   raft::HardState& hard = found->hard_state;
   if (hard.term < applied.term) hard = {applied.term, raft::NodeId(), hard.commit};
@@ -254,13 +257,23 @@ absl::Status Recovery::FinishSnapshotInstall(storage::WalRecovery* found) {
 }
 
 absl::Status Recovery::GoOnAlone(storage::WalRecovery* found) {
-  KEELSON_TRY_VALUE(state, RecoverState(*found));
-  KEELSON_TRY_VALUE(appended, BecomeOnlyMember(context_, state, *found, *result_.wal));
-  if (!appended) return absl::OkStatus();
-  // The core numbers its batches from 1 again.
-  result_.wal = nullptr;
-  *found = {};
-  return OpenLog(found);
+  // A damaged member may not know all members. OpenLog has refused it unless the flag is left over.
+  if (result_.lost_store.ok() && !result_.log_repair->damaged()) {
+    KEELSON_TRY_VALUE(state, RecoverState(*found));
+    KEELSON_TRY_VALUE(appended, BecomeOnlyMember(context_, state, *found, *result_.wal));
+    if (appended) {
+      // The core numbers its batches from 1 again.
+      result_.wal = nullptr;
+      *found = {};
+      return OpenLog(found);
+    }
+  }
+  if (IsNewlyForced()) return absl::OkStatus();
+  context_.logger->Warn(kNodeCaller,
+                        "--force-new-cluster is ignored, because the previous start had it too; "
+                        "remove it from the settings. If the majority is lost again, start this "
+                        "member once without the flag, and then with it");
+  return absl::OkStatus();
 }
 
 absl::StatusOr<raft::InitialState> Recovery::RecoverState(const storage::WalRecovery& found) {

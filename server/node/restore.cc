@@ -129,14 +129,30 @@ absl::StatusOr<uint64_t> BeginLog(FileSystem& fs, const std::string& dir, const 
   return (*wal)->durable_group();
 }
 
+// The directory itself stays, because it is the mark of the unfinished restore.
+absl::Status ClearStaging(FileSystem& fs, const std::string& staging) {
+  KEELSON_TRY_VALUE(names, fs.List(staging));
+  for (const std::string& name : names) KEELSON_TRY(fs.RemoveAll(JoinPath(staging, name)));
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+absl::Status BeginRestore(FileSystem& fs, const RestoreOptions& options) {
+  const std::string& dir = options.member.data_dir;
+  KEELSON_TRY(CheckFree(fs, "data-dir", dir));
+  // Scripts try a restore before a cluster's very first start, too.
+  if (options.backup == nullptr && !fs.Exists(options.archive).value_or(true))
+    return absl::OkStatus();
+  return storage::CreateDirectoriesDurably(fs, JoinPath(dir, kRestoreStaging));
+}
 
 absl::StatusOr<Restored> RestoreMember(FileSystem& fs, const RestoreOptions& options,
                                        const Random& random) {
   KEELSON_CHECK(!options.member.initial_cluster_existing, "a restored member begins a cluster");
   const std::string& dir = options.member.data_dir;
   const std::string& wal_dir = options.member.wal_dir;
-  if (auto status = CheckFree(fs, "data-dir", dir); !status.ok()) return status;
+  KEELSON_TRY(BeginRestore(fs, options));
   NodeOptions staged = options.member;
   staged.data_dir = JoinPath(dir, kRestoreStaging);
   absl::StatusOr<std::shared_ptr<const Backup>> backup = options.backup;
@@ -152,14 +168,9 @@ absl::StatusOr<Restored> RestoreMember(FileSystem& fs, const RestoreOptions& opt
     if (auto status = (*backup)->Verify(Telling(options, "checking")); !status.ok()) return status;
   }
 
-  if (auto status = fs.RemoveAll(staged.data_dir); !status.ok()) return status;
-  if (!wal_dir.empty()) {
-    // Before anything is written there.
-    if (auto status = storage::CreateDirectoriesDurably(fs, staged.data_dir); !status.ok()) {
-      return status;
-    }
-    if (auto status = storage::WriteFileDurably(fs, mark, wal_dir); !status.ok()) return status;
-  }
+  KEELSON_TRY(ClearStaging(fs, staged.data_dir));
+  // Before anything is written there.
+  if (!wal_dir.empty()) KEELSON_TRY(storage::WriteFileDurably(fs, mark, wal_dir));
   auto identity = OpenIdentity(fs, staged, random);
   if (!identity.ok()) return identity.status();
   const std::string member_dir = JoinPath(staged.data_dir, "member");
@@ -190,6 +201,7 @@ absl::StatusOr<Restored> RestoreMember(FileSystem& fs, const RestoreOptions& opt
   identity->log = LogTie{wal_dir, *group, generation};
   if (auto status = SaveIdentity(fs, staged.data_dir, *identity); !status.ok()) return status;
   if (auto status = fs.Rename(member_dir, JoinPath(dir, "member")); !status.ok()) return status;
+  KEELSON_TRY(fs.SyncDirectory(dir));  // The member is durable before the mark goes.
   if (auto status = fs.RemoveAll(staged.data_dir); !status.ok()) return status;
   if (auto status = fs.SyncDirectory(dir); !status.ok()) return status;
   return restored;

@@ -4,6 +4,7 @@
 //   backup --checked--> DIR/.restoring/member --renamed--> DIR/member
 //                        identity, store, log that begins after the snapshot
 //
+// DIR/.restoring is created first, and no member starts in DIR while it exists without DIR/member.
 // A crash before the last step leaves no member; the next restore begins anew, also in a log's
 // directory of its own.
 #pragma once
@@ -44,6 +45,10 @@ struct Restored {
   int64_t keys = 0;
   int64_t identities = 0;  // of people and hosts, where the cluster was its own authority
 };
+
+// Creates the mark of an unfinished restore, unless the backup does not exist. RestoreMember does
+// that too; call this first if opening the backup takes time. Errors as below.
+absl::Status BeginRestore(storage::FileSystem& fs, const RestoreOptions& options);
 
 // Blocking. Errors:
 //   FailedPrecondition   the data directory, or the log's, is there and not empty

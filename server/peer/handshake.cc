@@ -43,8 +43,8 @@ std::string Advice(PeerRefusal reason, const PeerHello& peer) {
       return absl::StrCat(member, " is not in the cluster's configuration: add it first");
     case PeerRefusal::kRemovedMember:
       return absl::StrCat(member,
-                          " was removed from the cluster; to come back it needs an empty "
-                          "data directory and has to be added as a new member");
+                          " was removed from the cluster; to come back it has to be added as a "
+                          "new member, with its old data directory moved aside");
     case PeerRefusal::kWrongIncarnation:
       return absl::StrCat(member, " comes with another data directory (incarnation ",
                           Hex(peer.incarnation),
@@ -65,7 +65,7 @@ HandshakeVerdict JudgeCommon(const PeerIdentity& self, const v1::PeerHandshake& 
                                ", this is cluster ", Hex(self.cluster_id),
                                ": compare --initial-cluster and --initial-cluster-token of both, "
                                "and after a restore its file and --at; "
-                               "a member that joins starts on an empty --data-dir with "
+                               "a member that joins starts on a new --data-dir with "
                                "--initial-cluster-state existing"));
   }
   const uint32_t version = std::min(other.max_version(), kMaxPeerVersion);

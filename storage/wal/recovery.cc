@@ -170,8 +170,8 @@ class Recovery {
           "the log in '", plan_.dir,
           "' is an older copy, or its last files are missing or damaged: it ends ", "with group ",
           log_.last_group.number, ", and ", evidence_.told_by, " knows group ", evidence_.group,
-          "; put the newest files back, or remove this member from the cluster ",
-          "and add it again with an empty --data-dir (kvctl member replace)"));
+          "; put the newest files back, or keep a copy of --data-dir ",
+          "and replace this member (kvctl member replace)"));
     }
     if (evidence_.group > log_.last_group.number) {
       const std::string text =
@@ -180,7 +180,7 @@ class Recovery {
       if (!log_.segments.empty()) return WalDamage(*log_.segments.back(), 0, text);
       return absl::DataLossError(absl::StrCat("log in '", plan_.dir, "': ", text,
                                               "; segment files are missing: put them back, or "
-                                              "remove this member and add it again"));
+                                              "keep a copy of --data-dir and replace this member (kvctl member replace)"));
     }
     log_.last_is_proven = evidence_.group == log_.last_group.number;
     return absl::OkStatus();

@@ -134,7 +134,7 @@ bool ParseSegmentFileName(std::string_view name, uint64_t* sequence) {
 absl::Status WalDamage(const Segment& segment, uint64_t offset, const std::string& what) {
   return absl::DataLossError(
       absl::StrCat("log segment '", segment.path(), "' at offset ", offset, ": ", what,
-                   "; keep the file for analysis, and replace this member (kvctl member replace), "
+                   "; keep a copy of the data directory, and replace this member (kvctl member replace), "
                    "or restore a backup if no other member is left"));
 }
 

@@ -86,8 +86,8 @@ absl::StatusOr<std::optional<SetAside>> ReadSetAside(FileSystem& fs, const std::
   }
   return absl::DataLossError(absl::StrCat(
       "'", SetAsidePath(dir), "' at offset 0: the record of an unfinished log repair is damaged; ",
-      "replace this member (kvctl member replace), or restore a backup if no other member is "
-      "left"));
+      "keep a copy of the data directory, and replace this member (kvctl member replace), or "
+"restore a backup if no other member is left"));
 }
 
 absl::Status RemoveSetAside(FileSystem& fs, const std::string& dir) {

@@ -219,7 +219,7 @@ TEST(LogTieFirstStartTest, WhoseFirstStartFailedOnTheLogsDiskIsToldToBeginAgain)
   member.next_options().wal_dir = "/better";
   const absl::Status refused = member.Start();
   EXPECT_THAT(std::string(refused.message()),
-              HasSubstr("first start ended before it had a log: empty --data-dir and --wal-dir"));
+              HasSubstr("first start ended before it had a log: move --data-dir and --wal-dir"));
   ASSERT_EQ(member.disk().RemoveAll("/m0"), absl::OkStatus());
   EXPECT_EQ(member.Start(), absl::OkStatus());
 }

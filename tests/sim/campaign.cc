@@ -126,6 +126,17 @@ int CollectShares(const std::vector<int>& pipes, std::map<std::string, uint64_t>
   return result;
 }
 
+bool HasTooManyExemptions(const Campaign& campaign, uint64_t seeds,
+                          std::map<std::string, uint64_t>& sums) {
+  return std::any_of(campaign.exemptions.begin(), campaign.exemptions.end(), [&](const auto& one) {
+    const uint64_t limit = 2 + seeds * one.per_thousand_seeds / 1000;
+    if (sums[one.counter] <= limit) return false;
+    std::fprintf(stderr, "more than %llu %s\n", static_cast<unsigned long long>(limit),
+                 one.counter);
+    return true;
+  });
+}
+
 int RunMany(const Campaign& campaign, const Options& options) {
   const std::time_t begin = std::time(nullptr);
   std::vector<int> pipes;
@@ -146,6 +157,8 @@ int RunMany(const Campaign& campaign, const Options& options) {
   for (const auto& [what, count] : sums) {
     std::printf("%10llu  %s\n", static_cast<unsigned long long>(count), what.c_str());
   }
+  if (result == kPassed && HasTooManyExemptions(campaign, options.count, sums))
+    result = kRuleBroken;
   if (result == kPassed && options.ci) {
     for (const char* what : campaign.must_happen) {
       if (sums[what] != 0) continue;

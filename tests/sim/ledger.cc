@@ -12,6 +12,7 @@ void Ledger::OnStart(const std::string& name, const raft::Core& core) {
   const raft::StateView view = core.View();
   seen_committed_.erase(core.id());
   CheckView(name, view);
+  durable_[view.id] = view.last;
   CheckCommitted(name, view, raft::Index());
   CheckMembership(name, core);
   NoteInForce(core);
@@ -20,6 +21,7 @@ void Ledger::OnStart(const std::string& name, const raft::Core& core) {
 void Ledger::OnTurn(const std::string& name, const raft::Core& core, const raft::StateView& before,
                     const raft::StateView& now) {
   CheckView(name, now);
+  NoteDurable(now);
   if (absl::Status status = raft::CheckTransition(before, now); !status.ok()) {
     truth_.Violated(absl::StrCat(name, ": ", status.ToString()));
   }
@@ -94,6 +96,17 @@ void Ledger::CheckMembership(const std::string& name, const raft::Core& core) {
   membership_ = found->second;
   membership_index_ = index;
   std::erase_if(in_force_, [index](const Version& version) { return version.index < index; });
+}
+
+void Ledger::NoteDurable(const raft::StateView& view) {
+  if (view.durable == view.last.index) durable_[view.id] = view.last;
+}
+
+bool Ledger::HoldsAllCommitted(raft::NodeId id) const {
+  if (committed_.empty()) return true;
+  const auto found = durable_.find(id);
+  return found != durable_.end() &&
+         found->second >= raft::EntryId{committed_.back(), raft::Index(committed_.size() - 1)};
 }
 
 void Ledger::NoteInForce(const raft::Core& core) {

@@ -29,6 +29,8 @@ class Ledger {
   const raft::Configuration& membership() const { return membership_; }
   // Whether the members of whom `holds` is true decide in every membership that may be in force.
   bool Decide(const std::function<bool(raft::NodeId)>& holds) const;
+  // Whether the member had all committed entries on its disk at its last turn.
+  bool HoldsAllCommitted(raft::NodeId id) const;
 
  private:
   struct Version {
@@ -42,13 +44,15 @@ class Ledger {
   void CheckCommitted(const std::string& name, const raft::StateView& view, raft::Index after);
   void CheckNewLeader(const std::string& name, const raft::StateView& view);
   void CheckMembership(const std::string& name, const raft::Core& core);
+  void NoteDurable(const raft::StateView& view);
   void NoteInForce(const raft::Core& core);
   void CountChange(const raft::Configuration& before, const raft::Configuration& after);
 
   const Truth& truth_;
   const Count count_;
   std::map<raft::Term, raft::NodeId> leaders_;
-  std::vector<raft::Term> committed_;  // by index; none: not known
+  std::vector<raft::Term> committed_;              // by index; none: not known
+  std::map<raft::NodeId, raft::EntryId> durable_;  // the last such entry of each log
   std::map<raft::Index, raft::Configuration> memberships_;
   raft::Configuration membership_;
   raft::Index membership_index_;

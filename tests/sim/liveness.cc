@@ -41,13 +41,9 @@ class CoreAlone {
     world.RunUntil(begin_ + kTimeToServe / 2, serves);
     if (!serves()) {
       // The injected stalls can limit apply to the clients' rate, so that a backlog never shrinks.
+      cluster_.Count("cores whose stalls were ended");
       for (SimMember* const member : core_) member->EndApplyStalls();
       world.RunUntil(begin_ + kTimeToServe, serves);
-    }
-    // A member that repairs its store loses a write's timeout for each snapshot that hides the end
-    // of its alarm.
-    if (written_ && Unread() == std::vector{cluster_.damaged_member}) {
-      world.RunUntil(begin_ + 2 * kTimeToServe, [this] { return Unread().empty(); });
     }
     over_ = true;
     if (!serves()) Report();
@@ -76,11 +72,18 @@ class CoreAlone {
         return member != nullptr && member != without && InCore(*member);
       });
     };
+    // A damaged store can be repaired only from a member that has all that is committed.
+    const auto is_source = [this](const SimMember* member) {
+      return member != cluster_.damaged_member &&
+             cluster_.ledger().membership().IsMember(member->id()) &&
+             cluster_.ledger().HoldsAllCommitted(member->id());
+    };
     for (SimMember* const member : candidates) {
-      // A damaged store can be repaired only from a member that has all that is committed.
-      if (decides(cluster_.damaged_member) && !dice.OneIn(6)) break;
+      const bool has_source = std::any_of(core_.begin(), core_.end(), is_source);
+      if (decides(has_source ? nullptr : cluster_.damaged_member) && !dice.OneIn(6)) break;
       core_.push_back(member);
     }
+    if (!decides(cluster_.damaged_member)) cluster_.Count("cores that need the damaged member");
     if (!decides()) cluster_.truth().Violated("the cluster was left without a quorum of disks");
   }
 

@@ -5,9 +5,11 @@
 
 int main(int argc, char** argv) {
   using keelson::sim::kMustHappen;
-  return keelson::sim::RunCampaign(argc, argv,
-                                   {.name = "keelson_sim",
-                                    .run = keelson::sim::RunSeed,
-                                    .must_happen = {std::begin(kMustHappen), std::end(kMustHappen)},
-                                    .seeds = 1000});
+  return keelson::sim::RunCampaign(
+      argc, argv,
+      {.name = "keelson_sim",
+       .run = keelson::sim::RunSeed,
+       .must_happen = {std::begin(kMustHappen), std::end(kMustHappen)},
+       .seeds = 1000,
+       .exemptions = {{"clusters that need a restore", 1}, {"cores whose stalls were ended", 20}}});
 }

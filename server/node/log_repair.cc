@@ -27,6 +27,12 @@ void LogRepair::Start(raft::Core* core) {
   if (!aside_) return;
   core_->SetPromisedLog(aside_->promised);
   if (kMutantDamagedEntriesCut) return Finish("cut the log");
+  if (aside_->promised == storage::kUnknownEnd) {
+    lost_end_.emplace(*core_);
+    return environment_.logger->Warn(
+        kNodeCaller, "the log is truncated; this member does not vote until it has caught up",
+        {{"error", aside_->cause}, {"intact-index", core_->last().index.value()}});
+  }
   start_term_ = core_->term();
   environment_.logger->Warn(kNodeCaller, "the log is damaged; fetching entries from other members",
                             {{"error", aside_->cause},
@@ -50,7 +56,24 @@ void LogRepair::OnAcknowledgedEntriesLost(raft::Index index) {
 
 void LogRepair::Tick() {
   if (finishing_) return;
+  if (lost_end_) return TickLostEnd();
   aside_ ? TickSetAside() : TickUnreadable();
+}
+
+void LogRepair::TickLostEnd() {
+  if (lost_end_->IsRecovered(*environment_.wal)) return Finish("repaired the log");
+  std::string unheard;
+  for (const raft::NodeId peer : lost_end_->Unheard()) {
+    environment_.send(peer, lost_end_->TermRequest(peer));
+    absl::StrAppend(&unheard, unheard.empty() ? "" : ",", Hex(peer.value()));
+  }
+  if (std::exchange(last_seen_, core_->last()) != core_->last()) idle_ticks_ = 0;
+  if (++idle_ticks_ % (kReportRepairAfter * environment_.election_ticks) != 0) return;
+  environment_.logger->Error(
+      kNodeCaller,
+      "the repair of the truncated log waits for all other members and for a leader; start them. "
+      "If one is lost, remove it (kvctl member remove) and restart this member",
+      {{"error", aside_->cause}, {"unreachable", unheard}});
 }
 
 void LogRepair::TickSetAside() {
@@ -142,6 +165,9 @@ void LogRepair::AskPeers() {
 
 bool LogRepair::OnMessage(raft::NodeId from, const PeerMessage& message) {
   if (aside_) heard_.insert(from);
+  if (const auto* raft_message = std::get_if<raft::Message>(&message)) {
+    return lost_end_ && lost_end_->Intercept(from, *raft_message);
+  }
   if (const auto* request = std::get_if<EntriesRequest>(&message)) {
     environment_.send(from, LookUpEntries(*request, *environment_.wal, aside_));
     return true;
@@ -194,6 +220,7 @@ void LogRepair::Finish(const char* message) {
         environment_.logger->Info(kNodeCaller, message, {{"error", aside_->cause}});
         core_->SetPromisedLog({});
         aside_.reset();
+        lost_end_.reset();
         finishing_ = false;
       });
 }

@@ -12,6 +12,7 @@
 #include "base/logger.h"
 #include "raft/core.h"
 #include "server/node/drop_rule.h"
+#include "server/node/lost_end.h"
 #include "server/seams/beside.h"
 #include "server/seams/peer_network.h"
 #include "storage/wal/set_aside.h"
@@ -56,6 +57,7 @@ class LogRepair : public raft::LogReader {
   absl::StatusOr<raft::Term> TermAt(raft::Index index) override;
 
  private:
+  void TickLostEnd();
   void TickSetAside();
   void TickUnreadable();
   void RestoreIntactEntries();
@@ -75,6 +77,7 @@ class LogRepair : public raft::LogReader {
 
   // Damage that the start found.
   std::optional<storage::SetAside> aside_;
+  std::optional<LostEnd> lost_end_;  // set if the promise is unknown
   raft::Term start_term_;
   raft::EntryId last_seen_;  // the end of the log at the last progress
   Incarnations lacking_;     // peers that do not have the entry after last_seen_

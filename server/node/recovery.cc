@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/try.h"
 #include "raft/config_codec.h"
+#include "raft/quorum.h"
 #include "server/node/first_flags.h"
 #include "server/node/log_caller.h"
 #include "server/node/log_directory.h"
@@ -156,10 +157,11 @@ absl::Status Recovery::OpenLog(storage::WalRecovery* found) {
   }
   const raft::EntryId applied = result_.machine->store().applied();
   if (found->is_new && !applied.index.IsNone()) {
-    return absl::DataLossError(absl::StrCat(
-        dir,
-        " holds no log although the store has applied entries; its votes are lost: put the log back, or "
-        "keep a copy of --data-dir and replace this member (kvctl member replace)"));
+    return absl::DataLossError(
+        absl::StrCat(dir,
+                     " holds no log although the store has applied entries; its votes are lost: "
+                     "put the log back, or "
+                     "keep a copy of --data-dir and replace this member (kvctl member replace)"));
   }
   if (found->base.index > applied.index && result_.lost_store.ok()) {
     const absl::Status too_old = absl::DataLossError(
@@ -171,9 +173,9 @@ absl::Status Recovery::OpenLog(storage::WalRecovery* found) {
   const bool hopeless =
       context_.identity.log && context_.identity.log->alone && !found->base.index.IsNone();
   if (!hopeless && !IsNewlyForced()) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      result_.lost_store.message(),
-      "; no other member can repair the store: move --data-dir aside, and restore a backup (kvd snapshot restore)"));
+  return absl::DataLossError(absl::StrCat(result_.lost_store.message(),
+                                          "; no other member can repair the store: move --data-dir "
+                                          "aside, and restore a backup (kvd snapshot restore)"));
 }
 
 absl::StatusOr<std::unique_ptr<storage::Wal>> Recovery::OpenOrRebuildLog(
@@ -187,6 +189,11 @@ absl::StatusOr<std::unique_ptr<storage::Wal>> Recovery::OpenOrRebuildLog(
       if (!kept.intact || kept.entry.type != raft::EntryType::kConfig) continue;
       configuration = raft::DecodeConfiguration(kept.entry.bytes()).value_or(configuration);
     }
+    // The others must elect a leader without this member. One that has joined may know no members.
+    const auto is_peer = [this](raft::NodeId id) { return id != context_.identity.member; };
+    if (log.end_is_lost && !configuration.voters.empty() &&
+        !raft::HasQuorum(configuration, is_peer))
+      return false;
     const bool alone =
         configuration.members.size() == 1 && configuration.IsMember(context_.identity.member);
     return !alone && !IsNewlyForced();

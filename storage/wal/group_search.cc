@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/try.h"
 #include "storage/wal/segment_chain.h"
 #include "storage/wal/segment_reader.h"
 
@@ -34,18 +35,16 @@ class GroupSearch {
 
   absl::StatusOr<FoundGroups> Run(const std::vector<std::shared_ptr<Segment>>& segments) {
     for (const auto& segment : segments) {
-      if (auto status = Scan(segment); !status.ok()) return status;
+      if (segment != nullptr) KEELSON_TRY(Scan(segment));
     }
-    if (!groups_.empty()) found_.highest_group = groups_.rbegin()->first;
-    if (auto status = DropTornGroups(); !status.ok()) return status;
-    if (groups_.empty() || groups_.rbegin()->first < proven_) {
-      return absl::DataLossError("the last group of the log is lost");
+    found_.highest_group = std::max(proven_, groups_.empty() ? 0 : groups_.rbegin()->first);
+    KEELSON_TRY(DropTornGroups());
+    if (absl::Status end = CheckEnd(segments); !end.ok()) {
+      const auto is_truncated = [](const auto& one) { return one == nullptr || one->is_truncated; };
+      if (std::none_of(segments.begin(), segments.end(), is_truncated)) return end;
+      found_.end_is_lost = true;
     }
-    const FoundGroup& last = groups_.rbegin()->second;
-    if (auto status = CheckNothingFollows(last); !status.ok()) return status;
-    for (const auto& segment : segments) {
-      if (auto status = CheckHidesNoLaterGroup(*segment, last); !status.ok()) return status;
-    }
+    if (groups_.empty()) return std::move(found_);
     auto at = std::prev(groups_.end());
     while (true) {
       found_.chain.push_back(at->second);
@@ -58,6 +57,19 @@ class GroupSearch {
   }
 
  private:
+  absl::Status CheckEnd(const std::vector<std::shared_ptr<Segment>>& segments) {
+    if (groups_.empty() || groups_.rbegin()->first < proven_) {
+      return absl::DataLossError("the last group of the log is lost");
+    }
+    const FoundGroup& last = groups_.rbegin()->second;
+    KEELSON_TRY(CheckNothingFollows(last));
+    for (const auto& segment : segments) {
+      if (segment == nullptr) return absl::DataLossError("a lost file may hold the last group");
+      KEELSON_TRY(CheckHidesNoLaterGroup(*segment, last));
+    }
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<std::optional<GroupFrame>> FrameAt(const Segment& segment, SegmentReader& reader,
                                                     uint64_t offset) {
     auto frame = reader.Frame(offset);
@@ -114,6 +126,8 @@ class GroupSearch {
   absl::Status CheckNothingFollows(const FoundGroup& last) const {
     const Segment& segment = *last.segment;
     const uint64_t end = last.offset + PadToSector(last.frame.bytes);
+    if (segment.is_truncated && end >= segment.header.area_end())
+      return WalDamage(segment, end, "the file is truncated");
     // A later frame in this segment belongs to a torn group.
     if (end >= segment.header.area_end() || last_frames_.at(&segment) == end) {
       return absl::OkStatus();

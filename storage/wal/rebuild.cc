@@ -70,18 +70,22 @@ absl::Status WriteRebuiltSegment(FileSystem& fs, const std::string& path, std::s
 }
 
 // Moves the entries from the first damaged one on out of `log`, together with what an unfinished
-// earlier repair has set aside.
+// earlier repair has set aside. `commit` is the highest commit index that the member has known.
 absl::Status SetEndAside(FileSystem& fs, const std::string& dir, WalIdentity identity,
-                         const std::string& cause, SalvagedLog* log) {
+                         const std::string& cause, raft::Index commit, SalvagedLog* log) {
   auto earlier = ReadSetAside(fs, dir, identity);
   if (!earlier.ok()) return earlier.status();
   const raft::EntryId last = log->entries.back().entry.id();
-  const auto damaged = std::find_if(log->entries.begin() + 1, log->entries.end(),
-                                    [](const SalvagedEntry& entry) { return !entry.intact; });
+  // A lost group may have replaced uncommitted entries.
+  const auto is_doubtful = [log](const SalvagedEntry& kept) {
+    return !kept.intact || (log->end_is_lost && kept.entry.index > log->hard.commit);
+  };
+  const auto damaged = std::find_if(log->entries.begin() + 1, log->entries.end(), is_doubtful);
   SetAside aside{.promised = {last.term.IsNone() ? log->hard.term : last.term, last.index},
-                 .commit = std::min(log->hard.commit, last.index),
+                 .commit = log->end_is_lost ? commit : std::min(commit, last.index),
                  .cause = cause,
                  .entries = {damaged - 1, log->entries.end()}};
+  if (log->end_is_lost) aside.promised = kUnknownEnd;
   log->entries.erase(damaged, log->entries.end());
   if (earlier->has_value()) {
     SetAside& before = **earlier;
@@ -150,12 +154,13 @@ absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions
     return absl::DataLossError(
         absl::StrCat("the log in '", dir, "' has lost entries that the store does not hold"));
   }
-  if (*commit != nullptr) log->hard.commit = std::max(log->hard.commit, (*commit)->commit());
+  const raft::Index committed =
+      std::max(log->hard.commit, *commit != nullptr ? (*commit)->commit() : raft::Index());
   if (!log->IsComplete()) {
-    absl::Status kept = SetEndAside(fs, dir, options.identity, rebuild.cause, &*log);
+    absl::Status kept = SetEndAside(fs, dir, options.identity, rebuild.cause, committed, &*log);
     if (!kept.ok()) return kept;
   }
-  log->hard.commit = std::min(log->hard.commit, log->entries.back().entry.index);
+  log->hard.commit = std::min(committed, log->entries.back().entry.index);
   SegmentHeader header;
   header.identity = options.identity;
   header.sequence = log->highest_sequence + 1;

@@ -20,8 +20,8 @@ struct RebuildOptions {
 };
 
 // Rebuilds the log in `dir`. If entries after `applied` are damaged, the new log ends before the
-// first one, and the rest is set aside (set_aside.h). Returns DataLoss and changes nothing if term
-// or vote are unknown, or if such entries cannot be fetched. Blocks. REQUIRES: the log is not open.
+// first one, and the rest is set aside (set_aside.h). Returns DataLoss and changes nothing if
+// SalvageLog fails, or if such entries cannot be fetched. Blocks. REQUIRES: the log is not open.
 absl::Status RebuildLog(FileSystem& fs, const std::string& dir, const WalOptions& options,
                         const RebuildOptions& rebuild);
 

@@ -178,9 +178,10 @@ class Recovery {
           absl::StrCat("the log ends with group ", log_.last_group.number, ", but ",
                        evidence_.told_by, " proves group ", evidence_.group, " durable");
       if (!log_.segments.empty()) return WalDamage(*log_.segments.back(), 0, text);
-      return absl::DataLossError(absl::StrCat("log in '", plan_.dir, "': ", text,
-                                              "; segment files are missing: put them back, or "
-                                              "keep a copy of --data-dir and replace this member (kvctl member replace)"));
+      return absl::DataLossError(
+          absl::StrCat("log in '", plan_.dir, "': ", text,
+                       "; segment files are missing: put them back, or "
+                       "keep a copy of --data-dir and replace this member (kvctl member replace)"));
     }
     log_.last_is_proven = evidence_.group == log_.last_group.number;
     return absl::OkStatus();

@@ -73,6 +73,16 @@ class Salvage {
     return absl::OkStatus();
   }
 
+  // The store may have applied entries, or a snapshot, that were in the lost end.
+  void CatchUpWithStore() {
+    if (applied_.index < first()) return;
+    if (applied_.index > last() || At(applied_.index).entry.term != applied_.term) {
+      Reset(applied_);
+    }
+    if (log_.hard.term < applied_.term) log_.hard = {applied_.term, raft::NodeId(), applied_.index};
+    log_.hard.commit = std::clamp(log_.hard.commit, applied_.index, last());
+  }
+
  private:
   raft::Index first() const { return log_.entries.front().entry.index; }
   raft::Index last() const { return log_.entries.back().entry.index; }
@@ -161,8 +171,8 @@ class Salvage {
 }  // namespace
 
 bool SalvagedLog::IsComplete() const {
-  return std::all_of(entries.begin() + 1, entries.end(),
-                     [](const SalvagedEntry& entry) { return entry.intact; });
+  return !end_is_lost && std::all_of(entries.begin() + 1, entries.end(),
+                                     [](const SalvagedEntry& entry) { return entry.intact; });
 }
 
 absl::StatusOr<SalvagedLog> SalvageLog(const SegmentPlan& plan,
@@ -170,17 +180,21 @@ absl::StatusOr<SalvagedLog> SalvageLog(const SegmentPlan& plan,
                                        const DurableEvidence& evidence, raft::EntryId applied) {
   SalvagedLog log;
   std::vector<std::shared_ptr<Segment>> segments;
-  std::vector<std::string> notes;
   for (const std::string& name : names) {
-    auto segment = OpenSegment(plan, name, &notes);
+    auto segment = OpenRestOfSegment(plan, name);
     if (!segment.ok()) return segment.status();
-    log.highest_sequence = std::max(log.highest_sequence, (*segment)->header.sequence);
+    uint64_t sequence = 0;
+    ParseSegmentFileName(name, &sequence);
+    log.highest_sequence = std::max(log.highest_sequence, sequence);
+    if (*segment == nullptr || (*segment)->is_truncated)
+      log.damaged_files.insert(JoinPath(plan.dir, name));
     segments.push_back(*std::move(segment));
   }
   auto groups = SearchGroups(segments, evidence.group);
   if (!groups.ok()) return groups.status();
   log.highest_group = groups->highest_group;
-  log.damaged_files = std::move(groups->damaged_files);
+  log.damaged_files.merge(groups->damaged_files);
+  log.end_is_lost = groups->end_is_lost;
   Salvage salvage(applied, &log);
   std::optional<SegmentReader> reader;
   const Segment* reading = nullptr;
@@ -191,6 +205,7 @@ absl::StatusOr<SalvagedLog> SalvageLog(const SegmentPlan& plan,
     if (auto status = salvage.Replay(group, *reader); !status.ok()) return status;
   }
   salvage.InferTerms();
+  if (log.end_is_lost) salvage.CatchUpWithStore();
   if (auto status = salvage.DropAppliedDamage(); !status.ok()) return status;
   return log;
 }

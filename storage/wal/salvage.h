@@ -28,14 +28,16 @@ struct SalvagedLog {
   std::set<std::string> damaged_files;  // paths
   uint64_t highest_group = 0;
   uint64_t highest_sequence = 0;
+  // Later entries, terms and votes may be lost. `hard.commit` is the last entry that is certain.
+  bool end_is_lost = false;
 
-  // Whether all entries after the base are intact.
+  // Whether no entry after the base is damaged or lost.
   bool IsComplete() const;
 };
 
 // Reads the segments `names` of plan.dir and changes nothing. The base of the result lies after
 // all damaged entries up to `applied`, which the store holds durably. Returns DataLoss if the term,
-// the vote or the end of the log is unknown.
+// the vote or the end of the log is unknown, unless a file is truncated.
 absl::StatusOr<SalvagedLog> SalvageLog(const SegmentPlan& plan,
                                        const std::vector<std::string>& names,
                                        const DurableEvidence& evidence, raft::EntryId applied);

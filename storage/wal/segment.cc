@@ -132,10 +132,10 @@ bool ParseSegmentFileName(std::string_view name, uint64_t* sequence) {
 }
 
 absl::Status WalDamage(const Segment& segment, uint64_t offset, const std::string& what) {
-  return absl::DataLossError(
-      absl::StrCat("log segment '", segment.path(), "' at offset ", offset, ": ", what,
-                   "; keep a copy of the data directory, and replace this member (kvctl member replace), "
-                   "or restore a backup if no other member is left"));
+  return absl::DataLossError(absl::StrCat(
+      "log segment '", segment.path(), "' at offset ", offset, ": ", what,
+      "; keep a copy of the data directory, and replace this member (kvctl member replace), "
+      "or restore a backup if no other member is left"));
 }
 
 absl::StatusOr<std::shared_ptr<Segment>> MakeFreshSegment(const SegmentPlan& plan) {
@@ -172,6 +172,23 @@ absl::StatusOr<std::shared_ptr<Segment>> RecycleSegment(const SegmentPlan& plan,
 
 namespace {
 
+enum class IfTruncated { kRefuse, kOpenRest };
+
+bool IsShorterThanDeclared(const Segment& segment) {
+  const SegmentHeader& header = segment.header;
+  const uint64_t table =
+      header.has_table ? header.area_bytes / kWalSectorBytes * kFingerprintBytes : 0;
+  return header.area_bytes > segment.file_bytes || header.area_end() + table > segment.file_bytes;
+}
+
+// Without the table, only zeros count as old content.
+void FitHeaderToFile(Segment& segment) {
+  const uint64_t sectors = (segment.file_bytes - kAreaOffset) / kWalSectorBytes;
+  segment.header.area_bytes = std::min(segment.header.area_bytes, sectors * kWalSectorBytes);
+  segment.header.has_table = false;
+  segment.is_truncated = true;
+}
+
 absl::Status CheckHeader(const SegmentPlan& plan, const Segment& segment, uint64_t sequence) {
   const SegmentHeader& header = segment.header;
   if (header.version != kWalFormatVersion) {
@@ -189,21 +206,18 @@ absl::Status CheckHeader(const SegmentPlan& plan, const Segment& segment, uint64
   if (header.sequence != sequence) {
     return WalDamage(segment, 32, absl::StrCat("the header is that of segment ", header.sequence));
   }
-  const uint64_t table =
-      header.has_table ? header.area_bytes / kWalSectorBytes * kFingerprintBytes : 0;
   if (header.area_bytes % kWalSectorBytes != 0 || header.area_bytes < kWalSectorBytes ||
-      header.area_bytes > segment.file_bytes || header.area_end() + table > segment.file_bytes) {
+      IsShorterThanDeclared(segment)) {
     return WalDamage(segment, 48,
                      "the area does not fit the file: it is shorter than its header says");
   }
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::StatusOr<std::shared_ptr<Segment>> OpenSegment(const SegmentPlan& plan,
-                                                     const std::string& name,
-                                                     std::vector<std::string>* notes) {
+absl::StatusOr<std::shared_ptr<Segment>> OpenSegmentFile(const SegmentPlan& plan,
+                                                         const std::string& name,
+                                                         IfTruncated if_truncated,
+                                                         std::vector<std::string>* notes) {
   uint64_t sequence = 0;
   KEELSON_CHECK(ParseSegmentFileName(name, &sequence), "only segments are opened as segments");
   auto file = plan.fs->Open(JoinPath(plan.dir, name), OpenMode::kReadWrite, plan.method);
@@ -213,6 +227,8 @@ absl::StatusOr<std::shared_ptr<Segment>> OpenSegment(const SegmentPlan& plan,
   auto segment = std::make_shared<Segment>();
   segment->file = std::move(*file);
   segment->file_bytes = *size;
+  const bool opens_rest = if_truncated == IfTruncated::kOpenRest;
+  if (opens_rest && *size < kAreaOffset + kWalSectorBytes) return nullptr;
   if (*size < kAreaOffset) return WalDamage(*segment, *size, "the file is too short for a segment");
   std::string page(kAreaOffset, '\0');
   absl::StatusOr<size_t> got = segment->file->ReadAt(0, page.size(), page.data());
@@ -229,10 +245,25 @@ absl::StatusOr<std::shared_ptr<Segment>> OpenSegment(const SegmentPlan& plan,
     found = true;
   }
   if (!found) return WalDamage(*segment, 0, "no valid segment header: damaged, or a foreign file");
+  if (opens_rest && IsShorterThanDeclared(*segment)) FitHeaderToFile(*segment);
   absl::Status status = CheckHeader(plan, *segment, sequence);
   if (status.ok()) status = segment->file->AwaitDirectWriters();
   if (!status.ok()) return status;
   return segment;
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<Segment>> OpenSegment(const SegmentPlan& plan,
+                                                     const std::string& name,
+                                                     std::vector<std::string>* notes) {
+  return OpenSegmentFile(plan, name, IfTruncated::kRefuse, notes);
+}
+
+absl::StatusOr<std::shared_ptr<Segment>> OpenRestOfSegment(const SegmentPlan& plan,
+                                                           const std::string& name) {
+  std::vector<std::string> notes;
+  return OpenSegmentFile(plan, name, IfTruncated::kOpenRest, &notes);
 }
 
 }  // namespace keelson::storage

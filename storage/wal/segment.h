@@ -23,6 +23,7 @@ struct Segment {
   // The disk holds what reads of the file show, so that its old content can be told by it later.
   // Not known of what an earlier process wrote: after a failed sync the page cache shows more.
   bool is_recyclable = false;
+  bool is_truncated = false;  // `header` describes the rest of the file: OpenRestOfSegment
 
   const std::string& path() const { return file->path(); }
 };
@@ -63,6 +64,10 @@ absl::StatusOr<std::shared_ptr<Segment>> RecycleSegment(const SegmentPlan& plan,
 absl::StatusOr<std::shared_ptr<Segment>> OpenSegment(const SegmentPlan& plan,
                                                      const std::string& name,
                                                      std::vector<std::string>* notes);
+
+// OpenSegment for a file that may be truncated. Returns null if no sector of its area is left.
+absl::StatusOr<std::shared_ptr<Segment>> OpenRestOfSegment(const SegmentPlan& plan,
+                                                           const std::string& name);
 
 // The DataLoss that recovery and reads answer damage with: file, offset, what is wrong, advice.
 absl::Status WalDamage(const Segment& segment, uint64_t offset, const std::string& what);

@@ -14,6 +14,8 @@ namespace {
 // Older versions take the file for a segment of a later format, and refuse to start without the
 // promise that it holds.
 constexpr uint32_t kSetAsideVersion = 2;
+// A version that reads only the former would follow a leader of a term that the member has left.
+constexpr uint32_t kLostEndVersion = 3;
 constexpr size_t kPromiseOffset = 64;
 constexpr size_t kCauseOffset = 88;
 constexpr size_t kCauseBytes = kSegmentChecksumOffset - kCauseOffset - 1;
@@ -46,7 +48,8 @@ SalvagedEntry* SetAside::Find(raft::Index index) {
 
 absl::Status WriteSetAside(FileSystem& fs, const std::string& dir, WalIdentity identity,
                            const SetAside& aside) {
-  std::string bytes = EncodeHeaderPage({.version = kSetAsideVersion, .identity = identity});
+  const uint32_t version = aside.promised == kUnknownEnd ? kLostEndVersion : kSetAsideVersion;
+  std::string bytes = EncodeHeaderPage({.version = version, .identity = identity});
   for (const uint64_t copy : kSegmentHeaderCopies) {
     char* const out = bytes.data() + copy;
     PutLittle(aside.promised.term.value(), out + kPromiseOffset);
@@ -74,7 +77,8 @@ absl::StatusOr<std::optional<SetAside>> ReadSetAside(FileSystem& fs, const std::
     if (bytes->size() < kAreaOffset) break;
     const char* const in = bytes->data() + copy;
     const auto header = DecodeSegmentHeader({in, kSegmentHeaderBytes});
-    if (!header || header->version != kSetAsideVersion || header->identity != identity) continue;
+    if (!header || header->identity != identity) continue;
+    if (header->version != kSetAsideVersion && header->version != kLostEndVersion) continue;
     SetAside aside;
     aside.promised = {raft::Term(GetLittle<uint64_t>(in + kPromiseOffset)),
                       raft::Index(GetLittle<uint64_t>(in + kPromiseOffset + 8))};
@@ -87,7 +91,7 @@ absl::StatusOr<std::optional<SetAside>> ReadSetAside(FileSystem& fs, const std::
   return absl::DataLossError(absl::StrCat(
       "'", SetAsidePath(dir), "' at offset 0: the record of an unfinished log repair is damaged; ",
       "keep a copy of the data directory, and replace this member (kvctl member replace), or "
-"restore a backup if no other member is left"));
+      "restore a backup if no other member is left"));
 }
 
 absl::Status RemoveSetAside(FileSystem& fs, const std::string& dir) {

@@ -10,6 +10,9 @@
 
 namespace keelson::storage {
 
+// The promise of a log whose end is lost. No log is as up to date.
+inline constexpr raft::EntryId kUnknownEnd{raft::Term(UINT64_MAX), raft::Index(UINT64_MAX)};
+
 struct SetAside {
   // The log ended with this entry, or with one of an earlier term at this index.
   raft::EntryId promised;

@@ -144,6 +144,88 @@ TEST(LogRepairTest, AMemberUnderRepairDoesNotElectAMemberThatLacksTheEntry) {
   EXPECT_EQ(cluster.Get(behind, "k"), "acknowledged");
 }
 
+// Truncates each file of the log `after` bytes after the beginning of `text`, and starts the member.
+absl::Status RestartTruncated(SimMember& member, const std::string& text, size_t after = 0) {
+  member.Crash();
+  const std::string dir = server::LogDirectory(member.options());
+  const auto names = member.disk().List(dir);
+  for (const std::string& name : *names) {
+    const std::string path = storage::JoinPath(dir, name);
+    const std::string bytes = storage::ReadFile(member.disk(), path, 1 << 20).value();
+    const size_t at = bytes.find(text);
+    if (at == std::string::npos) continue;
+    EXPECT_TRUE(storage::WriteFileDurably(member.disk(), path, bytes.substr(0, at + after)).ok());
+  }
+  return member.Start();
+}
+
+TEST(TruncatedLogTest, AnOnlyMemberStartsIfOnlyUnusedSpaceIsLost) {
+  NodeCluster cluster(1);
+  PutFour(cluster);
+  ASSERT_EQ(RestartTruncated(cluster.member(0), ValueOf(3), 2048), absl::OkStatus());
+  EXPECT_EQ(cluster.LogLines(0, "rebuilt the damaged log").size(), 1U);
+  cluster.WaitForLeader();
+  EXPECT_EQ(cluster.Get(0, "3"), ValueOf(3));
+}
+
+TEST(TruncatedLogTest, AMemberThatEveryQuorumNeedsRefusesToStart) {
+  for (const size_t members : {1, 2}) {
+    NodeCluster cluster(members);
+    PutFour(cluster);
+    EXPECT_TRUE(absl::IsDataLoss(RestartTruncated(cluster.member(0), ValueOf(3))));
+  }
+}
+
+TEST(TruncatedLogTest, TheMemberDoesNotElectAMemberThatLacksALostEntry) {
+  NodeCluster cluster(3);
+  PutFour(cluster);
+  const size_t leader = cluster.WaitForLeader();
+  const size_t ill = (leader + 1) % 3;
+  const size_t behind = (leader + 2) % 3;
+  cluster.member(behind).Crash();
+  ASSERT_TRUE(cluster.Put(leader, "k", "acknowledged").ok());
+  cluster.member(leader).Crash();
+  ASSERT_EQ(RestartTruncated(cluster.member(ill), "acknowledged"), absl::OkStatus());
+  cluster.member(ill).PowerLoss();
+  ASSERT_EQ(cluster.member(ill).Start(), absl::OkStatus());
+  ASSERT_EQ(cluster.member(behind).Start(), absl::OkStatus());
+  EXPECT_FALSE(cluster.RunUntil([&] { return cluster.node(behind).HasLeader(); }));
+  ASSERT_EQ(cluster.member(leader).Start(), absl::OkStatus());
+  ExpectRepaired(cluster, ill);
+  EXPECT_EQ(cluster.Get(ill, "k"), "acknowledged");
+}
+
+TEST(TruncatedLogTest, TheMemberDoesNotFollowALeaderThatItsLostVoteHasDeposed) {
+  NodeCluster cluster(3);
+  PutFour(cluster);
+  const size_t deposed = cluster.WaitForLeader();
+  const size_t ill = (deposed + 1) % 3;
+  const size_t other = (deposed + 2) % 3;
+  cluster.network().Cut(cluster.member(ill).id(), cluster.member(deposed).id());
+  cluster.network().Cut(cluster.member(other).id(), cluster.member(deposed).id());
+  cluster.member(deposed).Pause();
+  cluster.RunFor(std::chrono::seconds(10));
+  ASSERT_TRUE(cluster.Put(other, "0", "newer").ok());
+  cluster.member(other).Crash();
+  ASSERT_EQ(RestartTruncated(cluster.member(ill), ValueOf(3)), absl::OkStatus());
+  cluster.network().Heal();
+  cluster.member(deposed).Resume();
+  EXPECT_THAT(cluster.Get(deposed, "0"), ::testing::StartsWith("!"));
+}
+
+TEST(TruncatedLogTest, TheRepairWaitsForAMemberThatMayHoldALostVote) {
+  NodeCluster cluster(5);
+  PutFour(cluster);
+  cluster.member(1).Crash();
+  ASSERT_EQ(RestartTruncated(cluster.member(0), ValueOf(2)), absl::OkStatus());
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.LogLines(0, "waits for all").empty(); }));
+  EXPECT_TRUE(cluster.Put(2, "k", "v").ok());
+  EXPECT_LT(cluster.node(0).core().last().term, cluster.node(2).core().term());
+  ASSERT_EQ(cluster.member(1).Start(), absl::OkStatus());
+  ExpectRepaired(cluster, 0);
+  EXPECT_EQ(cluster.Get(0, "k"), "v");
+}
+
 TEST(LogRepairTest, AnEntryThatThePeersHaveCompactedComesInASnapshot) {
   NodeCluster cluster(3);
   PutFour(cluster);

@@ -83,6 +83,7 @@ class SimCluster {
 
   // The only member whose store is ever damaged; null while there is none.
   SimMember* damaged_member = nullptr;
+  bool has_truncated_log = false;  // see SomeLogHasLostItsEnd
 
   void Count(const std::string& what, uint64_t by = 1) { counters_[what] += by; }
   const std::map<std::string, uint64_t>& counters() const { return counters_; }

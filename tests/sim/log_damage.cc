@@ -61,6 +61,21 @@ bool SomeLogIsUnderRepair(SimCluster& cluster) {
   });
 }
 
+bool SomeLogHasLostItsEnd(SimCluster& cluster) {
+  if (!SomeLogIsUnderRepair(cluster)) cluster.has_truncated_log = false;
+  return cluster.has_truncated_log;
+}
+
+bool HasLastIntactCopy(SimCluster& cluster, SimMember& victim) {
+  SimMember* const damaged = cluster.damaged_member;
+  if (damaged == nullptr || damaged == &victim || !damaged->up()) return false;
+  const std::vector<SimMember*> members = cluster.Current();
+  return std::none_of(members.begin(), members.end(), [&](SimMember* other) {
+    return other != &victim && other != damaged && other->up() &&
+           other->node().core().View().durable >= damaged->node().core().commit();
+  });
+}
+
 bool StoreHasLastIntactCopy(SimCluster& cluster, SimMember& member) {
   const raft::Index base = member.node().core().View().base.index;
   const std::vector<SimMember*> members = cluster.Current();
@@ -130,6 +145,45 @@ void LogDamage::Strike(const std::vector<SimMember*>& victims) {
     const bool burst = victims.size() == 1 && dice.OneIn(3);
     FlipAndStart(*victim, damaged.back(), burst ? 2 + dice.Below(20) : 1);
   }
+}
+
+void LogDamage::Truncate(SimMember& victim) {
+  const raft::Configuration& membership = cluster_.ledger().membership();
+  const std::vector<SimMember*> members = cluster_.Current();
+  const auto agrees = [&](SimMember* member) {
+    return member->up() && member->node().configuration() == membership &&
+           membership.IncarnationOf(member->id()) != 0;
+  };
+  if (SomeLogIsUnderRepair(cluster_) || !MayStrike(victim) || membership.IsJoint() ||
+      !membership.IsMember(victim.id()) || !std::all_of(members.begin(), members.end(), agrees) ||
+      HasLastIntactCopy(cluster_, victim)) {
+    return;
+  }
+  victim.PowerLoss();
+  victim.disk().Repair();
+  cluster_.StartLater(victim, std::chrono::milliseconds(50));
+  const std::vector<Group> groups = GroupsOf(victim);
+  if (groups.empty()) return;
+  Dice& dice = cluster_.dice();
+  const Group& group = groups[dice.OneIn(2) ? 0 : dice.Below(groups.size())];
+  const std::string whole = storage::ReadFile(victim.disk(), group.path, 64 << 20).value();
+  const uint64_t size = dice.OneIn(3) ? group.offset : dice.Below(whole.size());
+  const auto replace = [&](const std::string& bytes) {
+    KEELSON_CHECK(storage::WriteFileDurably(victim.disk(), group.path, bytes).ok(),
+                  "there is room");
+  };
+  cluster_.world().Tell(absl::StrCat(victim.name(), ": ", group.path, " is truncated to ", size));
+  replace(whole.substr(0, size));
+  const absl::Status started = victim.Start();
+  if (absl::IsDataLoss(started)) {
+    cluster_.Count("starts refused for a truncated log");
+    return replace(whole);
+  }
+  if (!started.ok()) cluster_.truth().Violated(victim.name() + ": " + started.ToString());
+  cluster_.ledger().OnStart(victim.name(), victim.node().core());
+  cluster_.has_truncated_log = victim.node().repair_status().log_damaged;
+  cluster_.Count(cluster_.has_truncated_log ? "truncated logs that needed a peer"
+                                            : "truncated logs rebuilt without a peer");
 }
 
 void LogDamage::FlipAndStart(SimMember& member, const Group& group, uint64_t flips) {

@@ -29,6 +29,7 @@ void Nemesis::AddProcessFaults() {
   Add("wrong directory", [this] { wrong_directory_.Strike(Any(), Between(5, 2000)); });
   Add("damaged store", [this] { DamageStore(); });
   Add("damaged log", [this] { DamageLogs(); });
+  Add("truncated log", [this] { log_damage_.Truncate(Any()); });
   Add("damaged second copy", [this] { DamageSecondCopy(); });
   Add("ambush", [this] { LieInAmbush(); });
 }

@@ -38,6 +38,7 @@ inline constexpr const char* kMustHappen[] = {
     "fault: shaky network",
     "fault: short reigns",
     "fault: slow disk",
+    "fault: truncated log",
     "fault: wrong directory",
     // Disk and network.
     "damaged logs rebuilt without a peer",
@@ -60,10 +61,13 @@ inline constexpr const char* kMustHappen[] = {
     "starts refused for another member's log",
     "stores repaired",
     "torn log tails cut",
+    "truncated logs rebuilt without a peer",
+    "truncated logs that needed a peer",
     "unsynced pages lost",
     "writes that found no room",
     // Raft.
     "cores left alone",
+    "cores that need the damaged member",
     "entries cut from a log",
     "entries lost that a majority had held",
     "interrupted snapshot installs finished",

@@ -18,17 +18,6 @@ constexpr size_t kMostMembers = 5;
 // Members that ever were, those included that never got in.
 constexpr size_t kMostEver = 14;
 
-// Whether only `victim` and the member with the damaged store hold some committed entries.
-bool HasLastIntactCopy(SimCluster& cluster, SimMember& victim) {
-  SimMember* const damaged = cluster.damaged_member;
-  if (damaged == nullptr || damaged == &victim || !damaged->up()) return false;
-  const std::vector<SimMember*> members = cluster.Current();
-  return std::none_of(members.begin(), members.end(), [&](SimMember* other) {
-    return other != &victim && other != damaged && other->up() &&
-           other->node().core().View().durable >= damaged->node().core().commit();
-  });
-}
-
 }  // namespace
 
 Reconfigurer::Reconfigurer(SimCluster& cluster) : cluster_(cluster) {
@@ -60,7 +49,8 @@ void Reconfigurer::Next() {
   }
   if (changes.empty()) return;
   leader->loop().Post([this, leader, changes] {
-    if (!leader->up()) return;
+    // The others must stay a quorum without a member that does not vote.
+    if (!leader->up() || SomeLogHasLostItsEnd(cluster_)) return;
     const absl::Status status = leader->node().ChangeMembership(changes);
     cluster_.Count(status.ok() ? "membership changes proposed" : "membership changes refused");
   });

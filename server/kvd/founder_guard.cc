@@ -19,8 +19,12 @@ bool IsForOtherMachines(const std::string& peer_url) {
 
 }  // namespace
 
-FounderGuard::FounderGuard(AsioLoop& loop, Node& node, std::shared_ptr<const PeerTls> tls, Stop stop)
-    : loop_(loop), node_(node), tls_(std::move(tls)), stop_(std::move(stop)),
+FounderGuard::FounderGuard(AsioLoop& loop, Node& node, std::shared_ptr<const PeerTls> tls,
+                           Stop stop)
+    : loop_(loop),
+      node_(node),
+      tls_(std::move(tls)),
+      stop_(std::move(stop)),
       started_micros_(loop.LiveMicros()) {}
 
 FounderGuard::~FounderGuard() {
@@ -42,12 +46,13 @@ bool FounderGuard::IsUnused() const {
 
 Duration FounderGuard::RemainingWait() const {
   const auto& urls = node_.options().peer_urls;
-  if (!WasAlwaysAlone() || !IsUnused() || std::none_of(urls.begin(), urls.end(), IsForOtherMachines))
+  if (!WasAlwaysAlone() || !IsUnused() ||
+      std::none_of(urls.begin(), urls.end(), IsForOtherMachines))
     return {};
   const Duration between_dials =
       std::max<Duration>(node_.options().election_timeout, std::chrono::seconds(1));
   const std::chrono::microseconds waited(loop_.LiveMicros() - started_micros_);
-  return std::max<Duration>(between_dials * 3 / 2 - waited, {});
+  return std::max<Duration>(2 * between_dials - waited, {});
 }
 
 void FounderGuard::OnStranger(const PeerUrl& url) {
@@ -74,7 +79,8 @@ void FounderGuard::OnMembers(const PeerUrl& url, const ClusterMembers& cluster) 
       "member ", id, " has had another data directory than --data-dir ", node_.options().data_dir,
       ", and its cluster still runs at ", FormatPeerUrl(url),
       ". Start it on that directory, or move this one aside and replace the member (kvctl member "
-      "replace ", id, "). A separate cluster needs another --initial-cluster-token")));
+      "replace ",
+      id, "). A separate cluster needs another --initial-cluster-token")));
 }
 
 }  // namespace keelson::server

@@ -62,7 +62,7 @@ std::string JsonOf(const Inspection& found) {
                       .Uint("firstIndex", base.Next().value())
                       .Uint("lastIndex", found.log.index.last().value())
                       .Uint("lastTerm", LastTermOf(found))
-.Uint("commitIndex", found.commit.value())
+                      .Uint("commitIndex", found.commit.value())
                       .Uint("term", found.log.hard.term.value())
                       .Uint("bytes", found.log.bytes)
                       .Bool("tornTail", found.log.cut_torn_tail)

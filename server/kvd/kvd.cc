@@ -11,7 +11,6 @@
 #include "base/logger.h"
 #include "base/try.h"
 #include "base/view.h"
-#include "proto/keelson/entry.pb.h"
 #include "server/api/methods.h"
 #include "server/apply/errors.h"
 #include "server/call/call_times.h"
@@ -19,6 +18,7 @@
 #include "server/kvd/certificates.h"
 #include "server/kvd/client_port.h"
 #include "server/kvd/debug_vars.h"
+#include "server/kvd/founder_guard.h"
 #include "server/kvd/http_side.h"
 #include "server/kvd/initial_cluster.h"
 #include "server/kvd/join.h"
@@ -31,6 +31,7 @@
 #include "server/kvd/other_protocols.h"
 #include "server/kvd/process_stats.h"
 #include "server/kvd/request_stats.h"
+#include "server/kvd/reset_auth.h"
 #include "server/kvd/service_manager.h"
 #include "server/kvd/start_line.h"
 #include "server/kvd/tls_flags.h"
@@ -303,7 +304,11 @@ class Kvd::Impl {
     self.process_nonce = node_->boot_id();
     self.entry_version = entry_version_;
     self.peer_urls = SplitUrls(flags_.initial_advertise_peer_urls);
-    peers_ = std::make_unique<AsioPeerNetwork>(loop_, self, random_, PeerOptions());
+    PeerTransportOptions transport = PeerOptions();
+    founder_guard_ = std::make_unique<FounderGuard>(
+        loop_, *node_, transport.tls, [this](const absl::Status& status) { Quit(status); });
+    transport.on_stranger = [this](const PeerUrl& url) { founder_guard_->OnStranger(url); };
+    peers_ = std::make_unique<AsioPeerNetwork>(loop_, self, random_, transport);
     node_->Start(peers_.get());
     if (auto status = peers_->Listen(SplitUrls(flags_.listen_peer_urls)); !status.ok()) {
       return absl::Status(status.code(), absl::StrCat("--listen-peer-urls: ", status.message()));
@@ -319,6 +324,10 @@ class Kvd::Impl {
   }
 
   void ServeWithLeader() {
+    if (const Duration wait = founder_guard_->RemainingWait(); wait.count() > 0) {
+      loop_.After(wait, [this] { ServeWithLeader(); });
+      return;
+    }
     WhenLeaderIsKnown(*node_, loop_.Now() + 2 * node_->options().election_timeout, [this] {
       // The log, or a repair, may have brought revocations since the store was opened.
       authority_ != nullptr ? authority_->CatchUp([this] { Serve(); }) : Serve();
@@ -337,26 +346,10 @@ class Kvd::Impl {
       admin_token_ = std::make_unique<AdminToken>(loop_, runner_, fs_, logger_,
                                                   *certificates_.authority, flags_.data_dir);
     }
-    if (flags_.reset_auth) ResetAuth();
+    flags_.reset_auth ? ResetAuthOnce(*node_, fs_, logger_) : ForgetAuthReset(*node_, fs_);
     logger_.Info(kKvdCaller, "ready to serve client requests");
     TellReady();
     lookout_->ReportStatus();
-  }
-
-  // Who can start a member can read its data, too: it may let people in who have lost their way.
-  void ResetAuth() {
-    v1::AuthChange change;
-    change.mutable_disable();
-    node_->Write(WriteKind::kAuthChange, change.SerializeAsString(), [this](const auto& result) {
-      if (result.status.ok()) {
-        logger_.Warn(kKvdCaller,
-                     "--reset-auth has disabled authentication, so every client has full access; "
-                     "remove the flag before the next start");
-      } else {
-        logger_.Error(kKvdCaller, "--reset-auth did not work",
-                      {{"error", ToStd(result.status.message())}});
-      }
-    });
   }
 
   absl::Status Bind(const ClientAddress& address, SessionFactory sessions) {
@@ -462,6 +455,7 @@ class Kvd::Impl {
   std::unique_ptr<ThreadedLoop> peer_handshakes_;
   decltype(FrontEndOptions::on_trouble) on_trouble_;  // tells of clients that are refused
   std::unique_ptr<Node> node_;
+  std::unique_ptr<FounderGuard> founder_guard_;
   std::unique_ptr<AsioPeerNetwork> peers_;
   std::unique_ptr<Lookout> lookout_;
   std::unique_ptr<RequestStats> stats_;  // only where it is wanted

@@ -23,19 +23,20 @@ void ResetAuthOnce(Node& node, storage::FileSystem& fs, const Logger& logger) {
   }
   v1::AuthChange change;
   change.mutable_disable();
-  node.Write(WriteKind::kAuthChange, change.SerializeAsString(), [&fs, &logger, mark](const auto& result) {
-    if (!result.status.ok()) {
-      return logger.Error(kKvdCaller, "--reset-auth did not work",
-                          {{"error", ToStd(result.status.message())}});
-    }
-    if (const absl::Status saved = storage::WriteFileDurably(fs, mark, ""); !saved.ok()) {
-      logger.Error(kKvdCaller, "--reset-auth will act again if the next start has it",
-                   {{"error", ToStd(saved.message())}});
-    }
-    logger.Warn(kKvdCaller,
-                "--reset-auth has disabled authentication, so every client has full access; "
-                "remove the flag before the next start");
-  });
+  node.Write(
+      WriteKind::kAuthChange, change.SerializeAsString(), [&fs, &logger, mark](const auto& result) {
+        if (!result.status.ok()) {
+          return logger.Error(kKvdCaller, "--reset-auth did not work",
+                              {{"error", ToStd(result.status.message())}});
+        }
+        if (const absl::Status saved = storage::WriteFileDurably(fs, mark, ""); !saved.ok()) {
+          logger.Error(kKvdCaller, "--reset-auth will act again if the next start has it",
+                       {{"error", ToStd(saved.message())}});
+        }
+        logger.Warn(kKvdCaller,
+                    "--reset-auth has disabled authentication, so every client has full access; "
+                    "remove the flag before the next start");
+      });
 }
 
 void ForgetAuthReset(const Node& node, storage::FileSystem& fs) {

@@ -57,8 +57,10 @@ std::string Encode(const Identity& identity) {
 
 absl::StatusOr<Identity> Decode(std::string_view bytes, const std::string& path) {
   const auto damaged = [&path](std::string_view why) {
-    return absl::DataLossError(absl::StrCat(
-        path, ": ", ToAbsl(why), "; put an intact copy of this file back, or move the directory aside and replace the member (kvctl member replace)"));
+    return absl::DataLossError(
+        absl::StrCat(path, ": ", ToAbsl(why),
+                     "; put an intact copy of this file back, or move the directory aside and "
+                     "replace the member (kvctl member replace)"));
   };
   uint32_t crc = 0;
   if (!TakeLittle(&bytes, &crc)) return damaged("too short");

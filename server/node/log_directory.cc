@@ -29,7 +29,8 @@ std::string Describe(const LogOwner& found, const Identity& identity) {
 
 std::string IfLost(const Identity& identity) {
   if (identity.log && identity.log->group == 0) {
-    return "This member's first start ended before it had a log: move --data-dir and --wal-dir aside, "
+    return "This member's first start ended before it had a log: move --data-dir and --wal-dir "
+           "aside, "
            "and start again.";
   }
   return absl::StrCat(
@@ -37,7 +38,8 @@ std::string IfLost(const Identity& identity) {
       " from the cluster and add it again (kvctl member replace); "
       "the only member "
       "of a cluster begins again with a snapshot (kvd snapshot restore).",
-      identity.log ? "" : " If this member has never served, move --data-dir aside, and start again.");
+      identity.log ? ""
+                   : " If this member has never served, move --data-dir aside, and start again.");
 }
 
 // Whether `dir` holds the log of `identity`, as far as it says.

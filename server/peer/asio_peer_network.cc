@@ -232,6 +232,12 @@ HandshakeVerdict AsioPeerNetwork::OnOffer(const v1::PeerHandshake& offer, const 
   }
   verdict = JudgeOffer(self_, offer, [this](const PeerHello& hello) { return Admit(hello); });
   if (verdict.ok()) CheckCertificate(stream, verdict);
+  if (!verdict.ok() && offer.to() == self_.id.value() && options_.on_stranger) {
+    for (const std::string& text : verdict.hello.peer_urls) {
+      const auto url = ParsePeerUrl(text);
+      if (url.ok() && stream.IsWithOneOf({url->host})) options_.on_stranger(*url);
+    }
+  }
   answer = MakeAnswer(self_, offer, verdict);
   if (!verdict.ok()) notices_.Refused(verdict.fault);
   return verdict;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -12,12 +13,15 @@
 namespace keelson::server {
 
 struct PeerTls;
+struct PeerUrl;
 
 struct PeerTransportOptions {
   // For https URLs; null: this member has no certificate, and those can't be used.
   std::shared_ptr<const PeerTls> tls = nullptr;
   // Peer URLs of --initial-cluster: whom a member that joins believes before it knows the others.
   std::vector<std::string> first_urls = {};
+  // Reports the URL of a refused peer that has dialed this member by its id. May be null.
+  std::function<void(const PeerUrl&)> on_stranger = nullptr;
 
   // From the dial to the end of the handshake, each.
   Duration connect_timeout = std::chrono::seconds(1);

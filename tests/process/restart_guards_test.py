@@ -17,11 +17,10 @@ FORCE = {"force-new-cluster": "true"}
 
 class RestartGuardsTest(TlsMembers):
     scheme = "http"
-    host = "127.0.0.1"
-    common = {}
 
     def url(self, name):
-        return f"{self.scheme}://{self.host}:{self.peers[name]}"
+        host = f"127.0.0.{int(name[1]) + 1}" if self.scheme == "https" else "127.0.0.1"
+        return f"{self.scheme}://{host}:{self.peers[name]}"
 
     def first_flags(self, name):
         earlier = self.names[:self.names.index(name) + 1]
@@ -30,8 +29,11 @@ class RestartGuardsTest(TlsMembers):
 
     def launch(self, name, flags=None):
         (self.dir / f"{name}.log").write_text("")
-        self.start(name, "http", self.scheme, self.scheme,
-                   self.first_flags(name) | {"listen-peer-urls": self.url(name)} | self.common | (flags or {}))
+        flags = self.first_flags(name) | {"listen-peer-urls": self.url(name)} | (flags or {})
+        if self.scheme == "https":
+            flags |= {"peer-cert-file": f"{name}.crt", "peer-key-file": f"{name}.key",
+                      "peer-trusted-ca-file": "ca.crt", "peer-client-cert-auth": "true"}
+        self.start(name, "http", self.scheme, self.scheme, flags)
 
     def log(self, name):
         return (self.dir / f"{name}.log").read_text()
@@ -56,8 +58,8 @@ class RestartGuardsTest(TlsMembers):
             self.must("m1", "member", "add", name, "--peer-urls", self.url(name))
             self.serve(name, {"initial-cluster-state": "existing"})
 
-    def expect_refusal(self, name, text):
-        self.launch(name)
+    def expect_refusal(self, name, text, flags=None):
+        self.launch(name, flags)
         self.assertEqual(self.processes[name].wait(30), 1)
         self.end(name)
         self.assertIn(text, self.log(name))
@@ -74,12 +76,12 @@ class RestartGuardsTest(TlsMembers):
         shutil.rmtree(self.dir / name)
 
     def use_peer_tls(self):
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=peer",
-                        "-addext", "subjectAltName=IP:127.0.0.2", "-keyout", "m1.key", "-out", "m1.crt"],
-                       cwd=self.dir, check=True, capture_output=True)
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=other",
-                        "-addext", "subjectAltName=IP:127.0.0.3", "-keyout", "m2.key", "-out", "m2.crt",
-                        "-CA", "m1.crt", "-CAkey", "m1.key"], cwd=self.dir, check=True, capture_output=True)
+        for number, name in enumerate(["ca", "m1", "m2"], 1):
+            issuer = [] if name == "ca" else ["-CA", "ca.crt", "-CAkey", "ca.key"]
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", *issuer,
+                            "-subj", f"/CN={name}", "-addext", f"subjectAltName=IP:127.0.0.{number}",
+                            "-keyout", f"{name}.key", "-out", f"{name}.crt"],
+                           cwd=self.dir, check=True, capture_output=True)
         self.scheme = "https"
 
     def test_a_forgotten_force_new_cluster_keeps_the_members_that_joined_since(self):

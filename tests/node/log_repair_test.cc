@@ -144,7 +144,7 @@ TEST(LogRepairTest, AMemberUnderRepairDoesNotElectAMemberThatLacksTheEntry) {
   EXPECT_EQ(cluster.Get(behind, "k"), "acknowledged");
 }
 
-// Truncates each file of the log `after` bytes after the beginning of `text`, and starts the member.
+// Truncates the log `after` bytes after the beginning of `text`, and starts the member.
 absl::Status RestartTruncated(SimMember& member, const std::string& text, size_t after = 0) {
   member.Crash();
   const std::string dir = server::LogDirectory(member.options());

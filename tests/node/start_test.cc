@@ -96,8 +96,8 @@ TEST(StartTest, WhoseFirstStartHadWrongFlagsIsToldToBeginAgain) {
   ASSERT_EQ(member.Start(), absl::OkStatus());
   EXPECT_EQ(cluster
                 .LogLines(0,
-                          "never heard of a leader: if the first start had them wrong, remove "
-                          "--data-dir /m0, and start again")
+                          "never heard of a leader: if the first start had them wrong, move "
+                          "--data-dir /m0 away, and start again")
                 .size(),
             1u);
 }

@@ -115,6 +115,8 @@ class RestartGuardsTest(TlsMembers):
 
     def test_a_forgotten_reset_auth_acts_once(self):
         reset = {"reset-auth": "true"}
+        self.serve("m1")
+        self.must("m1", "role", "add", "reader")
         for flags, text in ((reset, "has disabled"), (reset, "--reset-auth is ignored"), ({}, ""),
                             (reset, "has disabled")):
             self.serve("m1", flags)

@@ -103,12 +103,13 @@ absl::Status UnknownEntry() {
 
 void PackLargeResponse(ApplyResult* result) {
   constexpr size_t kLarge = 64 << 10;
-  constexpr int kHeaderField = 1;  // of every response
   if (result->response == nullptr || result->response->ByteSizeLong() < kLarge) return;
+  const auto* header = result->response->GetDescriptor()->FindFieldByName("header");
+  // The results of ZooKeeper's and v2's writes have no header. Their handlers read all fields.
+  if (header == nullptr) return;
   std::unique_ptr<google::protobuf::Message> rest = std::move(result->response);
   result->response.reset(rest->New());
   const auto* reflection = rest->GetReflection();
-  const auto* header = rest->GetDescriptor()->FindFieldByNumber(kHeaderField);
   reflection->SwapFields(rest.get(), result->response.get(), {header});
   result->body = std::make_shared<const std::string>(rest->SerializeAsString());
 }

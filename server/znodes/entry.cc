@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "proto/keelson/zookeeper_keys.h"
+#include "server/znodes/guard.h"
 #include "server/znodes/mutants.h"
 #include "server/znodes/path.h"
 #include "server/znodes/tree.h"
@@ -15,9 +16,13 @@ namespace {
 using Result = v1::ZooKeeperResult;
 namespace keys = zookeeper_keys;
 
-bool IsSession(int64_t lease, std::span<const std::string> lease_keys) {
-  return !lease_keys.empty() && lease_keys[0].starts_with(keys::kSessions) &&
-         lease_keys[0] == keys::SessionKey(lease);
+// Without a tree, a key with the name of a session's record is an ordinary key of an etcd client.
+absl::StatusOr<bool> IsSession(int64_t lease, std::span<const std::string> lease_keys,
+                               storage::ApplyBatch& batch) {
+  if (lease_keys.empty() || !lease_keys[0].starts_with(keys::kSessions) ||
+      lease_keys[0] != keys::SessionKey(lease))
+    return false;
+  return HasTree(batch);
 }
 
 void BeginNextRevision(storage::ApplyBatch& batch) {
@@ -165,7 +170,8 @@ absl::Status ApplyEntry(const v1::ZooKeeperEntry& entry, int64_t time_ms, const 
 
 absl::Status WeighSession(int64_t lease, std::span<const std::string> lease_keys,
                           storage::ApplyBatch& batch) {
-  if (!IsSession(lease, lease_keys)) return absl::OkStatus();
+  KEELSON_TRY_VALUE(is_session, IsSession(lease, lease_keys, batch));
+  if (!is_session) return absl::OkStatus();
   for (const std::string& key : lease_keys.subspan(1)) {
     if (!key.starts_with(keys::kStat)) continue;
     KEELSON_TRY(batch.Get(key).status());
@@ -176,7 +182,8 @@ absl::Status WeighSession(int64_t lease, std::span<const std::string> lease_keys
 
 absl::Status EndSession(int64_t lease, std::span<const std::string> lease_keys,
                         storage::ApplyBatch& batch) {
-  if (!IsSession(lease, lease_keys) || kMutantExpiryDeletesBlindly) return absl::OkStatus();
+  KEELSON_TRY_VALUE(is_session, IsSession(lease, lease_keys, batch));
+  if (!is_session || kMutantExpiryDeletesBlindly) return absl::OkStatus();
   Tree tree(batch);
   // The record goes first, so that the session's connection closes before the events.
   KEELSON_TRY(batch.Delete(lease_keys[0]).status());

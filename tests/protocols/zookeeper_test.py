@@ -53,6 +53,21 @@ class ZooKeeperTest(servers.ClusterTest):
         seen = [(session.receive().error, session.receive().body[0]) for _ in range(400)]
         self.assertEqual(seen, [(0, b"%d" % number) for number in range(400)])
 
+    def test_a_multi_of_a_thousand_sets_gets_all_its_results(self):
+        self.start()
+        session, paths = self.session(), [f"/n{number}" for number in range(1000)]
+        session.must(wire.MULTI, *wire.multi(*((wire.CREATE, path, None, OPEN, 0) for path in paths)))
+        results, = session.must(wire.MULTI, *wire.multi(*((wire.SET, path, "x", -1) for path in paths)))
+        self.assertEqual([stat.version for _, _, stat in results], [1] * 1000)
+
+    def test_a_lease_with_keys_that_look_like_a_session_ends_like_any_other(self):
+        self.start(1, "--listen-zookeeper-urls=")
+        lease = self.cluster.etcdctl("lease", "grant", "600").split()[1]
+        for key in (f"/zookeeper/sessions/{lease}", "/zookeeper/status"):
+            self.cluster.kvctl("put", key, "green", "--lease", lease)
+        self.cluster.kvctl("lease", "revoke", lease)
+        self.assertEqual(self.cluster.kvctl("get", "/zookeeper/", "--prefix"), "")
+
     def test_a_member_without_a_quorum_serves_only_read_only_sessions(self):
         self.start(3)
         session, port = self.session(), self.members[0].zookeeper_port

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/call_check.h"
 #include "base/check.h"
 #include "base/view.h"
 
@@ -16,7 +17,8 @@ void Answer(Call& call, const google::protobuf::MessageLite& response) {
 }
 
 void Answer(Call& call, const absl::Status& error) {
-  KEELSON_CHECK(!error.ok(), "a call that ends well has a response");
+  if (!KEELSON_CALL_CHECK(!error.ok(), "a call that ends well has a response"))
+    return call.Finish(BrokenCallError());
   call.Finish(error);
 }
 

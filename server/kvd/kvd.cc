@@ -15,6 +15,7 @@
 #include "server/apply/errors.h"
 #include "server/call/call_times.h"
 #include "server/kvd/admin_token.h"
+#include "server/kvd/call_check_log.h"
 #include "server/kvd/certificates.h"
 #include "server/kvd/client_port.h"
 #include "server/kvd/debug_vars.h"
@@ -443,6 +444,7 @@ class Kvd::Impl {
   Logger logger_;
   RateLimit stalls_told_{2};
   AsioLoop loop_;
+  const std::unique_ptr<CallCheckReporter> call_checks_ = LogFailedCallChecks(loop_, logger_);
   ThreadRunner runner_;
   Random random_;
   Observed observed_;

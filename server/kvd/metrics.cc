@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "base/call_check.h"
 #include "base/logger.h"
 #include "base/metrics_text.h"
 #include "base/view.h"
@@ -334,6 +335,7 @@ void ZooKeeperMetrics(const zookeeper::Port* port, MetricsPage* page) {
 
 void ProcessMetrics(MetricsPage* page) {
   const ProcessStats stats = ReadProcessStats();
+  page->Counter("keelson_failed_call_checks_total", CallCheckReporter::failures());
   page->Counter("process_cpu_seconds_total", stats.cpu_seconds);
   page->Gauge("process_resident_memory_bytes", stats.resident_bytes);
   page->Gauge("process_virtual_memory_bytes", stats.virtual_bytes);

@@ -5,6 +5,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
+#include "base/call_check.h"
 #include "base/check.h"
 #include "base/view.h"
 #include "server/call/call_times.h"
@@ -14,11 +15,12 @@
 namespace keelson::server {
 namespace {
 
+constexpr uint32_t kHttp2InternalError = 2;
 constexpr uint32_t kHttp2Cancel = 8;
 
 // The code of a reset that clients read as `status`, or as Internal (gRPC over HTTP/2, "Errors").
 uint32_t ResetCodeOf(const absl::Status& status) {
-  constexpr uint32_t kInternalError = 2, kRefusedStream = 7, kEnhanceYourCalm = 11;
+  constexpr uint32_t kRefusedStream = 7, kEnhanceYourCalm = 11;
   switch (status.code()) {
     case absl::StatusCode::kDeadlineExceeded:  // clients know their deadline
     case absl::StatusCode::kCancelled:
@@ -28,7 +30,7 @@ uint32_t ResetCodeOf(const absl::Status& status) {
     case absl::StatusCode::kResourceExhausted:
       return kEnhanceYourCalm;
     default:
-      return kInternalError;
+      return kHttp2InternalError;
   }
 }
 
@@ -160,7 +162,7 @@ void GrpcCall::DeliverHalfClose() {
 }
 
 void GrpcCall::SetEvents(Events events) {
-  KEELSON_CHECK(!has_events_, "the events of a call are set once");
+  if (!KEELSON_CALL_CHECK(!has_events_, "the events of a call are set once")) return Break();
   has_events_ = true;
   if (state_ == State::kFinished) return;
   events_ = std::move(events);
@@ -176,7 +178,8 @@ void GrpcCall::PauseReading(bool paused) {
 
 void GrpcCall::AddMetadata(std::string_view key, std::string_view value) {
   if (!live()) return;  // its end was the response, too
-  KEELSON_CHECK(!responded_, "leading metadata comes before the first Send");
+  if (!KEELSON_CALL_CHECK(!responded_, "leading metadata comes before the first Send"))
+    return Break();
   AddPair(key, value, &metadata_);
 }
 
@@ -186,7 +189,11 @@ void GrpcCall::AddTrailer(std::string_view key, std::string_view value) {
 
 void GrpcCall::SendPart(SharedBody part, size_t rest) {
   if (!live() || stream_ == nullptr) return;
-  KEELSON_CHECK(rest_ == 0 || rest_ == part.size() + rest, "the parts make up the message");
+  if (!KEELSON_CALL_CHECK(rest_ == 0 || rest_ == part.size() + rest,
+                          "the parts make up the message"))
+    return Break();
+  if (!KEELSON_CALL_CHECK(part.size() + rest <= UINT32_MAX, "a gRPC message has a 32-bit length"))
+    return Break();
   const bool begins = rest_ == 0;
   rest_ = rest;
   if (!responded_) {
@@ -259,6 +266,14 @@ void GrpcCall::AnswerAndEnd(const absl::Status& status) {
   }
   Conclude(State::kOver);
   TellEnd();
+}
+
+// Ends the call after a failed check. The handler gets `on_end` when the stream has closed.
+void GrpcCall::Break() {
+  if (!live() || stream_ == nullptr) return;
+  CountEnd(static_cast<int>(absl::StatusCode::kInternal));
+  stream_->Reset(kHttp2InternalError);
+  Conclude(State::kOver);
 }
 
 void GrpcCall::OnDeadline() {

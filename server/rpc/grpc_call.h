@@ -65,6 +65,7 @@ class GrpcCall final : public Call,
   void DeliverHalfClose();
   void AnswerAndEnd(const absl::Status& status);
   void Answer(const absl::Status& status);
+  void Break();
   void TellEnd();
   void Conclude(State state);
   void CountEnd(int status);

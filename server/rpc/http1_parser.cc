@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/rpc/http_text.h"
 
 namespace keelson::server {
@@ -21,7 +21,10 @@ bool IsTargetChar(char c) { return c > 0x20 && c < 0x7f && c != '#'; }
 }  // namespace
 
 size_t Http1Parser::Feed(std::string_view bytes) {
-  KEELSON_CHECK(!done() && !failed(), "a parser that stopped is reset first");
+  if (!KEELSON_CALL_CHECK(!done() && !failed(), "a parser that stopped is reset first")) {
+    Fail(500, "internal error");
+    return 0;
+  }
   size_t taken = 0;
   while (taken < bytes.size() && !done() && !failed()) {
     const std::string_view rest = bytes.substr(taken);
@@ -82,7 +85,8 @@ void Http1Parser::OnLine(std::string_view line) {
       if (line.empty()) state_ = State::kDone;
       return;
     default:
-      KEELSON_CHECK(false, "no line is expected in this state");
+      if (!KEELSON_CALL_CHECK(false, "no line is expected in this state"))
+        Fail(500, "internal error");
   }
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "base/view.h"
 #include "server/call/call.h"
 #include "server/rpc/http_text.h"
@@ -162,7 +162,8 @@ void Http1Session::Begin(const HttpResponse& head) {
 }
 
 void Http1Session::Write(std::string bytes) {
-  KEELSON_CHECK(state_ == State::kStreaming, "an answer in parts begins with its head");
+  if (!KEELSON_CALL_CHECK(state_ == State::kStreaming, "an answer in parts begins with its head"))
+    return Break();
   if (mute_ || bytes.empty()) return;  // an empty chunk would be the last
   if (chunked_) output_.Append(absl::StrCat(absl::Hex(bytes.size()), "\r\n"));
   output_.Append(std::move(bytes));
@@ -172,9 +173,16 @@ void Http1Session::Write(std::string bytes) {
 }
 
 void Http1Session::End() {
-  KEELSON_CHECK(state_ == State::kStreaming, "an answer in parts begins with its head");
+  if (!KEELSON_CALL_CHECK(state_ == State::kStreaming, "an answer in parts begins with its head"))
+    return Break();
   if (chunked_ && !mute_) output_.Append("0\r\n\r\n");
   FinishAnswer();
+}
+
+// Closes the connection after a failed check. The endpoint gets `on_end` from Abort.
+void Http1Session::Break() {
+  state_ = State::kEnding;
+  host_.Wake();
 }
 
 // The client waits no longer for the answer under way.

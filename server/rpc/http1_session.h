@@ -57,6 +57,7 @@ class Http1Session final : public Session, private DeadlineQueue::Entry {
   void Write(std::string bytes);
   void End();
   void FinishAnswer();
+  void Break();
   void DropReply();
   void AnswerError(int status, std::string_view why);
   void WriteWhole(HttpResponse response, bool mute, bool keep_alive);

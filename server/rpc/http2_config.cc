@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "base/call_check.h"
 #include "base/check.h"
 #include "server/rpc/http2_session.h"
 
@@ -140,7 +141,8 @@ ssize_t ReadBody(nghttp2_session* raw, int32_t id, uint8_t* /*buffer*/, size_t l
 int SendData(nghttp2_session* /*raw*/, nghttp2_frame* frame, const uint8_t* frame_head, size_t size,
              nghttp2_data_source* source, void* user_data) {
   constexpr size_t kFrameHeadBytes = 9;
-  KEELSON_CHECK(frame->data.padlen == 0, "we never pad");
+  if (!KEELSON_CALL_CHECK(frame->data.padlen == 0, "we never pad"))
+    return NGHTTP2_ERR_CALLBACK_FAILURE;
   SessionOf(user_data).SendBody(*static_cast<Http2Stream*>(source->ptr),
                                 View(frame_head, kFrameHeadBytes), size);
   return 0;

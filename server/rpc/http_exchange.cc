@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/rpc/http2_session.h"
 #include "server/rpc/http_text.h"
 
@@ -106,7 +106,10 @@ void HttpExchange::Begin(HttpResponse head) {
 
 void HttpExchange::Write(std::string bytes) {
   if (stream_ == nullptr || mute_) return;
-  KEELSON_CHECK(state_ != State::kAsked, "an answer in parts begins with its head");
+  if (!KEELSON_CALL_CHECK(state_ != State::kAsked, "an answer in parts begins with its head")) {
+    constexpr uint32_t kInternalError = 2;
+    return stream_->Reset(kInternalError);
+  }
   if (state_ == State::kBegun) stream_->Write({std::move(bytes), nullptr});
 }
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/call/call_times.h"
 #include "server/rpc/relay.h"
 
@@ -146,7 +146,8 @@ void RelayedCall::Start(std::string_view request) {
 }
 
 void RelayedCall::SetEvents(Events events) {
-  KEELSON_CHECK(!events_, "the events of a call are set once");
+  if (!KEELSON_CALL_CHECK(!events_, "the events of a call are set once"))
+    return Finish(BrokenCallError());
   if (state_ == State::kOver && events.on_end) events.on_end();
   if (state_ != State::kOpen) return;
   events_ = std::move(events);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/call_check.h"
 #include "base/check.h"
 #include "server/tls/certificate.h"
 #include "server/tls/pem.h"
@@ -92,7 +93,7 @@ bool TlsSession::Begin() {
 }
 
 void TlsSession::Greet(std::string_view received) {
-  KEELSON_CHECK(!open_, "a handshake ends once");
+  if (!KEELSON_CALL_CHECK(!open_, "a handshake ends once")) return Fail();
   if (!error_.ok()) return;
   ERR_clear_error();
   if (ssl_ == nullptr && !Begin()) return Fail();
@@ -105,7 +106,7 @@ void TlsSession::Greet(std::string_view received) {
 
 void TlsSession::Decrypt(std::string_view received, std::string* text) {
   constexpr size_t kRecordBytes = 16 << 10;
-  KEELSON_CHECK(open_, "nothing is read before the handshake has ended");
+  if (!KEELSON_CALL_CHECK(open_, "nothing is read before the handshake has ended")) return Fail();
   if (text != &early_) text->append(std::exchange(early_, {}));
   if (!error_.ok() || ended_) return;
   ERR_clear_error();
@@ -125,7 +126,8 @@ void TlsSession::Decrypt(std::string_view received, std::string* text) {
 }
 
 void TlsSession::Encrypt(std::string_view text) {
-  KEELSON_CHECK(open_, "nothing is written before the handshake has ended");
+  if (!KEELSON_CALL_CHECK(open_, "nothing is written before the handshake has ended"))
+    return Fail();
   if (!error_.ok() || text.empty()) return;
   ERR_clear_error();
   // What it writes to takes everything.
@@ -134,7 +136,8 @@ void TlsSession::Encrypt(std::string_view text) {
 }
 
 void TlsSession::End() {
-  KEELSON_CHECK(open_, "nothing is written before the handshake has ended");
+  if (!KEELSON_CALL_CHECK(open_, "nothing is written before the handshake has ended"))
+    return Fail();
   if (error_.ok()) SSL_shutdown(ssl_.get());
 }
 

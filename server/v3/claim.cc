@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/call_check.h"
 #include "base/check.h"
 #include "server/apply/errors.h"
 
@@ -157,7 +158,8 @@ void Claim::WaitForEndOf(const std::string& key, int64_t revision) {
 
 void Claim::OnWatched(const std::string& bytes) {
   etcdserverpb::WatchResponse response;
-  KEELSON_CHECK(response.ParseFromString(bytes), "a member reads what it has written");
+  if (!KEELSON_CALL_CHECK(response.ParseFromString(bytes), "a member reads what it has written"))
+    return Fail(BrokenCallError());
   // A compaction went by: what is there now is read again.
   if (response.events().empty() && !response.canceled()) return;
   StopWatching();

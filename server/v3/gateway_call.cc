@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "base/view.h"
 #include "server/v3/gateway_errors.h"
 
@@ -70,7 +70,8 @@ void GatewayCall::Start(std::string_view request) {
 }
 
 void GatewayCall::SetEvents(Events events) {
-  KEELSON_CHECK(!has_events_, "the events of a call are set once");
+  if (!KEELSON_CALL_CHECK(!has_events_, "the events of a call are set once"))
+    return AnswerAndEnd(BrokenCallError());
   has_events_ = true;
   if (state_ == State::kFinished) return;
   events_ = std::move(events);
@@ -166,7 +167,9 @@ void GatewayCall::AddTrailer(std::string_view key, std::string_view value) {
 
 void GatewayCall::SendPart(SharedBody part, size_t rest) {
   if (!live()) return;
-  KEELSON_CHECK(rest_ == 0 || rest_ == part.size() + rest, "the parts make up the message");
+  if (!KEELSON_CALL_CHECK(rest_ == 0 || rest_ == part.size() + rest,
+                          "the parts make up the message"))
+    return AnswerAndEnd(BrokenCallError());
   if (rest_ == 0 && !Admit(part.size() + rest)) return;
   rest_ = rest;
   message_.size += part.size();

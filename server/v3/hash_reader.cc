@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/v3/pair_encoding.h"
 
 namespace keelson::server {
@@ -20,12 +20,12 @@ absl::StatusOr<bool> HashReader::Measure(const storage::SliceBudget& budget) {
 }
 
 size_t HashReader::size() const {
-  KEELSON_CHECK(answer_ != nullptr, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(answer_ != nullptr, "the answer is measured")) return 0;
   return answer_->size();
 }
 
 absl::StatusOr<AnswerSource::Part> HashReader::NextPart(const storage::SliceBudget&) {
-  KEELSON_CHECK(answer_ != nullptr, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(answer_ != nullptr, "the answer is measured")) return BrokenCallError();
   return std::exchange(out_, true) ? Part() : answer_;
 }
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "proto/etcd/v3election.pb.h"
 #include "server/apply/errors.h"
 #include "server/v3/claim.h"
@@ -89,7 +89,8 @@ void LeaderObserver::Watch(WatchCreateRequest create) {
 
 void LeaderObserver::OnWatched(const std::string& bytes) {
   etcdserverpb::WatchResponse response;
-  KEELSON_CHECK(response.ParseFromString(bytes), "a member reads what it has written");
+  if (!KEELSON_CALL_CHECK(response.ParseFromString(bytes), "a member reads what it has written"))
+    return End(BrokenCallError());
   if (response.canceled()) {  // a compaction went by
     StopWatching();
     return Look();

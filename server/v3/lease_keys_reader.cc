@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/v3/pair_encoding.h"
 
@@ -48,12 +48,12 @@ absl::StatusOr<bool> LeaseKeysReader::Measure(const storage::SliceBudget& budget
 }
 
 size_t LeaseKeysReader::size() const {
-  KEELSON_CHECK(measured_, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(measured_, "the answer is measured")) return 0;
   return facts_.size() + keys_bytes_;
 }
 
 absl::StatusOr<AnswerSource::Part> LeaseKeysReader::NextPart(const storage::SliceBudget& budget) {
-  KEELSON_CHECK(measured_, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(measured_, "the answer is measured")) return BrokenCallError();
   if (!std::exchange(facts_out_, true)) return std::make_shared<const std::string>(facts_);
   if (out_bytes_ == keys_bytes_) return Part();
   Part part;
@@ -68,7 +68,8 @@ absl::StatusOr<AnswerSource::Part> LeaseKeysReader::NextPart(const storage::Slic
     part = std::move(slice);
   }
   out_bytes_ += part->size();
-  KEELSON_CHECK(out_bytes_ <= keys_bytes_, "a view always reads the same");
+  if (!KEELSON_CALL_CHECK(out_bytes_ <= keys_bytes_, "a view always reads the same"))
+    return BrokenCallError();
   return part;
 }
 

@@ -1,5 +1,6 @@
 #include "server/v3/local_client.h"
 
+#include "base/call_check.h"
 #include "base/check.h"
 
 namespace keelson::server {
@@ -27,12 +28,16 @@ void LocalClient::Unary(Caller caller, std::string_view path, const std::string&
                         const Parse& parse, OnFinish done) {
   // That of the caller was looked at; a write waits for a leader by its own rules.
   std::erase_if(caller.metadata, [](const auto& pair) { return pair.first == "hasleader"; });
+  const auto is_broken = std::make_shared<bool>(false);
   Start(
       std::move(caller), path, request,
-      [parse](const std::string& bytes) {
-        KEELSON_CHECK(parse(bytes), "a member reads what it has written");
+      [parse, is_broken](const std::string& bytes) {
+        if (!KEELSON_CALL_CHECK(parse(bytes), "a member reads what it has written"))
+          *is_broken = true;
       },
-      std::move(done));
+      [is_broken, done = std::move(done)](const absl::Status& status) {
+        done(*is_broken ? BrokenCallError() : status);
+      });
 }
 
 std::shared_ptr<LocalCall> LocalClient::Open(const Caller& caller, std::string_view path,

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/v3/pair_encoding.h"
 
 namespace keelson::server {
@@ -48,10 +48,11 @@ absl::StatusOr<MessageSource::Batch> LongAnswer::Next() {
   }
   auto part = source_->NextPart(kSliceBesideLoop);
   if (!part.ok()) return part.status();
-  KEELSON_CHECK(*part != nullptr, "the parts make up the size");
+  if (!KEELSON_CALL_CHECK(*part != nullptr, "the parts make up the size")) return BrokenCallError();
   SharedBody body{std::exchange(head_, {}), *std::move(part)};
   if (body.size() == 0) return batch;
-  KEELSON_CHECK(body.size() <= left_, "the parts make up the size");
+  if (!KEELSON_CALL_CHECK(body.size() <= left_, "the parts make up the size"))
+    return BrokenCallError();
   left_ -= body.size();
   batch.pieces.push_back({std::move(body), left_});
   batch.last = left_ == 0;

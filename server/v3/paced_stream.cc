@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/seams/beside.h"
 #include "storage/mvcc/read_view.h"
 
@@ -26,7 +26,8 @@ void PacedStream::Listen() {
 }
 
 void PacedStream::Begin(std::unique_ptr<MessageSource> source, Hooks hooks) {
-  KEELSON_CHECK(source_ == nullptr && source != nullptr, "a stream begins once");
+  if (!KEELSON_CALL_CHECK(source_ == nullptr && source != nullptr, "a stream begins once"))
+    return Fail(BrokenCallError());
   source_ = std::move(source);
   on_ready_ = std::move(hooks.on_ready);
   slow_client_.SetCompacted(std::move(hooks.compacted));

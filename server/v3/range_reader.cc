@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/access/pattern.h"
 #include "server/apply/range_answer.h"
 #include "server/v3/pair_encoding.h"
@@ -192,12 +192,12 @@ std::string RangeReader::Facts() const {
 }
 
 size_t RangeReader::size() const {
-  KEELSON_CHECK(measured_, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(measured_, "the answer is measured")) return 0;
   return Facts().size() + pairs_bytes_;
 }
 
 absl::StatusOr<AnswerSource::Part> RangeReader::NextPart(const storage::SliceBudget& budget) {
-  KEELSON_CHECK(measured_, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(measured_, "the answer is measured")) return BrokenCallError();
   if (!std::exchange(facts_out_, true)) return std::make_shared<const std::string>(Facts());
   if (out_bytes_ == pairs_bytes_) return Part();
   Part part;
@@ -211,18 +211,21 @@ absl::StatusOr<AnswerSource::Part> RangeReader::NextPart(const storage::SliceBud
     part = *std::move(read);
   }
   out_bytes_ += part->size();
-  KEELSON_CHECK(out_bytes_ <= pairs_bytes_, "a view always reads the same");
+  if (!KEELSON_CALL_CHECK(out_bytes_ <= pairs_bytes_, "a view always reads the same"))
+    return BrokenCallError();
   return part;
 }
 
 absl::StatusOr<AnswerSource::Part> RangeReader::ReadAgain(const storage::SliceBudget& budget) {
-  KEELSON_CHECK(again_from_.has_value(), "what was not kept begins somewhere");
+  if (!KEELSON_CALL_CHECK(again_from_.has_value(), "what was not kept begins somewhere"))
+    return BrokenCallError();
   if (cursor_ == nullptr) {
     auto cursor = OpenCursor(*again_from_);
     if (!cursor.ok()) return cursor.status();
     cursor_ = *std::move(cursor);
   }
-  KEELSON_CHECK(!cursor_->done(), "a view always reads the same");
+  if (!KEELSON_CALL_CHECK(!cursor_->done(), "a view always reads the same"))
+    return BrokenCallError();
   auto part = std::make_shared<std::string>();
   const size_t left = pairs_bytes_ - out_bytes_;
   part->reserve(std::min<size_t>(left, kPieceBytes));

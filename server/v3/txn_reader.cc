@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
+#include "base/call_check.h"
 #include "server/access/ranges.h"
 #include "server/apply/compare.h"
 #include "server/apply/errors.h"
@@ -149,12 +149,12 @@ std::string TxnReader::Facts() const {
 }
 
 size_t TxnReader::size() const {
-  KEELSON_CHECK(measured_, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(measured_, "the answer is measured")) return 0;
   return Facts().size() + ranges_bytes_;
 }
 
 absl::StatusOr<AnswerSource::Part> TxnReader::NextPart(const storage::SliceBudget& budget) {
-  KEELSON_CHECK(measured_, "the answer is measured");
+  if (!KEELSON_CALL_CHECK(measured_, "the answer is measured")) return BrokenCallError();
   if (!std::exchange(facts_out_, true)) return std::make_shared<const std::string>(Facts());
   while (next_ < ranges_.size()) {
     Range& range = ranges_[next_];

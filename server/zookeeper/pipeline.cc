@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/check.h"
+#include "base/call_check.h"
 #include "base/view.h"
 #include "server/znodes/entry.h"
 #include "server/zookeeper/audit.h"
@@ -60,7 +60,11 @@ bool Pipeline::MayGoOn() const {
 
 bool Pipeline::Run() {
   if (!MayGoOn()) return false;
-  KEELSON_CHECK(!parts_.context.dispatcher.in_slice(), "the newest revision has been dispatched");
+  if (!KEELSON_CALL_CHECK(!parts_.context.dispatcher.in_slice(),
+                          "the newest revision has been dispatched")) {
+    Fail(BrokenCallError());
+    return false;
+  }
   if (node_.OutOfService()) parts_.owner.Close("");
   for (size_t served = 0; MayGoOn() && PassesSaslCheck(); ++served) {
     if (served == kRequestsPerRun || (served > 0 && restorer_)) {
@@ -149,6 +153,8 @@ void Pipeline::OnApplied(const ApplyResult& applied) {
 void Pipeline::ServeEntry(const v1::ZooKeeperResult& result) {
   int64_t revision = 0;
   for (const v1::ZooKeeperResult::Response& response : result.response()) {
+    if (!KEELSON_CALL_CHECK(proposed_ > 0, "each response belongs to a write"))
+      return Fail(BrokenCallError());
     while (!lifetime_.ended() && queue_.front().kind != Kind::kWrite) {
       ServeRead(kMutantReadSeesLaterWrite ? node_.store().revision() : revision);
     }
@@ -158,7 +164,8 @@ void Pipeline::ServeEntry(const v1::ZooKeeperResult& result) {
     Respond({queue_.front().xid, revision, static_cast<Error>(response.error()), response.body()},
             static_cast<Error>(response.cause()));
   }
-  KEELSON_CHECK(proposed_ == 0, "each write of an entry has a response");
+  if (!KEELSON_CALL_CHECK(proposed_ == 0, "each write of an entry has a response"))
+    Fail(BrokenCallError());
 }
 
 // REQUIRES: exactly the events up to `revision` were dispatched, so that a new watch misses none.

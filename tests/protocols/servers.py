@@ -19,6 +19,8 @@ import wire
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../deploy"))
 import cluster as deploy  # noqa: E402: the path comes first
 
+os.environ["KEELSON_ABORT_ON_FAILED_CHECK"] = "1"
+
 
 def free_ports(count: int) -> list[int]:
     return deploy.free_ports(random.sample(range(14000, 20000), count))

@@ -7,7 +7,7 @@ keelson_test(rpc_units_test
   DEPS keelson_rpc_wire)
 
 keelson_test(rpc_session_test
-  SRCS connection_test.cc grpc_call_test.cc grpc_stream_test.cc http1_session_test.cc
+  SRCS call_check_test.cc connection_test.cc grpc_call_test.cc grpc_stream_test.cc http1_session_test.cc
        http2_abuse_test.cc http2_flow_test.cc
   DEPS rpc_test_support)
 

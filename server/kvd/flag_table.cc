@@ -110,6 +110,8 @@ constexpr Flag kZooKeeper[] = {
      "how often empty containers and expired TTL nodes are deleted (at least 20ms)"},
     {"zookeeper-max-request-bytes", &KvdFlags::zookeeper_max_request_bytes,
      "largest request, as ZooKeeper's jute.maxbuffer"},
+    {"zookeeper-max-client-connections", &KvdFlags::zookeeper_max_client_connections,
+     "connections of one address, as ZooKeeper's maxClientCnxns; 0: no limit"},
     {"zookeeper-super-digest", &KvdFlags::zookeeper_super_digest,
      "USER:HASH of a digest that passes every ACL"},
     {"zookeeper-jaas-file", &KvdFlags::zookeeper_jaas_file,

@@ -69,6 +69,7 @@ struct KvdFlags {
   Time zookeeper_max_session_timeout = std::chrono::seconds(40);
   Time zookeeper_reap_interval = std::chrono::minutes(1);
   int64_t zookeeper_max_request_bytes = 1048575;
+  int64_t zookeeper_max_client_connections = 8192;
   std::string zookeeper_super_digest;
   std::string zookeeper_jaas_file;
   bool zookeeper_require_sasl = false;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "server/kvd/process_stats.h"
 #include "server/kvd/zookeeper_flags.h"
 #include "server/v2/endpoints.h"
 
@@ -21,6 +22,10 @@ absl::StatusOr<OtherProtocols> OtherProtocols::Open(const KvdFlags& flags, const
   };
   options.on_trouble = world.on_trouble;
   options.audit = world.audit;
+  options.open_files = [] {
+    const ProcessStats process = ReadProcessStats();
+    return zookeeper::OpenFiles{process.open_fds, process.max_fds};
+  };
   protocols.zookeeper = std::make_unique<zookeeper::Port>(world.node, std::move(options));
   return protocols;
 }

@@ -53,6 +53,10 @@ void CheckZooKeeperLimits(const KvdFlags& flags, Problems* problems) {
                                    "--zookeeper-max-session-timeout "
                                    "between that and 596h"));
   }
+  if (flags.zookeeper_max_client_connections < 0) {
+    problems->Add(
+        absl::InvalidArgumentError("--zookeeper-max-client-connections must not be negative"));
+  }
   const int64_t bytes = flags.zookeeper_max_request_bytes;
   if (bytes < 1024 || bytes > flags.max_request_bytes - kEntryHeadroom ||
       flags.max_request_bytes < static_cast<int64_t>(zookeeper::kMaxEntryBytes) + kEntryHeadroom) {
@@ -127,6 +131,7 @@ absl::StatusOr<zookeeper::Options> ZooKeeperOptionsOf(const KvdFlags& flags) {
       .max_session_timeout = ceil<milliseconds>(flags.zookeeper_max_session_timeout),
       .reap_interval = flags.zookeeper_reap_interval,
       .max_request_bytes = static_cast<size_t>(flags.zookeeper_max_request_bytes),
+      .max_client_connections = static_cast<size_t>(flags.zookeeper_max_client_connections),
       .super_digest = flags.zookeeper_super_digest,
       .require_sasl = flags.zookeeper_require_sasl};
   KEELSON_TRY_VALUE(addresses, ZooKeeperAddressesOf(flags));

@@ -1,6 +1,6 @@
 keelson_library(keelson_zookeeper
-  SRCS audit.cc connection.cc credentials.cc dispatcher.cc four_letters.cc handshake.cc jaas.cc outbox.cc
-       pipeline.cc port.cc reads.cc reaper.cc renewal.cc request.cc sasl.cc watch_requests.cc watch_table.cc
+  SRCS audit.cc clients.cc connection.cc credentials.cc dispatcher.cc four_letters.cc handshake.cc jaas.cc outbox.cc
+       pipeline.cc port.cc reads.cc reaper.cc renewal.cc request.cc sasl.cc slow_metrics.cc watch_requests.cc watch_table.cc
   DEPS keelson_znodes keelson_node absl::btree absl::flat_hash_map absl::flat_hash_set absl::node_hash_map)
 
 # Reads ZooKeeper's data directory.

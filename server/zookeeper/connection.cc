@@ -27,15 +27,22 @@ Connection::Connection(Context& context, SessionHost& host, std::string peer,
       peer_(std::move(peer)),
       certificate_(std::move(certificate)),
       id_(context.dispatcher.Add(this)),
+      client_(context.clients.Add(id_, peer_, context.node.loop().WallMillis())),
       heard_(context.node.loop().Now()),
       credentials_(context.options, peer_, certificate_.get()),
-      pipeline_({context, *this, id_, peer_, credentials_, outbox_}) {
+      pipeline_({context, *this, id_, peer_, client_, credentials_, outbox_}) {
   CloseAfter(kGreetingTimeout, "the ZooKeeper client has not completed its first message");
+  const size_t limit = context.options.max_client_connections;
+  if (limit != 0 && context.clients.CountAt(peer_) > limit) {
+    Close(absl::StrCat(
+        "the address has too many connections: --zookeeper-max-client-connections is ", limit));
+  }
 }
 
 Connection::~Connection() {
   context_.node.loop().Cancel(timer_);
   context_.dispatcher.Remove(id_);
+  context_.clients.Remove(id_);
 }
 
 // Closes the connection once no frame has arrived for so long. `reason` is a literal.
@@ -47,6 +54,7 @@ void Connection::CloseAfter(Duration silence, std::string_view reason) {
 }
 
 void Connection::Receive(std::string_view bytes) {
+  if (has_command_) return;
   if (partial_frame_.empty()) {
     partial_frame_ = TakeFrames(bytes);
     return;
@@ -61,9 +69,10 @@ std::string_view Connection::TakeFrames(std::string_view bytes) {
   while (bytes.size() >= kLengthBytes && state_ < State::kFinishing) {
     const size_t size = GetBig<uint32_t>(bytes.data());
     if (state_ == State::kGreeting && IsFourLetterWord(bytes.substr(0, kLengthBytes))) {
-      outbox_.AddBytes(RunFourLetterWord(bytes.substr(0, kLengthBytes), context_));
-      Finish();
-    } else if (state_ == State::kGreeting && size > kMaxGreetingBytes) {
+      RunCommand(bytes.substr(0, kLengthBytes));
+      return {};
+    }
+    if (state_ == State::kGreeting && size > kMaxGreetingBytes) {
       Close("the client does not speak ZooKeeper's protocol, or uses TLS on a tcp:// port");
     } else if (size > context_.options.max_request_bytes) {
       Close(absl::StrCat("the ZooKeeper request has ", size,
@@ -81,6 +90,7 @@ std::string_view Connection::TakeFrames(std::string_view bytes) {
 
 void Connection::TakeFrame(std::string_view frame) {
   ++context_.stats.received;
+  ++client_.stats.received;
   heard_ = context_.node.loop().Now();
   has_new_input_ = true;
   if (state_ == State::kGreeting) {
@@ -107,10 +117,26 @@ void Connection::Run() {
     renewal_->OnResponse();
 }
 
+void Connection::RunCommand(std::string_view word) {
+  has_command_ = true;
+  state_ = State::kOpening;
+  ++client_.stats.received;
+  const bool shows_clients = !context_.options.require_sasl && Admit().ok();
+  RunFourLetterWord({word, shows_clients}, context_,
+                    lifetime_.IfAlive([this](const std::string& text) {
+                      outbox_.AddBytes(text);
+                      Finish();
+                    }));
+}
+
+absl::Status Connection::Admit() const {
+  const auto& admit = context_.options.admit;
+  return admit ? admit(certificate_.get()) : absl::OkStatus();
+}
+
 void Connection::Greet() {
   context_.node.loop().Cancel(std::exchange(timer_, 0));
-  const auto& admit = context_.options.admit;
-  const absl::Status admitted = admit ? admit(certificate_.get()) : absl::OkStatus();
+  const absl::Status admitted = Admit();
   if (!admitted.ok()) return Close(ToStd(admitted.message()));
   Handshake(context_, hello_, lifetime_, [this](const auto& grant) { OnHandshake(grant); });
 }
@@ -118,9 +144,12 @@ void Connection::Greet() {
 void Connection::OnHandshake(const absl::StatusOr<std::optional<Grant>>& grant) {
   if (!grant.ok()) return Close(ToStd(grant.status().message()));
   ++context_.stats.sent;
+  ++client_.stats.sent;
   outbox_.AddBytes(ConnectResponse(hello_, grant->value_or(Grant())));
   if (!grant->has_value()) return Finish();
   const Grant& granted = **grant;
+  client_.session = granted.session;
+  client_.timeout_ms = granted.timeout.count();
   if (granted.read_only) {
     CloseAfter(granted.timeout, "");
   } else {
@@ -158,6 +187,7 @@ void Connection::OnEvent(const Event& event, const v1::Znode& node) {
   if (outbox_.bytes() > kMaxUnreadBytes)
     return Close("the ZooKeeper client does not read its events");
   ++context_.stats.sent;
+  ++client_.stats.sent;
   outbox_.Add(event);
   host_.Wake();
 }

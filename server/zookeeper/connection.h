@@ -49,6 +49,8 @@ class Connection final : public Session, private Listener, private Pipeline::Own
   // Returns what is left of `bytes` after the last whole frame.
   std::string_view TakeFrames(std::string_view bytes);
   void TakeFrame(std::string_view frame);
+  void RunCommand(std::string_view word);
+  absl::Status Admit() const;
   void Greet();
   void OnHandshake(const absl::StatusOr<std::optional<Grant>>& grant);
   void OnRenewal(const absl::Status& status);
@@ -59,9 +61,11 @@ class Connection final : public Session, private Listener, private Pipeline::Own
   const std::string peer_;
   const std::shared_ptr<const CallerCertificate> certificate_;
   const ConnectionId id_;
+  ClientInfo& client_;
   State state_ = State::kGreeting;
   std::string partial_frame_;
   ConnectRequest hello_;
+  bool has_command_ = false;  // four letters; all further input is ignored
   bool needs_handshake_ = false;
   bool has_new_input_ = false;  // since the last Run
   bool has_new_response_ = false;

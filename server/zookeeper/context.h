@@ -4,8 +4,10 @@
 #include <cstdint>
 
 #include "server/node/node.h"
+#include "server/zookeeper/clients.h"
 #include "server/zookeeper/dispatcher.h"
 #include "server/zookeeper/options.h"
+#include "server/zookeeper/slow_metrics.h"
 
 namespace keelson::server::zookeeper {
 
@@ -16,6 +18,8 @@ struct Context {
   const Instant started = node.loop().Now();
   Dispatcher dispatcher = {};
   Stats stats = {};
+  Clients clients = {};
+  SlowMetricsReader slow_metrics{node, options};
   // The member has had no leader for two election timeouts. All open sessions are read-only ones.
   bool read_only = false;
 

@@ -23,12 +23,18 @@ namespace keelson::server::zookeeper {
 // The release of ZooKeeper whose client protocol is served.
 inline constexpr char kProtocolVersion[] = "3.9.5";
 
+struct OpenFiles {
+  uint64_t count = 0;
+  uint64_t limit = 0;
+};
+
 struct Options {
   std::chrono::milliseconds min_session_timeout = std::chrono::seconds(4);
   std::chrono::milliseconds max_session_timeout = std::chrono::seconds(40);
   // Between two searches for containers and TTL nodes that are due.
   Duration reap_interval = std::chrono::minutes(1);
   size_t max_request_bytes = (1 << 20) - 1;
+  size_t max_client_connections = 0;  // of one address; 0: no limit
 
   std::string super_digest = {};  // "user:BASE64"; empty: there is no superuser
   std::map<std::string, std::string> sasl_passwords = {};  // by user
@@ -43,9 +49,10 @@ struct Options {
   // Reports why a connection was closed.
   std::function<void(std::string_view peer, std::string_view reason)> on_trouble = nullptr;
   AuditHook audit = nullptr;
+  std::function<OpenFiles()> open_files = nullptr;  // of the process; any thread
 };
 
-// Of this member since its start.
+// Of this member or of one connection, since its start.
 struct Stats {
   uint64_t received = 0;  // messages
   uint64_t sent = 0;

@@ -33,6 +33,7 @@ void Pipeline::Add(Request request) {
   if (lifetime_.ended()) return;
   queued_bytes_ += request.body.size();
   ++parts_.context.stats.outstanding;
+  ++parts_.client.stats.outstanding;
   queue_.push_back(std::move(request));
 }
 
@@ -289,6 +290,7 @@ void Pipeline::Respond(Error error, std::string_view body) {
 
 void Pipeline::Respond(const Response& response, Error cause) {
   parts_.outbox.Add(response);
+  parts_.client.zxid = std::max(parts_.client.zxid, response.zxid);
   Note(TakeFront(), cause);
 }
 
@@ -297,12 +299,19 @@ Request Pipeline::TakeFront() {
   queue_.pop_front();
   queued_bytes_ -= request.body.size();
   --parts_.context.stats.outstanding;
+  --parts_.client.stats.outstanding;
   if (proposed_ > 0) --proposed_;
   return request;
 }
 
 void Pipeline::Note(const Request& request, Error cause) {
-  parts_.context.stats.AddResponse(node_.loop().Now() - request.received);
+  ClientInfo& client = parts_.client;
+  client.opcode = request.opcode;
+  if (request.xid >= 0) client.xid = request.xid;
+  client.responded = node_.loop().Now();
+  client.latency = client.responded - request.received;
+  client.stats.AddResponse(client.latency);
+  parts_.context.stats.AddResponse(client.latency);
   AuditRequest(parts_.context.options.audit, request, cause, parts_.peer, parts_.credentials.ids());
   parts_.owner.OnResponse();
 }

@@ -49,6 +49,7 @@ class Pipeline {
     Owner& owner;
     ConnectionId connection;
     const std::string& peer;
+    ClientInfo& client;
     Credentials& credentials;
     Outbox& outbox;
   };

@@ -4,6 +4,7 @@
 
 #include "server/zookeeper/connection.h"
 #include "server/zookeeper/context.h"
+#include "server/zookeeper/four_letters.h"
 #include "server/zookeeper/reaper.h"
 
 namespace keelson::server::zookeeper {
@@ -38,6 +39,7 @@ SessionFactory Port::sessions() {
 const Stats& Port::stats() const { return parts_->context.stats; }
 size_t Port::connections() const { return parts_->context.dispatcher.connections(); }
 size_t Port::watches() const { return parts_->context.dispatcher.watches().watches(); }
+bool Port::is_prefix_in_use() const { return IsPrefixInUse(parts_->context.node); }
 
 void Port::CheckQuorum() {
   Context& context = parts_->context;

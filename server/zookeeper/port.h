@@ -25,6 +25,8 @@ class Port {
   const Stats& stats() const;
   size_t connections() const;
   size_t watches() const;
+  // Keys of other protocols have the tree's prefix, so no session can be opened.
+  bool is_prefix_in_use() const;
 
  private:
   struct Parts;

@@ -10,6 +10,7 @@ namespace {
 struct RequestType {
   OpCode opcode;
   std::string_view name;
+  std::string_view short_name;
   Request::Kind kind;
 };
 
@@ -18,34 +19,34 @@ constexpr auto kWrite = Request::Kind::kWrite;
 constexpr auto kBarrier = Request::Kind::kBarrier;
 
 constexpr RequestType kRequestTypes[] = {
-    {OpCode::kGetData, "getData", kRead},
-    {OpCode::kSetData, "setData", kWrite},
-    {OpCode::kCreate, "create", kWrite},
-    {OpCode::kExists, "exists", kRead},
-    {OpCode::kPing, "ping", kRead},
-    {OpCode::kDelete, "delete", kWrite},
-    {OpCode::kMulti, "multi", kWrite},
-    {OpCode::kGetChildren, "getChildren", kRead},
-    {OpCode::kGetChildren2, "getChildren", kRead},
-    {OpCode::kCreate2, "create", kWrite},
-    {OpCode::kCreateContainer, "create", kWrite},
-    {OpCode::kCreateTtl, "create", kWrite},
-    {OpCode::kSetAcl, "setACL", kWrite},
-    {OpCode::kClose, "closeSession", kWrite},
-    {OpCode::kGetAcl, "getACL", kRead},
-    {OpCode::kMultiRead, "multiRead", kRead},
-    {OpCode::kWhoAmI, "whoAmI", kRead},
-    {OpCode::kSync, "sync", kBarrier},
-    {OpCode::kAuth, "auth", kBarrier},
-    {OpCode::kSasl, "sasl", kBarrier},
-    {OpCode::kGetEphemerals, "getEphemerals", kBarrier},
-    {OpCode::kGetAllChildrenNumber, "getAllChildrenNumber", kBarrier},
-    {OpCode::kSetWatches, "setWatches", kBarrier},
-    {OpCode::kSetWatches2, "setWatches", kBarrier},
-    {OpCode::kAddWatch, "addWatch", kBarrier},
-    {OpCode::kCheckWatches, "checkWatches", kBarrier},
-    {OpCode::kRemoveWatches, "removeWatches", kBarrier},
-    {OpCode::kReconfig, "reconfig", kBarrier},
+    {OpCode::kGetData, "getData", "GETD", kRead},
+    {OpCode::kSetData, "setData", "SETD", kWrite},
+    {OpCode::kCreate, "create", "CREA", kWrite},
+    {OpCode::kExists, "exists", "EXIS", kRead},
+    {OpCode::kPing, "ping", "PING", kRead},
+    {OpCode::kDelete, "delete", "DELE", kWrite},
+    {OpCode::kMulti, "multi", "MULT", kWrite},
+    {OpCode::kGetChildren, "getChildren", "GETC", kRead},
+    {OpCode::kGetChildren2, "getChildren", "GETC", kRead},
+    {OpCode::kCreate2, "create", "CREA", kWrite},
+    {OpCode::kCreateContainer, "create", "CREA", kWrite},
+    {OpCode::kCreateTtl, "create", "CREA", kWrite},
+    {OpCode::kSetAcl, "setACL", "SETA", kWrite},
+    {OpCode::kClose, "closeSession", "CLOS", kWrite},
+    {OpCode::kGetAcl, "getACL", "GETA", kRead},
+    {OpCode::kMultiRead, "multiRead", "MLTR", kRead},
+    {OpCode::kWhoAmI, "whoAmI", "HOMI", kRead},
+    {OpCode::kSync, "sync", "SYNC", kBarrier},
+    {OpCode::kAuth, "auth", "NA", kBarrier},
+    {OpCode::kSasl, "sasl", "NA", kBarrier},
+    {OpCode::kGetEphemerals, "getEphemerals", "GETE", kBarrier},
+    {OpCode::kGetAllChildrenNumber, "getAllChildrenNumber", "GETACN", kBarrier},
+    {OpCode::kSetWatches, "setWatches", "SETW", kBarrier},
+    {OpCode::kSetWatches2, "setWatches", "STW2", kBarrier},
+    {OpCode::kAddWatch, "addWatch", "ADDW", kBarrier},
+    {OpCode::kCheckWatches, "checkWatches", "CHKW", kBarrier},
+    {OpCode::kRemoveWatches, "removeWatches", "REMW", kBarrier},
+    {OpCode::kReconfig, "reconfig", "RECO", kBarrier},
 };
 
 const RequestType* FindType(OpCode opcode) {
@@ -73,6 +74,11 @@ std::optional<Request> ParseRequest(std::string_view frame, Instant now) {
   if (const RequestType* const type = FindType(request.opcode)) request.kind = type->kind;
   if (request.kind == kWrite) ExamineWrite(&request);
   return request;
+}
+
+std::string_view ShortNameOf(OpCode opcode) {
+  const RequestType* const type = FindType(opcode);
+  return type == nullptr ? "NA" : type->short_name;
 }
 
 std::string_view NameOf(OpCode opcode) {

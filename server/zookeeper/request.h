@@ -40,5 +40,7 @@ std::optional<Request> ParseRequest(std::string_view frame, Instant now);
 
 // ZooKeeper's name of a request; empty for an opcode that clients cannot send.
 std::string_view NameOf(OpCode opcode);
+// Its name in the output of `cons`.
+std::string_view ShortNameOf(OpCode opcode);
 
 }  // namespace keelson::server::zookeeper

@@ -14,7 +14,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../../bench/compare"))
 from tls import Certificates  # noqa: E402: the path comes first
 
-EPHEMERAL = 1
+EPHEMERAL, SEQUENTIAL = 1, 2
 CREATED, DELETED, CHANGED = 1, 2, 3
 
 
@@ -129,6 +129,39 @@ class ZooKeeperTest(servers.ClusterTest):
         self.assertEqual(wire.four_letters(port, "ruok"), "imok")
         self.assertIn("Mode: leader\nNode count: 4\n", wire.four_letters(port, "srvr"))
         servers.until("both followers", lambda: "zk_synced_followers\t2\n" in wire.four_letters(port, "mntr"))
+
+    def test_mntr_counts_ephemeral_nodes_and_file_descriptors(self):
+        self.start()
+        sessions = [self.session() for _ in range(3)]
+        for session, count in zip(sessions, (5000, 2, 1), strict=True):
+            session.must(wire.MULTI, *wire.multi(*[(wire.CREATE, "/n", None, OPEN, EPHEMERAL | SEQUENTIAL)] * count))
+        sessions[2].must(wire.CLOSE)
+        found = dict(line.split("\t") for line in wire.four_letters(self.members[0].zookeeper_port, "mntr\n").splitlines())
+        self.assertEqual(found.get("zk_ephemerals_count"), "5002")
+        self.assertIn(int(found["zk_open_file_descriptor_count"]), range(3, int(found["zk_max_file_descriptor_count"])))
+
+    def test_stat_and_cons_list_the_connections(self):
+        self.start()
+        session, port = self.session(), self.members[0].zookeeper_port
+        session.must(wire.GET, "/", False)
+        line = f" /127.0.0.1:{session.link.getsockname()[1]}[1](queued=0,recved=2,sent=2"
+        self.assertIn(f"{line})\n", wire.four_letters(port, "stat"))
+        self.assertIn(f"{line},sid={session.id:#x},lop=GETD,est=", wire.four_letters(port, "cons"))
+
+    def test_a_port_that_requires_sasl_lists_no_connections(self):
+        with tempfile.NamedTemporaryFile("w") as jaas:
+            print('Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_ann="one"; };', file=jaas, flush=True)
+            self.start(1, "--zookeeper-require-sasl", f"--zookeeper-jaas-file={jaas.name}")
+        _open = self.session()
+        for word in ("stat", "cons"):
+            self.assertNotIn("127.0.0.1", wire.four_letters(self.members[0].zookeeper_port, word))
+
+    def test_an_address_gets_no_more_connections_than_its_limit(self):
+        self.start(1, "--zookeeper-max-client-connections=2")
+        first, _second = self.session(), self.session()
+        self.assertRaises(ConnectionError, Session, self.members[0].zookeeper_port)
+        first.must(wire.CLOSE)
+        self.session().must(wire.PING)
 
     def test_the_files_of_zookeeper_keep_their_nodes_and_zxids(self):
         self.start()

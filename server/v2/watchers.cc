@@ -56,9 +56,8 @@ uint64_t Watchers::Add(const KeysRequest& request, const Caller& caller,
     reply->Respond(ErrorResponse(node_, MakeError(ErrorCode::kHistoryCleared, cause), revision));
     return id;
   }
-  reply->Begin(KeysResponse(node_, 200, revision, ""));
   watchers_.emplace(id, Watcher{request.write.path(), request.write.recursive(), request.stream,
-                                next, caller, std::move(reply)});
+                                next, caller, std::move(reply), revision});
   CatchUp(id);
   return id;
 }
@@ -73,13 +72,21 @@ void Watchers::Remove(uint64_t id) {
 void Watchers::End(uint64_t id) {
   const auto found = watchers_.find(id);
   if (found == watchers_.end()) return;
-  found->second.reply->End();
+  Watcher& watcher = found->second;
+  SendHead(watcher);
+  watcher.reply->End();
   Remove(id);
 }
 
+void Watchers::SendHead(Watcher& watcher) {
+  if (std::exchange(watcher.has_head, true)) return;
+  watcher.reply->Begin(KeysResponse(node_, 200, watcher.added_at, ""));
+}
+
 void Watchers::CatchUp(uint64_t id) {
-  const Watcher& watcher = watchers_.at(id);
+  Watcher& watcher = watchers_.at(id);
   if (watcher.next > node_.store().revision()) {
+    SendHead(watcher);
     live_.emplace(watcher.path, id);
     return;
   }
@@ -90,6 +97,7 @@ void Watchers::CatchUp(uint64_t id) {
       [this, id](const absl::StatusOr<HistorySlice>& slice) {
         if (!slice.ok()) return End(id);
         for (const v1::V2Event& event : slice->events) Send(id, event);
+        SendHeld();
         const auto found = watchers_.find(id);
         if (found == watchers_.end()) return;
         found->second.next = slice->reached + 1;
@@ -124,13 +132,14 @@ void Watchers::BeginSlice(std::span<const storage::Change> changes) {
       if (Concerns(event, watcher.path, watcher.recursive)) Send(id, event);
     }
   }
+  SendHeld();
 }
 
 // The event of a directory shows no value, so every watcher at or below it may see that event.
 void Watchers::Send(uint64_t id, const v1::V2Event& event) {
   const auto found = watchers_.find(id);
   if (found == watchers_.end()) return;
-  const Watcher& watcher = found->second;
+  Watcher& watcher = found->second;
   const Judge judge(node_.access(), watcher.caller);
   if (!MayUse(judge, Use::kRead, watcher.path, nullptr)) return End(id);
   const v1::V2Node& node = event.node();
@@ -139,8 +148,46 @@ void Watchers::Send(uint64_t id, const v1::V2Event& event) {
       !judge.MayRead(storage::KeyRange::Single(node.key())).ok()) {
     return;
   }
-  watcher.reply->Write(EventJson(event, node_.ClusterTimeMs()));
-  if (!watcher.stream || watcher.reply->pending_bytes() > kMaxUnreadBytes) End(id);
+  if (watcher.stream) {
+    SendHead(watcher);
+    watcher.reply->Write(EventJson(event, node_.ClusterTimeMs()));
+    if (watcher.reply->pending_bytes() > kMaxUnreadBytes) End(id);
+  } else if (!watcher.held) {
+    watcher.held = event;
+    holding_.push_back(id);
+  } else if (watcher.held->node().modified_index() == node.modified_index()) {
+    ReportSeveralEvents(id);
+  } else {
+    EndWithHeld(id);
+  }
+}
+
+void Watchers::SendHeld() {
+  for (const uint64_t id : std::exchange(holding_, {})) {
+    if (watchers_.contains(id)) EndWithHeld(id);
+  }
+}
+
+void Watchers::EndWithHeld(uint64_t id) {
+  Watcher& watcher = watchers_.at(id);
+  SendHead(watcher);
+  watcher.reply->Write(EventJson(*watcher.held, node_.ClusterTimeMs()));
+  End(id);
+}
+
+void Watchers::ReportSeveralEvents(uint64_t id) {
+  Watcher& watcher = watchers_.at(id);
+  const int64_t index = watcher.held->node().modified_index();
+  if (watcher.has_head) {
+    // The status 200 has left. The lower index makes the client ask for this revision next.
+    watcher.held->mutable_node()->set_modified_index(index - 1);
+    return EndWithHeld(id);
+  }
+  const std::string cause = absl::StrCat("several keys have changed at index ", index,
+                                         "; read them again, or wait with stream=true");
+  watcher.reply->Respond(
+      ErrorResponse(node_, MakeError(ErrorCode::kHistoryCleared, cause), node_.store().revision()));
+  Remove(id);
 }
 
 // An empty response makes a client ask again, from its index.

@@ -55,6 +55,18 @@ class V2Test(servers.ClusterTest):
         self.cluster.kvctl("compaction", str(indexes[-1]))
         self.assertEqual(client.call("GET", "/a", wait="true", waitIndex=indexes[0])[2]["errorCode"], 401)
 
+    def test_a_waiting_client_learns_that_one_index_has_changed_several_keys(self):
+        self.start()
+        client = V2(self.members[0])
+        for key in ("/a/x", "/a/y"):
+            client.call("PUT", key, value="one")
+        waiting = client.begin("GET", "/a", wait="true", recursive="true")
+        self.cluster.kvctl("del", "/a/", "--prefix")
+        following = json.load(waiting)["node"]["modifiedIndex"] + 1
+        client.call("PUT", "/a/y", value="later")
+        self.assertEqual(client.call("GET", "/a", wait="true", recursive="true", waitIndex=following)[2].get("errorCode"), 401)
+        self.assertEqual(client.call("GET", "/a/y", wait="true", waitIndex=following)[2]["action"], "delete")
+
     def test_the_members_are_listed(self):
         self.start(3)
         with urllib.request.urlopen(f"http://{self.members[0].endpoint}/v2/members", timeout=30) as response:

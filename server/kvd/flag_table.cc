@@ -101,7 +101,8 @@ constexpr Flag kHttp[] = {
 constexpr Flag kZooKeeper[] = {
     {"listen-zookeeper-urls", &KvdFlags::listen_zookeeper_urls,
      "URLs to serve ZooKeeper's clients on: tcp://HOST:PORT or tls://HOST:PORT. Unless "
-     "--auto-compaction-retention is given, one hour of history is then kept"},
+     "--auto-compaction-retention is given, a store without other keys then keeps one hour of "
+     "history"},
     {"zookeeper-min-session-timeout", &KvdFlags::zookeeper_min_session_timeout,
      "shortest session timeout that a client gets"},
     {"zookeeper-max-session-timeout", &KvdFlags::zookeeper_max_session_timeout,

@@ -132,6 +132,7 @@ absl::StatusOr<NodeOptions> NodeOptionsOf(const KvdFlags& flags) {
   if (!compaction.ok()) return compaction.status();
   options.auto_compaction = *compaction;
   options.auto_compaction.yields_to_quota = flags.compaction_yields_to_quota;
+  options.serves_zookeeper = !SplitUrls(flags.listen_zookeeper_urls).empty();
   options.keep_log_entries = static_cast<uint64_t>(flags.snapshot_catchup_entries);
   options.slow_apply = flags.warning_apply_duration;
   if (flags.watch_progress_notify_interval.count() != 0) {

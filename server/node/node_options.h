@@ -34,7 +34,8 @@ struct AutoCompaction {
   Mode mode = Mode::kOff;
   Duration period{};      // kPeriodic
   int64_t revisions = 0;  // kRevision
-  // Less history is kept while the store has more than three quarters of its quota.
+  // The policy is the ZooKeeper port's default. Less history is kept while the store has more than
+  // three quarters of its quota, and below that all is kept if etcd's clients have keys.
   bool yields_to_quota = false;
   int64_t disk_share_bytes = INT64_MAX;  // It takes the place of a quota that is larger.
 };
@@ -80,6 +81,7 @@ struct NodeOptions {
   size_t max_request_bytes = 1536 << 10;
 
   AutoCompaction auto_compaction;
+  bool serves_zookeeper = false;  // other protocols cannot take the empty prefix of its tree
 
   // Log and store. The simulator makes them small.
   uint64_t wal_segment_bytes = 16 << 20;

@@ -44,7 +44,7 @@ void Node::Impl::MakeParts() {
   own_entries = std::make_unique<OwnEntries>(
       context.options,
       OwnEntries::Environment{
-          context.loop, context.logger, core.get(), [this]() -> const Machine& { return *machine; },
+          context.loop, context.logger, core.get(), [this]() -> Machine& { return *machine; },
           [this](WriteKind kind, const std::string& request, OwnEntries::Done done) {
             writes->Write(kind, request, std::move(done));
           }});

@@ -8,6 +8,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "server/apply/errors.h"
 #include "server/node/log_caller.h"
+#include "server/node/zookeeper_prefix.h"
 
 namespace keelson::server {
 
@@ -138,6 +139,14 @@ void OwnEntries::ClearAlarmsThatPassed() {
 void OwnEntries::CompactIfDue(Instant now) {
   const storage::MvccStore& store = env_.machine().store();
   auto due = compactor_.Tick(now, store.revision(), env_.core->IsLeader());
+  if (due && options_.auto_compaction.yields_to_quota &&
+      HasKeysOfEtcdClients(*env_.machine().store().View())) {
+    env_.logger->Warn(kNodeCaller,
+                      "the store has other keys than ZooKeeper's, so its history is kept until the "
+                      "quota is nearly reached; set --auto-compaction-retention");
+    compactor_.Done(now, /*compacted=*/true);  // the next check is due after a whole interval
+    due.reset();
+  }
   const int64_t quota = std::min(options_.quota_bytes, options_.auto_compaction.disk_share_bytes);
   if (!due && env_.core->IsLeader() && quota >= 0 && env_.machine().db_size() > quota / 4 * 3) {
     due = compactor_.MakeRoom(now, store.revision(), store.compact_revision());

@@ -29,7 +29,7 @@ class OwnEntries {
     Loop* loop = nullptr;
     const Logger* logger = nullptr;
     const raft::Core* core = nullptr;
-    std::function<const Machine&()> machine;  // the one in use
+    std::function<Machine&()> machine;  // the one in use
     std::function<void(WriteKind kind, const std::string& request, Done done)> write;
   };
 

@@ -14,6 +14,7 @@
 #include "server/apply/errors.h"
 #include "server/apply/request_errors.h"
 #include "server/node/log_caller.h"
+#include "server/node/zookeeper_prefix.h"
 
 namespace keelson::server {
 namespace {
@@ -58,6 +59,11 @@ void WriteIntake::Write(WriteKind kind, std::string_view request, Node::WriteDon
   } else if ((kind == WriteKind::kZooKeeper || kind == WriteKind::kV2Write) &&
              parts_.machine->facts().version() < kProtocolsVersion) {
     refusal = errors::NotAllUpgraded();
+  } else if (context_.options.serves_zookeeper && PutsBelowZooKeeperPrefix(kind, request) &&
+             IsZooKeeperPrefixEmpty(*parts_.machine->store().View())) {
+    refusal = absl::PermissionDeniedError(
+        "keelson: the keys below /zookeeper/ are reserved for ZooKeeper's tree, which only a "
+        "ZooKeeper client can change");
   } else if (IsOfClients(kind) && !MayWait(kind, request.size())) {
     refusal = errors::TooManyRequests();
   }

@@ -185,9 +185,20 @@ class ZooKeeperTest(servers.ClusterTest):
         other = self.session()
         servers.until("its lock is free", lambda: other.call(wire.EXISTS, "/released", False).error == wire.NO_NODE)
 
-    def test_other_keys_in_the_place_of_the_tree_show_in_monitoring(self):
+    def test_other_protocols_cannot_take_the_place_of_the_tree_before_the_first_session(self):
         self.start()
+        self.assertIn("reserved", self.refused("put", "/zookeeper/mine", "x"))
+        self.assertEqual(servers.V2(self.members[0]).call("POST", "/zookeeper", value="x")[0], 401)
+        self.cluster.kvctl("put", "/mine", "/zookeeper/mine")
+        self.session().must(wire.PING)
+
+    def test_older_keys_in_the_place_of_the_tree_show_in_monitoring(self):
+        self.start(1, "--listen-zookeeper-urls=")
         self.cluster.kvctl("put", "/zookeeper/mine", "x")
+        self.members[0].kill()
+        servers.add_protocols(self.cluster)
+        self.cluster.start()
+        self.cluster.wait_healthy()
         self.assertRaises(ConnectionError, Session, self.members[0].zookeeper_port)
         self.assertIn("not currently serving", wire.four_letters(self.members[0].zookeeper_port, "srvr"))
 

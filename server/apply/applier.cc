@@ -332,7 +332,8 @@ absl::Status Applier::Revert(const LogEntry& entry, storage::ApplyBatch& batch,
     revoke.mutable_lease_revoke()->set_id(lease);
     return CheckRights(revoke, batch);
   };
-  return ApplyRevert(entry.revert(), may_use_lease, batch, Respond<v1::RevertResponse>(result));
+  return ApplyRevert(entry.revert(), facts_->version(), may_use_lease, batch,
+                     Respond<v1::RevertResponse>(result));
 }
 
 absl::Status Applier::Compact(int64_t revision, storage::ApplyBatch& batch) {

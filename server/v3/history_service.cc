@@ -5,14 +5,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/point_in_time.h"
+#include "base/try.h"
 #include "proto/keelson/entry.pb.h"
 #include "proto/keelson/history.pb.h"
+#include "proto/keelson/zookeeper_keys.h"
 #include "server/api/methods.h"
 #include "server/api/permit.h"
 #include "server/api/write.h"
 #include "server/apply/errors.h"
 #include "server/apply/revert.h"
 #include "server/node/node.h"
+#include "server/node/zookeeper_prefix.h"
 #include "storage/mvcc/revision_at.h"
 
 namespace keelson::server {
@@ -89,6 +92,20 @@ absl::StatusOr<v1::RevisionAtResponse> ReadRevisionAt(const storage::ReadView& v
   return response;
 }
 
+// Whether the log refuses a revert of `prefix` at once, because of ZooKeeper's tree.
+bool ConcernsZooKeeper(Node& node, std::string_view prefix) {
+  const bool is_below = prefix.starts_with(zookeeper_keys::kRoot);
+  if (!is_below && !zookeeper_keys::kRoot.starts_with(prefix)) return false;
+  const storage::ReadViewPtr view = node.View();
+  if (is_below && node.options().serves_zookeeper && IsZooKeeperPrefixEmpty(*view)) return true;
+  return view->Get(zookeeper_keys::kRootStat).value_or(nullptr) != nullptr;
+}
+
+struct RevertPreview {
+  std::shared_ptr<const std::string> response;  // serialized
+  std::vector<int64_t> leases;
+};
+
 template <typename Read>
 void AnswerFromLane(Node& node, const Lifetime& owner, std::shared_ptr<Call> call, Read read) {
   RunBeside(node.runner(), Runner::Lane::kRead, owner, std::move(read),
@@ -147,6 +164,44 @@ void HistoryService::Revert(const CallPtr& call, const v1::RevertRequest& reques
     return Answer(*call, absl::FailedPreconditionError(
                              "a revert needs a current kvd on every member: upgrade them first"));
   }
+  if (!request.dry_run() && node_.facts().version() >= kV2RevertVersion)
+    return Propose(call, request);
+  node_.WhenReadable([this, call, request](const absl::Status& status) {
+    if (!status.ok()) return Answer(*call, status);
+    ConcernsZooKeeper(node_, request.prefix()) ? Propose(call, request) : Preview(call, request);
+  });
+}
+
+// Reads a view, so that no write waits for it.
+void HistoryService::Preview(const CallPtr& call, const v1::RevertRequest& request) {
+  v1::LogEntry entry;
+  *entry.mutable_revert()->mutable_request() = request;
+  if (auto status = CheckCallerMay(node_, call->context(), entry); !status.ok())
+    return Answer(*call, status);
+  etcdserverpb::ResponseHeader header;
+  node_.FillHeader(&header, false);
+  RunBeside(
+      node_.runner(), Runner::Lane::kRead, lifetime_,
+      [view = node_.View(), version = node_.facts().version(), request,
+       header]() -> absl::StatusOr<RevertPreview> {
+        v1::RevertResponse response;
+        *response.mutable_header() = header;
+        KEELSON_TRY_VALUE(leases, PreviewRevert(request, version, *view, &response));
+        return RevertPreview{std::make_shared<const std::string>(response.SerializeAsString()),
+                             std::move(leases)};
+      },
+      [this, call, request](absl::StatusOr<RevertPreview> preview) {
+        if (!preview.ok()) return Answer(*call, preview.status());
+        if (!request.dry_run()) return Propose(call, request);
+        WhenLeasesChecked(node_, lifetime_, call, std::move(preview->leases), LeaseUse::kWrite,
+                          [call, response = preview->response](const absl::Status& status) {
+                            if (status.ok()) call->Send({"", response});
+                            call->Finish(status);
+                          });
+      });
+}
+
+void HistoryService::Propose(const CallPtr& call, const v1::RevertRequest& request) {
   v1::Revert revert;
   *revert.mutable_request() = request;
   if (node_.RefusesGrowth()) {

@@ -30,6 +30,8 @@ class HistoryService {
   void Stamps(const CallPtr& call, const v1::StampsRequest& request);
   void RevisionAt(const CallPtr& call, const v1::RevisionAtRequest& request);
   void Revert(const CallPtr& call, const v1::RevertRequest& request);
+  void Preview(const CallPtr& call, const v1::RevertRequest& request);
+  void Propose(const CallPtr& call, const v1::RevertRequest& request);
 
   Node& node_;
   Lifetime lifetime_;

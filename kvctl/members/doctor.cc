@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "kvctl/members/doctor_protocols.h"
 #include "kvctl/members/doctor_repairs.h"
 #include "kvctl/output/text.h"
 
@@ -50,6 +51,7 @@ class Doctor {
     Certificates();
     Elections();
     Shape();
+    for (Finding& finding : DiagnoseProtocols(members_)) findings_.push_back(std::move(finding));
     std::stable_sort(findings_.begin(), findings_.end(),
                      [](const Finding& a, const Finding& b) { return a.level > b.level; });
     return std::move(findings_);

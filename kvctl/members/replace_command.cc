@@ -14,6 +14,7 @@
 #include "base/json.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/members/member_names.h"
+#include "kvctl/members/shared_flags.h"
 #include "kvctl/members/survey.h"
 #include "kvctl/output/text.h"
 
@@ -38,20 +39,19 @@ std::string UrlsFlag(const std::string& flag, const std::vector<std::string>& ur
                       : absl::StrCat(" --", flag, " ", ShellArgument(absl::StrJoin(urls, ",")));
 }
 
-// A member listens on addresses, so a host name becomes 0.0.0.0.
 std::vector<std::string> ListenUrlsFor(std::vector<std::string> urls) {
   for (std::string& url : urls) {
     const size_t begin = url.find("://") + 3, end = url.rfind(':');
     if (!url.starts_with("http") || end < begin) continue;
     const std::string host = url.substr(begin, end - begin);
-    const bool named = host.find_first_not_of("0123456789.") != std::string::npos;
-    if (named && host != "localhost" && host[0] != '[') url.replace(begin, host.size(), "0.0.0.0");
+    url.replace(begin, host.size(), ListenHostFor(host));
   }
   urls.erase(std::unique(urls.begin(), urls.end()), urls.end());
   return urls;
 }
 
-std::string SuccessorCommand(const client::Member& successor, const MemberList& members) {
+std::string SuccessorCommand(const client::Member& successor, const MemberList& members,
+                             const SharedFlags& shared) {
   std::vector<std::string> cluster;
   for (const client::Member& member : members) {
     std::string name = member.id == successor.id ? successor.name : member.name;
@@ -65,8 +65,13 @@ std::string SuccessorCommand(const client::Member& successor, const MemberList& 
                    UrlsFlag("listen-peer-urls", ListenUrlsFor(successor.peer_urls)),
                    UrlsFlag("advertise-client-urls", successor.client_urls),
                    UrlsFlag("listen-client-urls", ListenUrlsFor(successor.client_urls)));
+  bool has_tls = line.find("s://") != std::string::npos;
+  for (const auto& [flag, value] : shared.values) {
+    absl::StrAppend(&line, " ", ShellArgument(absl::StrCat("--", flag, "=", value)));
+    has_tls = has_tls || (flag.ends_with("-urls") && value.find("s://") != std::string::npos);
+  }
   // No API reports these flags, and a member without --client-cert-auth would admit every client.
-  if (line.find("s://") != std::string::npos) {
+  if (has_tls) {
     line += " ${TLS_FLAGS:?set it to the TLS flags of the other members}";
   }
   return line;
@@ -185,7 +190,16 @@ class Replacement {
   }
 
   void Print() const {
-    const std::string line = SuccessorCommand(successor_, members_);
+    const SharedFlags shared = SharedFlagsFor(successor_, invocation_);
+    const std::string line = SuccessorCommand(successor_, members_, shared);
+    if (!shared.is_reported) {
+      invocation_.err() << "The other members do not report their flags. Add those that they have, "
+                           "such as --data-dir, --enable-v2 and --listen-zookeeper-urls.\n";
+    } else if (!shared.unknown.empty()) {
+      invocation_.err()
+          << "Add these flags, which are secret or differ between the other members: --"
+          << absl::StrJoin(shared.unknown, ", --") << "\n";
+    }
     invocation_.err() << "Start the new member with an empty data directory"
                       << (successor_.client_urls.empty() ? ", and add its client URLs" : "")
                       << ":\n";

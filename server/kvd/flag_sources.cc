@@ -61,6 +61,7 @@ void Take(const Flag& flag, std::string_view value, const std::string& setting, 
           GivenFlags* given, Problems* problems) {
   const absl::Status status = Assign(flag, value, flags);
   given->insert(flag.name);
+  flags->given_values[std::string(flag.name)] = value;
   if (absl::IsFailedPrecondition(status)) {
     problems->Refuse(setting, flag.help);
   } else if (!status.ok()) {

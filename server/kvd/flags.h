@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -121,6 +122,9 @@ struct KvdFlags {
   std::string config_file;
   bool version = false;
   bool help = false;
+
+  // The text of each flag that was given, from any source, by its name.
+  std::map<std::string, std::string> given_values = {};
 
   // What to tell once there is a log: variables that nobody reads, flags without effect.
   std::vector<std::string> warnings = {};

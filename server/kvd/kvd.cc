@@ -231,7 +231,7 @@ class Kvd::Impl {
                         },
                         protocols_.v2.get()},
         NodeEndpoints::Pages{.metrics = [this] { return Metrics(); },
-                             .debug_vars = [this] { return DebugVarsText(*node_); }});
+                             .debug_vars = [this] { return DebugVarsText(*node_, flags_); }});
     front_end_ =
         std::make_unique<FrontEnd>(loop_.context(), options, methods, http_->client_port());
     return absl::OkStatus();
@@ -240,7 +240,7 @@ class Kvd::Impl {
   std::string Metrics() {
     return MetricsText({*node_, services_->methods(), front_end_->stats(), *peers_,
                         http_->health_counts(), observed_, call_times_, certificates_, audit_.get(),
-                        protocols_.zookeeper.get()});
+                        protocols_.zookeeper.get(), flags_.enable_v2});
   }
 
   void ServeAuthority(Methods& methods) {

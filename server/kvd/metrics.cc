@@ -323,7 +323,9 @@ void AuditMetrics(const AuditLog* audit, MetricsPage* page) {
 }
 
 void ZooKeeperMetrics(const zookeeper::Port* port, MetricsPage* page) {
+  page->Gauge("keelson_zookeeper_enabled", port != nullptr ? 1 : 0);
   if (port == nullptr) return;
+  page->Gauge("keelson_zookeeper_prefix_in_use", port->is_prefix_in_use() ? 1 : 0);
   const zookeeper::Stats& stats = port->stats();
   page->Gauge("keelson_zookeeper_connections", port->connections());
   page->Gauge("keelson_zookeeper_watches", port->watches());
@@ -372,6 +374,7 @@ std::string MetricsText(const MetricsSources& sources) {
   CertificateMetrics(sources.certificates, &page);
   AuditMetrics(sources.audit, &page);
   ZooKeeperMetrics(sources.zookeeper, &page);
+  page.Gauge("keelson_v2_enabled", sources.serves_v2 ? 1 : 0);
   ProcessMetrics(&page);
   return page.Take();
 }

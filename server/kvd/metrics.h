@@ -31,6 +31,7 @@ struct MetricsSources {
   const Certificates& certificates;
   const AuditLog* audit = nullptr;             // null: there is none
   const zookeeper::Port* zookeeper = nullptr;  // likewise
+  bool serves_v2 = false;
 };
 
 // Asks for the times of calls that the page always shows.

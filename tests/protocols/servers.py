@@ -133,9 +133,12 @@ class ClusterTest(unittest.TestCase):
         self.cluster = self.enterContext(keelson(sys.argv[1], size, *flags))
         self.members = self.cluster.members
 
-    def refused(self, *words: str) -> str:
-        done = subprocess.run([os.path.join(self.cluster.bin, "kvctl"), "--endpoints", self.cluster.endpoints(), *words],
+    def kvctl(self, *words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([os.path.join(self.cluster.bin, "kvctl"), "--endpoints", self.cluster.endpoints(), *words],
                               capture_output=True, text=True, check=False)
+
+    def refused(self, *words: str) -> str:
+        done = self.kvctl(*words)
         self.assertNotEqual(done.returncode, 0, words)
         return done.stderr
 

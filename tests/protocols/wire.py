@@ -168,7 +168,7 @@ class Session:
         return self.events.pop(0)[:2]
 
 
-def four_letters(port: int, word: str) -> str:
-    with socket.create_connection(("127.0.0.1", port), timeout=30) as link:
+def four_letters(port: int, word: str, host: str = "127.0.0.1") -> str:
+    with socket.create_connection((host, port), timeout=30) as link:
         link.sendall(word.encode())
         return b"".join(iter(lambda: link.recv(65536), b"")).decode()

@@ -201,6 +201,7 @@ class ZooKeeperTest(servers.ClusterTest):
         self.cluster.wait_healthy()
         self.assertRaises(ConnectionError, Session, self.members[0].zookeeper_port)
         self.assertIn("not currently serving", wire.four_letters(self.members[0].zookeeper_port, "srvr"))
+        self.assertIn("/zookeeper/", self.kvctl("doctor").stdout)
 
     def test_logs_that_end_before_the_snapshot_are_refused(self):
         self.start()

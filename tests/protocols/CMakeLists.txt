@@ -14,5 +14,7 @@ if(KEELSON_WITH_GRPC AND NOT KEELSON_SANITIZED)
   endforeach()
   add_test(NAME differential_v2
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/v2_differential_test.py ${CMAKE_BINARY_DIR}/bin 2000)
-  set_tests_properties(differential_v2 PROPERTIES LABELS etcd TIMEOUT 240 SKIP_RETURN_CODE 77)
+  add_test(NAME differential_sizes
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sizes_differential_test.py ${CMAKE_BINARY_DIR}/bin 2)
+  set_tests_properties(differential_sizes differential_v2 PROPERTIES LABELS etcd TIMEOUT 240 SKIP_RETURN_CODE 77)
 endif()

@@ -11,7 +11,7 @@ import sys
 import time
 import unittest
 import urllib.parse
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import wire
@@ -38,15 +38,17 @@ def until(what: str, condition: Callable[[], Any], seconds: float = 60) -> Any:
 
 
 def add_protocols(cluster: Any, *flags: str) -> None:
+    scheme = "tls" if cluster.tls_flags else "tcp"
     for member, port in zip(cluster.members, free_ports(len(cluster.members)), strict=True):
         member.zookeeper_port = port
-        member.flags = ["--enable-v2", f"--listen-zookeeper-urls=tcp://127.0.0.1:{port}", *flags]
+        member.flags = ["--enable-v2", f"--listen-zookeeper-urls={scheme}://127.0.0.1:{port}", *flags]
 
 
 @contextlib.contextmanager
-def keelson(binaries: str, size: int, *flags: str) -> Iterator[Any]:
+def keelson(binaries: str, size: int, *flags: str, tls_flags: Sequence[str] = ()) -> Iterator[Any]:
     cluster = deploy.Cluster(binaries, None, free_ports(6))
     del cluster.members[size:]
+    cluster.tls_flags = list(tls_flags)
     add_protocols(cluster, *flags)
     try:
         cluster.start()
@@ -70,10 +72,10 @@ def restore(cluster: Any, directory: str) -> None:
 
 
 @contextlib.contextmanager
-def etcd() -> Iterator[Any]:
+def etcd(*flags: str) -> Iterator[Any]:
     cluster = deploy.Cluster(".", "etcd", free_ports(6))
     del cluster.members[1:]
-    cluster.members[0].flags = ["--enable-v2"]
+    cluster.members[0].flags = ["--enable-v2", *flags]
     try:
         cluster.start()
         cluster.wait_healthy()

@@ -9,6 +9,7 @@ import base64
 import collections
 import hashlib
 import random
+import re
 import sys
 import tempfile
 
@@ -132,6 +133,14 @@ def tree_of(port):
     return nodes
 
 
+def monitoring_of(port):
+    """Returns the forms of the lines of the four-letter words, and the values that both servers share."""
+    forms = {word: {re.sub(r"(?<=version: ).*|0x\w+|[\d.]+|(?<=lop=)\w+", "N", line)
+                    for line in wire.four_letters(port, word).split("\n")} for word in ("stat", "cons")}
+    metrics = dict(line.split("\t") for line in wire.four_letters(port, "mntr").splitlines())
+    return forms, wire.four_letters(port, "gtmk"), metrics["zk_ephemerals_count"], metrics["zk_global_sessions"]
+
+
 def compare(ports, operations, seed):
     requests, pair, counts = Requests(seed), [Server(port) for port in ports], collections.Counter()
     for number in range(operations):
@@ -142,6 +151,8 @@ def compare(ports, operations, seed):
         if request[0] in (wire.CREATE, wire.CREATE2, wire.CREATE_TTL) and not ours[0] and ours[1][0] != request[1]:
             requests.made.append(ours[1][0])
         counts.update(succeeded=not ours[0], events=sum(map(len, ours[2])))
+    theirs, ours = map(monitoring_of, ports)
+    assert theirs == ours, f"ZooKeeper: {theirs}\nkvd:       {ours}"
     return pair, counts
 
 

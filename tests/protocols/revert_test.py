@@ -71,6 +71,17 @@ class RevertTest(servers.ClusterTest):
             self.assertIn("ZooKeeper", self.refused(*revert))
             self.cluster.kvctl("del", "/zookeeper/", "--prefix")
 
+    def test_a_dry_run_needs_the_permissions_of_the_revert(self):
+        lease = self.cluster.etcdctl("lease", "grant", "600").split()[1]
+        for line in (f"put /other x --lease {lease}", f"put /app/a x --lease {lease}", "del /app/a", "user add root:secret",
+                     "user add ann:secret", "role add app", "user grant-role ann app",
+                     "role grant-permission app readwrite /app/ --prefix", "auth enable"):
+            self.cluster.etcdctl(*line.split())
+        flags = ("--to", "3", "--dry-run", "--user", "ann:secret")
+        self.cluster.kvctl("revert", "/app/b", *flags)
+        for prefix in ("/other", "/app/a"):
+            self.assertIn("permission denied", self.refused("revert", prefix, *flags))
+
     def test_a_dry_run_takes_no_place_in_the_log(self):
         def log_index():
             return json.loads(self.cluster.kvctl("endpoint", "status", "-o", "json"))[0]["Status"]["raftIndex"]

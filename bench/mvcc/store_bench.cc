@@ -150,7 +150,7 @@ void DeleteRange10k(benchmark::State& state) {
     auto batch = fixture.store->NewBatch();
     batch->BeginRequest();
     auto removed = batch->DeleteRange({KeyOf(from), KeyOf(from + 10'000)});
-    KEELSON_CHECK(removed.ok() && removed->size() == 10'000, "all are there");
+    KEELSON_CHECK(removed.ok() && *removed == 10'000, "all are there");
     batch->EndRequest();
     const auto index = fixture.store->applied().index.Next();
     KEELSON_CHECK(batch->Commit({raft::Term(1), index}).ok(), "commits succeed");

@@ -1,8 +1,9 @@
 #include "server/apply/compare.h"
 
-#include <algorithm>
 #include <cstdint>
+#include <optional>
 
+#include "base/try.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/access/ranges.h"
 #include "storage/mvcc/apply_batch.h"
@@ -59,11 +60,13 @@ absl::StatusOr<bool> Holds(const Compare& compare, storage::ApplyBatch& batch) {
     if (!kv.ok()) return kv.status();
     return HoldsFor(compare, kv->get());
   }
-  const auto found = batch.Range(ToRange(compare.key(), compare.range_end()));
-  if (!found.ok()) return found.status();
-  if (found->empty()) return HoldsFor(compare, nullptr);
-  return std::all_of(found->begin(), found->end(),
-                     [&compare](const auto& kv) { return HoldsFor(compare, kv.get()); });
+  std::optional<bool> holds;
+  KEELSON_TRY(batch.ForEach(ToRange(compare.key(), compare.range_end()),
+                            [&](const storage::KeyValue& pair) {
+                              holds = holds.value_or(true) && HoldsFor(compare, &pair);
+                              return absl::OkStatus();
+                            }));
+  return holds.value_or(HoldsFor(compare, nullptr));
 }
 
 }  // namespace keelson::server

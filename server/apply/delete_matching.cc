@@ -32,18 +32,11 @@ absl::Status DeleteMatch(const storage::KeyValue& pair, bool wants_pair, const J
 absl::Status DeleteMatching(const etcdserverpb::DeleteRangeRequest& request, const Judge& judge,
                             storage::ApplyBatch& batch,
                             etcdserverpb::DeleteRangeResponse* response) {
-  constexpr size_t kPage = 256;
   KEELSON_TRY_VALUE(glob, Glob::Parse(request.keelson_glob()));
-  storage::KeyRange rest = RangeOf(request);
-  while (true) {
-    KEELSON_TRY_VALUE(page, batch.Range(rest, 0, kPage));
-    for (const storage::KeyValuePtr& pair : page) {
-      if (!glob.Matches(pair->key)) continue;
-      KEELSON_TRY(DeleteMatch(*pair, request.prev_kv(), judge, batch, response));
-    }
-    if (page.size() < kPage) break;
-    rest.begin = page.back()->key + '\0';
-  }
+  KEELSON_TRY(batch.ForEach(RangeOf(request), [&](const storage::KeyValue& pair) {
+    if (!glob.Matches(pair.key)) return absl::OkStatus();
+    return DeleteMatch(pair, request.prev_kv(), judge, batch, response);
+  }));
   response->mutable_header()->set_revision(batch.revision());
   return absl::OkStatus();
 }

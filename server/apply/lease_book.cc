@@ -11,7 +11,7 @@
 #include "server/apply/errors.h"
 #include "server/v2store/write.h"
 #include "server/znodes/entry.h"
-#include "storage/mvcc/apply_batch.h"
+#include "storage/mvcc/attached_keys.h"
 
 namespace keelson::server {
 
@@ -42,23 +42,30 @@ absl::Status LeaseBook::Revoke(int64_t id, storage::ApplyBatch& batch) {
   const auto known = batch.GetLease(id);
   if (!known.ok()) return known.status();
   if (!known->has_value()) return errors::LeaseNotFound();
-  const auto keys = batch.LeaseKeys(id);
+  const auto keys = storage::AttachedKeys::Read(id, batch);
   if (!keys.ok()) return keys.status();
   return End(id, *keys, batch);
 }
 
-absl::Status LeaseBook::End(int64_t id, const std::vector<std::string>& keys,
+absl::Status LeaseBook::End(int64_t id, const storage::AttachedKeys& keys,
                             storage::ApplyBatch& batch) {
   if (HasOtherProtocols()) {
     KEELSON_TRY(zookeeper::EndSession(id, keys, batch));
     KEELSON_TRY(v2::Expire(keys, batch));
   }
-  for (const std::string& key : keys) {
-    if (const auto removed = batch.Delete(key); !removed.ok()) return removed.status();
-  }
+  KEELSON_TRY(
+      keys.ForEach([&batch](const std::string& key) { return batch.Delete(key).status(); }));
   batch.DeleteLease(id);
   changes_.push_back({id, 0});
   return absl::OkStatus();
+}
+
+absl::Status LeaseBook::Weigh(int64_t id, const storage::AttachedKeys& keys,
+                              storage::ApplyBatch& batch) const {
+  KEELSON_TRY(keys.ForEach([&batch](const std::string& key) { return batch.Get(key).status(); }));
+  if (!HasOtherProtocols()) return absl::OkStatus();
+  KEELSON_TRY(zookeeper::WeighSession(id, keys, batch));
+  return v2::WeighExpiry(keys, batch);
 }
 
 absl::Status LeaseBook::Checkpoint(const v1::LeaseCheckpoint& checkpoint,
@@ -78,15 +85,11 @@ absl::Status LeaseBook::Checkpoint(const v1::LeaseCheckpoint& checkpoint,
 
 absl::Status LeaseBook::Expire(const v1::LeaseExpire& expire, storage::ApplyBatch& batch) {
   // Finished requests are not taken back: whether all is too much shows before the first ends.
-  std::vector<std::vector<std::string>> keys;
+  std::vector<storage::AttachedKeys> keys;
   for (const int64_t id : expire.id()) {
-    auto attached = batch.LeaseKeys(id);
-    if (!attached.ok()) return attached.status();
-    if (HasOtherProtocols()) {
-      KEELSON_TRY(zookeeper::WeighSession(id, *attached, batch));
-      KEELSON_TRY(v2::WeighExpiry(*attached, batch));
-    }
-    keys.push_back(*std::move(attached));
+    KEELSON_TRY_VALUE(attached, storage::AttachedKeys::Read(id, batch));
+    if (batch.has_work_limit()) KEELSON_TRY(Weigh(id, attached, batch));
+    keys.push_back(std::move(attached));
   }
   batch.LimitWork(0);
   for (int i = 0; i < expire.id_size(); ++i) {

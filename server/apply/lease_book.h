@@ -16,7 +16,8 @@ class LeaseExpire;
 }  // namespace keelson::v1
 namespace keelson::storage {
 class ApplyBatch;
-}
+class AttachedKeys;
+}  // namespace keelson::storage
 
 namespace keelson::server {
 
@@ -50,7 +51,10 @@ class LeaseBook {
 
  private:
   // The lease exists; `keys` are all that are attached to it.
-  absl::Status End(int64_t id, const std::vector<std::string>& keys, storage::ApplyBatch& batch);
+  absl::Status End(int64_t id, const storage::AttachedKeys& keys, storage::ApplyBatch& batch);
+  // Reads what End will delete, so that the batch counts the work.
+  absl::Status Weigh(int64_t id, const storage::AttachedKeys& keys,
+                     storage::ApplyBatch& batch) const;
   bool HasOtherProtocols() const;
 
   const ClusterFacts* facts_;

@@ -81,13 +81,14 @@ absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
 
 absl::Status Operations::Delete(const etcdserverpb::DeleteRangeRequest& request,
                                 etcdserverpb::DeleteRangeResponse* response) {
-  const auto removed = batch_.DeleteRange(ToRange(request.key(), request.range_end()));
+  std::function<void(const storage::KeyValue&)> keep;
+  if (request.prev_kv() && want_pairs_) {
+    keep = [response](const auto& pair) { FillKeyValue(pair, true, response->add_prev_kvs()); };
+  }
+  const auto removed = batch_.DeleteRange(ToRange(request.key(), request.range_end()), keep);
   if (!removed.ok()) return removed.status();
   response->mutable_header()->set_revision(batch_.revision());
-  response->set_deleted(static_cast<int64_t>(removed->size()));
-  if (request.prev_kv() && want_pairs_) {
-    for (const KeyValuePtr& kv : *removed) FillKeyValue(*kv, true, response->add_prev_kvs());
-  }
+  response->set_deleted(*removed);
   return absl::OkStatus();
 }
 

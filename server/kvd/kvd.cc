@@ -109,7 +109,7 @@ class Kvd::Impl {
     seams.random = random_;
     seams.fs = &fs_;
     seams.logger = &logger_;
-    seams.on_applied = [this](auto changes) { observed_.OnApplied(changes); };
+    seams.on_counted = [this](const auto& totals) { observed_.OnApplied(totals); };
     Node::Events events;
     events.on_fatal = [this](const absl::Status& status) {
       // This member was removed, or another one has its place.

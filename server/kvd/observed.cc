@@ -22,15 +22,10 @@ void Observed::SetMethods(const std::vector<const Method*>& methods) {
   }
 }
 
-void Observed::OnApplied(std::span<const storage::Change> changes) {
-  for (const storage::Change& change : changes) {
-    if (change.deleted) {
-      ++deletes_;
-    } else {
-      ++puts_;
-      put_bytes_ += change.now->key.size() + change.now->value.size();
-    }
-  }
+void Observed::OnApplied(const storage::ChangeTotals& totals) {
+  puts_ += totals.puts;
+  put_bytes_ += totals.put_bytes;
+  deletes_ += totals.deletes;
 }
 
 void Observed::OnCall(const CallContext& context) {

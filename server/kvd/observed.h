@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,7 +17,7 @@ namespace keelson::server {
 class Observed {
  public:
   // Of applied changes, this member's and others'.
-  void OnApplied(std::span<const storage::Change> changes);
+  void OnApplied(const storage::ChangeTotals& totals);
   // Of a call that is about to begin.
   void OnCall(const CallContext& context);
   // All methods, which outlive this: what kind each is.

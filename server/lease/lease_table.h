@@ -118,8 +118,8 @@ class LeaseTable {
 
   // Renews a lease to its full TTL and tells `done`, at once or, if its expiry is being processed,
   // once that has ended.
-  // REQUIRES: leadership was proven after the keep-alive arrived, and everything up to the index of
-  // that proof is applied. Not primary: answers kNotPrimary.
+  // REQUIRES: leadership was proven after the keep-alive arrived, and each grant or revoke of this
+  // lease that was acknowledged before is applied. Not primary: answers kNotPrimary.
   void Renew(int64_t id, Instant now, std::function<void(LeaseRenewal)> done);
 
   // nullopt for an unknown lease. REQUIRES: primary().

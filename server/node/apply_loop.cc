@@ -6,6 +6,7 @@
 
 #include "server/apply/errors.h"
 #include "server/node/log_caller.h"
+#include "server/watch/key_filter.h"
 
 namespace keelson::server {
 namespace {
@@ -15,8 +16,16 @@ constexpr size_t kManyChanges = 8192;
 
 }  // namespace
 
+// The changes of a slice that has spilled, on their way from the history to the observers.
+struct ApplyLoop::Delivery {
+  AppliedSlice slice;
+  Instant begin;
+  std::unique_ptr<storage::HistoryCursor> cursor;
+  std::vector<storage::Change> part = {};
+};
+
 bool ApplyLoop::MayApply() const {
-  return parts_.machine->has_work() && !parts_.feed.stopped() &&
+  return !is_in_large_entry() && parts_.machine->has_work() && !parts_.feed.stopped() &&
          !parts_.store_switch.installing() && !parts_.keeper.spent() &&
          !parts_.space.commit_has_no_room() && !parts_.space.StoreIsBehind();
 }
@@ -106,7 +115,9 @@ void ApplyLoop::LoadLeases() {
 // neither flushed nor replaced.
 void ApplyLoop::StartLarge() {
   parts_.keeper.Hold();
-  RunBeside(*context_.runner, Runner::Lane::kApply, lifetime_, parts_.machine->StartLarge(),
+  large_since_ = context_.loop->Now();
+  RunBeside(*context_.runner, Runner::Lane::kApply, lifetime_,
+            parts_.machine->StartLarge(parts_.space.RoomToSpill()),
             [this, begin = context_.Live()] {
               if (!context_.stopped) AfterLarge(begin);
             });
@@ -116,40 +127,104 @@ void ApplyLoop::AfterLarge(Instant begin) {
   if (parts_.store_switch.installing()) {
     // The snapshot holds the entry too. What was written goes with the old store, unseen.
     parts_.machine->DropLarge();
-    return parts_.keeper.LetGo();
+    return EndLarge();
+  }
+  if (auto job = parts_.machine->ContinueLarge()) {
+    return RunBeside(*context_.runner, Runner::Lane::kStore, lifetime_, std::move(job),
+                     [this, begin] {
+                       if (!context_.stopped) AfterLarge(begin);
+                     });
   }
   auto slice = parts_.machine->FinishLarge();
   if (absl::IsResourceExhausted(slice.status())) {
     parts_.keeper.FoundSpent();
-    return parts_.keeper.LetGo();
+    return EndLarge();
   }
+  if (slice.ok() && slice->spilled) return DeliverSpilled(*std::move(slice), begin);
   slice.ok() ? Applied(*std::move(slice), begin) : parts_.health.OnStoreFailed(slice.status());
+  EndLarge();
+}
+
+void ApplyLoop::EndLarge() {
+  large_since_.reset();
   if (!context_.stopped) parts_.keeper.LetGo();
+}
+
+void ApplyLoop::DeliverSpilled(AppliedSlice slice, Instant begin) {
+  const int64_t first = slice.spilled->first_revision;
+  std::vector<storage::KeyRange> wanted =
+      parts_.observers.BeginLongSlice({first, slice.may_change_tree});
+  Announce(slice);
+  std::unique_ptr<storage::HistoryCursor> cursor;
+  if (!wanted.empty()) {
+    cursor =
+        parts_.machine->store().View()->History(first, MakeKeyFilter(std::move(wanted))).value();
+  }
+  ReadPart(std::make_shared<Delivery>(Delivery{std::move(slice), begin, std::move(cursor)}));
+}
+
+void ApplyLoop::ReadPart(const std::shared_ptr<Delivery>& delivery) {
+  if (context_.stopped) return;
+  if (delivery->cursor == nullptr || delivery->cursor->done()) {
+    delivery->cursor = nullptr;
+    Conclude(delivery->slice, delivery->begin, context_.Live());
+    return EndLarge();
+  }
+  const storage::SliceBudget budget{.max_keys = context_.options.apply.entry_work,
+                                    .max_bytes = context_.options.apply.bytes,
+                                    .max_micros = 0};
+  RunBeside(
+      *context_.runner, Runner::Lane::kApply, lifetime_,
+      [delivery, budget] {
+        delivery->part.clear();
+        return delivery->cursor->NextPart(budget, &delivery->part);
+      },
+      [this, delivery](const absl::Status& status) {
+        if (context_.stopped) return;
+        if (status.ok()) {
+          parts_.observers.OnPart(delivery->part);
+        } else {
+          delivery->cursor = nullptr;
+          parts_.observers.OnDiscontinuity();
+          parts_.health.OnStoreFailed(status);
+        }
+        ReadPart(delivery);
+      });
 }
 
 void ApplyLoop::Applied(AppliedSlice slice, Instant begin) {
   const Instant end = context_.Live();
-  context_.times.store_commit.Add(slice.commit_took);
-  context_.times.apply.Add(end - begin);
-  parts_.core.Applied(slice.last);
-  if (context_.slow_log.IsSlow(end - begin)) {
-    ++context_.counters.slow_applies;
-    // Those that a client of this member waits for are told one by one.
-    if (slice.answers.empty())
-      context_.slow_log.Apply(end - begin, slice.ids.size(), slice.last, end);
-  }
-  AfterSlice(slice, begin, end);
+  // Deadlines and watchers first: an answer may make a handler look at them.
+  Announce(slice);
+  Conclude(slice, begin, end);
   if (slice.changes.size() < kManyChanges) return;
   DestroyBeside(*context_.runner, Runner::Lane::kApply, std::move(slice.changes));
 }
 
-void ApplyLoop::AfterSlice(AppliedSlice& slice, Instant begin, Instant end) {
-  // Deadlines and watchers first: an answer may make a handler look at them.
-  if (context_.on_applied) context_.on_applied(slice.changes);
+void ApplyLoop::TellSeams(const AppliedSlice& slice) {
+  if (context_.on_counted) {
+    storage::ChangeTotals totals = slice.spilled ? slice.spilled->totals : storage::ChangeTotals();
+    for (const storage::Change& change : slice.changes) totals.Add(change);
+    context_.on_counted(totals);
+  }
+  if (!context_.on_applied) return;
+  if (!slice.spilled) return context_.on_applied(slice.changes);
+  const auto cursor =
+      parts_.machine->store().View()->History(slice.spilled->first_revision).value();
+  std::vector<storage::Change> changes;
+  const absl::Status status =
+      cursor->Next({.max_keys = 0, .max_bytes = 0, .max_micros = 0}, &changes);
+  status.ok() ? context_.on_applied(changes) : context_.fatal(status);
+}
+
+void ApplyLoop::Announce(AppliedSlice& slice) {
+  parts_.core.Applied(slice.last);
+  TellSeams(slice);
   for (CallerDesk::Login& login : slice.logins) parts_.callers.OnLogin(std::move(login));
   parts_.leases.OnApplied(slice.lease_changes);
+  parts_.leases.OnAppliedUpTo(slice.last);
   parts_.leadership.PromoteLeasesIfDue(slice);
-  if (slice.changes.size() >= kManyChanges) {
+  if (slice.spilled || slice.changes.size() >= kManyChanges) {
     // Watchers read them from the history, in slices.
     parts_.watches.ResetStore(slice.revision, parts_.machine->store().compact_revision());
   } else if (!slice.changes.empty()) {
@@ -162,6 +237,17 @@ void ApplyLoop::AfterSlice(AppliedSlice& slice, Instant begin, Instant end) {
                           {{"compact-revision", *slice.compacted}});
   }
   if (slice.access_changed) parts_.observers.OnAccessChanged();
+}
+
+void ApplyLoop::Conclude(AppliedSlice& slice, Instant begin, Instant end) {
+  context_.times.store_commit.Add(slice.commit_took);
+  context_.times.apply.Add(end - begin);
+  if (context_.slow_log.IsSlow(end - begin)) {
+    ++context_.counters.slow_applies;
+    // Those that a client of this member waits for are told one by one.
+    if (slice.answers.empty())
+      context_.slow_log.Apply(end - begin, slice.ids.size(), slice.last, end);
+  }
   parts_.observers.BeginSlice(slice.changes);
   Answer(slice, begin, end);
   parts_.observers.EndSlice();

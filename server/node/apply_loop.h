@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "raft/core.h"
@@ -58,6 +59,10 @@ class ApplyLoop {
   // While a store takes the place of another one nothing is applied.
   bool MayApply() const;
   void ApplySome();
+  bool is_in_large_entry() const { return large_since_.has_value(); }
+  bool WritesWaitLong(Instant now) const {
+    return large_since_ && now - *large_since_ > context_.options.election_timeout / 2;
+  }
   void OnFactsChanged();
   void TellReadyIfDue();
   void AfterInstall(const raft::SnapshotMeta& meta);
@@ -66,15 +71,23 @@ class ApplyLoop {
   void LoadLeases();
 
  private:
+  struct Delivery;
+
   void StartLarge();
   void AfterLarge(Instant begin);
+  void EndLarge();
+  void DeliverSpilled(AppliedSlice slice, Instant begin);
+  void ReadPart(const std::shared_ptr<Delivery>& delivery);
   void Applied(AppliedSlice slice, Instant begin);
-  void AfterSlice(AppliedSlice& slice, Instant begin, Instant end);
+  void Announce(AppliedSlice& slice);
+  void TellSeams(const AppliedSlice& slice);
+  void Conclude(AppliedSlice& slice, Instant begin, Instant end);
   void Answer(AppliedSlice& slice, Instant begin, Instant end);
 
   NodeContext& context_;
   const Parts parts_;
   const std::function<void()> on_ready_;
+  std::optional<Instant> large_since_;
   bool told_ready_ = false;
   Lifetime lifetime_;
 };

@@ -23,6 +23,17 @@ class ApplyObservers {
   void EndSlice() const {
     for (ApplyObserver* const observer : observers_) observer->EndSlice();
   }
+  std::vector<storage::KeyRange> BeginLongSlice(const LongSlice& slice) const {
+    std::vector<storage::KeyRange> all;
+    for (ApplyObserver* const observer : observers_) {
+      for (storage::KeyRange& range : observer->BeginLongSlice(slice))
+        all.push_back(std::move(range));
+    }
+    return all;
+  }
+  void OnPart(std::span<const storage::Change> changes) const {
+    for (ApplyObserver* const observer : observers_) observer->OnPart(changes);
+  }
   void OnDiscontinuity() const {
     for (ApplyObserver* const observer : observers_) observer->OnDiscontinuity();
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/apply/errors.h"
+#include "server/apply/likely_key.h"
 
 namespace keelson::server {
 
@@ -42,21 +43,25 @@ void LeaseDesk::AnswerAsLeader(const LeaseQuestion& question,
   refused.sequence = question.sequence;
   refused.outcome = LeaseAnswer::Outcome::kNotLeader;
   if (!environment_.is_leader()) return reply(refused);
-  environment_.when_readable(
-      [this, question, refused, reply = std::move(reply)](const absl::Status& status) {
-        if (!status.ok() || !table_->primary()) return reply(refused);
-        if (question.kind == LeaseQuestion::Kind::kKeepAlive) return RenewAsLeader(question, reply);
-        LeaseAnswer answer;
-        answer.sequence = question.sequence;
-        const auto times = table_->TimeToLive(question.lease, environment_.now());
-        if (!times) {
-          answer.outcome = LeaseAnswer::Outcome::kNotFound;
-        } else {
-          answer.ttl_seconds = times->remaining;
-          answer.granted_ttl_seconds = times->granted;
-        }
-        reply(answer);
-      });
+  // Another member may have acknowledged a grant or an end that is not applied here yet. No other
+  // entry changes the answer, so a renewal need not wait for a large one.
+  const bool is_settled =
+      table_->primary() && table_->Contains(question.lease) && !ending_.contains(question.lease);
+  const auto& when_ready = is_settled ? environment_.when_leading : environment_.when_readable;
+  when_ready([this, question, refused, reply = std::move(reply)](const absl::Status& status) {
+    if (!status.ok() || !table_->primary()) return reply(refused);
+    if (question.kind == LeaseQuestion::Kind::kKeepAlive) return RenewAsLeader(question, reply);
+    LeaseAnswer answer;
+    answer.sequence = question.sequence;
+    const auto times = table_->TimeToLive(question.lease, environment_.now());
+    if (!times) {
+      answer.outcome = LeaseAnswer::Outcome::kNotFound;
+    } else {
+      answer.ttl_seconds = times->remaining;
+      answer.granted_ttl_seconds = times->granted;
+    }
+    reply(answer);
+  });
 }
 
 void LeaseDesk::RenewAsLeader(const LeaseQuestion& question,
@@ -132,6 +137,22 @@ void LeaseDesk::Finish(uint64_t sequence, const absl::Status& status, LeaseWord 
   if (const auto asked = asked_.Take(sequence)) asked->done(status, word);
 }
 
+void LeaseDesk::OnAppended(std::span<const raft::Entry> entries) {
+  for (const raft::Entry& entry : entries) {
+    const std::optional<int64_t> lease = LikelyEndedLease(entry.bytes());
+    if (!lease) continue;
+    unapplied_ends_.emplace_back(entry.index, *lease);
+    ending_.insert(*lease);
+  }
+}
+
+void LeaseDesk::OnAppliedUpTo(raft::Index index) {
+  for (; !unapplied_ends_.empty() && unapplied_ends_.front().first <= index;
+       unapplied_ends_.pop_front()) {
+    ending_.erase(ending_.find(unapplied_ends_.front().second));
+  }
+}
+
 void LeaseDesk::OnApplied(const std::vector<LeaseChange>& changes) {
   for (const LeaseChange& change : changes) {
     if (change.remaining_seconds) {
@@ -175,6 +196,8 @@ void LeaseDesk::OnPromoted() { table_->Promote(environment_.now(), election_time
 
 void LeaseDesk::OnDemoted() {
   table_->Demote();
+  unapplied_ends_.clear();
+  ending_.clear();
   while (!clearing_.empty()) RenewAgain(clearing_.begin()->first);
   asked_.ForEach([](uint64_t, Asked& asked) { asked.sent = false; });
 }

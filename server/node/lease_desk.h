@@ -3,12 +3,16 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "raft/entry.h"
 #include "raft/types.h"
 #include "server/apply/applier.h"
 #include "server/lease/lease_table.h"
@@ -38,6 +42,8 @@ class LeaseDesk {
     std::function<raft::NodeId()> leader;
     // Calls back once leadership was proven after now and all acknowledged writes are applied.
     std::function<void(std::function<void(absl::Status)>)> when_readable;
+    // The same without the wait for apply.
+    std::function<void(std::function<void(absl::Status)>)> when_leading;
     std::function<bool(raft::NodeId to, PeerMessage message)> send;
     // Proposes the end of leases under this very leadership; false if it was surely not appended.
     std::function<bool(const std::vector<int64_t>& ids)> propose_expiry;
@@ -67,7 +73,10 @@ class LeaseDesk {
   void OnQuestion(raft::NodeId from, const LeaseQuestion& question);
   void OnAnswer(const LeaseAnswer& answer);
 
+  // This member, as the leader, has appended `entries` to its log.
+  void OnAppended(std::span<const raft::Entry> entries);
   // From the apply step.
+  void OnAppliedUpTo(raft::Index index);
   void OnApplied(const std::vector<LeaseChange>& changes);
 
   // Every tick: proposes what ran out, asks the leader again, gives up on what took too long.
@@ -111,6 +120,9 @@ class LeaseDesk {
   Environment environment_;
   Duration election_timeout_;
   LeaderQuestions<Asked> asked_;
+  // The leases that appended entries will probably end, in the order of the log and by their id.
+  std::deque<std::pair<raft::Index, int64_t>> unapplied_ends_;
+  std::multiset<int64_t> ending_;
   uint64_t last_stream_ = 0;
   std::map<uint64_t, std::function<void()>> require_leader_;
   std::map<int64_t, std::vector<Waiting>> clearing_;  // by lease: this is on its way to the log

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/view.h"
 #include "proto/keelson/entry.pb.h"
+#include "proto/keelson/zookeeper_keys.h"
 #include "server/apply/likely_key.h"
 #include "storage/mvcc/apply_batch.h"
 
@@ -202,6 +203,7 @@ void Machine::Conclude(storage::CommitResult committed, AppliedSlice* slice) {
   queue_.erase(queue_.begin(), queue_.begin() + static_cast<std::ptrdiff_t>(slice->ids.size()));
   slice->last = slice->ids.back().index;
   slice->changes = std::move(committed.changes);
+  slice->spilled = committed.spilled;
   slice->revision = committed.revision;
   slice->lease_changes = applier_.TakeLeaseChanges();
   for (const LeaseChange& change : slice->lease_changes) {
@@ -210,12 +212,12 @@ void Machine::Conclude(storage::CommitResult committed, AppliedSlice* slice) {
   request_position_ = requests_.newest();
 }
 
-std::function<void()> Machine::StartLarge() {
+std::function<void()> Machine::StartLarge(uint64_t disk_room) {
   KEELSON_CHECK(front_is_large_ && large_ == nullptr, "the next entry is large");
   front_is_large_ = false;
   large_ = std::make_unique<Large>();
   large_->batch = store_->NewBatch();
-  large_->batch->HandOver();
+  large_->batch->HandOver(disk_room);
   large_->slice.ids.push_back(queue_.front().id());
   return [this, large = large_.get(), entry = queue_.front()] { RunLarge(entry, large); };
 }
@@ -229,9 +231,16 @@ void Machine::RunLarge(const raft::Entry& entry, Large* large) {
   if (!applied.ok()) return;
   KEELSON_CHECK(*applied, "without a limit no entry is too large");
   for (AppliedSlice::Answer& answer : large->slice.answers) PackLargeResponse(&answer.result);
+  large->slice.may_change_tree =
+      large->batch->MayHaveChanged(storage::KeyRange::Prefix(zookeeper_keys::kRoot));
   const uint64_t began = Micros();
   large->status = large->batch->Prepare(entry.id(), std::move(configuration));
   large->slice.commit_took = std::chrono::microseconds(Micros() - began);
+}
+
+std::function<void()> Machine::ContinueLarge() {
+  if (!large_->status.ok() || !large_->batch->needs_ingest()) return nullptr;
+  return [large = large_.get()] { large->status = large->batch->Ingest(); };
 }
 
 absl::StatusOr<AppliedSlice> Machine::FinishLarge() {

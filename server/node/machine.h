@@ -53,11 +53,13 @@ struct AppliedSlice {
     raft::Index index;
     ApplyResult result;
   };
-  raft::Index last;                        // applied up to here
-  std::vector<raft::EntryId> ids;          // the entries, in order
-  std::vector<Answer> answers;             // to proposals of this member and boot, in order
-  std::vector<storage::Change> changes;    // of keys, in order
-  std::vector<LeaseChange> lease_changes;  // in order
+  raft::Index last;                                // applied up to here
+  std::vector<raft::EntryId> ids;                  // the entries, in order
+  std::vector<Answer> answers;                     // to proposals of this member and boot, in order
+  std::vector<storage::Change> changes;            // of keys, in order
+  std::vector<LeaseChange> lease_changes;          // in order
+  std::optional<storage::SpilledChanges> spilled;  // in the place of `changes`
+  bool may_change_tree = true;                     // of ZooKeeper
   int64_t revision = 0;
   std::optional<int64_t> compacted;  // the new compaction revision
   bool facts_changed = false;        // alarms, member attributes, cluster version
@@ -100,7 +102,11 @@ class Machine {
   bool front_is_large() const { return front_is_large_; }
   // Begins with it. The job is run once, on any thread, while the machine lives. The store must not
   // be flushed until the end. REQUIRES: front_is_large().
-  std::function<void()> StartLarge();
+  // With `disk_room`, an entry that is too large for memory may use so many bytes of the disk.
+  std::function<void()> StartLarge(uint64_t disk_room = 0);
+  // After that job: a second one if the entry has used the disk, or else nothing. It must run after
+  // the store's own jobs, and before FinishLarge.
+  std::function<void()> ContinueLarge();
   // REQUIRES: the job has run. Errors as from ApplySlice.
   absl::StatusOr<AppliedSlice> FinishLarge();
   // REQUIRES: the job has run. The store is spent: the next call is Replace.

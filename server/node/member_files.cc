@@ -24,6 +24,9 @@ storage::MvccOptions StoreOptions(const NodeContext& context) {
   store_options.compactions_paused = true;  // until PauseCompactionsWithoutRoom finds room
   store_options.block_cache_bytes = context.options.block_cache_bytes;
   store_options.recent_bytes = context.options.recent_bytes;
+  store_options.spill_bytes = context.options.spill_bytes;
+  store_options.gap_records = context.options.gap_records;
+  store_options.gap_bytes = context.options.gap_bytes;
   store_options.now_micros = [loop = context.loop] { return loop->LiveMicros(); };
   return store_options;
 }

@@ -61,6 +61,8 @@ struct NodeSeams {
   const Logger* logger = nullptr;
   // Hears of every applied change, in order, before anybody else does. May be unset.
   std::function<void(std::span<const storage::Change>)> on_applied;
+  // Hears how many there were. Unlike `on_applied`, it needs no memory for a large change.
+  std::function<void(const storage::ChangeTotals&)> on_counted;
 };
 
 // What monitoring and the status page show of a node.

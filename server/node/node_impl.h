@@ -8,6 +8,7 @@
 
 #include "server/node/apply_loop.h"
 #include "server/node/checkpoint_maker.h"
+#include "server/node/early_reads.h"
 #include "server/node/file_verifier.h"
 #include "server/node/leadership.h"
 #include "server/node/learner_promoter.h"
@@ -66,6 +67,7 @@ class Node::Impl {
   // The controllers, which act on the parts above. Open creates them.
   std::optional<LogTieKeeper> log_tie;
   std::optional<StoreFeed> feed;
+  std::optional<EarlyReads> early_reads;
   std::optional<RaftOutbox> outbox;
   std::optional<PeerRoster> roster;
   std::optional<LearnerPromoter> promoter;

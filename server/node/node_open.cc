@@ -114,6 +114,7 @@ void Node::Impl::MakeDiskGuard(const std::string& member_dir, bool full) {
 // Each one refers only to parts that exist before it.
 void Node::Impl::MakeControllers(const Recovered& recovered) {
   feed.emplace(context, StoreFeed::Parts{*wal, *core, machine, *store_switch}, recovered.ready_at);
+  early_reads.emplace(context, EarlyReads::Parts{*core, machine, *freshness, *feed, *reads});
   outbox.emplace(context, RaftOutbox::Parts{*wal, *core});
   roster.emplace(context, PeerRoster::Parts{*core});
   promoter.emplace(context, LearnerPromoter::Parts{*core, *membership});

@@ -53,6 +53,8 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
   } else if (auto* said = std::get_if<StateAnswer>(&message)) {
     state_check->OnAnswer(from, *said);
     repair->OnAnswer(from, *said);
+  } else if (auto* poll = std::get_if<AppliedPoll>(&message)) {
+    early_reads->OnMessage(from, *poll);
   } else if (auto* report = std::get_if<ClockReport>(&message)) {
     cluster_clock.OnReport(from, report->wall_ms);
   } else if (auto* about_repair = std::get_if<RepairMessage>(&message)) {

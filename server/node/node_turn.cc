@@ -21,6 +21,7 @@ void Node::Impl::EndTurn() {
   if (!context.stopped && feed->FeedFromLog()) applier->AfterReplay();
   if (context.stopped) return;
   reads->Serve(machine->applied(), context.loop->Now());
+  if (applier->is_in_large_entry()) early_reads->AskIfReadsWait();
   const bool served = revision_waits.Serve(machine->store().revision());
   leader_moves->Settle(context.loop->Now());
   if (proposals->has_held_back()) writes->SendWrites();  // what was applied has made room
@@ -57,6 +58,7 @@ void Node::Impl::TakeReady(raft::Ready ready) {
   if (ready.round_confirmed) outbox->RoundConfirmed();
   outbox->SendRaft(std::move(ready.messages));
   if (ready.persist) {
+    if (core->IsLeader()) leases->OnAppended(ready.persist->entries);
     journal->Add(*std::move(ready.persist), std::move(ready.messages_after_persist));
   } else {
     KEELSON_CHECK(ready.messages_after_persist.empty(), "such messages come with a batch");
@@ -108,7 +110,9 @@ void Node::Impl::Tick() {
   const bool has_leader = !core->leader().IsNone();
   proposals->Expire(now, leadership->leaderless_since());
   reads->Expire(now, has_leader);
-  leases->Tick(core->IsLeader() && core->HasQuorumContact());
+  early_reads->Tick(now);
+  // A ZooKeeper client that reconnects needs a write to keep its session, so lease time stops.
+  leases->Tick(core->IsLeader() && core->HasQuorumContact() && !applier->WritesWaitLong(now));
   membership->Tick(leadership->leaderless_since());
   snapshot_sender->Tick();
   log_repair->Tick();

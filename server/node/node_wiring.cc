@@ -99,6 +99,9 @@ LeaseDesk::Environment Node::Impl::LeaseEnvironment() {
   environment.when_readable = [this](Reads::Done done) {
     reads->Add(std::move(done), context.loop->Now());
   };
+  environment.when_leading = [this](Reads::Done done) {
+    reads->AddProof(std::move(done), context.loop->Now());
+  };
   environment.send = [this](raft::NodeId to, PeerMessage message) {
     return context.peers.Send(to, std::move(message));
   };

@@ -20,6 +20,7 @@ void Reads::Confirmed(uint64_t context, raft::Index index, Instant now) {
   // The first of a batch has waited longest.
   if (now - found->second.front().since > limits_.slow) ++slow_total_;
   for (Read& read : found->second) read.confirmed = now;
+  MoveIf(&Read::is_proof, &found->second, raft::Index());
   Batch& waiting = confirmed_[index];
   if (waiting.empty()) {
     waiting = std::move(found->second);
@@ -27,6 +28,28 @@ void Reads::Confirmed(uint64_t context, raft::Index index, Instant now) {
     std::move(found->second.begin(), found->second.end(), std::back_inserter(waiting));
   }
   asked_.erase(found);
+}
+
+void Reads::MoveIf(bool Read::*flag, Batch* batch, raft::Index index) {
+  std::erase_if(*batch, [&](Read& read) {
+    if (!(read.*flag)) return false;
+    confirmed_[index].push_back(std::move(read));
+    return true;
+  });
+}
+
+bool Reads::MarkWaiting() {
+  std::erase_if(confirmed_, [](const auto& waiting) { return waiting.second.empty(); });
+  for (auto& [index, batch] : confirmed_) {
+    for (Read& read : batch) read.marked = true;
+  }
+  return !confirmed_.empty();
+}
+
+void Reads::LowerMarked(raft::Index index) {
+  for (auto later = confirmed_.upper_bound(index); later != confirmed_.end(); ++later) {
+    MoveIf(&Read::marked, &later->second, index);
+  }
 }
 
 void Reads::Failed(uint64_t context) {

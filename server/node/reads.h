@@ -36,6 +36,8 @@ class Reads {
       : limits_(limits), on_slow_(std::move(on_slow)) {}
 
   void Add(Done done, Instant now) { fresh_.push_back({std::move(done), now, {}}); }
+  // `done` needs only the leader's word, and does not wait for apply.
+  void AddProof(Done done, Instant now) { fresh_.push_back({std::move(done), now, {}, true}); }
 
   // At the end of a turn: hands `request` one context for all reads that came in since the last
   // call or that have to be asked again.
@@ -44,6 +46,11 @@ class Reads {
   // The core's answers to a context.
   void Confirmed(uint64_t context, raft::Index index, Instant now);
   void Failed(uint64_t context);
+
+  // Marks the reads that wait only for apply. Returns whether there are any.
+  bool MarkWaiting();
+  // The marked reads need no more than `index` (early_reads.h).
+  void LowerMarked(raft::Index index);
 
   // Serves what may be served at `applied`. A read served may add further ones.
   void Serve(raft::Index applied, Instant now);
@@ -61,9 +68,13 @@ class Reads {
     Done done;
     Instant since;
     std::optional<Instant> confirmed;
+    bool is_proof = false;
+    bool marked = false;
   };
   using Batch = std::vector<Read>;
 
+  // Moves the reads that have `flag` from `batch` to those that wait for `index`.
+  void MoveIf(bool Read::*flag, Batch* batch, raft::Index index);
   void TellIfSlow(const Read& read, Instant now, const absl::Status& outcome);
   void ExpireIn(Batch* batch, Instant now, bool has_leader,
                 std::vector<std::pair<Done, absl::Status>>* expired);

@@ -34,6 +34,14 @@ bool SpacePolicy::RefusesGrowth() const {
   });
 }
 
+uint64_t SpacePolicy::RoomToSpill() const {
+  const uint64_t taken = TableBytes(parts_.keeper.unwritten_bytes()) +
+                         parts_.machine->store().compacting_bytes() +
+                         context_.options.disk_reserve_bytes;
+  if (parts_.guard.full() || !parts_.guard.HasRoomFor(taken)) return 0;
+  return parts_.guard.free_bytes() - taken;
+}
+
 bool SpacePolicy::HasRoomToFlush(uint64_t bytes) {
   if (!parts_.guard.HasRoomFor(TableBytes(bytes))) {
     parts_.guard.FoundNoSpace();

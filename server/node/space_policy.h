@@ -43,6 +43,8 @@ class SpacePolicy {
 
   bool HasSpaceFor(int64_t cost);
   bool RefusesGrowth() const;
+  // The bytes of the disk that a large entry may take.
+  uint64_t RoomToSpill() const;
   bool HasRoomToFlush(uint64_t bytes);
   storage::Wal::Growth LogGrowth() const;
   bool StoreIsSlow() const;

@@ -63,7 +63,7 @@ absl::StatusOr<bool> PieceHash::StepChanges(const storage::SliceBudget& budget) 
     changes_ = *std::move(cursor);
   }
   std::vector<storage::Change> changes;
-  if (auto status = changes_->Next(budget, &changes); !status.ok()) return status;
+  if (auto status = changes_->NextPart(budget, &changes); !status.ok()) return status;
   for (const storage::Change& change : changes) {
     if (change.rev.main > piece_.revision) return true;
     if (IsFull() && change.rev.main != last_revision_) {

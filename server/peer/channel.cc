@@ -28,6 +28,7 @@ PeerChannel ChannelOf(const PeerMessage& message) {
     PeerChannel operator()(const LeaseAnswer&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const MemberQuestion&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateQuestion&) const { return PeerChannel::kUrgent; }
+    PeerChannel operator()(const AppliedPoll&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const ClockReport&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const RepairMessage&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateAnswer&) const { return PeerChannel::kUrgent; }

@@ -292,6 +292,9 @@ absl::StatusOr<PeerMessage> GetSmall(PeerFrame& frame) {
       return GetRepair(frame.repair());
     case PeerFrame::kStateAnswer:
       return GetStateAnswer(frame.state_answer());
+    case PeerFrame::kAppliedPoll:
+      return AppliedPoll{frame.applied_poll().sequence(), frame.applied_poll().is_answer(),
+                         raft::Index(frame.applied_poll().applied())};
     case PeerFrame::kClockReport:
       return ClockReport{frame.clock_report().wall_ms()};
     default:
@@ -348,6 +351,7 @@ absl::StatusOr<PeerMessage> DecodeFrame(std::string_view bytes) {
     case PeerFrame::kMemberAnswer:
     case PeerFrame::kStateQuestion:
     case PeerFrame::kStateAnswer:
+    case PeerFrame::kAppliedPoll:
     case PeerFrame::kClockReport:
     case PeerFrame::kRepair:
     case PeerFrame::kSnapshotChunkAck:

@@ -228,6 +228,13 @@ class Encoder {
     to->set_compacted(from.compacted);
   }
 
+  void operator()(const AppliedPoll& from) {
+    auto* to = frame_.mutable_applied_poll();
+    to->set_sequence(from.sequence);
+    to->set_is_answer(from.is_answer);
+    to->set_applied(from.applied.value());
+  }
+
   void operator()(const ClockReport& from) {
     frame_.mutable_clock_report()->set_wall_ms(from.wall_ms);
   }

@@ -106,6 +106,14 @@ struct ClockReport {
   int64_t wall_ms = 0;
 };
 
+// Asks how far the receiver has applied the log, or answers that question. A member of an older
+// version ignores it.
+struct AppliedPoll {
+  uint64_t sequence = 0;
+  bool is_answer = false;
+  raft::Index applied{};
+};
+
 // Requests copies of damaged log entries: those from `first` on, out of a log that contains
 // `anchor`. A member of an older version ignores the request.
 struct EntriesRequest {
@@ -133,10 +141,10 @@ struct RepairMessage {
   raft::Index last{};      // kRequest: the end of the requester's log
 };
 
-using PeerMessage =
-    std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion, LeaseAnswer,
-                 MemberQuestion, MemberAnswer, StateQuestion, StateAnswer, ClockReport,
-                 SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse, RepairMessage>;
+using PeerMessage = std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion,
+                                 LeaseAnswer, MemberQuestion, MemberAnswer, StateQuestion,
+                                 StateAnswer, ClockReport, SnapshotChunk, SnapshotChunkAck,
+                                 EntriesRequest, EntriesResponse, RepairMessage, AppliedPoll>;
 
 // Which of the three connections to a peer a message takes.
 enum class PeerChannel : uint8_t {

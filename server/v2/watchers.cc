@@ -30,10 +30,19 @@ absl::StatusOr<HistorySlice> ReadHistory(const storage::ReadView& view, int64_t 
     return key == kEventKey || key == path || (recursive && IsBelow(key, path));
   };
   KEELSON_TRY_VALUE(cursor, view.History(from, is_wanted));
-  std::vector<storage::Change> changes;
-  while (!cursor->done() && cursor->reached() < from) KEELSON_TRY(cursor->Next(kSlice, &changes));
-  HistorySlice slice{EventsOf(changes), cursor->done() ? view.revision() : cursor->reached()};
-  std::erase_if(slice.events, [&](const auto& event) { return !Concerns(event, path, recursive); });
+  HistorySlice slice;
+  while (!cursor->done() && cursor->reached() < from) {
+    std::vector<storage::Change> changes;
+    KEELSON_TRY(cursor->NextPart(kSlice, &changes));
+    KEELSON_TRY_VALUE(events, EventsOfPart(view, changes));
+    for (v1::V2Event& event : events) {
+      if (Concerns(event, path, recursive)) slice.events.push_back(std::move(event));
+    }
+  }
+  slice.reached = cursor->done() ? view.revision() : cursor->reached();
+  // The next slice reads a revision again that this one has only begun.
+  std::erase_if(slice.events,
+                [&](const auto& event) { return event.node().modified_index() > slice.reached; });
   return slice;
 }
 
@@ -97,9 +106,10 @@ void Watchers::CatchUp(uint64_t id) {
       [this, id](const absl::StatusOr<HistorySlice>& slice) {
         if (!slice.ok()) return End(id);
         for (const v1::V2Event& event : slice->events) Send(id, event);
-        SendHeld();
+        std::erase(holding_, id);  // The others may be in the middle of a long slice.
         const auto found = watchers_.find(id);
         if (found == watchers_.end()) return;
+        if (found->second.held) return EndWithHeld(id);
         found->second.next = slice->reached + 1;
         CatchUp(id);
       });
@@ -124,15 +134,31 @@ std::vector<uint64_t> Watchers::LiveWatchersOf(const v1::V2Event& event) const {
 }
 
 void Watchers::BeginSlice(std::span<const storage::Change> changes) {
+  if (!live_.empty()) SendToLive(EventsOf(changes));
+  SendHeld();
+}
+
+std::vector<storage::KeyRange> Watchers::BeginLongSlice(const LongSlice& /*slice*/) {
+  if (live_.empty()) return {};
+  std::vector wanted{storage::KeyRange::Single(kEventKey)};
+  for (const auto& [path, id] : live_) wanted.push_back(storage::KeyRange::Prefix(path));
+  return wanted;
+}
+
+void Watchers::OnPart(std::span<const storage::Change> changes) {
   if (live_.empty()) return;
-  for (const v1::V2Event& event : EventsOf(changes)) {
+  const auto events = EventsOfPart(*node_.View(), changes);
+  events.ok() ? SendToLive(*events) : OnDiscontinuity();
+}
+
+void Watchers::SendToLive(const std::vector<v1::V2Event>& events) {
+  for (const v1::V2Event& event : events) {
     for (const uint64_t id : LiveWatchersOf(event)) {
       const Watcher& watcher = watchers_.at(id);
       if (event.node().modified_index() < watcher.next) continue;
       if (Concerns(event, watcher.path, watcher.recursive)) Send(id, event);
     }
   }
-  SendHeld();
 }
 
 // The event of a directory shows no value, so every watcher at or below it may see that event.

@@ -53,6 +53,9 @@ class Watchers final : private ApplyObserver {
     std::optional<v1::V2Event> held = {};  // its one event, until the revision is complete
   };
 
+  void SendToLive(const std::vector<v1::V2Event>& events);
+  std::vector<storage::KeyRange> BeginLongSlice(const LongSlice& slice) override;
+  void OnPart(std::span<const storage::Change> changes) override;
   void BeginSlice(std::span<const storage::Change> changes) override;
   void EndSlice() override {}
   void OnDiscontinuity() override;

@@ -1,9 +1,11 @@
 #include "server/v2store/events.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
+#include "base/try.h"
 #include "server/v2store/keys.h"
 #include "server/v2store/lookup.h"
 
@@ -40,6 +42,29 @@ v1::V2Event EventOfV3Change(const storage::Change& change) {
   return event;
 }
 
+// A v2 write makes its event in the piece that has the change of kEventKey.
+absl::StatusOr<std::vector<v1::V2Event>> EventsOfPiece(const storage::ReadView& view,
+                                                       Changes piece) {
+  const storage::Revision at = piece.front().rev;
+  KEELSON_TRY_VALUE(record, view.Get(kEventKey, at.main));
+  if (record == nullptr || record->mod_revision != at.main) return EventsOf(piece);
+  std::vector<storage::Change> whole{{at, false, std::move(record), nullptr}};
+  const std::optional<v1::V2Event> event = RecordedEvent(whole);
+  if (!event) return EventsOf(piece);
+  if (std::none_of(piece.begin(), piece.end(),
+                   [](const auto& one) { return one.now->key == kEventKey; })) {
+    return std::vector<v1::V2Event>();
+  }
+  const std::string& key = event->node().key();
+  KEELSON_TRY_VALUE(now, view.Get(key, at.main));
+  KEELSON_TRY_VALUE(before, view.Get(key, at.main - 1));
+  const bool deleted = now == nullptr;
+  if (deleted && before != nullptr)
+    now = std::make_shared<storage::KeyValue>(storage::KeyValue{key, ""});
+  if (now != nullptr) whole.push_back({at, deleted, std::move(now), std::move(before)});
+  return EventsOf(whole);
+}
+
 }  // namespace
 
 std::vector<v1::V2Event> EventsOf(Changes changes) {
@@ -57,6 +82,21 @@ std::vector<v1::V2Event> EventsOf(Changes changes) {
       const std::string& key = change.now->key;
       if (key != "/" && IsPath(key)) events.push_back(EventOfV3Change(change));
     }
+  }
+  return events;
+}
+
+absl::StatusOr<std::vector<v1::V2Event>> EventsOfPart(const storage::ReadView& view,
+                                                      Changes changes) {
+  std::vector<v1::V2Event> events;
+  for (auto begin = changes.begin(); begin != changes.end();) {
+    const auto end = std::find_if(
+        begin, changes.end(), [begin](const auto& one) { return one.rev.main != begin->rev.main; });
+    const bool is_whole = begin != changes.begin() && end != changes.end();
+    const Changes piece(begin, end);
+    KEELSON_TRY_VALUE(some, is_whole ? EventsOf(piece) : EventsOfPiece(view, piece));
+    std::move(some.begin(), some.end(), std::back_inserter(events));
+    begin = end;
   }
   return events;
 }

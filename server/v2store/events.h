@@ -6,13 +6,17 @@
 #include <vector>
 
 #include "proto/keelson/v2.pb.h"
-#include "storage/mvcc/types.h"
+#include "storage/mvcc/read_view.h"
 
 namespace keelson::server::v2 {
 
 // `changes` are whole revisions in order, but may lack the keys that do not concern the watcher.
 // A v2 write makes one event, a refresh none, and a v3 write one for each key that is a path.
 std::vector<v1::V2Event> EventsOf(std::span<const storage::Change> changes);
+
+// The same for changes that may begin and end inside a revision. `view` has the rest.
+absl::StatusOr<std::vector<v1::V2Event>> EventsOfPart(const storage::ReadView& view,
+                                                      std::span<const storage::Change> changes);
 
 inline bool RemovesDirectory(const v1::V2Event& event) {
   return event.node().dir() &&

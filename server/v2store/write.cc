@@ -71,10 +71,12 @@ absl::StatusOr<V2Event> Remove(const V2Node& node, V2Event::Action action, Apply
 absl::StatusOr<bool> IsEmptyDirectory(std::string_view path, ApplyBatch& batch) {
   KEELSON_TRY_VALUE(files, batch.Range(KeyRange::Prefix(Below(path)), 0, 1));
   if (!files.empty()) return false;
-  KEELSON_TRY_VALUE(records, batch.Range(KeyRange::Prefix(RecordKey(Below(path)))));
-  return std::none_of(records.begin(), records.end(), [](const storage::KeyValuePtr& pair) {
-    return DecodeRecord(pair->value).value_or(V2Node()).dir();
-  });
+  bool is_empty = true;
+  KEELSON_TRY(batch.ForEach(KeyRange::Prefix(RecordKey(Below(path))), [&](const auto& record) {
+    is_empty = is_empty && !DecodeRecord(record.value).value_or(V2Node()).dir();
+    return absl::OkStatus();
+  }));
+  return is_empty;
 }
 
 // One write. The order of its checks is that of etcd.
@@ -222,9 +224,9 @@ class Writer {
 };
 
 // Returns the node whose TTL the lease is. A v3 client may have replaced or deleted it since.
-absl::StatusOr<MaybeNode> ExpiringNode(std::span<const std::string> keys, ApplyBatch& batch) {
-  const auto key = std::lower_bound(keys.begin(), keys.end(), kRecords);
-  if (key == keys.end() || !key->starts_with(kRecords)) return std::nullopt;
+absl::StatusOr<MaybeNode> ExpiringNode(const storage::AttachedKeys& keys, ApplyBatch& batch) {
+  KEELSON_TRY_VALUE(key, keys.LowerBound(kRecords));
+  if (!key || !key->starts_with(kRecords)) return std::nullopt;
   const std::string path = key->substr(kRecords.size());
   if (!IsPath(path)) return std::nullopt;
   // ZooKeeper's tree may have been created after a directory with a TTL at its place.
@@ -260,14 +262,14 @@ absl::Status ApplyWrite(const v1::V2Write& write, int64_t time_ms, const Judge& 
   return absl::OkStatus();
 }
 
-absl::Status WeighExpiry(std::span<const std::string> keys, ApplyBatch& batch) {
+absl::Status WeighExpiry(const storage::AttachedKeys& keys, ApplyBatch& batch) {
   KEELSON_TRY_VALUE(node, ExpiringNode(keys, batch));
   if (!node || !node->dir()) return absl::OkStatus();
   KEELSON_TRY(batch.Range(KeyRange::Prefix(Below(node->key()))).status());
   return batch.Range(KeyRange::Prefix(RecordKey(Below(node->key())))).status();
 }
 
-absl::Status Expire(std::span<const std::string> keys, ApplyBatch& batch) {
+absl::Status Expire(const storage::AttachedKeys& keys, ApplyBatch& batch) {
   KEELSON_TRY_VALUE(node, ExpiringNode(keys, batch));
   if (!node) return absl::OkStatus();
   KEELSON_TRY_VALUE(event, Remove(*node, V2Event::EXPIRE, batch));

@@ -2,14 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
-#include <string>
 
 #include "absl/status/status.h"
 #include "proto/keelson/v2.pb.h"
 #include "server/access/judge.h"
 #include "server/seams/leases.h"
 #include "storage/mvcc/apply_batch.h"
+#include "storage/mvcc/attached_keys.h"
 
 namespace keelson::server::v2 {
 
@@ -21,8 +20,8 @@ absl::Status ApplyWrite(const v1::V2Write& write, int64_t time_ms, const Judge& 
 
 // Both do nothing for a lease that is not a node's TTL. `keys` are all keys of the lease.
 // Reads an expiring directory, so that the batch counts its work before any lease ends.
-absl::Status WeighExpiry(std::span<const std::string> keys, storage::ApplyBatch& batch);
+absl::Status WeighExpiry(const storage::AttachedKeys& keys, storage::ApplyBatch& batch);
 // Deletes the node, with all nodes below it, and records the event.
-absl::Status Expire(std::span<const std::string> keys, storage::ApplyBatch& batch);
+absl::Status Expire(const storage::AttachedKeys& keys, storage::ApplyBatch& batch);
 
 }  // namespace keelson::server::v2

@@ -130,15 +130,23 @@ void EventFeed::TakeFromRing(WatchGroup* group, Batch::Receiver* receiver) {
 
 absl::Status EventFeed::OpenCursor(WatchGroup* group, const storage::ReadView& view) {
   storage::ReadView::KeyFilter wanted;
-  // Watchers join the live group at any time, so it reads everything.
-  if (!group->live) {
+  // A revision is read whole, and may be huge. So the live group filters too, unless it has so many
+  // watchers that making the filter would hold up the loop.
+  const bool filters = !group->live || group->index.watchers() <= 32 * options_.group_watchers;
+  bool wants_previous = !filters;
+  group->filtered_below = filters ? view.revision() + 1 : 0;
+  if (filters) {
     std::vector<storage::KeyRange> ranges;
-    group->index.ForEachNode([&](RangeNode* node) { ranges.push_back(node->range); });
+    group->index.ForEachNode([&](RangeNode* node) {
+      ranges.push_back(node->range);
+      for (const Watcher* watcher : node->watchers) wants_previous |= watcher->previous;
+    });
     wanted = MakeKeyFilter(std::move(ranges));
   }
   auto cursor = view.History(group->next, std::move(wanted));
   if (!cursor.ok()) return cursor.status();
   group->cursor = *std::move(cursor);
+  if (!wants_previous) group->cursor->OmitPrevious();
   return absl::OkStatus();
 }
 

@@ -33,11 +33,18 @@ struct WatchGroup {
   // Every member has all below it that is not in the batch in progress.
   int64_t EverythingSentBelow() const { return batch ? batch->first_revision() : next; }
 
+  // The first revision that a watcher may still need if it joins. An open cursor may leave out the
+  // keys of those who were not members when it was opened.
+  int64_t JoinsFrom() const {
+    return cursor != nullptr && filtered_below > next ? filtered_below : next;
+  }
+
   const bool live;
   int64_t next;  // the first revision that is in no batch yet
   RangeIndex index;
   std::unique_ptr<Batch> batch;
   std::shared_ptr<storage::HistoryCursor> cursor;  // open while the history is being read
+  int64_t filtered_below = 0;                      // of `cursor`
   bool reading = false;                            // a slice of it is being read off the loop
   size_t slices = 0;                               // of history, read so far
   absl::Status error;                              // of the last slice

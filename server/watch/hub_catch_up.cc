@@ -80,7 +80,7 @@ bool WatchHub::Impl::RunGroups(int64_t* units) {
     if (group->index.empty()) continue;  // all have left
     int64_t share = std::max<int64_t>(*units / static_cast<int64_t>(left), 1);
     *units -= share;
-    const EventFeed::State state = feed_.Advance(group, live_->next, &share, this);
+    const EventFeed::State state = feed_.Advance(group, live_->JoinsFrom(), &share, this);
     *units += share;
     if (AfterAdvance(group, state)) more = true;
   }

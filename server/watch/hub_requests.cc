@@ -110,7 +110,7 @@ void WatchHub::Impl::AddWatcher(WatchStream* stream, const WatchRequestCreate& r
   stream->notified += watcher->notify;
   ++watchers_;
   feed_.SkipIfIdle(live_.get());
-  if (watcher->next >= live_->next) {
+  if (watcher->next >= live_->JoinsFrom()) {
     live_->index.Insert(watcher, range);
     return;
   }

@@ -132,7 +132,10 @@ absl::Status RunWrites(const v1::ZooKeeperEntry& entry, int64_t time_ms, const L
       result->set_outcome(session == nullptr ? Result::EXPIRED : Result::MOVED);
     return absl::OkStatus();
   }
-  if (writes.write_size() > 1) batch.LimitWork(0);
+  if (writes.write_size() > 1) {
+    batch.LimitWork(0);
+    batch.KeepInMemory();  // Each response needs the events before it, and a later multi may fail.
+  }
   const Tree::Writer writer{entry.session(), writes.id(), time_ms};
   for (int i = 0; i < writes.write_size(); ++i) {
     if (i > 0) BeginNextRevision(batch);
@@ -168,31 +171,28 @@ absl::Status ApplyEntry(const v1::ZooKeeperEntry& entry, int64_t time_ms, const 
   return Reap(entry.reap(), time_ms, batch);
 }
 
-absl::Status WeighSession(int64_t lease, std::span<const std::string> lease_keys,
+absl::Status WeighSession(int64_t lease, const storage::AttachedKeys& lease_keys,
                           storage::ApplyBatch& batch) {
-  KEELSON_TRY_VALUE(is_session, IsSession(lease, lease_keys, batch));
+  KEELSON_TRY_VALUE(is_session, IsSession(lease, lease_keys.first_keys(), batch));
   if (!is_session) return absl::OkStatus();
-  for (const std::string& key : lease_keys.subspan(1)) {
-    if (!key.starts_with(keys::kStat)) continue;
-    KEELSON_TRY(batch.Get(key).status());
-    KEELSON_TRY(batch.Get(keys::DataKey(keys::PathOfStatKey(key))).status());
-  }
-  return absl::OkStatus();
+  return lease_keys.ForEach([&batch](const std::string& key) {
+    if (!key.starts_with(keys::kStat)) return absl::OkStatus();
+    return batch.Get(keys::DataKey(keys::PathOfStatKey(key))).status();
+  });
 }
 
-absl::Status EndSession(int64_t lease, std::span<const std::string> lease_keys,
+absl::Status EndSession(int64_t lease, const storage::AttachedKeys& lease_keys,
                         storage::ApplyBatch& batch) {
-  KEELSON_TRY_VALUE(is_session, IsSession(lease, lease_keys, batch));
+  KEELSON_TRY_VALUE(is_session, IsSession(lease, lease_keys.first_keys(), batch));
   if (!is_session || kMutantExpiryDeletesBlindly) return absl::OkStatus();
   Tree tree(batch);
   // The record goes first, so that the session's connection closes before the events.
-  KEELSON_TRY(batch.Delete(lease_keys[0]).status());
-  for (const std::string& key : lease_keys.subspan(1)) {
-    if (!key.starts_with(keys::kStat)) continue;
+  KEELSON_TRY(batch.Delete(keys::SessionKey(lease)).status());
+  return lease_keys.ForEach([&](const std::string& key) -> absl::Status {
+    if (!key.starts_with(keys::kStat)) return absl::OkStatus();
     KEELSON_TRY_VALUE(node, DecodeZnode(batch.Get(key)));
-    if (node) KEELSON_TRY(tree.Remove(keys::PathOfStatKey(key), *node));
-  }
-  return absl::OkStatus();
+    return node ? tree.Remove(keys::PathOfStatKey(key), *node) : absl::OkStatus();
+  });
 }
 
 }  // namespace keelson::server::zookeeper

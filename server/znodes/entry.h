@@ -2,13 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
-#include <string>
 
 #include "absl/status/status.h"
 #include "proto/keelson/zookeeper.pb.h"
 #include "server/seams/leases.h"
 #include "storage/mvcc/apply_batch.h"
+#include "storage/mvcc/attached_keys.h"
 
 namespace keelson::server::zookeeper {
 
@@ -24,10 +23,10 @@ absl::Status ApplyEntry(const v1::ZooKeeperEntry& entry, int64_t time_ms, const 
 
 // Both do nothing for a lease that is not a session. `keys` are all keys of the lease, ascending.
 // Reads the session's nodes, so that the batch counts their work before any lease ends.
-absl::Status WeighSession(int64_t lease, std::span<const std::string> keys,
+absl::Status WeighSession(int64_t lease, const storage::AttachedKeys& keys,
                           storage::ApplyBatch& batch);
 // Deletes the session's record and its ephemeral nodes.
-absl::Status EndSession(int64_t lease, std::span<const std::string> keys,
+absl::Status EndSession(int64_t lease, const storage::AttachedKeys& keys,
                         storage::ApplyBatch& batch);
 
 }  // namespace keelson::server::zookeeper

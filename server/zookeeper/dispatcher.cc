@@ -27,8 +27,23 @@ void Dispatcher::CloseAll(std::string_view reason) {
   for (const auto& [id, entry] : listeners_) entry.listener->Close(reason);
 }
 
+std::vector<storage::KeyRange> Dispatcher::BeginLongSlice(const LongSlice& slice) {
+  if (!slice.may_change_tree || listeners_.empty()) return {};
+  before_long_slice_ = slice.first_revision - 1;
+  std::vector wanted{storage::KeyRange::Prefix(zookeeper_keys::kSessions)};
+  if (watches_.watches() > 0) wanted.push_back(storage::KeyRange::Prefix(zookeeper_keys::kStat));
+  return wanted;
+}
+
+void Dispatcher::OnPart(std::span<const storage::Change> changes) {
+  if (!before_long_slice_) return;
+  rest_ = changes;
+  AdvanceTo(INT64_MAX);
+}
+
 void Dispatcher::BeginSlice(std::span<const storage::Change> changes) {
   in_slice_ = true;
+  before_long_slice_.reset();
   rest_ = changes;
 }
 
@@ -68,8 +83,9 @@ void Dispatcher::DispatchNode(const storage::Change& change) {
       zookeeper_keys::EventOf(*before ? &**before : nullptr, *after ? &**after : nullptr);
   if (!type) return;
   for (const ConnectionId id : watches_.Trigger(*type, path)) {
-    listeners_.at(id).listener->OnEvent({*type, change.rev.main, path},
-                                        *after ? **after : **before);
+    Entry& entry = listeners_.at(id);
+    entry.last_event = change.rev.main;
+    entry.listener->OnEvent({*type, change.rev.main, path}, *after ? **after : **before);
   }
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -59,6 +60,14 @@ class Dispatcher final : public ApplyObserver {
   // Asks for one call of OnSliceEnd.
   void ResumeAfterSlice(ConnectionId connection) { to_resume_.push_back(connection); }
 
+  // Is set while the events of a long slice are dispatched, to the revision before that slice.
+  std::optional<int64_t> before_long_slice() const { return before_long_slice_; }
+  bool HasEventAfter(ConnectionId connection, int64_t revision) const {
+    return listeners_.at(connection).last_event > revision;
+  }
+
+  std::vector<storage::KeyRange> BeginLongSlice(const LongSlice& slice) override;
+  void OnPart(std::span<const storage::Change> changes) override;
   void BeginSlice(std::span<const storage::Change> changes) override;
   void EndSlice() override;
   void OnDiscontinuity() override;
@@ -67,6 +76,7 @@ class Dispatcher final : public ApplyObserver {
   struct Entry {
     Listener* listener = nullptr;
     std::string session_key = {};
+    int64_t last_event = 0;  // its revision
   };
 
   void DispatchNode(const storage::Change& change);
@@ -77,6 +87,7 @@ class Dispatcher final : public ApplyObserver {
   uint64_t last_id_ = 0;
   WatchTable watches_;
   bool in_slice_ = false;
+  std::optional<int64_t> before_long_slice_;
   std::span<const storage::Change> rest_;  // of the slice
   std::vector<ConnectionId> to_resume_;
 };

@@ -27,6 +27,14 @@ constexpr size_t kMaxReadsInEntry = 64;
 // Counted against the quota for each operation, beside the request's bytes.
 constexpr size_t kOperationOverhead = 512;
 
+bool IsReadWithoutWatch(const Request& request) {
+  if (request.kind != Kind::kRead) return false;
+  if (request.opcode == OpCode::kMultiRead) return true;
+  JuteReader in(request.body);
+  in.Path();
+  return !in.Bool();  // False also for a read that has no such flag.
+}
+
 }  // namespace
 
 void Pipeline::Add(Request request) {
@@ -67,6 +75,10 @@ bool Pipeline::Run() {
     return false;
   }
   if (node_.OutOfService()) parts_.owner.Close("");
+  if (const std::optional<int64_t> revision = parts_.context.dispatcher.before_long_slice()) {
+    ServeBeforeLongSlice(*revision);
+    return false;
+  }
   for (size_t served = 0; MayGoOn() && PassesSaslCheck(); ++served) {
     if (served == kRequestsPerRun || (served > 0 && restorer_)) {
       parts_.owner.Yield();
@@ -82,6 +94,22 @@ bool Pipeline::Run() {
     }
   }
   return proposed_ > 0 || syncing_;
+}
+
+// A client must not read a change before its event, nor the old state after it. Clients ignore the
+// zxid of a ping. A read-only client may have come from a member that has shown it the change.
+void Pipeline::ServeBeforeLongSlice(int64_t revision) {
+  Dispatcher& dispatcher = parts_.context.dispatcher;
+  const bool may_read =
+      !grant_->read_only && !dispatcher.HasEventAfter(parts_.connection, revision);
+  for (size_t served = 0; MayGoOn() && PassesSaslCheck(); ++served) {
+    if (served == kRequestsPerRun) return parts_.owner.Yield();
+    const Request& request = queue_.front();
+    if (request.opcode != OpCode::kPing && !(may_read && IsReadWithoutWatch(request))) {
+      return dispatcher.ResumeAfterSlice(parts_.connection);
+    }
+    ServeRead(revision);
+  }
 }
 
 bool Pipeline::PassesSaslCheck() {
@@ -247,6 +275,8 @@ void Pipeline::ServeSync() {
   node_.WhenReadable(lifetime_.IfAlive([this, path_bytes](const absl::Status& status) {
     if (!status.ok()) return Fail(status);
     syncing_ = false;
+    Dispatcher& dispatcher = parts_.context.dispatcher;
+    if (dispatcher.before_long_slice()) return dispatcher.ResumeAfterSlice(parts_.connection);
     Respond(Error::kOk, std::string_view(queue_.front().body).substr(0, path_bytes));
   }));
 }

@@ -84,6 +84,7 @@ class Pipeline {
   // These serve the request at the front of the queue.
   void ServeRead(int64_t revision);
   void ReadBesideLoop(storage::ReadViewPtr view, int64_t revision);
+  void ServeBeforeLongSlice(int64_t revision);
   void ServeBarrier();
   void ServeSync();
   void ServeLogin();

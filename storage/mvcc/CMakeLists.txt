@@ -3,6 +3,6 @@ keelson_library(keelson_mvcc
        held_versions.cc history_cursor.cc jobs.cc lease_key_cursor.cc manifest_tail.cc memory_metadata_fs.cc
        mvcc_store.cc range_cursor.cc read_view.cc recent_versions.cc record_reader.cc retention.cc revision_at.cc
        rocks_db.cc rocks_env.cc rocks_fs.cc rocks_options.cc store_core.cc types.cc verify_job.cc
-       table_guard.cc version.cc
+       table_guard.cc version.cc attached_keys.cc batch_spill.cc gaps.cc live_scan.cc spill.cc
   DEPS keelson_base keelson_fs keelson_rocksdb absl::btree absl::flat_hash_map absl::node_hash_map
        absl::function_ref absl::inlined_vector absl::status absl::statusor absl::strings)

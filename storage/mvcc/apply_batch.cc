@@ -1,6 +1,7 @@
 // Hands every call to Batch, whose header needs RocksDB's.
 #include "storage/mvcc/apply_batch.h"
 
+#include "base/try.h"
 #include "storage/mvcc/batch.h"
 
 namespace keelson::storage {
@@ -21,6 +22,8 @@ int64_t ApplyBatch::EndRequest() { return batch_->EndRequest(); }
 void ApplyBatch::AbortRequest() { batch_->AbortRequest(); }
 
 void ApplyBatch::LimitWork(uint64_t units) { batch_->LimitWork(units); }
+
+bool ApplyBatch::has_work_limit() const { return batch_->has_work_limit(); }
 
 uint64_t ApplyBatch::work() const { return batch_->work(); }
 
@@ -50,8 +53,13 @@ absl::StatusOr<PutResult> ApplyBatch::Put(std::string_view key, std::string_view
 
 absl::StatusOr<KeyValuePtr> ApplyBatch::Delete(std::string_view key) { return batch_->Delete(key); }
 
-absl::StatusOr<std::vector<KeyValuePtr>> ApplyBatch::DeleteRange(const KeyRange& range) {
-  return batch_->DeleteRange(range);
+absl::Status ApplyBatch::ForEach(const KeyRange& range, PairVisitor visit) {
+  return batch_->ForEachVersion(range, [visit](const VersionPtr& one) { return visit(*one->kv); });
+}
+
+absl::StatusOr<int64_t> ApplyBatch::DeleteRange(
+    const KeyRange& range, const std::function<void(const KeyValue&)>& removed) {
+  return batch_->DeleteRange(range, removed);
 }
 
 absl::Status ApplyBatch::SetCompactRevision(int64_t revision) {
@@ -72,13 +80,16 @@ absl::StatusOr<std::optional<std::string>> ApplyBatch::GetLease(int64_t id) {
   return batch_->GetLease(id);
 }
 
-absl::StatusOr<std::vector<std::string>> ApplyBatch::LeaseKeys(int64_t id) {
-  return batch_->LeaseKeys(id);
+absl::StatusOr<std::vector<std::string>> ApplyBatch::LeaseKeys(int64_t id, std::string_view from,
+                                                               size_t limit) {
+  return batch_->LeaseKeys(id, from, limit);
 }
 
 absl::StatusOr<std::optional<std::string>> ApplyBatch::NextLeaseKey(int64_t id,
                                                                     std::string_view from) {
-  return batch_->NextLeaseKey(id, from);
+  KEELSON_TRY_VALUE(keys, batch_->LeaseKeys(id, from, 1));
+  if (keys.empty()) return std::nullopt;
+  return std::move(keys.front());
 }
 
 void ApplyBatch::PutMeta(std::string_view name, std::string_view value) {
@@ -91,7 +102,17 @@ absl::StatusOr<std::optional<std::string>> ApplyBatch::GetMeta(std::string_view 
   return batch_->GetMeta(name);
 }
 
-void ApplyBatch::HandOver() { batch_->HandOver(); }
+void ApplyBatch::HandOver(uint64_t disk_room) { batch_->HandOver(disk_room); }
+
+void ApplyBatch::KeepInMemory() { batch_->KeepInMemory(); }
+
+bool ApplyBatch::MayHaveChanged(const KeyRange& range) const {
+  return batch_->MayHaveChanged(range);
+}
+
+bool ApplyBatch::needs_ingest() const { return batch_->needs_ingest(); }
+
+absl::Status ApplyBatch::Ingest() { return batch_->Ingest(); }
 
 absl::Status ApplyBatch::Prepare(raft::EntryId applied, std::optional<std::string> configuration) {
   return batch_->Prepare(applied, std::move(configuration));

@@ -17,6 +17,9 @@
 // From HandOver to Publish the store answers from the state before the batch, and starts no flush:
 // what Prepare wrote is neither visible nor durable until Publish, and then all of it is.
 //
+// If such a batch deletes more than fits into MvccOptions::spill_bytes, it spills: its changes move
+// to files. Ingest then comes between Prepare and Publish, and makes all of them durable at once.
+//
 // Thread rule: the loop, and between HandOver and Publish one other thread; never two at a time.
 #pragma once
 
@@ -30,6 +33,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/types.h"
@@ -46,9 +50,16 @@ struct PutResult {
 // Whether a call of a batch failed because the request goes beyond the limit of work.
 bool IsTooMuchWork(const absl::Status& status);
 
+// Stands for changes that were too many for memory. The history has them.
+struct SpilledChanges {
+  int64_t first_revision = 0;
+  ChangeTotals totals = {};
+};
+
 struct CommitResult {
-  std::vector<Change> changes;  // in revision order
-  int64_t revision = 0;         // the store's, after the commit
+  std::vector<Change> changes;                 // in revision order
+  int64_t revision = 0;                        // the store's, after the commit
+  std::optional<SpilledChanges> spilled = {};  // If it is set, `changes` is empty.
 };
 
 class Batch;
@@ -79,6 +90,7 @@ class ApplyBatch {
   // microsecond. Beyond it Get, Range, Count, Put, Delete, DeleteRange and LeaseKeys fail with
   // IsTooMuchWork, and the request must be aborted. No clock is read: what was done before decides.
   void LimitWork(uint64_t units);
+  bool has_work_limit() const;
   // Work done since the batch was made, with or without a limit.
   uint64_t work() const;
 
@@ -94,14 +106,20 @@ class ApplyBatch {
   // Ascending; at most `limit` keys (0: all).
   absl::StatusOr<std::vector<KeyValuePtr>> Range(const KeyRange& range, int64_t at = 0,
                                                  uint64_t limit = 0);
+  // Shows the present pairs of the range in key order, until `visit` returns an error. It holds
+  // only a few of them at a time. `visit` may change the key that it is shown, but no later one.
+  using PairVisitor = absl::FunctionRef<absl::Status(const KeyValue& pair)>;
+  absl::Status ForEach(const KeyRange& range, PairVisitor visit);
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at = 0);
 
   // REQUIRES: an open request; key not empty. Errors are DataLoss only.
   absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease);
   // The removed version, null where there was none.
   absl::StatusOr<KeyValuePtr> Delete(std::string_view key);
-  // Removes every key of the range; returns the removed versions in key order.
-  absl::StatusOr<std::vector<KeyValuePtr>> DeleteRange(const KeyRange& range);
+  // Removes every key of the range, and returns their number. Shows each one to `removed`, which
+  // may be empty, in key order.
+  absl::StatusOr<int64_t> DeleteRange(const KeyRange& range,
+                                      const std::function<void(const KeyValue&)>& removed = {});
 
   // History below `revision` is gone for every later read, at once. Physical removal is a
   // background matter. REQUIRES: compact_revision() < revision <= revision(), no change in the
@@ -123,8 +141,9 @@ class ApplyBatch {
   void PutLease(int64_t id, std::string_view record);
   void DeleteLease(int64_t id);
   absl::StatusOr<std::optional<std::string>> GetLease(int64_t id);
-  // The keys attached to a lease, ascending.
-  absl::StatusOr<std::vector<std::string>> LeaseKeys(int64_t id);
+  // The keys attached to a lease, ascending from `from` on; at most `limit` (0: all).
+  absl::StatusOr<std::vector<std::string>> LeaseKeys(int64_t id, std::string_view from = {},
+                                                     size_t limit = 0);
   // The first of them that is not below `from`. Counts as work, as LeaseKeys does.
   absl::StatusOr<std::optional<std::string>> NextLeaseKey(int64_t id, std::string_view from);
 
@@ -134,8 +153,13 @@ class ApplyBatch {
   absl::StatusOr<std::optional<std::string>> GetMeta(std::string_view name);
 
   // Another thread goes on with the batch from here. REQUIRES: nothing was done with it yet. Loop
-  // thread.
-  void HandOver();
+  // thread. The batch may spill into `disk_room` bytes. It then fails as a whole if a request is
+  // aborted that has spilled and was not the first to change a key.
+  void HandOver(uint64_t disk_room = 0);
+  // The batch will not spill. REQUIRES: it has not done so yet.
+  void KeepInMemory();
+  // False only if no key of the range has changed. REQUIRES: before Prepare.
+  bool MayHaveChanged(const KeyRange& range) const;
 
   // First half of a commit: writes everything at once, together with `applied` and, where it
   // changed, the applied Raft configuration (opaque).
@@ -143,6 +167,11 @@ class ApplyBatch {
   // Errors: DataLoss or ResourceExhausted; the store must then be closed and opened again. The same
   // holds for a batch that is dropped between Prepare and Publish.
   absl::Status Prepare(raft::EntryId applied, std::optional<std::string> configuration);
+  // After Prepare: whether Ingest must run before Publish.
+  bool needs_ingest() const;
+  // Flushes the store, and adds the batch's files to it. Any thread. Errors as from Prepare.
+  // REQUIRES: every BackgroundJob that flushes, drops history or makes a checkpoint has run.
+  absl::Status Ingest();
   // Second half, on the loop: what was written is the store's state. The batch is spent.
   // REQUIRES: Prepare returned OK.
   CommitResult Publish();

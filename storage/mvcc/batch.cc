@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "storage/mvcc/mutants.h"
 #include "storage/mvcc/view_state.h"
 
@@ -39,10 +40,17 @@ Batch::~Batch() {
   if (!prepared_) core_->handed_over = false;
 }
 
-void Batch::HandOver() {
+void Batch::HandOver(uint64_t disk_room) {
   KEELSON_CHECK(work_ == 0 && !request_open_, "a batch changes hands before its first request");
   if (core_->view == nullptr) core_->view = std::make_shared<ViewState>(*core_);
   core_->handed_over = true;
+  const MvccOptions& options = core_->db->options();
+  if (!options.metadata_in_memory && disk_room > options.spill_bytes) spill_room_ = disk_room;
+}
+
+void Batch::KeepInMemory() {
+  KEELSON_CHECK(spill_ == nullptr, "nothing has spilled yet");
+  spill_room_ = 0;
 }
 
 absl::Status Batch::Charge(uint64_t units) {
@@ -68,16 +76,15 @@ void Batch::KeepRequest() {
 }
 
 void Batch::NoteStamp() {
-  const int64_t next = state_.revision + 1;
-  state_.timeline.Advance(stamp_.time_ms, next, sub_ > 0);
   if (sub_ == 0) return;
-  if (stamp_.time_ms != 0) stamp_.time_ms = state_.timeline.time_ms;
+  if (stamp_.time_ms != 0) stamp_.time_ms = time_ms();
   const bool differs = stamps_.empty() ? stamp_.time_ms != 0 : stamps_.back().second != stamp_;
-  if (differs) stamps_.emplace_back(next, stamp_);
+  if (differs) stamps_.emplace_back(state_.revision + 1, stamp_);
 }
 
 int64_t Batch::EndRequest() {
   KEELSON_CHECK(request_open_, "a request ends once");
+  state_.timeline.Advance(stamp_.time_ms, state_.revision + 1, sub_ > 0);
   NoteStamp();
   state_.revision = revision();
   KeepRequest();
@@ -86,7 +93,10 @@ int64_t Batch::EndRequest() {
 
 void Batch::AbortRequest() {
   KEELSON_CHECK(request_open_, "a request ends once");
-  KEELSON_CHECK(log_.size() == static_cast<size_t>(sub_), "each change notes what it overwrote");
+  if (log_.size() != static_cast<size_t>(sub_)) {
+    KEELSON_CHECK(spill_ != nullptr, "each change in memory notes what it overwrote");
+    AbortSpilled();
+  }
   for (; !log_.empty(); log_.pop_back(), pending_.pop_back()) {
     Overwritten& before = log_.back();
     before.entry->version = std::move(before.version);
@@ -107,6 +117,10 @@ VersionPtr Batch::IfItCounts(VersionPtr version) const {
 
 absl::StatusOr<Batch::Entry*> Batch::Load(std::string_view key) {
   if (Entry* const known = overlay_.Find(key)) return known;
+  if (spill_ != nullptr) {
+    KEELSON_TRY_VALUE(spilled, spill_->reader().ReadLatest(key));
+    if (spilled != nullptr) return overlay_.Add(key, std::move(spilled));
+  }
   RecentVersions::Slot* const recent = core_->recent.Find(key);
   if (absl::Status status = Charge(recent == nullptr ? kColdReadWork : 1); !status.ok())
     return status;
@@ -126,6 +140,9 @@ absl::StatusOr<VersionPtr> Batch::Current(std::string_view key) {
 absl::StatusOr<VersionPtr> Batch::ReadUndo(Revision superseded_by, std::string_view key) {
   if (absl::Status status = Charge(kColdReadWork); !status.ok()) return status;
   if (superseded_by.main <= base_revision_) return reader_.ReadUndo(superseded_by, key);
+  if (spill_ != nullptr && (pending_.empty() || superseded_by < pending_.front().change.rev)) {
+    return spill_->reader().ReadUndo(superseded_by, key);
+  }
   auto it = std::lower_bound(
       pending_.begin(), pending_.end(), superseded_by,
       [](const PendingChange& pending, Revision rev) { return pending.change.rev < rev; });
@@ -211,12 +228,14 @@ absl::StatusOr<KeyValuePtr> Batch::Delete(std::string_view key) {
   auto version = std::make_shared<Version>();
   version->mod = {state_.revision + 1, sub_};
   Install(*at, std::move(version), std::move(previous));
+  KEELSON_TRY(SpillIfLarge());
   return removed;
 }
 
 absl::Status Batch::SetCompactRevision(int64_t revision) {
   KEELSON_CHECK(revision > state_.compact_revision, "the compaction revision only grows");
   KEELSON_CHECK(sub_ == 0 && revision <= state_.revision, "only the past is compacted");
+  KEELSON_CHECK(spill_ == nullptr, "a compaction does not follow a large change in its batch");
   // The first record above it knows the bytes of all records before it. Revision 1 changed nothing.
   const Revision first{std::max<int64_t>(revision + 1, 2), 0};
   uint64_t dropped = state_.undo_bytes;

@@ -14,8 +14,10 @@
 #include "rocksdb/write_batch.h"
 #include "storage/mvcc/apply_batch.h"
 #include "storage/mvcc/key_overlay.h"
+#include "storage/mvcc/live_scan.h"
 #include "storage/mvcc/raw_overlay.h"
 #include "storage/mvcc/record_reader.h"
+#include "storage/mvcc/spill.h"
 #include "storage/mvcc/store_core.h"
 
 namespace keelson::storage {
@@ -38,6 +40,7 @@ class Batch : private UndoSource {
   int64_t EndRequest();
   void AbortRequest();
   void LimitWork(uint64_t units) { limit_ = units == 0 ? UINT64_MAX : work_ + units; }
+  bool has_work_limit() const { return limit_ != UINT64_MAX; }
   uint64_t work() const { return work_; }
   int64_t revision() const { return state_.revision + (sub_ > 0 ? 1 : 0); }
   int64_t compact_revision() const { return state_.compact_revision; }
@@ -48,7 +51,10 @@ class Batch : private UndoSource {
   absl::StatusOr<int64_t> Count(const KeyRange& range, int64_t at);
   absl::StatusOr<PutResult> Put(std::string_view key, std::string_view value, int64_t lease);
   absl::StatusOr<KeyValuePtr> Delete(std::string_view key);
-  absl::StatusOr<std::vector<KeyValuePtr>> DeleteRange(const KeyRange& range);
+  absl::Status ForEachVersion(KeyRange range,
+                              absl::FunctionRef<absl::Status(const VersionPtr&)> visit);
+  absl::StatusOr<int64_t> DeleteRange(const KeyRange& range,
+                                      const std::function<void(const KeyValue&)>& removed);
   absl::Status SetCompactRevision(int64_t revision);
   void SkipRevisions(int64_t revisions);
   absl::Status TakeOver(Revision at, std::string_view key, const KeyValue* pair);
@@ -56,17 +62,22 @@ class Batch : private UndoSource {
   void PutLease(int64_t id, std::string_view record);
   void DeleteLease(int64_t id);
   absl::StatusOr<std::optional<std::string>> GetLease(int64_t id);
-  absl::StatusOr<std::vector<std::string>> LeaseKeys(int64_t id);
-  absl::StatusOr<std::optional<std::string>> NextLeaseKey(int64_t id, std::string_view from);
+  absl::StatusOr<std::vector<std::string>> LeaseKeys(int64_t id, std::string_view from,
+                                                     size_t limit);
   void PutMeta(std::string_view name, std::string_view value);
   void DeleteMeta(std::string_view name);
   absl::StatusOr<std::optional<std::string>> GetMeta(std::string_view name);
 
-  void HandOver();
+  void HandOver(uint64_t disk_room);
+  void KeepInMemory();
+  bool MayHaveChanged(const KeyRange& range) const;
   absl::Status Prepare(raft::EntryId applied, std::optional<std::string> configuration);
+  bool needs_ingest() const { return spill_ != nullptr; }
+  absl::Status Ingest();
   CommitResult Publish();
 
  private:
+  class Stored;
   using Entry = KeyOverlay::Entry;
   // What a change of the open request overwrote.
   struct Overwritten {
@@ -87,18 +98,14 @@ class Batch : private UndoSource {
   VersionPtr IfItCounts(VersionPtr version) const;
   absl::StatusOr<VersionPtr> ReadUndo(Revision superseded_by, std::string_view key) override;
   absl::Status CheckRevision(int64_t at) const;
-  absl::StatusOr<VersionPtr> VersionAt(const rocksdb::Iterator& latest);
+  absl::StatusOr<VersionPtr> VersionAt(const Stored& latest);
   // Calls visit(key, version) in key order for each record of the range, until it returns false or
-  // an error.
+  // an error. It may leave out keys that do not exist at `at`.
   template <typename Visit>
-  absl::Status Walk(const KeyRange& range, Visit visit);
+  absl::Status Walk(const KeyRange& range, int64_t at, Visit visit);
 
   // Makes `version` (mod and kv set) the newest of the key at `at`.
   void Install(Entry* at, std::shared_ptr<Version> version, VersionPtr previous);
-  // The keys of a lease in the committed state; the value is always true.
-  using LeaseKeyMap = absl::btree_map<std::string, bool>;
-  absl::Status StoredLeaseKeys(int64_t id, std::string_view prefix, LeaseKeyMap* keys);
-  absl::Status VisitAttachments(rocksdb::Iterator* it, std::string_view prefix, LeaseKeyMap* keys);
   void MoveAttachment(std::string_view key, int64_t from, int64_t to);
   void KeepRequest();
   void NoteStamp();
@@ -109,13 +116,23 @@ class Batch : private UndoSource {
   void EncodeChanges(rocksdb::WriteBatch* out);
   void NoteSuperseded(const PendingChange& pending);
   void EncodeRaw(Family family, const RawOverlay& overlay, rocksdb::WriteBatch* out) const;
+  void EncodeRecords(rocksdb::WriteBatch* out) const;
+  void NoteKey(std::string_view key, bool exists);
   void NoteChanges();
   void NoteLatest();
   absl::Status Charge(uint64_t units);
 
+  // batch_spill.cc
+  absl::Status SpillIfLarge();
+  absl::Status SpillPending();
+  void ForgetPending();
+  void AbortSpilled();
+  absl::Status PrepareSpilled();
+  absl::Status NoteSpilled();
+
   StoreCore* const core_;
-  RecordReader reader_;                            // of the committed state
-  std::unique_ptr<rocksdb::Iterator> lease_keys_;  // made at first use
+  RecordReader reader_;                   // of the committed state
+  std::unique_ptr<LiveScan> lease_keys_;  // Leases that end together share it.
   const int64_t base_revision_;
   StoreState state_;  // with the finished requests and, but for revision, the open one
   KeyOverlay overlay_;
@@ -133,6 +150,11 @@ class Batch : private UndoSource {
   uint64_t work_ = 0;
   uint64_t limit_ = UINT64_MAX;  // of work_
 
+  uint64_t spill_room_ = 0;
+  std::unique_ptr<Spill> spill_;  // has the changes before `pending_`
+  absl::Status spill_failure_;    // Prepare returns it, whatever the request has made of it.
+  bool ingested_ = false;
+
   bool prepared_ = false;
   uint64_t written_bytes_ = 0;
   uint64_t spared_bytes_ = 0;      // of held versions that it replaced
@@ -143,7 +165,7 @@ class Batch : private UndoSource {
   bool request_open_ = false;
   int64_t sub_ = 0;  // changes of the open request
   StoreState state_before_request_;
-  std::vector<Overwritten> log_;  // one for each change of the open request
+  std::vector<Overwritten> log_;  // one for each pending change of the open request
 };
 
 }  // namespace keelson::storage

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "storage/mvcc/batch.h"
 #include "storage/mvcc/view_state.h"
 
@@ -19,7 +20,11 @@ constexpr uint64_t kHoldUpToBytes = kNeverFullMemtable / 8;
 absl::Status Batch::Prepare(raft::EntryId applied, std::optional<std::string> configuration) {
   KEELSON_CHECK(!request_open_ && !prepared_, "requests end before the commit");
   KEELSON_CHECK(applied.index >= state_.applied.index, "the applied index only grows");
+  KEELSON_TRY(spill_failure_);
   state_.applied = applied;
+  configuration_ = std::move(configuration);
+  lease_keys_ = nullptr;
+  if (spill_ != nullptr) return PrepareSpilled();
   // While a view lives no new version can be held, so the store drops its own view.
   if (!core_->handed_over) core_->view = nullptr;
   const size_t bytes = GuessEncodedBytes();
@@ -27,17 +32,12 @@ absl::Status Batch::Prepare(raft::EntryId applied, std::optional<std::string> co
   rocksdb::WriteBatch out(bytes);
   EncodeLatest(&out);
   EncodeChanges(&out);
-  EncodeRaw(kLeases, leases_, &out);
   EncodeRaw(kLeaseKeys, attachments_, &out);
-  EncodeRaw(kMeta, meta_, &out);
-  rocksdb::ColumnFamilyHandle* meta = core_->db->family(kMeta);
-  if (configuration) out.Put(meta, ToSlice(kConfigurationKey), *configuration);
-  out.Put(meta, ToSlice(kStateKey), EncodeState(state_));
+  EncodeRecords(&out);
   prepared_ = true;
   absl::Status status = core_->db->Write(&out);
   if (!status.ok()) return status;
   written_bytes_ = out.GetDataSize();
-  configuration_ = std::move(configuration);
   NoteChanges();
   NoteLatest();
   for (const auto& [key, record] : leases_.map()) core_->recent_leases.Note(key, record);
@@ -47,7 +47,7 @@ absl::Status Batch::Prepare(raft::EntryId applied, std::optional<std::string> co
 }
 
 CommitResult Batch::Publish() {
-  KEELSON_CHECK(prepared_, "what is published was written");
+  KEELSON_CHECK(prepared_ && spill_ == nullptr, "what is published was written");
   prepared_ = false;
   core_->handed_over = false;
   core_->unflushed_bytes += written_bytes_;
@@ -55,6 +55,7 @@ CommitResult Batch::Publish() {
   core_->superseded_bytes += superseded_bytes_;
   if (configuration_) core_->configuration = *std::move(configuration_);
   core_->state = state_;
+  if (ingested_) core_->NoteFlush();
   core_->key_count = core_->counts.total();
   core_->view = nullptr;
   return std::move(result_);
@@ -103,7 +104,7 @@ void Batch::EncodeChanges(rocksdb::WriteBatch* out) {
   const Stamp* stamp = nullptr;
   auto next_stamp = stamps_.begin();
   for (const PendingChange& pending : pending_) {
-    if (next_stamp != stamps_.end() && next_stamp->first == pending.change.rev.main) {
+    while (next_stamp != stamps_.end() && next_stamp->first <= pending.change.rev.main) {
       stamp = next_stamp->second.time_ms != 0 ? &next_stamp->second : nullptr;
       ++next_stamp;
     }
@@ -136,6 +137,19 @@ void Batch::EncodeRaw(Family family, const RawOverlay& overlay, rocksdb::WriteBa
   }
 }
 
+void Batch::EncodeRecords(rocksdb::WriteBatch* out) const {
+  EncodeRaw(kLeases, leases_, out);
+  EncodeRaw(kMeta, meta_, out);
+  rocksdb::ColumnFamilyHandle* meta = core_->db->family(kMeta);
+  if (configuration_) out->Put(meta, ToSlice(kConfigurationKey), *configuration_);
+  out->Put(meta, ToSlice(kStateKey), EncodeState(state_));
+}
+
+void Batch::NoteKey(std::string_view key, bool exists) {
+  core_->counts.Add(key, exists ? 1 : -1, state_.revision);
+  core_->db->gaps(kLatest).Note(key, exists, state_.revision);
+}
+
 void Batch::NoteChanges() {
   result_.revision = state_.revision;
   result_.changes.reserve(pending_.size());
@@ -144,10 +158,15 @@ void Batch::NoteChanges() {
   for (PendingChange& pending : pending_) {
     Change& change = pending.change;
     const int delta = (change.deleted ? 0 : 1) - (change.prev != nullptr ? 1 : 0);
-    if (delta != 0) core_->counts.Add(change.now->key, delta, change.rev.main);
+    if (delta != 0) NoteKey(change.now->key, delta > 0);
     result_.changes.push_back(std::move(change));
   }
   pending_.clear();
+  for (const auto& [key, value] : attachments_.map()) {
+    core_->db->gaps(kLeaseKeys).Note(key, value.has_value(), state_.revision);
+  }
+  // Keys that are taken over come without a revision of their own.
+  if (!taken_over_.empty()) core_->ResetGaps(state_.revision + 1);
 }
 
 void Batch::NoteLatest() {

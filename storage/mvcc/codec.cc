@@ -183,6 +183,12 @@ bool DecodeVersionHead(std::string_view bytes, VersionHead* head) {
   return TakeVarint(&bytes, &depth) && TakeRevision(&bytes, &head->mod);
 }
 
+bool IsDeletedBy(std::string_view bytes, int64_t revision) {
+  VersionHead head;
+  return bytes.starts_with(static_cast<char>(kDeleted)) && DecodeVersionHead(bytes, &head) &&
+         head.mod.main <= revision;
+}
+
 void EncodeUndo(bool change_deleted, uint64_t bytes_before, std::string_view key,
                 const Version* previous, std::string* out, const Stamp* stamp) {
   uint8_t flags = change_deleted ? kChangeDeleted : 0;

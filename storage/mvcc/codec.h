@@ -48,6 +48,8 @@ struct VersionHead {
   bool deleted = false;
 };
 bool DecodeVersionHead(std::string_view bytes, VersionHead* head);
+// Whether the record is a sound tombstone of `revision` or an earlier one.
+bool IsDeletedBy(std::string_view bytes, int64_t revision);
 // The pair of a record that is no tombstone, without copying anything.
 bool DecodePair(std::string_view bytes, std::string_view key, KeyValueRef* pair);
 // Like DecodeVersion, but the value stays empty.

@@ -5,8 +5,10 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "rocksdb/write_batch.h"
 #include "storage/mvcc/codec.h"
+#include "storage/mvcc/live_scan.h"
 
 namespace keelson::storage {
 namespace {
@@ -67,25 +69,31 @@ CountTable::Plan CountTable::PlanCount(const KeyRange& range) const {
   return plan;
 }
 
-absl::StatusOr<int64_t> CountByReading(const RocksDb& db, const rocksdb::ReadOptions& read,
-                                       const KeyRange& range) {
-  int64_t count = 0;
-  absl::Status status = ScanHeads(db, read, range, [&](std::string_view, bool deleted) {
-    count += deleted ? 0 : 1;
-    return true;
-  });
-  if (!status.ok()) return status;
-  return count;
+std::optional<std::string> CountTable::EndOfEmptyBuckets(std::string_view key) const {
+  const size_t first = FindBucket(*begins, key);
+  size_t next = first;
+  while (next + 1 < counts.size() && counts[next] == 0) ++next;
+  if (next == first) return std::nullopt;
+  return (*begins)[next];
 }
 
 absl::StatusOr<int64_t> CountKeys(const RocksDb& db, const rocksdb::ReadOptions& read,
-                                  const CountTable& table, const KeyRange& range) {
+                                  const CountTable& table, int64_t revision,
+                                  const KeyRange& range) {
   const CountTable::Plan plan = table.PlanCount(range);
   int64_t count = plan.known;
   for (const KeyRange& part : plan.to_read) {
-    absl::StatusOr<int64_t> read_count = CountByReading(db, read, part);
-    if (!read_count.ok()) return read_count.status();
-    count += *read_count;
+    LiveScan scan({&db, read.snapshot, kLatest, revision, [&table] { return &table; }}, part);
+    for (;;) {
+      KEELSON_TRY_VALUE(found, scan.Step());
+      if (found == LiveScan::Found::kEnd) break;
+      if (found == LiveScan::Found::kNothing) continue;
+      VersionHead head;
+      if (!DecodeVersionHead(scan.value(), &head)) {
+        return absl::DataLossError(db.Describe("a record in latest is damaged"));
+      }
+      count += head.deleted ? 0 : 1;
+    }
   }
   return count;
 }

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -38,13 +39,13 @@ struct CountTable {
     std::vector<KeyRange> to_read;
   };
   Plan PlanCount(const KeyRange& range) const;
+  // If `key` lies in an empty bucket, returns where the next one with keys or the last one begins.
+  std::optional<std::string> EndOfEmptyBuckets(std::string_view key) const;
 };
 
-// Counts the existing keys of `range` by reading them.
-absl::StatusOr<int64_t> CountByReading(const RocksDb& db, const rocksdb::ReadOptions& read,
-                                       const KeyRange& range);
+// Counts the existing keys of `range`. `read` and `table` belong to the state at `revision`.
 absl::StatusOr<int64_t> CountKeys(const RocksDb& db, const rocksdb::ReadOptions& read,
-                                  const CountTable& table, const KeyRange& range);
+                                  const CountTable& table, int64_t revision, const KeyRange& range);
 
 // Loop thread only.
 class CountIndex {

@@ -11,6 +11,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "storage/mvcc/slice_meter.h"
 #include "storage/mvcc/view_state.h"
 
@@ -37,6 +38,25 @@ class HistoryCursorImpl : public HistoryCursor {
     }
     return Emit(&meter, out);
   }
+
+  absl::Status NextPart(const SliceBudget& budget, std::vector<Change>* out) override {
+    SliceMeter meter(budget, view_->now_micros());
+    if (pending_.empty()) KEELSON_TRY(Scan(&meter));
+    for (; !pending_.empty(); ++first_number_) {
+      if (pending_.front().now == nullptr) {
+        if (meter.UsedUp()) break;
+        KEELSON_TRY(Resolve(0));
+        meter.Spend(pending_.front().now->value.size());
+      }
+      out->push_back(std::move(pending_.front()));
+      pending_.pop_front();
+      keys_.pop_front();
+    }
+    reached_ = (pending_.empty() ? next_ : pending_.front().rev).main - 1;
+    return absl::OkStatus();
+  }
+
+  void OmitPrevious() override { with_previous_ = false; }
 
   int64_t reached() const override { return reached_; }
   bool done() const override { return scanned_all_ && pending_.empty(); }
@@ -81,7 +101,8 @@ class HistoryCursorImpl : public HistoryCursor {
     Change change;
     change.rev = rev;
     change.deleted = record.change_deleted;
-    if (record.previous && rev.main > view_->compact_revision()) change.prev = record.previous->kv;
+    if (with_previous_ && record.previous && rev.main > view_->compact_revision())
+      change.prev = record.previous->kv;
     if (change.deleted) {
       auto now = std::make_shared<KeyValue>();
       now->key = std::string(record.key);
@@ -140,6 +161,7 @@ class HistoryCursorImpl : public HistoryCursor {
   Revision next_;
   int64_t reached_;
   bool scanned_all_ = false;
+  bool with_previous_ = true;
   std::deque<Change> pending_;
   std::deque<std::string> keys_;  // of pending_, empty for deletes
   uint64_t first_number_ = 0;     // of pending_.front(), counted from the cursor's start

@@ -10,6 +10,7 @@
 #include "storage/mvcc/jobs.h"
 #include "storage/mvcc/mutants.h"
 #include "storage/mvcc/rocks_fs.h"
+#include "storage/mvcc/spill.h"
 #include "storage/mvcc/store_core.h"
 #include "storage/mvcc/view_state.h"
 
@@ -52,6 +53,8 @@ class StoreImpl : public MvccStore {
     core_.state = *state;
     core_.undo_bytes_at_flush = state->undo_bytes;
     core_.revision_at_flush = state->revision;
+    core_.ResetGaps(state->revision);
+    Spill::RemoveFiles(db());
     auto configuration = db().Get({}, kMeta, kConfigurationKey);
     if (!configuration.ok()) return configuration.status();
     core_.configuration = configuration->value_or("");
@@ -223,7 +226,11 @@ class StoreImpl : public MvccStore {
   absl::StatusOr<StoreState> FlushedState() const {
     auto bytes = db().GetFlushed(kMeta, kStateKey);
     if (!bytes.ok()) return bytes.status();
-    return ParseState(db(), *bytes);
+    absl::StatusOr<StoreState> state = ParseState(db(), *bytes);
+    // A batch that was ingested is durable before it is published.
+    if (state.ok() && core_.handed_over && state->applied.index > applied().index)
+      return core_.state;
+    return state;
   }
 
   StoreCore core_;
@@ -241,12 +248,7 @@ absl::StatusOr<bool> StoreImpl::PrepareFlush() {
 absl::StatusOr<std::unique_ptr<BackgroundJob>> StoreImpl::StartFlush() {
   KEELSON_CHECK(!core_.batch_open, "a flush takes whole commits");
   if (core_.unflushed_bytes == 0) return std::unique_ptr<BackgroundJob>();
-  absl::Status status = core_.WriteHeld(UINT64_MAX);
-  if (!status.ok()) return status;
-  const uint64_t applied_index = core_.state.applied.index.value();
-  rocksdb::WriteBatch batch;
-  core_.counts.Save(db(), applied_index, db().retention().droppable_below(), &batch);
-  status = db().Write(&batch);
+  absl::Status status = core_.CompleteMemtables();
   if (!status.ok()) return status;
   db().retention().BeginFlush(core_.state.compact_revision);
   std::vector<rocksdb::ColumnFamilyHandle*> families = db().families();
@@ -257,14 +259,7 @@ absl::StatusOr<std::unique_ptr<BackgroundJob>> StoreImpl::StartFlush() {
   status = FromRocks(db().db().Flush(options, families), db().Describe("start a flush"));
   if (!status.ok()) return status;
   SetPace(unflushed_bytes());
-  core_.unflushed_bytes = 0;
-  core_.spared_bytes = 0;
-  core_.undo_bytes_at_flush = core_.state.undo_bytes;
-  core_.revision_at_flush = core_.state.revision;
-  core_.superseded_bytes = 0;
-  auto written =
-      std::exchange(core_.held, std::make_shared<HeldVersions>(db().options().held_keys));
-  return MakeFlushJob(core_.db, applied_index, std::move(written));
+  return MakeFlushJob(core_.db, core_.state.applied.index.value(), core_.NoteFlush());
 }
 
 // The rate limit spares the log's syncs while nobody waits for this work. It is lifted where much

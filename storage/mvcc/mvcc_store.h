@@ -51,6 +51,11 @@ struct MvccOptions {
   int compact_at_l0_files = 4;
   // Buckets of the count index are split above this many keys.
   int64_t count_bucket_keys = 2048;
+  // Reads remember a stretch of more than so many deleted keys, in so much memory (gaps.h).
+  uint64_t gap_records = 16;
+  uint64_t gap_bytes = 4 << 20;
+  // A batch that is handed over moves its changes to the disk whenever they take so much memory.
+  uint64_t spill_bytes = 8 << 20;
   // Monotonic time for the time part of SliceBudget; any thread. Empty: only keys and bytes count,
   // so that slices do not depend on the machine.
   std::function<uint64_t()> now_micros;

@@ -11,16 +11,16 @@ namespace {
 
 class RangeCursorImpl : public RangeCursor {
  public:
-  RangeCursorImpl(ViewStatePtr view, KeyRange range, int64_t revision, bool keys_only)
+  RangeCursorImpl(ViewStatePtr view, const KeyRange& range, int64_t revision, bool keys_only)
       : view_(std::move(view)),
         reader_(view_->reader()),
-        range_(std::move(range)),
+        scan_(view_->ScanSource(kLatest, revision), range),
         revision_(revision),
         keys_only_(keys_only),
-        done_(range_.empty()) {}
+        done_(range.empty()) {}
 
   absl::Status Visit(const SliceBudget& budget, Visitor visit) override {
-    return Walk(budget, [&](const rocksdb::Iterator& it) { return Show(it, visit); });
+    return Walk(budget, [&](const LiveScan& it) { return Show(it, visit); });
   }
 
   absl::Status Next(const SliceBudget& budget, std::vector<KeyValuePtr>* out) override {
@@ -38,13 +38,12 @@ class RangeCursorImpl : public RangeCursor {
 
   absl::StatusOr<int64_t> CountNext(const SliceBudget& budget) override {
     int64_t count = 0;
-    absl::Status status =
-        Walk(budget, [&](const rocksdb::Iterator& it) -> absl::StatusOr<uint64_t> {
-          absl::StatusOr<bool> exists = Exists(it);
-          if (!exists.ok()) return exists.status();
-          count += *exists ? 1 : 0;
-          return it.key().size();
-        });
+    absl::Status status = Walk(budget, [&](const LiveScan& it) -> absl::StatusOr<uint64_t> {
+      absl::StatusOr<bool> exists = Exists(it);
+      if (!exists.ok()) return exists.status();
+      count += *exists ? 1 : 0;
+      return it.key().size();
+    });
     if (!status.ok()) return status;
     return count;
   }
@@ -55,40 +54,28 @@ class RangeCursorImpl : public RangeCursor {
   template <typename Visit>
   absl::Status Walk(const SliceBudget& budget, Visit visit) {
     if (done_) return absl::OkStatus();
-    SliceMeter meter(budget, view_->now_micros());
-    rocksdb::Slice end;
-    if (range_.end) end = ToSlice(*range_.end);
-    auto it = reader_.Iterate(kLatest, range_.end ? &end : nullptr, slices_++ > 0);
-    for (it->Seek(ToSlice(range_.begin)); it->Valid(); it->Next()) {
-      if (meter.UsedUp()) {
-        range_.begin.assign(it->key().data(), it->key().size());
-        return absl::OkStatus();
-      }
-      absl::StatusOr<uint64_t> bytes = visit(*it);
-      if (!bytes.ok()) return bytes.status();
-      meter.Spend(*bytes);
-    }
-    done_ = true;
-    return view_->reader().db().CheckRead(it->status(), "range");
+    KEELSON_TRY_VALUE(ended, scan_.VisitSlice({budget, view_->now_micros()}, visit));
+    done_ = ended;
+    return absl::OkStatus();
   }
 
   // Shows the pair that counts, if there is one; returns the bytes that were looked at.
-  absl::StatusOr<uint64_t> Show(const rocksdb::Iterator& it, Visitor visit) {
-    if (const VersionPtr* held = reader_.FindHeld(ToView(it.key()))) {
+  absl::StatusOr<uint64_t> Show(const LiveScan& it, Visitor visit) {
+    if (const VersionPtr* held = reader_.FindHeld(it.key())) {
       return ShowVersion(it, GoBack(it, *held), visit);
     }
     VersionHead head;
-    if (!DecodeVersionHead(ToView(it.value()), &head)) return Damaged();
+    if (!DecodeVersionHead(it.value(), &head)) return Damaged();
     if (head.mod.main <= revision_) {
       if (head.deleted) return it.key().size();
       KeyValueRef pair;
-      if (!DecodePair(ToView(it.value()), ToView(it.key()), &pair)) return Damaged();
+      if (!DecodePair(it.value(), it.key(), &pair)) return Damaged();
       return ShowPair(pair, visit);
     }
     return ShowVersion(it, FindOld(it), visit);
   }
 
-  absl::StatusOr<uint64_t> ShowVersion(const rocksdb::Iterator& it,
+  absl::StatusOr<uint64_t> ShowVersion(const LiveScan& it,
                                        const absl::StatusOr<VersionPtr>& version,
                                        Visitor visit) const {
     if (!version.ok()) return version.status();
@@ -102,36 +89,35 @@ class RangeCursorImpl : public RangeCursor {
     return pair.key.size() + pair.value.size();
   }
 
-  absl::StatusOr<bool> Exists(const rocksdb::Iterator& it) {
+  absl::StatusOr<bool> Exists(const LiveScan& it) {
     VersionHead head;
-    if (!DecodeVersionHead(ToView(it.value()), &head)) return Damaged();
-    const VersionPtr* const held = reader_.FindHeld(ToView(it.key()));
+    if (!DecodeVersionHead(it.value(), &head)) return Damaged();
+    const VersionPtr* const held = reader_.FindHeld(it.key());
     if (held == nullptr && head.mod.main <= revision_) return !head.deleted;
     absl::StatusOr<VersionPtr> old = held != nullptr ? GoBack(it, *held) : FindOld(it);
     if (!old.ok()) return old.status();
     return *old != nullptr && !(*old)->deleted();
   }
 
-  absl::StatusOr<VersionPtr> FindOld(const rocksdb::Iterator& it) {
+  absl::StatusOr<VersionPtr> FindOld(const LiveScan& it) {
     auto newest = std::make_shared<Version>();
-    if (!DecodeVersionWithoutValue(ToView(it.value()), ToView(it.key()), newest.get())) {
+    if (!DecodeVersionWithoutValue(it.value(), it.key(), newest.get())) {
       return Damaged();
     }
     return GoBack(it, std::move(newest));
   }
 
-  absl::StatusOr<VersionPtr> GoBack(const rocksdb::Iterator& it, VersionPtr newest) {
-    return FindVersion(reader_, ToView(it.key()), std::move(newest), {revision_, INT64_MAX});
+  absl::StatusOr<VersionPtr> GoBack(const LiveScan& it, VersionPtr newest) {
+    return FindVersion(reader_, it.key(), std::move(newest), {revision_, INT64_MAX});
   }
 
   absl::Status Damaged() const { return reader_.Damaged("a record in latest is damaged"); }
 
   const ViewStatePtr view_;
   RecordReader reader_;
-  KeyRange range_;  // what is still to be read
+  LiveScan scan_;
   const int64_t revision_;
   const bool keys_only_;
-  uint64_t slices_ = 0;
   bool done_;
 };
 

@@ -41,6 +41,13 @@ ViewState::~ViewState() {
   db_->retention().RemoveView(state_.compact_revision);
 }
 
+LiveScan::Source ViewState::ScanSource(Family family, int64_t revision) const {
+  LiveScan::Source source{db_.get(), snapshot_, family, revision};
+  if (family == kLatest && revision == state_.revision)
+    source.counts = [this] { return counts_.get(); };
+  return source;
+}
+
 namespace {
 
 // The object behind `view`, with a share of its ownership.
@@ -86,7 +93,7 @@ absl::StatusOr<Stamp> ViewState::StampOf(int64_t revision) const {
 }
 
 absl::StatusOr<int64_t> ViewState::Count(const KeyRange& range) const {
-  return CountKeys(*db_, reader().read_options(), *counts_, range);
+  return CountKeys(*db_, reader().read_options(), *counts_, state_.revision, range);
 }
 
 absl::StatusOr<std::unique_ptr<SlicedResult<int64_t>>> ViewState::CountAt(KeyRange range,

@@ -70,6 +70,13 @@ class HistoryCursor {
   // Appends the changes of the next whole revisions to `out`; never a part of a revision. A slice
   // may come back empty with done() still false, while a large revision is being gathered.
   virtual absl::Status Next(const SliceBudget& budget, std::vector<Change>* out) = 0;
+  // Like Next, but may end inside a revision, so that memory stays within the budget. A cursor is
+  // read by only one of the two.
+  virtual absl::Status NextPart(const SliceBudget& budget, std::vector<Change>* out) {
+    return Next(budget, out);
+  }
+  // Allows the cursor to leave `prev` null, which saves the memory of the old values.
+  virtual void OmitPrevious() {}
   // All changes up to and including this revision have been handed out (or filtered out).
   virtual int64_t reached() const = 0;
   virtual bool done() const = 0;

@@ -44,6 +44,11 @@ class RecentVersions {
   void Note(std::string_view key, VersionPtr version, Slot* slot = nullptr);
   // Forgets what is too much. After the Notes of a commit.
   void Forget();
+  void Clear() {
+    clock_.clear();
+    slots_.clear();
+    bytes_ = 0;
+  }
 
   uint64_t bytes() const { return bytes_; }
 

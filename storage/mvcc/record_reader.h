@@ -31,10 +31,6 @@ class RecordReader : public UndoSource {
   std::unique_ptr<rocksdb::Iterator> Iterate(Family family, const rocksdb::Slice* upper_bound,
                                              bool bulk) const;
 
-  // One that gives up (status Incomplete) rather than pass over more than a few deleted records:
-  // for many short reads, which need no end then.
-  std::unique_ptr<rocksdb::Iterator> IterateShort(Family family) const;
-
   absl::Status Damaged(std::string_view what) const;
   const RocksDb& db() const { return *db_; }
   const rocksdb::ReadOptions& read_options() const { return read_; }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/file_system.h"
 #include "rocksdb/write_batch.h"
@@ -159,6 +160,20 @@ absl::Status RocksDb::Write(rocksdb::WriteBatch* batch) {
   write.disableWAL = true;
   write.no_slowdown = true;  // an error rather than a loop that stands still
   return FromRocks(db_->Write(write, batch), Describe("write"));
+}
+
+absl::Status RocksDb::FlushHere() {
+  rocksdb::FlushOptions options;
+  options.wait = false;
+  options.allow_write_stall = true;
+  KEELSON_TRY(FromRocks(db_->Flush(options, families()), Describe("start a flush")));
+  env_->RunFlushes();
+  // RocksDB reports the failure of a flush to the next write.
+  rocksdb::WriteBatch nothing;
+  KEELSON_TRY(Write(&nothing));
+  uint64_t left = 0;
+  db_->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &left);
+  return left == 0 ? absl::OkStatus() : absl::DataLossError(Describe("a flush has not ended"));
 }
 
 void RocksDb::OnReleased(std::function<void()> released) {

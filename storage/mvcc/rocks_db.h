@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "rocksdb/db.h"
+#include "storage/mvcc/gaps.h"
 #include "storage/mvcc/mvcc_store.h"
 #include "storage/mvcc/retention.h"
 #include "storage/mvcc/rocks_env.h"
@@ -42,6 +43,8 @@ class RocksDb {
   rocksdb::ColumnFamilyHandle* family(Family family) const { return families_[family]; }
   std::vector<rocksdb::ColumnFamilyHandle*> families() const;
   Retention& retention() { return *retention_; }
+  // REQUIRES: `family` is kLatest or kLeaseKeys.
+  Gaps& gaps(Family family) const { return family == kLatest ? key_gaps_ : attachment_gaps_; }
   RocksEnv& env() { return *env_; }
   const MvccOptions& options() const { return options_; }
 
@@ -56,6 +59,8 @@ class RocksDb {
   absl::Status damage() const;
 
   absl::Status Write(rocksdb::WriteBatch* batch);
+  // Flushes all families on this thread. REQUIRES: no other flush runs, and nobody writes.
+  absl::Status FlushHere();
 
   // Runs after the database was closed, on the thread that let go last.
   void OnReleased(std::function<void()> released);
@@ -82,6 +87,8 @@ class RocksDb {
   std::shared_ptr<rocksdb::Cache> cache_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies> families_{};
+  mutable Gaps key_gaps_{options_.gap_bytes};
+  mutable Gaps attachment_gaps_{options_.gap_bytes};
   mutable std::mutex mutex_;
   mutable absl::Status damage_;     // under mutex_
   std::function<void()> released_;  // under mutex_

@@ -1,5 +1,8 @@
 #include "storage/mvcc/store_core.h"
 
+#include <utility>
+
+#include "base/try.h"
 #include "rocksdb/write_batch.h"
 #include "storage/mvcc/mutants.h"
 #include "storage/mvcc/record_reader.h"
@@ -16,6 +19,27 @@ absl::Status StoreCore::WriteHeld(uint64_t max_bytes) {
   }
   if (batch.Count() == 0 || kMutantHeldNotFlushed) return absl::OkStatus();
   return db->Write(&batch);
+}
+
+absl::Status StoreCore::CompleteMemtables() {
+  KEELSON_TRY(WriteHeld(UINT64_MAX));
+  rocksdb::WriteBatch batch;
+  counts.Save(*db, state.applied.index.value(), db->retention().droppable_below(), &batch);
+  return db->Write(&batch);
+}
+
+std::shared_ptr<HeldVersions> StoreCore::NoteFlush() {
+  unflushed_bytes = 0;
+  spared_bytes = 0;
+  undo_bytes_at_flush = state.undo_bytes;
+  revision_at_flush = state.revision;
+  superseded_bytes = 0;
+  return std::exchange(held, std::make_shared<HeldVersions>(db->options().held_keys));
+}
+
+void StoreCore::ResetGaps(int64_t revision) const {
+  db->gaps(kLatest).Reset(revision);
+  db->gaps(kLeaseKeys).Reset(revision);
 }
 
 absl::StatusOr<KeyValuePtr> StoreCore::GetNewest(std::string_view key) {

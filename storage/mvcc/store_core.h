@@ -25,6 +25,11 @@ struct StoreCore {
 
   // Writes about `max_bytes` of the held versions to "latest".
   absl::Status WriteHeld(uint64_t max_bytes);
+  // Writes all held versions and the counts, so that a flush takes the whole of `state`.
+  absl::Status CompleteMemtables();
+  // All of `state` is flushed or being flushed. Returns the versions that were held.
+  std::shared_ptr<HeldVersions> NoteFlush();
+  void ResetGaps(int64_t revision) const;
   // Reads through `recent`. REQUIRES: no batch is open, since a batch points to its slots.
   absl::StatusOr<KeyValuePtr> GetNewest(std::string_view key);
 

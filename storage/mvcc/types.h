@@ -82,6 +82,17 @@ struct Change {
   KeyValuePtr prev;
 };
 
+struct ChangeTotals {
+  uint64_t puts = 0;
+  uint64_t put_bytes = 0;  // of keys and values
+  uint64_t deletes = 0;
+
+  void Add(const Change& change) {
+    ++(change.deleted ? deletes : puts);
+    if (!change.deleted) put_bytes += change.now->key.size() + change.now->value.size();
+  }
+};
+
 // What one slice of a long read may use up, whichever comes first. 0 means no limit.
 struct SliceBudget {
   uint64_t max_keys = 1000;

@@ -5,6 +5,7 @@
 
 #include "storage/mvcc/codec.h"
 #include "storage/mvcc/count_index.h"
+#include "storage/mvcc/live_scan.h"
 #include "storage/mvcc/read_view.h"
 #include "storage/mvcc/record_reader.h"
 #include "storage/mvcc/rocks_db.h"
@@ -41,6 +42,7 @@ class ViewState : public ReadView {
   RecordReader reader() const {
     return RecordReader(db_.get(), snapshot_, &held_.versions(), state_.revision);
   }
+  LiveScan::Source ScanSource(Family family, int64_t revision) const;
   const std::function<uint64_t()>& now_micros() const { return db_->options().now_micros; }
 
  private:

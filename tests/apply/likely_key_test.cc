@@ -31,5 +31,17 @@ TEST(LikelyKey, AnEntryThatIsCutOffHasNone) {
   }
 }
 
+TEST(LikelyEndedLease, IsThatOfARevokeOrOfAClosedSession) {
+  v1::LogEntry entry;
+  entry.mutable_id()->set_sequence(300);
+  entry.mutable_lease_revoke()->set_id(-7);
+  EXPECT_EQ(LikelyEndedLease(entry.SerializeAsString()), -7);
+  entry.mutable_zookeeper()->set_session(8);
+  entry.mutable_zookeeper()->mutable_writes()->add_write()->set_opcode(1);
+  EXPECT_EQ(LikelyEndedLease(entry.SerializeAsString()), std::nullopt);
+  entry.mutable_zookeeper()->mutable_writes()->add_write()->set_opcode(-11);
+  EXPECT_EQ(LikelyEndedLease(entry.SerializeAsString()), 8);
+}
+
 }  // namespace
 }  // namespace keelson::server

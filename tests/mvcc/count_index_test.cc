@@ -48,7 +48,7 @@ class CountIndexTest : public ::testing::Test {
     const auto table = index.Publish();
     int64_t expected = 0;
     for (const std::string& key : keys_) expected += range.Contains(key) ? 1 : 0;
-    auto count = CountKeys(*db_, {}, *table, range);
+    auto count = CountKeys(*db_, {}, *table, revision_, range);
     ASSERT_TRUE(count.ok()) << count.status();
     EXPECT_EQ(*count, expected);
     int64_t read = 0;

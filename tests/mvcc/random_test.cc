@@ -29,6 +29,7 @@ class World {
   void Run() {
     for (int round = 0; round < kRounds && !::testing::Test::HasFailure(); ++round) {
       ApplyRandom();
+      if (random_() % 12 == 0) ApplySpilling();
       switch (random_() % 10) {
         case 0:
           RunJob(StartFlush());
@@ -79,6 +80,9 @@ class World {
     options.compact_at_l0_files = 2;
     options.count_bucket_keys = 8;
     options.held_keys = 30;
+    options.gap_records = 1 + random_() % 3;
+    options.gap_bytes = uint64_t{1024} << random_() % 10;
+    options.spill_bytes = 1 + random_() % 5000;
     if (random_() % 2 == 0) options.recent_bytes = 4 << 10;
     auto store = MvccStore::Open(options);
     ASSERT_TRUE(store.ok()) << store.status();
@@ -114,6 +118,32 @@ class World {
     }
     Commit(*batch, log_.size());
     EXPECT_EQ(store_->revision(), model_.revision());
+  }
+
+  // One long request, which may lack the room to spill or lose the power during its commit.
+  void ApplySpilling() {
+    Request all{.steps = {}, .abort = random_() % 5 == 0};
+    while (all.steps.size() < 20) {
+      for (const Step& step : RandomRequest(random_, space_, model_).steps) {
+        if (step.kind != StepKind::kCompact) all.steps.push_back(step);
+      }
+    }
+    auto batch = store_->NewBatch();
+    batch->HandOver(random_() % 4 == 0 ? 5001 : UINT64_MAX);
+    const Model before = model_;
+    Execute(log_.emplace_back(std::move(all)), *batch, &model_);
+    const bool fails = random_() % 8 == 0;
+    absl::Status status =
+        batch->Prepare({raft::Term(1), raft::Index(log_.size())}, std::to_string(log_.size() / 10));
+    if (fails) fs_.CutPowerAfter(random_() % 50);
+    if (status.ok() && batch->needs_ingest()) status = batch->Ingest();
+    if (fails) {
+      batch.reset();
+      return PowerFails();
+    }
+    ASSERT_EQ(status, absl::OkStatus());
+    ExpectSame(*store_, before, random_, space_, {5, 1});
+    batch->Publish();
   }
 
   void Commit(ApplyBatch& batch, size_t index) {

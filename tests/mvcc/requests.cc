@@ -107,10 +107,13 @@ void ExecuteChange(const Step& step, ApplyBatch& batch, Model* model) {
       EXPECT_EQ(Value(*removed), model->Delete(step.key));
     }
   } else {
-    auto removed = batch.DeleteRange(step.range);
+    std::vector<KeyValue> pairs;
+    auto removed =
+        batch.DeleteRange(step.range, [&](const KeyValue& pair) { pairs.push_back(pair); });
     ASSERT_TRUE(removed.ok()) << removed.status();
     if (model) {
-      EXPECT_EQ(Values(*removed), model->DeleteRange(step.range));
+      EXPECT_EQ(*removed, std::ssize(pairs));
+      EXPECT_EQ(pairs, model->DeleteRange(step.range));
     }
   }
 }

@@ -29,6 +29,7 @@ class LeaseDeskTest : public ::testing::Test {
     node.is_leader = [this] { return leads_; };
     node.leader = [this] { return leader_; };
     node.when_readable = [this](auto done) { readable_.push_back(std::move(done)); };
+    node.when_leading = node.when_readable;
     node.send = [this](raft::NodeId to, PeerMessage message) {
       if (!connected_) return false;
       sent_.emplace_back(to, std::move(message));

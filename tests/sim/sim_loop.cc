@@ -62,6 +62,7 @@ void SimRunner::Run(Lane lane, std::function<void()> work, std::function<void()>
   if (lane == Lane::kApply && apply_stalls_ && dice_.Below(16) == 0) {
     takes += dice_.Between(Duration(0), std::chrono::milliseconds(1500));
   }
+  if (lane == Lane::kApply) takes += std::exchange(next_apply_, {});
   busy = start + takes;
   // The work is done somewhere in between, the loop hears of it at the end: a crash may come after
   // the one and before the other.

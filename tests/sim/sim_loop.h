@@ -79,6 +79,8 @@ class SimRunner final : public server::Runner {
   // Adds up to `extra` to each job: a slow disk.
   void SetSlowness(Duration extra) { extra_ = extra; }
   void EndApplyStalls() { apply_stalls_ = false; }
+  // The next large entry takes at least so long.
+  void DelayNextApply(Duration delay) { next_apply_ = delay; }
   // The process is about to end: what is being done right now is done, as far as the disk lets it.
   void RunWhatIsUnderWay();
   // Hears of each job whose work is done, before its loop does.
@@ -94,6 +96,7 @@ class SimRunner final : public server::Runner {
   SimLoop& loop_;
   Dice& dice_;
   Duration extra_{0};
+  Duration next_apply_{0};
   bool apply_stalls_ = true;
   std::map<Lane, Instant> busy_until_;
   std::vector<std::shared_ptr<Job>> jobs_;  // not done

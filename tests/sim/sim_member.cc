@@ -179,6 +179,8 @@ void SimMember::EndApplyStalls() {
   if (process_) process_->runner.EndApplyStalls();
 }
 
+void SimMember::DelayNextApply(Duration delay) { process_->runner.DelayNextApply(delay); }
+
 void SimMember::Wipe() {
   KEELSON_CHECK(process_ == nullptr, "a running process has its disk");
   wiped_ = true;

@@ -54,6 +54,7 @@ class SimMember {
   void SetSlowDisk(Duration extra);
   // No large entry takes unusually long until the next start.
   void EndApplyStalls();
+  void DelayNextApply(Duration delay);
 
   // The disk is replaced by an empty one, as after its loss. REQUIRES: down.
   void Wipe();

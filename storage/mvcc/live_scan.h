@@ -1,0 +1,95 @@
+// Walks the records of "latest" or "lease_keys" that may exist at a revision, in key order.
+//
+// Deleted keys leave tombstones behind, and later RocksDB's own deletions. The scan jumps over
+// stretches of them that are known: gaps (gaps.h), and empty buckets of the count index. It
+// reports the stretches that it had to pass. One thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "base/try.h"
+#include "storage/mvcc/count_index.h"
+#include "storage/mvcc/rocks_db.h"
+#include "storage/mvcc/slice_meter.h"
+#include "storage/mvcc/types.h"
+
+namespace keelson::storage {
+
+// The records of "lease_keys" that belong to `lease`, from the attached key `from` on.
+KeyRange AttachmentsOf(int64_t lease, std::string_view from = {});
+
+class LiveScan {
+ public:
+  struct Source {
+    const RocksDb* db = nullptr;
+    const rocksdb::Snapshot* snapshot = nullptr;  // null: the newest state
+    Family family = kLatest;
+    int64_t revision = 0;  // Tombstones above it are shown, because the key may have existed.
+    // Returns the counts of "latest" at exactly `revision`. May be empty.
+    std::function<const CountTable*()> counts = {};
+  };
+  enum class Found { kRecord, kNothing, kEnd };
+
+  LiveScan(Source source, KeyRange range) : source_(std::move(source)), rest_(std::move(range)) {}
+  LiveScan(const LiveScan&) = delete;
+  LiveScan& operator=(const LiveScan&) = delete;
+
+  // Does a bounded amount of work. A record is valid until the next call.
+  absl::StatusOr<Found> Step();
+  std::string_view key() const { return {rest_.begin.data(), rest_.begin.size() - 1}; }
+  std::string_view value() const { return value_; }
+
+  // Calls `visit`, which returns the bytes that it has read, for each record of one slice. Returns
+  // whether the range has ended. No iterator is held afterwards.
+  template <typename Visit>
+  absl::StatusOr<bool> VisitSlice(SliceMeter meter, Visit visit) {
+    for (;;) {
+      KEELSON_TRY_VALUE(found, Step());
+      if (found == Found::kEnd || meter.UsedUp()) {
+        Pause();
+        return found == Found::kEnd;
+      }
+      KEELSON_TRY_VALUE(bytes,
+                        found == Found::kRecord ? visit(*this) : absl::StatusOr<uint64_t>(0));
+      meter.Spend(bytes);
+    }
+  }
+
+  // Goes on with another range, which is cheaper than another scan.
+  void Restart(KeyRange range);
+
+ private:
+  std::optional<std::string> FindJump();
+  absl::StatusOr<Found> Probe();
+  absl::StatusOr<Found> Advance();
+  void OpenIterator(uint64_t max_hidden);
+  Found Take(std::string_view key, std::string_view value);
+  Found Finish();
+  void Pause();
+  void Pass(uint64_t remains);
+  void EndStretch(std::string_view end);
+
+  const Source source_;
+  KeyRange rest_;
+  rocksdb::Slice upper_bound_;
+  std::unique_ptr<rocksdb::Iterator> iterator_;
+  bool positioned_ = false;  // The iterator is at the record just before `rest_`.
+  bool has_record_ = false;
+  bool bulk_ = false;  // A read of several slices leaves the block cache to others.
+  std::string_view value_;
+  std::string probed_;
+
+  // The stretch without keys that ends at `rest_`.
+  std::string stretch_begin_;
+  uint64_t passed_ = 0;
+  uint64_t passed_at_lookup_ = 0;
+};
+
+}  // namespace keelson::storage

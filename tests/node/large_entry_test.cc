@@ -1,0 +1,123 @@
+// What goes on while members apply the end of a large lease.
+#include <gtest/gtest.h>
+
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "tests/node/node_cluster.h"
+
+namespace keelson::testing {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class LargeEntryTest : public ::testing::Test {
+ protected:
+  static constexpr int64_t kLarge = 1;
+  static constexpr int64_t kShort = 2;
+
+  static server::NodeOptions Options() {
+    server::NodeOptions options = NodeCluster::SmallOptions();
+    options.apply.entry_work = 20;
+    options.spill_bytes = 16 << 10;
+    return options;
+  }
+
+  LargeEntryTest() {
+    Grant(kLarge, 100);
+    etcdserverpb::PutRequest put;
+    put.set_value("v");
+    put.set_lease(kLarge);
+    for (int i = 0; i < 200; ++i) {
+      put.set_key(absl::StrCat("k", i));
+      EXPECT_TRUE(cluster_.Call(leader_, "/etcdserverpb.KV/Put", put).ok());
+    }
+    cluster_.RunFor(seconds(1));
+    Grant(kShort, 2);
+  }
+
+  void Grant(int64_t id, int64_t ttl) {
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(id);
+    grant.set_ttl(ttl);
+    EXPECT_TRUE(cluster_.Call(leader_, "/etcdserverpb.Lease/LeaseGrant", grant).ok());
+  }
+
+  // The revoke takes `time` on all members but `fast`.
+  void BeginRevoke(Duration time, std::optional<size_t> fast = {}) {
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      cluster_.member(i).EndApplyStalls();
+      if (i != fast) cluster_.member(i).DelayNextApply(time);
+    }
+    etcdserverpb::LeaseRevokeRequest revoke;
+    revoke.set_id(kLarge);
+    cluster_.member(follower_).Call("/etcdserverpb.Lease/LeaseRevoke", revoke.SerializeAsString(),
+                                    {}, [](const absl::Status&) {});
+    cluster_.RunFor(milliseconds(300));
+  }
+
+  std::string Renew(size_t member, int64_t lease) {
+    std::string answer;
+    cluster_.node(member).leases().KeepAlive(
+        lease, [&](const absl::Status& status, server::LeaseWord word) {
+          answer = !status.ok() ? status.ToString() : word.found ? "renewed" : "gone";
+        });
+    cluster_.RunUntil([&] { return !answer.empty(); });
+    return answer;
+  }
+
+  bool IsApplied() { return cluster_.node(leader_).store().key_count() == 0; }
+
+  NodeCluster cluster_{3, Options()};
+  const size_t leader_ = cluster_.WaitForLeader();
+  const size_t follower_ = (leader_ + 1) % 3;
+};
+
+TEST_F(LargeEntryTest, RenewalsAreAnsweredMeanwhileAlthoughAMemberIsDown) {
+  BeginRevoke(seconds(20));
+  cluster_.member((leader_ + 2) % 3).Crash();
+  for (int round = 0; round < 25; ++round) {
+    ASSERT_EQ(Renew(follower_, kShort), "renewed") << round;
+    cluster_.RunFor(seconds(1));
+  }
+  EXPECT_TRUE(IsApplied());
+}
+
+TEST_F(LargeEntryTest, TheTimeInWhichNobodyCanWriteDoesNotCountAgainstALease) {
+  BeginRevoke(seconds(10));
+  ASSERT_TRUE(cluster_.RunUntil([this] { return IsApplied(); }));
+  EXPECT_EQ(Renew(follower_, kShort), "renewed");
+  cluster_.RunFor(seconds(4));
+  EXPECT_EQ(Renew(follower_, kShort), "gone");
+}
+
+TEST_F(LargeEntryTest, ALeaseIsNotRenewedAfterAFasterMemberHasEndedIt) {
+  BeginRevoke(seconds(2), follower_);
+  ASSERT_EQ(cluster_.Get(follower_, "k1"), "-");
+  EXPECT_EQ(Renew(leader_, kLarge), "gone");
+}
+
+TEST_F(LargeEntryTest, LinearizableReadsGoOnWhileNoMemberHasAppliedIt) {
+  BeginRevoke(seconds(20));
+  for (size_t round = 0; round < 15; ++round) {
+    ASSERT_EQ(cluster_.Get(round % 3, "k1"), "v") << round;
+    cluster_.RunFor(seconds(1));
+  }
+}
+
+TEST_F(LargeEntryTest, ALinearizableReadWaitsOnceAnotherMemberHasAppliedIt) {
+  BeginRevoke(seconds(3), follower_);
+  ASSERT_EQ(cluster_.Get(follower_, "k1"), "-");
+  ASSERT_FALSE(IsApplied());
+  EXPECT_EQ(cluster_.Get(leader_, "k1"), "-");
+}
+
+TEST_F(LargeEntryTest, ALinearizableReadWaitsIfAMemberMayHaveAppliedItBeforeItsCrash) {
+  BeginRevoke(seconds(3), follower_);
+  cluster_.member(follower_).Crash();
+  EXPECT_EQ(cluster_.Get(leader_, "k1"), "-");
+}
+
+}  // namespace
+}  // namespace keelson::testing

@@ -49,7 +49,7 @@ AsioPeerNetwork::AsioPeerNetwork(AsioLoop& loop, PeerIdentity self, Random rando
 
 AsioPeerNetwork::~AsioPeerNetwork() {
   loop_.Cancel(probe_timer_);
-  for (const auto& inquiry : inquiries_) inquiry->Cancel();
+  for (const auto& [id, inquiry] : inquiries_) inquiry->Cancel();
   for (const auto& connection : unknown_) connection->Close();
 }
 
@@ -205,14 +205,15 @@ void AsioPeerNetwork::AskAboutStrangers() {
   constexpr Duration kPause = std::chrono::seconds(1);
   if (loop_.Now() < may_ask_at_) return;
   may_ask_at_ = loop_.Now() + kPause;
-  for (const auto& inquiry : std::exchange(inquiries_, {})) inquiry->Cancel();
+  std::erase_if(inquiries_, [](const auto& one) { return !one.second->running(); });
   for (const auto& [id, links] : links_) {
-    if (links->guest() || links->urls().empty()) continue;
-    inquiries_.push_back(
-        std::make_shared<MemberInquiry>(loop_, links->urls().front(), options_.tls));
-    inquiries_.back()->Start(kPause, [this](const absl::StatusOr<ClusterMembers>& told) {
-      if (told.ok() && told->cluster_id == self_.cluster_id) OnStrangers(*told);
-    });
+    if (links->guest() || links->urls().empty() || inquiries_.contains(id)) continue;
+    inquiries_[id] = std::make_shared<MemberInquiry>(loop_, links->urls().front(), options_.tls);
+    inquiries_[id]->Start(options_.handshake_timeout,
+                          [this](const absl::StatusOr<ClusterMembers>& told) {
+                            if (told.ok() && told->cluster_id == self_.cluster_id)
+                              OnStrangers(*told);
+                          });
   }
 }
 

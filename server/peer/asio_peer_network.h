@@ -121,7 +121,7 @@ class AsioPeerNetwork final : public PeerNetwork,
   std::map<raft::NodeId, std::unique_ptr<PeerLinks>> links_;
   std::set<std::shared_ptr<IncomingConnection>> unknown_;     // their handshake is not done
   std::map<raft::NodeId, std::vector<std::string>> told_of_;  // hosts of members not known yet
-  std::vector<std::shared_ptr<MemberInquiry>> inquiries_;
+  std::map<raft::NodeId, std::shared_ptr<MemberInquiry>> inquiries_;
   Instant may_ask_at_;
   RejectStats rejects_;
   Loop::TimerId probe_timer_ = 0;

@@ -25,6 +25,8 @@ class Dialer : public std::enable_shared_from_this<Dialer> {
 
   // Resolves the host and tries its addresses in turn. `done` is called once, on the loop and never
   // from inside Start; not at all after Cancel. Unavailable or DeadlineExceeded.
+  // `timeout` applies to each address. If the name server takes longer than that or fails, the last
+  // known addresses are used; without any, the dialer waits for the name server.
   // REQUIRES: called once.
   void Start(PeerUrl url, Duration timeout, Done done);
   void Cancel();
@@ -33,17 +35,18 @@ class Dialer : public std::enable_shared_from_this<Dialer> {
   using Endpoint = asio::generic::stream_protocol::endpoint;
 
   void Resolve();
-  void Connect(std::vector<Endpoint> endpoints);
-  void Finish(const std::error_code& error);
+  void ConnectTo(const std::vector<asio::ip::address>& addresses);
+  void ConnectNext(absl::Status last_error);
   void Fail(absl::Status status);
 
   AsioLoop& loop_;
   const Duration dead_after_;
   PeerUrl url_;
   Done done_;  // null: finished or cancelled
-  asio::ip::tcp::resolver resolver_;
+  Duration timeout_{};
   asio::generic::stream_protocol::socket socket_;
   std::vector<Endpoint> endpoints_;
+  size_t tried_ = 0;  // of `endpoints_`
   Loop::TimerId timer_ = 0;
 };
 

@@ -11,8 +11,6 @@
 namespace keelson::server {
 namespace {
 
-constexpr Duration kDeadAfter = std::chrono::seconds(3);
-
 ClusterMembers FromAnswer(const v1::PeerHandshake& answer) {
   ClusterMembers said;
   said.cluster_id = answer.cluster_id();
@@ -30,27 +28,27 @@ MemberInquiry::MemberInquiry(AsioLoop& loop, PeerUrl url, std::shared_ptr<const 
     : loop_(loop),
       url_(std::move(url)),
       tls_(std::move(tls)),
-      dialer_(std::make_shared<Dialer>(loop, kDeadAfter)),
       answer_(kHandshakeHeadBytes + kMaxHandshakeBytes) {}
 
 MemberInquiry::~MemberInquiry() = default;
 
 void MemberInquiry::Start(Duration timeout, Done done) {
   done_ = std::move(done);
+  dialer_ = std::make_shared<Dialer>(loop_, /*dead_after=*/3 * timeout);
   if (url_.tls && tls_ == nullptr) {
     return loop_.Post([self = shared_from_this()] {
       self->End(
           absl::FailedPreconditionError("can't be asked without a certificate (--peer-cert-file)"));
     });
   }
-  timer_ = loop_.After(timeout, [self = shared_from_this()] {
-    self->End(absl::DeadlineExceededError("timeout: no response"));
-  });
-  dialer_->Start(url_, timeout,
-                 [self = shared_from_this()](absl::StatusOr<std::unique_ptr<PeerStream>> stream) {
-                   if (!stream.ok()) return self->End(stream.status());
-                   self->Say(*std::move(stream));
-                 });
+  dialer_->Start(
+      url_, timeout,
+      [self = shared_from_this(), timeout](absl::StatusOr<std::unique_ptr<PeerStream>> stream) {
+        if (!stream.ok()) return self->End(stream.status());
+        self->timer_ = self->loop_.After(
+            timeout, [self] { self->End(absl::DeadlineExceededError("timeout: no response")); });
+        self->Say(*std::move(stream));
+      });
 }
 
 void MemberInquiry::Say(std::unique_ptr<PeerStream> stream) {

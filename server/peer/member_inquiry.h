@@ -39,6 +39,7 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
   void Start(Duration timeout, Done done);
   // `done` is not called any more.
   void Cancel();
+  bool running() const { return done_ != nullptr; }
 
  private:
   void Say(std::unique_ptr<PeerStream> stream);
@@ -59,8 +60,8 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
   size_t heard_ = 0;
 };
 
-// The same, blocking for at most about `timeout`; for the start of a process, before its loop runs.
-// Any thread.
+// The same, blocking; for the start of a process, before its loop runs. Any thread. It waits for
+// the name server, and then for `timeout` each to connect and to receive the response.
 // Unavailable, DeadlineExceeded: nobody answered there. DataLoss: what answered is no member.
 // FailedPrecondition: it does not tell, and why.
 absl::StatusOr<ClusterMembers> AskForMembers(const PeerUrl& url, Duration timeout,

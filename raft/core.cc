@@ -40,6 +40,7 @@ void Core::Restore(EntryId prev, std::vector<Entry> entries, Index commit) {
   impl_->Restore({.prev = prev, .entries = std::move(entries), .commit = commit});
 }
 void Core::EndTerm() { impl_->EndTerm(); }
+void Core::Resign() { impl_->Resign(); }
 
 bool Core::HasReady() const { return impl_->HasReady(); }
 Ready Core::TakeReady() { return impl_->TakeReady(); }

@@ -110,6 +110,10 @@ class Core {
   void Restore(EntryId prev, std::vector<Entry> entries, Index commit);
   // Enters the next term, so that the leader steps down and its successor examines this log again.
   void EndTerm();
+  // For a leader whose entries reach no quorum, so that no transfer can succeed: steps down. Its
+  // longer log would win the next election, so it does not campaign for five election timeouts or
+  // until it hears another leader. Does nothing on other members.
+  void Resign();
 
   // Output --------------------------------------------------------------------------------------
 

@@ -31,7 +31,7 @@ bool Core::Impl::MayDecide() const {
 // A member whose disk hangs could not make its vote durable: it leaves elections to others.
 bool Core::Impl::MayCampaign() const {
   return MayDecide() && !OwnIdentityRefused() && !installing_.has_value() &&
-         log_.last() >= promised_ &&
+         log_.last() >= promised_ && now_ >= abstain_until_ &&
          disk_.StalledTicks(now_) < static_cast<uint64_t>(options_.election_ticks);
 }
 
@@ -163,6 +163,16 @@ void Core::Impl::BecomeFollower(Term term, NodeId leader, StepDown reason) {
 void Core::Impl::EndTerm() {
   dirty_ = true;
   BecomeFollower(term_.Next(), NodeId(), StepDown::kHigherTerm);
+}
+
+void Core::Impl::Resign() {
+  const auto* leader = std::get_if<Leader>(&role_);
+  if (leader == nullptr) return;
+  dirty_ = true;
+  const NodeId successor = FurthestVoter(*leader);
+  if (!successor.IsNone()) Send(successor, TimeoutNow{});
+  BecomeFollower(term_, NodeId(), StepDown::kQuorumLost);
+  abstain_until_ = now_ + 5 * static_cast<uint64_t>(options_.election_ticks);
 }
 
 void Core::Impl::LeaveLeadership(Leader& leader, StepDown reason) {

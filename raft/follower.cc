@@ -21,6 +21,7 @@ Follower* Core::Impl::Follow(NodeId from) {
   follower.heard_at = now_;
   follower.connection_lost = false;
   hurry_until_ = 0;
+  abstain_until_ = 0;
   blocks_election_ = false;
   ResetElectionTimer();
   return &follower;

@@ -43,6 +43,7 @@ class Core::Impl {
   void SetPromisedLog(EntryId last) { promised_ = last; }
   void Restore(const AppendRequest& own);
   void EndTerm();
+  void Resign();
   bool HasReady() const { return dirty_; }
   Ready TakeReady();
 
@@ -179,6 +180,7 @@ class Core::Impl {
   Role role_;
   uint64_t election_deadline_ = 0;  // tick at which a member without leader campaigns
   uint64_t hurry_until_ = 0;        // the leader was lost: retries follow each other quickly
+  uint64_t abstain_until_ = 0;      // tick before which a leader that resigned does not campaign
   bool blocks_election_ = false;    // has refused an older log since it last heard a leader
   ForwardedReads reads_;
   NodeId reads_asked_of_;

@@ -26,6 +26,7 @@ void Progress::Sent(Index last, size_t bytes) {
   KEELSON_CHECK(mode_ != ProgressMode::kSnapshot, "no appends while a snapshot is sent");
   if (mode_ == ProgressMode::kProbe) {
     probe_sent_ = true;
+    probe_bytes_ += bytes;
     return;
   }
   if (last < next_) return;
@@ -87,6 +88,7 @@ void Progress::BecomeProbe(Index next) {
   KEELSON_CHECK(next > match_, "what the peer has would be sent again");
   mode_ = ProgressMode::kProbe;
   next_ = next;
+  probe_bytes_ = 0;
   pending_snapshot_ = Index();
   probe_sent_ = false;
   inflight_.clear();

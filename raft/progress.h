@@ -27,6 +27,8 @@ class Progress {
   Index next() const { return next_; }
   Index pending_snapshot() const { return pending_snapshot_; }  // none unless kSnapshot
   size_t inflight_bytes() const { return inflight_bytes_; }
+  // Of the entries in all probes since kProbe began.
+  size_t probe_bytes() const { return probe_bytes_; }
 
   // Whether an append may be sent now. In kProbe one append waits for its answer or for Unpause.
   bool MaySend(size_t window_bytes, size_t window_messages) const;
@@ -60,6 +62,7 @@ class Progress {
   Index next_;
   Index pending_snapshot_;
   bool probe_sent_ = false;
+  size_t probe_bytes_ = 0;
   std::deque<Flight> inflight_;
   size_t inflight_bytes_ = 0;
 };

@@ -43,7 +43,9 @@ bool Core::Impl::FlushPeer(Leader& leader, NodeId id, Peer& peer) {
     const bool streaming = progress.mode() == ProgressMode::kReplicate;
     if (streaming && progress.next() > log_.last().index) break;
     const bool from_disk = progress.next() < log_.memory_first();
-    if (!SendAppend(leader, id, peer, heard)) break;
+    // A probe is repeated at each heartbeat. On a slow link, copies of a large one would pile up.
+    const bool may_carry = streaming || progress.probe_bytes() <= options_.max_message_bytes / 64;
+    if (!SendAppend(leader, id, peer, heard && may_carry)) break;
     sent = true;
     if (from_disk) break;  // a turn stays short; the answer brings the next one
   }

@@ -325,6 +325,28 @@ TEST(Flow, ALostAppendIsNoticedAtTheNextHeartbeats) {
   EXPECT_EQ(cluster.at(3).applied_payloads.size(), 2u);
 }
 
+TEST(Flow, ALargeProbeIsNotRepeatedWithItsEntries) {
+  Cluster cluster({1, 2, 3});
+  cluster.Elect(1);
+  cluster.at(1).Do([](Core& core) {
+    core.PeerUnreachable(NodeId(3));
+    ASSERT_TRUE(core.Propose(std::string(100'000, 'x')).ok());
+  });
+  size_t copies = 0;
+  for (int tick = 0; tick < 6; ++tick) {
+    cluster.Turn(1);
+    cluster.Drop([&](const Message& message) {
+      const auto* append = std::get_if<AppendRequest>(&message.body);
+      if (append != nullptr && message.to == NodeId(3)) copies += append->entries.size();
+      return true;
+    });
+    cluster.Tick(1, 1);
+  }
+  EXPECT_EQ(copies, 1u);
+  cluster.Run(6);
+  EXPECT_EQ(cluster.at(3).applied_payloads.size(), 1u);
+}
+
 TEST(Flow, ALostAcknowledgementIsMadeUpForByAHeartbeat) {
   Cluster cluster({1, 2, 3});
   cluster.Elect(1);

@@ -250,7 +250,9 @@ absl::StatusOr<uint64_t> SealReceived(SnapshotReceiver& receiver) {
     const std::string path = JoinPath(dir, file.name);
     if (!kMutantMarkerBeforeFiles) status.Update(SyncFile(fs, path));
     if (status.ok()) status = CheckFile(fs, path, file);
-    if (!status.ok()) return status;
+    if (status.ok()) continue;
+    fs->RemoveAll(path).IgnoreError();  // The next transfer must not retry a failed sync.
+    return status;
   }
   if (!kMutantMarkerBeforeFiles) status = fs->SyncDirectory(dir);
   if (!status.ok()) return status;

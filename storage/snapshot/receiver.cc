@@ -1,10 +1,12 @@
 #include "storage/snapshot/receiver.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/try.h"
 #include "storage/snapshot/file_checksum.h"
 #include "storage/snapshot/install.h"
 
@@ -44,29 +46,50 @@ absl::Status SnapshotReceiver::Prepare() {
   absl::StatusOr<std::string> staged = ReadFile(*fs_, manifest_path, kMaxManifestBytes);
   if (!staged.ok() && !absl::IsNotFound(staged.status())) return staged.status();
   if (staged.ok() && *staged == encoded) return Resume();
-  absl::Status status = fs_->RemoveAll(dir);
-  if (!status.ok()) return status;
+  const auto earlier = DecodeManifest(staged.value_or(""));
+  KEELSON_TRY_VALUE(kept, KeepCommonFiles(earlier.value_or(SnapshotManifest())));
+  if (kept == 0) KEELSON_TRY(fs_->RemoveAll(dir));
   absl::StatusOr<uint64_t> free = fs_->FreeBytes(root_);
   if (!free.ok()) return free.status();
-  if (*free < manifest_.total_bytes() + kSpareBytes) {
+  if (*free + kept < manifest_.total_bytes() + kSpareBytes) {
     return absl::ResourceExhaustedError(
         absl::StrCat("a snapshot of ", manifest_.total_bytes(), " bytes does not fit into ", root_,
                      " with ", *free, " bytes free; it needs ",
                      manifest_.total_bytes() + kSpareBytes, ": free space on that disk"));
   }
-  status = fs_->CreateDirectories(dir);
-  if (status.ok()) status = WriteFileDurably(*fs_, manifest_path, encoded);
-  if (!status.ok()) return status;
-  return OpenNextFile();
+  KEELSON_TRY(fs_->CreateDirectories(dir));
+  KEELSON_TRY(WriteFileDurably(*fs_, manifest_path, encoded));
+  return Resume();
 }
 
-// Files that are whole stay; the first that isn't is received again from its start.
+// Table files never change, so two checkpoints of one store share most of them. Returns the bytes
+// that stay.
+absl::StatusOr<uint64_t> SnapshotReceiver::KeepCommonFiles(const SnapshotManifest& staged) {
+  uint64_t kept = 0;
+  for (const SnapshotFile& info : staged.files) {
+    if (std::ranges::find(manifest_.files, info) == manifest_.files.end()) {
+      KEELSON_TRY(fs_->RemoveAll(PathOf(info)));
+    } else if (const auto file = fs_->Open(PathOf(info), OpenMode::kReadOnly); file.ok()) {
+      kept += (*file)->Size().value_or(0);
+    }
+  }
+  return kept;
+}
+
+// The bytes of an incomplete file are verified when its last one arrives.
 absl::Status SnapshotReceiver::Resume() {
   for (; next_.file < manifest_.files.size(); ++next_.file) {
     const SnapshotFile& file = manifest_.files[next_.file];
     absl::StatusOr<FileSum> sum = SumFile(fs_, PathOf(file));
     if (absl::IsNotFound(sum.status())) break;
     if (!sum.ok()) return sum.status();
+    if (sum->size < file.size) {
+      KEELSON_TRY_VALUE(incomplete, fs_->Open(PathOf(file), OpenMode::kReadWrite));
+      file_ = std::move(incomplete);
+      next_.offset = sum->size;
+      crc_ = sum->crc32c;
+      return absl::OkStatus();
+    }
     if (sum->size != file.size || sum->crc32c != file.crc32c) break;
   }
   return OpenNextFile();
@@ -98,13 +121,20 @@ absl::Status SnapshotReceiver::Write(SnapshotPosition at, std::string_view bytes
         absl::StrCat("snapshot chunk goes beyond the end of ", info.name));
   }
   KEELSON_CHECK(file_ != nullptr, "the file that comes next is open");
-  absl::Status status = file_->WriteAt(next_.offset, bytes);
-  if (!status.ok()) return status;
+  if (absl::Status status = Append(bytes); !status.ok()) {
+    // No later transfer may resume this file, because that would retry a failed sync.
+    fs_->RemoveAll(PathOf(info)).IgnoreError();
+    return status;
+  }
+  return next_.offset == info.size ? FinishFile() : absl::OkStatus();
+}
+
+absl::Status SnapshotReceiver::Append(std::string_view bytes) {
+  const uint64_t offset = next_.offset;
+  KEELSON_TRY(file_->WriteAt(offset, bytes));
   crc_ = Crc32c(bytes, crc_);
   next_.offset += bytes.size();
-  if (next_.offset == info.size) return FinishFile();
-  // After a failure the file is incomplete, so the next transfer rewrites it.
-  const bool is_due = at.offset / kSyncEveryBytes != next_.offset / kSyncEveryBytes;
+  const bool is_due = offset / kSyncEveryBytes != next_.offset / kSyncEveryBytes;
   return is_due ? file_->DataSync() : absl::OkStatus();
 }
 

@@ -2,8 +2,8 @@
 //
 //            Begin                 Write ... Write               Seal
 //   nothing -------> receiving -----------------------> complete ------> a generation (install.h)
-//                      ^   | broken off; Begin with the same manifest goes on with the first
-//                      +---+ file that is not complete, with another one starts anew
+//                      ^   | broken off; Begin goes on at the first missing byte. With another
+//                      +---+ manifest, it keeps only the files that both have in common.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,9 @@ class SnapshotReceiver {
   friend absl::StatusOr<uint64_t> SealReceived(SnapshotReceiver&);
   SnapshotReceiver(FileSystem* fs, std::string root, SnapshotManifest manifest);
   absl::Status Prepare();
+  absl::StatusOr<uint64_t> KeepCommonFiles(const SnapshotManifest& staged);
   absl::Status Resume();
+  absl::Status Append(std::string_view bytes);
   absl::Status OpenNextFile();
   absl::Status FinishFile();
   std::string PathOf(const SnapshotFile& file) const;

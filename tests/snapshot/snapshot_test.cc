@@ -1,6 +1,8 @@
 // Making, sending and receiving snapshots. What happens at each crash: install_crash_test.cc.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "tests/snapshot/snapshot_harness.h"
@@ -93,7 +95,7 @@ TEST(SnapshotTest, AReceivedSnapshotTakesThePlaceOfTheOldStoreWhileItsViewsStay)
   EXPECT_FALSE(*world.fs()->Exists(GenerationDir(kTarget, 1)));
 }
 
-TEST(SnapshotTest, ABrokenOffTransferGoesOnWithTheFirstFileThatIsNotWhole) {
+TEST(SnapshotTest, ABrokenOffTransferGoesOnAtTheFirstMissingByte) {
   SnapshotWorld world(5);
   OpenedStore sender = world.Open(kSender);
   world.Fill(*sender.store, "a", 400);
@@ -111,12 +113,12 @@ TEST(SnapshotTest, ABrokenOffTransferGoesOnWithTheFirstFileThatIsNotWhole) {
   }
   auto receiver = SnapshotReceiver::Begin(world.fs(), kTarget, checkpoint->manifest());
   ASSERT_TRUE(receiver.ok()) << receiver.status();
-  EXPECT_EQ((*receiver)->next(), (SnapshotPosition{broken_at.file, 0}));
+  EXPECT_EQ((*receiver)->next(), broken_at);
   world.Transfer(*checkpoint, **receiver);
   EXPECT_TRUE(SealReceived(**receiver).ok());
 }
 
-TEST(SnapshotTest, AnotherSnapshotStartsAnewInTheSameStagingDirectory) {
+TEST(SnapshotTest, ANewerSnapshotKeepsTheFilesThatItSharesWithTheStagedOne) {
   SnapshotWorld world(6);
   OpenedStore sender = world.Open(kSender);
   world.Fill(*sender.store, "a", 100);
@@ -128,11 +130,15 @@ TEST(SnapshotTest, AnotherSnapshotStartsAnewInTheSameStagingDirectory) {
   world.Open(kTarget);
   {
     auto receiver = SnapshotReceiver::Begin(world.fs(), kTarget, first->manifest());
-    auto chunk = first->Read({0, 0}, 10);
-    ASSERT_EQ((*receiver)->Write({0, 0}, chunk->bytes), absl::OkStatus());
+    world.Transfer(*first, **receiver);
   }
   auto receiver = SnapshotReceiver::Begin(world.fs(), kTarget, second->manifest());
-  EXPECT_EQ((*receiver)->next(), SnapshotPosition{});
+  const auto& files = second->manifest().files;
+  const auto first_new = std::ranges::find_if(files, [&](const SnapshotFile& file) {
+    return file.size > 0 && std::ranges::count(first->manifest().files, file) == 0;
+  });
+  ASSERT_NE(first_new, files.begin());
+  EXPECT_EQ(files.at((*receiver)->next().file), *first_new);
   world.Transfer(*second, **receiver);
   auto generation = SealReceived(**receiver);
   ASSERT_TRUE(generation.ok());

@@ -40,7 +40,8 @@ struct Latency {
             1000 * std::min(metrics.Quantile(histogram, 0.99).value_or(0), 10.0)};
   }
   std::string Text() const {
-    return p99_ms == 0 ? "-" : absl::StrFormat("%.2f ms, p99 under %.3g ms", mean_ms, p99_ms);
+    if (p99_ms >= 10'000) return absl::StrFormat("%.2f ms, p99 beyond the histogram", mean_ms);
+    return p99_ms == 0 ? "-" : absl::StrFormat("%.2f ms, p99 under %.4g ms", mean_ms, p99_ms);
   }
   std::string Json() const {
     return absl::StrFormat(R"({"mean_ms":%.3f,"p99_ms":%.3f})", mean_ms, p99_ms);
@@ -51,7 +52,8 @@ std::string AdviceFor(const StoreTimeouts& timeouts, double sync_ms) {
   return absl::StrCat(
       "Settings for every kvd", timeouts.election_ms == 1000 ? " (these are the defaults)" : "",
       ":\n  --heartbeat-interval ", timeouts.heartbeat_ms,
-      "  # the slowest round trip, and at least 100 ms\n  --election-timeout ",
+      "  # the slowest member's round trip with a margin, and at least 100 ms\n  "
+      "--election-timeout ",
       timeouts.election_ms,
       "  # ten heartbeats or ten slow syncs, since a leader with a stalled disk steps down\n",
       sync_ms > 20
@@ -84,7 +86,8 @@ ExitCode TuneStore(Invocation& invocation) {
     const Latency sync = Latency::Of(*member.metrics, kSyncs),
                   trip = Latency::Of(*member.metrics, kRoundTrips);
     sync_ms = std::max(sync_ms, sync.p99_ms);
-    round_trip_ms = std::max(round_trip_ms, trip.p99_ms);
+    // On a link that loses packets, the p99 shows retransmissions and not the distance.
+    round_trip_ms = std::max(round_trip_ms, std::min(trip.p99_ms, 1.5 * trip.mean_ms));
     table.Row({member.name(), sync.Text(), trip.Text()});
     members.Raw(JsonObject()
                     .Text("name", member.name())

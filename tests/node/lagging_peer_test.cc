@@ -104,6 +104,7 @@ TEST_F(LaggingPeerTest, WhoLeadsAgainStreamsAnewInsteadOfToTheEndForNothing) {
   ASSERT_NO_FATAL_FAILURE(MoveLeader(other));
   ASSERT_NO_FATAL_FAILURE(MoveLeader(leader_));
   ASSERT_TRUE(cluster_.WaitForRest());
+  cluster_.RunFor(seconds(1));  // The last acknowledgement may still be on its way.
   // Of the other one, too, if its own state had arrived before.
   EXPECT_EQ(cluster_.node(leader_).counters().snapshots_sent +
                 cluster_.node(other).counters().snapshots_sent,

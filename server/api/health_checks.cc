@@ -7,6 +7,7 @@
 #include "base/view.h"
 #include "server/api/gate.h"
 #include "server/node/node.h"
+#include "server/node/timeouts.h"
 
 namespace keelson::server {
 namespace {
@@ -20,7 +21,7 @@ using Verdict = std::function<void(const std::string& why)>;
 
 void ReadHere(Node& node, const Verdict& verdict) {
   const Duration took = node.status().log_write_for;
-  if (took >= kDiskHangs) {
+  if (DiskHangs(node)) {
     return verdict(absl::StrCat("the disk hangs: a write to the log has not ended for ",
                                 took / std::chrono::milliseconds(1), " ms"));
   }
@@ -36,6 +37,9 @@ void RunCheck(Node& node, std::string_view name, Verdict verdict) {
   }
   if (name == "serializable_read") return ReadHere(node, verdict);
   if (name == "non_learner") return verdict(IsLearner(node) ? "this member is a learner" : "");
+  if (const auto cause = node.StallCause()) {
+    return verdict(absl::StrCat("the member is stalled: ", ToAbsl(*cause)));
+  }
   node.WhenReadable([verdict = std::move(verdict)](const absl::Status& status) {
     verdict(status.ok() ? "" : std::string(status.message()));
   });
@@ -72,6 +76,11 @@ class Run : public std::enable_shared_from_this<Run> {
 };
 
 }  // namespace
+
+bool DiskHangs(const Node& node) {
+  return node.status().log_write_for >=
+         ScaleTimeout(node.options().stall_timeout, node.options().election_timeout);
+}
 
 std::span<const std::string_view> HealthCheckNames(bool ready) {
   if (ready) return kReady;

@@ -7,7 +7,6 @@
 // another thread (server/kvd/monitor.h).
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <span>
@@ -25,8 +24,8 @@ class Node;
 // Of /livez (`ready` false) or /readyz, in the order in which they are made.
 std::span<const std::string_view> HealthCheckNames(bool ready);
 
-// A log write that takes longer than this counts as a disk that hangs.
-inline constexpr Duration kDiskHangs = std::chrono::seconds(5);
+// Returns whether the running write to the log has taken longer than NodeOptions::stall_timeout.
+bool DiskHangs(const Node& node);
 
 struct HealthReport {
   bool ok = true;

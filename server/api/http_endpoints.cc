@@ -159,7 +159,7 @@ void NodeEndpoints::Health(const HttpRequest& request, std::shared_ptr<HttpReply
   if (const std::string reason = AlarmReason(request); !reason.empty()) {
     return AnswerHealth(*reply, reason);
   }
-  if (node_.status().log_write_for >= kDiskHangs) {
+  if (DiskHangs(node_)) {
     return AnswerHealth(*reply, "RANGE ERROR:the disk hangs");
   }
   if (QueryHas(request.query, "serializable", "true")) return AnswerHealth(*reply, "");

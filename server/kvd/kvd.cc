@@ -45,6 +45,7 @@
 #include "server/loop/thread_runner.h"
 #include "server/loop/threaded_loop.h"
 #include "server/node/node.h"
+#include "server/node/timeouts.h"
 #include "server/peer/asio_peer_network.h"
 #include "server/peer/tls_stream.h"
 #include "server/rpc/front_end.h"
@@ -156,7 +157,7 @@ class Kvd::Impl {
       self = AskWhoIAm(*options, [this](const std::string& url) -> absl::StatusOr<ClusterMembers> {
         const auto parsed = ParsePeerUrl(url);
         if (!parsed.ok()) return parsed.status();
-        return AskForMembers(*parsed, std::chrono::seconds(1), certificates_.peer);
+        return AskForMembers(*parsed, Scaled(std::chrono::seconds(2)), certificates_.peer);
       });
     }
     if (!self.ok()) return self.status();
@@ -164,6 +165,10 @@ class Kvd::Impl {
     logger_.Info(kKvdCaller, "received this member's id from the cluster",
                  {{"member-id", Hex(self->member.value())}, {"cluster-id", Hex(self->cluster_id)}});
     return absl::OkStatus();
+  }
+
+  Duration Scaled(Duration timeout) const {
+    return ScaleTimeout(timeout, std::chrono::milliseconds(flags_.election_timeout));
   }
 
   void WriteLog(std::string_view line) {
@@ -284,6 +289,9 @@ class Kvd::Impl {
 
   PeerTransportOptions PeerOptions() {
     PeerTransportOptions options;
+    options.connect_timeout = Scaled(options.connect_timeout);
+    options.handshake_timeout = Scaled(options.handshake_timeout);
+    options.dead_after = Scaled(options.dead_after);
     if (certificates_.peer == nullptr) return options;
     const auto tls = std::make_shared<PeerTls>();
     tls->context = certificates_.peer;
@@ -402,7 +410,7 @@ class Kvd::Impl {
     });
   }
 
-  // Hands leadership over, lets open calls end, then stops; at most about three seconds.
+  // Hands leadership over, lets open calls end, then stops; within three seconds by default.
   void Leave(int signal) {
     logger_.Info(kKvdCaller, "received signal; shutting down", {{"signal", signal}});
     TellStopping();
@@ -418,7 +426,7 @@ class Kvd::Impl {
   void WaitForHandOver(Instant began, bool led) {
     const bool alone = node_->configuration().voters.size() < 2;
     if (node_->status().is_leader && !alone &&
-        loop_.Now() - began < std::chrono::milliseconds(1000)) {
+        loop_.Now() - began < Scaled(std::chrono::seconds(1))) {
       loop_.After(std::chrono::milliseconds(20),
                   [this, began, led] { WaitForHandOver(began, led); });
       return;

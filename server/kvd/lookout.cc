@@ -20,7 +20,7 @@ Contacts ContactsOf(const Node& node, const AsioPeerNetwork& peers) {
   const raft::Configuration& configuration = node.configuration();
   const raft::NodeId self = node.identity().member;
   Contacts contacts;
-  contacts.has_leader = node.HasLeader();
+  contacts.has_leader = !node.status().leader.IsNone();
   contacts.votes = configuration.IsVoter(self);
   auto links = peers.Links();
   for (const auto& [id, info] : configuration.members) {

@@ -79,6 +79,7 @@ void ServerMetrics(const Node& node, MetricsPage* page) {
     page->Gauge("etcd_cluster_version", 1,
                 MetricLabel("cluster_version", version.substr(0, version.rfind('.'))));
   }
+  page->Gauge("keelson_member_stalled", node.StallCause() ? 1 : 0);
   page->Gauge("keelson_cluster_entry_version", node.facts().version());
   page->Gauge("etcd_server_id", 1, MetricLabel("server_id", Hex(status.member.value())));
   for (const auto& [member, kind] : node.facts().AlarmsForClients()) {
@@ -212,6 +213,8 @@ void NetworkMetrics(const MetricsSources& sources, MetricsPage* page) {
   page->Counter("etcd_network_snapshot_send_success", sources.node.counters().snapshots_sent);
   page->Counter("etcd_network_snapshot_receive_success",
                 sources.node.counters().snapshots_installed);
+  page->Gauge("keelson_snapshot_size_bytes", sources.node.status().snapshot_bytes);
+  page->Gauge("keelson_snapshot_received_bytes", sources.node.status().snapshot_received_bytes);
   const auto peers = sources.peers.Stats();
   uint64_t heartbeats_lost = 0;
   for (const auto& [id, stats] : peers) heartbeats_lost += stats.urgent_dropped;

@@ -28,6 +28,8 @@ class ApplyObserver {
   // Changes were skipped or can no longer be trusted: another store has replaced this one, or the
   // member has left service or stops.
   virtual void OnDiscontinuity() = 0;
+  // Node::CutOff has become true.
+  virtual void OnCutOff() {}
 
  protected:
   ~ApplyObserver() = default;

@@ -34,6 +34,9 @@ class ApplyObservers {
   void OnPart(std::span<const storage::Change> changes) const {
     for (ApplyObserver* const observer : observers_) observer->OnPart(changes);
   }
+  void OnCutOff() const {
+    for (ApplyObserver* const observer : observers_) observer->OnCutOff();
+  }
   void OnDiscontinuity() const {
     for (ApplyObserver* const observer : observers_) observer->OnDiscontinuity();
   }

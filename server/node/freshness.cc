@@ -12,6 +12,7 @@ void Freshness::RoundConfirmed(uint64_t round) {
 }
 
 void Freshness::Returned(const raft::FreshnessEcho& echo, uint64_t now) {
+  leader_commit_ = std::max(leader_commit_, echo.commit);
   if (echo.stamp.process_nonce != boot_id_) return;  // of a process before this one
   Offer({kMutantAgeSinceReceipt ? now : echo.stamp.stamp, echo.commit});
 }

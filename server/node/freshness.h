@@ -50,6 +50,9 @@ class Freshness {
   // is known.
   std::optional<uint64_t> QuorumHeard() const;
 
+  // The highest commit index that a leader has reported. The log here may end before it.
+  raft::Index leader_commit() const { return leader_commit_; }
+
   // An upper bound of the age at `now` of what was read when `anchor` held.
   // REQUIRES: `now` was taken after it was read.
   static Duration AgeOf(uint64_t anchor, uint64_t now);
@@ -67,6 +70,7 @@ class Freshness {
   std::optional<std::pair<raft::RoundMark, uint64_t>> round_;  // the last one that left
   std::deque<Mark> waiting_;  // growing in moment; those that are reached need not grow in index
   std::optional<uint64_t> anchor_;
+  raft::Index leader_commit_;
 };
 
 }  // namespace keelson::server

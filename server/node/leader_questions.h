@@ -21,9 +21,10 @@ struct LeaderPatience {
   static constexpr Duration kLeaderless = std::chrono::milliseconds(1500);  // it was sent
 
   // `leaderless_since` is Instant{INT64_MAX} while there is a leader.
-  LeaderPatience(Instant asked, Instant now, Instant leaderless_since)
-      : age(now - asked),
-        leaderless(leaderless_since > now ? Duration(0) : now - leaderless_since) {}
+  // `slack` (timeouts.h) does not count towards either duration.
+  LeaderPatience(Instant asked, Instant now, Instant leaderless_since, Duration slack)
+      : age(now - asked - slack),
+        leaderless(leaderless_since > now ? Duration(0) : now - leaderless_since - slack) {}
 
   bool IsOver() const { return age > kTotal; }
   bool LeaderFailed() const { return leaderless > kLeaderless && age > kLeaderless; }

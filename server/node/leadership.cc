@@ -4,9 +4,17 @@
 #include <string>
 #include <string_view>
 
+#include "server/apply/errors.h"
 #include "server/node/log_caller.h"
+#include "server/node/timeouts.h"
 
 namespace keelson::server {
+
+Leadership::Leadership(NodeContext& context, const Parts& parts)
+    : context_(context),
+      parts_(parts),
+      stalls_(ScaleTimeout(context.options.stall_timeout, context.options.election_timeout) /
+              context.options.heartbeat) {}
 
 void Leadership::OnSoftState(const raft::SoftState& state) {
   const bool led = soft_state_.role == raft::RoleKind::kLeader;
@@ -47,11 +55,42 @@ void Leadership::PromoteLeasesIfDue(const AppliedSlice& slice) {
   }
 }
 
+bool Leadership::IsLongWithoutLeader() const {
+  return leaderless_ticks_ >= 3 * (context_.options.election_timeout / context_.options.heartbeat);
+}
+
 void Leadership::TickWithoutLeader() {
-  if (++leaderless_ticks_ != 3 * (context_.options.election_timeout / context_.options.heartbeat))
-    return;
+  if (IsLongWithoutLeader()) return;
+  ++leaderless_ticks_;
+  if (IsLongWithoutLeader()) EndStreams();
+}
+
+void Leadership::EndStreams() {
   parts_.watches.OnNoLeaderFor3Timeouts();
   parts_.leases.OnNoLeaderFor3Timeouts();
+  parts_.observers.OnCutOff();
+}
+
+void Leadership::CheckForStall() {
+  const bool was_stalled = stalls_.cause().has_value();
+  stalls_.Tick({.core = parts_.core.View(),
+                .leader_commit = parts_.freshness.leader_commit(),
+                .quorum_heard = parts_.freshness.QuorumHeard(),
+                .store_blocked = parts_.space.StoreIsBehind()});
+  const std::optional<std::string_view> cause = stalls_.cause();
+  if (!cause) {
+    if (was_stalled) context_.logger->Info(kNodeCaller, "the member is no longer stalled");
+    return;
+  }
+
+  if (!was_stalled) {
+    context_.logger->Warn(kNodeCaller, "the member is stalled, and sends its clients away",
+                          {{"cause", *cause}});
+    EndStreams();
+  }
+  if (stalls_.should_resign()) parts_.core.Resign();
+  // A leader's reads also confirm the renewals of other members' clients.
+  if (stall_cause() && !parts_.core.IsLeader()) parts_.reads.FailAll(errors::NoLeader());
 }
 
 void Leadership::HandOverIfUnfit(Instant now) {

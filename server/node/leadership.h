@@ -1,10 +1,13 @@
 // Follows the changes of the leader, and hands the leadership over if this member is unfit for it.
+// Sends the clients away if the member has no leader or is stalled.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "raft/core.h"
+#include "server/node/apply_observers.h"
 #include "server/node/disk_guard.h"
 #include "server/node/freshness.h"
 #include "server/node/lease_desk.h"
@@ -12,6 +15,7 @@
 #include "server/node/node_context.h"
 #include "server/node/snapshot_sender.h"
 #include "server/node/space_policy.h"
+#include "server/node/stall_detector.h"
 #include "server/node/store_feed.h"
 #include "server/node/store_health.h"
 #include "server/watch/watch_hub.h"
@@ -32,12 +36,20 @@ class Leadership {
     StoreFeed& feed;
     SpacePolicy& space;
     StoreHealth& health;
+    Reads& reads;
+    ApplyObservers& observers;
   };
-  Leadership(NodeContext& context, const Parts& parts) : context_(context), parts_(parts) {}
+  Leadership(NodeContext& context, const Parts& parts);
 
   void OnSoftState(const raft::SoftState& state);
   void PromoteLeasesIfDue(const AppliedSlice& slice);
   void TickWithoutLeader();
+  void CheckForStall();
+  // See Node::StallCause and Node::CutOff.
+  std::optional<std::string_view> stall_cause() const {
+    return IsLongWithoutLeader() ? std::nullopt : stalls_.cause();
+  }
+  bool cut_off() const { return IsLongWithoutLeader() || stalls_.cause().has_value(); }
   void HandOverIfUnfit(Instant now);
   // A follower that cannot write its log keeps its leader, so its watches would fall silent.
   void EndWatchesIfLeftBehind();
@@ -48,9 +60,12 @@ class Leadership {
 
  private:
   std::string_view UnfitToLead(Instant now);
+  bool IsLongWithoutLeader() const;
+  void EndStreams();
 
   NodeContext& context_;
   const Parts parts_;
+  StallDetector stalls_;
   raft::SoftState soft_state_;
   Instant leaderless_since_;
   int leaderless_ticks_ = 0;

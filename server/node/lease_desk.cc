@@ -4,6 +4,7 @@
 
 #include "server/apply/errors.h"
 #include "server/apply/likely_key.h"
+#include "server/node/timeouts.h"
 
 namespace keelson::server {
 
@@ -183,7 +184,7 @@ void LeaseDesk::Tick(bool quorum_contact) {
   }
   // Asking twice does no harm, so a question without an answer is sent again, too.
   asked_.ForEach([&](uint64_t sequence, Asked& asked) {
-    if (now - asked.since > kGiveUp) {
+    if (now - asked.since > kGiveUp + ElectionSlack(election_timeout_)) {
       Finish(sequence, environment_.leader().IsNone() ? errors::NoLeader() : errors::TimedOut(),
              {});
     } else if (!asked.sent || now - asked.since > election_timeout_) {

@@ -152,7 +152,7 @@ void MembershipDesk::Tick(Instant leaderless_since) {
   });
   asked_.ForEach([&](uint64_t sequence, const Asked& asked) {
     const absl::Status error =
-        ExpiryError(asked, {asked.since, environment_.now(), leaderless_since});
+        ExpiryError(asked, {asked.since, environment_.now(), leaderless_since, environment_.slack});
     if (!error.ok()) Finish(sequence, error);
   });
 }

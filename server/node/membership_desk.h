@@ -33,6 +33,7 @@ class MembershipDesk {
   // What the desk asks of the node.
   struct Environment {
     MemberRules rules;
+    Duration slack{};  // see ElectionSlack
     std::function<Instant()> now;
     Random random;
     uint64_t boot_id = 0;

@@ -95,6 +95,12 @@ void Node::Write(WriteKind kind, std::string_view request, WriteDone done) {
 }
 void Node::WriteFor(const Caller& caller, const RequestId* id, WriteKind kind,
                     std::string_view request, WriteDone done) {
+  // A stalled member could forward the write, but would not learn its outcome.
+  if (StallCause()) {
+    ApplyResult refused;
+    refused.status = errors::NoLeader();
+    return done(std::move(refused));
+  }
   impl_->writes->Write(kind, request, std::move(done), {&caller, id});
 }
 std::optional<ApplyResult> Node::RecordedAnswer(WriteKind kind, const RequestId& id) const {
@@ -135,7 +141,11 @@ const NodeOptions& Node::options() const { return impl_->context.options; }
 Runner& Node::runner() { return *impl_->context.runner; }
 Loop& Node::loop() { return *impl_->context.loop; }
 const Random& Node::random() const { return impl_->context.random; }
-bool Node::HasLeader() const { return !impl_->core->leader().IsNone(); }
+bool Node::HasLeader() const { return !impl_->core->leader().IsNone() && !StallCause(); }
+std::optional<std::string_view> Node::StallCause() const {
+  return impl_->leadership->stall_cause();
+}
+bool Node::CutOff() const { return impl_->leadership->cut_off(); }
 bool Node::HasSpaceFor(int64_t cost) { return impl_->space->HasSpaceFor(cost); }
 bool Node::RefusesGrowth() const { return impl_->space->RefusesGrowth(); }
 bool Node::OutOfService() const { return impl_->health->OutOfService(); }
@@ -194,6 +204,8 @@ NodeStatus Node::status() const {
   status.leader_changes = impl_->leadership->changes();
   status.proposals_failed = impl_->proposals->failed_total();
   status.proposals_pending = impl_->proposals->size();
+  status.snapshot_bytes = impl_->snapshot_receiver->total_bytes();
+  status.snapshot_received_bytes = impl_->snapshot_receiver->received_bytes();
   if (const auto since = impl_->journal->writing_since()) {
     status.log_write_for = impl_->context.loop->Now() - *since;
   }

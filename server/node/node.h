@@ -80,6 +80,8 @@ struct NodeStatus {
   uint64_t proposals_failed = 0;
   size_t proposals_pending = 0;
   Duration log_write_for{};  // how long the write under way to the log has taken; 0: there is none
+  uint64_t snapshot_bytes = 0;  // of the snapshot that this member is receiving
+  uint64_t snapshot_received_bytes = 0;
 };
 
 // Damage of this member's own data (docs/repair.md).
@@ -222,7 +224,12 @@ class Node {
   Loop& loop();
   const Random& random() const;
 
+  // False also while the member is stalled, because its leader is then of no use to clients.
   bool HasLeader() const;
+  // Returns why this member cannot follow the cluster although it has a leader, if that is so.
+  std::optional<std::string_view> StallCause() const;
+  // The member is stalled, or has had no leader for three election timeouts.
+  bool CutOff() const;
   // Fills cluster_id, member_id and raft_term; and the store's revision where `revision` is set.
   void FillHeader(etcdserverpb::ResponseHeader* header, bool revision = true) const;
   // Whether quota and disks let `cost` more bytes in; raises the alarm where the quota doesn't.

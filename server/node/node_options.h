@@ -72,6 +72,8 @@ struct NodeOptions {
 
   Duration heartbeat = std::chrono::milliseconds(100);
   Duration election_timeout = std::chrono::milliseconds(1000);
+  // A disk or a log without progress for so long is stalled. ScaleTimeout applies to it.
+  Duration stall_timeout = std::chrono::seconds(5);
 
   int64_t quota_bytes = 50'000'000'000;  // negative: none
   int64_t max_delete_bytes = 256 << 20;  // negative: none
@@ -104,6 +106,7 @@ struct NodeOptions {
   size_t snapshot_chunk_bytes = 1 << 20;
   size_t snapshot_window_bytes = 4 << 20;
   uint64_t snapshot_bytes_per_second = 1 << 30;
+  Duration resume_snapshot_within = std::chrono::minutes(10);
 
   // Entries in one message to a peer, and what is on the way to it unacknowledged.
   size_t append_message_bytes = 1 << 20;

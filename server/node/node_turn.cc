@@ -115,10 +115,12 @@ void Node::Impl::Tick() {
   leases->Tick(core->IsLeader() && core->HasQuorumContact() && !applier->WritesWaitLong(now));
   membership->Tick(leadership->leaderless_since());
   snapshot_sender->Tick();
+  snapshot_receiver->Tick(now);
   log_repair->Tick();
   if (context.stopped) return;
   if (!has_leader) leadership->TickWithoutLeader();
   space->TickSpace(now);
+  leadership->CheckForStall();
   leadership->HandOverIfUnfit(now);
   leadership->EndWatchesIfLeftBehind();
   writes->TellIfSlowedDown(now);

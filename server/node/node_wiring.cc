@@ -10,6 +10,7 @@
 #include "server/node/log_caller.h"
 #include "server/node/member_files.h"
 #include "server/node/node_impl.h"
+#include "server/node/timeouts.h"
 
 namespace keelson::server {
 
@@ -51,7 +52,9 @@ void Node::Impl::MakeParts() {
 }
 
 void Node::Impl::MakeQueues() {
+  const Duration slack = ElectionSlack(context.options.election_timeout);
   Proposals::Limits proposal_limits;
+  proposal_limits.slack = slack;
   proposal_limits.slow = context.options.slow_apply;
   proposal_limits.large = context.write_limits.large;
   proposals = std::make_unique<Proposals>(
@@ -60,6 +63,8 @@ void Node::Impl::MakeQueues() {
              const absl::Status& outcome) { context.slow_log.Write(times_of, *payload, outcome); },
       context.boot_id);
   Reads::Limits read_limits;
+  read_limits.total += slack;
+  read_limits.leaderless += slack;
   read_limits.slow = context.options.slow_apply;
   reads = std::make_unique<Reads>(read_limits,
                                   [this](const ReadTimes& times_of, const absl::Status& outcome) {
@@ -120,6 +125,7 @@ LeaseDesk::Environment Node::Impl::LeaseEnvironment() {
 MembershipDesk::Environment Node::Impl::MembershipEnvironment() {
   MembershipDesk::Environment environment;
   environment.rules = context.options.member_rules;
+  environment.slack = ElectionSlack(context.options.election_timeout);
   environment.now = [this] { return context.loop->Now(); };
   environment.random = context.random;
   environment.boot_id = context.boot_id;
@@ -189,6 +195,7 @@ void Node::Impl::MakeSnapshotParts() {
   limits.bytes_per_second = context.options.snapshot_bytes_per_second;
   limits.no_progress = 10 * context.options.election_timeout;
   limits.retry_after = context.options.election_timeout;
+  limits.resume_within = context.options.resume_snapshot_within;
   MakeRepairSender(sending, limits);
   snapshot_sender = std::make_unique<SnapshotSender>(std::move(sending), limits);
 
@@ -258,6 +265,8 @@ void Node::Impl::MakeStateCheck() {
   environment.on_damage = [this](const absl::Status& status) { health->OnDamage(status); };
   StateCheck::Limits limits;
   limits.walk = context.options.corrupt_check_time;
+  limits.answer_within = ScaleTimeout(limits.answer_within, context.options.election_timeout);
+  limits.undecided = ScaleTimeout(limits.undecided, context.options.election_timeout);
   state_check = std::make_unique<StateCheck>(std::move(environment), limits);
 }
 

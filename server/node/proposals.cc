@@ -148,6 +148,9 @@ bool Proposals::TermApplied(raft::Term term) {
 void Proposals::LogSkipped() {
   pending_.ForEach(
       [](uint64_t, Pending& pending) { pending.log_skipped = pending.state != State::kWaiting; });
+  pending_.ForEach(
+      [](const Pending& pending) { return pending.urgent && pending.log_skipped; },
+      [this](uint64_t sequence, const Pending&) { Finish(sequence, Failure(errors::TimedOut())); });
 }
 
 void Proposals::Applied(uint64_t sequence, ApplyResult result, const ApplyTimes& times) {
@@ -189,7 +192,7 @@ absl::Status Proposals::ExpiryError(const Pending& pending, const LeaderPatience
 
 void Proposals::Expire(Instant now, Instant leaderless_since) {
   const auto error_of = [&](const Pending& pending) {
-    return ExpiryError(pending, {pending.since, now, leaderless_since});
+    return ExpiryError(pending, {pending.since, now, leaderless_since, limits_.slack});
   };
   pending_.ForEach([&](const Pending& pending) { return !error_of(pending).ok(); },
                    [&](uint64_t sequence, const Pending& pending) {

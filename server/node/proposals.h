@@ -90,6 +90,7 @@ class Proposals {
   struct Limits {
     Duration slow = Duration::max();  // applied or given up later is told as slow
     size_t large = SIZE_MAX;          // bytes; above it a proposal is held back among large ones
+    Duration slack{};                 // see ElectionSlack
   };
 
   explicit Proposals(Limits limits, OnSlow on_slow = {}, uint64_t boot_id = 0)
@@ -110,7 +111,8 @@ class Proposals {
   // something to send again: what was sent for an earlier term.
   bool TermApplied(raft::Term term);
   // The state went on without the entries in between (a snapshot): of what was sent before nobody
-  // can tell any more whether it is in the log, unless it is applied yet.
+  // can tell any more whether it is in the log, unless it is applied yet. Urgent proposals end
+  // as unknown at once, because their authors can safely repeat them.
   void LogSkipped();
   void Applied(uint64_t sequence, ApplyResult result, const ApplyTimes& times);
 

@@ -22,7 +22,7 @@ void SnapshotReceiver::Ack(SnapshotChunkAck::State state, const std::string& rea
   ack.stream = stream_;
   ack.state = state;
   ack.reason = reason;
-  if (receiver_ != nullptr) ack.received_bytes = ReceivedBytes();
+  if (receiver_ != nullptr) ack.received_bytes = acked_bytes_ = ReceivedBytes();
   env_.send(from_, std::move(ack));
 }
 
@@ -50,7 +50,28 @@ void SnapshotReceiver::Drop() {
   offered_ = false;
 }
 
+void SnapshotReceiver::Tick(Instant now) {
+  constexpr Duration kLogEvery = std::chrono::seconds(5);
+  if (receiver_ == nullptr) logged_at_ = now;
+  if (now - logged_at_ < kLogEvery || acked_bytes_ == logged_bytes_) return;
+  logged_at_ = now;
+  logged_bytes_ = acked_bytes_;
+  env_.logger->Info(
+      kNodeCaller, "database snapshot in progress",
+      {{"from", Hex(from_.value())}, {"received-bytes", acked_bytes_}, {"bytes", total_bytes()}});
+}
+
+// Returns whether `head` resumes the transfer that is already being verified or installed.
+bool SnapshotReceiver::RepeatsOffered(raft::NodeId from, const SnapshotChunk& head) const {
+  return offered_ && from == from_ && head.repair == repair_ && (repair_ || head.term == term_) &&
+         head.manifest == storage::EncodeManifest(receiver_->manifest());
+}
+
 void SnapshotReceiver::OnChunk(raft::NodeId from, SnapshotChunk chunk) {
+  if (RepeatsOffered(from, chunk)) {
+    stream_ = chunk.stream;
+    return;
+  }
   if (installing_) return;
   if (!chunk.manifest.empty()) {
     // Of a leader of the past: it has ended the transfer, or hears soon that it may.
@@ -58,6 +79,7 @@ void SnapshotReceiver::OnChunk(raft::NodeId from, SnapshotChunk chunk) {
     if (receiver_ != nullptr && chunk.repair != repair_) {
       Ack(SnapshotChunkAck::State::kRefused, "another transfer has begun");
     }
+    if (receiver_ != nullptr && !offered_) interrupted_ = receiver_;
     Drop();
     from_ = from;
     if (!chunk.repair) term_ = chunk.term;
@@ -85,14 +107,19 @@ void SnapshotReceiver::Begin() {
   job_out_ = true;
   RunBeside(
       *env_.runner, Runner::Lane::kStore, lifetime_,
-      [fs = env_.fs, root = env_.root, manifest = *std::move(manifest)] {
+      [fs = env_.fs, root = env_.root, manifest = *std::move(manifest),
+       earlier = std::exchange(interrupted_, nullptr)]() -> absl::StatusOr<ReceiverPtr> {
+        if (earlier != nullptr && earlier->manifest() == manifest) return earlier;
         return storage::SnapshotReceiver::Begin(fs, root, manifest);
       },
-      [this](absl::StatusOr<std::unique_ptr<storage::SnapshotReceiver>> made) {
+      [this](absl::StatusOr<ReceiverPtr> made) {
         job_out_ = false;
-        if (!pending_manifest_.empty()) return Begin();
+        if (!pending_manifest_.empty()) {
+          interrupted_ = made.value_or(nullptr);
+          return Begin();
+        }
         if (!made.ok()) return Refuse(made.status());
-        receiver_ = ReceiverPtr(*std::move(made));
+        receiver_ = *std::move(made);
         Ack(SnapshotChunkAck::State::kContinue);
       });
 }
@@ -111,6 +138,7 @@ void SnapshotReceiver::WriteNext() {
       },
       [this, written = receiver_](const absl::Status& status) {
         job_out_ = false;
+        if (!status.ok()) interrupted_ = nullptr;
         if (!pending_manifest_.empty()) return Begin();
         if (receiver_ != written) return;
         const bool again = status.message().find(storage::kChecksumText) != std::string::npos;

@@ -3,8 +3,8 @@
 //   manifest -> Begin -> chunks written one by one, each acked -> offer -> Seal -> the core's word:
 //   install (the node does it, then Installed) or not wanted (the sealed generation is removed)
 //
-// A new manifest replaces a transfer that was broken off, unless it is of an earlier term; files
-// that are complete are kept. Loop thread only; all disk work runs on the store lane.
+// A new manifest replaces a transfer that was broken off, unless it is of an earlier term; bytes
+// that have arrived are kept. Loop thread only; all disk work runs on the store lane.
 #pragma once
 
 #include <cstdint>
@@ -47,9 +47,18 @@ class SnapshotReceiver {
   // The node has installed what the core wanted.
   void Installed();
 
+  // Logs the progress of a long transfer.
+  void Tick(Instant now);
+  // Both are 0 unless a transfer runs or can be resumed.
+  uint64_t received_bytes() const { return receiver_ == nullptr ? 0 : acked_bytes_; }
+  uint64_t total_bytes() const {
+    return receiver_ == nullptr ? 0 : receiver_->manifest().total_bytes();
+  }
+
  private:
   using ReceiverPtr = std::shared_ptr<storage::SnapshotReceiver>;
 
+  bool RepeatsOffered(raft::NodeId from, const SnapshotChunk& head) const;
   void Begin();
   void WriteNext();
   void Seal();
@@ -68,6 +77,10 @@ class SnapshotReceiver {
   uint64_t stream_ = 0;
   std::string pending_manifest_;
   ReceiverPtr receiver_;
+  ReceiverPtr interrupted_;  // Resuming with it saves reading the staged files again.
+  uint64_t acked_bytes_ = 0;
+  uint64_t logged_bytes_ = 0;
+  Instant logged_at_;
   raft::Message offer_;
   bool offered_ = false;
   bool repair_ = false;  // of this stream

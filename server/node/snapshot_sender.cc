@@ -55,23 +55,41 @@ void SnapshotSender::Begin(raft::NodeId peer, uint64_t stream) {
   const Transfer* transfer = Find(peer, stream);
   if (transfer == nullptr) return;
   if (!env_.connected(peer)) return End(peer, false, "not connected");
+  if (ResumableAt(peer) >= transfer->at_least) {
+    return OnCheckpoint(peer, stream, interrupted_.at(peer).checkpoint);
+  }
+  DropInterrupted(peer);
   if (kept_ != nullptr && kept_->manifest().id.index >= transfer->at_least) {
     return OnCheckpoint(peer, stream, kept_);
   }
   env_.checkpoint(lifetime_.IfAlive([this, peer, stream](absl::StatusOr<CheckpointPtr> made) {
     if (made.ok()) {
-      DropKept();
-      kept_ = *made;
+      Release(std::exchange(kept_, *made));
       kept_until_ = env_.loop->Now() + limits_.keep_checkpoint;
     }
     OnCheckpoint(peer, stream, std::move(made));
   }));
 }
 
+// The last holder of a checkpoint removes its files, which can take seconds.
+void SnapshotSender::Release(CheckpointPtr checkpoint) {
+  if (checkpoint != nullptr)
+    DestroyBeside(*env_.runner, Runner::Lane::kStore, std::move(checkpoint));
+}
+
 void SnapshotSender::DropKept() {
-  if (kept_ == nullptr) return;
-  // The last one who holds it removes its files.
-  DestroyBeside(*env_.runner, Runner::Lane::kStore, std::exchange(kept_, nullptr));
+  Release(std::exchange(kept_, nullptr));
+  while (!interrupted_.empty()) DropInterrupted(interrupted_.begin()->first);
+}
+
+void SnapshotSender::DropInterrupted(raft::NodeId peer) {
+  if (auto ended = interrupted_.extract(peer)) Release(std::move(ended.mapped().checkpoint));
+}
+
+std::optional<raft::Index> SnapshotSender::ResumableAt(raft::NodeId peer) const {
+  const auto found = interrupted_.find(peer);
+  if (found == interrupted_.end()) return std::nullopt;
+  return found->second.checkpoint->manifest().id.index;
 }
 
 void SnapshotSender::OnCheckpoint(raft::NodeId peer, uint64_t stream,
@@ -102,17 +120,28 @@ void SnapshotSender::OnCheckpoint(raft::NodeId peer, uint64_t stream,
 void SnapshotSender::OnAck(raft::NodeId from, const SnapshotChunkAck& ack) {
   Transfer* transfer = Find(from, ack.stream);
   if (transfer == nullptr) return;
+  transfer->resumable = ack.state == SnapshotChunkAck::State::kContinue;
   if (ack.state == SnapshotChunkAck::State::kRefused) return End(from, false, ack.reason);
   if (ack.state == SnapshotChunkAck::State::kInstalled) return End(from, true, "");
   if (ack.received_bytes > transfer->total) return End(from, false, "a wrong acknowledgement");
   transfer->last_progress = env_.loop->Now();
   if (!transfer->begun || ack.received_bytes < transfer->acked) {
-    transfer->sent = ack.received_bytes;
+    transfer->sent = transfer->resumed_at = ack.received_bytes;
+    transfer->begun_at = transfer->last_progress;
     transfer->offered = false;
   }
   transfer->begun = true;
   transfer->acked = ack.received_bytes;
   Continue(from);
+}
+
+// Only whole chunks are acknowledged, so a chunk must pass in a small part of the timeout.
+size_t SnapshotSender::ChunkBytes(const Transfer& transfer) const {
+  constexpr uint64_t kMinBytes = 16 << 10;
+  const int64_t periods = (transfer.last_progress - transfer.begun_at) / (limits_.no_progress / 20);
+  const uint64_t per_period =
+      (transfer.acked - transfer.resumed_at) / static_cast<uint64_t>(periods + 1);
+  return std::min<uint64_t>(std::max(per_period, kMinBytes), limits_.chunk_bytes);
 }
 
 void SnapshotSender::Continue(raft::NodeId peer) {
@@ -125,9 +154,9 @@ void SnapshotSender::Continue(raft::NodeId peer) {
     }
     return;
   }
-  if (transfer.sent >= transfer.total || transfer.sent - transfer.acked >= limits_.window_bytes) {
-    return;
-  }
+  const size_t bytes = ChunkBytes(transfer);
+  const size_t window = limits_.window_bytes * bytes / limits_.chunk_bytes;
+  if (transfer.sent >= transfer.total || transfer.sent - transfer.acked >= window) return;
   const uint64_t stream = transfer.stream;
   const Instant now = env_.loop->Now();
   if (now < transfer.not_before) {
@@ -143,9 +172,7 @@ void SnapshotSender::Continue(raft::NodeId peer) {
   const auto at = PositionOf(transfer.checkpoint->manifest(), transfer.sent);
   RunBeside(
       *env_.runner, Runner::Lane::kStore, lifetime_,
-      [checkpoint = transfer.checkpoint, at, bytes = limits_.chunk_bytes] {
-        return checkpoint->Read(at, bytes);
-      },
+      [checkpoint = transfer.checkpoint, at, bytes] { return checkpoint->Read(at, bytes); },
       [this, peer, stream](const absl::StatusOr<storage::Checkpoint::Chunk>& chunk) {
         SendRead(peer, stream, chunk);
       });
@@ -156,6 +183,7 @@ void SnapshotSender::SendRead(raft::NodeId peer, uint64_t stream,
   Transfer* transfer = Find(peer, stream);
   if (transfer == nullptr) return;
   transfer->reading = false;
+  transfer->resumable = chunk.ok();
   if (!chunk.ok()) return End(peer, false, std::string(ToStd(chunk.status().message())));
   const auto expected = PositionOf(transfer->checkpoint->manifest(), transfer->sent);
   if (chunk->at != expected) return Continue(peer);  // the receiver asked for an earlier place
@@ -207,17 +235,24 @@ void SnapshotSender::Tick() {
     }
   }
   for (const raft::NodeId peer : stuck) End(peer, false, "no progress");
-  if (kept_ != nullptr && now >= kept_until_) DropKept();
+  if (kept_ != nullptr && now >= kept_until_) Release(std::exchange(kept_, nullptr));
+  const auto expired = std::ranges::find_if(
+      interrupted_, [now](const auto& one) { return now >= one.second.until; });
+  if (expired != interrupted_.end()) DropInterrupted(expired->first);
 }
 
-// A long transfer is the last holder of its checkpoint, and removing the files can take seconds.
 void SnapshotSender::Forget(raft::NodeId peer) {
   auto ended = transfers_.extract(peer);
-  if (ended && ended.mapped().checkpoint != nullptr)
-    DestroyBeside(*env_.runner, Runner::Lane::kStore, std::move(ended.mapped().checkpoint));
+  if (!ended) return;
+  Transfer& transfer = ended.mapped();
+  if (transfer.begun || !transfer.resumable) DropInterrupted(peer);
+  if (transfer.acked == 0 || !transfer.resumable) return Release(std::move(transfer.checkpoint));
+  interrupted_[peer] = {std::move(transfer.checkpoint),
+                        transfer.last_progress + limits_.resume_within};
 }
 
 void SnapshotSender::End(raft::NodeId peer, bool ok, const std::string& why) {
+  const uint64_t acked = transfers_.at(peer).acked;
   Forget(peer);
   if (ok) {
     ++sent_total_;
@@ -226,7 +261,7 @@ void SnapshotSender::End(raft::NodeId peer, bool ok, const std::string& why) {
   } else {
     retry_at_[peer] = env_.loop->Now() + limits_.retry_after;
     env_.logger->Warn(kNodeCaller, "a database snapshot was not delivered",
-                      {{"to", Hex(peer.value())}, {"why", why}});
+                      {{"to", Hex(peer.value())}, {"why", why}, {"delivered-bytes", acked}});
   }
   env_.finished(peer, ok);
 }

@@ -6,7 +6,8 @@
 //   A transfer ends with its leader's term: the offer would be of a term that is over.
 //
 // A checkpoint costs a flush and holds files: none is made for a peer that can't be reached, and
-// one is used again for a while.
+// one is used again for a while. The checkpoint of an interrupted transfer is kept longer, so that
+// the receiver can resume.
 //
 // Every ack names the byte up to which the receiver has the stream; one that is lower than an
 // earlier one asks for those bytes again. Loop thread only; files are read on the store lane.
@@ -16,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -64,6 +66,7 @@ class SnapshotSender {
     // After a transfer to a peer failed, until the next one to it begins.
     Duration retry_after = std::chrono::seconds(1);
     Duration keep_checkpoint = std::chrono::seconds(30);  // since it was made
+    Duration resume_within = std::chrono::minutes(10);    // since the receiver's last response
   };
 
   SnapshotSender(Environment environment, Limits limits);
@@ -76,8 +79,10 @@ class SnapshotSender {
   // This member leads no more, or leads in another term, whose core asks for all that it needs.
   void EndReign();
   void Tick();
-  // Lets go of the checkpoint that is kept for the next transfer (the disk is full).
+  // Lets go of the checkpoints that are kept for later transfers (the disk is full).
   void DropKept();
+  // Returns the index of the checkpoint with which a transfer to `peer` would resume.
+  std::optional<raft::Index> ResumableAt(raft::NodeId peer) const;
 
   uint64_t sent_total() const { return sent_total_; }
 
@@ -90,14 +95,25 @@ class SnapshotSender {
     bool begun = false;    // the receiver answered the manifest
     bool reading = false;  // a read job is out
     bool offered = false;
+    bool resumable = true;  // false once another attempt with this checkpoint is pointless
     uint64_t total = 0;
     uint64_t sent = 0;  // bytes of the stream
     uint64_t acked = 0;
     Instant last_progress;
-    Instant not_before;    // throttle
-    bool waiting = false;  // a throttle timer is out
+    Instant begun_at;
+    uint64_t resumed_at = 0;  // the first acknowledged byte
+    Instant not_before;       // throttle
+    bool waiting = false;     // a throttle timer is out
   };
 
+  struct Interrupted {
+    CheckpointPtr checkpoint;
+    Instant until;
+  };
+
+  void Release(CheckpointPtr checkpoint);
+  void DropInterrupted(raft::NodeId peer);
+  size_t ChunkBytes(const Transfer& transfer) const;
   void Begin(raft::NodeId peer, uint64_t stream);
   void OnCheckpoint(raft::NodeId peer, uint64_t stream, absl::StatusOr<CheckpointPtr> made);
   void Continue(raft::NodeId peer);
@@ -115,6 +131,7 @@ class SnapshotSender {
   uint64_t sent_total_ = 0;
   std::map<raft::NodeId, Transfer> transfers_;
   std::map<raft::NodeId, Instant> retry_at_;  // of peers whose last transfer failed
+  std::map<raft::NodeId, Interrupted> interrupted_;
   CheckpointPtr kept_;
   Instant kept_until_;
 };

@@ -97,8 +97,8 @@ raft::Index SpacePolicy::KeepForNewcomers(raft::Index drop) {
   raft::Index needless = drop;
   for (const raft::PeerStatus& peer : view.peers) {
     const bool is_new = peer.mode == raft::ProgressMode::kSnapshot || before.contains(peer.id);
-    if (!is_new || peer.match >= drop || !context_.peers.Connected(peer.id, PeerChannel::kSnapshot))
-      continue;
+    const bool receives = is_new && context_.peers.Connected(peer.id, PeerChannel::kSnapshot);
+    if (peer.match >= drop || !(receives || parts_.snapshot_sender.ResumableAt(peer.id))) continue;
     newcomers_.insert(peer.id);
     needless = std::min(needless, peer.match);
   }
@@ -131,6 +131,7 @@ void SpacePolicy::TickSpace(Instant now) {
     parts_.keeper.WantDrop();
   }
   RetryWhatFoundNoRoom();
+  if (parts_.guard.full()) parts_.snapshot_sender.DropKept();
   if (active) PauseCompactionsWithoutRoom();
   if (parts_.feed.caught_up()) parts_.own_entries.TellIfDiskIsFull(parts_.guard.full());
 }

@@ -83,7 +83,10 @@ void StoreHealth::OnRepairMessage(raft::NodeId from, const RepairMessage& messag
                    parts_.core.configuration().IsMember(from);
   context_.peers.Send(from, RepairMessage{fit ? Kind::kAccepted : Kind::kRefused});
   context_.peers.FlushSoon();
-  if (fit) parts_.repair_sender.Send(from, std::max(message.at_least, parts_.machine->applied()));
+  if (!fit) return;
+  const raft::Index state =
+      parts_.repair_sender.ResumableAt(from).value_or(parts_.machine->applied());
+  parts_.repair_sender.Send(from, std::max(message.at_least, state));
 }
 
 void StoreHealth::Detach() {
@@ -115,6 +118,7 @@ void StoreHealth::TickRepair(Instant now) {
   }
   parts_.repair.Tick(now, parts_.guard.full());
   parts_.repair_sender.Tick();
+  if (parts_.guard.full()) parts_.repair_sender.DropKept();
   LeaveServiceIfCorrupt();
 }
 

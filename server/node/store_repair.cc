@@ -90,7 +90,8 @@ void StoreRepair::Tick(Instant now, bool disk_full) {
   if (phase_ == Phase::kSearching && now >= std::max(deadline_, leader_sends_until_)) AskNext(now);
   if (audit_ != nullptr) TickAudit(now);
   if (audit_ == nullptr && candidate_) TrySwitch(now);
-  if (phase_ == Phase::kClearing) ClearAlarm();
+  // The last announcement takes another connection. If it arrived later, it would renew the alarm.
+  if (phase_ == Phase::kClearing && now >= announce_at_) ClearAlarm();
   const bool proven = phase_ == Phase::kHealthy && now - since_ > options_.forget_repairs_after;
   if (proven && std::exchange(record_.repairs, 0) > 0) Save();
 }
@@ -121,7 +122,10 @@ void StoreRepair::Announce(Instant now) {
 void StoreRepair::AskNext(Instant now) {
   const raft::Index base = env_.core->first_index().Prev();
   deadline_ = now + options_.election_timeout;
-  for (auto next = peers_.upper_bound(asked_); next != peers_.end(); ++next) {
+  const bool resumes = std::exchange(resumes_, false);
+  if (!resumes) furthest_chunk_ = {};
+  for (auto next = resumes ? peers_.lower_bound(asked_) : peers_.upper_bound(asked_);
+       next != peers_.end(); ++next) {
     asked_ = *next;
     if (env_.send(asked_,
                   RepairMessage{RepairMessage::Kind::kRequest, base, env_.core->last().index}))
@@ -164,12 +168,17 @@ bool StoreRepair::TakesChunk(const SnapshotChunk& chunk) {
     return true;
   }
   if (now < leader_sends_until_) return false;
+  if (const std::pair at(chunk.file, chunk.offset); at > furthest_chunk_) {
+    furthest_chunk_ = at;
+    resumes_ = true;
+  }
   Enter(Phase::kFetching, kRepairTimeout * options_.election_timeout);
   return true;
 }
 
 bool StoreRepair::OnReceived(uint64_t generation) {
   if (!AwaitsState()) return false;
+  resumes_ = false;
   Open([generation] { return generation; }, /*audit=*/true);
   return true;
 }

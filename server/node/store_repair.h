@@ -113,6 +113,8 @@ class StoreRepair {
   Instant complain_at_;
   raft::NodeSet peers_;  // that have connected; the configuration may be lost with the store
   raft::NodeId asked_;
+  std::pair<uint32_t, uint64_t> furthest_chunk_;  // file and offset, from `asked_`
+  bool resumes_ = false;  // The last attempt got further, so the next one asks the same peer.
   uint64_t attempt_ = 0;
   int failed_attempts_ = 0;
   std::optional<storage::OpenedStore> candidate_;

@@ -59,6 +59,7 @@ class Watchers final : private ApplyObserver {
   void BeginSlice(std::span<const storage::Change> changes) override;
   void EndSlice() override {}
   void OnDiscontinuity() override;
+  void OnCutOff() override { OnDiscontinuity(); }
 
   void CatchUp(uint64_t id);
   std::vector<uint64_t> LiveWatchersOf(const v1::V2Event& event) const;

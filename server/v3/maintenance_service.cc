@@ -213,6 +213,9 @@ void MaintenanceService::Status(Call& call) {
   call.AddMetadata("keelson-max-request-bytes", absl::StrCat(node_.options().max_request_bytes));
   call.AddMetadata("keelson-max-txn-ops", absl::StrCat(node_.options().max_txn_ops));
   if (status.leader.IsNone()) response.add_errors("etcdserver: no leader");
+  if (const auto cause = node_.StallCause()) {
+    response.add_errors("keelson: the member is stalled: " + std::string(*cause));
+  }
   // Otherwise the alarm below reports it.
   if (node_.OutOfService() && !node_.facts().IsOutOfService(status.member.value())) {
     response.add_errors("keelson: the store is damaged, and the member is out of service");

@@ -13,6 +13,10 @@ keelson_test(node_test
        ${CMAKE_SOURCE_DIR}/tests/snapshot/snapshot_harness.cc
   DEPS keelson_node_cluster TIMEOUT 240)
 
+keelson_test(bad_links_test
+  SRCS slow_link_test.cc stall_test.cc
+  DEPS keelson_node_cluster TIMEOUT 240)
+
 keelson_test(log_repair_test
   SRCS drop_rule_test.cc log_repair_test.cc
   DEPS keelson_node_cluster TIMEOUT 240)

@@ -186,6 +186,16 @@ TEST_F(ProposalsTest, WhatASnapshotMayHoldIsNotSentAgain) {
   EXPECT_THAT(sent_, ElementsAre(1u, 2u, 2u));
 }
 
+TEST_F(ProposalsTest, AnOwnEntryThatASnapshotMayHoldEndsAtOnce) {
+  absl::Status outcome;
+  proposals_.Add(
+      proposals_.NextSequence(), std::make_shared<const std::string>("x"),
+      [&](const ApplyResult& result) { outcome = result.status; }, At(0), /*urgent=*/true);
+  Forward(raft::NodeId(2), 5);
+  proposals_.LogSkipped();
+  EXPECT_TRUE(absl::IsUnavailable(outcome)) << outcome;
+}
+
 // The log takes nothing above `limit_` bytes for now.
 class HeldBackTest : public ProposalsTest {
  protected:

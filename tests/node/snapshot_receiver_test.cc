@@ -104,6 +104,17 @@ TEST_F(SnapshotReceiverTest, AWholeStateIsAckedSealedAndOffered) {
   EXPECT_EQ(acks_.back().state, State::kInstalled);
 }
 
+TEST_F(SnapshotReceiverTest, ABreakDuringTheInstallationDoesNotLoseItsResult) {
+  SendHead(7);
+  Run();
+  SendAll(7);
+  SendOffer();
+  SendHead(8);
+  receiver_->Installed();
+  EXPECT_EQ(acks_.back().stream, 8u);
+  EXPECT_EQ(acks_.back().state, State::kInstalled);
+}
+
 TEST_F(SnapshotReceiverTest, AStateThatTheCoreDoesNotWantIsAckedAsThere) {
   wanted_ = false;
   SendHead(7);

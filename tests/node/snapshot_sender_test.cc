@@ -255,6 +255,15 @@ TEST_F(SnapshotSenderTest, ACheckpointIsNotKeptForLongNorUsedWhereItIsTooOld) {
   EXPECT_EQ(checkpoints_, 4);
 }
 
+TEST_F(SnapshotSenderTest, TheCheckpointOfAnInterruptedTransferIsKeptForALimitedTime) {
+  sender_->Send(kPeer, raft::Index(1));
+  Ack(512);
+  RunFor(limits_.resume_within - seconds(5));
+  EXPECT_FALSE(newest_.expired());
+  RunFor(seconds(10));
+  EXPECT_TRUE(newest_.expired());
+}
+
 TEST_F(SnapshotSenderTest, TheFilesOfAnEndedTransferAreNotDeletedOnTheLoop) {
   for (const bool loses_leadership : {true, false}) {
     sender_->Send(kPeer, raft::Index(1));

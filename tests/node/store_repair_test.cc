@@ -266,6 +266,25 @@ TEST_F(StoreRepairTest, AMemberThatAlsoLagsReceivesTheStateOnce) {
   EXPECT_EQ(sent, 1U);
 }
 
+TEST_F(StoreRepairTest, AnInterruptedTransferResumesFromTheSamePeer) {
+  server::NodeOptions options = NodeCluster::SmallOptions();
+  options.snapshot_bytes_per_second = 4 << 10;
+  options.snapshot_chunk_bytes = 1 << 10;
+  Start(3, /*drop_log=*/true, options);
+  RestartWith(ill_, "pointer");
+  const auto received = [&] { return cluster_->node(ill_).status().snapshot_received_bytes; };
+  ASSERT_TRUE(cluster_->RunUntil([&] { return received() > 4000; }));
+  for (size_t i = 0; i < 3; ++i)
+    cluster_->network().LimitFrames(cluster_->member(i).id(), cluster_->member(ill_).id(), 500);
+  ASSERT_TRUE(cluster_->Put(leader_, "meanwhile", "v").ok());
+  cluster_->RunFor(std::chrono::seconds(5));
+  const uint64_t before = received();
+  cluster_->network().Heal();
+  ASSERT_TRUE(cluster_->RunUntil([&] { return received() != before && received() > 0; }));
+  EXPECT_GT(received(), before);
+  ExpectRepair(ill_);
+}
+
 TEST_F(StoreRepairTest, TwoMembersWithoutAStoreTakeTheStateOfTheThird) {
   Start(3);
   RestartWith(leader_, "pointer");

@@ -12,6 +12,9 @@ if(KEELSON_WITH_GRPC AND NOT KEELSON_SANITIZED)
       COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR}/bin)
     set_tests_properties(${name}_process_test PROPERTIES LABELS process TIMEOUT 240)
   endforeach()
+  add_test(NAME network_faults_test
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/network_faults_test.py ${CMAKE_BINARY_DIR}/bin)
+  set_tests_properties(network_faults_test PROPERTIES LABELS process TIMEOUT 240 SKIP_RETURN_CODE 77)
   add_test(NAME differential_v2
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/v2_differential_test.py ${CMAKE_BINARY_DIR}/bin 2000)
   add_test(NAME differential_sizes

@@ -121,6 +121,7 @@ void SimNetwork::SetLag(raft::NodeId from, raft::NodeId to, Duration lag) {
 void SimNetwork::Heal() {
   cuts_.clear();
   lags_.clear();
+  max_bytes_.clear();
 }
 
 void SimNetwork::Attach(SimPort* port) { ports_[port->self_.id] = port; }
@@ -173,7 +174,8 @@ void SimNetwork::Send(SimPort& from, SimPort::Frame frame) {
   const raft::NodeId to = frame.to;
   const Link link{from.self_.id, to};
   if (!ports_.contains(to)) return;
-  if (IsCut(link.first, to)) {
+  const auto limit = max_bytes_.find(link);
+  if (IsCut(link.first, to) || (limit != max_bytes_.end() && frame.bytes.size() > limit->second)) {
     ++counters_.cut;
     return;
   }

@@ -82,7 +82,11 @@ class SimNetwork {
   void Restore(raft::NodeId from, raft::NodeId to);
   // All frames of one direction take so much longer, in order, as where a queue fills up.
   void SetLag(raft::NodeId from, raft::NodeId to, Duration lag);
-  // No cut, no lag is left.
+  // Larger frames of one direction are lost, as with a wrong MTU.
+  void LimitFrames(raft::NodeId from, raft::NodeId to, size_t bytes) {
+    max_bytes_[{from, to}] = bytes;
+  }
+  // No cut, lag or limit is left.
   void Heal();
   bool IsCut(raft::NodeId from, raft::NodeId to) const { return cuts_.contains({from, to}); }
 
@@ -107,6 +111,7 @@ class SimNetwork {
   std::map<raft::NodeId, SimPort*> ports_;
   std::map<Link, int> cuts_;
   std::map<Link, Duration> lags_;
+  std::map<Link, size_t> max_bytes_;
   // Frames of one direction and channel keep their order, as on a TCP connection.
   std::map<Link, std::map<int, Instant>> last_;
 };

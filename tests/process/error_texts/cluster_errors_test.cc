@@ -172,16 +172,15 @@ TEST_F(ClusterErrorsTest, AForwardedWriteWhoseConnectionBreaksIsUnknownByThat) {
 }
 
 TEST_F(ClusterErrorsTest, AForwardedWriteThatIsNeverAnsweredTimesOut) {
-  // Followers that would wait long for another leader.
-  for (const int index : {one_, other_}) {
-    member(index).Stop();
-    member(index).mutable_config().extra_flags = {"--heartbeat-interval=50",
-                                                  "--election-timeout=30000"};
-    ASSERT_EQ(member(index).Start(), absl::OkStatus());
-    ASSERT_EQ(member(index).WaitHealthy(absl::Seconds(20)), absl::OkStatus());
-  }
+  // This follower misses its leader so late that the write's own timeout of 19 s ends first.
+  member(one_).Stop();
+  member(one_).mutable_config().extra_flags = {"--heartbeat-interval=50",
+                                               "--election-timeout=7000"};
+  ASSERT_EQ(member(one_).Start(), absl::OkStatus());
+  ASSERT_EQ(member(one_).WaitHealthy(absl::Seconds(20)), absl::OkStatus());
   WireClient anew(member(one_).endpoint(), AlsoJson::kAtTheSameTime);
   ASSERT_EQ(anew.Send(PutOf("a")), kOk);
+  member(other_).Pause();
   member(leader_).Pause();
   EXPECT_EQ(anew.Send(PutOf("a")), kTimedOut);
 }

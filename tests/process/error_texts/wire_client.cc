@@ -145,7 +145,7 @@ void MeetAsJson(const std::string& text) { AllMetAsJson().Add(text); }
 
 std::string WireClient::CallAsJson(const google::protobuf::Message& request,
                                    const std::string& fields) {
-  const auto client = HttpClient::Connect(port_, absl::Seconds(20));
+  const auto client = HttpClient::Connect(port_, absl::Seconds(40));
   if (!client.ok()) return client.status().ToString();
   std::string json;
   EXPECT_TRUE(google::protobuf::util::MessageToJsonString(request, &json).ok());
@@ -177,7 +177,7 @@ WireClient::WireClient(const std::string& endpoint, AlsoJson also_json)
       election(v3electionpb::Election::NewStub(channel_)) {}
 
 void WireClient::Prepare(grpc::ClientContext& context) {
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(40));
 }
 
 etcdserverpb::PutRequest PutOf(const std::string& key, const std::string& value) {

@@ -1,0 +1,113 @@
+// Members that exchange heartbeats and still cannot follow the cluster, and merely busy ones.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "server/apply/errors.h"
+#include "server/node/stall_detector.h"
+#include "tests/node/node_cluster.h"
+#include "tests/node/open_call.h"
+
+namespace keelson::testing {
+namespace {
+
+using std::chrono::seconds;
+
+class StallTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(cluster_.Put(leader_, "k", "old").ok());
+    ASSERT_TRUE(cluster_.WaitForRest());
+  }
+  raft::NodeId IdOf(size_t index) { return cluster_.member(index).id(); }
+
+  void ExpectFollowerToSendClientsAway(const std::string& cause) {
+    const OpenCall watch(cluster_, follower_, "/etcdserverpb.Watch/Watch",
+                         etcdserverpb::WatchRequest(), {{"hasleader", "true"}});
+    ASSERT_TRUE(cluster_.Put(leader_, "k", large_).ok());
+    ASSERT_TRUE(cluster_.RunUntil([&] { return watch.over(); }, seconds(7)));
+    EXPECT_EQ(watch.status(), server::errors::NoLeader());
+    EXPECT_THAT(std::string(cluster_.node(follower_).StallCause().value_or("")),
+                ::testing::HasSubstr(cause));
+    EXPECT_EQ(cluster_.Put(follower_, "other", "v").status, server::errors::NoLeader());
+    EXPECT_THAT(cluster_.Get(follower_, "k"), ::testing::HasSubstr("no leader"));
+    EXPECT_EQ(cluster_.Get(follower_, "k", /*serializable=*/true), "old");
+  }
+  void ExpectFollowerToRecover() {
+    cluster_.network().Heal();
+    ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.node(follower_).HasLeader(); }));
+    EXPECT_EQ(cluster_.Get(follower_, "k"), large_);
+  }
+
+  NodeCluster cluster_{3};
+  const size_t leader_ = cluster_.WaitForLeader();
+  const size_t follower_ = (leader_ + 1) % 3;
+  const std::string large_ = std::string(5000, 'x');
+};
+
+TEST_F(StallTest, AFollowerBehindAWrongMtuSendsItsClientsAway) {
+  cluster_.network().LimitFrames(IdOf(leader_), IdOf(follower_), 1400);
+  ExpectFollowerToSendClientsAway("MTU");
+  ExpectFollowerToRecover();
+}
+
+TEST_F(StallTest, AFollowerThatItsLeaderCannotHearSendsItsClientsAway) {
+  cluster_.network().Cut(IdOf(follower_), IdOf(leader_));
+  cluster_.RunFor(seconds(2));
+  ExpectFollowerToSendClientsAway("both directions");
+  ExpectFollowerToRecover();
+}
+
+TEST_F(StallTest, AFollowerWithAHungDiskSendsItsClientsAway) {
+  cluster_.member(follower_).SetSlowDisk(std::chrono::hours(1000));
+  ExpectFollowerToSendClientsAway("check the disk");
+}
+
+TEST_F(StallTest, ALeaderBehindAWrongMtuIsReplacedForGood) {
+  for (size_t to = 0; to < 3; ++to) cluster_.network().LimitFrames(IdOf(leader_), IdOf(to), 1400);
+  EXPECT_EQ(cluster_.Put(follower_, "k", large_).status, absl::OkStatus());
+  cluster_.RunFor(seconds(30));
+  EXPECT_NE(cluster_.WaitForLeader(), leader_);
+  EXPECT_EQ(cluster_.node(follower_).status().leader_changes, 2u);
+}
+
+TEST_F(StallTest, AMemberThatGotNoCpuForAWhileKeepsItsClients) {
+  cluster_.member(follower_).Pause();
+  ASSERT_TRUE(cluster_.Put(leader_, "k", large_).ok());
+  cluster_.RunFor(seconds(20));
+  cluster_.member(follower_).Resume();
+  cluster_.RunFor(seconds(10));
+  EXPECT_THAT(cluster_.LogLines(follower_, "stalled"), ::testing::IsEmpty());
+}
+
+TEST_F(StallTest, ALeaderWhoseFollowersHangReportsThatAndStays) {
+  for (const size_t index : {follower_, 3 - leader_ - follower_})
+    cluster_.member(index).SetSlowDisk(std::chrono::hours(1000));
+  EXPECT_FALSE(cluster_.Put(leader_, "k", "new").ok());
+  EXPECT_FALSE(cluster_.node(leader_).CutOff()) << "they may only be busy";
+  cluster_.RunFor(seconds(30));
+  EXPECT_TRUE(cluster_.node(leader_).CutOff());
+  EXPECT_TRUE(cluster_.node(leader_).status().is_leader);
+}
+
+TEST(StallDetectorTest, AFollowerThatAppliesALargeChangeIsNotStalled) {
+  server::StallDetector detector(50);
+  const raft::StateView view{.leader = raft::NodeId(1),
+                             .hard = {.commit = raft::Index(20)},
+                             .durable = raft::Index(20),
+                             .handed_out = raft::Index(10)};
+  for (uint64_t tick = 0; tick < 1000; ++tick) detector.Tick({view, raft::Index(30), tick});
+  EXPECT_FALSE(detector.cause());
+}
+
+TEST(StallDetectorTest, AFollowerThatAdvancesIsStalledOnlyOnceItIsFarBehind) {
+  server::StallDetector detector(50);
+  raft::StateView view{.leader = raft::NodeId(1)};
+  for (uint64_t tick = 0; tick < 400; ++tick) {
+    view.hard.commit = view.durable = view.handed_out = raft::Index(tick);
+    detector.Tick({view, raft::Index(1000), tick});
+    ASSERT_EQ(detector.cause().has_value(), tick >= 300) << tick;
+  }
+}
+
+}  // namespace
+}  // namespace keelson::testing

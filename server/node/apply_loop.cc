@@ -9,12 +9,6 @@
 #include "server/watch/key_filter.h"
 
 namespace keelson::server {
-namespace {
-
-// Changes of one slice that are too many to be handled one by one on the loop.
-constexpr size_t kManyChanges = 8192;
-
-}  // namespace
 
 // The changes of a slice that has spilled, on their way from the history to the observers.
 struct ApplyLoop::Delivery {
@@ -197,7 +191,7 @@ void ApplyLoop::Applied(AppliedSlice slice, Instant begin) {
   // Deadlines and watchers first: an answer may make a handler look at them.
   Announce(slice);
   Conclude(slice, begin, end);
-  if (slice.changes.size() < kManyChanges) return;
+  if (slice.changes.size() < context_.options.thresholds.many_changes) return;
   DestroyBeside(*context_.runner, Runner::Lane::kApply, std::move(slice.changes));
 }
 
@@ -224,7 +218,7 @@ void ApplyLoop::Announce(AppliedSlice& slice) {
   parts_.leases.OnApplied(slice.lease_changes);
   parts_.leases.OnAppliedUpTo(slice.last);
   parts_.leadership.PromoteLeasesIfDue(slice);
-  if (slice.spilled || slice.changes.size() >= kManyChanges) {
+  if (slice.spilled || slice.changes.size() >= context_.options.thresholds.many_changes) {
     // Watchers read them from the history, in slices.
     parts_.watches.ResetStore(slice.revision, parts_.machine->store().compact_revision());
   } else if (!slice.changes.empty()) {

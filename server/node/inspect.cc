@@ -33,6 +33,7 @@ absl::Status ReplayCommitted(const storage::SegmentPlan& plan,
   storage::MvccOptions options;
   options.fs = plan.fs;
   options.dir = found->store_dir;
+  options.spill_bytes = UINT64_MAX;
   options.must_exist = options.metadata_in_memory = true;
   options.manual_background = options.compactions_paused = true;
   KEELSON_TRY_VALUE(opened, storage::MvccStore::Open(options));

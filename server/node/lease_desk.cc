@@ -116,7 +116,8 @@ void LeaseDesk::RenewAgain(int64_t lease) {
 
 void LeaseDesk::ProposeCheckpoints(Instant now) {
   if (!environment_.may_checkpoint()) return;
-  const std::vector<LeaseCheckpoint> due = table_->DueCheckpoints(now, kExpiriesPerEntry);
+  const std::vector<LeaseCheckpoint> due =
+      table_->DueCheckpoints(now, environment_.leases_per_entry);
   if (!due.empty() && !environment_.propose_checkpoints(due)) table_->CheckpointsLost(due);
 }
 
@@ -173,7 +174,7 @@ void LeaseDesk::Tick(bool quorum_contact) {
   if (quorum_contact) table_->QuorumContact(now);
   if (table_->primary()) {
     for (int entry = 0; entry < kExpiryEntriesPerTick; ++entry) {
-      const std::vector<int64_t> ids = table_->Expired(now, kExpiriesPerEntry);
+      const std::vector<int64_t> ids = table_->Expired(now, environment_.leases_per_entry);
       if (ids.empty()) break;
       if (!environment_.propose_expiry(ids)) {
         table_->ExpiryLost(ids);

@@ -35,6 +35,7 @@ class LeaseDesk {
 
   // What the desk asks of the node.
   struct Environment {
+    size_t leases_per_entry = 500;
     // Of this start of the member: an answer to the process before it is not taken for one's own.
     uint64_t boot_id = 0;
     std::function<Instant()> now;
@@ -111,7 +112,6 @@ class LeaseDesk {
     std::function<void(LeaseAnswer)> reply;
   };
 
-  static constexpr size_t kExpiriesPerEntry = 500;
   // Writes take turns with the ends of very many leases: 10,000 of these a second at 100 ms a tick.
   static constexpr int kExpiryEntriesPerTick = 2;
   static constexpr Duration kGiveUp = std::chrono::milliseconds(3500);

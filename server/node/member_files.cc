@@ -18,7 +18,7 @@ std::string MemberPath(const NodeOptions& options, std::string_view name) {
 std::string StoreRoot(const NodeOptions& options) { return MemberPath(options, "db"); }
 
 storage::MvccOptions StoreOptions(const NodeContext& context) {
-  storage::MvccOptions store_options;
+  storage::MvccOptions store_options = context.options.thresholds.store;
   store_options.fs = context.store_fs;
   store_options.manual_background = context.options.manual_background;
   store_options.compactions_paused = true;  // until PauseCompactionsWithoutRoom finds room

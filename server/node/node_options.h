@@ -15,6 +15,7 @@
 #include "server/apply/request_table.h"
 #include "server/node/member_change.h"
 #include "server/node/slice_limits.h"
+#include "server/node/thresholds.h"
 #include "server/seams/seams.h"
 
 namespace keelson::server {
@@ -127,6 +128,7 @@ struct NodeOptions {
   // What is kept of named writes. The same on all members of a cluster, for ever.
   RequestLimits requests;
 
+  Thresholds thresholds;
   SliceLimits apply;  // in one turn of the loop
   // Client writes that wait at this member.
   size_t max_pending_writes = 20000;

@@ -87,7 +87,7 @@ void Node::Impl::MakeLeasesAndWatches() {
         return HeaderIds{context.identity.cluster_id, context.identity.member.value(),
                          core->term().value()};
       }};
-  WatchOptions watch_options;
+  WatchOptions watch_options = context.options.thresholds.watch;
   watch_options.fragment_bytes = context.options.max_request_bytes + (512 << 10);
   watch_options.progress_interval = context.options.watch_progress_interval;
   watches =
@@ -97,6 +97,7 @@ void Node::Impl::MakeLeasesAndWatches() {
 
 LeaseDesk::Environment Node::Impl::LeaseEnvironment() {
   LeaseDesk::Environment environment;
+  environment.leases_per_entry = context.options.thresholds.leases_per_entry;
   environment.boot_id = context.boot_id;
   environment.now = [this] { return context.loop->Now(); };
   environment.is_leader = [this] { return core->IsLeader(); };
@@ -263,7 +264,7 @@ void Node::Impl::MakeStateCheck() {
     health->OnDifference(wrong);
   };
   environment.on_damage = [this](const absl::Status& status) { health->OnDamage(status); };
-  StateCheck::Limits limits;
+  StateCheck::Limits limits = context.options.thresholds.state_check;
   limits.walk = context.options.corrupt_check_time;
   limits.answer_within = ScaleTimeout(limits.answer_within, context.options.election_timeout);
   limits.undecided = ScaleTimeout(limits.undecided, context.options.election_timeout);

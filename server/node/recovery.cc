@@ -316,7 +316,7 @@ absl::StatusOr<raft::InitialState> Recovery::RecoverState(const storage::WalReco
 absl::Status Recovery::MakeCore(const storage::WalRecovery& found) {
   auto state = RecoverState(found);
   if (!state.ok()) return state.status();
-  raft::Options core_options;
+  raft::Options core_options = context_.options.thresholds.core;
   core_options.id = context_.identity.member;
   core_options.incarnation = context_.identity.incarnation;
   core_options.boot_id = context_.boot_id;

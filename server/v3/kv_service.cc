@@ -154,7 +154,8 @@ void KvService::ReadNow(CallPtr call, etcdserverpb::RangeRequest&& request) {
   auto filter = FilterOf(node_, call->context(), request);
   AnswerRead(node_, std::move(call),
              std::make_unique<RangeReader>(node_.View(), std::move(request),
-                                           RangeReader::kKeepBytes, std::move(filter)));
+                                           node_.options().thresholds.kept_range_bytes,
+                                           std::move(filter)));
 }
 
 void KvService::Txn(CallPtr call, const etcdserverpb::TxnRequest& request, std::string_view bytes) {

@@ -8,15 +8,6 @@
 #include "server/watch/key_filter.h"
 
 namespace keelson::server {
-namespace {
-
-// Slices of history that a group reads before the others get their turn.
-constexpr size_t kSlicesPerTurn = 64;
-
-// Changes that may become events on the loop at once, and events that may be freed there.
-constexpr size_t kManyChanges = 10'000;
-
-}  // namespace
 
 // One slice of history on its way from the runner.
 struct EventFeed::Read {
@@ -38,7 +29,7 @@ EventFeed::EventFeed(const WatchHub::Environment& environment, const WatchOption
 void EventFeed::Publish(std::span<const storage::Change> changes, int64_t revision, bool wanted) {
   KEELSON_CHECK(revision >= published_, "the store's revision never goes back");
   // Very many are read from the history, beside the loop.
-  if (wanted && changes.size() <= kManyChanges) {
+  if (wanted && changes.size() <= options_.many_changes) {
     int64_t last = published_;
     for (WatchEventPtr& event : MakeWatchEvents({changes.begin(), changes.end()})) {
       const int64_t at = event->revision();
@@ -107,7 +98,7 @@ EventFeed::State EventFeed::Start(const std::shared_ptr<WatchGroup>& group,
     TakeFromRing(group.get(), receiver);
     return State::kMore;
   }
-  if (!group->live && group->slices >= kSlicesPerTurn) return State::kTurnOver;
+  if (!group->live && group->slices >= options_.slices_per_turn) return State::kTurnOver;
   if (group->cursor == nullptr) {
     const storage::ReadViewPtr view = environment_.view();
     OnCompacted(view->compact_revision());
@@ -186,7 +177,7 @@ void EventFeed::OnRead(WatchGroup* group, Read* read, Batch::Receiver* receiver)
 
 void EventFeed::Discard(std::unique_ptr<Batch> batch) {
   std::vector<WatchEventPtr> events = batch->TakeEvents();
-  if (events.size() <= kManyChanges) return;
+  if (events.size() <= options_.many_changes) return;
   DestroyBeside(environment_.runner, Runner::Lane::kRead, std::move(events));
 }
 

@@ -12,10 +12,6 @@
 namespace keelson::server {
 namespace {
 
-// Watchers are caught up together when they are at most this far apart: none has to wait for the
-// reading of much that it does not need.
-constexpr int64_t kGroupSpan = 10'000;
-
 // In the order of streams and ids: indexes have none that is the same in every run.
 std::vector<Watcher*> MembersOf(WatchGroup& group) {
   std::vector<Watcher*> members;
@@ -154,7 +150,7 @@ void WatchHub::Impl::FormGroups() {
       continue;
     }
     if (group == nullptr || group->index.watchers() >= options_.group_watchers ||
-        watcher->next > start + kGroupSpan || feed_.InRing(watcher->next) != in_ring) {
+        watcher->next > start + options_.group_span || feed_.InRing(watcher->next) != in_ring) {
       start = watcher->next;
       in_ring = feed_.InRing(start);
       group = nullptr;

@@ -81,6 +81,13 @@ struct WatchOptions {
   size_t groups = 8;
   // Work of one Deliver, in units of roughly a microsecond; the rest goes to a later turn.
   size_t units_per_turn = 2000;
+  // Slices of history that a group reads before the others get their turn.
+  size_t slices_per_turn = 64;
+  // Changes that may become events on the loop at once, and events that may be freed there.
+  size_t many_changes = 10'000;
+  // Watchers are caught up together when they are at most this far apart: none has to wait for the
+  // reading of much that it does not need.
+  int64_t group_span = 10'000;
 };
 
 struct WatchCounters {

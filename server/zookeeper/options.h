@@ -36,6 +36,15 @@ struct Options {
   size_t max_request_bytes = (1 << 20) - 1;
   size_t max_client_connections = 0;  // of one address; 0: no limit
 
+  // Beyond these limits a connection is not read.
+  size_t max_queued_requests = 1000;
+  size_t max_queued_bytes = 4 << 20;
+  // Beyond this limit no further request is served until the client has read its responses.
+  size_t outbox_high_water = 1 << 20;
+  size_t requests_per_run = 128;
+  // The reads between the writes of an entry cannot wait for room in the outbox.
+  size_t max_reads_in_entry = 64;
+
   std::string super_digest = {};  // "user:BASE64"; empty: there is no superuser
   std::map<std::string, std::string> sasl_passwords = {};  // by user
   bool require_sasl = false;

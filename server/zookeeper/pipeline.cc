@@ -16,14 +16,6 @@ namespace {
 
 using Kind = Request::Kind;
 
-// Beyond these limits the connection is not read.
-constexpr size_t kMaxQueuedRequests = 1000;
-constexpr size_t kMaxQueuedBytes = 4 << 20;
-// Beyond this limit no further request is served until the client has read its responses.
-constexpr size_t kOutboxHighWater = 1 << 20;
-constexpr size_t kRequestsPerRun = 128;
-// The reads between the writes of an entry cannot wait for room in the outbox.
-constexpr size_t kMaxReadsInEntry = 64;
 // Counted against the quota for each operation, beside the request's bytes.
 constexpr size_t kOperationOverhead = 512;
 
@@ -46,7 +38,8 @@ void Pipeline::Add(Request request) {
 }
 
 bool Pipeline::is_full() const {
-  return queue_.size() >= kMaxQueuedRequests || queued_bytes_ >= kMaxQueuedBytes;
+  return queue_.size() >= parts_.context.options.max_queued_requests ||
+         queued_bytes_ >= parts_.context.options.max_queued_bytes;
 }
 
 void Pipeline::Stop() {
@@ -64,7 +57,7 @@ void Pipeline::Fail(const absl::Status& status) { parts_.owner.Close(ToStd(statu
 
 bool Pipeline::MayGoOn() const {
   return grant_ && !lifetime_.ended() && !queue_.empty() && proposed_ == 0 && !syncing_ &&
-         long_reads_ == 0 && parts_.outbox.bytes() < kOutboxHighWater;
+         long_reads_ == 0 && parts_.outbox.bytes() < parts_.context.options.outbox_high_water;
 }
 
 bool Pipeline::Run() {
@@ -80,7 +73,7 @@ bool Pipeline::Run() {
     return false;
   }
   for (size_t served = 0; MayGoOn() && PassesSaslCheck(); ++served) {
-    if (served == kRequestsPerRun || (served > 0 && restorer_)) {
+    if (served == parts_.context.options.requests_per_run || (served > 0 && restorer_)) {
       parts_.owner.Yield();
       break;
     }
@@ -103,7 +96,7 @@ void Pipeline::ServeBeforeLongSlice(int64_t revision) {
   const bool may_read =
       !grant_->read_only && !dispatcher.HasEventAfter(parts_.connection, revision);
   for (size_t served = 0; MayGoOn() && PassesSaslCheck(); ++served) {
-    if (served == kRequestsPerRun) return parts_.owner.Yield();
+    if (served == parts_.context.options.requests_per_run) return parts_.owner.Yield();
     const Request& request = queue_.front();
     if (request.opcode != OpCode::kPing && !(may_read && IsReadWithoutWatch(request))) {
       return dispatcher.ResumeAfterSlice(parts_.connection);
@@ -148,7 +141,7 @@ void Pipeline::Propose() {
     Request& request = queue_[i];
     if (i > 0) RefuseIfImpossible(request);
     if (request.kind != Kind::kWrite) {
-      if (++reads > kMaxReadsInEntry) break;
+      if (++reads > parts_.context.options.max_reads_in_entry) break;
       continue;
     }
     // A close can delete any number of nodes, so it has an entry of its own.

@@ -30,7 +30,7 @@ class Hash : public SlicedResult<HashResult> {
       if (!status.ok()) return status;
       return std::nullopt;
     }
-    SliceMeter meter(budget, view_->now_micros());
+    SliceMeter meter(budget, view_->options());
     const rocksdb::Slice end = ToSlice(end_);
     auto it = reader_.Iterate(kUndo, &end, true);
     for (it->Seek(ToSlice(next_)); it->Valid(); it->Next()) {

@@ -31,7 +31,7 @@ class HistoryCursorImpl : public HistoryCursor {
   }
 
   absl::Status Next(const SliceBudget& budget, std::vector<Change>* out) override {
-    SliceMeter meter(budget, view_->now_micros());
+    SliceMeter meter(budget, view_->options());
     if (pending_.empty() || pending_.front().rev.main >= next_.main) {
       absl::Status status = Scan(&meter);
       if (!status.ok()) return status;
@@ -40,7 +40,7 @@ class HistoryCursorImpl : public HistoryCursor {
   }
 
   absl::Status NextPart(const SliceBudget& budget, std::vector<Change>* out) override {
-    SliceMeter meter(budget, view_->now_micros());
+    SliceMeter meter(budget, view_->options());
     if (pending_.empty()) KEELSON_TRY(Scan(&meter));
     for (; !pending_.empty(); ++first_number_) {
       if (pending_.front().now == nullptr) {
@@ -180,7 +180,7 @@ class CountByHistory : public SlicedResult<int64_t> {
         count_(count_now) {}
 
   absl::StatusOr<std::optional<int64_t>> Step(const SliceBudget& budget) override {
-    SliceMeter meter(budget, view_->now_micros());
+    SliceMeter meter(budget, view_->options());
     const rocksdb::Slice end = ToSlice(end_);
     auto it = reader_.Iterate(kUndo, &end, true);
     for (it->Seek(ToSlice(next_)); it->Valid(); it->Next()) {

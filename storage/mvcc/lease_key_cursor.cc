@@ -20,7 +20,7 @@ class LeaseKeyCursorImpl : public LeaseKeyCursor {
       visit(key);
       return key.size();
     };
-    KEELSON_TRY_VALUE(ended, scan_.VisitSlice({budget, view_->now_micros()}, show));
+    KEELSON_TRY_VALUE(ended, scan_.VisitSlice({budget, view_->options()}, show));
     done_ = ended;
     return absl::OkStatus();
   }

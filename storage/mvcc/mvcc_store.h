@@ -59,6 +59,8 @@ struct MvccOptions {
   // Monotonic time for the time part of SliceBudget; any thread. Empty: only keys and bytes count,
   // so that slices do not depend on the machine.
   std::function<uint64_t()> now_micros;
+  // A slice with a time limit also ends after so many keys, as it may on a slow machine.
+  uint64_t timed_slice_keys = UINT64_MAX;
 };
 
 // How far flushes and compactions are behind. Cheap; any time.

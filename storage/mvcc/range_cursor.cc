@@ -54,7 +54,7 @@ class RangeCursorImpl : public RangeCursor {
   template <typename Visit>
   absl::Status Walk(const SliceBudget& budget, Visit visit) {
     if (done_) return absl::OkStatus();
-    KEELSON_TRY_VALUE(ended, scan_.VisitSlice({budget, view_->now_micros()}, visit));
+    KEELSON_TRY_VALUE(ended, scan_.VisitSlice({budget, view_->options()}, visit));
     done_ = ended;
     return absl::OkStatus();
   }

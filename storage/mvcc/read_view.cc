@@ -120,7 +120,7 @@ absl::StatusOr<bool> ViewState::VisitRecords(RecordKind kind, std::string_view p
   const bool meta = kind == RecordKind::kMeta;
   const std::string_view family_prefix = meta ? kBlobPrefix : "";
   const std::string first = std::string(family_prefix).append(prefix);
-  SliceMeter meter(budget, now_micros());
+  SliceMeter meter(budget, options());
   const auto it = reader().Iterate(meta ? kMeta : kLeases, nullptr, /*bulk=*/true);
   for (it->Seek(next->empty() ? first : *next); it->Valid() && it->key().starts_with(first);
        it->Next()) {

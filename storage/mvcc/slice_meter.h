@@ -4,15 +4,18 @@
 #include <cstdint>
 #include <functional>
 
-#include "storage/mvcc/types.h"
+#include "storage/mvcc/mvcc_store.h"
 
 namespace keelson::storage {
 
 class SliceMeter {
  public:
-  // `now_micros` may be empty: time does not count then. Both must outlive the meter.
-  SliceMeter(const SliceBudget& budget, const std::function<uint64_t()>& now_micros)
-      : budget_(budget), now_(now_micros), deadline_(Timed() ? now_() + budget.max_micros : 0) {}
+  // Both must outlive the meter.
+  SliceMeter(const SliceBudget& budget, const MvccOptions& options)
+      : budget_(budget),
+        now_(options.now_micros),
+        timed_keys_(options.timed_slice_keys),
+        deadline_(Timed() ? now_() + budget.max_micros : 0) {}
 
   // Notes one record of that many bytes.
   void Spend(uint64_t bytes) {
@@ -25,6 +28,7 @@ class SliceMeter {
     if (keys_ == 0) return false;
     if (budget_.max_keys != 0 && keys_ >= budget_.max_keys) return true;
     if (budget_.max_bytes != 0 && bytes_ >= budget_.max_bytes) return true;
+    if (Timed() && keys_ >= timed_keys_) return true;
     return Timed() && keys_ % kKeysPerClockRead == 0 && now_() >= deadline_;
   }
 
@@ -34,6 +38,7 @@ class SliceMeter {
 
   const SliceBudget& budget_;
   const std::function<uint64_t()>& now_;
+  const uint64_t timed_keys_;
   const uint64_t deadline_;
   uint64_t keys_ = 0;
   uint64_t bytes_ = 0;

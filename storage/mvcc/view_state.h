@@ -43,7 +43,7 @@ class ViewState : public ReadView {
     return RecordReader(db_.get(), snapshot_, &held_.versions(), state_.revision);
   }
   LiveScan::Source ScanSource(Family family, int64_t revision) const;
-  const std::function<uint64_t()>& now_micros() const { return db_->options().now_micros; }
+  const MvccOptions& options() const { return db_->options(); }
 
  private:
   const std::shared_ptr<RocksDb> db_;

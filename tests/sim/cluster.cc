@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "raft/core.h"
+#include "tests/sim/thresholds.h"
 
 namespace keelson::sim {
 namespace {
@@ -76,7 +77,8 @@ SimCluster::SimCluster(uint64_t seed, size_t members, Stores stores)
       network_(world_),
       truth_(world_),
       ledger_(truth_, [this](const std::string& what) { Count(what); }),
-      options_(SmallOptions(dice())) {
+      options_(SmallOptions(dice())),
+      shrinks_thresholds_(stores == Stores::kSmall && seed % 4 != 0) {
   if (stores == Stores::kCalm) Calm(&options_);
   for (size_t i = 1; i <= members; ++i) {
     options_.initial_cluster[absl::StrCat("m", i)] = {UrlOf(i)};
@@ -91,7 +93,10 @@ SimMember& SimCluster::AddMember(server::NodeOptions options) {
   options.data_dir = "/" + options.name;
   options.client_urls = {"http://sim-client:" + options.name};
   members_.push_back(std::make_unique<SimMember>(world_, network_, options, MemberEvents()));
-  return *members_.back();
+  SimMember& member = *members_.back();
+  if (shrinks_thresholds_)
+    ShrinkThresholds(dice(), member.next_options(), member.zookeeper_options());
+  return member;
 }
 
 SimMember& SimCluster::AddSpare() {

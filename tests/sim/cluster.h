@@ -117,6 +117,7 @@ class SimCluster {
   Truth truth_;
   Ledger ledger_;
   server::NodeOptions options_;
+  const bool shrinks_thresholds_;
   std::function<void(Moment, SimMember&)> on_moment_;
   std::function<void(SimMember&, const raft::StateView&)> after_turn_;
   int64_t compaction_asked_ = 1;

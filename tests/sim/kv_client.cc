@@ -166,15 +166,17 @@ void KvClient::Delete(SimMember& member) {
   auto operation = Begin();
   etcdserverpb::DeleteRangeRequest request;
   request.set_key(RandomKey());
-  request.set_prev_kv(true);
+  request.set_prev_kv(cluster_.dice().OneIn(2));
+  if (cluster_.dice().OneIn(5)) request.set_range_end("l");
+  const std::string end = request.range_end().empty() ? request.key() + '\0' : request.range_end();
   Send(member, "/etcdserverpb.KV/DeleteRange", request.SerializeAsString(), operation,
-       [this, operation, key = request.key()](const std::string& bytes) {
+       [this, operation, end, key = request.key()](const std::string& bytes) {
          const auto response = Decode<etcdserverpb::DeleteRangeResponse>(bytes);
          const int64_t revision = response.header().revision();
          Truth& truth = cluster_.truth();
-         const bool existed = truth.At(key, revision - 1).has_value();
-         const bool exists = truth.At(key, revision).has_value();
-         if (exists || (response.deleted() == 1 && !existed)) {
+         const int64_t existed = std::ssize(truth.RangeAt(key, end, revision - 1));
+         const bool exists = !truth.RangeAt(key, end, revision).empty();
+         if (exists || (response.deleted() > 0 && response.deleted() != existed)) {
            truth.Violated(absl::StrCat("a delete of ", key,
                                        " answered deleted=", response.deleted(), " at ", revision));
          }

@@ -19,6 +19,13 @@ void Nemesis::AddNetworkFaults() {
   });
   // Long enough for the log to be dropped behind the member's back: it needs a snapshot.
   Add("long isolation", [this] { CutFor(Around(Any(), true, true), Between(2000, 7000)); });
+  Add("wrong MTU", [this] {
+    const auto limit = [this, links = Around(Any(), true, dice().OneIn(2))](size_t bytes) {
+      for (const auto& [from, to] : links) cluster_.network().LimitFrames(from, to, bytes);
+    };
+    limit(200 + dice().Below(1000));
+    Later(Between(500, 8000), [limit] { limit(SIZE_MAX); });
+  });
   Add("late answers", [this] { LateAnswers(); });
   Add("shaky network", [this] { ShakeNetwork(); });
   Add("leader transfer", [this] { TransferLeadership(); });

@@ -39,6 +39,7 @@ inline constexpr const char* kMustHappen[] = {
     "fault: short reigns",
     "fault: slow disk",
     "fault: truncated log",
+    "fault: wrong MTU",
     "fault: wrong directory",
     // Disk and network.
     "damaged logs rebuilt without a peer",

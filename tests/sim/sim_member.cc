@@ -231,8 +231,7 @@ std::shared_ptr<FakeCall> SimMember::Call(const std::string& method, const std::
 std::shared_ptr<SimConnection> SimMember::ConnectToZooKeeperPort(SimConnection::Events events) {
   if (process_ == nullptr || !process_->serving) return nullptr;
   if (process_->zookeeper == nullptr) {
-    process_->zookeeper = std::make_unique<server::zookeeper::Port>(
-        node(), server::zookeeper::Options{.min_session_timeout = std::chrono::seconds(1)});
+    process_->zookeeper = std::make_unique<server::zookeeper::Port>(node(), zookeeper_options_);
   }
   auto connection = std::make_shared<SimConnection>(loop(), std::move(events));
   process_->connections.push_back(connection);

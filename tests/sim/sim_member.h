@@ -9,6 +9,7 @@
 #include "base/logger.h"
 #include "raft/state_view.h"
 #include "server/node/node.h"
+#include "server/zookeeper/options.h"
 #include "storage/fs/faulty_fs.h"
 #include "tests/fakes/fakes.h"
 #include "tests/sim/sim_connection.h"
@@ -94,6 +95,7 @@ class SimMember {
   const server::NodeOptions& options() const { return options_; }
   // Its flags, from the next start on.
   server::NodeOptions& next_options() { return options_; }
+  server::zookeeper::Options& zookeeper_options() { return zookeeper_options_; }
   // The binary is exchanged for one that reads log entries up to `version`. From the next start.
   void SetEntryVersion(uint32_t version) { options_.entry_version = version; }
   const std::string& name() const { return name_; }
@@ -114,6 +116,7 @@ class SimMember {
   World& world_;
   SimNetwork& network_;
   server::NodeOptions options_;
+  server::zookeeper::Options zookeeper_options_{.min_session_timeout = std::chrono::seconds(1)};
   const std::string name_;
   const std::vector<std::string> peer_urls_;
   Events events_;

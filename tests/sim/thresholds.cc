@@ -1,0 +1,90 @@
+#include "tests/sim/thresholds.h"
+
+#include <bit>
+#include <chrono>
+#include <cstdint>
+
+namespace keelson::sim {
+namespace {
+
+// Replaces one value in three by a number from `min` to `max`. Small ones are the likeliest.
+class Shrinker {
+ public:
+  explicit Shrinker(Dice& dice) : dice_(dice) {}
+
+  template <typename Number>
+  void operator()(Number& value, uint64_t min, uint64_t max) const {
+    if (!dice_.OneIn(3)) return;
+    const uint64_t span = (max - min) >> dice_.Below(std::bit_width(max - min));
+    const uint64_t drawn = min + dice_.Below(span + 1);
+    value = static_cast<Number>(drawn);
+  }
+  void operator()(Duration& value, Duration min, Duration max) const {
+    if (dice_.OneIn(3)) value = dice_.Between(min, max);
+  }
+
+ private:
+  Dice& dice_;
+};
+
+void ShrinkStore(const Shrinker& shrink, server::NodeOptions& node) {
+  storage::MvccOptions& store = node.thresholds.store;
+  shrink(store.held_keys, 0, 8);
+  shrink(store.file_bytes, 4096, 65536);
+  shrink(store.block_bytes, 64, 1024);
+  shrink(store.compact_at_l0_files, 2, 3);
+  shrink(store.count_bucket_keys, 4, 16);
+  shrink(store.timed_slice_keys, 1, 8);
+  shrink(node.spill_bytes, 1, 4096);
+  shrink(node.gap_records, 1, 4);
+  shrink(node.gap_bytes, 256, 8192);
+}
+
+void ShrinkWatches(const Shrinker& shrink, server::WatchOptions& watch) {
+  shrink(watch.ring_bytes, 1, 16384);
+  shrink(watch.batch_bytes, 1, 4096);
+  shrink(watch.batch_changes, 1, 8);
+  shrink(watch.group_watchers, 1, 3);
+  shrink(watch.groups, 1, 2);
+  shrink(watch.units_per_turn, 1, 200);
+  shrink(watch.slices_per_turn, 1, 4);
+  shrink(watch.many_changes, 1, 8);
+  shrink(watch.group_span, 1, 20);
+}
+
+void ShrinkNode(const Shrinker& shrink, server::NodeOptions& node) {
+  using std::chrono::seconds;
+  server::Thresholds& thresholds = node.thresholds;
+  shrink(thresholds.core.max_inflight_messages, 2, 16);
+  shrink(thresholds.core.memory_log_bytes, 1024, 16384);
+  shrink(thresholds.state_check.pairs.pairs, 1, 16);
+  shrink(thresholds.state_check.pairs.bytes, 64, 4096);
+  shrink(thresholds.state_check.changes, 1, 64);
+  shrink(thresholds.many_changes, 1, 8);
+  shrink(thresholds.leases_per_entry, 1, 3);
+  shrink(thresholds.kept_range_bytes, 1, 4096);
+  shrink(node.apply.bytes, 1, 4096);
+  shrink(node.apply.work, 1, 64);
+  shrink(node.keep_log_bytes, 32768, 131072);
+  shrink(node.max_pending_writes, 8, 64);
+  shrink(node.stall_timeout, seconds(2), seconds(5));
+  shrink(node.resume_snapshot_within, seconds(1), seconds(10));
+  shrink(node.forget_repairs_after, seconds(1), seconds(10));
+}
+
+}  // namespace
+
+void ShrinkThresholds(Dice& dice, server::NodeOptions& node, server::zookeeper::Options& port) {
+  const Shrinker shrink(dice);
+  ShrinkStore(shrink, node);
+  ShrinkWatches(shrink, node.thresholds.watch);
+  ShrinkNode(shrink, node);
+  shrink(port.max_queued_requests, 1, 8);
+  shrink(port.max_queued_bytes, 1, 512);
+  shrink(port.outbox_high_water, 1, 512);
+  shrink(port.requests_per_run, 1, 4);
+  shrink(port.max_reads_in_entry, 0, 3);
+  shrink(port.reap_interval, std::chrono::seconds(1), std::chrono::seconds(5));
+}
+
+}  // namespace keelson::sim

@@ -192,8 +192,11 @@ void CheckAtEnd(SimCluster& cluster, const Clients& clients, Reconfigurer& recon
   if (StoppedForDamagedDiskRecord(cluster)) return cluster.Count("clusters that need a restore");
   CheckAtRest(cluster, clients, reconfigurer);
   AwaitLeases(cluster, clients);
-  CheckStores(cluster);
   for (auto& lease : clients.leases) lease->CheckAtEnd();
+  // A ZooKeeper session may have just expired, and some members may still be applying that.
+  cluster.world().RunUntil(cluster.world().now() + std::chrono::seconds(5),
+                           [&] { return AllAlike(cluster); });
+  CheckStores(cluster);
   for (auto& client : clients.zookeeper) client->CheckAtEnd();
 }
 

@@ -148,7 +148,6 @@ void EventFeed::StartRead(const std::shared_ptr<WatchGroup>& group, Batch::Recei
   read->budget = {
       .max_keys = options_.batch_changes, .max_bytes = options_.batch_bytes, .max_micros = 0};
   group->reading = true;
-  ++group->slices;
   // Groups live no longer than the hub, so a group that is there means that all the rest is.
   RunBeside(
       environment_.runner, Runner::Lane::kRead, group->lifetime,
@@ -168,6 +167,8 @@ void EventFeed::OnRead(WatchGroup* group, Read* read, Batch::Receiver* receiver)
     std::vector<WatchEventPtr> events = std::move(read->events);
     KEELSON_CHECK(events.empty() || events.front()->revision() >= group->next,
                   "history never goes back");
+    // The end of a turn drops the cursor, so a turn that ended inside one revision would repeat.
+    if (read->cursor->reached() >= group->next) ++group->slices;
     group->next = std::max(group->next, read->cursor->reached() + 1);
     if (read->cursor->done()) group->cursor.reset();
     if (!events.empty()) MakeBatch(group, std::move(events), /*from_ring=*/false, receiver);

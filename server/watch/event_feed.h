@@ -46,7 +46,7 @@ struct WatchGroup {
   std::shared_ptr<storage::HistoryCursor> cursor;  // open while the history is being read
   int64_t filtered_below = 0;                      // of `cursor`
   bool reading = false;                            // a slice of it is being read off the loop
-  size_t slices = 0;                               // of history, read so far
+  size_t slices = 0;                               // of history that have ended a revision
   absl::Status error;                              // of the last slice
   Lifetime lifetime;
 };

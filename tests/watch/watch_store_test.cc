@@ -24,7 +24,9 @@ class StoreWorld {
   explicit StoreWorld(uint64_t seed) : random_(seed), disk_([this] { return random_(); }) {
     OpenStore();
     WatchOptions options{.ring_bytes = size_t{1000} << Roll(6),
-                         .batch_changes = size_t{2} << Roll(7)};
+                         .batch_changes = seed % 2 == 0 ? 1 : size_t{2} << Roll(7),
+                         // One revision can take more slices than a turn has.
+                         .slices_per_turn = 2};
     hub_ =
         std::make_unique<WatchHub>(WatchHub::Environment{.loop = loop_,
                                                          .runner = runner_,
@@ -93,8 +95,7 @@ class StoreWorld {
                                .prev_kv = Roll(2) == 0};
     if (Roll(2) == 0) request.range_end = std::string(1, '\0');
     hub_->Create(stream, request);
-    while (Turn()) {
-    }
+    for (int turns = 0; Turn(); ++turns) ASSERT_LT(turns, 100'000) << "the watcher is stuck";
     Check(request, sink.get());
     hub_->Close(stream);
   }

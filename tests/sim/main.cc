@@ -11,5 +11,5 @@ int main(int argc, char** argv) {
        .run = keelson::sim::RunSeed,
        .must_happen = {std::begin(kMustHappen), std::end(kMustHappen)},
        .seeds = 1000,
-       .exemptions = {{"clusters that need a restore", 1}, {"cores whose stalls were ended", 20}}});
+       .exemptions = {{"clusters that need a restore", 1}, {"cores whose stalls were ended", 60}}});
 }

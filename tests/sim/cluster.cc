@@ -278,6 +278,16 @@ void SimCluster::OnEnd(SimMember& member) {
   refuses_growth_[member.id()] = false;
 }
 
+void SimCluster::NoteStart(SimMember& member) {
+  ledger_.OnStart(member.name(), member.node().core());
+  // A spilled entry is durable before it is reported, and the process may have ended in between.
+  if (member.node().store().revision() <= truth_.newest()) return;
+  const auto history = member.node().store().View()->History(truth_.newest() + 1).value();
+  std::vector<storage::Change> changes;
+  if (history->Next({.max_keys = 0, .max_bytes = 0, .max_micros = 0}, &changes).ok())
+    truth_.OnApplied(member.name(), changes);
+}
+
 void SimCluster::StartLater(SimMember& member, Duration delay) {
   world_.After(delay, [this, &member] {
     if (member.up() || member.retired() || member.held_down()) return;
@@ -288,7 +298,7 @@ void SimCluster::StartLater(SimMember& member, Duration delay) {
     const bool was_full = member.disk().counters().full_errors != full_before;
     if (status.ok()) {
       Count(was_full ? "starts on a full disk" : "starts");
-      ledger_.OnStart(member.name(), member.node().core());
+      NoteStart(member);
       return;
     }
     if (was_full && absl::IsResourceExhausted(status)) {

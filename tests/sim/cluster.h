@@ -60,6 +60,8 @@ class SimCluster {
   SimMember& AddSpare();
   // Starts a member after `delay` unless it runs by then, is retired or held down.
   void StartLater(SimMember& member, Duration delay);
+  // Checks a member that has just started.
+  void NoteStart(SimMember& member);
   // No fault is left, and every member that is part of the cluster runs or is about to.
   void HealEverything();
   // One member without any fault of its own.

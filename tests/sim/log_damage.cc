@@ -180,7 +180,7 @@ void LogDamage::Truncate(SimMember& victim) {
     return replace(whole);
   }
   if (!started.ok()) cluster_.truth().Violated(victim.name() + ": " + started.ToString());
-  cluster_.ledger().OnStart(victim.name(), victim.node().core());
+  cluster_.NoteStart(victim);
   cluster_.has_truncated_log = victim.node().repair_status().log_damaged;
   cluster_.Count(cluster_.has_truncated_log ? "truncated logs that needed a peer"
                                             : "truncated logs rebuilt without a peer");
@@ -204,7 +204,7 @@ void LogDamage::FlipAndStart(SimMember& member, const Group& group, uint64_t fli
   const auto now = segment();
   if (now.ok() && now->find(damaged, group.offset) == group.offset) flip();
   if (started.ok()) {
-    cluster_.ledger().OnStart(member.name(), member.node().core());
+    cluster_.NoteStart(member);
     const server::RepairStatus repair = member.node().repair_status();
     if (repair.log_damages == 0) return;
     return cluster_.Count(repair.log_damaged ? "damaged logs that needed a peer"

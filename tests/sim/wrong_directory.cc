@@ -90,7 +90,7 @@ void WrongDirectory::Strike(SimMember& member, Duration later) {
   }
   if (started.ok() && what == kOldData) {
     cluster_.Count("starts on an older data directory");
-    cluster_.ledger().OnStart(member.name(), member.node().core());
+    cluster_.NoteStart(member);
     return;
   }
   if (started.ok()) cluster_.truth().Violated(absl::StrCat(member.name(), " starts with ", what));

@@ -20,7 +20,7 @@ if(KEELSON_WITH_GRPC)
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
       members/doctor.cc members/doctor_repairs.cc members/doctor_command.cc members/endpoint_commands.cc members/finalize.cc members/load.cc
       members/member_commands.cc members/member_names.cc members/metrics.cc members/survey.cc
-      members/doctor_protocols.cc members/replace_command.cc members/shared_flags.cc members/top_command.cc
+      members/doctor_protocols.cc members/replace_command.cc members/shared_flags.cc members/top_command.cc members/top_traffic.cc
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc access/login_advice.cc
       access/profile_commands.cc access/role_commands.cc access/user_commands.cc
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc

@@ -19,6 +19,7 @@ keelson_library(keelson_client_core
     recovery.cc
     secrets.cc
     stm.cc
+    traffic.cc
     txn.cc
     upgrade.cc
     watch.cc

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/members/survey.h"
+#include "kvctl/members/top_traffic.h"
 #include "kvctl/output/table.h"
 #include "kvctl/output/text.h"
 
@@ -108,7 +109,7 @@ std::string Known(const std::optional<double>& number) {
   return number ? absl::StrFormat("%.3f", *number) : "null";
 }
 
-Answer ToAnswer(const Sample& before, const Sample& after) {
+Answer ToAnswer(const Sample& before, const Sample& after, const TopTraffic& traffic) {
   Answer answer{.columns = {"MEMBER", "ENDPOINT", "ROLE", "PUTS/S", "READS/S", "APPLIED/S", "LAG",
                             "SYNC", "CALL", "WATCHERS", "DB SIZE"}};
   uint64_t newest = 0;
@@ -124,20 +125,21 @@ Answer ToAnswer(const Sample& before, const Sample& after) {
                            Shown(row.sync_ms, " ms"), Shown(row.call_ms, " ms"),
                            row.watchers ? absl::StrFormat("%.0f", *row.watchers) : "-",
                            up ? HumanBytes(row.db_size) : "-"});
-    members.Raw(JsonObject()
-                    .Text("name", row.name)
-                    .Text("endpoint", row.endpoint)
-                    .Text("role", row.role)
-                    .Raw("puts_per_second", Known(row.puts))
-                    .Raw("reads_per_second", Known(row.ranges))
-                    .Raw("applied_per_second", Known(row.applied))
-                    .Uint("lag", row.lag)
-                    .Raw("sync_ms", Known(row.sync_ms))
-                    .Raw("call_ms", Known(row.call_ms))
-                    .Raw("watchers", Known(row.watchers))
-                    .Int("db_size", row.db_size)
-                    .SomeText("error", one.error)
-                    .Done());
+    JsonObject member;
+    member.Text("name", row.name)
+        .Text("endpoint", row.endpoint)
+        .Text("role", row.role)
+        .Raw("puts_per_second", Known(row.puts))
+        .Raw("reads_per_second", Known(row.ranges))
+        .Raw("applied_per_second", Known(row.applied))
+        .Uint("lag", row.lag)
+        .Raw("sync_ms", Known(row.sync_ms))
+        .Raw("call_ms", Known(row.call_ms))
+        .Raw("watchers", Known(row.watchers))
+        .Int("db_size", row.db_size)
+        .SomeText("error", one.error);
+    traffic.AddToJson(one.endpoint, member);
+    members.Raw(member.Done());
   }
   answer.json = JsonObject()
                     .Int("interval_ms", absl::ToInt64Milliseconds(after.at - before.at))
@@ -180,13 +182,16 @@ ExitCode RunTop(Invocation& invocation) {
   const Stop::Listener listener(invocation.stop(), [&stopped] { stopped.Set(); });
   Sample before = TakeSample(invocation);
   while (true) {
-    const bool ended = stopped.Wait(flags.Duration("interval"));
+    const absl::Time end = absl::Now() + flags.Duration("interval");
+    const TopTraffic traffic(invocation, before.members, flags.Duration("interval"));
+    const bool ended = stopped.Wait(std::max(end - absl::Now(), absl::ZeroDuration()));
     if (ended && !once) return kOk;
     Sample after = TakeSample(invocation);
     // Home, the answer, and what the last one left below it: no flicker.
     if (screen) invocation.out() << "\x1b[H\x1b[J";
     if (table) invocation.out() << Headline(after) << "\n\n";
-    invocation.writer().Show(ToAnswer(before, after));
+    invocation.writer().Show(ToAnswer(before, after, traffic));
+    if (table) traffic.ShowTables(invocation);
     invocation.out().flush();
     const bool any = std::any_of(after.members.begin(), after.members.end(),
                                  [](const MemberFacts& one) { return one.status.has_value(); });
@@ -207,6 +212,9 @@ std::vector<Command> TopCommands() {
            R"(Rates cover the last interval, and come from /metrics on each member's client port;
 - marks a missing metric. LAG is the number of log entries behind the newest member. SYNC is the
 mean duration of a log sync, and CALL that of a call. Ctrl-C ends the command.
+The heaviest clients and prefixes follow, measured for up to a second of each interval. They need
+the role root. READ TIME is the share of one CPU that a client's reads take, and MEMORY is that of
+its requests and unread responses. HOST:* sums up the connections that have closed.
 With a service or with -p NAME, this is `kvctl compose top`, which lists processes.
 )",
        .examples = R"(  kvctl top

@@ -1,6 +1,7 @@
 #include "server/api/json_codec.h"
 
 #include <google/protobuf/descriptor.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
@@ -57,8 +58,9 @@ absl::StatusOr<std::string> JsonCodec::ToJson(std::string_view type, std::string
   util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
   std::string json;
-  const auto status =
-      util::BinaryToJsonString(resolver_.get(), UrlOf(type), std::string(bytes), &json, options);
+  google::protobuf::io::ArrayInputStream in(bytes.data(), static_cast<int>(bytes.size()));
+  google::protobuf::io::StringOutputStream out(&json);
+  const auto status = util::BinaryToJsonStream(resolver_.get(), UrlOf(type), &in, &out, options);
   if (status.ok()) return json;
   return absl::InternalError(
       absl::StrCat("grpc: no JSON for the answer: ",

@@ -78,6 +78,7 @@ constexpr Row kRows[] = {
     {"/keelson.v1.Upgrade/Finalize", Right::kRoot},
     {"/keelson.v1.Backup/ReadLog", Right::kRoot},
     {"/keelson.v1.Backup/HashState", Right::kRoot},
+    {"/keelson.v1.Traffic/Measure", Right::kRoot},
     {"/keelson.v1.Secrets/Seal", Right::kUser},
     {"/keelson.v1.Secrets/Open", Right::kUser},
     {"/grpc.health.v1.Health/Check", Right::kOpen},

@@ -7,6 +7,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "server/access/judge.h"
 #include "server/access/mutants.h"
+#include "server/api/write_turn.h"
 #include "server/apply/errors.h"
 #include "server/apply/request_id.h"
 #include "server/watch/wire.h"
@@ -66,10 +67,18 @@ absl::Status CheckSpace(Node& node, int64_t cost) {
   return node.HasSpaceFor(cost) ? absl::OkStatus() : errors::NoSpace();
 }
 
+absl::Status CheckUnreadResponses(const CallContext& context) {
+  if (context.account == nullptr || !context.account->HasTooManyResponses())
+    return absl::OkStatus();
+  return absl::UnavailableError(
+      "keelson: the write was applied, but its response was dropped because the client has not "
+      "read earlier responses");
+}
+
 void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
                 std::string_view request, std::string_view asked, Node::WriteDone done,
-                const absl::Status& refusal) {
-  const absl::StatusOr<Caller> caller = node.callers().Recognise(call->context());
+                const absl::Status& refusal, size_t operations) {
+  absl::StatusOr<Caller> caller = node.callers().Recognise(call->context());
   if (!caller.ok()) return done(Refused(caller.status()));
   if (kMutantRightsJudgedEarly) {
     const absl::Status judged = JudgeNow(node, *caller, kind, request);
@@ -77,8 +86,12 @@ void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
   }
   const auto name = call->context().Find(kRequestIdKey);
   if (!name.has_value()) {
-    if (refusal.ok()) return node.WriteFor(*caller, nullptr, kind, request, std::move(done));
-    return done(Refused(refusal));
+    if (!refusal.ok()) return done(Refused(refusal));
+    return WriteInTurn(node, call->context().account, request, operations, std::move(done),
+                       [&node, kind, caller = *std::move(caller)](std::string_view bytes,
+                                                                  Node::WriteDone applied) {
+                         node.WriteFor(caller, nullptr, kind, bytes, std::move(applied));
+                       });
   }
   absl::StatusOr<RequestId> id = ParseRequestId(*name);
   if (!id.ok()) return Answer(*call, id.status());
@@ -88,11 +101,18 @@ void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
       // Refused before the log, which says nothing of an earlier try.
       if (auto known = node.RecordedAnswer(kind, id)) result = *std::move(known);
     }
+    // Without an outcome, the client repeats the write and gets the recorded response.
+    if (auto dropped = CheckUnreadResponses(call->context()); result.status.ok() && !dropped.ok())
+      return done(Refused(dropped));
     TellOutcome(node, *call, result);
     done(std::move(result));
   };
   if (!refusal.ok()) return answer(Refused(refusal));
-  node.WriteFor(*caller, &*id, kind, request, std::move(answer));
+  WriteInTurn(node, call->context().account, request, operations, std::move(answer),
+              [&node, kind, caller = *std::move(caller), id = *std::move(id)](
+                  std::string_view bytes, Node::WriteDone applied) {
+                node.WriteFor(caller, &id, kind, bytes, std::move(applied));
+              });
 }
 
 }  // namespace keelson::server

@@ -28,29 +28,36 @@ bool TakesRequestId(std::string_view method);
 // NOSPACE where `cost` more bytes would be above the quota.
 absl::Status CheckSpace(Node& node, int64_t cost);
 
+// The response to a write cannot wait for memory. So a client that is far over its share gets this
+// error in its place, which means that the outcome is unknown.
+absl::Status CheckUnreadResponses(const CallContext& context);
+
 // Proposes `request`; `asked` are the bytes that the client sent, by which a repetition of a named
 // write is known. `done` gets what is to be answered. Where there is a name the answer's metadata
 // is added before. Not proposed where there is a `refusal`: then that is the answer, but of a named
-// write that this member has applied before.
+// write that this member has applied before. `operations` is that of WriteInTurn.
 void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
                 std::string_view request, std::string_view asked, Node::WriteDone done,
-                const absl::Status& refusal = absl::OkStatus());
+                const absl::Status& refusal = absl::OkStatus(), size_t operations = 1);
 
 // Proposes `request` and answers `call` with the applied response, of type Response. `refusal` as
 // above.
 template <typename Response>
 void WriteAndAnswer(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
                     std::string_view request, std::string_view asked,
-                    const absl::Status& refusal = absl::OkStatus()) {
+                    const absl::Status& refusal = absl::OkStatus(), size_t operations = 1) {
   auto answer = [&node, call](ApplyResult result) {
     if (!result.status.ok()) return Answer(*call, result.status);
+    if (auto status = CheckUnreadResponses(call->context());
+        !status.ok() && result.named == ApplyResult::Named::kNone)
+      return Answer(*call, status);
     auto* response = static_cast<Response*>(result.response.get());
     node.FillHeader(response->mutable_header(), false);
     if (result.body == nullptr) return Answer(*call, *response);
     call->Send({response->SerializeAsString(), std::move(result.body)});
     call->Finish(absl::OkStatus());
   };
-  ProposeFor(node, call, kind, request, asked, std::move(answer), refusal);
+  ProposeFor(node, call, kind, request, asked, std::move(answer), refusal, operations);
 }
 template <typename Response>
 void WriteAndAnswer(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,

@@ -109,6 +109,7 @@ constexpr AuditRow kRows[] = {
     {"/keelson.v1.Upgrade/Finalize", Kind::kChange},
     {"/keelson.v1.Backup/ReadLog", Kind::kRead},
     {"/keelson.v1.Backup/HashState", Kind::kRead},
+    {"/keelson.v1.Traffic/Measure", Kind::kRead},
     {"/keelson.v1.Secrets/Seal", Kind::kChange},
     {"/keelson.v1.Secrets/Open", Kind::kChange, {Name{1, "secret"}}},
     {"/grpc.health.v1.Health/Check", Kind::kRead},

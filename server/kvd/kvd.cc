@@ -13,6 +13,7 @@
 #include "base/view.h"
 #include "server/api/methods.h"
 #include "server/apply/errors.h"
+#include "server/budget/budget.h"
 #include "server/call/call_times.h"
 #include "server/kvd/admin_token.h"
 #include "server/kvd/call_check_log.h"
@@ -214,6 +215,7 @@ class Kvd::Impl {
     Methods& methods = services_->methods();
     FrontEndOptions options = ClientPortOptions(flags_, logger_);
     options.client_threads = ClientThreadsOf(flags_);
+    options.budget = &budget_;
     // It costs two looks at the clock a call, some percent of the fastest reads.
     options.call_times = &call_times_;
     on_trouble_ = options.on_trouble;
@@ -243,9 +245,9 @@ class Kvd::Impl {
   }
 
   std::string Metrics() {
-    return MetricsText({*node_, services_->methods(), front_end_->stats(), *peers_,
-                        http_->health_counts(), observed_, call_times_, certificates_, audit_.get(),
-                        protocols_.zookeeper.get(), flags_.enable_v2});
+    return MetricsText({*node_, services_->methods(), front_end_->stats(), budget_.ledger(),
+                        *peers_, http_->health_counts(), observed_, call_times_, certificates_,
+                        audit_.get(), protocols_.zookeeper.get(), flags_.enable_v2});
   }
 
   void ServeAuthority(Methods& methods) {
@@ -476,6 +478,7 @@ class Kvd::Impl {
   std::unique_ptr<AdminToken> admin_token_;
   OtherProtocols protocols_;
   std::unique_ptr<HttpSide> http_;
+  Budget budget_{loop_, runner_, {.read_threads = ClientThreadsOf(flags_)}};
   std::unique_ptr<FrontEnd> front_end_;
   asio::signal_set signals_;
   absl::Status result_;

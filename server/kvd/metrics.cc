@@ -13,6 +13,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/http_endpoints.h"
 #include "server/api/methods.h"
+#include "server/budget/account.h"
 #include "server/call/call_times.h"
 #include "server/kvd/certificates.h"
 #include "server/kvd/observed.h"
@@ -155,6 +156,8 @@ uint64_t HandledWell(const Methods& methods, std::string_view path) {
 }
 
 void ClientMetrics(const MetricsSources& sources, MetricsPage* page) {
+  page->Gauge("keelson_client_memory_bytes", sources.ledger.memory.all());
+  page->Counter("keelson_client_connections_evicted_total", sources.ledger.evictions.load());
   const std::string_view name = "etcd_server_client_requests_total";
   for (const Observed::Client& client : sources.observed.clients()) {
     const std::string version = MetricLabel("client_api_version", client.version);

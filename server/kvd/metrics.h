@@ -15,6 +15,7 @@ class CallTimes;
 class Observed;
 struct Certificates;
 struct HealthCounts;
+struct Ledger;
 namespace zookeeper {
 class Port;
 }
@@ -24,6 +25,7 @@ struct MetricsSources {
   Node& node;
   const Methods& methods;
   const FrontEndStats& front_end;
+  const Ledger& ledger;
   const AsioPeerNetwork& peers;
   const HealthCounts& health;
   const Observed& observed;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "server/budget/budget.h"
 #include "server/rpc/http1_session.h"
 #include "server/rpc/http2_session.h"
 
@@ -28,7 +29,10 @@ Connection::Connection(SessionContext& context, ConnectionHost& host,
       host_(host),
       transport_(std::move(transport)),
       sessions_(std::move(sessions)),
-      out_(context.blocks) {}
+      out_(context.blocks) {
+  if (Budget* const budget = context.options.budget)
+    budget_.emplace(context, *this, budget->Open(transport_->peer()), [this] { Close(); });
+}
 
 Connection::~Connection() { Close(); }
 
@@ -51,6 +55,7 @@ void Connection::OnBytes(std::string_view bytes) {
     if (lingered_bytes_ > kLingerBytes) return Close();
     return ArmRead();
   }
+  if (budget_) budget_->OnReceived(bytes.size());
   if (state_ == State::kSniffing && !Sniff(&bytes)) return ArmRead();
   session_->Receive(bytes);
   sniffed_.clear();
@@ -114,6 +119,9 @@ void Connection::Flush() {
   WriteOutput();
   // What the write set free: room on streams, streams that ended.
   session_->Run();
+  if (budget_)
+    budget_->SetMemory(session_->partial_bytes(),
+                       session_->unread_bytes() + (all_written() ? 0 : out_memory_));
   if (session_->finished()) return BeginLinger();
   if (!write_blocked_ && session_->wants_write()) Wake();
   ArmRead();
@@ -121,13 +129,21 @@ void Connection::Flush() {
 
 void Connection::WriteOutput() {
   if (write_blocked_) return;
-  if (session_ && out_.empty()) session_->Produce(out_, kWriteBudget);
-  if (!out_.empty()) write_blocked_ = !transport_->Write(out_);
+  if (session_ && out_.empty()) {
+    const size_t before = session_->unread_bytes();
+    session_->Produce(out_, kWriteBudget);
+    out_memory_ = std::max(out_.size(), before - std::min(before, session_->unread_bytes()));
+  }
+  if (out_.empty()) return;
+  const size_t offered = out_.size();
+  write_blocked_ = !transport_->Write(out_);
+  if (budget_) budget_->OnSent(offered - out_.size());
 }
 
 void Connection::ArmRead() {
   if (reading_ || eof_ || state_ == State::kClosed) return;
   if (state_ == State::kServing && !session_->wants_read()) return;
+  if (state_ == State::kServing && budget_ && !budget_->MayRead()) return;
   reading_ = true;
   transport_->ReadOnce();
 }
@@ -135,6 +151,7 @@ void Connection::ArmRead() {
 void Connection::BeginLinger() {
   session_->Abort();
   session_.reset();
+  if (budget_) budget_->SetMemory(0, out_memory_);
   state_ = State::kLingering;
   if (all_written()) return AwaitPeerClose();
   context_.deadlines.Set(*this, context_.Now() + kLastWriteTime);
@@ -142,6 +159,7 @@ void Connection::BeginLinger() {
 }
 
 void Connection::AwaitPeerClose() {
+  if (budget_) budget_->End();
   if (eof_) return Close();
   context_.deadlines.Set(*this, context_.Now() + kLingerTime);
   transport_->ShutdownWrite();
@@ -165,6 +183,7 @@ void Connection::Close() {
   transport_->SetListener(nullptr);
   transport_->Close();
   out_.Clear();
+  if (budget_) budget_->End();
   if (session_) session_->Abort();
   host_.OnClosed(*this);
 }

@@ -11,11 +11,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/output_queue.h"
 #include "server/call/session.h"
+#include "server/rpc/connection_budget.h"
 #include "server/rpc/deadline_queue.h"
 #include "server/rpc/session_context.h"
 #include "server/rpc/transport.h"
@@ -64,6 +66,7 @@ class Connection final : public SessionHost,
   size_t index = 0;
 
   void Wake() override;
+  AccountPtr account() const override { return budget_ ? budget_->account() : nullptr; }
   void OnBytes(std::string_view bytes) override;
   void OnEof() override;
   void OnBroken() override;
@@ -85,10 +88,12 @@ class Connection final : public SessionHost,
   ConnectionHost& host_;
   const std::shared_ptr<Transport> transport_;
   const SessionFactory sessions_;
+  std::optional<ConnectionBudget> budget_;
   State state_ = State::kSniffing;
   std::string sniffed_;  // bytes that do not tell the protocol yet
   std::unique_ptr<Session> session_;
   OutputQueue out_;
+  size_t out_memory_ = 0;  // The responses that stay in memory until `out_` is written.
   bool draining_ = false;
   bool dirty_ = false;
   bool reading_ = false;

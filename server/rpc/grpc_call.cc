@@ -60,6 +60,7 @@ GrpcCall::GrpcCall(Http2Stream& stream, const Method& method)
   caller_.method = method.path;
   caller_.peer = stream.session().peer();
   caller_.certificate = stream.session().certificate();
+  caller_.account = stream.session().account();
   caller_.metadata = std::move(stream.head().fields());
   if (const auto timeout = stream.head().timeout()) {
     caller_.deadline = context_.Now() + *timeout;
@@ -103,7 +104,7 @@ void GrpcCall::Run() {
 
 // Waits for exactly one message and the end of the request.
 void GrpcCall::StartWithRequest() {
-  stream_->Consume();
+  stream_->session().ConsumeInTurn(*stream_);
   if (const absl::Status status = input_.CheckPrefix(); !status.ok()) return AnswerAndEnd(status);
   const size_t limit = context_.options.max_receive_message_bytes + kMessagePrefixBytes;
   const bool too_many = input_.buffered_bytes() > limit;
@@ -119,7 +120,7 @@ void GrpcCall::StartWithRequest() {
   stream_->SetHeldBytes(0);
   Start(request);
   // The handler has copied what it needs; a call may wait long for its answer.
-  input_.DropConsumed();
+  input_.Clear();
 }
 
 void GrpcCall::Start(std::string_view request) {

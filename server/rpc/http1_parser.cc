@@ -36,6 +36,9 @@ size_t Http1Parser::Feed(std::string_view bytes) {
 
 size_t Http1Parser::FeedData(std::string_view bytes) {
   const size_t count = std::min(bytes.size(), body_left_);
+  // Growing step by step would leave as much freed memory behind again.
+  if (state_ == State::kBody && request_.body.size() > limits_.max_head_bytes)
+    request_.body.reserve(request_.body.size() + body_left_);
   request_.body.append(bytes.substr(0, count));
   body_left_ -= count;
   if (body_left_ == 0) state_ = state_ == State::kBody ? State::kDone : State::kChunkEnd;

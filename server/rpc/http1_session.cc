@@ -130,7 +130,8 @@ void Http1Session::Ask() {
                             .body = parsed.body,
                             .peer = peer_,
                             .headers = parsed.headers,
-                            .certificate = certificate_};
+                            .certificate = certificate_,
+                            .account = host_.account()};
   context_.endpoints.Handle(request, reply_);
   parser_.DropBody();  // the answer may take long
 }

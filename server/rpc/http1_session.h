@@ -41,6 +41,10 @@ class Http1Session final : public Session, private DeadlineQueue::Entry {
     return !output_.empty() || (state_ == State::kReading && !input_.empty());
   }
   bool finished() const override { return state_ == State::kEnding && output_.empty(); }
+  size_t partial_bytes() const override {
+    return parser_.in_body() ? parser_.request().body.size() : 0;
+  }
+  size_t unread_bytes() const override { return output_.memory_bytes(); }
   void Drain() override;
   void Abort() override;
 

@@ -8,6 +8,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "base/check.h"
+#include "server/budget/account.h"
 #include "server/rpc/http2_router.h"
 
 namespace keelson::server {
@@ -167,6 +168,7 @@ void Http2Session::Abort() {
   context_.deadlines.Clear(header_deadline_);
   context_.deadlines.Clear(read_again_);
   ended_ = true;
+  uploads_.clear();
   auto streams = std::exchange(streams_, {});
   for (auto& stream : streams) {
     if (!stream->role_) continue;
@@ -241,7 +243,27 @@ void Http2Session::OnWastedStream() {
 }
 
 bool Http2Session::holds_too_much() const {
-  return held_bytes_ > context_.options.max_buffered_request_bytes;
+  return held_bytes_ > context_.options.max_buffered_request_bytes ||
+         (held_bytes_ > context_.options.max_http_body_bytes && account_ &&
+          account_->HasTooManyRequests());
+}
+
+size_t Http2Session::unread_bytes() const {
+  constexpr size_t kStreamBytes = 1536;
+  return unread_bytes_ + ended_streams_ * kStreamBytes;
+}
+
+void Http2Session::ConsumeInTurn(Http2Stream& stream) {
+  if (stream.half_closed_ || stream.unconsumed_bytes_ < context_.options.stream_window_bytes / 2)
+    return;
+  uploads_.emplace(stream.id_, &stream);
+  ConsumeOldestUploads();
+}
+
+void Http2Session::ConsumeOldestUploads() {
+  int left = 16;
+  for (auto upload = uploads_.begin(); upload != uploads_.end() && left-- > 0; ++upload)
+    upload->second->Consume();
 }
 
 Http2Stream* Http2Session::OnNewStream(int32_t id) {
@@ -255,6 +277,7 @@ Http2Stream* Http2Session::OnNewStream(int32_t id) {
 }
 
 void Http2Session::OnStreamClosed(Http2Stream& stream) {
+  if (uploads_.erase(stream.id_) > 0) ConsumeOldestUploads();
   if (stream.role_) {
     stream.role_.OnClosed();
     Schedule(std::exchange(stream.role_, {}));
@@ -276,7 +299,8 @@ void Http2Session::OnTrailersComplete(Http2Stream& stream, bool last) {
 
 void Http2Session::OnRequestComplete(Http2Stream& stream) {
   if (stream.malformed_ || !stream.rules_.IsComplete()) return OnMalformed(stream);
-  stream.role_ = RouteRequest(stream, unread_bytes_ > context_.options.max_unread_answer_bytes);
+  stream.role_ = RouteRequest(stream, unread_bytes_ > context_.options.max_unread_answer_bytes ||
+                                          (account_ && account_->HasTooManyRequests()));
   if (stream.role_) Schedule(stream.role_);
 }
 
@@ -290,6 +314,7 @@ void Http2Session::OnData(Http2Stream& stream, std::string_view bytes) {
 
 void Http2Session::OnHalfClose(Http2Stream& stream) {
   stream.half_closed_ = true;
+  if (uploads_.erase(stream.id_) > 0) ConsumeOldestUploads();
   if (!stream.malformed_ && !stream.rules_.OnEnd()) OnMalformed(stream);
   if (!stream.role_ || stream.malformed_) return;
   stream.role_.OnHalfClose();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -44,6 +45,8 @@ class Http2Session final : public Session, private DeadlineQueue::Entry {
   bool wants_read() const override;
   bool wants_write() const override;
   bool finished() const override;
+  size_t partial_bytes() const override { return held_bytes_; }
+  size_t unread_bytes() const override;
   void Drain() override;
   void Abort() override;
 
@@ -51,11 +54,16 @@ class Http2Session final : public Session, private DeadlineQueue::Entry {
   SessionContext& context() { return context_; }
   const std::string& peer() const { return peer_; }
   const std::shared_ptr<const CallerCertificate>& certificate() const { return certificate_; }
+  const std::shared_ptr<Account>& account() const { return account_; }
   nghttp2_session* raw() { return raw_; }
   void Schedule(const StreamRole& role);
   void Wake() { host_.Wake(); }
   void AdjustUnread(ptrdiff_t bytes) { unread_bytes_ += static_cast<size_t>(bytes); }
   void AdjustHeld(ptrdiff_t bytes) { held_bytes_ += static_cast<size_t>(bytes); }
+  void AdjustEnded(ptrdiff_t streams) { ended_streams_ += static_cast<size_t>(streams); }
+  // For a request that is kept until it is complete. Only the oldest large ones get more than their
+  // first window, so that many of them do not grow at once.
+  void ConsumeInTurn(Http2Stream& stream);
   // Request bytes held for calls are over the connection's limit.
   bool holds_too_much() const;
 
@@ -87,6 +95,7 @@ class Http2Session final : public Session, private DeadlineQueue::Entry {
   void WatchHeaderBlock();
   // Resets a stream whose request breaks the rules.
   void OnMalformed(Http2Stream& stream);
+  void ConsumeOldestUploads();
   void ArmKeepalive();
   void RunTaken(std::vector<StreamRole> roles);
   // Queues the final GOAWAY; open calls may go on for a while.
@@ -100,12 +109,15 @@ class Http2Session final : public Session, private DeadlineQueue::Entry {
   SessionHost& host_;
   const std::string peer_;
   const std::shared_ptr<const CallerCertificate> certificate_;
+  const std::shared_ptr<Account> account_ = host_.account();
   nghttp2_session* raw_ = nullptr;
   std::vector<std::unique_ptr<Http2Stream>> streams_;
   std::vector<StreamRole> ready_;  // roles whose Run is due
   OutputQueue* out_ = nullptr;     // during Produce
   size_t unread_bytes_ = 0;
   size_t held_bytes_ = 0;
+  size_t ended_streams_ = 0;                 // Their responses are complete, but not sent.
+  std::map<int32_t, Http2Stream*> uploads_;  // By id; see ConsumeInTurn.
 
   PingPolicy pings_;
   WasteLimit waste_;

@@ -22,6 +22,7 @@ uint8_t* Bytes(std::string_view text) {
 
 Http2Stream::~Http2Stream() {
   session_.AdjustUnread(-static_cast<ptrdiff_t>(body_.size()));
+  if (body_ended_) session_.AdjustEnded(-1);
   SetHeldBytes(0);
 }
 
@@ -62,7 +63,7 @@ void Http2Stream::Write(SharedBody body) {
 
 void Http2Stream::End(Fields trailers) {
   trailers_ = std::move(trailers);
-  body_ended_ = true;
+  if (!std::exchange(body_ended_, true)) session_.AdjustEnded(1);
   ResumeBody();
 }
 

@@ -52,6 +52,8 @@ void HttpExchange::Ask() {
   request.body = body_;
   request.peer = stream_->session().peer();
   request.certificate = stream_->session().certificate();
+  request.account = stream_->session().account();
+  stream_->SetHeldBytes(0);
   request.headers = std::move(head.fields());
   if (!head.authority().empty()) {
     // It goes before a Host field (RFC 9113 section 8.3.1).

@@ -41,6 +41,12 @@ class MessageDeframer {
   // Frees the memory of the messages that Next has given out.
   void DropConsumed();
 
+  // Frees all memory.
+  void Clear() {
+    std::string().swap(buffer_);
+    position_ = 0;
+  }
+
   // Bytes held that Next has not given out.
   size_t buffered_bytes() const { return buffer_.size() - position_; }
   // Memory in use, given out or not.

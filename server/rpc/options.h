@@ -11,6 +11,7 @@
 
 namespace keelson::server {
 
+class Budget;
 class CallTimes;
 struct FrontEndStats;
 
@@ -25,6 +26,9 @@ struct FrontEndOptions {
 
   // Hears how long each call took; null: nobody does. Outlives the front end.
   CallTimes* call_times = nullptr;
+
+  // Gives each connection an account; null: only the limits below apply. Outlives the front end.
+  Budget* budget = nullptr;
 
   // Reports for the log why a connection was refused, ended or slowed down. May be null.
   std::function<void(std::string_view peer, std::string_view reason)> on_trouble = nullptr;

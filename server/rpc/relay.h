@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/container/node_hash_map.h"
+#include "server/budget/account.h"
 #include "server/call/call.h"
 #include "server/call/http.h"
 #include "server/loop/mailbox.h"
@@ -23,6 +24,13 @@ struct Relay {
   const FrontEndOptions& options;
   bool closing = false;  // No further request reaches a handler. Main loop only.
 };
+
+// Counts a large part of a response while it is between the threads.
+inline std::shared_ptr<MemoryHold> HoldRelayed(const AccountPtr& account, size_t bytes) {
+  constexpr size_t kLarge = 16 << 10;
+  return bytes < kLarge ? nullptr
+                        : std::make_shared<MemoryHold>(account, MemoryUse::kUnread, bytes);
+}
 
 // The flow control of one response across the threads.
 class RelayedBytes {

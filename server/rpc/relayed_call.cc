@@ -183,7 +183,8 @@ void RelayedCall::SendPart(SharedBody part, size_t rest) {
     ++method_.counts->messages_sent;
   const size_t bytes = part.size();
   sent_.Add(bytes);
-  OnThread([this, part = std::move(part), rest, bytes]() mutable {
+  OnThread([this, part = std::move(part), rest, bytes,
+            hold = HoldRelayed(context_.account, bytes)]() mutable {
     real_->SendPart(std::move(part), rest);
     Confirm(bytes);
   });

@@ -10,8 +10,8 @@ namespace {
 // The methods of HttpReply run on the main loop.
 class RelayedReply final : public HttpReply, public std::enable_shared_from_this<RelayedReply> {
  public:
-  RelayedReply(Relay& relay, std::shared_ptr<HttpReply> real)
-      : relay_(relay), real_(std::move(real)) {}
+  RelayedReply(Relay& relay, std::shared_ptr<HttpReply> real, AccountPtr account)
+      : relay_(relay), account_(std::move(account)), real_(std::move(real)) {}
 
   // On the client thread.
   void Listen() {
@@ -30,7 +30,9 @@ class RelayedReply final : public HttpReply, public std::enable_shared_from_this
     if (open_) events_ = std::move(events);
   }
   void Respond(HttpResponse response) override {
-    OnThread([this, all = std::move(response)]() mutable { Release()->Respond(std::move(all)); });
+    const auto hold = HoldRelayed(account_, response.body.size());
+    OnThread(
+        [this, hold, all = std::move(response)]() mutable { Release()->Respond(std::move(all)); });
     Close();
   }
   void Begin(HttpResponse head) override {
@@ -89,6 +91,7 @@ class RelayedReply final : public HttpReply, public std::enable_shared_from_this
   }
 
   Relay& relay_;
+  const AccountPtr account_;
   RelayedBytes sent_;
 
   // These belong to the client thread, and are null once the response has ended.
@@ -103,13 +106,14 @@ class RelayedReply final : public HttpReply, public std::enable_shared_from_this
 }  // namespace
 
 void RelayedEndpoints::Handle(const HttpRequest& request, std::shared_ptr<HttpReply> reply) {
-  const auto stand_in = std::make_shared<RelayedReply>(relay_, std::move(reply));
+  const auto stand_in = std::make_shared<RelayedReply>(relay_, std::move(reply), request.account);
   auto handle = [this, stand_in, method = std::string(request.method),
                  path = std::string(request.path), query = std::string(request.query),
                  body = std::string(request.body), peer = std::string(request.peer),
-                 headers = request.headers, certificate = request.certificate] {
+                 headers = request.headers, certificate = request.certificate,
+                 account = request.account] {
     if (relay_.closing) return;
-    endpoints_.Handle({method, path, query, body, peer, headers, certificate}, stand_in);
+    endpoints_.Handle({method, path, query, body, peer, headers, certificate, account}, stand_in);
   };
   relay_.to_main->Send(std::move(handle), request.body.size() + Relay::kRequestOverhead);
   stand_in->Listen();

@@ -16,6 +16,8 @@ class StreamBody {
   void AppendShared(std::shared_ptr<const std::string> bytes);
 
   size_t size() const { return size_; }
+  // A piece is freed only when all of it has been taken.
+  size_t memory_bytes() const { return size_ + offset_; }
   bool empty() const { return size_ == 0; }
 
   // Moves `count` bytes to `out`. REQUIRES: count <= size().

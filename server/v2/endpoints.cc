@@ -54,7 +54,7 @@ absl::Status Endpoints::Admit(const HttpRequest& request, Right right) const {
 
 ExchangePtr Endpoints::Begin(const HttpRequest& request, std::shared_ptr<HttpReply> reply,
                              std::string key, bool changes) {
-  auto exchange = std::make_shared<Exchange>(Exchange{std::move(reply)});
+  auto exchange = std::make_shared<Exchange>(Exchange{std::move(reply), request.account});
   const char* const proof = request.Find("authorization").empty() ? "certificate" : "password";
   exchange->audit = [this, &caller = exchange->caller,
                      method = absl::StrCat("v2/", ToAbsl(request.method)),

@@ -24,6 +24,7 @@ struct Presence {
 
 struct Exchange {
   std::shared_ptr<HttpReply> reply;
+  std::shared_ptr<Account> account = nullptr;
   Caller caller = {};
   // Reports the outcome to the audit log. Call it once, before the response.
   std::function<void(const absl::Status&)> audit = {};

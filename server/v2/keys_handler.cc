@@ -7,7 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "base/try.h"
+#include "server/api/write_turn.h"
 #include "server/apply/errors.h"
+#include "server/budget/long_read.h"
 #include "server/lease/lease_rules.h"
 #include "server/v2/listing.h"
 #include "server/v2/responses.h"
@@ -49,6 +51,14 @@ absl::StatusOr<storage::KeyValuePtr> FirstBelow(const storage::ReadView& view,
 
 }  // namespace
 
+struct KeysHandler::LongListing {
+  ExchangePtr exchange;
+  std::string path;
+  int64_t index;
+  std::shared_ptr<Listing> listing;
+  std::unique_ptr<LongRead> read;
+};
+
 void KeysHandler::Refuse(const Exchange& exchange, const v1::V2Error& error, int64_t index) {
   exchange.audit(StatusOfError(error));
   const bool is_denial = error.code() == static_cast<int32_t>(ErrorCode::kUnauthorized);
@@ -56,11 +66,14 @@ void KeysHandler::Refuse(const Exchange& exchange, const v1::V2Error& error, int
 }
 
 void KeysHandler::Handle(KeysRequest request, const ExchangePtr& exchange) {
+  if (Traffic* const traffic = MeasuredTraffic(exchange->account)) {
+    traffic->AddRequest(exchange->account, exchange->caller.user, request.write.path(),
+                        request.write.ByteSizeLong());
+  }
   if (request.is_write) return Write(std::move(request), exchange);
   if (request.wait) return Wait(request, exchange);
-  const auto read = [this, request, exchange](absl::Status status) {
-    if (status.ok()) status = Get(request, exchange);
-    if (!status.ok()) Refuse(*exchange, ErrorOfStatus(status));
+  const auto read = [this, request, exchange](const absl::Status& status) {
+    status.ok() ? GetInTurn(request, exchange) : Refuse(*exchange, ErrorOfStatus(status));
   };
   request.quorum ? node_.WhenReadable(lifetime_.IfAlive(read)) : read(absl::OkStatus());
 }
@@ -88,8 +101,12 @@ void KeysHandler::Write(KeysRequest request, const ExchangePtr& exchange) {
     exchange->reply->Respond(KeysResponse(node_, event.has_prev_node() ? 200 : 201, result->index(),
                                           EventJson(event, result->time_ms(), omits_nodes)));
   };
-  node_.WriteFor(exchange->caller, nullptr, WriteKind::kV2Write, write.SerializeAsString(),
-                 lifetime_.IfAlive(respond));
+  WriteInTurn(node_, exchange->account, write.SerializeAsString(), /*operations=*/3,
+              lifetime_.IfAlive(respond),
+              [&node = node_, exchange](std::string_view bytes, Node::WriteDone done) {
+                node.WriteFor(exchange->caller, nullptr, WriteKind::kV2Write, bytes,
+                              std::move(done));
+              });
 }
 
 void KeysHandler::Wait(const KeysRequest& request, const ExchangePtr& exchange) {
@@ -102,7 +119,22 @@ void KeysHandler::Wait(const KeysRequest& request, const ExchangePtr& exchange) 
   exchange->presence->on_gone = lifetime_.IfAlive([this, id] { watchers_.Remove(id); });
 }
 
-absl::Status KeysHandler::Get(const KeysRequest& request, const ExchangePtr& exchange) {
+void KeysHandler::GetInTurn(const KeysRequest& request, const ExchangePtr& exchange) {
+  const auto attempt = [this, exchange](const KeysRequest& get, size_t max_bytes) {
+    const ReadTimer timer(exchange->account);
+    const auto done = Get(get, exchange, max_bytes);
+    if (!done.ok()) Refuse(*exchange, ErrorOfStatus(done.status()));
+    return done.value_or(true);
+  };
+  const AccountPtr& account = exchange->account;
+  if (MayReadNow(account) && attempt(request, MaxResponseBytes(account))) return;
+  account->budget().ReadLater(account, request.write.ByteSizeLong(),
+                              std::bind_front(attempt, request));
+}
+
+absl::StatusOr<bool> KeysHandler::Get(const KeysRequest& request, const ExchangePtr& exchange,
+                                      size_t max_bytes) {
+  if (node_.OutOfService()) return errors::Corrupt();
   const storage::ReadViewPtr view = node_.View();
   const auto get = [&view](std::string_view key) { return view->Get(key); };
   const auto first_below = [&view](std::string_view prefix) { return FirstBelow(*view, prefix); };
@@ -110,46 +142,68 @@ absl::Status KeysHandler::Get(const KeysRequest& request, const ExchangePtr& exc
   KEELSON_TRY_VALUE(node, FindNode({get, first_below}, path));
   const bool may =
       MayUse(Judge(node_.access(), exchange->caller), Use::kRead, path, node ? &*node : nullptr);
-  ++counts_[may && node ? "getsSuccess" : "getsFail"];
+  if (!may || !node) ++counts_["getsFail"];
   if (!may) {
     Refuse(*exchange, Unauthorized());
   } else if (!node) {
     KEELSON_TRY_VALUE(error, ExplainMissing({get, first_below}, path));
     Refuse(*exchange, error, view->revision());
   } else if (node->dir()) {
-    List(*node, request.write.recursive(), exchange);
+    return List(*node, request.write.recursive(), exchange, max_bytes);
+  } else if (node->value().size() > max_bytes) {
+    return false;
   } else {
-    std::string json;
+    std::string json = "{\"action\":\"get\",\"node\":";
     AppendNodeHead(*node, node_.ClusterTimeMs(), &json);
     AppendNodeTail(*node, &json);
-    RespondToGet(*exchange, view->revision(), json);
+    RespondToGet(*exchange, path, view->revision(), std::move(json) + "}\n");
   }
-  return absl::OkStatus();
+  return true;
 }
 
-void KeysHandler::List(const v1::V2Node& directory, bool recursive, const ExchangePtr& exchange) {
+absl::StatusOr<bool> KeysHandler::List(const v1::V2Node& directory, bool recursive,
+                                       const ExchangePtr& exchange, size_t max_bytes) {
   const storage::ReadViewPtr view = node_.View();
-  const auto respond = [this, exchange, index = view->revision()](
-                           const absl::StatusOr<std::optional<std::string>>& json) {
-    json.ok() ? RespondToGet(*exchange, index, **json)
-              : Refuse(*exchange, ErrorOfStatus(json.status()));
-  };
-  const int64_t now_ms = node_.ClusterTimeMs();
-  const auto short_listing = ListDirectory(*view, directory, {recursive, now_ms, /*on_loop=*/true});
-  if (!short_listing.ok() || short_listing->has_value()) return respond(short_listing);
-  RunBeside(
-      node_.runner(), Runner::Lane::kRead, lifetime_,
-      [view, directory, recursive, now_ms] {
-        return ListDirectory(*view, directory, {recursive, now_ms});
-      },
-      respond);
+  const auto listing =
+      std::make_shared<Listing>(view, directory, ListingOptions{recursive, node_.ClusterTimeMs()});
+  KEELSON_TRY_VALUE(is_complete, listing->Step());
+  if ((is_complete ? listing->held_bytes() : Budget::kAnySize) > max_bytes) return false;
+  if (is_complete) {
+    RespondToGet(*exchange, directory.key(), view->revision(), listing->TakeBody());
+  } else {
+    ContinueListing(std::make_shared<LongListing>(
+        LongListing{exchange, directory.key(), view->revision(), listing,
+                    std::make_unique<LongRead>(node_.runner(), exchange->account)}));
+  }
+  return true;
 }
 
-void KeysHandler::RespondToGet(const Exchange& exchange, int64_t index,
-                               const std::string& node_json) {
+void KeysHandler::ContinueListing(const std::shared_ptr<LongListing>& state) {
+  RunBeside(
+      *state->read, Runner::Lane::kRead, lifetime_,
+      [listing = state->listing] { return listing->Step(); },
+      [this, state](absl::StatusOr<bool> is_complete) {
+        const Exchange& exchange = *state->exchange;
+        if (exchange.account != nullptr && exchange.account->closed())
+          is_complete = absl::CancelledError("the connection has closed");
+        if (!is_complete.ok()) {
+          Refuse(exchange, ErrorOfStatus(is_complete.status()));
+          return DestroyBeside(node_.runner(), Runner::Lane::kRead, std::move(state->listing));
+        }
+        if (*is_complete)
+          return RespondToGet(exchange, state->path, state->index, state->listing->TakeBody());
+        state->read->SetBuilt(state->listing->held_bytes());
+        ContinueListing(state);
+      });
+}
+
+void KeysHandler::RespondToGet(const Exchange& exchange, std::string_view path, int64_t index,
+                               std::string body) {
+  ++counts_["getsSuccess"];
+  if (Traffic* const traffic = MeasuredTraffic(exchange.account))
+    traffic->AddResponse(path, body.size());
   exchange.audit(absl::OkStatus());
-  exchange.reply->Respond(KeysResponse(
-      node_, 200, index, absl::StrCat("{\"action\":\"get\",\"node\":", node_json, "}\n")));
+  exchange.reply->Respond(KeysResponse(node_, 200, index, std::move(body)));
 }
 
 std::string KeysHandler::StatsJson() const {

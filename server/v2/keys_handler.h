@@ -24,12 +24,19 @@ class KeysHandler {
   std::string StatsJson() const;
 
  private:
+  struct LongListing;
+
   void Write(KeysRequest request, const ExchangePtr& exchange);
   void Wait(const KeysRequest& request, const ExchangePtr& exchange);
-  // An error comes from the store.
-  absl::Status Get(const KeysRequest& request, const ExchangePtr& exchange);
-  void List(const v1::V2Node& directory, bool recursive, const ExchangePtr& exchange);
-  void RespondToGet(const Exchange& exchange, int64_t index, const std::string& node_json);
+  void GetInTurn(const KeysRequest& request, const ExchangePtr& exchange);
+  // These two are a Budget::ReadAttempt, unless they return an error.
+  absl::StatusOr<bool> Get(const KeysRequest& request, const ExchangePtr& exchange,
+                           size_t max_bytes);
+  absl::StatusOr<bool> List(const v1::V2Node& directory, bool recursive,
+                            const ExchangePtr& exchange, size_t max_bytes);
+  void ContinueListing(const std::shared_ptr<LongListing>& state);
+  void RespondToGet(const Exchange& exchange, std::string_view path, int64_t index,
+                    std::string body);
 
   Node& node_;
   Watchers watchers_;

@@ -1,8 +1,11 @@
 #include "server/v2/listing.h"
 
+#include <algorithm>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
@@ -11,65 +14,67 @@
 #include "server/v2store/lookup.h"
 
 namespace keelson::server::v2 {
-namespace {
 
-class Listing {
+class Listing::Tree {
  public:
-  Listing(const storage::ReadView& view, const v1::V2Node& directory, const ListingOptions& options)
-      : view_(view), options_(options), root_{directory} {}
+  Tree(storage::ReadViewPtr view, const v1::V2Node& directory, const ListingOptions& options)
+      : view_(std::move(view)), options_(options), root_{directory} {}
 
-  // Returns false if the listing is too long for the loop.
-  absl::StatusOr<bool> Read() {
-    KEELSON_TRY_VALUE(has_files, Scan("", [this](auto path, auto& pair) { AddKey(path, pair); }));
-    if (!has_files) return false;
-    return Scan(kRecords, [this](auto path, auto& pair) { AddRecord(path, pair); });
-  }
-
-  std::string Json() const {
-    std::string json;
-    Append(root_, &json);
-    return json;
-  }
-
- private:
-  struct Entry {
-    v1::V2Node node;
-    std::map<std::string, Entry, std::less<>> children = {};  // by name
-  };
-  using Visit = absl::FunctionRef<void(std::string_view path, const storage::KeyValueRef& pair)>;
-
-  // Visits the visible keys `space` + PATH. A listing of one level jumps over subdirectories.
-  absl::StatusOr<bool> Scan(std::string_view space, Visit visit) {
-    constexpr size_t kSlicesOnLoop = 12;
-    constexpr size_t kBytesOnLoop = 256 << 10;
-    const storage::SliceBudget slice{
-        .max_keys = options_.on_loop || !options_.recursive ? 32U : 1000U,
-        .max_bytes = kBytesOnLoop};
-    const std::string prefix = std::string(space).append(Below(root_.node.key()));
-    storage::KeyRange range = storage::KeyRange::Prefix(prefix);
-    KEELSON_TRY_VALUE(cursor, view_.Range(range));
-    while (!cursor->done()) {
-      if (options_.on_loop && (++slices_ > kSlicesOnLoop || bytes_ > kBytesOnLoop)) return false;
-      std::string behind_subdirectory;
-      KEELSON_TRY(cursor->Visit(slice, [&](const storage::KeyValueRef& pair) {
-        const std::string_view path = pair.key.substr(space.size());
-        const bool is_listed = path != "/" && IsPath(path);
-        if (is_listed) visit(path, pair);
-        const size_t slash = pair.key.find('/', prefix.size());
-        const bool jumps = is_listed && !options_.recursive && slash != path.npos;
-        behind_subdirectory = jumps ? std::string(pair.key.substr(0, slash)) + '0' : "";
-      }));
+  absl::StatusOr<bool> Step() {
+    constexpr int kScansInAStep = 12;
+    const size_t end = bytes_ + kBytesInAStep;
+    for (int scans = 0; phase_ != Phase::kJson; ++scans) {
+      if (scans == kScansInAStep || bytes_ > end) return false;
+      KEELSON_TRY(Scan());
       if (bytes_ > kMaxListingBytes) {
         return absl::ResourceExhaustedError(
             absl::StrCat("the directory has more than ", kMaxListingBytes >> 20,
                          " MiB; read its subdirectories one by one"));
       }
-      if (behind_subdirectory.empty() || cursor->done()) continue;
-      range.begin = std::move(behind_subdirectory);
-      KEELSON_TRY_VALUE(next, view_.Range(range));
-      cursor = std::move(next);
     }
-    return true;
+    return AppendSomeJson();
+  }
+
+  size_t held_bytes() const { return std::max(bytes_, json_.size()); }
+  std::string TakeBody() { return std::move(json_); }
+
+ private:
+  static constexpr size_t kBytesInAStep = 256 << 10;
+
+  enum class Phase { kKeys, kRecordKeys, kJson };
+  struct Entry {
+    v1::V2Node node;
+    std::map<std::string, Entry, std::less<>> children = {};  // by name
+    bool has_listed_child = false;
+  };
+
+  // Adds the next few visible keys of the phase. A listing of one level jumps over subdirectories.
+  absl::Status Scan() {
+    const bool reads_keys = phase_ == Phase::kKeys;
+    const std::string_view space = reads_keys ? "" : std::string_view(kRecords);
+    const std::string prefix = std::string(space).append(Below(root_.node.key()));
+    if (cursor_ == nullptr || !jump_to_.empty()) {
+      storage::KeyRange range = storage::KeyRange::Prefix(prefix);
+      if (cursor_ != nullptr) range.begin = jump_to_;
+      KEELSON_TRY_VALUE(cursor, view_->Range(std::move(range)));
+      cursor_ = std::move(cursor);
+      jump_to_.clear();
+    }
+    const auto add = [&](const storage::KeyValueRef& pair) {
+      const std::string_view path = pair.key.substr(space.size());
+      const bool is_listed = path != "/" && IsPath(path);
+      if (is_listed) reads_keys ? AddKey(path, pair) : AddRecord(path, pair);
+      const size_t slash = pair.key.find('/', prefix.size());
+      const bool jumps = is_listed && !options_.recursive && slash != path.npos;
+      jump_to_ = jumps ? std::string(pair.key.substr(0, slash)) + '0' : "";
+    };
+    if (!cursor_->done())
+      KEELSON_TRY(cursor_->Visit({.max_keys = 32, .max_bytes = kBytesInAStep}, add));
+    if (cursor_->done()) {
+      cursor_ = nullptr;
+      phase_ = reads_keys ? Phase::kRecordKeys : Phase::kJson;
+    }
+    return absl::OkStatus();
   }
 
   // Adds the entries down to `path` that are missing, as directories that `pair` implies. Returns
@@ -124,33 +129,52 @@ class Listing {
     return entry;
   }
 
-  // The depth of the recursion is at most kMaxDepth.
-  void Append(const Entry& entry, std::string* json) const {
-    AppendNodeHead(entry.node, options_.now_ms, json);
-    const char* separator = ",\"nodes\":[";
-    for (const auto& [name, child] : entry.children) {
-      json->append(std::exchange(separator, ","));
-      Append(child, json);
-    }
-    if (!entry.children.empty()) json->push_back(']');
-    AppendNodeTail(entry.node, json);
+  void OpenInJson(Entry& entry) {
+    AppendNodeHead(entry.node, options_.now_ms, &json_);
+    open_.push_back(&entry);
   }
 
-  const storage::ReadView& view_;
+  // Frees each entry once it is in the JSON. Returns true after the last one.
+  bool AppendSomeJson() {
+    if (json_.empty()) {
+      json_.reserve(bytes_);
+      json_.append("{\"action\":\"get\",\"node\":");
+      OpenInJson(root_);
+    }
+    for (const size_t end = json_.size() + kBytesInAStep; !open_.empty() && json_.size() < end;) {
+      Entry& entry = *open_.back();
+      if (!entry.children.empty()) {
+        json_.append(std::exchange(entry.has_listed_child, true) ? "," : ",\"nodes\":[");
+        OpenInJson(entry.children.begin()->second);
+        continue;
+      }
+      if (entry.has_listed_child) json_.push_back(']');
+      AppendNodeTail(entry.node, &json_);
+      open_.pop_back();
+      if (!open_.empty()) open_.back()->children.erase(open_.back()->children.begin());
+    }
+    if (open_.empty()) json_.append("}\n");
+    return open_.empty();
+  }
+
+  const storage::ReadViewPtr view_;
   const ListingOptions options_;
+  Phase phase_ = Phase::kKeys;
+  std::unique_ptr<storage::RangeCursor> cursor_;
+  std::string jump_to_;
   Entry root_;
-  size_t slices_ = 0;
   size_t bytes_ = 0;
+  std::vector<Entry*> open_;  // From the root to the entry at which the JSON ends.
+  std::string json_;
 };
 
-}  // namespace
+Listing::Listing(storage::ReadViewPtr view, const v1::V2Node& directory,
+                 const ListingOptions& options)
+    : tree_(std::make_unique<Tree>(std::move(view), directory, options)) {}
+Listing::~Listing() = default;
 
-absl::StatusOr<std::optional<std::string>> ListDirectory(const storage::ReadView& view,
-                                                         const v1::V2Node& directory,
-                                                         const ListingOptions& options) {
-  Listing listing(view, directory, options);
-  KEELSON_TRY_VALUE(is_complete, listing.Read());
-  return is_complete ? std::optional(listing.Json()) : std::nullopt;
-}
+absl::StatusOr<bool> Listing::Step() { return tree_->Step(); }
+size_t Listing::held_bytes() const { return tree_->held_bytes(); }
+std::string Listing::TakeBody() { return tree_->TakeBody(); }
 
 }  // namespace keelson::server::v2

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -18,13 +18,22 @@ inline constexpr size_t kMaxListingBytes = 256 << 20;
 struct ListingOptions {
   bool recursive = false;
   int64_t now_ms = 0;
-  bool on_loop = false;
 };
 
-// Returns the JSON of `directory` with the nodes below it, sorted by key. On the loop it returns
-// nothing if the directory is too large for a turn.
-absl::StatusOr<std::optional<std::string>> ListDirectory(const storage::ReadView& view,
-                                                         const v1::V2Node& directory,
-                                                         const ListingOptions& options);
+// Makes the response to a get of a directory, in slices. The nodes are sorted by key.
+class Listing {
+ public:
+  Listing(storage::ReadViewPtr view, const v1::V2Node& directory, const ListingOptions& options);
+  ~Listing();
+
+  // Works for a time that suits a turn of the loop. Returns true once the body is complete.
+  absl::StatusOr<bool> Step();
+  size_t held_bytes() const;
+  std::string TakeBody();
+
+ private:
+  class Tree;
+  const std::unique_ptr<Tree> tree_;
+};
 
 }  // namespace keelson::server::v2

@@ -33,6 +33,9 @@ class AnswerSource {
   // REQUIRES: Measure returned true.
   virtual size_t size() const = 0;
 
+  // The memory that it holds for the answer now.
+  virtual size_t held_bytes() const { return 0; }
+
   // The next part, made in one slice at most; it may be empty. Null once all size() bytes are out.
   // REQUIRES: Measure returned true.
   virtual absl::StatusOr<Part> NextPart(const storage::SliceBudget& budget) = 0;

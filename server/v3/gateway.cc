@@ -85,6 +85,8 @@ CallContext Gateway::ContextOf(const HttpRequest& request, const Method& method)
   context.method = method.path;
   context.peer = request.peer;
   context.certificate = request.certificate;
+  context.account = request.account;
+  context.gathers_parts = true;
   for (const auto& [name, value] : request.headers) {
     if (name == "authorization") {
       context.metadata.emplace_back(name, value);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/call_check.h"
 #include "base/view.h"
+#include "server/budget/budget.h"
 #include "server/v3/gateway_errors.h"
 
 namespace keelson::server {
@@ -24,8 +25,6 @@ GatewayCall::GatewayCall(std::shared_ptr<GatewayWorld> world, const Target& targ
       caller_(std::move(caller)),
       reply_(std::move(reply)),
       input_(std::string(request.body)) {}
-
-GatewayCall::~GatewayCall() { LetGo(held_bytes_); }
 
 void GatewayCall::Begin() {
   reply_->SetEvents({.on_end = [self = shared_from_this()] { self->OnGone(); },
@@ -153,8 +152,10 @@ void GatewayCall::Decode(std::string_view json, Transcoded done) {
   if (json.size() <= kOnLoopBytes) return done(decode(json));
   auto text = std::make_shared<std::string>(json);
   auto result = std::make_shared<absl::StatusOr<std::string>>(std::string());
-  world_->options.run_beside([decode, text, result] { *result = decode(*text); },
-                             [done = std::move(done), result] { done(std::move(*result)); });
+  // The body, its copy and the message exist at the same time.
+  const auto hold = HoldRequest(caller_.account, 3 * json.size());
+  Transcode([decode, text, result] { *result = decode(*text); },
+            [done = std::move(done), result, hold] { done(std::move(*result)); });
 }
 
 void GatewayCall::AddMetadata(std::string_view key, std::string_view value) {
@@ -176,7 +177,7 @@ void GatewayCall::SendPart(SharedBody part, size_t rest) {
   message_.parts.push_back(std::move(part));
   if (rest > 0) return;
   if (target_.method.counts != nullptr) ++target_.method.counts->messages_sent;
-  queued_bytes_ += message_.size;
+  SetQueued(queued_bytes_ + message_.size);
   queue_.push_back(std::exchange(message_, {}));
   if (is_stream()) EncodeNext();
   above_high_water_ |= pending_bytes() >= kHighWater;
@@ -190,11 +191,6 @@ bool GatewayCall::Admit(size_t message_bytes) {
                      world_->options.max_answer_bytes, ")")));
     return false;
   }
-  if (world_->held_bytes + message_bytes > world_->options.max_held_bytes) {
-    AnswerAndEnd(absl::ResourceExhaustedError("etcdserver: too many requests"));
-    return false;
-  }
-  Hold(message_bytes);
   return true;
 }
 
@@ -222,8 +218,7 @@ void GatewayCall::EncodeNext() {
     const size_t size = message.size;
     Encode(std::move(message), [self = shared_from_this(), size](absl::StatusOr<std::string> json) {
       self->encoding_ = false;
-      self->queued_bytes_ -= size;
-      self->LetGo(size);
+      self->SetQueued(self->queued_bytes_ - size);
       if (self->state_ != State::kOver) self->OnEncoded(std::move(json));
     });
   }
@@ -240,19 +235,19 @@ std::string GatewayCall::Message::Join() const {
 }
 
 void GatewayCall::Encode(Message message, Transcoded done) {
-  const auto encode = [world = world_, type = target_.response_type](const Message& parts) {
-    return world->codec.ToJson(type, parts.Join());
+  const auto encode = [world = world_, type = target_.response_type](Message& parts) {
+    const std::string bytes = std::exchange(parts, {}).Join();
+    return world->codec.ToJson(type, bytes);
   };
   if (message.size <= kOnLoopBytes) return done(encode(message));
   auto shared = std::make_shared<Message>(std::move(message));
   auto result = std::make_shared<absl::StatusOr<std::string>>(std::string());
-  world_->options.run_beside(
-      [encode, shared, result] { *result = encode(std::exchange(*shared, {})); },
-      [self = shared_from_this(), done = std::move(done), result] {
-        done(std::move(*result));
-        self->EncodeNext();
-        self->OnRoom();
-      });
+  Transcode([encode, shared, result] { *result = encode(*shared); },
+            [self = shared_from_this(), done = std::move(done), result] {
+              done(std::move(*result));
+              self->EncodeNext();
+              self->OnRoom();
+            });
 }
 
 void GatewayCall::OnEncoded(absl::StatusOr<std::string> json) {
@@ -343,14 +338,16 @@ void GatewayCall::OnRoom() {
   if (on_writable) on_writable();
 }
 
-void GatewayCall::Hold(size_t bytes) {
-  held_bytes_ += bytes;
-  world_->held_bytes += bytes;
+void GatewayCall::SetQueued(size_t bytes) {
+  queued_bytes_ = bytes;
+  queue_memory_.Set(2 * bytes);  // An estimate of their JSON.
 }
 
-void GatewayCall::LetGo(size_t bytes) {
-  held_bytes_ -= bytes;
-  world_->held_bytes -= bytes;
+void GatewayCall::Transcode(std::function<void()> work, std::function<void()> done) const {
+  if (caller_.account == nullptr)
+    return world_->options.run_beside(std::move(work), std::move(done));
+  caller_.account->budget().RunOnLane(Runner::Lane::kJson, caller_.account, std::move(work),
+                                      std::move(done));
 }
 
 // Calls that never reached their handler are not counted, as in etcd.

@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/api/json_codec.h"
+#include "server/budget/account.h"
 #include "server/call/call.h"
 #include "server/call/call_times.h"
 #include "server/call/http.h"
@@ -33,11 +34,10 @@ namespace keelson::server {
 
 struct GatewayOptions {
   Loop& loop;
-  // Runs `work` beside the loop, then `done` on it.
+  // Runs `work` beside the loop, then `done` on it. Calls with an account use its budget instead.
   std::function<void(std::function<void()> work, std::function<void()> done)> run_beside;
   size_t max_request_bytes = 2 << 20;  // of a message, not of its JSON
   size_t max_answer_bytes = 64 << 20;  // of a message; JSON can't be sent before it is whole
-  size_t max_held_bytes = 256 << 20;   // of all messages that wait to be turned into JSON
   // Hears how long each call took; null: nobody does. Outlives the calls.
   CallTimes* call_times = nullptr;
 };
@@ -49,7 +49,6 @@ struct GatewayWorld {
 
   const GatewayOptions options;
   const JsonCodec codec;
-  size_t held_bytes = 0;
 };
 
 // Loop thread only.
@@ -63,7 +62,6 @@ class GatewayCall final : public Call, public std::enable_shared_from_this<Gatew
   };
   GatewayCall(std::shared_ptr<GatewayWorld> world, const Target& target, CallContext caller,
               const HttpRequest& request, std::shared_ptr<HttpReply> reply);
-  ~GatewayCall() override;
 
   // REQUIRES: inside HttpEndpoints::Handle, once.
   void Begin();
@@ -119,8 +117,8 @@ class GatewayCall final : public Call, public std::enable_shared_from_this<Gatew
   void OnDeadline();
   void OnRoom();
   void LetGoOfEvents(bool tell_end);
-  void Hold(size_t bytes);
-  void LetGo(size_t bytes);
+  void SetQueued(size_t bytes);
+  void Transcode(std::function<void()> work, std::function<void()> done) const;
   void CountEnd(int status);
   HttpResponse Head() const;
   void AddMetadataTo(HttpResponse* response) const;
@@ -147,7 +145,7 @@ class GatewayCall final : public Call, public std::enable_shared_from_this<Gatew
   size_t rest_ = 0;            // of it
   std::deque<Message> queue_;  // messages to be turned into JSON
   size_t queued_bytes_ = 0;    // the one under way included
-  size_t held_bytes_ = 0;
+  MemoryHold queue_memory_{caller_.account, MemoryUse::kUnread};
   bool encoding_ = false;
   bool begun_ = false;  // the answer
   bool above_high_water_ = false;

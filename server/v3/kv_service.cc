@@ -1,5 +1,7 @@
 #include "server/v3/kv_service.h"
 
+#include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/glob.h"
@@ -46,20 +48,61 @@ storage::ReadView::KeyFilter FilterOf(Node& node, const CallContext& context,
   };
 }
 
+// Answers with the refusal if the caller lacks a permission.
+template <typename Request>
+bool RefuseRead(Node& node, Call& call, const Request& request) {
+  const absl::Status allowed = CheckCallerMay(node, call.context(), request);
+  if (!allowed.ok()) Answer(call, allowed);
+  return !allowed.ok();
+}
+
+// Only apply knows the size of a range, so one whose pairs are returned counts as this many keys.
+constexpr size_t kOperationsOfRange = 512;
+
+size_t OperationsOf(const etcdserverpb::DeleteRangeRequest& request) {
+  const bool is_range = !request.range_end().empty() || !request.keelson_glob().empty();
+  return is_range && request.prev_kv() ? kOperationsOfRange : 1;
+}
+
+size_t OperationsOf(const etcdserverpb::RangeRequest& request) {
+  if (request.range_end().empty() || request.count_only()) return 1;
+  return request.limit() > 0 ? std::min<size_t>(request.limit(), kOperationsOfRange)
+                             : kOperationsOfRange;
+}
+
+size_t OperationsOf(const etcdserverpb::TxnRequest& request) {
+  size_t larger_branch = 1;
+  for (const auto* const branch : {&request.success(), &request.failure()}) {
+    size_t sum = 0;
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      if (op.has_request_put()) ++sum;
+      if (op.has_request_range()) sum += OperationsOf(op.request_range());
+      if (op.has_request_delete_range()) sum += OperationsOf(op.request_delete_range());
+      if (op.has_request_txn()) sum += OperationsOf(op.request_txn());
+    }
+    larger_branch = std::max(larger_branch, sum);
+  }
+  return larger_branch;
+}
+
 }  // namespace
+
+KvService::KvService(Node& node)
+    : node_(node), gets_(node, std::bind_front(&KvService::ReadRange, this)), range_limit_(node) {}
 
 template <typename Response, typename Request>
 void KvService::WriteRanges(const CallPtr& call, const Request& request, std::string_view bytes,
                             const absl::Status& refusal) {
   static constexpr WriteKind kKind =
       std::is_same_v<Request, etcdserverpb::TxnRequest> ? WriteKind::kTxn : WriteKind::kDeleteRange;
+  const size_t operations = OperationsOf(request);
   // A caller without the permission must not learn the size of a range.
   if (!refusal.ok() || !range_limit_.Concerns(request) ||
       !CheckCallerMay(node_, call->context(), request).ok())
-    return WriteAndAnswer<Response>(node_, call, kKind, bytes, bytes, refusal);
-  range_limit_.Check(request, [this, call, kept = std::make_shared<std::string>(bytes)](
+    return WriteAndAnswer<Response>(node_, call, kKind, bytes, bytes, refusal, operations);
+  range_limit_.Check(request, [this, call, operations, kept = std::make_shared<std::string>(bytes)](
                                   const absl::Status& status) {
-    WriteAndAnswer<Response>(node_, call, kKind, *kept, *kept, status);
+    WriteAndAnswer<Response>(node_, call, kKind, *kept, *kept, status, operations);
   });
 }
 
@@ -119,11 +162,11 @@ void KvService::Range(CallPtr call, std::string_view bytes) {
     return Answer(*call, errors::NotSupportedForLearner());
   }
   if (auto status = Validate(*request); !status.ok()) return Answer(*call, status);
-  if (request->serializable()) return ReadNow(std::move(call), std::move(*request));
+  if (request->serializable()) return Read(call, *request);
   node_.WhenReadable([this, call = std::move(call),
                       request = std::move(request)](const absl::Status& status) mutable {
     if (!status.ok()) return Answer(*call, status);
-    ReadNow(std::move(call), std::move(*request));
+    Read(call, *request);
   });
 }
 
@@ -147,15 +190,21 @@ void KvService::RangeStream(CallPtr call, etcdserverpb::RangeRequest request) {
   node_.WhenReadable(std::move(begin));
 }
 
-void KvService::ReadNow(CallPtr call, etcdserverpb::RangeRequest&& request) {
-  const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
-  if (!allowed.ok()) return Answer(*call, allowed);
-  if (AsksForOnePair(request)) return gets_.Serve(std::move(call), std::move(request));
-  auto filter = FilterOf(node_, call->context(), request);
-  AnswerRead(node_, std::move(call),
-             std::make_unique<RangeReader>(node_.View(), std::move(request),
-                                           node_.options().thresholds.kept_range_bytes,
-                                           std::move(filter)));
+void KvService::Read(const CallPtr& call, etcdserverpb::RangeRequest& request) {
+  if (!AsksForOnePair(request)) return ReadRange(call, request);
+  ReadInTurn(node_, call, request, [this](const CallPtr& to, auto& get, size_t max_bytes) {
+    return RefuseRead(node_, *to, get) || gets_.Serve(to, get, max_bytes);
+  });
+}
+
+void KvService::ReadRange(const CallPtr& call, etcdserverpb::RangeRequest& request) {
+  ReadInTurn(node_, call, request, [this](const CallPtr& to, const auto& range, size_t max_bytes) {
+    if (RefuseRead(node_, *to, range)) return true;
+    auto reader = std::make_unique<RangeReader>(node_.View(), range,
+                                                node_.options().thresholds.kept_range_bytes,
+                                                FilterOf(node_, to->context(), range));
+    return AnswerRead(node_, to, std::move(reader), max_bytes);
+  });
 }
 
 void KvService::Txn(CallPtr call, const etcdserverpb::TxnRequest& request, std::string_view bytes) {
@@ -163,7 +212,7 @@ void KvService::Txn(CallPtr call, const etcdserverpb::TxnRequest& request, std::
     return Answer(*call, status);
   }
   if (IsReadOnly(request)) {
-    if (IsSerializable(request)) return ReadOnlyTxn(std::move(call), request);
+    if (IsSerializable(request)) return ReadOnlyTxn(call, request);
     return node_.WhenReadable([this, call = std::move(call), request](const absl::Status& status) {
       if (!status.ok()) return Answer(*call, status);
       ReadOnlyTxn(call, request);
@@ -179,10 +228,11 @@ void KvService::Txn(CallPtr call, const etcdserverpb::TxnRequest& request, std::
   WriteRanges<etcdserverpb::TxnResponse>(call, request, bytes, space);
 }
 
-void KvService::ReadOnlyTxn(CallPtr call, const etcdserverpb::TxnRequest& request) {
-  const absl::Status allowed = CheckCallerMay(node_, call->context(), request);
-  if (!allowed.ok()) return Answer(*call, allowed);
-  AnswerRead(node_, std::move(call), std::make_unique<TxnReader>(node_.View(), request));
+void KvService::ReadOnlyTxn(const CallPtr& call, etcdserverpb::TxnRequest request) {
+  ReadInTurn(node_, call, request, [this](const CallPtr& to, const auto& txn, size_t max_bytes) {
+    return RefuseRead(node_, *to, txn) ||
+           AnswerRead(node_, to, std::make_unique<TxnReader>(node_.View(), txn), max_bytes);
+  });
 }
 
 }  // namespace keelson::server

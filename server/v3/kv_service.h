@@ -23,7 +23,7 @@ class Node;
 class KvService {
  public:
   // `node` outlives the service, the service its calls.
-  explicit KvService(Node& node) : node_(node), gets_(node), range_limit_(node) {}
+  explicit KvService(Node& node);
   void AddTo(Methods& methods);
   // From now on no client writes where the cluster's own authority does (authority_keys.h).
   void GuardAuthorityKeys() { guards_authority_ = true; }
@@ -33,13 +33,15 @@ class KvService {
   absl::Status Check(const Write& request) const;
   void Range(std::shared_ptr<Call> call, std::string_view bytes);
   void RangeStream(std::shared_ptr<Call> call, etcdserverpb::RangeRequest request);
-  void ReadNow(std::shared_ptr<Call> call, etcdserverpb::RangeRequest&& request);
+  // These two may move from `request`.
+  void Read(const std::shared_ptr<Call>& call, etcdserverpb::RangeRequest& request);
+  void ReadRange(const std::shared_ptr<Call>& call, etcdserverpb::RangeRequest& request);
   void Txn(std::shared_ptr<Call> call, const etcdserverpb::TxnRequest& request,
            std::string_view bytes);
   template <typename Response, typename Request>
   void WriteRanges(const std::shared_ptr<Call>& call, const Request& request,
                    std::string_view bytes, const absl::Status& refusal);
-  void ReadOnlyTxn(std::shared_ptr<Call> call, const etcdserverpb::TxnRequest& request);
+  void ReadOnlyTxn(const std::shared_ptr<Call>& call, etcdserverpb::TxnRequest request);
 
   Node& node_;
   SingleGets gets_;

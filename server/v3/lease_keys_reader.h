@@ -1,6 +1,7 @@
 // Answers one LeaseTimeToLive request that asks for keys, from a pinned view, in slices.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -31,6 +32,7 @@ class LeaseKeysReader final : public AnswerSource {
 
   absl::StatusOr<bool> Measure(const storage::SliceBudget& budget) override;
   size_t size() const override;
+  size_t held_bytes() const override { return std::min(keys_bytes_, keep_bytes_); }
   absl::StatusOr<Part> NextPart(const storage::SliceBudget& budget) override;
 
  private:

@@ -207,7 +207,11 @@ void LeaseService::TimeToLive(CallPtr call, const LeaseTimeToLiveRequest& reques
 void LeaseService::AddKeys(CallPtr call, const etcdserverpb::LeaseTimeToLiveResponse& response) {
   const auto answer = [this, call, response](const absl::Status& status) {
     if (!status.ok()) return Answer(*call, status);
-    AnswerRead(node_, call, std::make_unique<LeaseKeysReader>(node_.View(), response));
+    auto kept = response;
+    ReadInTurn(node_, call, kept, [this](const CallPtr& to, const auto& lease, size_t max_bytes) {
+      return AnswerRead(node_, to, std::make_unique<LeaseKeysReader>(node_.View(), lease),
+                        max_bytes);
+    });
   };
   node_.WhenReadable([this, call = std::move(call), response, answer](const absl::Status& status) {
     if (!status.ok()) return Answer(*call, status);

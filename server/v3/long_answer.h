@@ -26,6 +26,7 @@ class LongAnswer final : public MessageSource {
   LongAnswer(std::unique_ptr<AnswerSource> source, const etcdserverpb::ResponseHeader& header);
 
   absl::StatusOr<Batch> Next() override;
+  size_t held_bytes() const override { return source_->held_bytes(); }
 
  private:
   const std::unique_ptr<AnswerSource> source_;

@@ -77,10 +77,17 @@ std::string EncodeHashKv(const storage::HashResult& result) {
 }
 
 // Of what this member has applied, without asking another: the hash is there to be compared.
-void AnswerHash(Node& node, CallPtr call, int64_t revision, HashReader::Encode encode) {
-  auto hash = node.View()->HashKv(revision);
-  if (!hash.ok()) return Answer(*call, hash.status());
-  AnswerRead(node, std::move(call), std::make_unique<HashReader>(*std::move(hash), encode));
+void AnswerHash(Node& node, const CallPtr& call, int64_t revision, HashReader::Encode encode) {
+  etcdserverpb::HashKVRequest request;
+  request.set_revision(revision);
+  ReadInTurn(node, call, request,
+             [&node, encode](const CallPtr& to, const auto& asked, size_t max_bytes) {
+               auto hash = node.View()->HashKv(asked.revision());
+               if (!hash.ok()) Answer(*to, hash.status());
+               return !hash.ok() ||
+                      AnswerRead(node, to, std::make_unique<HashReader>(*std::move(hash), encode),
+                                 max_bytes);
+             });
 }
 
 bool IsNumber(absl::string_view text) {
@@ -151,12 +158,12 @@ void MaintenanceService::AddHashes(Methods& methods) {
   methods.AddUnary<etcdserverpb::HashRequest>(
       "/etcdserverpb.Maintenance/Hash",
       [this](CallPtr call, const etcdserverpb::HashRequest&, std::string_view) {
-        AnswerHash(node_, std::move(call), /*revision=*/0, EncodeHash);
+        AnswerHash(node_, call, /*revision=*/0, EncodeHash);
       });
   methods.AddUnary<etcdserverpb::HashKVRequest>(
       "/etcdserverpb.Maintenance/HashKV",
       [this](CallPtr call, const etcdserverpb::HashKVRequest& request, std::string_view) {
-        AnswerHash(node_, std::move(call), request.revision(), EncodeHashKv);
+        AnswerHash(node_, call, request.revision(), EncodeHashKv);
       });
 }
 

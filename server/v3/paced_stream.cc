@@ -1,5 +1,6 @@
 #include "server/v3/paced_stream.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/call_check.h"
@@ -42,7 +43,7 @@ void PacedStream::Fail(const absl::Status& error) {
 void PacedStream::Make() {
   making_ = true;
   RunBeside(
-      runner_, Runner::Lane::kRead, lifetime_, [source = source_] { return source->Next(); },
+      read_, Runner::Lane::kRead, lifetime_, [source = source_] { return source->Next(); },
       [self = shared_from_this()](absl::StatusOr<MessageSource::Batch> made) {
         self->making_ = false;
         if (self->call_ == nullptr) return self->LetGo();
@@ -59,6 +60,7 @@ void PacedStream::SendAll(absl::StatusOr<MessageSource::Batch> batch) {
   }
   if (call_ == nullptr) return LetGo();
   if (batch->last) return End(absl::OkStatus());
+  ReportMemory();
   if (call_->pending_bytes() > Call::kHighWater) {
     return slow_client_.Wait(weak_from_this(), [this](const absl::Status& stuck) { End(stuck); });
   }
@@ -67,12 +69,21 @@ void PacedStream::SendAll(absl::StatusOr<MessageSource::Batch> batch) {
 
 void PacedStream::Send(MessageSource::Piece piece) {
   const bool whole = !in_message_ && piece.rest == 0;
+  sent_bytes_ += piece.body.size();
   in_message_ = piece.rest != 0;
   if (whole) {
     call_->Send(std::move(piece.body));
   } else {
     call_->SendPart(std::move(piece.body), piece.rest);
   }
+}
+
+void PacedStream::ReportMemory() {
+  if (sent_bytes_ == 0 || (in_message_ && call_->context().gathers_parts))
+    return read_.SetBuilt(source_->held_bytes() + sent_bytes_);
+  // The connection counts the pending bytes. The stream adds more without asking the budget.
+  const size_t pending = std::min(call_->pending_bytes(), Call::kHighWater);
+  read_.SetUnsent(source_->held_bytes() + Call::kHighWater - pending);
 }
 
 void PacedStream::OnWritable() {
@@ -89,6 +100,7 @@ void PacedStream::End(const absl::Status& status) {
 void PacedStream::LetGo() {
   slow_client_.Stop();
   if (making_ || source_ == nullptr) return;
+  read_.SetUnsent(0);
   DestroyBeside(runner_, Runner::Lane::kRead, std::move(source_));
 }
 

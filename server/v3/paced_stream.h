@@ -1,5 +1,5 @@
 // Answers a call with what is made beside the loop, no faster than the client takes it: a stream of
-// messages, or a long one in parts. Those of several calls take turns on the lane.
+// messages, or a long one in parts. Clients take turns on the lane (LongRead).
 //
 //   Open --Begin--> Next on the read lane --> its pieces are sent --last one--> OK
 //                     ^                        |
@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/budget/long_read.h"
 #include "server/call/call.h"
 #include "server/seams/beside.h"
 #include "server/seams/seams.h"
@@ -42,6 +43,8 @@ class MessageSource {
   virtual ~MessageSource() = default;
   // Works for one slice. Errors are the wire's, and end the stream.
   virtual absl::StatusOr<Batch> Next() = 0;
+  // The memory that it holds between two slices.
+  virtual size_t held_bytes() const { return 0; }
 };
 
 // Loop thread only, but for the source's work. Lives until its call is over.
@@ -68,6 +71,7 @@ class PacedStream : public std::enable_shared_from_this<PacedStream> {
   void Make();
   void SendAll(absl::StatusOr<MessageSource::Batch> batch);
   void Send(MessageSource::Piece piece);
+  void ReportMemory();
   void OnWritable();
   void End(const absl::Status& status);
   void LetGo();
@@ -75,6 +79,8 @@ class PacedStream : public std::enable_shared_from_this<PacedStream> {
   Runner& runner_;
   SlowClient slow_client_;
   std::shared_ptr<Call> call_;  // null once it is over
+  LongRead read_{runner_, call_->context().account};
+  size_t sent_bytes_ = 0;
   std::shared_ptr<MessageSource> source_;
   std::function<void(Duration took)> on_ready_;  // null once there was something
   bool making_ = false;

@@ -14,9 +14,6 @@ namespace {
 // Pairs are gathered in pieces of this size: large enough to be sent by reference.
 constexpr size_t kPieceBytes = 240 << 10;
 
-// How many pairs beyond the limit are gathered before they are sifted.
-constexpr uint64_t kSiftFrom = 4096;
-
 }  // namespace
 
 RangeReader::RangeReader(storage::ReadViewPtr view, etcdserverpb::RangeRequest request,
@@ -28,7 +25,9 @@ RangeReader::RangeReader(storage::ReadViewPtr view, etcdserverpb::RangeRequest r
       filter_(std::move(filter)),
       in_key_order_(IsKeyOrder(request_)),
       limit_(static_cast<uint64_t>(std::max<int64_t>(request_.limit(), 0))),
-      to_read_(filter_ ? 0 : KeysToRead(request_)) {}
+      to_read_(filter_ ? 0 : KeysToRead(request_)) {
+  if (!in_key_order_) sorter_.emplace(request_, keep_bytes);
+}
 
 RangeReader::~RangeReader() = default;
 
@@ -76,22 +75,11 @@ absl::Status RangeReader::ReadSlice(const storage::SliceBudget& budget) {
     ++read_;
     if (!request_.count_only() && PassesFilter(request_, pair)) Take(pair);
   });
-  if (!in_key_order_) TrimToLimit();
-  return status;
+  return status.ok() && sorter_ ? CheckSortBytes(held_bytes(), kMaxSortBytes) : status;
 }
 
 void RangeReader::Take(const storage::KeyValueRef& pair) {
-  if (!in_key_order_) {
-    auto kv = std::make_shared<storage::KeyValue>();
-    kv->key = std::string(pair.key);
-    kv->value = std::string(pair.value);
-    kv->create_revision = pair.create_revision;
-    kv->mod_revision = pair.mod_revision;
-    kv->version = pair.version;
-    kv->lease = pair.lease;
-    found_.push_back(std::move(kv));
-    return;
-  }
+  if (sorter_) return sorter_->Add(pair);
   if (limit_ != 0 && taken_ == limit_) {
     more_ = true;
     return;
@@ -116,16 +104,6 @@ void RangeReader::Keep(const storage::KeyValueRef& pair) {
   }
   AppendPairField(pair, kept_.back().get());
   kept_bytes_ = pairs_bytes_;
-}
-
-// Of more pairs than the limit lets out only the first in the request's order matter, and one that
-// tells that there are more.
-void RangeReader::TrimToLimit() {
-  if (limit_ == 0 || found_.size() < 2 * limit_ + kSiftFrom) return;
-  const auto keep = static_cast<std::ptrdiff_t>(limit_) + 1;
-  std::nth_element(found_.begin(), found_.begin() + keep - 1, found_.end(),
-                   [this](const auto& a, const auto& b) { return ComesBefore(request_, *a, *b); });
-  found_.resize(limit_ + 1);
 }
 
 absl::StatusOr<bool> RangeReader::CountSlice(const storage::SliceBudget& budget) {
@@ -164,6 +142,7 @@ absl::StatusOr<bool> RangeReader::Measure(const storage::SliceBudget& budget) {
   }
   const auto counted = CountSlice(budget);
   if (!counted.ok() || !*counted) return counted;
+  if (sorter_ && !sorter_->Sort(budget.max_keys)) return false;
   Conclude();
   return true;
 }
@@ -172,15 +151,9 @@ void RangeReader::Conclude() {
   measured_ = true;
   cursor_ = nullptr;
   counter_ = nullptr;
-  if (in_key_order_) return;
-  order_.reserve(found_.size());
-  for (const storage::KeyValuePtr& kv : found_) order_.push_back(kv.get());
-  more_ = Arrange(request_, &order_);
-  for (const storage::KeyValue* kv : order_) {
-    storage::KeyValueRef pair(*kv);
-    if (request_.keys_only()) pair.value = {};
-    pairs_bytes_ += PairFieldSize(pair);
-  }
+  if (!sorter_) return;
+  more_ = sorter_->has_more();
+  pairs_bytes_ = sorter_->field_bytes();
 }
 
 // All fields but the header and the pairs.
@@ -201,12 +174,11 @@ absl::StatusOr<AnswerSource::Part> RangeReader::NextPart(const storage::SliceBud
   if (!std::exchange(facts_out_, true)) return std::make_shared<const std::string>(Facts());
   if (out_bytes_ == pairs_bytes_) return Part();
   Part part;
-  if (!in_key_order_) {
-    part = EncodeSome(budget);
-  } else if (kept_out_ < kept_.size()) {
+  if (kept_out_ < kept_.size()) {
     part = std::move(kept_[kept_out_++]);
+    kept_bytes_ -= part->size();
   } else {
-    auto read = ReadAgain(budget);
+    auto read = sorter_ ? EncodeSome(budget) : ReadAgain(budget);
     if (!read.ok()) return read;
     part = *std::move(read);
   }
@@ -239,18 +211,22 @@ absl::StatusOr<AnswerSource::Part> RangeReader::ReadAgain(const storage::SliceBu
   return part;
 }
 
-AnswerSource::Part RangeReader::EncodeSome(const storage::SliceBudget& budget) {
+absl::StatusOr<AnswerSource::Part> RangeReader::EncodeSome(const storage::SliceBudget& budget) {
+  constexpr int kGetsInASlice = 256;
   auto part = std::make_shared<std::string>();
   const size_t limit = budget.max_bytes == 0 ? SIZE_MAX : budget.max_bytes;
-  for (; next_ < order_.size() && part->size() < limit; ++next_) {
-    storage::KeyValueRef pair(*order_[next_]);
-    if (request_.keys_only()) pair.value = {};
-    AppendPairField(pair, part.get());
-  }
-  if (next_ == order_.size()) {
-    // Here, and not where the reader is destroyed, since that may be the loop.
-    found_ = {};
-    order_ = {};
+  for (int gets = 0; !sorter_->empty() && part->size() < limit && gets < kGetsInASlice;) {
+    PairSorter::Entry entry = sorter_->TakeFirst();
+    if (entry.lacks_value) {
+      ++gets;
+      const auto stored = view_->Get(entry.pair.key, request_.revision());
+      if (!stored.ok()) return stored.status();
+      if (!KEELSON_CALL_CHECK(*stored != nullptr, "a view always reads the same"))
+        return BrokenCallError();
+      entry.pair.value = (*stored)->value;
+    }
+    if (request_.keys_only()) entry.pair.value.clear();
+    AppendPairField(storage::KeyValueRef(entry.pair), part.get());
   }
   return part;
 }

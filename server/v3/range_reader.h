@@ -3,7 +3,7 @@
 // Pairs that leave in the order of their keys are encoded as they are read. The first few megabytes
 // are kept; of what follows only the size is noted, and it is read a second time when it is sent:
 // the view cannot have changed, and a client that reads slowly holds no memory. Other orders need
-// all pairs (with a limit, the first of them) before one can leave.
+// all keys (with a limit, the first of them) before a pair can leave; see PairSorter.
 #pragma once
 
 #include <memory>
@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/v3/answer_source.h"
+#include "server/v3/pair_sorter.h"
 #include "storage/mvcc/read_view.h"
 
 namespace keelson::server {
@@ -23,6 +24,8 @@ class RangeReader final : public AnswerSource {
  public:
   // Bytes of encoded pairs that are kept before the first part is sent.
   static constexpr size_t kKeepBytes = 4 << 20;
+  // A request whose sorts need more memory is refused.
+  static constexpr size_t kMaxSortBytes = 128 << 20;
 
   // REQUIRES: Validate(request) is OK. With a `filter`, only the keys that pass it exist.
   RangeReader(storage::ReadViewPtr view, etcdserverpb::RangeRequest request,
@@ -32,8 +35,7 @@ class RangeReader final : public AnswerSource {
   absl::StatusOr<bool> Measure(const storage::SliceBudget& budget) override;
   // What measuring has cost so far, in keys read.
   uint64_t work() const { return 1 + read_ + (counted_apart_ ? kCountWork : 0); }
-  // Bytes of pairs that it holds in memory. REQUIRES: Measure returned true.
-  size_t held_bytes() const { return again_from_ ? kept_bytes_ : pairs_bytes_; }
+  size_t held_bytes() const override { return sorter_ ? sorter_->held_bytes() : kept_bytes_; }
   size_t size() const override;
   absl::StatusOr<Part> NextPart(const storage::SliceBudget& budget) override;
 
@@ -51,12 +53,11 @@ class RangeReader final : public AnswerSource {
   absl::Status ReadSlice(const storage::SliceBudget& budget);
   void Take(const storage::KeyValueRef& pair);
   void Keep(const storage::KeyValueRef& pair);
-  void TrimToLimit();
   absl::StatusOr<bool> CountSlice(const storage::SliceBudget& budget);
   void Conclude();
   std::string Facts() const;
   absl::StatusOr<Part> ReadAgain(const storage::SliceBudget& budget);
-  Part EncodeSome(const storage::SliceBudget& budget);
+  absl::StatusOr<Part> EncodeSome(const storage::SliceBudget& budget);
 
   const storage::ReadViewPtr view_;
   const etcdserverpb::RangeRequest request_;
@@ -85,13 +86,11 @@ class RangeReader final : public AnswerSource {
   size_t kept_bytes_ = 0;
   std::optional<std::string> again_from_;
   // In another order.
-  std::vector<storage::KeyValuePtr> found_;
-  std::vector<const storage::KeyValue*> order_;  // of the answer, into found_
+  std::optional<PairSorter> sorter_;
 
   // Handing out.
   bool facts_out_ = false;
   size_t out_bytes_ = 0;  // of pairs
-  size_t next_ = 0;       // in order_
 };
 
 }  // namespace keelson::server

@@ -24,6 +24,7 @@
 #include "server/v3/mutants.h"
 #include "server/v3/reflection_service.h"
 #include "server/v3/target_secrets.h"
+#include "server/v3/traffic_service.h"
 #include "server/v3/upgrade_service.h"
 #include "server/v3/watch_service.h"
 
@@ -97,6 +98,7 @@ struct Services::Parts {
     methods.Add(method.path, method.kind, method.start);
     fresh.Extend(methods);
     leader_wait.Extend(methods);
+    AddTrafficService(node, methods);
   }
 
   Methods methods;

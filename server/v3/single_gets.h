@@ -1,7 +1,9 @@
 // Serves the most frequent read, the newest pair of one key, without a RangeReader.
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "proto/etcd/rpc.pb.h"
@@ -19,10 +21,15 @@ bool AsksForOnePair(const etcdserverpb::RangeRequest& request);
 // also fills the cache, and the read lane takes the others in batches. Loop thread only.
 class SingleGets {
  public:
-  explicit SingleGets(Node& node) : node_(node) {}
+  // Takes over a get whose value is too large for a batch.
+  using ReadLarge = std::function<void(const std::shared_ptr<Call>&, etcdserverpb::RangeRequest&)>;
 
-  // The response shows the store as it is now. REQUIRES: AsksForOnePair, and the caller may read.
-  void Serve(std::shared_ptr<Call> call, etcdserverpb::RangeRequest&& request);
+  SingleGets(Node& node, ReadLarge read_large) : node_(node), read_large_(std::move(read_large)) {}
+
+  // A Budget::ReadAttempt, which may move from `request` if it succeeds.
+  // REQUIRES: AsksForOnePair, and the caller may read.
+  bool Serve(const std::shared_ptr<Call>& call, etcdserverpb::RangeRequest& request,
+             size_t max_bytes);
 
  private:
   struct Get {
@@ -34,6 +41,7 @@ class SingleGets {
   void StartBatch();
 
   Node& node_;
+  const ReadLarge read_large_;
   size_t misses_ = 0;  // in this turn
   size_t on_lane_ = 0;
   // These two are the next batch. The calls never leave the loop.

@@ -130,6 +130,8 @@ absl::StatusOr<bool> TxnReader::MeasureRanges(storage::SliceBudget* left) {
     }
     const uint64_t before = reading_->work();
     const auto measured = reading_->Measure(*left);
+    if (auto status = CheckSortBytes(held_bytes(), RangeReader::kMaxSortBytes); !status.ok())
+      return status;
     if (!measured.ok() || !*measured) return measured;
     held_bytes_ += reading_->held_bytes();
     const bool more = Spend(reading_->work() - before + 1, reading_->size(), left);
@@ -161,7 +163,9 @@ absl::StatusOr<AnswerSource::Part> TxnReader::NextPart(const storage::SliceBudge
     if (!std::exchange(head_out_, true)) {
       return std::make_shared<const std::string>(std::move(range.head));
     }
+    held_bytes_ -= range.reader->held_bytes();
     auto part = range.reader->NextPart(budget);
+    held_bytes_ += range.reader->held_bytes();
     if (!part.ok() || *part != nullptr) return part;
     // Here, and not where all of them are destroyed, since that may be the loop.
     range.reader = nullptr;

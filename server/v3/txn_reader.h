@@ -27,8 +27,9 @@ class TxnReader final : public AnswerSource {
   ~TxnReader() override;
 
   absl::StatusOr<bool> Measure(const storage::SliceBudget& budget) override;
-  // Bytes of pairs in key order that it holds in memory.
-  size_t held_bytes() const { return held_bytes_; }
+  size_t held_bytes() const override {
+    return held_bytes_ + (reading_ ? reading_->held_bytes() : 0);
+  }
   size_t size() const override;
   absl::StatusOr<Part> NextPart(const storage::SliceBudget& budget) override;
 

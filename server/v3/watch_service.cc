@@ -10,6 +10,7 @@
 #include "server/access/mutants.h"
 #include "server/access/pattern.h"
 #include "server/api/gate.h"
+#include "server/budget/budget.h"
 
 namespace keelson::server {
 namespace {
@@ -88,7 +89,12 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
     if (call_ != nullptr) call_->Send(std::move(body));
   }
   bool Writable() const override {
-    return call_ != nullptr && call_->pending_bytes() < Call::kHighWater;
+    if (call_ == nullptr || call_->pending_bytes() >= Call::kHighWater) return false;
+    if (account_ == nullptr || account_->MayRespondSmall()) return true;
+    // The hub expects OnWritable after each refusal.
+    if (!std::exchange(waits_for_memory_, true))
+      account_->budget().memory_waits().WhenSmallFits(account_, on_memory_);
+    return false;
   }
   void End(const absl::Status& status) override {
     if (call_ == nullptr) return;
@@ -180,6 +186,13 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   Caller caller_;
   WatchHub::StreamId stream_ = 0;
   bool paused_ = false;
+  const AccountPtr account_ = call_->context().account;
+  mutable bool waits_for_memory_ = false;
+  Lifetime lifetime_;
+  const std::function<void()> on_memory_ = lifetime_.IfAlive([this] {
+    waits_for_memory_ = false;
+    OnWritable();
+  });
 };
 
 WatchService::WatchService(WatchHub& hub, Hooks hooks) : hub_(hub), hooks_(std::move(hooks)) {}

@@ -1,7 +1,7 @@
 keelson_library(keelson_zookeeper
   SRCS audit.cc clients.cc connection.cc credentials.cc dispatcher.cc four_letters.cc handshake.cc jaas.cc outbox.cc
        pipeline.cc port.cc reads.cc reaper.cc renewal.cc request.cc sasl.cc slow_metrics.cc watch_requests.cc watch_table.cc
-  DEPS keelson_znodes keelson_node absl::btree absl::flat_hash_map absl::flat_hash_set absl::node_hash_map)
+  DEPS keelson_budget keelson_znodes keelson_node absl::btree absl::flat_hash_map absl::flat_hash_set absl::node_hash_map)
 
 # Reads ZooKeeper's data directory.
 keelson_library(keelson_zookeeper_import

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/budget/budget.h"
 #include "server/znodes/operation.h"
 
 namespace keelson::server::zookeeper {
@@ -54,6 +55,16 @@ void AuditRequest(const AuditHook& hook, const Request& request, std::optional<E
     call.proof = id->scheme();
   }
   hook(call);
+}
+
+void CountTraffic(const AccountPtr& account, const Request& request, size_t response_bytes,
+                  const Ids& ids) {
+  Traffic* const traffic = MeasuredTraffic(account);
+  if (traffic == nullptr || NameOf(request.opcode).empty()) return;
+  const std::vector<std::string_view> paths = PathsOf(request);
+  const v1::ZooKeeperId* const id = FirstProvenId(ids);
+  traffic->AddRequest(account, id != nullptr ? UserOf(*id) : "", paths.empty() ? "" : paths[0],
+                      request.body.size() + response_bytes);
 }
 
 }  // namespace keelson::server::zookeeper

@@ -30,7 +30,7 @@ Connection::Connection(Context& context, SessionHost& host, std::string peer,
       client_(context.clients.Add(id_, peer_, context.node.loop().WallMillis())),
       heard_(context.node.loop().Now()),
       credentials_(context.options, peer_, certificate_.get()),
-      pipeline_({context, *this, id_, peer_, client_, credentials_, outbox_}) {
+      pipeline_({context, *this, id_, peer_, client_, credentials_, outbox_, host.account()}) {
   CloseAfter(kGreetingTimeout, "the ZooKeeper client has not completed its first message");
   const size_t limit = context.options.max_client_connections;
   if (limit != 0 && context.clients.CountAt(peer_) > limit) {

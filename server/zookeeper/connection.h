@@ -32,6 +32,8 @@ class Connection final : public Session, private Listener, private Pipeline::Own
   bool wants_read() const override { return state_ < State::kFinishing && !pipeline_.is_full(); }
   bool wants_write() const override;
   bool finished() const override;
+  size_t partial_bytes() const override { return partial_frame_.size(); }
+  size_t unread_bytes() const override { return outbox_.bytes(); }
   void Drain() override { Close(""); }
   void Abort() override;
 

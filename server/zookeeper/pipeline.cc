@@ -6,6 +6,7 @@
 
 #include "base/call_check.h"
 #include "base/view.h"
+#include "server/api/write_turn.h"
 #include "server/znodes/entry.h"
 #include "server/zookeeper/audit.h"
 #include "server/zookeeper/mutants.h"
@@ -16,6 +17,8 @@ namespace {
 
 using Kind = Request::Kind;
 
+// The queue is counted against the budget in these steps, which saves most updates.
+constexpr size_t kMemoryStep = 4096;
 // Counted against the quota for each operation, beside the request's bytes.
 constexpr size_t kOperationOverhead = 512;
 
@@ -32,6 +35,7 @@ bool IsReadWithoutWatch(const Request& request) {
 void Pipeline::Add(Request request) {
   if (lifetime_.ended()) return;
   queued_bytes_ += request.body.size();
+  queue_memory_.Set(queued_bytes_ / kMemoryStep * kMemoryStep);
   ++parts_.context.stats.outstanding;
   ++parts_.client.stats.outstanding;
   queue_.push_back(std::move(request));
@@ -57,7 +61,8 @@ void Pipeline::Fail(const absl::Status& status) { parts_.owner.Close(ToStd(statu
 
 bool Pipeline::MayGoOn() const {
   return grant_ && !lifetime_.ended() && !queue_.empty() && proposed_ == 0 && !syncing_ &&
-         long_reads_ == 0 && parts_.outbox.bytes() < parts_.context.options.outbox_high_water;
+         !waits_for_turn_ && long_reads_ == 0 &&
+         parts_.outbox.bytes() < parts_.context.options.outbox_high_water;
 }
 
 bool Pipeline::Run() {
@@ -80,6 +85,8 @@ bool Pipeline::Run() {
     RefuseIfImpossible(queue_.front());
     if (queue_.front().kind == Kind::kWrite) {
       Propose();
+    } else if (!TakeReadTurn()) {
+      break;
     } else if (queue_.front().kind == Kind::kBarrier) {
       ServeBarrier();
     } else {
@@ -101,8 +108,23 @@ void Pipeline::ServeBeforeLongSlice(int64_t revision) {
     if (request.opcode != OpCode::kPing && !(may_read && IsReadWithoutWatch(request))) {
       return dispatcher.ResumeAfterSlice(parts_.connection);
     }
+    if (!TakeReadTurn()) return;
     ServeRead(revision);
   }
+}
+
+// Returns whether the request at the front may be served now. If not, Run follows in its turn.
+bool Pipeline::TakeReadTurn() {
+  if (std::exchange(has_turn_, false) || queue_.front().opcode == OpCode::kPing ||
+      MayReadNow(parts_.account))
+    return true;
+  waits_for_turn_ = true;
+  parts_.account->budget().WhenMayRead(parts_.account, lifetime_.IfAlive([this] {
+    waits_for_turn_ = false;
+    has_turn_ = true;
+    Run();
+  }));
+  return false;
 }
 
 bool Pipeline::PassesSaslCheck() {
@@ -153,8 +175,12 @@ void Pipeline::Propose() {
     write.set_body(request.body);
     proposed_ = i + 1;
   }
-  node_.Write(WriteKind::kZooKeeper, entry.SerializeAsString(),
-              lifetime_.IfAlive([this](const ApplyResult& applied) { OnApplied(applied); }));
+  WriteInTurn(node_, parts_.account, entry.SerializeAsString(),
+              is_closing_session() ? 1 : operations,
+              lifetime_.IfAlive([this](const ApplyResult& applied) { OnApplied(applied); }),
+              [&node = node_](std::string_view encoded, Node::WriteDone done) {
+                node.Write(WriteKind::kZooKeeper, encoded, std::move(done));
+              });
 }
 
 // ZooKeeper has no error for an unknown outcome: a lost connection is how clients learn of one.
@@ -195,34 +221,40 @@ void Pipeline::ServeRead(int64_t revision) {
   const Request& request = queue_.front();
   if (request.kind == Kind::kRefused)
     return Respond({request.xid, revision, request.refusal}, request.refusal);
-  storage::ReadViewPtr view = node_.View();
-  const auto result = Read(request, {*view, revision, grant_->session, parts_.credentials.ids()},
-                           ReadPlace::kOnLoop);
+  const ReadTimer timer(parts_.account);
+  const storage::ReadViewPtr view = node_.View();
+  const ReadSource source{*view, revision, grant_->session, parts_.credentials.ids()};
+  const auto result = Read(request, source);
   if (!result.ok()) return Fail(result.status());
   if (result->watch != 0) {
     WatchTable& table = parts_.context.dispatcher.watches();
     const absl::Status added = AddWatch(table, parts_.connection, result->path, result->watch);
     if (!added.ok()) return Fail(added);
   }
-  if (result->is_too_long) return ReadBesideLoop(std::move(view), revision);
-  Respond({request.xid, revision, result->error, result->body}, result->error);
+  // The reads between the writes of an entry get here even if the outbox is full.
+  const bool fits = result->body.size() <= MaxResponseBytes(parts_.account) &&
+                    parts_.outbox.bytes() < parts_.context.options.outbox_high_water;
+  if (!result->is_too_long && (fits || result->body.size() < kMemoryStep))
+    return Respond({request.xid, revision, result->error, result->body}, result->error);
+  ++long_reads_;
+  ReadBesideLoop(std::make_shared<SlicedRead>(TakeFront(), view, source),
+                 std::make_shared<LongRead>(node_.runner(), parts_.account),
+                 parts_.outbox.Reserve());
 }
 
-void Pipeline::ReadBesideLoop(storage::ReadViewPtr view, int64_t revision) {
-  const auto request = std::make_shared<const Request>(TakeFront());
-  ++long_reads_;
+void Pipeline::ReadBesideLoop(const std::shared_ptr<SlicedRead>& read,
+                              const std::shared_ptr<LongRead>& runner, Outbox::Slot slot) {
   RunBeside(
-      node_.runner(), Runner::Lane::kRead, lifetime_,
-      [request, view = std::move(view), revision, session = grant_->session,
-       ids = parts_.credentials.ids()] {
-        return Read(*request, {*view, revision, session, ids}, ReadPlace::kBesideLoop);
-      },
-      [this, request, revision,
-       slot = parts_.outbox.Reserve()](const absl::StatusOr<ReadResult>& result) {
-        if (!result.ok()) return Fail(result.status());
+      *runner, Runner::Lane::kRead, lifetime_, [read] { return read->Step(); },
+      [this, read, runner, slot](const absl::StatusOr<bool>& is_complete) {
+        if (!is_complete.ok()) return Fail(is_complete.status());
+        const ReadResult& result = read->result();
+        runner->SetBuilt(result.body.size());
+        if (!*is_complete) return ReadBesideLoop(read, runner, slot);
         --long_reads_;
-        parts_.outbox.Fill(slot, {request->xid, revision, result->error, result->body});
-        Note(*request, result->error);
+        parts_.outbox.Fill(slot,
+                           {read->request().xid, read->revision(), result.error, result.body});
+        Note(read->request(), result.error, result.body.size());
       });
 }
 
@@ -296,6 +328,7 @@ void Pipeline::ServeLogin() {
 }
 
 void Pipeline::ServeSetWatches() {
+  const ReadTimer timer(parts_.account);
   if (!restorer_) restorer_ = WatchRestorer::Parse(queue_.front());
   if (!restorer_) return Respond(Error::kUnreadable);
   const auto done =
@@ -314,20 +347,22 @@ void Pipeline::Respond(Error error, std::string_view body) {
 void Pipeline::Respond(const Response& response, Error cause) {
   parts_.outbox.Add(response);
   parts_.client.zxid = std::max(parts_.client.zxid, response.zxid);
-  Note(TakeFront(), cause);
+  Note(TakeFront(), cause, response.body.size());
 }
 
 Request Pipeline::TakeFront() {
   Request request = std::move(queue_.front());
   queue_.pop_front();
   queued_bytes_ -= request.body.size();
+  queue_memory_.Set(queued_bytes_ / kMemoryStep * kMemoryStep);
   --parts_.context.stats.outstanding;
   --parts_.client.stats.outstanding;
   if (proposed_ > 0) --proposed_;
   return request;
 }
 
-void Pipeline::Note(const Request& request, Error cause) {
+void Pipeline::Note(const Request& request, Error cause, size_t response_bytes) {
+  CountTraffic(parts_.account, request, response_bytes, parts_.credentials.ids());
   ClientInfo& client = parts_.client;
   client.opcode = request.opcode;
   if (request.xid >= 0) client.xid = request.xid;

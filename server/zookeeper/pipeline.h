@@ -15,11 +15,13 @@
 #include <string>
 #include <string_view>
 
+#include "server/budget/long_read.h"
 #include "server/seams/beside.h"
 #include "server/zookeeper/context.h"
 #include "server/zookeeper/credentials.h"
 #include "server/zookeeper/handshake.h"
 #include "server/zookeeper/outbox.h"
+#include "server/zookeeper/reads.h"
 #include "server/zookeeper/request.h"
 #include "server/zookeeper/watch_requests.h"
 
@@ -52,6 +54,7 @@ class Pipeline {
     ClientInfo& client;
     Credentials& credentials;
     Outbox& outbox;
+    AccountPtr account;  // May be null.
   };
 
   explicit Pipeline(const Parts& parts) : parts_(parts), node_(parts.context.node) {}
@@ -75,15 +78,17 @@ class Pipeline {
 
  private:
   bool MayGoOn() const;
+  bool TakeReadTurn();
   bool PassesSaslCheck();
   void RefuseIfImpossible(Request& write);
   void Propose();
   void OnApplied(const ApplyResult& applied);
+  void ReadBesideLoop(const std::shared_ptr<SlicedRead>& read,
+                      const std::shared_ptr<LongRead>& runner, Outbox::Slot slot);
   void ServeEntry(const v1::ZooKeeperResult& result);
 
   // These serve the request at the front of the queue.
   void ServeRead(int64_t revision);
-  void ReadBesideLoop(storage::ReadViewPtr view, int64_t revision);
   void ServeBeforeLongSlice(int64_t revision);
   void ServeBarrier();
   void ServeSync();
@@ -92,7 +97,7 @@ class Pipeline {
   void Respond(Error error, std::string_view body = {});
   void Respond(const Response& response, Error cause);
   Request TakeFront();
-  void Note(const Request& request, Error cause);
+  void Note(const Request& request, Error cause, size_t response_bytes);
   void Fail(const absl::Status& status);
 
   const Parts parts_;
@@ -101,6 +106,9 @@ class Pipeline {
   std::deque<Request> queue_;
   size_t queued_bytes_ = 0;
   size_t proposed_ = 0;  // so many requests at the front belong to the entry that is on its way
+  MemoryHold queue_memory_{parts_.account, MemoryUse::kQueued};
+  bool waits_for_turn_ = false;
+  bool has_turn_ = false;
   bool syncing_ = false;
   size_t long_reads_ = 0;
   std::optional<WatchRestorer> restorer_;  // of the request at the front

@@ -1,7 +1,7 @@
 #include "server/zookeeper/reads.h"
 
+#include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -17,14 +17,43 @@ constexpr size_t kOperationsOnLoop = 64;
 
 std::string_view RootIfEmpty(std::string_view path) { return path.empty() ? "/" : path; }
 
-// One request. Each method appends to the result's body.
+}  // namespace
+
+// One request. Each method appends to the result's body. The arguments outlive it.
 class Reader {
  public:
-  Reader(const ReadSource& source, ReadPlace place, ReadResult* result)
-      : source_(source),
-        on_loop_(place == ReadPlace::kOnLoop),
+  Reader(const Request& request, const ReadSource& source, ReadResult* result)
+      : opcode_(request.opcode),
+        in_(request.body),
+        source_(source),
         result_(*result),
         out_(&result->body) {}
+
+  // Reads one slice, and sets `is_too_long` if another must follow.
+  absl::Status Step() {
+    const bool continues = std::exchange(result_.is_too_long, false);
+    if (children_) KEELSON_TRY(AppendSomeChildren());
+    if (ephemerals_) KEELSON_TRY(AppendSomeEphemerals());
+    if (!continues || (opcode_ == OpCode::kMultiRead && !children_)) {
+      KEELSON_TRY_VALUE(error, Run(opcode_, in_));
+      result_.error = error;
+      if (error != Error::kOk) result_.body.clear();
+    }
+    return CheckSize();
+  }
+
+ private:
+  struct Children {
+    std::unique_ptr<storage::RangeCursor> cursor;
+    size_t prefix_bytes;
+    int32_t left;
+    std::string stat = {};  // It follows the names.
+  };
+  struct EphemeralList {
+    std::unique_ptr<storage::LeaseKeyCursor> cursor;
+    std::string_view prefix;
+    size_t count = 0;
+  };
 
   absl::StatusOr<Error> Run(OpCode opcode, JuteReader& in) {
     if (opcode == OpCode::kPing) return Error::kOk;
@@ -47,7 +76,6 @@ class Reader {
     return error;
   }
 
- private:
   // Appends nothing unless it succeeds.
   absl::StatusOr<Error> ReadNode(OpCode opcode, std::string_view path) {
     KEELSON_TRY_VALUE(node, ReadZnode(source_.view, path, source_.revision));
@@ -60,7 +88,8 @@ class Reader {
     if (opcode == OpCode::kGetChildren || opcode == OpCode::kGetChildren2) {
       KEELSON_TRY(AppendChildren(path, *node));
     }
-    if (opcode != OpCode::kGetChildren) WriteStat(*node, out_);
+    JuteWriter stat(children_ ? &children_->stat : &result_.body);
+    if (opcode != OpCode::kGetChildren) WriteStat(*node, stat);
     return Error::kOk;
   }
 
@@ -92,15 +121,21 @@ class Reader {
     range.begin.push_back('\0');  // the prefix itself is the root's key
     KEELSON_TRY_VALUE(cursor, source_.view.Range(std::move(range), {source_.revision, true}));
     out_.Int(node.children());
-    int32_t left = node.children();
-    while (left > 0 && !result_.is_too_long) {
-      if (cursor->done()) return absl::DataLossError("the children of a znode are missing");
-      KEELSON_TRY(cursor->Visit(kOnLoop, [&](const storage::KeyValueRef& pair) {
-        if (left-- > 0) out_.String(pair.key.substr(prefix.size()));
-      }));
-      KEELSON_TRY(CheckSize());
-      result_.is_too_long = on_loop_ && left > 0;
-    }
+    if (node.children() <= 0) return absl::OkStatus();
+    children_ = Children{std::move(cursor), prefix.size(), node.children()};
+    return AppendSomeChildren();
+  }
+
+  absl::Status AppendSomeChildren() {
+    Children& children = *children_;
+    if (children.cursor->done()) return absl::DataLossError("the children of a znode are missing");
+    KEELSON_TRY(children.cursor->Visit(kOnLoop, [&](const storage::KeyValueRef& pair) {
+      if (children.left-- > 0) out_.String(pair.key.substr(children.prefix_bytes));
+    }));
+    result_.is_too_long = children.left > 0;
+    if (result_.is_too_long) return absl::OkStatus();
+    out_.Bytes(children.stat);
+    children_.reset();
     return absl::OkStatus();
   }
 
@@ -115,13 +150,17 @@ class Reader {
   absl::StatusOr<Error> MultiRead(JuteReader& in) {
     size_t operations = 0;
     size_t lists = 0;
-    while (const std::optional<OpCode> opcode = ReadMultiHeader(in)) {
+    const size_t end = result_.body.size() + kOnLoop.max_bytes;
+    while (true) {
+      result_.is_too_long |=
+          operations++ > kOperationsOnLoop || lists > 2 || result_.body.size() > end;
+      if (result_.is_too_long) return Error::kOk;
+      const std::optional<OpCode> opcode = ReadMultiHeader(in);
+      if (!opcode) break;
       const std::string_view path = RootIfEmpty(in.Path());
       in.Bool();  // a multiRead sets no watches
       if (opcode != OpCode::kGetData && opcode != OpCode::kGetChildren) return Error::kUnreadable;
       lists += opcode == OpCode::kGetChildren ? 1 : 0;
-      if (on_loop_ && (++operations > kOperationsOnLoop || lists > 2)) result_.is_too_long = true;
-      if (result_.is_too_long) return Error::kOk;
       const size_t before = result_.body.size();
       WriteMultiHeader(*opcode, out_);
       KEELSON_TRY_VALUE(error, ReadNode(*opcode, path));
@@ -138,20 +177,26 @@ class Reader {
     if (!in.ok()) return Error::kUnreadable;
     const absl::string_view trimmed = absl::StripAsciiWhitespace(ToAbsl(prefix));
     if (trimmed.empty() || trimmed == "/") prefix = "";
-    std::vector<std::string> paths;
-    const auto cursor = source_.view.LeaseKeys(source_.session);
-    while (!cursor->done() && !result_.is_too_long) {
-      KEELSON_TRY(cursor->Visit(kOnLoop, [&](std::string_view key) {
-        if (!key.starts_with(zookeeper_keys::kStat)) return;
-        std::string path = zookeeper_keys::PathOfStatKey(key);
-        if (path.starts_with(prefix)) paths.push_back(std::move(path));
-      }));
-      result_.is_too_long = on_loop_ && !cursor->done();
-    }
-    out_.Count(paths.size());
-    for (const std::string& path : paths) out_.String(path);
-    KEELSON_TRY(CheckSize());
+    ephemerals_ = EphemeralList{source_.view.LeaseKeys(source_.session), prefix};
+    out_.Count(0);
+    if (!ephemerals_->cursor->done()) KEELSON_TRY(AppendSomeEphemerals());
     return Error::kOk;
+  }
+
+  absl::Status AppendSomeEphemerals() {
+    EphemeralList& list = *ephemerals_;
+    KEELSON_TRY(list.cursor->Visit(kOnLoop, [&](std::string_view key) {
+      if (!key.starts_with(zookeeper_keys::kStat)) return;
+      const std::string path = zookeeper_keys::PathOfStatKey(key);
+      if (!path.starts_with(list.prefix)) return;
+      out_.String(path);
+      ++list.count;
+    }));
+    result_.is_too_long = !list.cursor->done();
+    std::string count;
+    JuteWriter(&count).Count(list.count);
+    result_.body.replace(0, count.size(), count);
+    return absl::OkStatus();
   }
 
   Error WhoAmI() {
@@ -166,13 +211,14 @@ class Reader {
         absl::StrCat("the response would have more than ", kMaxResponseBytes >> 20, " MiB"));
   }
 
+  const OpCode opcode_;
+  JuteReader in_;
   const ReadSource& source_;
-  const bool on_loop_;
   ReadResult& result_;
   JuteWriter out_;
+  std::optional<Children> children_;  // The list at which the last slice has ended.
+  std::optional<EphemeralList> ephemerals_;
 };
-
-}  // namespace
 
 absl::StatusOr<MaybeZnode> ReadZnode(const storage::ReadView& view, std::string_view path,
                                      int64_t revision) {
@@ -181,13 +227,29 @@ absl::StatusOr<MaybeZnode> ReadZnode(const storage::ReadView& view, std::string_
   return DecodeZnode(view.Get(zookeeper_keys::StatKey(path), revision));
 }
 
-absl::StatusOr<ReadResult> Read(const Request& request, const ReadSource& source, ReadPlace place) {
+absl::StatusOr<ReadResult> Read(const Request& request, const ReadSource& source) {
   ReadResult result;
-  JuteReader in(request.body);
-  KEELSON_TRY_VALUE(error, Reader(source, place, &result).Run(request.opcode, in));
-  result.error = error;
-  if (error != Error::kOk) result.body.clear();
+  KEELSON_TRY(Reader(request, source, &result).Step());
   return result;
+}
+
+SlicedRead::SlicedRead(Request request, storage::ReadViewPtr view, const ReadSource& source)
+    : request_(std::move(request)),
+      view_(std::move(view)),
+      ids_(source.ids),
+      source_{*view_, source.revision, source.session, ids_},
+      reader_(std::make_unique<Reader>(request_, source_, &result_)) {}
+
+SlicedRead::~SlicedRead() = default;
+
+// A slice beside the loop may be longer than one on it.
+absl::StatusOr<bool> SlicedRead::Step() {
+  const size_t end = result_.body.size() + kOnLoop.max_bytes;
+  for (int steps = 0; steps < 4 && result_.body.size() < end; ++steps) {
+    KEELSON_TRY(reader_->Step());
+    if (!result_.is_too_long) return true;
+  }
+  return false;
 }
 
 }  // namespace keelson::server::zookeeper

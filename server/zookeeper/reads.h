@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -35,10 +36,31 @@ struct ReadResult {
   bool is_too_long = false;
 };
 
-enum class ReadPlace { kOnLoop, kBesideLoop };
+// Reads on the loop. An error comes from the store, and ends the connection.
+absl::StatusOr<ReadResult> Read(const Request& request, const ReadSource& source);
 
-// An error comes from the store, and ends the connection.
-absl::StatusOr<ReadResult> Read(const Request& request, const ReadSource& source, ReadPlace place);
+class Reader;
+
+// Repeats a read that was too long for the loop, in slices.
+class SlicedRead {
+ public:
+  SlicedRead(Request request, storage::ReadViewPtr view, const ReadSource& source);
+  ~SlicedRead();
+
+  // Returns true once the result is complete.
+  absl::StatusOr<bool> Step();
+  const Request& request() const { return request_; }
+  int64_t revision() const { return source_.revision; }
+  ReadResult& result() { return result_; }
+
+ private:
+  const Request request_;
+  const storage::ReadViewPtr view_;
+  const Ids ids_;
+  const ReadSource source_;
+  ReadResult result_;
+  const std::unique_ptr<Reader> reader_;
+};
 
 // Any text is accepted as a path. The empty one is the root.
 absl::StatusOr<MaybeZnode> ReadZnode(const storage::ReadView& view, std::string_view path,

@@ -81,6 +81,7 @@ constexpr RpcRow kRows[] = {
     {"/keelson.v1.Upgrade/Finalize", For::kRoot, ""},
     {"/keelson.v1.Backup/ReadLog", For::kRoot, ""},
     {"/keelson.v1.Backup/HashState", For::kRoot, ""},
+    {"/keelson.v1.Traffic/Measure", For::kRoot, "duration_ms: 1"},
     {"/keelson.v1.Secrets/Seal", For::kIdentities, ""},
     {"/keelson.v1.Secrets/Open", For::kIdentities, ""},
     {"/grpc.health.v1.Health/Check", For::kEverybody, ""},

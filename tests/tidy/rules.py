@@ -31,7 +31,7 @@ OURS = {
 # Folder -> its subfolders in layers, lowest first. A file may include its own subfolder and those
 # of lower layers. Each subfolder needs a place; "." stands for the files of the folder itself.
 LAYERS = {
-    "server": [["seams", "log", "tls"], ["call", "loop"], ["access", "rpc"], ["v2store", "znodes"],
+    "server": [["seams", "log", "tls"], ["budget", "call", "loop"], ["access", "rpc"], ["v2store", "znodes"],
                ["apply", "peer"], ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"],
                ["v2", "v3", "zookeeper"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
@@ -96,7 +96,7 @@ EFFECTS = {
         ["base", "server/log", "server/loop", "client/keelson", "kvctl", "client/examples",
          *CLUSTER_EDGES, *TESTING],
     ("mutex", "shared_mutex", "atomic", "semaphore", "latch", "barrier"):
-        ["base", "storage/fs", "storage/mvcc", "server/v3", "server/log", "server/loop", "server/tls",
+        ["base", "storage/fs", "storage/mvcc", "server/budget", "server/v3", "server/log", "server/loop", "server/tls",
          "client", *CLUSTER_EDGES, "cluster/control", "kvctl", *TESTING],
     ("fstream", "iostream", "filesystem"):
         ["base", "storage/fs", "client/keelson/internal", "kvctl", *CLUSTER_EDGES, *TESTING],
@@ -116,7 +116,7 @@ DRAWERS = {"util", "utils", "common", "misc", "helpers", "lib", "shared"}
 
 # Where nothing may reach the outside world but through a seam.
 PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", "server/node",
-        "server/v2", "server/v2store", "server/znodes", "server/zookeeper",
+        "server/budget", "server/v2", "server/v2store", "server/znodes", "server/zookeeper",
         "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
 IMPURE_HEADERS = ["base/atomic_file.h", "base/bounded_read.h", "base/files.h", "base/owned_fd.h",

@@ -7,7 +7,7 @@ keelson_test(watch_test
        watch_slow_test.cc watch_catch_up_test.cc watch_large_test.cc watch_install_test.cc watch_stream_test.cc
        watch_structures_test.cc watch_service_test.cc
        ${CMAKE_SOURCE_DIR}/server/v3/watch_service.cc
-  DEPS keelson_watch_testing)
+  DEPS keelson_budget keelson_watch_testing)
 keelson_test(watch_model_test
   SRCS watch_model_test.cc
   DEPS keelson_watch_testing)

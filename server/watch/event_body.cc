@@ -8,8 +8,9 @@
 namespace keelson::server {
 namespace {
 
-// What counts as one unit of work, which is about a microsecond.
-constexpr size_t kBytesPerUnit = 4096;
+// What counts as one unit of work, which is about a microsecond. A copy into new memory also pays
+// for its page faults.
+constexpr size_t kBytesPerUnit = 1024;
 constexpr size_t kEventsPerUnit = 4;
 
 }  // namespace

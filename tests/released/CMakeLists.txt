@@ -7,7 +7,11 @@ if(KEELSON_WITH_GRPC)
   add_test(NAME released_cluster_test
     COMMAND ${Python3_EXECUTABLE} tests/released/released_cluster_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(released_data_test released_cluster_test PROPERTIES LABELS process TIMEOUT 120)
+  add_test(NAME released_protocols_test
+    COMMAND ${Python3_EXECUTABLE} tests/released/released_protocols_test.py ${CMAKE_BINARY_DIR}/bin
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  set_tests_properties(released_data_test released_cluster_test released_protocols_test
+    PROPERTIES LABELS process TIMEOUT 120)
   add_test(NAME released_programs_test
     COMMAND ${Python3_EXECUTABLE} tests/released/released_programs_test.py ${CMAKE_BINARY_DIR}
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -1,4 +1,4 @@
-"""Opens the store of a cluster that 8a4b631 ran: released_cluster_test.py BIN, from the repository's root.
+"""Opens the stores of clusters that released versions ran: released_cluster_test.py BIN, from the repository's root.
 
 Nothing here depends on today's date. The kept certificates have expired, so kvctl renews them with their keys.
 The hosts' leases end 10 s after the member starts, so the test replaces them with leases of its own.
@@ -20,7 +20,7 @@ sys.path.insert(0, "deploy")
 import cluster as deploy  # noqa: E402
 
 BIN = Path(sys.argv.pop(1)).resolve()
-KEPT = Path("tests/released/8a4b631").resolve()
+KEPT = Path("tests/released").resolve()
 TIMEOUT = 30
 NOT_FOUND = 3  # kvctl's exit code
 PEER_URL = "https://10.99.0.11:2380"  # A single member never dials it.
@@ -33,7 +33,7 @@ def comparable(value: Any, name: str = "") -> Any:
         return [comparable(item, name) for item in value]
     if isinstance(value, dict):
         return {key: comparable(item, key) for key, item in value.items()}
-    if name in ("revision", "raft_term", "why"):
+    if name in ("revision", "raft_term", "why", "next"):
         return type(value).__name__
     return AGE.sub("", value) if name == "status" else value
 
@@ -48,13 +48,16 @@ def known_fields(value: Any, kept: Any) -> Any:
 
 
 class ReleasedClusterTest(unittest.TestCase):
+    folder: Path
+    users: list[str]
+    lasting_key: str
     maxDiff = None
 
     def setUp(self) -> None:
         scratch = tempfile.TemporaryDirectory(prefix="kvd-released-")
         self.addCleanup(scratch.cleanup)
         self.dir = Path(scratch.name)
-        subprocess.run(["tar", "--zstd", "--no-same-owner", "-xf", KEPT / "member.tar.zst"],
+        subprocess.run(["tar", "--zstd", "--no-same-owner", "-xf", self.folder / "member.tar.zst"],
                        cwd=self.dir, check=True)
         self.kept = json.loads((self.dir / "expect-now.json").read_text())
         self.client, self.peer = (f"https://127.0.0.1:{port}"
@@ -86,7 +89,7 @@ class ReleasedClusterTest(unittest.TestCase):
         return subprocess.run(
             [BIN / "kvctl", f"--endpoints={self.client}", f"--identity={self.dir / identity}",
              f"--command-timeout={TIMEOUT}s", "-o", "json", *words],
-            cwd=KEPT / "projects" / project, capture_output=True, text=True, check=False,
+            cwd=self.folder / "projects" / project, capture_output=True, text=True, check=False,
             env={**os.environ, "XDG_CONFIG_HOME": str(self.dir), **(environment or {})})
 
     def json(self, *words: str) -> Any:
@@ -114,7 +117,7 @@ class ReleasedClusterTest(unittest.TestCase):
         for _ in range(2):  # The second start opens what this version made of the directory.
             member = self.start()
             self.expect_all_keys()
-            header = self.json("get", "/app/leased")["header"]
+            header = self.json("get", self.lasting_key)["header"]
             for name in ("cluster_id", "member_id"):
                 self.assertEqual(header[name], self.kept["header"][name])
             member.terminate()
@@ -125,7 +128,25 @@ class ReleasedClusterTest(unittest.TestCase):
                        cwd=self.dir, stdout=subprocess.DEVNULL, check=True)
         self.start("new")
         self.expect_all_keys()
-        self.assertEqual(self.json("user", "list")["users"], ["ann", "app", "root"])
+        self.assertEqual(self.json("user", "list").get("users", []), self.users)
+
+    def test_kvctl_prints_the_json_that_it_printed_then(self) -> None:
+        self.start()
+        self.keep_hosts_live()
+        for kept in json.loads((self.folder / "reads.json").read_text()):
+            with self.subTest(command=" ".join(kept["command"]), project=kept.get("project")):
+                done = self.kvctl(*kept["command"], project=kept.get("project", ""),
+                                  environment=kept.get("environment"))
+                self.assertEqual(done.returncode, kept["exit_code"], done.stderr)
+                printed = [json.loads(line) for line in done.stdout.splitlines()]
+                self.assertEqual(comparable(known_fields(printed, kept["output"])),
+                                 comparable(kept["output"]))
+
+
+class ApplicationsAndUsersTest(ReleasedClusterTest):
+    folder = KEPT / "8a4b631"
+    users = ["ann", "app", "root"]
+    lasting_key = "/app/leased"
 
     def test_passwords_and_certificates_keep_their_permissions(self) -> None:
         self.start()
@@ -138,18 +159,12 @@ class ReleasedClusterTest(unittest.TestCase):
             done = self.kvctl("get", f"/keelson/apps/{application}/wanted", identity="ann")
             self.assertEqual(done.returncode == 0, allowed, f"{application}: {done.stderr}")
 
-    def test_kvctl_prints_the_json_that_it_printed_then(self) -> None:
-        self.start()
-        self.keep_hosts_live()
-        for kept in json.loads((KEPT / "reads.json").read_text()):
-            with self.subTest(command=" ".join(kept["command"]), project=kept.get("project")):
-                done = self.kvctl(*kept["command"], project=kept.get("project", ""),
-                                  environment=kept.get("environment"))
-                self.assertEqual(done.returncode, kept["exit_code"], done.stderr)
-                printed = [json.loads(line) for line in done.stdout.splitlines()]
-                self.assertEqual(comparable(known_fields(printed, kept["output"])),
-                                 comparable(kept["output"]))
+
+class RoutesJobsAndRegistryTest(ReleasedClusterTest):
+    folder = KEPT / "d3e5289"
+    users = []
+    lasting_key = "/app/colour"
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(defaultTest=["ApplicationsAndUsersTest", "RoutesJobsAndRegistryTest"])

@@ -1,5 +1,6 @@
 """All hosts lose their disks, and one command brings the cluster back."""
 
+import json
 import subprocess
 import time
 from datetime import datetime, timezone
@@ -9,8 +10,9 @@ from lab import backup_targets, demo, platforms
 from lab.backup_targets import RECOVERY_FILE, Target
 from lab.check import scenario
 from lab.cluster import Lab
-from lab.commands import Done, require, say
+from lab.commands import REPOSITORY, Done, require, run, say, wait_until
 from lab.project import Project, ids
+from lab.released import PREVIOUS
 from lab.scenarios.targets import refused
 from lab.shop import Shop
 
@@ -91,6 +93,26 @@ def whole_cluster(programs: Path) -> str:
         require(platform.containers() == before, "the second run has changed containers")
         shop.verify_ledger()
     return f"{orders} orders; ready {seconds:.0f} s after the command began"
+
+
+@scenario("released-backups", f"a cluster is recovered from the backups that {PREVIOUS} wrote")
+def released_backups(programs: Path) -> str:
+    with Lab(programs) as lab:
+        run("tar", "--zstd", "--no-same-owner", "-C", lab.shared, "-xf",
+            REPOSITORY / "tests" / "released" / PREVIOUS / "backups.tar.zst")
+        file = json.loads((lab.shared / "recovery.json").read_text())
+        file["targets"]["sftp"]["location"] = str(lab.shared / "target")
+        lab.user.write(RECOVERY_FILE, json.dumps(file), 0o600)
+        lab.user.install(programs / "kvd")
+        recover(lab)
+        files = lab.kvctl("exec", "-p", "site", "-T", "db", "cat", "/rows/file", "/run/secrets/word").stdout
+        require(files == "first row\nsesame\n", f"the volume and the secret hold {files!r}")
+        require("blue" in lab.kvctl("get", "/app/colour").stdout, "a key is lost")
+        lab.kvctl("jobs", "run", "report", "-p", "site")
+        wait_until("the route serves its page", lambda: lab.user.run(
+            "curl", "-sk", "--max-time", "5", "--resolve", f"site.test:443:{lab['h1'].address}",
+            "https://site.test/", check=False).stdout == "hello\n", 60)
+    return ""
 
 
 def deploy_notes(lab: Lab) -> Project:

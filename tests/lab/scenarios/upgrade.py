@@ -13,7 +13,7 @@ from lab.demo import make_images
 from lab.host import REGISTRY, Host
 from lab.machine import INSTALLED
 from lab.platforms import Container, Keelson, keelson
-from lab.released import RELEASED, released_programs
+from lab.released import PREVIOUS, RELEASED, released_programs
 from lab.shop import Shop
 
 KEPT_PROJECTS = REPOSITORY / "tests" / "released" / RELEASED / "projects"
@@ -38,7 +38,7 @@ def upgrade(programs: Path) -> str:
         story.set_up()
         with story.shop.ledger.ordering():
             story.shop.ledger.wait_for_orders()
-            story.upgrade_hosts()
+            story.install(programs)
             story.deploy_unchanged()
             story.change_and_roll_back()
             story.use_released_kvctl()
@@ -46,6 +46,22 @@ def upgrade(programs: Path) -> str:
         story.shop.ledger.require_no_errors()
         orders = story.shop.verify_ledger()
         return f"{len(platform.containers())} containers, {orders} orders, none failed"
+
+
+@scenario("upgrade-back", f"an upgrade from {PREVIOUS} is taken back, repeated and finalized under load")
+def upgrade_back(programs: Path) -> str:
+    previous = released_programs(PREVIOUS)
+    with keelson(previous) as platform:
+        story = Upgrade(platform, previous, programs)
+        story.set_up()
+        with story.shop.ledger.ordering():
+            story.shop.ledger.wait_for_orders()
+            for version in (programs, previous, programs):
+                story.install(version)
+            story.deploy_unchanged()
+            with story.replacing("finalizing the upgrade"):
+                require("is finalized" in story.lab.kvctl("upgrade", "--finalize").stdout, "no version was held")
+        return f"{len(platform.containers())} containers, {story.shop.verify_ledger()} orders, none failed"
 
 
 class Upgrade:
@@ -93,7 +109,7 @@ class Upgrade:
         require(found == carrier, f"the worker has the carrier {found!r}, not {carrier!r}")
 
     def set_up(self) -> None:
-        say(f"deploying two releases of the shop, and other applications, with {RELEASED}")
+        say("deploying two releases of the shop, and other applications, with the released version")
         for carrier in ("pigeon", "post"):
             self.shop.configure(CARRIER=carrier)
             self.shop.up()
@@ -114,13 +130,13 @@ class Upgrade:
             one.service in ("worker", "busy") for one in self.platform.containers()) == 2, 60)
         self.containers, self.ports = self.platform.containers(), self.listening_ports()
 
-    def upgrade_hosts(self) -> None:
+    def install(self, programs: Path) -> None:
         for host in self.lab.hosts:
-            with self.replacing(f"upgrading {host.name}"):
-                host.programs = self.today
+            with self.replacing(f"installing {programs} on {host.name}"):
+                host.programs = programs
                 host.restart_member()
                 host.restart_agent()
-                wait_until(f"the released network process of {host.name} has handed over",
+                wait_until(f"the former network process of {host.name} has handed over",
                            lambda: not runs_replaced_program(host), 60)
                 self.lab.wait_until_ready()
                 self.lab.kvctl("rollout", "status", "--wait", "-p", "shop")

@@ -52,7 +52,7 @@ struct Growth {
   JsonArray members;
 };
 
-Growth Compare(const Memory& before, const Memory& after) {
+Growth GrowthOf(const Memory& before, const Memory& after) {
   Growth growth;
   for (const auto& [name, bytes] : after) {
     const auto old = before.find(name);
@@ -72,7 +72,7 @@ Growth Compare(const Memory& before, const Memory& after) {
 
 ExitCode Judge(const Invocation& invocation, const LoadPlan& plan, const LoadResult& result,
                const Memory& before, const Memory& after) {
-  const Growth growth = Compare(before, after);
+  const Growth growth = GrowthOf(before, after);
   std::vector<Verdict> verdicts = {JudgeWrites(result, plan)};
   if (growth.members.empty()) {
     verdicts.push_back({false, "No member reports its memory in /metrics on its client port"});

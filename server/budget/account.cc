@@ -42,8 +42,12 @@ bool Account::MayReceive() const {
 
 bool Account::HasTooManyRequests() const {
   const MemoryCounts& all = ledger_->memory;
-  return memory_.requests() > options().small_bytes &&
-         TotalOf(all.requests(), all.responses()) >= options().memory_bytes;
+  const size_t limit = options().memory_bytes;
+  // A slow reader is not paused, because its window updates must be read. Its queue would take the
+  // memory of all others.
+  if (memory_.of(MemoryUse::kQueued) > limit / 8 && !MayRespondSmall()) return true;
+  return memory_.requests() > std::max(options().small_bytes, limit / 128) &&
+         TotalOf(all.requests(), all.responses()) >= limit;
 }
 
 bool Account::HasTooManyResponses() const {

@@ -127,10 +127,15 @@ void Leadership::EndWatchesIfLeftBehind() {
 std::string_view Leadership::UnfitToLead(Instant now) {
   // Only the time as leader counts, or members that are all behind would elect without a pause.
   if (!parts_.space.StoreIsBehind() || !parts_.core.IsLeader()) behind_since_ = now;
+  const Machine& machine = *parts_.machine;
+  const bool advanced = std::exchange(applied_, machine.applied()) != machine.applied();
+  if (advanced || machine.backlog() == 0 || !parts_.core.IsLeader()) applying_since_ = now;
   if (parts_.guard.full()) return "transferring the leadership, because the disk is full";
   if (parts_.health.OutOfService())
     return "transferring the leadership, because the data is corrupt";
-  const bool hangs = now - behind_since_ > 10 * context_.options.election_timeout;
+  // A large entry is slow on a healthy disk too, and then the next leader would be no faster.
+  const bool hangs = now - behind_since_ > 10 * context_.options.election_timeout ||
+                     now - applying_since_ > 60 * context_.options.election_timeout;
   return hangs ? "transferring the leadership, because the store can't be written" : "";
 }
 

@@ -72,6 +72,8 @@ class Leadership {
   uint64_t leader_changes_ = 0;
   bool lease_promotion_due_ = false;
   Instant behind_since_;  // The last tick at which the store was not behind.
+  raft::Index applied_;
+  Instant applying_since_;  // when this leader began the entry after applied_
 };
 
 }  // namespace keelson::server

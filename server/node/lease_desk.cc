@@ -46,8 +46,8 @@ void LeaseDesk::AnswerAsLeader(const LeaseQuestion& question,
   if (!environment_.is_leader()) return reply(refused);
   // Another member may have acknowledged a grant or an end that is not applied here yet. No other
   // entry changes the answer, so a renewal need not wait for a large one.
-  const bool is_settled =
-      table_->primary() && table_->Contains(question.lease) && !ending_.contains(question.lease);
+  const bool is_settled = question.kind == LeaseQuestion::Kind::kKeepAlive && table_->primary() &&
+                          table_->Contains(question.lease) && !ending_.contains(question.lease);
   const auto& when_ready = is_settled ? environment_.when_leading : environment_.when_readable;
   when_ready([this, question, refused, reply = std::move(reply)](const absl::Status& status) {
     if (!status.ok() || !table_->primary()) return reply(refused);

@@ -112,7 +112,9 @@ void Node::Impl::Tick() {
   reads->Expire(now, has_leader);
   early_reads->Tick(now);
   // A ZooKeeper client that reconnects needs a write to keep its session, so lease time stops.
-  leases->Tick(core->IsLeader() && core->HasQuorumContact() && !applier->WritesWaitLong(now));
+  // It also stops while this leader sends its clients away.
+  leases->Tick(core->IsLeader() && core->HasQuorumContact() && !applier->WritesWaitLong(now) &&
+               !leadership->stall_cause());
   membership->Tick(leadership->leaderless_since());
   snapshot_sender->Tick();
   snapshot_receiver->Tick(now);

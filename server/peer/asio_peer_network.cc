@@ -47,6 +47,7 @@ AsioPeerNetwork::AsioPeerNetwork(AsioLoop& loop, PeerIdentity self, Random rando
   local_tls_ = local;
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): inquiries_ owns them, so shared_from_this works.
 AsioPeerNetwork::~AsioPeerNetwork() {
   loop_.Cancel(probe_timer_);
   for (const auto& [id, inquiry] : inquiries_) inquiry->Cancel();

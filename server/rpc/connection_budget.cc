@@ -51,7 +51,8 @@ bool ConnectionBudget::IsWithinBudget() {
       account_->memory().of(MemoryUse::kQueued) > account_->options().small_bytes;
   if (has_queue && unread_.bytes() == 0) return false;
   if (!has_large_partial()) return true;
-  if (account_->ledger().memory.of(MemoryUse::kQueued) > account_->options().memory_bytes / 2)
+  if (unread_.bytes() == 0 &&
+      account_->ledger().memory.of(MemoryUse::kQueued) > account_->options().memory_bytes / 2)
     return false;
   // Partial requests leave only by growing, so a few connections at a time may complete one.
   is_uploading_ = true;

@@ -205,16 +205,16 @@ void LeaseService::TimeToLive(CallPtr call, const LeaseTimeToLiveRequest& reques
 
 // The keys are this member's: it may not have applied yet what the leader knew.
 void LeaseService::AddKeys(CallPtr call, const etcdserverpb::LeaseTimeToLiveResponse& response) {
-  const auto answer = [this, call, response](const absl::Status& status) {
+  node_.WhenReadable([this, call = std::move(call), response](const absl::Status& status) {
     if (!status.ok()) return Answer(*call, status);
-    auto kept = response;
-    ReadInTurn(node_, call, kept, [this](const CallPtr& to, const auto& lease, size_t max_bytes) {
-      return AnswerRead(node_, to, std::make_unique<LeaseKeysReader>(node_.View(), lease),
-                        max_bytes);
-    });
-  };
-  node_.WhenReadable([this, call = std::move(call), response, answer](const absl::Status& status) {
-    if (!status.ok()) return Answer(*call, status);
+    // The permissions are checked for this view, and other keys may join the lease during a wait.
+    const auto read = [this, view = node_.View()](const CallPtr& to, const auto& lease,
+                                                  size_t max_bytes) {
+      return AnswerRead(node_, to, std::make_unique<LeaseKeysReader>(view, lease), max_bytes);
+    };
+    const auto answer = [this, call, kept = response, read](const absl::Status& allowed) mutable {
+      allowed.ok() ? ReadInTurn(node_, call, kept, read) : Answer(*call, allowed);
+    };
     WhenLeasesChecked(node_, lifetime_, call, {response.id()}, LeaseUse::kRead, answer);
   });
 }

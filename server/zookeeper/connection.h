@@ -33,7 +33,8 @@ class Connection final : public Session, private Listener, private Pipeline::Own
   bool wants_write() const override;
   bool finished() const override;
   size_t partial_bytes() const override { return partial_frame_.size(); }
-  size_t unread_bytes() const override { return outbox_.bytes(); }
+  // The client cannot read what stands behind an incomplete response.
+  size_t unread_bytes() const override { return wants_write() ? outbox_.bytes() : 0; }
   void Drain() override { Close(""); }
   void Abort() override;
 

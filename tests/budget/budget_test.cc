@@ -179,6 +179,21 @@ TEST_F(ConnectionBudgetTest, AStalledClientIsEvictedAndASlowOneStays) {
   EXPECT_FALSE(b_->closed());
 }
 
+TEST_F(ConnectionBudgetTest, ASlowReaderIsRefusedBeforeItsQueueTakesTheMemoryOfOthers) {
+  first_.SetMemory(0, 500'000);
+  const MemoryHold flood(a_, MemoryUse::kQueued, 130'000);
+  const MemoryHold few(b_, MemoryUse::kQueued, 5000);
+  EXPECT_TRUE(a_->HasTooManyRequests());
+  EXPECT_FALSE(b_->HasTooManyRequests());
+  EXPECT_TRUE(b_->MayRespondLarge());
+}
+
+TEST_F(ConnectionBudgetTest, AQueueThatWaitsForAWindowUpdateDoesNotPauseItsOwnConnection) {
+  const MemoryHold queue(a_, MemoryUse::kQueued, 600'000);
+  first_.SetMemory(2000, 500'000);
+  EXPECT_TRUE(first_.MayRead());
+}
+
 TEST_F(ConnectionBudgetTest, PartialRequestsThatFillTheMemoryAreCompletedInTurn) {
   first_.SetMemory(600'000, 0);
   second_.SetMemory(600'000, 0);

@@ -98,6 +98,28 @@ TEST_F(LargeEntryTest, ALeaseIsNotRenewedAfterAFasterMemberHasEndedIt) {
   EXPECT_EQ(Renew(leader_, kLarge), "gone");
 }
 
+TEST_F(LargeEntryTest, ALeaseHasNoTimeToLiveAfterAFasterMemberHasExpiredIt) {
+  cluster_.RunFor(seconds(90));
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.member(i).EndApplyStalls();
+  cluster_.member(leader_).DelayNextApply(seconds(2));
+  ASSERT_TRUE(
+      cluster_.RunUntil([this] { return cluster_.node(follower_).store().key_count() == 0; }));
+  std::optional<bool> found;
+  cluster_.node(follower_).leases().TimeToLive(
+      kLarge, [&](const absl::Status& status, server::LeaseWord word) {
+        EXPECT_EQ(status, absl::OkStatus());
+        found = word.found;
+      });
+  cluster_.RunUntil([&] { return found.has_value(); });
+  EXPECT_EQ(found, false);
+}
+
+TEST_F(LargeEntryTest, ALeaderThatHangsInItHandsItsLeadershipOver) {
+  BeginRevoke(seconds(1000), follower_);
+  cluster_.RunFor(seconds(65));
+  EXPECT_FALSE(cluster_.node(leader_).status().is_leader);
+}
+
 TEST_F(LargeEntryTest, LinearizableReadsGoOnWhileNoMemberHasAppliedIt) {
   BeginRevoke(seconds(20));
   for (size_t round = 0; round < 15; ++round) {

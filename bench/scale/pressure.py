@@ -1,12 +1,14 @@
 """Writers that send more than the disk takes: what a member holds meanwhile, and how long small puts wait."""
 
+import argparse
 import os
 import time
+from typing import Any
 
 import procstat
 
 
-def directory_bytes(path):
+def directory_bytes(path: str) -> int:
     """Room that the files below take; files may vanish meanwhile."""
     total = 0
     for folder, _, names in os.walk(path):
@@ -18,13 +20,13 @@ def directory_bytes(path):
     return total
 
 
-def small_puts(cluster, seconds):
+def small_puts(cluster: Any, seconds: float) -> Any:
     """200 puts of 256 bytes a second, as other clients send them."""
     return cluster.kvbench.start("put", cluster.endpoints, rate=200, value_size=256,
                                  prefix="small/", duration=seconds, warmup=1, timeout=30)
 
 
-def figures_of(report):
+def figures_of(report: dict[str, Any]) -> dict[str, Any]:
     put = report["ops"]["put"]
     errors = sum(error["count"] for error in put["errors"])
     return {"per_s": round(put["ops_per_s"], 1), "p50_ms": put["latency_us"]["p50"] / 1000,
@@ -32,7 +34,7 @@ def figures_of(report):
             "errors": errors, "first_error": put["errors"][0]["first"] if errors else None}
 
 
-def pressure(cluster, options):
+def pressure(cluster: Any, options: argparse.Namespace) -> dict[str, Any]:
     """64 puts of --value-size in flight for --seconds, beside small ones."""
     alone = figures_of(cluster.kvbench.finish(small_puts(cluster, 10)))
     idle = [procstat.memory(member.pid)["rss"] for member in cluster.members]
@@ -41,7 +43,7 @@ def pressure(cluster, options):
     small = small_puts(cluster, options.seconds - 2)
     memory = [0] * len(idle)
     log = [0] * len(idle)
-    samples = []
+    samples: list[int] = []
     began = time.monotonic()
     while heavy.poll() is None:
         cluster.check_alive()

@@ -21,7 +21,7 @@ MIN_MINOR, MAX_MINOR = 44, 52
 REQUEST_LINE = re.compile(r"(\w+) (?:/v1\.(\d+))?(/[^? ]*)(\S*) HTTP/1\.1")
 
 
-def read_head(stream: IO[bytes]) -> list[str]:
+def read_head(stream: IO[bytes] | socket.SocketIO) -> list[str]:
     """Returns the first line and the header lines of an HTTP message."""
     lines = []
     while line := stream.readline().decode("latin-1").rstrip("\r\n"):

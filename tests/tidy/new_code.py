@@ -1,109 +1,107 @@
-"""Linters on new code alone: new_code.py --tools DIR --build DIR.
+"""Runs the linters on the code that is newer than the first release. No file is skipped.
 
-clang-tidy sees the lines of C++ that the newest commits have changed, as many files as fit into the time; ruff and
-mypy see the Python files that are new since the first release, and ask for types in those of the newest commits,
-except in tests. Older code is left alone.
+clang-tidy checks the C++ that has changed since the commit in tests/tidy/linted.txt. ruff checks all newer Python
+files, and mypy checks them too; it requires annotations everywhere except in tests.
 """
 
 import argparse
 import json
+import os
 import re
 import subprocess
 import sys
-import time
+import tempfile
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lint_units import Unit, plan, reached_from
+
 RELEASED = "8b4a02b"
-NEWEST = 3 * 3600  # seconds before the last commit
-# These follow all paths of a program, which takes minutes a file.
-SLOW = "-clang-analyzer-*"
+RECORD = Path("tests/tidy/linted.txt")
+# The analyzer follows all paths of a program, which takes minutes for each file.
+CHECKS = "-clang-analyzer-*"
+WHOLE_FILE = [[1, 1_000_000]]
+Lines = dict[str, list[list[int]]]  # For each file, the first and the last line of each part.
 
 
 def git(*words: str) -> str:
-    return subprocess.run(["git", *words], capture_output=True, text=True, check=False).stdout
+    done = subprocess.run(["git", *words], capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        sys.exit(f"{done.stderr}The linters need the whole history: run `git fetch --unshallow`.")
+    return done.stdout
 
 
-def changed_lines(base: str) -> dict[str, list[list[int]]]:
-    """By file: first and last line of each change."""
-    lines: dict[str, list[list[int]]] = defaultdict(list)
+def added_since(commit: str, *patterns: str) -> list[str]:
+    return (git("diff", "-M", "-l0", "--diff-filter=A", "--name-only", commit, "--", *patterns)
+            + git("ls-files", "--others", "--exclude-standard", "--", *patterns)).splitlines()
+
+
+def changed_lines(commit: str) -> Lines:
+    lines: Lines = defaultdict(list)
     name = ""
-    for line in git("diff", "-U0", "--diff-filter=d", base, "--", "*.cc", "*.h").splitlines():
+    for line in git("diff", "-M", "-U0", "--diff-filter=d", commit, "--", "*.cc", "*.h").splitlines():
         if line.startswith("+++ b/"):
             name = line.removeprefix("+++ b/")
         elif found := re.match(r"@@ -\S+ \+(\d+)(?:,(\d+))? @@", line):
             first, count = int(found[1]), int(found[2] or 1)
             if count > 0:
                 lines[name].append([first, first + count - 1])
-    return lines
+    return lines | dict.fromkeys(added_since(commit, "*.cc", "*.h"), WHOLE_FILE)
 
 
-def before_the_newest() -> str:
-    """The last commit that is not new; HEAD if there is none."""
-    last = int(git("log", "-1", "--format=%ct"))
-    return git("rev-list", "-1", f"--before={last - NEWEST}", "HEAD").strip() or "HEAD"
+def check_unit(unit: Unit, lines: Lines) -> bool:
+    reached = reached_from(unit.chosen)
+    parts = [{"name": "/" + name, "lines": ranges} for name, ranges in lines.items() if name in reached]
+    with tempfile.NamedTemporaryFile("w", suffix=".cc") as batch:
+        print(*(f'#include "{name}"' for name in unit.chosen), sep="\n", file=batch, flush=True)
+        done = subprocess.run(
+            ["clang-tidy-22", "--quiet", "--config-file=.clang-tidy", f"--checks={CHECKS}", "--header-filter=.*",
+             f"--line-filter={json.dumps(parts)}", batch.name, "--", "-w", f"-I{Path.cwd()}", *unit.flags],
+            capture_output=True, text=True, check=False)
+    print(f"clang-tidy: {unit.chosen[0]} and {len(unit.chosen) - 1} more", flush=True)
+    if done.returncode != 0:
+        print(done.stdout or f"clang-tidy ended with {done.returncode}: {done.stderr}", flush=True)
+    return done.returncode == 0
 
 
-def check_cpp(build: Path, seconds: float) -> bool:
-    base = before_the_newest()
-    lines = changed_lines(base)
-    chosen = json.dumps([{"name": name, "lines": ranges} for name, ranges in lines.items()])
-    # Programs outside of this tree know Keelson as it is installed; ZooKeeper's library may be missing.
-    files = sorted(name for name in lines if name.endswith(".cc")
-                   and not name.startswith(("tests/package/", "bench/zkbench/")))
-    end = time.monotonic() + seconds
-
-    def check(name: str) -> str | None:
-        if time.monotonic() > end:
-            return None
-        # clang-tidy guesses the flags of a batch's source, and its guess may lack our include path.
-        done = subprocess.run(["clang-tidy-14", "-p", str(build), "--quiet", f"--checks={SLOW}",
-                               f"--line-filter={chosen}", "--extra-arg=-Wno-unknown-warning-option",
-                               "--extra-arg=-Wno-unused-command-line-argument", "--extra-arg=-fexceptions",
-                               f"--extra-arg=-I{Path.cwd()}", name], capture_output=True, text=True, check=False)
-        return done.stdout if done.returncode != 0 else ""
-
-    with ThreadPoolExecutor() as pool:
-        said = list(pool.map(check, files))
-    seen = [text for text in said if text is not None]
-    print(f"clang-tidy: {len(seen)} of {len(files)} changed files", *filter(None, seen), sep="\n")
-    return not any(seen)
+def check_cpp(build: Path, lines: Lines, jobs: int) -> bool:
+    with ThreadPoolExecutor(jobs) as pool:
+        results = list(pool.map(lambda unit: check_unit(unit, lines), plan(build, set(lines))))
+    print(f"clang-tidy: {len(lines)} files in {len(results)} units, of which {results.count(False)} failed")
+    return all(results)
 
 
-def check_python(tools: Path) -> bool:
-    def added_since(commit: str) -> list[str]:
-        return git("diff", "--diff-filter=A", "--name-only", commit, "--", "*.py").split()
-
-    files = added_since(RELEASED)
-    if not files:
-        print(f"ruff, mypy: no file is new since {RELEASED}, or the clone does not have it")
-        return True
-    good = subprocess.run([tools / "ruff", "check", "--quiet", "--isolated", "--select=E7,E9,F", *files],
-                          check=False).returncode == 0
-    newest = {name for name in added_since(before_the_newest()) if not name.endswith("_test.py")}
-    # They are scripts, and find their neighbours by sys.path: one run for each folder.
+def check_python(tools: Path, build: Path) -> bool:
+    files = added_since(RELEASED, "*.py")
+    commands = [[f"{tools}/ruff", "check", "--quiet", "--no-cache", "--isolated", "--select=E7,E9,F", *files]]
+    # The files are scripts that find their neighbours by sys.path, so each folder has its own run.
     runs: dict[tuple[Path, bool], list[str]] = defaultdict(list)
     for name in files:
-        # A new file is also checked beside its neighbours, or its errors would appear only once it is old.
-        for is_newest in {False, name in newest}:
-            runs[Path(name).parent, is_newest].append(name)
-    for (_, is_newest), names in runs.items():
-        types = ["--disallow-untyped-defs"] if is_newest else []
-        done = subprocess.run([tools / "mypy", *types, "--ignore-missing-imports", "--no-error-summary",
-                               "--follow-imports=skip", *names], check=False)
-        good = good and done.returncode == 0
+        runs[Path(name).parent, name.endswith("_test.py")].append(name)
+    for (_, is_test), names in runs.items():
+        commands.append([f"{tools}/mypy", *([] if is_test else ["--disallow-untyped-defs"]),
+                         f"--cache-dir={build}/mypy", "--config-file=tests/tidy/mypy.ini", "--no-error-summary", *names])
+    codes = [subprocess.run(command, check=False).returncode for command in commands]
     print(f"ruff, mypy: {len(files)} files")
-    return good
+    return not any(codes)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--tools", type=Path, required=True)
+    parser.add_argument("--tools", type=Path, required=True, help="the directory of ruff and mypy")
     parser.add_argument("--build", type=Path, required=True)
-    parser.add_argument("--seconds", type=float, default=120, help="for clang-tidy")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    parser.add_argument("paths", nargs="*", help="check only the newer C++ files that begin with these paths, in full")
     options = parser.parse_args()
-    results = [check_python(options.tools), check_cpp(options.build, options.seconds)]
+    if options.paths:
+        names = [name for name in added_since(RELEASED, "*.cc", "*.h") if name.startswith(tuple(options.paths))]
+        if not names:
+            parser.error(f"no C++ file there is newer than {RELEASED}")
+        return 0 if check_cpp(options.build, dict.fromkeys(names, WHOLE_FILE), options.jobs) else 1
+    (commit,) = re.findall(r"^[0-9a-f]{40}$", RECORD.read_text(), re.MULTILINE)
+    results = [check_python(options.tools, options.build),
+               check_cpp(options.build, changed_lines(commit), options.jobs)]
     return 0 if all(results) else 1
 
 

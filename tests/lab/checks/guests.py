@@ -119,7 +119,7 @@ def redis_moves(lab: Lab, count: int) -> str:
     for _ in range(count):
         lab.kvctl("volume", "move", "cache_data", "h2" if project.the("redis")["host"] == "h1" else "h1")
         before = len(values())
-        wait_until("the client counts on", lambda before=before: len(values()) > before + 100, 60)
+        wait_until("the client counts on", lambda: len(values()) > before + 100, 60)
     lab.user.kill("counter")
     require(values() == sorted(set(values())), "the counter went back")
     broken = lab.user.news("counter").count("broken")

@@ -42,7 +42,7 @@ def three_sources(lab: Lab, _: int) -> str:
     expect("leader.pages", "10.99.0.1")
     expect("example.test.", "REFUSED")
     for place in ("legacy:8381", "inner.pages.service.keelson"):
-        wait_until(f"a container reaches {place}", lambda place=place: fetches(project, "client", place), 30)
+        wait_until(f"a container reaches {place}", lambda: fetches(project, "client", place), 30)
     lab.user.kill("pages")
     expect("leader.pages", "10.99.0.12")
     require("links to outer.pages" in lab.kvctl("doctor", check=False).stdout, "the doctor misses a dead link")

@@ -71,7 +71,7 @@ def reload_under_load(lab: Lab, url: str, count: int, file: Callable[[], str], r
     lab.kvctl("put", "/proxy/connections", "500")
     for number in range(count):
         use_backend(lab, port := 8392 - number % 2)
-        wait_until("the proxy uses the new backend", lambda port=port: lab.get(url) == f"{port}\n", 60)
+        wait_until("the proxy uses the new backend", lambda: lab.get(url) == f"{port}\n", 60)
     return f"{visitors.leave()} requests" if visitors else ""
 
 

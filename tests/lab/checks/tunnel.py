@@ -173,7 +173,7 @@ def hosts_behind_nat(lab: Lab, count: int) -> str:
         app.up()
         public, four, five = (Visitor(app, f"on{host}") for host in ("h3", "h4", "h5"))
         for one, other in ((public, four), (five, public), (four, five), (five, four)):
-            wait_until(f"{one.address} reaches {other.address}", lambda a=one, b=other: a.reaches(b.address), 30)
+            wait_until(f"{one.address} reaches {other.address}", lambda: one.reaches(other.address), 30)
         require([name for name, one in statuses(lab).items() if one["behind_nat"]] == ["h4", "h5"],
                 str(statuses(lab)))
         require_access(lab, app, "onh4")

@@ -39,8 +39,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const absl::string_view line : absl::StrSplit(text, '\n', absl::SkipEmpty()))
     v2::RunLine(std::string(line), cluster);
   KEELSON_CHECK(cluster.fatals().empty(), "no request stops a member");
-  const auto listing =
-      v2::ListDirectory(*cluster.node(0).View(), v2::ImpliedDirectory("/", {}), {true, 0});
-  KEELSON_CHECK(listing.ok(), "the whole tree can be listed");
+  v2::Listing listing(cluster.node(0).View(), v2::ImpliedDirectory("/", {}), {true, 0});
+  absl::StatusOr<bool> is_complete = false;
+  while (is_complete.ok() && !*is_complete) is_complete = listing.Step();
+  KEELSON_CHECK(is_complete.ok(), "the whole tree can be listed");
   return 0;
 }

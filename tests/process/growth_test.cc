@@ -66,7 +66,7 @@ class GrowthTest : public ::testing::Test {
                           [&] { return client_->cluster().Remove(id).ok() || IdOf(index) == 0; }));
     ServerProcess& member = cluster_->member(index);
     ASSERT_TRUE(WaitUntil(absl::Seconds(20), [&] { return !member.IsRunning(); }));
-    EXPECT_NE(member.LogTail().find("add it as a new one (kvctl member add)"), std::string::npos)
+    EXPECT_NE(member.LogTail().find("add a new member (kvctl member add)"), std::string::npos)
         << member.LogTail();
     EXPECT_TRUE(writer_->GoesOn());
   }

@@ -237,42 +237,5 @@ TEST_F(ClusterErrorsTest, AMemberThatStopsSaysSoToWhatIsOpen) {
   EXPECT_EQ(wire(one_).EndOf(*watch), kStopped);
 }
 
-// Writes wait while nothing is committed. Above 192 MiB of large ones new ones are refused.
-TEST_F(ClusterErrorsTest, ALeaderThatCannotCommitRefusesWhatIsTooMuch) {
-  ASSERT_NO_FATAL_FAILURE(Start({"--heartbeat-interval=100", "--election-timeout=4000"}));
-  member(one_).Pause();
-  member(other_).Pause();
-  constexpr int kPuts = 260;
-  const PutRequest put = PutOf("a", std::string(1 << 20, 'v'));
-  struct Sent {
-    grpc::ClientContext context;
-    PutResponse response;
-    grpc::Status status;
-    std::unique_ptr<grpc::ClientAsyncResponseReader<PutResponse>> reader;
-  };
-  std::vector<Sent> sent(kPuts);
-  grpc::CompletionQueue queue;
-  for (Sent& one : sent) {
-    WireClient::Prepare(one.context);
-    one.reader = wire(leader_).kv->AsyncPut(&one.context, put, &queue);
-    one.reader->Finish(&one.response, &one.status, &one);
-  }
-  int refused = 0;
-  for (int i = 0; i < kPuts; ++i) {
-    void* tag = nullptr;
-    bool ok = false;
-    ASSERT_TRUE(queue.Next(&tag, &ok));
-    const std::string text = Text(static_cast<Sent*>(tag)->status);
-    Meet(text);
-    refused += text == kTooManyRequests ? 1 : 0;
-    if (refused == 1 && text == kTooManyRequests) {
-      EXPECT_EQ(wire(leader_).CallAsJson(put), kTooManyRequests);
-      for (Sent& one : sent) one.context.TryCancel();
-    }
-  }
-  EXPECT_GT(refused, 0);
-  EXPECT_LT(refused, kPuts - 60);
-}
-
 }  // namespace
 }  // namespace keelson::testing

@@ -65,9 +65,12 @@ const std::set<std::string> kOfRangeStream = {kNoStreamInThisOrder, kNoStreamOfS
 class EveryTextWasMet final : public ::testing::Environment {
  public:
   void TearDown() override {
-    const bool whole = ::testing::GTEST_FLAG(filter) == "*";
+    const bool whole =
+        ::testing::GTEST_FLAG(filter) == "*" || ::testing::GTEST_FLAG(filter) == "*-";
     if (!whole || !FindServerBinary()) return;
     for (const std::string& text : ErrorTexts()) {
+      // Flow control slows a client down first. tests/node and tests/rpc reach the refusal.
+      if (text == kTooManyRequests) continue;
       EXPECT_TRUE(AllMet().texts().contains(text)) << "no test has met \"" << text << "\"";
       if (kOfRangeStream.contains(text)) continue;
       EXPECT_TRUE(AllMetAsJson().texts().contains(text)) << "nor as JSON \"" << text << "\"";

@@ -101,9 +101,8 @@ absl::Status UnknownEntry() {
       "a newer version wrote this log entry: upgrade kvd on this member, then start it again");
 }
 
-void PackLargeResponse(ApplyResult* result) {
-  constexpr size_t kLarge = 64 << 10;
-  if (result->response == nullptr || result->response->ByteSizeLong() < kLarge) return;
+void PackLargeResponse(size_t min_bytes, ApplyResult* result) {
+  if (result->response == nullptr || result->response->ByteSizeLong() < min_bytes) return;
   const auto* header = result->response->GetDescriptor()->FindFieldByName("header");
   // The results of ZooKeeper's and v2's writes have no header. Their handlers read all fields.
   if (header == nullptr) return;

@@ -55,7 +55,7 @@ absl::Status UnknownEntry();
 
 // Serializes all but the header of a large response into `body`, so that the loop need not. Any
 // thread.
-void PackLargeResponse(ApplyResult* result);
+void PackLargeResponse(size_t min_bytes, ApplyResult* result);
 
 // The answer of what was applied under `id` before, which is its final one, as far as `store` has
 // it. `kind`: the number of the request's field in keelson.v1.LogEntry. `newest`: how many named

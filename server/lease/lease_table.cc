@@ -19,10 +19,6 @@ namespace {
 
 constexpr int64_t kSecond = 1'000'000'000;
 constexpr int64_t kTick = 100'000'000;
-// Records that one call of Expired looks at, at most: about a millisecond.
-constexpr size_t kTouchesPerCall = 16384;
-// The same of DueCheckpoints.
-constexpr size_t kSweepPerCall = 2048;
 
 int64_t SaturatingAdd(int64_t a, int64_t b) {
   constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
@@ -100,6 +96,7 @@ class LeaseTable::Impl {
   LeaseClock clock;
   absl::flat_hash_map<int64_t, Index> ids;    // never iterated: its order differs from run to run
   absl::btree_map<int64_t, Waiters> waiters;  // keep-alives of leases that are handed out
+  LeaseWork work;
   Duration checkpoint_every{0};
   absl::btree_set<int64_t> long_leases;               // longer than checkpoint_every
   absl::flat_hash_map<int64_t, int64_t> checkpoints;  // as applied; seconds; never iterated
@@ -113,8 +110,10 @@ class LeaseTable::Impl {
   int64_t extension = 0;    // what it gave on top of the TTL
 };
 
-LeaseTable::LeaseTable(Duration checkpoint_every) : impl_(std::make_unique<Impl>()) {
+LeaseTable::LeaseTable(Duration checkpoint_every, LeaseWork work)
+    : impl_(std::make_unique<Impl>()) {
   impl_->checkpoint_every = checkpoint_every;
+  impl_->work = work;
 }
 LeaseTable::~LeaseTable() = default;
 
@@ -164,7 +163,8 @@ std::vector<LeaseCheckpoint> LeaseTable::DueCheckpoints(Instant now, size_t max)
   std::vector<LeaseCheckpoint> due;
   if (!impl_->primary || impl_->clock.Counted() < impl_->sweep_due) return due;
   auto next = impl_->long_leases.upper_bound(impl_->swept);
-  for (size_t looked_at = 0; looked_at < kSweepPerCall && due.size() < max; ++looked_at, ++next) {
+  for (size_t looked_at = 0; looked_at < impl_->work.checkpoints && due.size() < max;
+       ++looked_at, ++next) {
     if (next == impl_->long_leases.end()) {
       impl_->swept = 0;
       impl_->sweep_due = impl_->clock.Counted() + impl_->checkpoint_every.count() / 2;
@@ -255,10 +255,10 @@ std::vector<int64_t> LeaseTable::Expired(Instant now, size_t max) {
   std::vector<int64_t> expired;
   if (!impl_->primary || !impl_->clock.InContact(now)) return expired;
   LeaseWheel& wheel = impl_->wheel;
-  size_t budget = kTouchesPerCall;
+  size_t budget = impl_->work.expiries;
   wheel.Advance(impl_->NowTick(), &budget,
                 [this](LeaseWheel::Index index) { impl_->Settle(index); });
-  for (budget = kTouchesPerCall; expired.size() < max && budget > 0; --budget) {
+  for (budget = impl_->work.expiries; expired.size() < max && budget > 0; --budget) {
     const LeaseWheel::Index index = wheel.First(Impl::List::kDue);
     if (index == LeaseWheel::kNone) break;
     wheel.Unlink(index);

@@ -46,11 +46,17 @@ struct LeaseTimes {
   int64_t remaining = 0;  // whole seconds, rounded down, never negative
 };
 
+// The records that one call examines at most, which takes about a millisecond.
+struct LeaseWork {
+  size_t expiries = 16384;    // Expired
+  size_t checkpoints = 2048;  // DueCheckpoints
+};
+
 class LeaseTable {
  public:
   // Of leases that are longer than `checkpoint_every` the log is to know what is left, by that much
   // too much at most.
-  explicit LeaseTable(Duration checkpoint_every = std::chrono::minutes(5));
+  explicit LeaseTable(Duration checkpoint_every = std::chrono::minutes(5), LeaseWork work = {});
   ~LeaseTable();
   LeaseTable(const LeaseTable&) = delete;
   LeaseTable& operator=(const LeaseTable&) = delete;

@@ -111,7 +111,7 @@ void ApplyLoop::StartLarge() {
   parts_.keeper.Hold();
   large_since_ = context_.loop->Now();
   RunBeside(*context_.runner, Runner::Lane::kApply, lifetime_,
-            parts_.machine->StartLarge(parts_.space.RoomToSpill()),
+            parts_.machine->StartLarge(parts_.space.RoomToSpill(), context_.options.apply),
             [this, begin = context_.Live()] {
               if (!context_.stopped) AfterLarge(begin);
             });

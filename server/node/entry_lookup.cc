@@ -6,8 +6,6 @@
 namespace keelson::server {
 namespace {
 
-constexpr size_t kMaxRepairBytes = 1 << 20;
-
 // The log, continued by the entries that are set aside if they attach to its end.
 class WholeLog {
  public:
@@ -27,15 +25,15 @@ class WholeLog {
   }
 
   // Returns the intact entries at the start of [first, limit].
-  std::vector<raft::Entry> Read(raft::Index first, raft::Index limit) const {
+  std::vector<raft::Entry> Read(raft::Index first, raft::Index limit, size_t max_bytes) const {
     if (first <= wal_.last().index) {
-      auto read = wal_.Read(first, limit.Next(), kMaxRepairBytes);
-      if (absl::IsDataLoss(read.status())) read = wal_.Read(first, first.Next(), kMaxRepairBytes);
+      auto read = wal_.Read(first, limit.Next(), max_bytes);
+      if (absl::IsDataLoss(read.status())) read = wal_.Read(first, first.Next(), max_bytes);
       return std::move(read).value_or(std::vector<raft::Entry>());
     }
     std::vector<raft::Entry> entries;
     size_t bytes = 0;
-    for (raft::Index i = first; i <= limit && bytes < kMaxRepairBytes; i = i.Next()) {
+    for (raft::Index i = first; i <= limit && bytes < max_bytes; i = i.Next()) {
       if (!aside_->Find(i)->intact) break;
       bytes += raft::EntryCost(entries.emplace_back(aside_->Find(i)->entry));
     }
@@ -50,7 +48,7 @@ class WholeLog {
 }  // namespace
 
 EntriesResponse LookUpEntries(const EntriesRequest& request, storage::Wal& wal,
-                              std::optional<storage::SetAside>& aside) {
+                              std::optional<storage::SetAside>& aside, size_t max_bytes) {
   const WholeLog log(wal, aside);
   const raft::Index first = request.first;
   EntriesResponse response{.request = request};
@@ -62,7 +60,7 @@ EntriesResponse LookUpEntries(const EntriesRequest& request, storage::Wal& wal,
     response.prev = {log.TermAt(first.Prev()), first.Prev()};
     if (response.prev.term.IsNone() && !response.prev.index.IsNone()) return response;
     response.outcome = EntriesResponse::Outcome::kFound;
-    response.entries = log.Read(first, std::min(limit, first + (kMaxRepairEntries - 1)));
+    response.entries = log.Read(first, std::min(limit, first + (kMaxRepairEntries - 1)), max_bytes);
     return response;
   }
   const raft::Term term = log.TermAt(first);

@@ -11,12 +11,12 @@
 namespace keelson::server {
 namespace {
 
-// Files are read so many bytes at once, but whole, and so many in a second.
-constexpr uint64_t kVerifyBytes = 8 << 20;
+// Files are read at so many bytes in a second.
 constexpr uint64_t kVerifyRate = 16 << 20;
 
 Duration PauseAfter(uint64_t bytes) {
-  return std::chrono::milliseconds(std::max(bytes, kVerifyBytes) * 1000 / kVerifyRate);
+  constexpr uint64_t kMinMillis = 500;
+  return std::chrono::milliseconds(std::max(bytes * 1000 / kVerifyRate, kMinMillis));
 }
 
 // A process can go on writing to files that were deleted, and loses all of it at its end.
@@ -37,7 +37,7 @@ void FileVerifier::VerifyFiles(Instant now) {
   }
   verifying_ = true;
   std::shared_ptr<storage::VerifyJob> job =
-      parts_.machine->store().StartVerify(verify_next_, kVerifyBytes);
+      parts_.machine->store().StartVerify(verify_next_, context_.options.thresholds.verify_bytes);
   RunBeside(
       *context_.runner, Runner::Lane::kStore, lifetime_,
       [job, fs = context_.fs,

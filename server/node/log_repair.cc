@@ -118,7 +118,8 @@ void LogRepair::RestoreIntactEntries() {
   if (joint != nullptr && joint->entry.id() == last) {
     std::vector<raft::Entry> entries;
     const storage::SalvagedEntry* next = aside_->Find(last.index.Next());
-    for (; next != nullptr && next->intact && entries.size() < kMaxRepairEntries * 8;
+    for (; next != nullptr && next->intact &&
+           entries.size() < environment_.limits.request_entries * 8;
          next = aside_->Find(next->entry.index.Next())) {
       entries.push_back(next->entry);
     }
@@ -133,7 +134,8 @@ std::optional<EntriesRequest> LogRepair::NextRequest() {
   if (!aside_) {
     if (unreadable_.empty()) return std::nullopt;
     const raft::Index first = *unreadable_.begin();
-    const raft::Index last = std::min(core_->commit(), first + (kMaxRepairEntries - 1));
+    const raft::Index last =
+        std::min(core_->commit(), first + (environment_.limits.request_entries - 1));
     const auto term = environment_.wal->TermAt(last);
     if (!term.ok() || last < first) return std::nullopt;
     return EntriesRequest{environment_.boot_id, first, {*term, last}};
@@ -145,7 +147,7 @@ std::optional<EntriesRequest> LogRepair::NextRequest() {
   }
   if (anchor == nullptr) return std::nullopt;
   raft::EntryId id = anchor->entry.id();
-  while (id.index - first < kMaxRepairEntries - 1) {
+  while (id.index - first < environment_.limits.request_entries - 1) {
     const storage::SalvagedEntry* const next = aside_->Find(id.index.Next());
     if (next == nullptr || next->intact || next->entry.term != id.term) break;
     id = next->entry.id();
@@ -169,7 +171,8 @@ bool LogRepair::OnMessage(raft::NodeId from, const PeerMessage& message) {
     return lost_end_ && lost_end_->Intercept(from, *raft_message);
   }
   if (const auto* request = std::get_if<EntriesRequest>(&message)) {
-    environment_.send(from, LookUpEntries(*request, *environment_.wal, aside_));
+    environment_.send(from, LookUpEntries(*request, *environment_.wal, aside_,
+                                          environment_.limits.response_bytes));
     return true;
   }
   const auto* response = std::get_if<EntriesResponse>(&message);

@@ -12,6 +12,7 @@
 #include "base/logger.h"
 #include "raft/core.h"
 #include "server/node/drop_rule.h"
+#include "server/node/entry_lookup.h"
 #include "server/node/lost_end.h"
 #include "server/seams/beside.h"
 #include "server/seams/peer_network.h"
@@ -31,6 +32,7 @@ class LogRepair : public raft::LogReader {
     std::string dir;  // of the log
     uint64_t boot_id = 0;
     int election_ticks = 0;
+    RepairLimits limits;
     std::function<void(raft::NodeId, PeerMessage)> send;
     std::function<void(const absl::Status&)> on_failed;
   };

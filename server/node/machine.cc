@@ -212,25 +212,28 @@ void Machine::Conclude(storage::CommitResult committed, AppliedSlice* slice) {
   request_position_ = requests_.newest();
 }
 
-std::function<void()> Machine::StartLarge(uint64_t disk_room) {
+std::function<void()> Machine::StartLarge(uint64_t disk_room, const SliceLimits& limits) {
   KEELSON_CHECK(front_is_large_ && large_ == nullptr, "the next entry is large");
   front_is_large_ = false;
   large_ = std::make_unique<Large>();
   large_->batch = store_->NewBatch();
   large_->batch->HandOver(disk_room);
   large_->slice.ids.push_back(queue_.front().id());
-  return [this, large = large_.get(), entry = queue_.front()] { RunLarge(entry, large); };
+  return [this, large = large_.get(), entry = queue_.front(), limits] {
+    RunLarge(entry, limits.packed_bytes, large);
+  };
 }
 
 // On another thread: nothing of the machine is used but applier, named requests, clock and, read
 // only, the facts, which the loop leaves alone while a large entry runs.
-void Machine::RunLarge(const raft::Entry& entry, Large* large) {
+void Machine::RunLarge(const raft::Entry& entry, size_t packed_bytes, Large* large) {
   std::optional<std::string> configuration;
   const auto applied = ApplyEntry(entry, *large->batch, &large->slice, &configuration);
   large->status = applied.status();
   if (!applied.ok()) return;
   KEELSON_CHECK(*applied, "without a limit no entry is too large");
-  for (AppliedSlice::Answer& answer : large->slice.answers) PackLargeResponse(&answer.result);
+  for (AppliedSlice::Answer& answer : large->slice.answers)
+    PackLargeResponse(packed_bytes, &answer.result);
   large->slice.may_change_tree =
       large->batch->MayHaveChanged(storage::KeyRange::Prefix(zookeeper_keys::kRoot));
   const uint64_t began = Micros();

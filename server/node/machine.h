@@ -103,7 +103,7 @@ class Machine {
   // Begins with it. The job is run once, on any thread, while the machine lives. The store must not
   // be flushed until the end. REQUIRES: front_is_large().
   // With `disk_room`, an entry that is too large for memory may use so many bytes of the disk.
-  std::function<void()> StartLarge(uint64_t disk_room = 0);
+  std::function<void()> StartLarge(uint64_t disk_room = 0, const SliceLimits& limits = {});
   // After that job: a second one if the entry has used the disk, or else nothing. It must run after
   // the store's own jobs, and before FinishLarge.
   std::function<void()> ContinueLarge();
@@ -156,7 +156,7 @@ class Machine {
   uint64_t Micros() const { return clock_ == nullptr ? 0 : clock_->LiveMicros(); }
 
   struct Large;
-  void RunLarge(const raft::Entry& entry, Large* large);
+  void RunLarge(const raft::Entry& entry, size_t packed_bytes, Large* large);
   void Conclude(storage::CommitResult committed, AppliedSlice* slice);
   std::unique_ptr<Large> large_;  // goes before the store
 };

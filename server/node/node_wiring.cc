@@ -74,7 +74,8 @@ void Node::Impl::MakeQueues() {
 }
 
 void Node::Impl::MakeLeasesAndWatches() {
-  lease_table = std::make_unique<LeaseTable>(context.options.lease_checkpoint_every);
+  lease_table = std::make_unique<LeaseTable>(context.options.lease_checkpoint_every,
+                                             context.options.thresholds.lease_work);
   leases = std::make_unique<LeaseDesk>(lease_table.get(), LeaseEnvironment(),
                                        context.options.election_timeout);
   callers = std::make_unique<CallerDesk>(
@@ -204,6 +205,7 @@ void Node::Impl::MakeSnapshotParts() {
   receiving.runner = context.runner;
   receiving.logger = context.logger;
   receiving.fs = context.fs;
+  receiving.sync_bytes = context.options.thresholds.snapshot_sync_bytes;
   receiving.root = StoreRoot(context.options);
   receiving.send = send;
   receiving.offer = [this](raft::NodeId from, raft::Message offer, uint64_t generation) {

@@ -136,6 +136,7 @@ absl::Status Recovery::OpenLog(storage::WalRecovery* found) {
       std::min(wal_options.on_demand_bytes, context_.options.wal_segment_bytes);
   wal_options.extra_recycled_segments =
       2 * (context_.options.flush_after_bytes / context_.options.wal_segment_bytes);
+  wal_options.mark_bytes = context_.options.thresholds.log_mark_bytes;
   wal_options.append_at_open = true;
   wal_options.random = context_.random;
   if (context_.identity.log && !kMutantForeignLogTaken) {
@@ -213,6 +214,7 @@ absl::StatusOr<std::unique_ptr<storage::Wal>> Recovery::OpenOrRebuildLog(
   environment.logger = context_.logger;
   environment.fs = context_.fs;
   environment.wal = opened->get();
+  environment.limits = context_.options.thresholds.log_repair;
   environment.dir = dir;
   environment.boot_id = context_.boot_id;
   environment.election_ticks = TicksPerElection(context_.options);

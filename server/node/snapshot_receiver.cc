@@ -107,10 +107,11 @@ void SnapshotReceiver::Begin() {
   job_out_ = true;
   RunBeside(
       *env_.runner, Runner::Lane::kStore, lifetime_,
-      [fs = env_.fs, root = env_.root, manifest = *std::move(manifest),
+      [fs = env_.fs, root = env_.root, sync_bytes = env_.sync_bytes,
+       manifest = *std::move(manifest),
        earlier = std::exchange(interrupted_, nullptr)]() -> absl::StatusOr<ReceiverPtr> {
         if (earlier != nullptr && earlier->manifest() == manifest) return earlier;
-        return storage::SnapshotReceiver::Begin(fs, root, manifest);
+        return storage::SnapshotReceiver::Begin(fs, root, manifest, sync_bytes);
       },
       [this](absl::StatusOr<ReceiverPtr> made) {
         job_out_ = false;

@@ -32,6 +32,7 @@ class SnapshotReceiver {
     const Logger* logger = nullptr;
     storage::FileSystem* fs = nullptr;
     std::string root;  // the member's db directory
+    uint64_t sync_bytes = storage::SnapshotReceiver::kSyncBytes;
     std::function<bool(raft::NodeId, PeerMessage)> send;
     // Steps the offer into the core; true when the core wants it installed. Then the receiver keeps
     // still until Installed.

@@ -97,10 +97,11 @@ void RangeReader::Take(const storage::KeyValueRef& pair) {
 }
 
 void RangeReader::Keep(const storage::KeyValueRef& pair) {
-  if (kept_.empty() || kept_.back()->size() >= kPieceBytes) {
+  const size_t piece_bytes = std::min(kPieceBytes, keep_bytes_ / 4);
+  if (kept_.empty() || kept_.back()->size() >= piece_bytes) {
     const bool is_long = !kept_.empty();
     kept_.push_back(std::make_shared<std::string>());
-    if (is_long) kept_.back()->reserve(kPieceBytes + PairFieldSize(pair));
+    if (is_long) kept_.back()->reserve(piece_bytes + PairFieldSize(pair));
   }
   AppendPairField(pair, kept_.back().get());
   kept_bytes_ = pairs_bytes_;

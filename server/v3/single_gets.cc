@@ -13,12 +13,9 @@
 namespace keelson::server {
 namespace {
 
-constexpr size_t kGetsInABatch = 32;
 constexpr size_t kBytesInABatch = 512 << 10;
 // The charge for a get from the cache, plus a nanosecond for each byte. A timer would slow it down.
 constexpr uint64_t kCachedGetNanos = 250;
-// Beyond this backlog the loop reads again, which holds the clients back.
-constexpr size_t kMostGetsOnLane = 2048;
 
 using GetResponse = absl::StatusOr<std::string>;
 
@@ -65,14 +62,15 @@ bool SingleGets::Serve(const std::shared_ptr<Call>& call, etcdserverpb::RangeReq
       StartBatch();
     }));
   }
-  if (misses_ <= node_.options().cold_gets_in_a_turn || on_lane_ >= kMostGetsOnLane) {
+  const Thresholds& thresholds = node_.options().thresholds;
+  if (misses_ <= node_.options().cold_gets_in_a_turn || on_lane_ >= thresholds.max_gets_on_lane) {
     const ReadTimer timer(account);
     return FinishGet(*call, EncodeGet(request, header, node_.store().GetNewest(request.key())),
                      max_bytes);
   }
   gets_.push_back({std::move(request), std::move(header), node_.View()});
   calls_.push_back(call);
-  if (gets_.size() == kGetsInABatch) StartBatch();
+  if (gets_.size() == thresholds.gets_in_a_batch) StartBatch();
   return true;
 }
 

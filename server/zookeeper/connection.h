@@ -76,7 +76,7 @@ class Connection final : public Session, private Listener, private Pipeline::Own
   Instant heard_;
   Loop::TimerId timer_ = 0;  // for a connection without a lease
   Credentials credentials_;
-  Outbox outbox_;
+  Outbox outbox_{context_.options.outbox_high_water / 16};
   Pipeline pipeline_;
   std::optional<Renewal> renewal_;
   Lifetime lifetime_;

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "server/api/audited_call.h"
 #include "server/seams/seams.h"
+#include "server/znodes/entry.h"
 
 namespace keelson::server {
 struct CallerCertificate;
@@ -44,6 +45,12 @@ struct Options {
   size_t requests_per_run = 128;
   // The reads between the writes of an entry cannot wait for room in the outbox.
   size_t max_reads_in_entry = 64;
+  size_t max_entry_operations = kMaxEntryOperations;
+  size_t max_entry_bytes = kMaxEntryBytes;
+  size_t watches_per_step = 256;  // that a client restores
+  // Queued requests count against the budget in these steps, which saves most updates.
+  // A smaller response never waits.
+  size_t memory_step = 4096;
 
   std::string super_digest = {};  // "user:BASE64"; empty: there is no superuser
   std::map<std::string, std::string> sasl_passwords = {};  // by user

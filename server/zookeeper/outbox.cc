@@ -6,7 +6,6 @@
 namespace keelson::server::zookeeper {
 namespace {
 
-constexpr size_t kPieceBytes = 64 << 10;
 constexpr size_t kHeaderBytes = 16;
 constexpr int32_t kEventXid = -1;
 constexpr int32_t kConnectedState = 3;
@@ -14,7 +13,7 @@ constexpr int32_t kConnectedState = 3;
 }  // namespace
 
 std::string& Outbox::Tail() {
-  if (pieces_.empty() || !pieces_.back() || pieces_.back()->size() >= kPieceBytes) {
+  if (pieces_.empty() || !pieces_.back() || pieces_.back()->size() >= piece_bytes_) {
     pieces_.emplace_back(std::in_place)->reserve(256);
   }
   return *pieces_.back();

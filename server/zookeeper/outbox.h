@@ -25,6 +25,9 @@ class Outbox {
  public:
   enum class Slot : uint64_t {};
 
+  // Messages are gathered in pieces of about `piece_bytes`.
+  explicit Outbox(size_t piece_bytes) : piece_bytes_(piece_bytes) {}
+
   // Adds bytes as they are.
   void AddBytes(std::string_view bytes);
   void Add(const Response& response);
@@ -43,6 +46,7 @@ class Outbox {
   std::string& Tail();
   void Append(const Response& response, std::string* piece);
 
+  const size_t piece_bytes_;
   std::deque<std::optional<std::string>> pieces_;  // a reserved one has no value
   uint64_t moved_pieces_ = 0;
   size_t bytes_ = 0;

@@ -17,8 +17,6 @@ namespace {
 
 using Kind = Request::Kind;
 
-// The queue is counted against the budget in these steps, which saves most updates.
-constexpr size_t kMemoryStep = 4096;
 // Counted against the quota for each operation, beside the request's bytes.
 constexpr size_t kOperationOverhead = 512;
 
@@ -35,7 +33,7 @@ bool IsReadWithoutWatch(const Request& request) {
 void Pipeline::Add(Request request) {
   if (lifetime_.ended()) return;
   queued_bytes_ += request.body.size();
-  queue_memory_.Set(queued_bytes_ / kMemoryStep * kMemoryStep);
+  queue_memory_.Set(queued_bytes_ - queued_bytes_ % parts_.context.options.memory_step);
   ++parts_.context.stats.outstanding;
   ++parts_.client.stats.outstanding;
   queue_.push_back(std::move(request));
@@ -156,6 +154,7 @@ void Pipeline::Propose() {
   auto& writes = *entry.mutable_writes();
   writes.set_attachment(grant_->attachment);
   *writes.mutable_id() = parts_.credentials.ids();
+  const Options& options = parts_.context.options;
   size_t operations = 0;
   size_t bytes = 0;
   size_t reads = 0;
@@ -163,13 +162,14 @@ void Pipeline::Propose() {
     Request& request = queue_[i];
     if (i > 0) RefuseIfImpossible(request);
     if (request.kind != Kind::kWrite) {
-      if (++reads > parts_.context.options.max_reads_in_entry) break;
+      if (++reads > options.max_reads_in_entry) break;
       continue;
     }
     // A close can delete any number of nodes, so it has an entry of its own.
     operations += request.opcode == OpCode::kClose ? kMaxEntryOperations : request.operations;
     bytes += request.body.size();
-    if (i > 0 && (operations > kMaxEntryOperations || bytes > kMaxEntryBytes)) break;
+    if (i > 0 && (operations > options.max_entry_operations || bytes > options.max_entry_bytes))
+      break;
     auto& write = *writes.add_write();
     write.set_opcode(static_cast<int32_t>(request.opcode));
     write.set_body(request.body);
@@ -234,7 +234,7 @@ void Pipeline::ServeRead(int64_t revision) {
   // The reads between the writes of an entry get here even if the outbox is full.
   const bool fits = result->body.size() <= MaxResponseBytes(parts_.account) &&
                     parts_.outbox.bytes() < parts_.context.options.outbox_high_water;
-  if (!result->is_too_long && (fits || result->body.size() < kMemoryStep))
+  if (!result->is_too_long && (fits || result->body.size() < parts_.context.options.memory_step))
     return Respond({request.xid, revision, result->error, result->body}, result->error);
   ++long_reads_;
   ReadBesideLoop(std::make_shared<SlicedRead>(TakeFront(), view, source),
@@ -331,9 +331,9 @@ void Pipeline::ServeSetWatches() {
   const ReadTimer timer(parts_.account);
   if (!restorer_) restorer_ = WatchRestorer::Parse(queue_.front());
   if (!restorer_) return Respond(Error::kUnreadable);
-  const auto done =
-      restorer_->Step(*node_.View(), parts_.context.dispatcher.watches(), parts_.connection,
-                      [this](const Event& event) { parts_.outbox.Add(event); });
+  const auto done = restorer_->Step(*node_.View(), parts_.context.dispatcher.watches(),
+                                    parts_.connection, parts_.context.options.watches_per_step,
+                                    [this](const Event& event) { parts_.outbox.Add(event); });
   if (!done.ok()) return Fail(done.status());
   if (!*done) return;
   restorer_.reset();
@@ -354,7 +354,7 @@ Request Pipeline::TakeFront() {
   Request request = std::move(queue_.front());
   queue_.pop_front();
   queued_bytes_ -= request.body.size();
-  queue_memory_.Set(queued_bytes_ / kMemoryStep * kMemoryStep);
+  queue_memory_.Set(queued_bytes_ - queued_bytes_ % parts_.context.options.memory_step);
   --parts_.context.stats.outstanding;
   --parts_.client.stats.outstanding;
   if (proposed_ > 0) --proposed_;

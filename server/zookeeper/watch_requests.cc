@@ -63,14 +63,12 @@ absl::StatusOr<std::optional<EventType>> WatchRestorer::MissedEvent(const storag
 }
 
 absl::StatusOr<bool> WatchRestorer::Step(const storage::ReadView& view, WatchTable& table,
-                                         ConnectionId connection,
+                                         ConnectionId connection, size_t max_watches,
                                          absl::FunctionRef<void(const Event&)> fire) {
-  constexpr size_t kWatchesPerTurn = 256;
   constexpr int64_t kNoZxid = -1;
   constexpr std::array kKindOfList = {kDataWatch, kDataWatch, kChildWatch, kPersistentWatch,
                                       kRecursiveWatch};
-  for (const size_t end = std::min(watches_.size(), next_ + kWatchesPerTurn); next_ < end;
-       ++next_) {
+  for (const size_t end = std::min(watches_.size(), next_ + max_watches); next_ < end; ++next_) {
     const auto [list, path] = watches_[next_];
     KEELSON_TRY_VALUE(missed, MissedEvent(view, list, path));
     if (missed) {

@@ -31,10 +31,11 @@ class WatchRestorer {
   // Returns nothing if the request cannot be read. `request` outlives the restorer.
   static std::optional<WatchRestorer> Parse(const Request& request);
 
-  // Restores as many watches as fit into a turn, and returns whether it is done.
+  // Restores up to `max_watches`, and returns whether it is done.
   // REQUIRES: the events up to the view's revision were dispatched.
   absl::StatusOr<bool> Step(const storage::ReadView& view, WatchTable& table,
-                            ConnectionId connection, absl::FunctionRef<void(const Event&)> fire);
+                            ConnectionId connection, size_t max_watches,
+                            absl::FunctionRef<void(const Event&)> fire);
 
  private:
   // In the order of the request's lists.

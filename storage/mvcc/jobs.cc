@@ -102,8 +102,6 @@ class DropHistoryJob : public BackgroundJob {
     return !file.being_compacted;
   }
 
-  static constexpr uint64_t kMuchUnflushed = 128 << 20;
-
   // A flush waits for this job to end. What is left then goes with the next drop.
   bool FlushWaits() const {
     uint64_t unflushed = 0;
@@ -112,7 +110,7 @@ class DropHistoryJob : public BackgroundJob {
       db_->db().GetIntProperty(family, rocksdb::DB::Properties::kCurSizeAllMemTables, &bytes);
       unflushed += bytes;
     }
-    return unflushed > kMuchUnflushed;
+    return unflushed > db_->options().much_unflushed_bytes;
   }
 
   // Files worth rewriting: a quarter of the records at least are tombstones, the oldest covered.

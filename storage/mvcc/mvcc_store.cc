@@ -24,9 +24,6 @@ constexpr int kManyMemtables = 4;
 // How much faster disk work in the background may be while writers wait for it.
 constexpr uint64_t kHurry = 8;
 
-// Bytes of held versions that one PrepareFlush writes.
-constexpr uint64_t kPreparedAtOnce = 768 << 10;
-
 absl::StatusOr<StoreState> ParseState(const RocksDb& db, const std::optional<std::string>& bytes) {
   StoreState state;
   if (!bytes) return state;
@@ -241,7 +238,7 @@ class StoreImpl : public MvccStore {
 absl::StatusOr<bool> StoreImpl::PrepareFlush() {
   KEELSON_CHECK(!core_.batch_open, "a flush takes whole commits");
   if (core_.unflushed_bytes == 0) return true;
-  if (auto status = core_.WriteHeld(kPreparedAtOnce); !status.ok()) return status;
+  if (auto status = core_.WriteHeld(db().options().prepared_bytes); !status.ok()) return status;
   return core_.held->all_taken();
 }
 

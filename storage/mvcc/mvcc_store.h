@@ -56,6 +56,10 @@ struct MvccOptions {
   uint64_t gap_bytes = 4 << 20;
   // A batch that is handed over moves its changes to the disk whenever they take so much memory.
   uint64_t spill_bytes = 8 << 20;
+  uint64_t prepared_bytes = 768 << 10;        // of held versions that one PrepareFlush writes
+  uint64_t much_unflushed_bytes = 128 << 20;  // Dropping history then gives way to a flush.
+  uint64_t min_deletions = 64;                // A file with fewer is not compacted for their sake.
+  uint64_t recent_leases = 14'000;            // cached records; about 1 MB
   // Monotonic time for the time part of SliceBudget; any thread. Empty: only keys and bytes count,
   // so that slices do not depend on the machine.
   std::function<uint64_t()> now_micros;

@@ -12,6 +12,8 @@ namespace keelson::storage {
 
 class RecentLeases {
  public:
+  explicit RecentLeases(size_t max_leases) : max_leases_(max_leases) {}
+
   // Returns null if only the database can tell. The result is valid until the next Note.
   const std::string* Find(const std::string& key) const {
     const auto found = records_.find(key);
@@ -24,13 +26,12 @@ class RecentLeases {
       records_.erase(key);
       return;
     }
-    if (records_.size() == kMaxLeases) records_.clear();
+    if (records_.size() == max_leases_) records_.clear();
     records_[key] = *record;
   }
 
  private:
-  static constexpr size_t kMaxLeases = 14'000;  // about 1 MB
-
+  const size_t max_leases_;
   absl::flat_hash_map<std::string, std::string> records_;
 };
 

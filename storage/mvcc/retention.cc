@@ -87,6 +87,7 @@ class Factory : public rocksdb::CompactionFilterFactory {
 
 class TombstoneCounter : public rocksdb::TablePropertiesCollector {
  public:
+  explicit TombstoneCounter(uint64_t min_deletions) : min_deletions_(min_deletions) {}
   const char* Name() const override { return "KeelsonTombstoneCounter"; }
 
   rocksdb::Status AddUserKey(const rocksdb::Slice&, const rocksdb::Slice& value,
@@ -116,11 +117,11 @@ class TombstoneCounter : public rocksdb::TablePropertiesCollector {
 
   // Deletions are small, so without this they would stay above the values that they hide.
   bool NeedCompact() const override {
-    constexpr uint64_t kMinDeletions = 64;
-    return deletions_ >= kMinDeletions && 3 * deletions_ >= others_;
+    return deletions_ >= min_deletions_ && 3 * deletions_ >= others_;
   }
 
  private:
+  const uint64_t min_deletions_;
   uint64_t deletions_ = 0;  // The filter makes them of the tombstones that it removes.
   uint64_t others_ = 0;
   uint64_t count_ = 0;
@@ -129,10 +130,14 @@ class TombstoneCounter : public rocksdb::TablePropertiesCollector {
 
 class TombstoneCounterFactory : public rocksdb::TablePropertiesCollectorFactory {
  public:
+  explicit TombstoneCounterFactory(uint64_t min_deletions) : min_deletions_(min_deletions) {}
   const char* Name() const override { return "KeelsonTombstoneCounterFactory"; }
   rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
-    return new TombstoneCounter();
+    return new TombstoneCounter(min_deletions_);
   }
+
+ private:
+  const uint64_t min_deletions_;
 };
 
 }  // namespace
@@ -175,8 +180,9 @@ std::shared_ptr<rocksdb::CompactionFilterFactory> MakeUndoFilter(
   return std::make_shared<Factory<UndoFilter>>(std::move(retention));
 }
 
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeTombstoneCounter() {
-  return std::make_shared<TombstoneCounterFactory>();
+std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeTombstoneCounter(
+    uint64_t min_deletions) {
+  return std::make_shared<TombstoneCounterFactory>(min_deletions);
 }
 
 TombstoneCount ReadTombstoneCount(const rocksdb::TableProperties& properties) {

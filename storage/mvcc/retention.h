@@ -64,7 +64,8 @@ std::shared_ptr<rocksdb::CompactionFilterFactory> MakeUndoFilter(
     std::shared_ptr<const Retention> retention);
 
 // Notes in each file of "latest" how many tombstones it holds and the oldest of them.
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeTombstoneCounter();
+std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeTombstoneCounter(
+    uint64_t min_deletions);
 struct TombstoneCount {
   uint64_t tombstones = 0;
   int64_t oldest = 0;  // revision

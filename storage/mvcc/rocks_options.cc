@@ -146,7 +146,7 @@ rocksdb::ColumnFamilyOptions RocksDb::FamilyOptions(Family family) const {
   }
   if (family == kLatest) {
     cf.compaction_filter_factory = MakeLatestFilter(retention_);
-    cf.table_properties_collector_factories = {MakeTombstoneCounter()};
+    cf.table_properties_collector_factories = {MakeTombstoneCounter(options_.min_deletions)};
   }
   if (family == kUndo) cf.compaction_filter_factory = MakeUndoFilter(retention_);
   cf.table_factory.reset(

@@ -37,7 +37,7 @@ struct StoreCore {
   StoreState state;  // after the last commit
   CountIndex counts;
   RecentVersions recent;
-  RecentLeases recent_leases;
+  RecentLeases recent_leases{db->options().recent_leases};
   std::shared_ptr<HeldVersions> held;  // since the last flush began
   int64_t key_count = 0;
   std::string configuration;

@@ -16,10 +16,6 @@ namespace {
 // Besides the snapshot itself there must be room for what the store writes meanwhile.
 constexpr uint64_t kSpareBytes = 8 << 20;
 
-// Syncs hold the transfer to the pace of the disk. Otherwise gigabytes would gather in the page
-// cache, and the log's syncs would wait behind their write-back.
-constexpr uint64_t kSyncEveryBytes = 4 << 20;
-
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(FileSystem* fs, std::string root, SnapshotManifest manifest)
@@ -27,9 +23,12 @@ SnapshotReceiver::SnapshotReceiver(FileSystem* fs, std::string root, SnapshotMan
 
 SnapshotReceiver::~SnapshotReceiver() = default;
 
-absl::StatusOr<std::unique_ptr<SnapshotReceiver>> SnapshotReceiver::Begin(
-    FileSystem* fs, const std::string& root, SnapshotManifest manifest) {
+absl::StatusOr<std::unique_ptr<SnapshotReceiver>> SnapshotReceiver::Begin(FileSystem* fs,
+                                                                          const std::string& root,
+                                                                          SnapshotManifest manifest,
+                                                                          uint64_t sync_bytes) {
   std::unique_ptr<SnapshotReceiver> receiver(new SnapshotReceiver(fs, root, std::move(manifest)));
+  receiver->sync_bytes_ = sync_bytes;
   absl::Status status = receiver->Prepare();
   if (!status.ok()) return status;
   return receiver;
@@ -134,7 +133,7 @@ absl::Status SnapshotReceiver::Append(std::string_view bytes) {
   KEELSON_TRY(file_->WriteAt(offset, bytes));
   crc_ = Crc32c(bytes, crc_);
   next_.offset += bytes.size();
-  const bool is_due = offset / kSyncEveryBytes != next_.offset / kSyncEveryBytes;
+  const bool is_due = offset / sync_bytes_ != next_.offset / sync_bytes_;
   return is_due ? file_->DataSync() : absl::OkStatus();
 }
 

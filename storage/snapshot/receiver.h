@@ -22,10 +22,15 @@ namespace keelson::storage {
 // One thread at a time; blocking disk work, so not the loop. At most one per member directory.
 class SnapshotReceiver {
  public:
+  // Syncs hold the transfer to the pace of the disk. Otherwise gigabytes would gather in the page
+  // cache, and the log's syncs would wait behind their write-back.
+  static constexpr uint64_t kSyncBytes = 4 << 20;
+
   // Errors: ResourceExhausted where the disk has no room for it; DataLoss.
   static absl::StatusOr<std::unique_ptr<SnapshotReceiver>> Begin(FileSystem* fs,
                                                                  const std::string& root,
-                                                                 SnapshotManifest manifest);
+                                                                 SnapshotManifest manifest,
+                                                                 uint64_t sync_bytes = kSyncBytes);
   ~SnapshotReceiver();
 
   // The chunk that Write expects next; the sender starts there.
@@ -52,6 +57,7 @@ class SnapshotReceiver {
   FileSystem* const fs_;
   const std::string root_;
   const SnapshotManifest manifest_;
+  uint64_t sync_bytes_ = kSyncBytes;
   SnapshotPosition next_;
   uint32_t crc_ = 0;
   std::unique_ptr<File> file_;  // being written

@@ -39,7 +39,7 @@ bool LogIndex::AddEntry(EntryId id, uint64_t entry_offset) {
   if (!terms_.MayAppend(id)) return false;
   terms_.Append(id);
   const bool far = marks_.empty() || marks_.back().segment != segment_ ||
-                   entry_offset >= marks_.back().entry_offset + kMarkBytes;
+                   entry_offset >= marks_.back().entry_offset + mark_bytes_;
   if (mark_next_ || far) marks_.push_back({id.index, segment_, group_offset_, entry_offset});
   mark_next_ = false;
   return true;

@@ -19,10 +19,12 @@ struct EntryMark {
   uint64_t entry_offset = 0;
 };
 
-// Fed with every durable group in order. Memory: one mark for kMarkBytes of log. One thread.
+// Fed with every durable group in order. Memory: one mark for `mark_bytes` of log. One thread.
 class LogIndex {
  public:
   static constexpr uint64_t kMarkBytes = 32 << 10;
+
+  explicit LogIndex(uint64_t mark_bytes = kMarkBytes) : mark_bytes_(mark_bytes) {}
 
   const TermRuns& terms() const { return terms_; }
   raft::Index last() const { return terms_.last(); }
@@ -49,6 +51,7 @@ class LogIndex {
   size_t marks() const { return marks_.size(); }
 
  private:
+  uint64_t mark_bytes_;
   bool started_ = false;
   TermRuns terms_;
   std::vector<EntryMark> marks_;  // ascending in index and in place

@@ -16,7 +16,8 @@ class Recovery {
   Recovery(const SegmentPlan& plan, DurableEvidence evidence, std::vector<std::string>* notes)
       : plan_(plan), evidence_(std::move(evidence)), notes_(notes) {}
 
-  absl::StatusOr<RecoveredLog> Run(const std::vector<std::string>& names) {
+  absl::StatusOr<RecoveredLog> Run(const std::vector<std::string>& names, uint64_t mark_bytes) {
+    log_.index = LogIndex(mark_bytes);
     absl::Status status = OpenAll(names);
     if (!status.ok()) return status;
     auto chain = OrderSegments(
@@ -199,9 +200,10 @@ class Recovery {
 
 absl::StatusOr<RecoveredLog> RecoverLog(const SegmentPlan& plan,
                                         const std::vector<std::string>& names,
-                                        DurableEvidence evidence, std::vector<std::string>* notes) {
+                                        DurableEvidence evidence, uint64_t mark_bytes,
+                                        std::vector<std::string>* notes) {
   KEELSON_CHECK(plan.fs != nullptr && notes != nullptr, "recovery needs a disk");
-  return Recovery(plan, std::move(evidence), notes).Run(names);
+  return Recovery(plan, std::move(evidence), notes).Run(names, mark_bytes);
 }
 
 }  // namespace keelson::storage

@@ -44,6 +44,7 @@ struct RecoveredLog {
 // says. Changes nothing on disk. DataLoss and FailedPrecondition as in the table of README.md.
 absl::StatusOr<RecoveredLog> RecoverLog(const SegmentPlan& plan,
                                         const std::vector<std::string>& names,
-                                        DurableEvidence evidence, std::vector<std::string>* notes);
+                                        DurableEvidence evidence, uint64_t mark_bytes,
+                                        std::vector<std::string>* notes);
 
 }  // namespace keelson::storage

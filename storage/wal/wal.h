@@ -49,6 +49,7 @@ struct WalOptions {
   std::function<uint64_t()> random;
   // What another directory knows of this log: its older copies are refused.
   DurableEvidence known = {};
+  uint64_t mark_bytes = LogIndex::kMarkBytes;
 };
 
 // What Open found.

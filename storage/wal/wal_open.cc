@@ -79,7 +79,7 @@ absl::Status Wal::Recover(WalRecovery* recovery) {
   plan.method = options_.method;
   DurableEvidence evidence{commit_file_->durable(), absl::StrCat("'", commit_file_->path(), "'")};
   if (options_.known.group > evidence.group) evidence = options_.known;
-  auto log = RecoverLog(plan, *names, std::move(evidence), &recovery->notes);
+  auto log = RecoverLog(plan, *names, std::move(evidence), options_.mark_bytes, &recovery->notes);
   if (!log.ok()) return log.status();
 
   index_ = log->index;

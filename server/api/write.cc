@@ -87,11 +87,13 @@ void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
   const auto name = call->context().Find(kRequestIdKey);
   if (!name.has_value()) {
     if (!refusal.ok()) return done(Refused(refusal));
-    return WriteInTurn(node, call->context().account, request, operations, std::move(done),
-                       [&node, kind, caller = *std::move(caller)](std::string_view bytes,
-                                                                  Node::WriteDone applied) {
-                         node.WriteFor(caller, nullptr, kind, bytes, std::move(applied));
-                       });
+    return WriteInTurn(
+        node, call->context().account, request, operations, std::move(done),
+        [&node, kind, caller = *std::move(caller)](std::string_view bytes,
+                                                   Node::WriteDone applied) {
+          node.WriteFor(caller, nullptr, kind, bytes, std::move(applied));
+        },
+        call);
   }
   absl::StatusOr<RequestId> id = ParseRequestId(*name);
   if (!id.ok()) return Answer(*call, id.status());
@@ -108,11 +110,13 @@ void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
     done(std::move(result));
   };
   if (!refusal.ok()) return answer(Refused(refusal));
-  WriteInTurn(node, call->context().account, request, operations, std::move(answer),
-              [&node, kind, caller = *std::move(caller), id = *std::move(id)](
-                  std::string_view bytes, Node::WriteDone applied) {
-                node.WriteFor(caller, &id, kind, bytes, std::move(applied));
-              });
+  WriteInTurn(
+      node, call->context().account, request, operations, std::move(answer),
+      [&node, kind, caller = *std::move(caller), id = *std::move(id)](std::string_view bytes,
+                                                                      Node::WriteDone applied) {
+        node.WriteFor(caller, &id, kind, bytes, std::move(applied));
+      },
+      call);
 }
 
 }  // namespace keelson::server

@@ -98,6 +98,7 @@ class Account {
   std::array<uint64_t, 4> virtual_times{};  // By Resource; see FairQueue.
   uint64_t read_nanos = 0;
   size_t open_writes = 0;
+  size_t watch_bytes = 0;
 
  private:
   friend class MemoryHold;

@@ -19,6 +19,8 @@ struct BudgetOptions {
   // A connection that holds more than its share must move this much in this time.
   size_t min_progress_bytes = 256 << 10;
   std::chrono::milliseconds stall_timeout = std::chrono::seconds(3);
+  // The memory of one connection's watchers. They last, so they have a limit of their own.
+  size_t watch_bytes = 256 << 20;
 
   // The time for reads in one turn of the loop.
   uint64_t turn_nanos = 1'000'000;

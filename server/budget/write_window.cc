@@ -7,7 +7,10 @@ namespace keelson::server {
 bool WriteWindow::TryEnter(Account& account, uint64_t cost) {
   const bool is_cheap = cost <= min_size_ / 128;
   const bool is_only_write = account.open_writes++ == 0;
-  if ((used_ >= size_ || !queue_.empty()) && !(is_cheap && is_only_write)) return false;
+  if (!HasRoom() || !queue_.empty()) {
+    if (!is_cheap || !is_only_write) return false;
+    if (!queue_.empty()) narrow_until_ = loop_.Now() + std::chrono::seconds(1);
+  }
   if (used_ == 0 && is_cheap) first_entered_ = loop_.Now();
   Enter(account, cost);
   return true;
@@ -18,6 +21,12 @@ void WriteWindow::Wait(const AccountPtr& account, uint64_t cost, FairQueue::Task
     Enter(*account, cost);
     entered();
   });
+}
+
+// A light client passes the queue, but not the writes in the log. While there is such a client, its
+// latency counts for more than the throughput of the clients with a backlog.
+bool WriteWindow::HasRoom() const {
+  return used_ < size_ / 4 || (used_ < size_ && loop_.Now() >= narrow_until_);
 }
 
 void WriteWindow::Enter(Account& account, uint64_t cost) {
@@ -34,7 +43,7 @@ void WriteWindow::Leave(Account& account, uint64_t cost) {
   if (queue_.empty() || std::exchange(is_posted_, true)) return;
   loop_.Post(lifetime_.IfAlive([this] {
     is_posted_ = false;
-    while (used_ < size_ && !queue_.empty()) queue_.Pop()();
+    while (HasRoom() && !queue_.empty()) queue_.Pop()();
   }));
 }
 

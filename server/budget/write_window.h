@@ -16,7 +16,7 @@ class WriteWindow {
  public:
   WriteWindow(Loop& loop, uint64_t size) : loop_(loop), min_size_(size), size_(size) {}
 
-  // At least four writes fit, so that the disk and the network work at the same time.
+  // Four writes fit unless it is narrow, so that the disk and the network work at once.
   uint64_t CostOf(size_t bytes, size_t operations) const {
     return std::min<uint64_t>(bytes / 2 + operations * 512, min_size_ / 4);
   }
@@ -27,6 +27,7 @@ class WriteWindow {
   void Leave(Account& account, uint64_t cost);
 
  private:
+  bool HasRoom() const;
   void Enter(Account& account, uint64_t cost);
   void Resize(Duration commit_time);
 
@@ -34,6 +35,7 @@ class WriteWindow {
   const uint64_t min_size_;
   uint64_t size_;
   uint64_t used_ = 0;
+  Instant narrow_until_;
   FairQueue queue_{Resource::kLog};
   std::optional<Instant> first_entered_;  // A cheap write has found the window empty at that time.
   bool is_posted_ = false;

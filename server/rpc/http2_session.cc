@@ -299,8 +299,10 @@ void Http2Session::OnTrailersComplete(Http2Stream& stream, bool last) {
 
 void Http2Session::OnRequestComplete(Http2Stream& stream) {
   if (stream.malformed_ || !stream.rules_.IsComplete()) return OnMalformed(stream);
-  stream.role_ = RouteRequest(stream, unread_bytes_ > context_.options.max_unread_answer_bytes ||
-                                          (account_ && account_->HasTooManyRequests()));
+  const bool overloaded = unread_bytes_ > context_.options.max_unread_answer_bytes ||
+                          streams_.size() > context_.options.max_open_calls ||
+                          (account_ && account_->HasTooManyRequests());
+  stream.role_ = RouteRequest(stream, overloaded);
   if (stream.role_) Schedule(stream.role_);
 }
 

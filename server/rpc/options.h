@@ -59,6 +59,8 @@ struct FrontEndOptions {
   // Answer bytes of one connection that its client has not read; above it new requests fail with
   // ResourceExhausted until it reads on.
   size_t max_unread_answer_bytes = size_t{1} << 30;
+  // The same holds for its open calls, which a client can leak.
+  size_t max_open_calls = 200'000;
 
   // From the first byte of a request's header list to its last.
   std::chrono::milliseconds http2_header_timeout = std::chrono::seconds(10);

@@ -115,7 +115,7 @@ void KeysHandler::Wait(const KeysRequest& request, const ExchangePtr& exchange) 
   }
   exchange->audit(absl::OkStatus());
   if (exchange->presence->is_gone) return;
-  const uint64_t id = watchers_.Add(request, exchange->caller, exchange->reply);
+  const uint64_t id = watchers_.Add(request, exchange->caller, exchange->account, exchange->reply);
   exchange->presence->on_gone = lifetime_.IfAlive([this, id] { watchers_.Remove(id); });
 }
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "server/budget/client_runner.h"
 #include "server/v2/responses.h"
 #include "server/v2store/errors.h"
 #include "server/v2store/events.h"
@@ -48,7 +49,7 @@ absl::StatusOr<HistorySlice> ReadHistory(const storage::ReadView& view, int64_t 
 
 }  // namespace
 
-uint64_t Watchers::Add(const KeysRequest& request, const Caller& caller,
+uint64_t Watchers::Add(const KeysRequest& request, const Caller& caller, AccountPtr account,
                        std::shared_ptr<HttpReply> reply) {
   const int64_t revision = node_.store().revision();
   const int64_t next =
@@ -66,7 +67,7 @@ uint64_t Watchers::Add(const KeysRequest& request, const Caller& caller,
     return id;
   }
   watchers_.emplace(id, Watcher{request.write.path(), request.write.recursive(), request.stream,
-                                next, caller, std::move(reply), revision});
+                                next, caller, std::move(account), std::move(reply), revision});
   CatchUp(id);
   return id;
 }
@@ -99,8 +100,9 @@ void Watchers::CatchUp(uint64_t id) {
     live_.emplace(watcher.path, id);
     return;
   }
+  ClientRunner runner(node_.runner(), watcher.account);
   RunBeside(
-      node_.runner(), Runner::Lane::kRead, lifetime_,
+      runner, Runner::Lane::kRead, lifetime_,
       [view = node_.View(), from = watcher.next, path = watcher.path,
        recursive = watcher.recursive] { return ReadHistory(*view, from, path, recursive); },
       [this, id](const absl::StatusOr<HistorySlice>& slice) {

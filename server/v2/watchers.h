@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "proto/keelson/v2.pb.h"
+#include "server/budget/account.h"
 #include "server/call/http.h"
 #include "server/node/node.h"
 #include "server/seams/beside.h"
@@ -35,7 +36,8 @@ class Watchers final : private ApplyObserver {
   virtual ~Watchers() { node_.RemoveObserver(this); }
 
   // Returns the id for Remove.
-  uint64_t Add(const KeysRequest& request, const Caller& caller, std::shared_ptr<HttpReply> reply);
+  uint64_t Add(const KeysRequest& request, const Caller& caller, AccountPtr account,
+               std::shared_ptr<HttpReply> reply);
   // Does nothing for a watcher that has ended.
   void Remove(uint64_t id);
   size_t size() const { return watchers_.size(); }
@@ -47,6 +49,7 @@ class Watchers final : private ApplyObserver {
     bool stream = false;
     int64_t next = 0;  // the first revision that it has not seen
     Caller caller;
+    AccountPtr account;
     std::shared_ptr<HttpReply> reply;
     int64_t added_at = 0;  // the store's revision
     bool has_head = false;

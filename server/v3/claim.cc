@@ -55,6 +55,12 @@ Claim::Claim(LocalClient& client, std::shared_ptr<Call> call, Wish wish, Answer 
       wish_(std::move(wish)),
       answer_(std::move(answer)) {}
 
+LocalClient::Caller Claim::CallerInTurn() const {
+  LocalClient::Caller caller = caller_;
+  caller.account = call_->context().account;
+  return caller;
+}
+
 void Claim::Begin() {
   Call::Events events;
   events.on_end = [self = shared_from_this()] { self->OnCallerGone(); };
@@ -65,7 +71,7 @@ void Claim::Begin() {
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_ttl(kOwnLeaseSeconds);
   client_.Call<etcdserverpb::LeaseGrantResponse>(
-      caller_, "/etcdserverpb.Lease/LeaseGrant", grant,
+      CallerInTurn(), "/etcdserverpb.Lease/LeaseGrant", grant,
       [self = shared_from_this()](const absl::Status& status, const auto& response) {
         if (self->call_ == nullptr) return;
         if (!status.ok()) return self->Fail(status);
@@ -84,7 +90,7 @@ void Claim::PutKey() {
   put->set_lease(held_.lease);
   txn.add_failure()->mutable_request_range()->set_key(held_.key);
   client_.Call<TxnResponse>(
-      caller_, "/etcdserverpb.KV/Txn", txn,
+      CallerInTurn(), "/etcdserverpb.KV/Txn", txn,
       [self = shared_from_this()](const absl::Status& status, const TxnResponse& response) {
         if (status.ok()) return self->OnPut(response);
         if (self->call_ != nullptr) self->Fail(status);
@@ -113,7 +119,7 @@ void Claim::ChangeValue() {
   put->set_value(wish_.value);
   put->set_lease(held_.lease);
   client_.Call<TxnResponse>(
-      caller_, "/etcdserverpb.KV/Txn", txn,
+      CallerInTurn(), "/etcdserverpb.KV/Txn", txn,
       [self = shared_from_this()](const absl::Status& status, const TxnResponse& response) {
         if (self->call_ == nullptr) return;
         if (!status.ok()) return self->Fail(status);
@@ -129,7 +135,7 @@ void Claim::LookForOlder() {
   range.set_keys_only(true);
   range.set_serializable(true);
   client_.Call<RangeResponse>(
-      caller_, "/etcdserverpb.KV/Range", range,
+      CallerInTurn(), "/etcdserverpb.KV/Range", range,
       [self = shared_from_this()](const absl::Status& status, const RangeResponse& response) {
         if (self->call_ == nullptr) return;
         if (!status.ok()) return self->Fail(status);
@@ -171,7 +177,7 @@ void Claim::CheckOwnKey() {
   RangeRequest range;
   range.set_key(held_.key);
   client_.Call<RangeResponse>(
-      caller_, "/etcdserverpb.KV/Range", range,
+      CallerInTurn(), "/etcdserverpb.KV/Range", range,
       [self = shared_from_this()](const absl::Status& status, const RangeResponse& response) {
         if (self->call_ == nullptr) return;
         if (!status.ok()) return self->Fail(status);

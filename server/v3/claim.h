@@ -53,6 +53,8 @@ class Claim : public std::enable_shared_from_this<Claim> {
  private:
   Claim(LocalClient& client, std::shared_ptr<Call> call, Wish wish, Answer answer);
 
+  // For the steps that may be dropped once the client has gone. REQUIRES: the call is open.
+  LocalClient::Caller CallerInTurn() const;
   void Begin();
   void PutKey();
   void OnPut(const etcdserverpb::TxnResponse& response);

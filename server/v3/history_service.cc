@@ -14,6 +14,7 @@
 #include "server/api/write.h"
 #include "server/apply/errors.h"
 #include "server/apply/revert.h"
+#include "server/budget/client_runner.h"
 #include "server/node/node.h"
 #include "server/node/zookeeper_prefix.h"
 #include "storage/mvcc/revision_at.h"
@@ -108,7 +109,8 @@ struct RevertPreview {
 
 template <typename Read>
 void AnswerFromLane(Node& node, const Lifetime& owner, std::shared_ptr<Call> call, Read read) {
-  RunBeside(node.runner(), Runner::Lane::kRead, owner, std::move(read),
+  ClientRunner runner(node.runner(), call->context().account);
+  RunBeside(runner, Runner::Lane::kRead, owner, std::move(read),
             [call = std::move(call)](const auto& response) {
               response.ok() ? Answer(*call, *response) : Answer(*call, response.status());
             });
@@ -180,8 +182,10 @@ void HistoryService::Preview(const CallPtr& call, const v1::RevertRequest& reque
     return Answer(*call, status);
   etcdserverpb::ResponseHeader header;
   node_.FillHeader(&header, false);
+  // A plan is made in one piece, so it must not hold up the slices on the read lane.
+  ClientRunner runner(node_.runner(), call->context().account);
   RunBeside(
-      node_.runner(), Runner::Lane::kRead, lifetime_,
+      runner, Runner::Lane::kJson, lifetime_,
       [view = node_.View(), version = node_.facts().version(), request,
        header]() -> absl::StatusOr<RevertPreview> {
         v1::RevertResponse response;

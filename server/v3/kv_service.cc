@@ -100,10 +100,12 @@ void KvService::WriteRanges(const CallPtr& call, const Request& request, std::st
   if (!refusal.ok() || !range_limit_.Concerns(request) ||
       !CheckCallerMay(node_, call->context(), request).ok())
     return WriteAndAnswer<Response>(node_, call, kKind, bytes, bytes, refusal, operations);
-  range_limit_.Check(request, [this, call, operations, kept = std::make_shared<std::string>(bytes)](
-                                  const absl::Status& status) {
-    WriteAndAnswer<Response>(node_, call, kKind, *kept, *kept, status, operations);
-  });
+  range_limit_.Check(request, call->context().account,
+                     [this, call, operations,
+                      kept = std::make_shared<std::string>(bytes)](const absl::Status& status) {
+                       WriteAndAnswer<Response>(node_, call, kKind, *kept, *kept, status,
+                                                operations);
+                     });
 }
 
 void KvService::AddTo(Methods& methods) {

@@ -62,6 +62,7 @@ LocalCall::LocalCall(LocalClient& client, uint64_t id, std::string_view method,
   context_.peer = std::move(caller.peer);
   context_.metadata = std::move(caller.metadata);
   context_.certificate = std::move(caller.certificate);
+  context_.account = std::move(caller.account);
 }
 
 void LocalCall::LetGo() {

@@ -30,6 +30,7 @@ class LocalClient {
     std::string peer;
     std::vector<std::pair<std::string, std::string>> metadata;
     std::shared_ptr<const CallerCertificate> certificate = nullptr;
+    std::shared_ptr<Account> account = nullptr;  // With one, the calls wait for their turns.
   };
   static Caller CallerOf(const CallContext& context) {
     return {context.peer, context.metadata, context.certificate};

@@ -9,6 +9,7 @@
 #include "server/access/pattern.h"
 #include "server/access/ranges.h"
 #include "server/apply/range_answer.h"
+#include "server/budget/client_runner.h"
 #include "server/node/node.h"
 #include "server/v3/read_answer.h"
 
@@ -124,22 +125,26 @@ bool RangeLimit::Concerns(const etcdserverpb::TxnRequest& request) const {
 }
 
 template <typename Request>
-void RangeLimit::Check(const Request& request, Done done) {
-  node_.WhenReadable([this, ranges = HeldRangesOf(request),
+void RangeLimit::Check(const Request& request, const AccountPtr& account, Done done) {
+  node_.WhenReadable([this, account, ranges = HeldRangesOf(request),
                       done = std::move(done)](const absl::Status& status) mutable {
     if (!status.ok()) return done(status);
-    Continue(std::make_shared<Meter>(node_, std::move(ranges)), std::move(done));
+    Continue(std::make_shared<Meter>(node_, std::move(ranges)), account, std::move(done));
   });
 }
-template void RangeLimit::Check(const etcdserverpb::DeleteRangeRequest&, Done);
-template void RangeLimit::Check(const etcdserverpb::TxnRequest&, Done);
+template void RangeLimit::Check(const etcdserverpb::DeleteRangeRequest&, const AccountPtr&, Done);
+template void RangeLimit::Check(const etcdserverpb::TxnRequest&, const AccountPtr&, Done);
 
-void RangeLimit::Continue(const std::shared_ptr<Meter>& meter, Done done) {
+void RangeLimit::Continue(const std::shared_ptr<Meter>& meter, const AccountPtr& account,
+                          Done done) {
   if (meter->done()) return done(meter->status());
+  ClientRunner runner(node_.runner(), account);
   RunBeside(
-      node_.runner(), Runner::Lane::kRead, lifetime_,
+      runner, Runner::Lane::kRead, lifetime_,
       [meter] { meter->Step({.max_keys = 10'000, .max_bytes = 8 << 20, .max_micros = 10'000}); },
-      [this, meter, done = std::move(done)]() mutable { Continue(meter, std::move(done)); });
+      [this, meter, account, done = std::move(done)]() mutable {
+        Continue(meter, account, std::move(done));
+      });
 }
 
 }  // namespace keelson::server

@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/budget/account.h"
 #include "server/seams/beside.h"
 
 namespace keelson::server {
@@ -27,13 +28,13 @@ class RangeLimit {
 
   // Reads the ranges of a delete or a transaction; long ones are read beside the loop.
   template <typename Request>
-  void Check(const Request& request, Done done);
+  void Check(const Request& request, const AccountPtr& account, Done done);
 
  private:
   class Meter;
 
   bool IsInForce() const;
-  void Continue(const std::shared_ptr<Meter>& meter, Done done);
+  void Continue(const std::shared_ptr<Meter>& meter, const AccountPtr& account, Done done);
 
   Node& node_;
   Lifetime lifetime_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "proto/etcd/rpc.pb.h"
+#include "server/api/caller_waits.h"
 #include "server/api/methods.h"
 #include "server/apply/errors.h"
 #include "server/budget/budget.h"
@@ -34,12 +35,8 @@ void ReadInTurn(Node& node, const std::shared_ptr<Call>& call, Request& request,
   const size_t bytes = request.ByteSizeLong();
   account->budget().ReadLater(
       account, bytes, [&node, call, kept = std::move(request), attempt](size_t max_bytes) mutable {
-        const CallContext& context = call->context();
-        if (context.account->closed()) {
-          Answer(*call, absl::CancelledError("context canceled"));
-        } else if (context.deadline &&
-                   context.deadline->time_since_epoch() <= Duration(node.loop().Now().nanos)) {
-          Answer(*call, absl::DeadlineExceededError("context deadline exceeded"));
+        if (auto gone = CheckCallerWaits(call->context(), node.loop().Now()); !gone.ok()) {
+          Answer(*call, gone);
         } else if (node.OutOfService()) {
           Answer(*call, errors::Corrupt());
         } else {

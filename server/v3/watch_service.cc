@@ -30,6 +30,8 @@ std::string_view GoName(absl::StatusCode code) {
       return "Unavailable";
     case absl::StatusCode::kFailedPrecondition:
       return "FailedPrecondition";
+    case absl::StatusCode::kResourceExhausted:
+      return "ResourceExhausted";
     default:
       return "Unknown";
   }
@@ -99,6 +101,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   void End(const absl::Status& status) override {
     if (call_ == nullptr) return;
     service_.sessions_.erase(stream_);
+    CountWatchers(0);
     std::exchange(call_, nullptr)->Finish(status);
   }
 
@@ -114,6 +117,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
           "wire-format data"));
     }
     Handle(&request);
+    CountWatchers(hub_.BytesOf(stream_));
     // Answers to requests have to wait for the reader too.
     if (call_ != nullptr && !Writable() && !std::exchange(paused_, true)) {
       call_->PauseReading(true);
@@ -123,6 +127,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   void Handle(etcdserverpb::WatchRequest* request) {
     switch (request->request_union_case()) {
       case etcdserverpb::WatchRequest::kCreateRequest: {
+        if (auto room = CheckRoom(); !room.ok()) return hub_.Refuse(stream_, ReasonOf(room));
         WatchRequestCreate create = Unpack(request->mutable_create_request());
         const std::string& pattern = request->create_request().keelson_glob();
         const absl::Status permitted =
@@ -137,6 +142,18 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
       case etcdserverpb::WatchRequest::REQUEST_UNION_NOT_SET:
         return;
     }
+  }
+
+  void CountWatchers(size_t bytes) {
+    if (account_ != nullptr) account_->watch_bytes += bytes - std::exchange(counted_bytes_, bytes);
+  }
+
+  absl::Status CheckRoom() const {
+    if (account_ == nullptr || account_->watch_bytes < account_->options().watch_bytes)
+      return absl::OkStatus();
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "keelson: the connection's watches take more than ", account_->options().watch_bytes >> 20,
+        " MiB; cancel the watches that are no longer needed"));
   }
 
   // Each event is checked against the permissions that hold when it is sent.
@@ -175,6 +192,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   void OnEnd() {
     const auto keep = shared_from_this();
     service_.sessions_.erase(stream_);
+    CountWatchers(0);
     call_ = nullptr;
     hub_.Close(stream_);
   }
@@ -186,6 +204,7 @@ class WatchService::Session final : public WatchSink, public std::enable_shared_
   Caller caller_;
   WatchHub::StreamId stream_ = 0;
   bool paused_ = false;
+  size_t counted_bytes_ = 0;
   const AccountPtr account_ = call_->context().account;
   mutable bool waits_for_memory_ = false;
   Lifetime lifetime_;

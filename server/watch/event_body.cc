@@ -45,13 +45,15 @@ bool EventBodyMaker::Gather(int64_t* units) {
     if (*units <= 0) return false;
     --*units;
     const size_t end = std::min(hits_.size(), gathered_ + kEventsPerUnit);
-    for (; gathered_ < end; ++gathered_) {
+    for (; gathered_ < end && *units >= 0; ++gathered_) {
       WatchEvent& event = *events_[hits_[gathered_]];
       if (event.deleted() ? form_.no_delete : form_.no_put) continue;
       if (filter_ != nullptr && !filter_->passes(event.key())) continue;
       if (body_.count++ == 0) body_.first_revision = event.revision();
       body_.last_revision = event.revision();
+      const size_t before = event.bytes();
       elements_.push_back(&event.Encoded(form_.previous));
+      *units -= static_cast<int64_t>((event.bytes() - before) / kBytesPerUnit);
       size_ += (*elements_.back())->size();
     }
   }
@@ -89,6 +91,7 @@ bool EventBodyMaker::Join(int64_t* units) {
     part_ += element;
     work += element.size() + kBytesPerUnit / (8 * kEventsPerUnit);
   }
+  *units -= static_cast<int64_t>(work / kBytesPerUnit);
   if (!part_.empty()) EndPart();
   return true;
 }

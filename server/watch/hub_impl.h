@@ -49,6 +49,7 @@ class WatchHub::Impl final : public Batch::Receiver {
   void CancelWhere(StreamId stream, Why why);
   void RequestProgress(StreamId stream);
   void OnWritable(StreamId stream);
+  size_t BytesOf(StreamId stream);
   void EndIf(const absl::Status& status, bool only_those_that_require_a_leader);
 
   // hub_catch_up.cc

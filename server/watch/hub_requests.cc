@@ -16,6 +16,18 @@ constexpr std::string_view kDuplicateIdReason =
     "mvcc: duplicate watch ID provided on the WatchStream";
 constexpr std::string_view kEmptyRangeReason = "mvcc: watcher range is empty";
 
+const storage::KeyRange& WatchedRange(const Watcher& watcher) {
+  return watcher.place == Watcher::Place::kWaiting ? watcher.stream->waiting[watcher.slot].range
+                                                   : watcher.node->range;
+}
+
+size_t WatcherBytes(const Watcher& watcher, const storage::KeyRange& range) {
+  const auto filter = FilterOf(watcher);
+  const size_t pattern =
+      filter != nullptr && filter->pattern ? 2 * filter->pattern->text.size() : 0;
+  return 256 + pattern + range.begin.size() + (range.end ? range.end->size() : 0);
+}
+
 }  // namespace
 
 storage::KeyRange RangeOf(const WatchRequestCreate& request) {
@@ -108,6 +120,7 @@ void WatchHub::Impl::AddWatcher(WatchStream* stream, const WatchRequestCreate& r
   watcher->next = request.start_revision != 0 ? request.start_revision : feed_.published() + 1;
   stream->watchers.emplace(id, std::move(added));
   stream->notified += watcher->notify;
+  stream->bytes += WatcherBytes(*watcher, range);
   ++watchers_;
   feed_.SkipIfIdle(live_.get());
   if (watcher->next >= live_->JoinsFrom()) {
@@ -123,6 +136,7 @@ void WatchHub::Impl::AddWatcher(WatchStream* stream, const WatchRequestCreate& r
 
 void WatchHub::Impl::Drop(Watcher* watcher) {
   WatchStream* stream = watcher->stream;
+  stream->bytes -= WatcherBytes(*watcher, WatchedRange(*watcher));
   if (watcher->place != Watcher::Place::kLive) {
     --behind_;
     --stream->behind;
@@ -164,9 +178,7 @@ void WatchHub::Impl::CancelWhere(StreamId stream, Why why) {
   if (found == nullptr) return;
   std::vector<std::pair<Watcher*, std::string>> cancelled;
   for (const auto& [id, watcher] : found->watchers) {
-    const storage::KeyRange& range = watcher->place == Watcher::Place::kWaiting
-                                         ? found->waiting[watcher->slot].range
-                                         : watcher->node->range;
+    const storage::KeyRange& range = WatchedRange(*watcher);
     std::string reason = watcher->filtered ? FilterOf(*watcher)->reason_to_cancel() : why(range);
     if (!reason.empty()) cancelled.emplace_back(watcher.get(), std::move(reason));
   }
@@ -181,6 +193,11 @@ void WatchHub::Impl::CancelWhere(StreamId stream, Why why) {
 
 void WatchHub::Impl::RequestProgress(StreamId stream) {
   if (WatchStream* found = Find(stream)) progress_.Request(found->id, feed_.published());
+}
+
+size_t WatchHub::Impl::BytesOf(StreamId stream) {
+  const WatchStream* found = Find(stream);
+  return found == nullptr ? 0 : found->bytes;
 }
 
 void WatchHub::Impl::OnWritable(StreamId stream) {

@@ -63,10 +63,10 @@ void WatchHub::Impl::Deliver() {
   const int64_t reserved = groups_.empty() && queue_.empty() ? 0 : units / 4;
   units -= reserved;
   bool more = RunLive(&units);
-  units += reserved;
+  units = std::max<int64_t>(units, 0) + reserved;
   if (RunGroups(&units)) more = true;
   const bool at_boundary = live_->batch == nullptr && !sweep_;
-  int64_t telling = units / 2 + kUnitsForProgress;
+  int64_t telling = std::max<int64_t>(units, 0) / 2 + kUnitsForProgress;
   if (progress_.Run(live_->EverythingSentBelow(), at_boundary, &telling)) more = true;
   if (more) Schedule();
 }
@@ -131,5 +131,6 @@ void WatchHub::Cancel(StreamId stream, int64_t watch_id) { impl_->Cancel(stream,
 void WatchHub::CancelWhere(StreamId stream, Why why) { impl_->CancelWhere(stream, why); }
 void WatchHub::RequestProgress(StreamId stream) { impl_->RequestProgress(stream); }
 void WatchHub::OnWritable(StreamId stream) { impl_->OnWritable(stream); }
+size_t WatchHub::BytesOf(StreamId stream) const { return impl_->BytesOf(stream); }
 
 }  // namespace keelson::server

@@ -166,6 +166,8 @@ class WatchHub {
   void CancelWhere(StreamId stream, Why why);
   void RequestProgress(StreamId stream);
   void OnWritable(StreamId stream);
+  // The estimated memory of the stream's watchers.
+  size_t BytesOf(StreamId stream) const;
 
  private:
   class Impl;

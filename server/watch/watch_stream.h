@@ -35,6 +35,7 @@ struct WatchStream {
     return watchers.contains(watch_id) || compacted_ids.contains(watch_id);
   }
 
+  size_t bytes = 0;     // the estimated memory of its watchers
   size_t behind = 0;    // watchers that are not live
   size_t notified = 0;  // watchers that want progress notifications
   bool queued = false;  // in the queue of streams whose waiting watchers can be taken along

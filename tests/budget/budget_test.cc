@@ -118,11 +118,26 @@ TEST_F(BudgetTest, WritesOvertakeTheBacklogOfAnotherClient) {
     if (!window.TryEnter(*account, large))
       window.Wait(account, large, [this, account] { served_ += account->peer(); });
   }
-  EXPECT_TRUE(window.TryEnter(*budget_.Open("c"), window.CostOf(100, 1)));
   window.Leave(*a_, large);
   window.Leave(*a_, large);
   loop_.Run();
   EXPECT_EQ(served_, "ba");
+}
+
+TEST_F(BudgetTest, ALightClientPassesTheBacklogAndNarrowsTheWindowForASecond) {
+  WriteWindow& window = budget_.writes();
+  const uint64_t large = window.CostOf(1 << 20, 1);
+  for (int i = 0; i < 20; ++i) {
+    if (!window.TryEnter(*a_, large)) window.Wait(a_, large, [this] { served_ += 'a'; });
+  }
+  EXPECT_TRUE(window.TryEnter(*b_, window.CostOf(100, 1)));
+  for (int i = 0; i < 4; ++i) window.Leave(*a_, large);
+  loop_.Run();
+  EXPECT_EQ(served_, "a");
+  loop_.Pass(milliseconds(1000));
+  window.Leave(*b_, window.CostOf(100, 1));
+  loop_.Run();
+  EXPECT_EQ(served_, "aaaa");
 }
 
 TEST_F(BudgetTest, ASlowCommitWidensTheWindowOfWrites) {

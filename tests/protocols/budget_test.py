@@ -7,6 +7,7 @@ import itertools
 import json
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -16,7 +17,7 @@ import urllib.request
 
 import servers
 import wire
-from raw_grpc import Channel, below, message
+from raw_grpc import Channel, below, message, puts
 
 VALUE = b"v" * 100_000
 RANGE_AS_JSON = json.dumps({"key": base64.b64encode(b"/a/").decode(), "range_end": base64.b64encode(b"/a0").decode()})
@@ -162,6 +163,42 @@ class FlowTest(Member):
         reads = [(wire.CHILDREN, "/p", False), *[(wire.GET, "/p", False)] * 70] * 3
         self.assertEqual(session.must(wire.MULTI_READ, *wire.multi(*reads))[0],
                          [(wire.CHILDREN, 0, names), *[(wire.GET, 0, data, stat)] * 70] * 3)
+
+
+class LeakTest(Member):
+    def test_a_connection_that_leaks_watches_is_refused_until_it_cancels_one(self):
+        create = message({1: message({1: VALUE * 10})})
+        stream, responses = self.client.start("Watch/Watch", create, last=False), self.client.responses()
+        next(responses)
+
+        def ask(request):
+            self.client.send(stream, request)
+            return next(responses)
+        self.assertTrue(any(b"watches take more than 256 MiB" in ask(create) for _ in range(300)))
+        self.assertNotIn(b"MiB", Channel(self.port).call("Watch/Watch", create))
+        ask(message({2: message({1: 1})}))
+        self.assertNotIn(b"MiB", ask(create))
+
+
+class AbandonedWritesTest(servers.ClusterTest):
+    def test_writes_that_wait_for_their_turn_are_dropped_when_the_client_leaves(self):
+        self.start(2, "--client-threads=0", "--election-timeout=3000")
+        port, other = self.members[0].client_port, self.members[1].process
+        leaving, staying = Channel(port), Channel(port)
+        other.send_signal(signal.SIGSTOP)
+        self.addCleanup(other.send_signal, signal.SIGCONT)
+        for _ in range(400):
+            leaving.start("KV/Txn", puts([b"%d" % i for i in range(128)], b""))
+        leaving.start("KV/Put", message({1: b"k", 2: b"abandoned"}))
+        leaving.call("KV/Range", message({1: b"k", 7: 1}))
+        leaving.link.shutdown(socket.SHUT_WR)
+        leaving.input.read()
+        leaving.input.close()
+        leaving.link.close()
+        other.send_signal(signal.SIGCONT)
+        for _ in range(400):  # Each put gives the backlog a turn.
+            staying.call("KV/Put", message({1: b"other"}))
+        self.assertNotIn(b"abandoned", staying.call("KV/Range", message({1: b"k"})))
 
 
 class TopTest(Member):

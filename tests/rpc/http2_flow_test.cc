@@ -204,6 +204,17 @@ TEST(UnreadAnswersTest, AConnectionThatReadsNothingGetsNoMoreOfThem) {
   EXPECT_EQ(pair.Unary("/test.S/Big", "").GrpcStatus(), "8 etcdserver: too many requests");
 }
 
+TEST(OpenCallsTest, AConnectionThatLeaksCallsIsRefusedAtTheLimit) {
+  H2Pair pair({.max_open_calls = 3});
+  std::vector<std::shared_ptr<Call>> open;
+  pair.server.methods.Add(
+      "/test.S/Wait", Method::Kind::kUnary,
+      [&](std::shared_ptr<Call> call, std::string_view) { open.push_back(std::move(call)); });
+  for (int i = 0; i < 3; ++i) pair.Unary("/test.S/Wait", "");
+  EXPECT_EQ(pair.Unary("/test.S/Wait", "").GrpcStatus(), "8 etcdserver: too many requests");
+  EXPECT_EQ(open.size(), 3u);
+}
+
 TEST(PartsTest, AreOneMessageOnTheWireAndLeaveAtTheClientsPace) {
   H2Pair pair({}, /*auto_window=*/false);
   std::shared_ptr<Call> held;

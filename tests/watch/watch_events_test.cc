@@ -157,6 +157,17 @@ TEST_F(WatchEvents, RevisionLargerThanABatchIsNotSplit) {
   EXPECT_EQ(Next(stream).events_size(), 50);
 }
 
+TEST_F(WatchEvents, EncodingALargeEventCountsAgainstTheTurn) {
+  Start({.units_per_turn = 100});
+  auto stream = Open();
+  for (const char* key : {"a", "b", "c"}) Create(stream, {.key = key});
+  for (const char* key : {"a", "b", "c"}) Put(key, std::string(200'000, 'x'));
+  hub().Deliver();
+  EXPECT_LE(hub().counters().events_total, 1u);
+  Settle();
+  EXPECT_EQ(hub().counters().events_total, 3u);
+}
+
 TEST_F(WatchEvents, EventsOfATurnComeInOneResponse) {
   auto stream = Open();
   Create(stream, {.key = "a"});

@@ -77,7 +77,8 @@ absl::Status InspectLog(FileSystem& fs, Inspection* found) {
     found->commit = (*file)->commit();
     if ((*file)->durable() > evidence.group) evidence = {(*file)->durable(), (*file)->path()};
   }
-  auto log = storage::RecoverLog(plan, segments, std::move(evidence), &found->notes);
+  auto log = storage::RecoverLog(plan, segments, std::move(evidence), storage::LogIndex::kMarkBytes,
+                                 &found->notes);
   if (!log.ok()) return log.status();
   found->log = *std::move(log);
   found->commit = std::max(found->commit, found->log.hard.commit);

@@ -130,6 +130,8 @@ probe() {
 }
 
 read_secret() { cat $etc/cluster.secret; }
+read_settings() { cat $etc/kvd.yaml; }
+read_jaas() { base64 -- "$1"; }
 read_admin_token() { cat $data/admin.token; }
 
 # has_run_for UNIT SECONDS
@@ -225,10 +227,18 @@ enrol() {
   put $etc/cluster.id 644 root "$*"
 }
 
-# configure_member NAME ADDRESS INITIAL_CLUSTER new|existing SECRET
+# configure_member NAME ADDRESS INITIAL_CLUSTER new|existing SECRET [SETTINGS JAAS]
 configure_member() {
+  local settings=${6:-} access=(644 root)
   lock
-  put $etc/kvd.yaml 644 root "# Written by kvctl when this machine became a member. \`kvd --help\` lists further settings.
+  [[ $settings != *super-digest* ]] || access=(600 keelson)
+  if [ -n "${7:-}" ]; then
+    install -m 600 -o keelson /dev/null $etc/copied.jaas
+    base64 --decode <<<"$7" >$etc/copied.jaas
+    sync $etc/copied.jaas
+    settings+=$'\n'"zookeeper-jaas-file: $etc/copied.jaas"
+  fi
+  put $etc/kvd.yaml "${access[@]}" "# Written by kvctl when this machine became a member. \`kvd --help\` lists further settings.
 name: \"$1\"
 data-dir: $data
 cluster-secret-file: $etc/cluster.secret
@@ -240,7 +250,7 @@ listen-peer-urls: https://$2:2380
 listen-metrics-urls: http://127.0.0.1:2381
 initial-advertise-peer-urls: https://$2:2380
 initial-cluster: $3
-initial-cluster-state: $4"
+initial-cluster-state: $4$settings"
   put $etc/cluster.secret 400 keelson "$5"
 }
 
@@ -261,7 +271,7 @@ retire_member() {
     rm -rf $data.removed $data/admin.token
     mv $data $data.removed
   fi
-  rm -f $etc/cluster.secret
+  rm -f $etc/copied.jaas $etc/cluster.secret
 }
 
 # --- The agent. ---

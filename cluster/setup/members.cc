@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "base/try.h"
 #include "cluster/setup/member_plan.h"
+#include "cluster/setup/protocols.h"
 
 namespace keelson::setup {
 namespace {
@@ -27,6 +28,31 @@ absl::Status RefuseUnknownMembers(const std::vector<client::Member>& members, co
                      "choose the members; remove it with `kvctl member remove`"));
   }
   return absl::OkStatus();
+}
+
+struct MemberProtocols {
+  std::string settings;  // Lines of kvd.yaml.
+  std::string jaas;      // The content of the JAAS file, in base64.
+};
+
+absl::StatusOr<MemberProtocols> ProtocolsFor(const Machine& machine, const Machine& source,
+                                             const Progress& progress) {
+  KEELSON_TRY_VALUE(config, source.Call({"read_settings"}));
+  auto protocols =
+      ProtocolSettingsFrom(config, source.place.address.Text(), machine.place.address.Text());
+  if (!protocols.ok()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        source.label(), ": correct /etc/keelson/kvd.yaml: ", protocols.status().message()));
+  }
+  for (const std::string& url : protocols->omitted_urls) {
+    progress(absl::StrCat(machine.label(), ": ", source.label(), " serves ZooKeeper's clients at ",
+                          url,
+                          "; add this machine's counterpart to listen-zookeeper-urls in "
+                          "/etc/keelson/kvd.yaml"));
+  }
+  if (!protocols->jaas_file) return MemberProtocols{protocols->lines, ""};
+  KEELSON_TRY_VALUE(jaas, source.Call({"read_jaas", *protocols->jaas_file}));
+  return MemberProtocols{protocols->lines, jaas};
 }
 
 }  // namespace
@@ -96,6 +122,7 @@ absl::Status Members::Add(const client::Client& client, Machine& machine) {
         "SSH reaches no member, so the cluster's secret cannot be copied");
   }
   KEELSON_TRY_VALUE(secret, source->Call({"read_secret"}));
+  KEELSON_TRY_VALUE(protocols, ProtocolsFor(machine, *source, context_.progress));
   context_.progress(machine.label() + ": becoming a member of the store");
   KEELSON_TRY_VALUE(added, client.cluster().Add({machine.peer_url()}, {.learner = true}));
   std::vector<std::string> peers;
@@ -104,7 +131,8 @@ absl::Status Members::Add(const client::Client& client, Machine& machine) {
       peers.push_back(one.place.name + "=" + one.peer_url());
   }
   KEELSON_TRY(machine.Run({"configure_member", machine.place.name, machine.place.address.Text(),
-                           absl::StrJoin(peers, ","), "existing", secret}));
+                           absl::StrJoin(peers, ","), "existing", secret, protocols.settings,
+                           protocols.jaas}));
   KEELSON_TRY(machine.Run({"start_member"}));
   return WithLog(context_.Wait([&] { return Promote(client, machine); }), machine, "kvd");
 }

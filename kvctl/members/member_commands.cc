@@ -101,6 +101,8 @@ ExitCode RunMemberAdd(Invocation& invocation) {
   const auto result = invocation.client().cluster().Add(urls, {.learner = learner});
   if (!result.ok()) return invocation.Report(result.status());
   invocation.writer().MemberAdded({.name = name, .result = *result});
+  invocation.out().flush();
+  PrintProtocolFlags({.id = result->member.id, .name = name, .peer_urls = urls}, invocation);
   return kOk;
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "base/json.h"
+#include "cluster/setup/protocols.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/members/member_names.h"
 #include "kvctl/members/shared_flags.h"
@@ -75,6 +76,12 @@ std::string SuccessorCommand(const client::Member& successor, const MemberList& 
     line += " ${TLS_FLAGS:?set it to the TLS flags of the other members}";
   }
   return line;
+}
+
+void PrintUnknownFlags(const SharedFlags& shared, std::ostream& out) {
+  if (shared.unknown.empty()) return;
+  out << "Add these flags, which are secret or differ between the other members: --"
+      << absl::StrJoin(shared.unknown, ", --") << "\n";
 }
 
 class Replacement {
@@ -195,11 +202,8 @@ class Replacement {
     if (!shared.is_reported) {
       invocation_.err() << "The other members do not report their flags. Add those that they have, "
                            "such as --data-dir, --enable-v2 and --listen-zookeeper-urls.\n";
-    } else if (!shared.unknown.empty()) {
-      invocation_.err()
-          << "Add these flags, which are secret or differ between the other members: --"
-          << absl::StrJoin(shared.unknown, ", --") << "\n";
     }
+    PrintUnknownFlags(shared, invocation_.err());
     invocation_.err() << "Start the new member with an empty data directory"
                       << (successor_.client_urls.empty() ? ", and add its client URLs" : "")
                       << ":\n";
@@ -245,6 +249,22 @@ ExitCode RunMemberReplace(Invocation& invocation) {
 }
 
 }  // namespace
+
+void PrintProtocolFlags(const client::Member& added, Invocation& invocation) {
+  SharedFlags shared = SharedFlagsFor(added, invocation);
+  std::string line;
+  for (const auto& [flag, value] : shared.values) {
+    if (setup::IsProtocolSetting(flag))
+      absl::StrAppend(&line, " ", ShellArgument(absl::StrCat("--", flag, "=", value)));
+  }
+  if (!line.empty()) {
+    invocation.err() << "To serve the protocols of the other members, start " << added.name
+                     << " with:\n " << line << "\n";
+  }
+  std::erase_if(shared.unknown,
+                [](const std::string& flag) { return !setup::IsProtocolSetting(flag); });
+  PrintUnknownFlags(shared, invocation.err());
+}
 
 Command MemberReplaceCommand() {
   return {

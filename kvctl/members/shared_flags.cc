@@ -62,6 +62,16 @@ std::string WithAddressOf(const client::Member& to, const client::Member& from,
   return absl::StrJoin(moved, ",");
 }
 
+// Whether `urls` name a client address of `from` whose counterpart for `to` is unknown.
+bool LacksClientAddress(const client::Member& to, const client::Member& from,
+                        const std::string& urls) {
+  const auto old_peer = FirstListenUrl(from.peer_urls), new_peer = FirstListenUrl(to.peer_urls);
+  const auto old_client = FirstListenUrl(from.client_urls);
+  return to.client_urls.empty() && old_peer && new_peer && old_client &&
+         old_peer->host != new_peer->host && old_peer->host != old_client->host &&
+         urls.find(absl::StrCat("//", old_client->host, ":")) != std::string::npos;
+}
+
 // Replaces the last whole word of `path` that is the member's name.
 std::string WithNameOf(const client::Member& to, const client::Member& from, std::string path) {
   for (size_t at = path.size(); at-- > 0;) {
@@ -84,6 +94,7 @@ std::optional<std::string> SharedValue(const std::string& flag,
     if (value == nullptr || !value->is_text()) return std::nullopt;
     given.insert(value->text);
     if (flag.ends_with("-urls")) {
+      if (LacksClientAddress(successor, report.member, value->text)) return std::nullopt;
       adapted.insert(WithAddressOf(successor, report.member, value->text));
     } else {
       adapted.insert(is_path ? WithNameOf(successor, report.member, value->text) : value->text);

@@ -3,6 +3,7 @@
 #include "cluster/setup/checks.h"
 #include "cluster/setup/member_plan.h"
 #include "cluster/setup/packages.h"
+#include "cluster/setup/protocols.h"
 #include "gmock/gmock.h"
 
 namespace keelson::setup {
@@ -85,6 +86,22 @@ TEST(SetupTest, ASlowDiskGetsAWarningAndAVerySlowOneIsRefused) {
   for (const int millis : {2, 30, 400}) CheckSyncTime({}, absl::Milliseconds(millis), &findings);
   EXPECT_THAT(findings.warnings, ElementsAre(HasSubstr("takes 30 ms")));
   EXPECT_THAT(findings.problems, ElementsAre(HasSubstr("takes 400 ms")));
+}
+
+TEST(SetupTest, ANewMemberServesTheProtocolsOfARunningOneAtItsOwnAddress) {
+  const auto settings = ProtocolSettingsFrom(R"(name: h1
+enable-v2: true
+listen-zookeeper-urls: [tls://10.0.0.1:2281, tcp://127.0.0.1:2181, tcp://10.0.0.11:2181]
+zookeeper-jaas-file: /etc/jaas.conf
+"zookeeper-require-sasl": true)",
+                                             "10.0.0.1", "10.0.0.2");
+  ASSERT_EQ(settings.status(), absl::OkStatus());
+  EXPECT_EQ(settings->lines, R"(
+enable-v2: "true"
+listen-zookeeper-urls: "tls://10.0.0.2:2281,tcp://127.0.0.1:2181"
+zookeeper-require-sasl: "true")");
+  EXPECT_EQ(settings->jaas_file, "/etc/jaas.conf");
+  EXPECT_THAT(settings->omitted_urls, ElementsAre("tcp://10.0.0.11:2181"));
 }
 
 }  // namespace

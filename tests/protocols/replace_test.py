@@ -1,4 +1,4 @@
-"""`kvctl member replace` and `doctor` in a cluster that serves all protocols."""
+"""`kvctl member replace`, `member add` and `doctor` in a cluster that serves all protocols."""
 
 import os
 import shlex
@@ -34,6 +34,26 @@ class ReplaceTest(servers.ClusterTest):
         cluster.kvctl("member", "replace", lost.name, timeout=60)
         servers.until("it serves v2", lambda: servers.V2(lost).call("GET", "/")[0] == 200)
         self.assertTrue(os.path.isdir(lost.data_dir))
+
+    def test_an_added_member_gets_the_protocols_beside_the_output_of_etcdctl(self):
+        self.cluster = cluster = servers.deploy.Cluster(sys.argv[1], None, servers.free_ports(6))
+        self.addCleanup(cluster.stop)
+        first, added, _ = cluster.members
+        del cluster.members[1:]
+        first.flags = ["--enable-v2", f"--listen-zookeeper-urls=tcp://127.0.0.2:{first.peer_port}",
+                       f"--zookeeper-super-digest={DIGEST}"]
+        cluster.start()
+        cluster.wait_healthy()
+        done = self.kvctl("member", "add", added.name, f"--peer-urls=http://127.0.0.1:{added.peer_port}")
+        variables = dict(word.split("=", 1) for word in shlex.split(done.stdout.split("\n\n")[1]))
+        self.assertEqual(list(variables), ["ETCD_NAME", "ETCD_INITIAL_CLUSTER", "ETCD_INITIAL_ADVERTISE_PEER_URLS",
+                                           "ETCD_INITIAL_CLUSTER_STATE"])
+        self.assertIn("--zookeeper-super-digest\n", done.stderr)
+        added.flags = [word for word in done.stderr.split() if "=" in word]
+        cluster.members.append(added)
+        added.start(variables)
+        servers.until("it listens", lambda: wire.four_letters(added.peer_port, "ruok", "127.0.0.2") == "imok")
+        servers.until("it serves v2", lambda: servers.V2(added).call("GET", "/")[0] == 200)
 
     def test_a_member_does_not_publish_the_digest_of_the_superuser(self):
         self.start(1, "--zookeeper-super-digest", DIGEST, f"--zookeeper-super-digest={DIGEST}")

@@ -60,7 +60,10 @@ client::JoinOptions WhoJoins(const ParsedFlags& flags, const std::string& token,
 absl::StatusOr<std::string> TokenOf(const Invocation& invocation) {
   const std::string& file = invocation.flags().String("token-file");
   if (file.empty()) return invocation.flags().String("token");
-  return ReadTextInput(file, invocation.in());
+  auto token = ReadTextInput(file, invocation.in());
+  if (!token.ok() || !token->empty()) return token;
+  return absl::InvalidArgumentError(
+      absl::StrCat("--token-file: ", file, " is empty; `kvctl token create` prints a token"));
 }
 
 ExitCode RunLogin(Invocation& invocation) {

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/bounded_read.h"
+#include "base/try.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -66,6 +67,16 @@ absl::Status NothingCame(const Environment& environment) {
   return absl::InvalidArgumentError("no password was given: the input has ended");
 }
 
+// Nobody could type such a password. A login takes the bytes as they are, so older ones still work.
+absl::StatusOr<std::string> CheckedNewPassword(const std::string& password) {
+  for (const char* mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"}) {
+    if (!password.starts_with(mark)) continue;
+    return absl::InvalidArgumentError(
+        "the password begins with a byte-order mark; save it as UTF-8 without one");
+  }
+  return password;
+}
+
 }  // namespace
 
 std::optional<std::string> AskPassword(const std::string& question,
@@ -100,6 +111,7 @@ absl::StatusOr<std::string> AskNewPassword(const std::string& user,
   const auto password = Ask(absl::StrCat("New password of ", user), environment);
   if (!password) return NothingCame(environment);
   if (password->empty()) return absl::InvalidArgumentError("the password is empty");
+  KEELSON_TRY(CheckedNewPassword(*password).status());
   const auto again = Ask("The same again", environment);
   if (again.value_or(*password) == *password) return *password;
   return absl::InvalidArgumentError("the two passwords are not the same");
@@ -108,7 +120,7 @@ absl::StatusOr<std::string> AskNewPassword(const std::string& user,
 absl::StatusOr<std::string> ReadPassword(const Environment& environment) {
   const auto password = NextLine(environment);
   if (!password) return NothingCame(environment);
-  return *password;
+  return CheckedNewPassword(*password);
 }
 
 }  // namespace keelson::kvctl

@@ -17,16 +17,20 @@ BIN = Path(sys.argv[1]).resolve()
 TOO_LARGE = "larger than 64 MiB"
 
 
+def set_limits():
+    """A program that reads 2 GiB runs out of memory or CPU time. The timeout would end only its shell."""
+    resource.setrlimit(resource.RLIMIT_DATA, (3 << 29, 3 << 29))
+    resource.setrlimit(resource.RLIMIT_CPU, (60, 60))
+
+
 class InputFilesTest(unittest.TestCase):
     def setUp(self):
         self.dir = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.endpoint = f"127.0.0.1:{servers.free_ports(1)[0]}"
 
     def run_line(self, line):
-        """A program that reads 2 GiB runs out of memory."""
         return subprocess.run(
-            line, shell=True, cwd=self.dir, capture_output=True, text=True, timeout=100,
-            preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (3 << 29, 3 << 29)),
+            line, shell=True, cwd=self.dir, capture_output=True, text=True, timeout=100, preexec_fn=set_limits,
             env={"PATH": f"{BIN}:{os.environ['PATH']}", "HOME": str(self.dir), "KVCTL_ENDPOINTS": self.endpoint})
 
     def expect_refusal(self, line, text):
@@ -74,6 +78,16 @@ class InputFilesTest(unittest.TestCase):
         for encoding in ("utf-8-sig", "utf-16"):
             (self.dir / "token").write_text("\r\n", encoding=encoding)
             self.expect_refusal(self.agent("token"), "this host has not joined yet")
+
+    def test_an_empty_token_file_is_named(self):
+        self.expect_refusal("touch token; kvctl login --token-file token", "token is empty")
+
+    def test_a_byte_order_mark_does_not_become_part_of_a_password(self):
+        self.endpoint = self.enterContext(servers.keelson(BIN, 1)).endpoints()
+        for encoding in ("utf-8-sig", "utf-16"):
+            (self.dir / "word").write_text("word\r\n", encoding=encoding)
+            for command in ("add ann --interactive=false", "passwd ann"):
+                self.expect_refusal(f"kvctl user {command} < word", "byte-order mark")
 
     def test_json_may_escape_an_emoji_as_two_surrogates(self):
         values = {"A": "\U0001f680 \ud55c", "B": "\\ud83d\\ude80"}

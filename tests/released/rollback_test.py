@@ -69,6 +69,24 @@ def create_znode(member, _, value):
     return value, response.body[1].czxid
 
 
+def has_v2_node(member, value):
+    status, _, body = servers.V2(member).call("GET", f"/load/{value}", quorum="true")
+    if status not in (200, 404):
+        raise ConnectionError(body)
+    return status == 200
+
+
+def has_znode(member, value):
+    session = wire.Session(member.zookeeper_port, timeout=4000)
+    error = session.call(wire.SYNC, "/").error or session.call(wire.EXISTS, f"/{value}", False).error
+    if error not in (0, wire.NO_NODE):
+        raise ConnectionError(error)
+    return not error
+
+
+READERS = {create_v2: has_v2_node, create_znode: has_znode}
+
+
 class RollbackTest(servers.ClusterTest):
     def run_client(self, kind):
         while not self.stopping.is_set():
@@ -78,10 +96,15 @@ class RollbackTest(servers.ClusterTest):
                 self.calls.append(Call(kind, key, value, begin, time.monotonic(), revision))
             except BROKEN:
                 self.unknown[value] = Call(kind, key, value, begin, math.inf, None)
+                continue
+            if kind in READERS:
+                with contextlib.suppress(*BROKEN):
+                    self.read_back[kind, READERS[kind](random.choice(self.members), value)] += 1
 
     @contextlib.contextmanager
     def load(self):
         self.calls, self.unknown, self.numbers, self.stopping = [], {}, itertools.count(), threading.Event()
+        self.read_back = collections.Counter()  # By the kind of write, and whether the read has found it.
         with ThreadPoolExecutor(6) as pool:
             clients = [pool.submit(self.run_client, kind) for kind in (put, put, get, get, create_v2, create_znode)]
             try:
@@ -129,13 +152,15 @@ class RollbackTest(servers.ClusterTest):
                 stored[pair["key"]].append((int(pair["mod_revision"]), pair["value"]))
         self.fail("the watch has ended early")
 
-    def expect_linearizable_history(self):
+    def expect_linearizable(self, calls, stored):
         """The order of the revisions must explain every response, and agree with real time."""
-        stored = self.stored_puts()
-        acknowledged = {(call.revision, call.value) for call in self.calls if call.kind is put}
+        revisions = [call.revision for call in calls if call.kind is not get]
+        self.assertEqual(len(revisions), len(set(revisions)), "two writes have the same revision")
+        acknowledged = {(call.revision, call.value) for call in calls if call.kind is put}
         found = set(itertools.chain(*stored.values()))
         self.assertEqual(acknowledged - found, set(), "acknowledged puts are lost")
-        calls = self.calls + [self.unknown.pop(value)._replace(revision=revision) for revision, value in found - acknowledged]
+        self.assertEqual(len(found), len({value for _, value in found}), "a put was applied twice")
+        calls = calls + [self.unknown[value]._replace(revision=revision) for revision, value in found - acknowledged]
         latest_begin = 0
         for call in sorted(calls, key=lambda call: (call.revision, call.kind is get, call.begin)):
             self.assertGreaterEqual(call.end, latest_begin, f"{call} ended before an earlier call began")
@@ -151,6 +176,14 @@ class RollbackTest(servers.ClusterTest):
             for kind, names in ((create_znode, znodes), (create_v2, [node["key"].split("/")[-1] for node in nodes])):
                 self.assertEqual({call.value for call in self.calls if call.kind is kind} - set(names), set())
 
+    def test_the_check_rejects_wrong_histories(self):
+        puts, stored = [Call(put, "k", "a", 0, 1, 2), Call(put, "k", "b", 2, 3, 3)], {"k": [(2, "a"), (3, "b")]}
+        self.expect_linearizable([*puts, Call(get, "k", "a", 2, 5, 2)], stored)
+        for fault, call in {"an old revision": Call(get, "k", "a", 4, 5, 2), "an old value": Call(get, "k", "a", 4, 5, 3),
+                            "a lost put": Call(put, "k", "c", 4, 5, 4), "a reused revision": Call(create_v2, "", "c", 4, 5, 3)}.items():
+            with self.assertRaises(AssertionError, msg=fault):
+                self.expect_linearizable([*puts, call], stored)
+
     def test_an_upgrade_is_taken_back_and_repeated_without_losing_anything(self):
         previous, today = released_programs(PREVIOUS), os.path.abspath(sys.argv[1])
         self.cluster = self.enterContext(servers.keelson(str(previous), 3, "--max-txn-ops=2000"))
@@ -161,9 +194,10 @@ class RollbackTest(servers.ClusterTest):
                 self.install(programs)
             self.assertIn("is finalized", self.cluster.kvctl("upgrade", "--finalize"))
             self.install(today)
-        self.expect_linearizable_history()
+        self.expect_linearizable(self.calls, self.stored_puts())
+        self.assertEqual(set(self.read_back), {(kind, True) for kind in READERS}, "a read has missed an acknowledged node")
         self.expect_all_nodes()
-        print(f"{len(self.calls)} acknowledged calls")
+        print(f"{len(self.calls)} acknowledged calls, {len(self.unknown)} without a result, {self.read_back.total()} nodes read back")
 
 
 if __name__ == "__main__":

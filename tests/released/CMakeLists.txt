@@ -1,4 +1,6 @@
 # What every later version must open.
+keelson_test(released_records_test SRCS mirror_records_test.cc site_records_test.cc
+  DEPS keelson_agent keelson_discovery keelson_fake_engine keelson_harness keelson_ingress keelson_jobs keelson_mirror)
 if(KEELSON_WITH_GRPC)
   find_package(Python3 REQUIRED COMPONENTS Interpreter)
   add_test(NAME released_data_test

@@ -116,7 +116,10 @@ VersionPtr Batch::IfItCounts(VersionPtr version) const {
 }
 
 absl::StatusOr<Batch::Entry*> Batch::Load(std::string_view key) {
-  if (Entry* const known = overlay_.Find(key)) return known;
+  if (Entry* const known = overlay_.Find(key)) {
+    KEELSON_TRY(Charge(1));
+    return known;
+  }
   if (spill_ != nullptr) {
     KEELSON_TRY_VALUE(spilled, spill_->reader().ReadLatest(key));
     if (spilled != nullptr) return overlay_.Add(key, std::move(spilled));

@@ -24,6 +24,11 @@ TEST(LargeBatchTest, EveryKindOfLongRequestEndsAtTheLimitAndLeavesNothing) {
       [](ApplyBatch& batch) { return batch.LeaseKeys(7).status(); },
       [](ApplyBatch& batch) {
         absl::Status status;
+        for (int i = 0; i < 500 && status.ok(); ++i) status = batch.Put("same", "new", 0).status();
+        return status;
+      },
+      [](ApplyBatch& batch) {
+        absl::Status status;
         for (int i = 0; i < 500 && status.ok(); ++i)
           status = batch.Get(absl::StrCat("k", i)).status();
         return status;

@@ -18,7 +18,8 @@ class OwnBackup final : public Backup {
       : fs_(fs), archive_(std::move(archive)) {}
 
   std::string mark() const override {
-    return absl::StrCat(archive_->facts().manifest.revision, " ", archive_->facts().hash);
+    // The cluster's id derives from this text, and all releases must agree on it.
+    return absl::StrCat(archive_->facts().manifest.revision, " 1214729159");
   }
   absl::Status Verify(const Progress& progress) const override {
     return archive_->Verify(progress);

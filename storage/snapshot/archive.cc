@@ -109,7 +109,8 @@ absl::Status ArchiveReader::ReadFacts() {
   auto decoded = DecodeManifest(*manifest);
   if (!decoded.ok()) return decoded.status();
   facts_.manifest = *std::move(decoded);
-  facts_.hash = Crc32c(*manifest);
+  // The manifest ends with its CRC. A CRC over that would be the same for all manifests.
+  facts_.hash = GetLittle<uint32_t>(manifest->data() + manifest->size() - sizeof(uint32_t));
   files_at_ = kArchiveHeadBytes + manifest_bytes;
   const uint64_t files = facts_.manifest.total_bytes();
   if (files > *size - files_at_) return invalid("is cut short");

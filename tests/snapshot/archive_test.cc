@@ -74,6 +74,18 @@ TEST_F(ArchiveTest, SaysWhatItHoldsAndEndsWithAChecksumBehindWholeBlocks) {
   EXPECT_EQ(told, bytes.size() - 32);
 }
 
+TEST_F(ArchiveTest, OtherContentHasAnotherHash) {
+  const auto hash = [this] {
+    Write(Make());
+    return ArchiveReader::Open(world_.fs(), kPath).value()->facts().hash;
+  };
+  const uint32_t first = hash();
+  world_.Fill(*sender_.store, "other", 1);
+  world_.Flush(*sender_.store);
+  checkpoint_ = world_.TakeCheckpoint(*sender_.store);
+  EXPECT_NE(hash(), first);
+}
+
 TEST_F(ArchiveTest, ItsFilesBecomeAStore) {
   Write(Make());
   const auto reader = ArchiveReader::Open(world_.fs(), kPath);

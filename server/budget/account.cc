@@ -27,6 +27,17 @@ bool Account::MayRespondLarge() const {
   return IsWithinShare(memory_.responses(), TotalOf(all.responses(), all.requests())) || closed_;
 }
 
+bool Account::MayRespondAtOnce() const {
+  return MayRespondLarge() ||
+         (memory_.responses() < options().small_bytes &&
+          ledger_->memory.of(MemoryUse::kUnread) < options().memory_bytes / 4 * 5);
+}
+
+// Only a complete response shows whether its client reads, so incomplete ones leave room for those.
+bool Account::MayBuildUpTo(size_t total) const {
+  return (ledger_->memory.of(MemoryUse::kBuilding) < total && MayRespondLarge()) || closed_;
+}
+
 bool Account::MayExceedShare() const {
   const size_t limit = options().memory_bytes;
   const size_t unread = ledger_->memory.of(MemoryUse::kUnread);

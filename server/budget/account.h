@@ -83,6 +83,11 @@ class Account {
   bool MayRespondSmall() const {
     return memory_.of(MemoryUse::kUnread) < options().small_bytes || MayRespondLarge();
   }
+  // Whether it may get a response of any size that is made in one step, such as a large value.
+  bool MayRespondAtOnce() const;
+  // For responses that are made in slices.
+  bool MayBeginLong() const { return MayBuildUpTo(options().memory_bytes / 2); }
+  bool MayGrowLong() const { return MayBuildUpTo(options().memory_bytes / 4); }
   // Whether waiting for clients to read would not help an incomplete response of this client.
   bool MayExceedShare() const;
   bool MayReceive() const;
@@ -103,6 +108,7 @@ class Account {
  private:
   friend class MemoryHold;
 
+  bool MayBuildUpTo(size_t total) const;
   bool IsWithinShare(size_t own, size_t total) const;
   size_t TotalOf(size_t same_direction, size_t other_direction) const;
 

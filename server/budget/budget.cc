@@ -61,8 +61,11 @@ void Budget::ReadLater(const AccountPtr& account, size_t request_bytes, ReadAtte
 }
 
 void Budget::Attempt(const AccountPtr& account, const std::shared_ptr<ReadAttempt>& attempt) {
-  if ((*attempt)(MaxResponseBytes(account))) return;
-  memory_waits_.WhenLargeFits(account, [this, account, attempt] { Attempt(account, attempt); });
+  const size_t max_bytes = MaxResponseBytes(account);
+  if ((*attempt)(max_bytes)) return;
+  Task again = [this, account, attempt] { Attempt(account, attempt); };
+  if (max_bytes == kOneStep) return memory_waits_.WhenLongFits(account, std::move(again));
+  memory_waits_.WhenLargeFits(account, std::move(again));
 }
 
 void Budget::RunOnLane(Runner::Lane name, const AccountPtr& account, Task work, Task done) {

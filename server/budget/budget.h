@@ -25,6 +25,7 @@ class Budget {
   // returns false, and is called again later.
   using ReadAttempt = std::function<bool(size_t max_bytes)>;
   static constexpr size_t kAnySize = SIZE_MAX;
+  static constexpr size_t kOneStep = SIZE_MAX - 1;  // Any size, but no LongRead.
 
   Budget(Loop& loop, Runner& runner, const BudgetOptions& options);
 
@@ -86,8 +87,8 @@ inline bool MayReadNow(const AccountPtr& account) {
 
 // The size of the largest response that the client may get now.
 inline size_t MaxResponseBytes(const AccountPtr& account) {
-  return account == nullptr || account->MayRespondLarge() ? Budget::kAnySize
-                                                          : account->options().small_bytes;
+  if (account == nullptr || account->MayBeginLong()) return Budget::kAnySize;
+  return account->MayRespondAtOnce() ? Budget::kOneStep : account->options().small_bytes;
 }
 
 // Charges the time until its destruction as a read on the loop. The account outlives it.

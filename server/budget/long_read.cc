@@ -24,8 +24,9 @@ void LongRead::Run(Lane lane, std::function<void()> work, std::function<void()> 
     account_->budget().RunOnLane(lane, account_, std::move(work), std::move(done));
   });
   MemoryWaits& waits = account_->budget().memory_waits();
-  if (account_->MayRespondLarge() || waits.IsExempt(ticket_)) return grow();
-  if (reserved_.bytes() == 0) return waits.WhenLargeFits(account_, std::move(grow));
+  if (reserved_.bytes() == 0)
+    return account_->MayBeginLong() ? grow() : waits.WhenLongFits(account_, std::move(grow));
+  if (account_->MayGrowLong() || waits.IsExempt(ticket_)) return grow();
   waits.WhenMayGrow(account_, ticket_, std::move(grow));
 }
 

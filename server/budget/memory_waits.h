@@ -7,6 +7,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <vector>
 
 #include "server/budget/account.h"
 #include "server/seams/beside.h"
@@ -25,9 +26,10 @@ class MemoryWaits {
   // For tasks that hold no part of a response.
   void WhenSmallFits(const AccountPtr& account, Task task);
   void WhenLargeFits(const AccountPtr& account, Task task);
+  void WhenLongFits(const AccountPtr& account, Task task);
 
   // Incomplete responses could fill the memory and wait for each other. So one response at a time
-  // is exempt from the limit: the oldest one of a client that reads.
+  // is exempt from the limit: in turns the oldest and the newest one of the clients that read.
   Ticket NewTicket() { return std::make_shared<const uint64_t>(++last_ticket_); }
   bool IsExempt(const Ticket& ticket) const { return exempt_.lock() == ticket; }
   void WhenMayGrow(const AccountPtr& account, const Ticket& ticket, Task task);
@@ -39,16 +41,19 @@ class MemoryWaits {
   };
   struct Client {
     AccountPtr account;
+    uint64_t arrived = 0;
     uint64_t last_served = 0;
     std::list<Task> small;
     std::list<Task> large;
+    std::list<Task> long_reads;
     std::map<uint64_t, Growth> growing;  // By ticket.
   };
 
   Client& ClientOf(const AccountPtr& account);
   void PollSoon();
   void Poll();
-  void ExemptOldest();
+  std::vector<Client*> NextRound();
+  void ExemptOne();
   // Returns whether a task ran.
   static bool RunNext(Client& client);
 
@@ -58,6 +63,9 @@ class MemoryWaits {
   uint64_t served_ = 0;
   uint64_t last_ticket_ = 0;
   std::weak_ptr<const uint64_t> exempt_;
+  // A backlog of clients that do not read ends slowly, so a new client must not wait for it.
+  bool serves_newest_ = false;
+  bool exempts_newest_ = false;
   bool poll_is_due_ = false;
   Lifetime lifetime_;
 };

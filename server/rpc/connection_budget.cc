@@ -19,7 +19,13 @@ void ConnectionBudget::SetMemory(size_t partial_bytes, size_t unread_bytes) {
   if (unread_bytes == 0) expected_.sent_bytes = 0;
   partial_.Set(partial_bytes);
   unread_.Set(unread_bytes);
-  if (!armed() && (unread_bytes > 0 || has_large_partial())) ExpectProgress();
+  // The socket's buffer takes the first megabytes, which must not buy the client a second period.
+  const bool has_progressed = expected_.sent_bytes > 0 &&
+                              account_->sent_bytes >= expected_.sent_bytes &&
+                              account_->received_bytes >= expected_.received_bytes;
+  if (has_progressed) expected_ = {};
+  if ((!armed() || (has_progressed && !is_paused_)) && (unread_bytes > 0 || has_large_partial()))
+    ExpectProgress();
 }
 
 void ConnectionBudget::ExpectProgress() {

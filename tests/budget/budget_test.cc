@@ -95,9 +95,17 @@ TEST_F(BudgetTest, AClientOverItsShareWaitsWhileAnotherIsServed) {
 }
 
 TEST_F(BudgetTest, OnlySmallResponsesPassWhileTheMemoryIsFull) {
-  const MemoryHold unread(a_, MemoryUse::kUnread, 1'000'000);
+  const MemoryHold unread(a_, MemoryUse::kUnread, 1'250'000);
   Read(b_, 1, 50'000);
   Read(b_, 1);
+  Settle();
+  EXPECT_EQ(served_, "b");
+}
+
+TEST_F(BudgetTest, AClientThatHoldsNothingGetsALargeValueFromTheReserve) {
+  const MemoryHold unread(a_, MemoryUse::kUnread, 1'000'000);
+  Read(a_, 1, 50'000);
+  Read(b_, 1, 50'000);
   Settle();
   EXPECT_EQ(served_, "b");
 }

@@ -109,6 +109,14 @@ class FlowTest(Member):
         self.assertEqual(len(sizes), 1)
         self.expect_all_memory_back()
 
+    def test_a_client_does_not_wait_for_a_backlog_of_listings_that_nobody_reads(self):
+        for _ in range(300):
+            self.unread_http("GET /v2/keys/a HTTP/1.1\r\nHost: a\r\n\r\n")
+        self.expect_eviction_and_service()
+        self.assertIn(VALUE, self.client.call("KV/Range", message({1: b"/a/00000001"})))
+        self.assertIn(VALUE, self.client.call("KV/Range", below(b"/a/0000000")))
+        self.assertLess(self.metric("keelson_client_connections_evicted_total"), 150)
+
     def test_more_large_requests_than_fit_are_slowed_and_not_refused(self):
         for _ in range(300):
             self.client.start("KV/DeleteRange", message({1: VALUE * 10}))

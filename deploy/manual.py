@@ -20,7 +20,7 @@ class Page:
         found = [line for line in self.lines if line.startswith(beginning)]
         assert found, f"{self.path} has no command that begins with '{beginning}'"
         self.taken.add(found[0])
-        return found[0]
+        return found[0].removesuffix(" &&")
 
     def yaml(self) -> str:
         """Returns the first block of YAML."""

@@ -89,6 +89,7 @@ void ContactLog::SayNoLeader(const Contacts& contacts, Duration for_long) const 
     if (contact.connected) reached.push_back(contact.name);
     if (!contact.connected) missing.push_back(Describe(contact));
   }
+  if (voters == 0) missing.emplace_back("the leader has not sent the list of members yet");
   if (connected < voters / 2 + 1) {
     logger_->Warn(kKvdCaller, absl::StrCat("no quorum: ", absl::StrJoin(missing, ", ")),
                   {{"voters", uint64_t{voters}},

@@ -113,6 +113,7 @@ absl::Status InspectMembers(Inspection* found) {
 absl::StatusOr<Inspection> Inspect(FileSystem& fs, const std::string& data_dir) {
   NodeOptions options;
   options.data_dir = data_dir;
+  KEELSON_TRY(CheckNotRestoring(fs, options));
   const auto has = HasIdentity(fs, options);
   if (!has.ok()) return has.status();
   if (!*has) {
@@ -138,7 +139,8 @@ absl::StatusOr<Inspection> Inspect(FileSystem& fs, const std::string& data_dir) 
   if (absl::IsDataLoss(status)) {
     const std::string message(status.message());
     return absl::DataLossError(message.substr(0, message.find("; ")) +
-                               "; a start of the member repairs this if it can");
+                               "; a start of the member repairs this if it can. If the majority is "
+                               "lost, continue with another member");
   }
   if (!status.ok()) return status;
   return found;

@@ -63,7 +63,7 @@ std::string FloatText(double number) {
   char buffer[64];
   const auto short_form =
       std::to_chars(std::begin(buffer), std::end(buffer), number, std::chars_format::scientific);
-  const std::string scientific(buffer, short_form.ptr);
+  std::string scientific(buffer, short_form.ptr);
   const int exponent = std::stoi(scientific.substr(scientific.find('e') + 1));
   if (number != 0 && (exponent < -4 || exponent >= kLargestPlain)) return scientific;
   const auto plain =

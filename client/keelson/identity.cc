@@ -194,7 +194,7 @@ absl::StatusOr<Identity> LoadIdentity(const std::string& directory) {
 absl::StatusOr<Identity> RenewIdentity(const std::string& directory,
                                        const std::vector<std::string>& endpoints,
                                        const RenewOptions& options) {
-  const auto identity = LoadIdentity(directory);
+  auto identity = LoadIdentity(directory);
   if (!identity.ok()) return identity;
   const absl::Time now = absl::Now();
   if (!options.early && now < identity->renew_at) return identity;

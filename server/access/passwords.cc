@@ -130,8 +130,8 @@ void Passwords::Hash(std::string password, std::function<void(absl::StatusOr<std
   if (!queued) Later([done = std::move(done)] { done(TooMany()); });
 }
 
-void Passwords::Check(std::string user, std::string peer, std::string password, std::string hash,
-                      std::function<void(absl::Status)> done) {
+void Passwords::Check(std::string user, const std::string& peer, std::string password,
+                      std::string hash, std::function<void(absl::Status)> done) {
   auto attempt = std::make_shared<Attempt>(&password);
   attempt->user = std::move(user);
   attempt->address = AddressOf(peer);
@@ -139,7 +139,7 @@ void Passwords::Check(std::string user, std::string peer, std::string password, 
   attempt->done = std::move(done);
   const auto wait = backoff_->Reserve(attempt->user, attempt->address, loop_.Now());
   if (!wait || waiting_ >= kMostWaiting) return Later([attempt] { attempt->done(TooMany()); });
-  if (wait->count() == 0) return Compare(std::move(attempt));
+  if (wait->count() == 0) return Compare(attempt);
   ++waiting_;
   loop_.After(*wait, lifetime_.IfAlive([this, attempt] {
     --waiting_;
@@ -147,7 +147,7 @@ void Passwords::Check(std::string user, std::string peer, std::string password, 
   }));
 }
 
-void Passwords::Compare(std::shared_ptr<Attempt> attempt) {
+void Passwords::Compare(const std::shared_ptr<Attempt>& attempt) {
   const bool queued =
       Enqueue(attempt->address,
               {.work = [attempt, nobody = nobody_] { attempt->Compare(nobody); },

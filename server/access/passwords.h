@@ -44,7 +44,7 @@ class Passwords {
   // user that does not exist, it takes as long, and fails. As in etcd, only the first 72 bytes
   // count. errors::AuthFailed for a wrong password; "too many requests" if too many wait, or if
   // this user or address has given too many wrong ones.
-  void Check(std::string user, std::string peer, std::string password, std::string hash,
+  void Check(std::string user, const std::string& peer, std::string password, std::string hash,
              std::function<void(absl::Status)> done);
 
  private:
@@ -54,7 +54,7 @@ class Passwords {
   };
   struct Attempt;
 
-  void Compare(std::shared_ptr<Attempt> attempt);
+  void Compare(const std::shared_ptr<Attempt>& attempt);
   // Addresses take turns. False: too many jobs wait.
   bool Enqueue(const std::string& address, Job job);
   void StartNext();

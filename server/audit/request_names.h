@@ -50,7 +50,7 @@ struct AuditRow {
   enum class Form { kText, kNumber, kId };  // an id is shown in hexadecimal, as clients show it
   struct Name {
     uint32_t field = 0;
-    std::string_view shown = "";
+    std::string_view shown = {};
     Form form = Form::kText;
     uint32_t inside = 0;  // the field whose message it is in; 0: the request itself
   };

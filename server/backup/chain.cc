@@ -136,11 +136,11 @@ absl::StatusOr<Chain> ScanChain(storage::FileSystem& fs, const std::string& path
   if (!archive.ok()) return archive.status();
   const storage::ArchiveFacts& facts = (*archive)->facts();
   if (!facts.has_checksum) return absl::DataLossError(path + " is cut short");
-  const Chain full{.path = path,
-                   .base = facts.manifest.id,
-                   .base_revision = facts.manifest.revision,
-                   .last_index = facts.manifest.id.index.value(),
-                   .index_at_time = facts.manifest.id.index.value()};
+  Chain full{.path = path,
+             .base = facts.manifest.id,
+             .base_revision = facts.manifest.revision,
+             .last_index = facts.manifest.id.index.value(),
+             .index_at_time = facts.manifest.id.index.value()};
   Chain chain = full;
   ChainScanner scanner(&chain, time);
   const std::string changes = path + backup_files::kChangesSuffix;

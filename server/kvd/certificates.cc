@@ -156,7 +156,7 @@ absl::StatusOr<Certificates> OpenCertificates(const KvdFlags& flags, const Logge
   const auto open = [&](const TlsSettings& settings, const std::string& urls, const auto& authority,
                         std::shared_ptr<TlsContext>* context) {
     auto opened = Open(flags, settings, urls, logger, authority);
-    if (opened.ok()) *context = *std::move(opened);
+    if (opened.ok()) *context = *opened;
     return opened.status();
   };
   if (HasClientTls(flags)) {

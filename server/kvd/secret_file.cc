@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
+#include <system_error>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -17,7 +17,8 @@ namespace {
 constexpr size_t kMostBytes = 64 << 10;
 
 absl::Status System(const std::string& path) {
-  return absl::FailedPreconditionError(absl::StrCat(path, ": ", std::strerror(errno)));
+  return absl::FailedPreconditionError(
+      absl::StrCat(path, ": ", std::generic_category().message(errno)));
 }
 
 }  // namespace

@@ -35,6 +35,7 @@ bool NamesOthers(const NodeOptions& options, const Identity& identity,
     return false;
   }
   std::vector<Urls> named;
+  named.reserve(options.initial_cluster.size());
   for (const auto& [name, urls] : options.initial_cluster) named.push_back(Sorted(urls));
   std::sort(named.begin(), named.end());
   return named != UrlsOf(now) && named != UrlsOf(identity.initial_configuration);

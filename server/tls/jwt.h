@@ -21,9 +21,9 @@
 namespace keelson::server {
 
 struct JwtSettings {
-  std::string method = "";        // RS256 and so on (jws.cc)
-  std::string public_file = "";   // PEM; "": none
-  std::string private_file = "";  // PEM, or the secret of HS256, HS384 and HS512; "": none
+  std::string method = {};        // RS256 and so on (jws.cc)
+  std::string public_file = {};   // PEM; "": none
+  std::string private_file = {};  // PEM, or the secret of HS256, HS384 and HS512; "": none
   int64_t ttl_seconds = 300;
 };
 

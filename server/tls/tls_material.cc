@@ -106,7 +106,7 @@ absl::Status CheckCipherSuite(const std::string& name) {
 
 absl::StatusOr<std::shared_ptr<const TlsMaterial>> TlsMaterial::Make(const TlsSettings& settings,
                                                                      const TlsTexts& texts) {
-  const std::shared_ptr<TlsMaterial> material(new TlsMaterial());
+  std::shared_ptr<TlsMaterial> material(new TlsMaterial());
   material->allowed_names_ = settings.allowed_names;
   material->allowed_hosts_ = settings.allowed_hosts;
   if (!settings.crl_file.empty()) {

@@ -283,7 +283,7 @@ std::optional<etcdserverpb::TxnRequest> AuthorityService::Admission(Call& call,
 }
 
 void AuthorityService::Renew(const CallPtr& call, const v1::RenewRequest& request) {
-  const std::string name = request.name();
+  const std::string& name = request.name();
   if (const auto status = CheckIdentityName(name); !status.ok()) return Answer(*call, status);
   WithKeyOf(call, request.request(), [this, call, name](const KeyOfCaller& key) {
     WhenCurrent(call, [this, call, name, key] {

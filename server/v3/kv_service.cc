@@ -140,7 +140,7 @@ void KvService::AddTo(Methods& methods) {
         WriteRanges<etcdserverpb::DeleteRangeResponse>(call, request, bytes, absl::OkStatus());
       });
   methods.AddUnary<etcdserverpb::TxnRequest>(
-      "/etcdserverpb.KV/Txn", [this](CallPtr call, const etcdserverpb::TxnRequest& request,
+      "/etcdserverpb.KV/Txn", [this](const CallPtr& call, const etcdserverpb::TxnRequest& request,
                                      std::string_view bytes) { Txn(call, request, bytes); });
   methods.AddUnary<CompactionRequest>(
       "/etcdserverpb.KV/Compact",

@@ -70,7 +70,7 @@ class RegistryExchange : public std::enable_shared_from_this<RegistryExchange> {
 
  private:
   template <typename Response, typename Next>
-  void Call(std::string_view path, const google::protobuf::MessageLite& request, Next next) {
+  void Call(std::string_view path, const google::protobuf::MessageLite& request, const Next& next) {
     client_.Call<Response>(
         caller_, path, request,
         [self = shared_from_this(), next](const absl::Status& status, const Response& response) {

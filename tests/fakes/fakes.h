@@ -217,6 +217,7 @@ class FakeCall final : public Call {
   void SetMetadata(const Metadata& metadata) {
     context_.metadata.assign(metadata.begin(), metadata.end());
   }
+  void SetAccount(std::shared_ptr<Account> account) { context_.account = std::move(account); }
   // What came with the answer.
   const Metadata& answer_metadata() const { return answer_metadata_; }
 

@@ -1,5 +1,5 @@
 keelson_library(keelson_sim_cluster
-  SRCS campaign.cc cluster.cc directory_copy.cc ledger.cc sim_connection.cc sim_loop.cc sim_member.cc sim_network.cc thresholds.cc truth.cc world.cc
+  SRCS campaign.cc cluster.cc directory_copy.cc ledger.cc sim_budget.cc sim_connection.cc sim_loop.cc sim_member.cc sim_network.cc thresholds.cc truth.cc world.cc
   DEPS keelson_v3 keelson_zookeeper keelson_node keelson_server_peer_codec)
 
 keelson_batches(batches keelson_sim

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "raft/core.h"
+#include "tests/sim/sim_budget.h"
 #include "tests/sim/thresholds.h"
 
 namespace keelson::sim {
@@ -78,6 +79,7 @@ SimCluster::SimCluster(uint64_t seed, size_t members, Stores stores)
       truth_(world_),
       ledger_(truth_, [this](const std::string& what) { Count(what); }),
       options_(SmallOptions(dice())),
+      has_budgets_(stores == Stores::kSmall),
       shrinks_thresholds_(stores == Stores::kSmall && seed % 4 != 0) {
   if (stores == Stores::kCalm) Calm(&options_);
   for (size_t i = 1; i <= members; ++i) {
@@ -94,8 +96,8 @@ SimMember& SimCluster::AddMember(server::NodeOptions options) {
   options.client_urls = {"http://sim-client:" + options.name};
   members_.push_back(std::make_unique<SimMember>(world_, network_, options, MemberEvents()));
   SimMember& member = *members_.back();
-  if (shrinks_thresholds_)
-    ShrinkThresholds(dice(), member.next_options(), member.zookeeper_options());
+  if (has_budgets_) member.budget_options().emplace();
+  if (shrinks_thresholds_) ShrinkThresholds(dice(), member);
   return member;
 }
 
@@ -129,6 +131,7 @@ SimMember::Events SimCluster::MemberEvents() {
   };
   events.on_store_switched = [this](SimMember& member) { Tell(Moment::kStoreSwitched, member); };
   events.on_end = [this](SimMember& member) { OnEnd(member); };
+  events.count = [this](const std::string& what) { Count(what); };
   return events;
 }
 
@@ -274,6 +277,7 @@ void SimCluster::OnEnd(SimMember& member) {
   Count("interrupted snapshot installs finished", node.installs_finished_at_start);
   Count("torn log tails cut", node.torn_log_tails_cut);
   Count("messages of a wrong disk ignored", node.identity_conflicts);
+  if (has_budgets_) Count("polls for memory", member.budget()->ledger().shortages);
   installed_[member.id()] = 0;
   refuses_growth_[member.id()] = false;
 }

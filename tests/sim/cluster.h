@@ -119,6 +119,7 @@ class SimCluster {
   Truth truth_;
   Ledger ledger_;
   server::NodeOptions options_;
+  const bool has_budgets_;
   const bool shrinks_thresholds_;
   std::function<void(Moment, SimMember&)> on_moment_;
   std::function<void(SimMember&, const raft::StateView&)> after_turn_;

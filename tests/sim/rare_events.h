@@ -92,6 +92,11 @@ inline constexpr const char* kMustHappen[] = {
     "voters demoted",
     "voters removed",
     "wrong disks refused",
+    // The budget.
+    "connections that broke while requests waited",
+    "polls for memory",
+    "reads that waited for their turn",
+    "writes that waited for their turn",
     // Clients.
     "answers of known age",
     "answers younger than two heartbeats and a round trip",

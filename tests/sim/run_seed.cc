@@ -12,6 +12,7 @@
 #include "tests/sim/log_damage.h"
 #include "tests/sim/nemesis.h"
 #include "tests/sim/reconfigurer.h"
+#include "tests/sim/sim_budget.h"
 #include "tests/sim/stamp_check.h"
 #include "tests/sim/zookeeper_client.h"
 
@@ -188,6 +189,23 @@ void CheckStores(SimCluster& cluster) {
   }
 }
 
+// Only watchers still get responses, so each budget is soon empty for a moment.
+void CheckBudgets(SimCluster& cluster) {
+  for (SimMember* const member : cluster.Current()) {
+    const auto is_empty = [member] {
+      return member->budget()->ledger().memory.all() == 0 && member->budget()->open_writes() == 0;
+    };
+    if (!is_empty())
+      cluster.world().RunUntil(cluster.world().now() + std::chrono::seconds(10), is_empty);
+    if (is_empty()) continue;
+    const server::MemoryCounts& memory = member->budget()->ledger().memory;
+    cluster.truth().Violated(absl::StrCat(member->name(), " still counts ", memory.requests(),
+                                          " bytes of requests, ", memory.responses(),
+                                          " bytes of responses and ",
+                                          member->budget()->open_writes(), " writes"));
+  }
+}
+
 void CheckAtEnd(SimCluster& cluster, const Clients& clients, Reconfigurer& reconfigurer) {
   if (StoppedForDamagedDiskRecord(cluster)) return cluster.Count("clusters that need a restore");
   CheckAtRest(cluster, clients, reconfigurer);
@@ -198,6 +216,7 @@ void CheckAtEnd(SimCluster& cluster, const Clients& clients, Reconfigurer& recon
                            [&] { return AllAlike(cluster); });
   CheckStores(cluster);
   for (auto& client : clients.zookeeper) client->CheckAtEnd();
+  CheckBudgets(cluster);
 }
 
 }  // namespace

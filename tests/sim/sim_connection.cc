@@ -2,9 +2,16 @@
 
 #include <utility>
 
+#include "tests/sim/sim_budget.h"
 #include "tests/sim/sim_member.h"
 
 namespace keelson::sim {
+
+SimConnection::SimConnection(SimLoop& loop, SimBudget* budget, Events events)
+    : loop_(loop),
+      budget_(budget),
+      account_(budget != nullptr ? budget->Open() : nullptr),
+      events_(std::move(events)) {}
 
 void SimConnection::InTurn(std::function<void()> task) {
   const auto if_open = [weak = weak_from_this(), task = std::move(task)] {
@@ -21,6 +28,7 @@ void SimConnection::Open(server::SessionFactory sessions) {
 
 void SimConnection::Send(std::string bytes) {
   InTurn([this, bytes = std::move(bytes)] {
+    if (budget_ != nullptr) budget_->ChargeRequest(*account_);
     session_->Receive(bytes);
     session_->Run();
   });
@@ -44,11 +52,13 @@ bool SimConnection::Flush() {
     while (session_->wants_write()) session_->Produce(out, SIZE_MAX / 2);
     is_flushing_ = false;
     if (!out.empty()) {
+      if (budget_ != nullptr) budget_->HoldUnread(account_, out.size());
       loop_.world().After(SimMember::kOnTheWay,
                           [tell = events_.on_bytes, bytes = out.ToString()] { tell(bytes); });
     }
   }
   if (!is_closed_ && !session_->finished()) return true;
+  if (account_ != nullptr) account_->Close();
   session_->Abort();
   loop_.world().After(SimMember::kOnTheWay, events_.on_closed);
   return false;

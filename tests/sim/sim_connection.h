@@ -10,6 +10,8 @@
 
 namespace keelson::sim {
 
+class SimBudget;
+
 // The process owns it. Its client hears of bytes and of the end a little later, in order.
 class SimConnection final : public server::SessionHost,
                             public std::enable_shared_from_this<SimConnection> {
@@ -18,7 +20,8 @@ class SimConnection final : public server::SessionHost,
     std::function<void(const std::string&)> on_bytes;
     std::function<void()> on_closed;
   };
-  SimConnection(SimLoop& loop, Events events) : loop_(loop), events_(std::move(events)) {}
+  // `budget` may be null.
+  SimConnection(SimLoop& loop, SimBudget* budget, Events events);
   virtual ~SimConnection() = default;
 
   // The client calls these. Each takes effect in a later turn of the process.
@@ -30,11 +33,14 @@ class SimConnection final : public server::SessionHost,
   bool Flush();
 
   void Wake() override;
+  std::shared_ptr<server::Account> account() const override { return account_; }
 
  private:
   void InTurn(std::function<void()> task);
 
   SimLoop& loop_;
+  SimBudget* const budget_;
+  const std::shared_ptr<server::Account> account_;
   const Events events_;
   std::unique_ptr<server::Session> session_;
   bool is_awake_ = false;

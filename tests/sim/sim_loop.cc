@@ -61,6 +61,7 @@ void SimRunner::Run(Lane lane, std::function<void()> work, std::function<void()>
   // A large entry may take so long that a leader or the whole state changes meanwhile.
   if (lane == Lane::kApply && apply_stalls_ && dice_.Below(16) == 0) {
     takes += dice_.Between(Duration(0), std::chrono::milliseconds(1500));
+    stalled_until_ = start + takes;
   }
   if (lane == Lane::kApply) takes += std::exchange(next_apply_, {});
   busy = start + takes;

@@ -79,6 +79,7 @@ class SimRunner final : public server::Runner {
   // Adds up to `extra` to each job: a slow disk.
   void SetSlowness(Duration extra) { extra_ = extra; }
   void EndApplyStalls() { apply_stalls_ = false; }
+  bool IsApplyStalled() const { return loop_.Now() < stalled_until_; }
   // The next large entry takes at least so long.
   void DelayNextApply(Duration delay) { next_apply_ = delay; }
   // The process is about to end: what is being done right now is done, as far as the disk lets it.
@@ -98,6 +99,7 @@ class SimRunner final : public server::Runner {
   Duration extra_{0};
   Duration next_apply_{0};
   bool apply_stalls_ = true;
+  Instant stalled_until_;
   std::map<Lane, Instant> busy_until_;
   std::vector<std::shared_ptr<Job>> jobs_;  // not done
   std::function<void(Lane)> on_work_done_;

@@ -9,6 +9,7 @@
 #include "server/v3/services.h"
 #include "server/zookeeper/port.h"
 #include "tests/sim/process_fs.h"
+#include "tests/sim/sim_budget.h"
 
 namespace keelson::sim {
 namespace {
@@ -40,6 +41,7 @@ struct SimMember::Process {
   std::unique_ptr<SimPort> port;
   std::unique_ptr<server::Services> services;
   std::unique_ptr<server::zookeeper::Port> zookeeper;  // from its first client on
+  std::unique_ptr<SimBudget> budget;                   // may be null
   std::vector<std::shared_ptr<SimConnection>> connections;
   std::vector<std::weak_ptr<FakeCall>> calls;  // some of them over
   std::vector<std::function<void()>> answers;  // queued until FlushAnswers
@@ -96,6 +98,10 @@ absl::Status SimMember::Start() {
   process->node = *std::move(node);
   process_ = std::move(process);
   raw->services = std::make_unique<server::Services>(*raw->node, raw->loop);
+  if (budget_options_) {
+    raw->budget =
+        std::make_unique<SimBudget>(raw->loop, raw->runner, *budget_options_, events_.count);
+  }
   server::PeerHello hello;
   hello.id = id_;
   hello.incarnation = raw->node->identity().incarnation;
@@ -179,6 +185,8 @@ void SimMember::EndApplyStalls() {
   if (process_) process_->runner.EndApplyStalls();
 }
 
+bool SimMember::IsApplyStalled() const { return process_ && process_->runner.IsApplyStalled(); }
+
 void SimMember::DelayNextApply(Duration delay) { process_->runner.DelayNextApply(delay); }
 
 void SimMember::Wipe() {
@@ -198,6 +206,7 @@ void SimMember::Retire() {
 
 server::Node& SimMember::node() { return *process_->node; }
 SimLoop& SimMember::loop() { return process_->loop; }
+const SimBudget* SimMember::budget() const { return process_->budget.get(); }
 size_t SimMember::unsent_answers() const { return process_->answers.size(); }
 size_t SimMember::unsent_messages() const { return process_->port->unsent(); }
 
@@ -207,15 +216,20 @@ std::shared_ptr<FakeCall> SimMember::Call(const std::string& method, const std::
                                           const FakeCall::Metadata& metadata,
                                           const std::string& user) {
   if (process_ == nullptr || !process_->serving) return nullptr;
+  SimBudget* const budget = process_->budget.get();
+  const server::AccountPtr account = budget != nullptr ? budget->ChooseConnection() : nullptr;
   // A call that outlives the process is abandoned, and queues nothing any more.
   auto& answers = process_->answers;
-  auto queue_message = [&answers, on_send = std::move(on_send)](const std::string& bytes) {
+  auto queue_message = [&answers, budget, account,
+                        on_send = std::move(on_send)](const std::string& bytes) {
+    if (budget != nullptr) budget->HoldUnread(account, bytes.size());
     if (on_send) answers.push_back([on_send, bytes] { on_send(bytes); });
   };
   auto queue_end = [&answers, on_finish = std::move(on_finish)](const absl::Status& status) {
     if (on_finish) answers.push_back([on_finish, status] { on_finish(status); });
   };
-  auto call = std::make_shared<FakeCall>(method, std::move(queue_message), std::move(queue_end));
+  auto call = std::make_shared<FakeCall>(method, std::move(queue_message), queue_end);
+  call->SetAccount(account);
   call->SetMetadata(metadata);
   call->SetCertificate(user.empty() ? "operator" : user, user.empty() ? "admin" : "user");
   if (++process_->calls_made % 256 == 0) {
@@ -224,7 +238,11 @@ std::shared_ptr<FakeCall> SimMember::Call(const std::string& method, const std::
   process_->calls.push_back(call);
   const server::Method* found = process_->services->methods().Find(method);
   KEELSON_CHECK(found != nullptr, "the method exists");
-  Receive([found, call, request] { found->start(call, request); });
+  Receive([found, call, request, budget, queue_end] {
+    if (budget == nullptr) return found->start(call, request);
+    budget->Start(*found, call, request,
+                  [queue_end] { queue_end(absl::UnavailableError("the connection broke")); });
+  });
   return call;
 }
 
@@ -233,7 +251,8 @@ std::shared_ptr<SimConnection> SimMember::ConnectToZooKeeperPort(SimConnection::
   if (process_->zookeeper == nullptr) {
     process_->zookeeper = std::make_unique<server::zookeeper::Port>(node(), zookeeper_options_);
   }
-  auto connection = std::make_shared<SimConnection>(loop(), std::move(events));
+  auto connection =
+      std::make_shared<SimConnection>(loop(), process_->budget.get(), std::move(events));
   process_->connections.push_back(connection);
   connection->Open(process_->zookeeper->sessions());
   return connection;

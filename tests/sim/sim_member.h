@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/logger.h"
 #include "raft/state_view.h"
+#include "server/budget/options.h"
 #include "server/node/node.h"
 #include "server/zookeeper/options.h"
 #include "storage/fs/faulty_fs.h"
@@ -38,6 +40,8 @@ class SimMember {
     std::function<void(SimMember&)> on_store_switched = nullptr;
     // Each line of its log. May be unset.
     std::function<void(SimMember&, std::string_view line)> on_log = nullptr;
+    // Counts a rare event. A member with a budget needs it.
+    std::function<void(const std::string& what)> count = nullptr;
   };
 
   SimMember(World& world, SimNetwork& network, server::NodeOptions options, Events events);
@@ -55,6 +59,7 @@ class SimMember {
   void SetSlowDisk(Duration extra);
   // No large entry takes unusually long until the next start.
   void EndApplyStalls();
+  bool IsApplyStalled() const;
   void DelayNextApply(Duration delay);
 
   // The disk is replaced by an empty one, as after its loss. REQUIRES: down.
@@ -72,6 +77,7 @@ class SimMember {
   // REQUIRES: up.
   server::Node& node();
   SimLoop& loop();
+  const SimBudget* budget() const;  // null without budget options
   // Answers to clients and messages to peers that are queued. The end of a turn writes out all.
   size_t unsent_answers() const;
   size_t unsent_messages() const;
@@ -96,6 +102,8 @@ class SimMember {
   // Its flags, from the next start on.
   server::NodeOptions& next_options() { return options_; }
   server::zookeeper::Options& zookeeper_options() { return zookeeper_options_; }
+  // Without them, clients have no accounts.
+  std::optional<server::BudgetOptions>& budget_options() { return budget_options_; }
   // The binary is exchanged for one that reads log entries up to `version`. From the next start.
   void SetEntryVersion(uint32_t version) { options_.entry_version = version; }
   const std::string& name() const { return name_; }
@@ -117,6 +125,7 @@ class SimMember {
   SimNetwork& network_;
   server::NodeOptions options_;
   server::zookeeper::Options zookeeper_options_{.min_session_timeout = std::chrono::seconds(1)};
+  std::optional<server::BudgetOptions> budget_options_;
   const std::string name_;
   const std::vector<std::string> peer_urls_;
   Events events_;

@@ -2,13 +2,12 @@
 // ones: THRESHOLDS.md.
 #pragma once
 
-#include "server/node/node_options.h"
-#include "server/zookeeper/options.h"
+#include "tests/sim/sim_member.h"
 #include "tests/sim/world.h"
 
 namespace keelson::sim {
 
 // Draws them for one member, so that members on different paths must still agree.
-void ShrinkThresholds(Dice& dice, server::NodeOptions& node, server::zookeeper::Options& port);
+void ShrinkThresholds(Dice& dice, SimMember& member);
 
 }  // namespace keelson::sim

@@ -101,7 +101,9 @@ void ZooKeeperClient::Lock() {
 
 void ZooKeeperClient::RestoreWatch() {
   std::string request;
-  zk::JuteWriter(&request).Long(seen_zxid_).Count(1).String(watch_->path).Count(0).Count(0);
+  zk::JuteWriter(&request).Long(seen_zxid_).Count(1).String(watch_->path);
+  // These nodes never exist. Their watches let the request take several steps.
+  zk::JuteWriter(&request).Count(2).String("/absent1").String("/absent2").Count(0);
   cluster_.Count("ZooKeeper watches restored");
   Ask(OpCode::kSetWatches, request, [](auto&&...) {});
 }

@@ -37,21 +37,35 @@ class CoreAlone {
     World& world = cluster_.world();
     begin_ = world.now();
     Ask();
-    const auto serves = [this] { return written_ && Unread().empty(); };
-    world.RunUntil(begin_ + kTimeToServe / 2, serves);
-    if (!serves()) {
-      // The injected stalls can limit apply to the clients' rate, so that a backlog never shrinks.
-      cluster_.Count("cores whose stalls were ended");
-      for (SimMember* const member : core_) member->EndApplyStalls();
-      world.RunUntil(begin_ + kTimeToServe, serves);
-    }
+    AwaitService();
     over_ = true;
-    if (!serves()) Report();
+    if (!Serves()) Report();
     const auto took = std::chrono::duration_cast<milliseconds>(world.now() - begin_).count();
     cluster_.Count("milliseconds until cores served", static_cast<uint64_t>(took));
   }
 
  private:
+  bool Serves() { return written_ && Unread().empty(); }
+
+  // The injected stalls limit a member to about 20 large entries a second, so it may need minutes
+  // for a backlog. They excuse a slow core only if they have taken most of its time.
+  void AwaitService() {
+    constexpr Duration kStep = milliseconds(10);
+    World& world = cluster_.world();
+    world.Tell("a core is left alone");
+    Duration stalled{0};
+    while (!Serves() && world.now() < begin_ + kTimeToServe / 2) {
+      world.RunUntil(world.now() + kStep);
+      if (std::ranges::any_of(core_, &SimMember::IsApplyStalled)) stalled += kStep;
+    }
+    if (Serves()) return;
+    world.Tell(absl::StrCat("the core is slow; stalls took ", stalled / milliseconds(1), " ms"));
+    cluster_.Count(stalled > kTimeToServe / 4 ? "cores slowed by injected stalls"
+                                              : "cores slow for another reason");
+    for (SimMember* const member : core_) member->EndApplyStalls();
+    world.RunUntil(begin_ + kTimeToServe, [this] { return Serves(); });
+  }
+
   bool InCore(const SimMember& member) const {
     return std::find(core_.begin(), core_.end(), &member) != core_.end();
   }

@@ -7,6 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/loop/asio_loop.h"
+#include "server/node/log_caller.h"
+#include "server/node/url_place.h"
 
 namespace keelson::server {
 namespace {
@@ -19,10 +21,11 @@ bool IsForOtherMachines(const std::string& peer_url) {
 
 }  // namespace
 
-FounderGuard::FounderGuard(AsioLoop& loop, Node& node, std::shared_ptr<const PeerTls> tls,
-                           Stop stop)
+FounderGuard::FounderGuard(AsioLoop& loop, Node& node, const Logger& logger,
+                           std::shared_ptr<const PeerTls> tls, Stop stop)
     : loop_(loop),
       node_(node),
+      logger_(logger),
       tls_(std::move(tls)),
       stop_(std::move(stop)),
       started_micros_(loop.LiveMicros()) {}
@@ -42,6 +45,12 @@ bool FounderGuard::IsUnused() const {
   return node_.store().revision() == 1 &&
          node_.identity().cluster_id ==
              ClusterIdOf(options.initial_cluster, options.initial_cluster_token);
+}
+
+bool FounderGuard::WasFoundedAt(const std::vector<std::string>& urls) const {
+  const Identity& self = node_.identity();
+  const auto& first = self.initial_configuration.members.at(self.member).peer_urls;
+  return std::ranges::find_first_of(urls, first, {}, PlaceOf, PlaceOf) != urls.end();
 }
 
 Duration FounderGuard::RemainingWait() const {
@@ -65,7 +74,7 @@ void FounderGuard::OnStranger(const PeerUrl& url) {
                   });
 }
 
-void FounderGuard::OnMembers(const PeerUrl& url, const ClusterMembers& cluster) const {
+void FounderGuard::OnMembers(const PeerUrl& url, const ClusterMembers& cluster) {
   const Identity& self = node_.identity();
   // The ids differ if either side was restored. Members from before a restore must not stop it.
   if (cluster.cluster_id != self.cluster_id && !IsUnused()) return;
@@ -73,7 +82,19 @@ void FounderGuard::OnMembers(const PeerUrl& url, const ClusterMembers& cluster) 
     return member.id == self.member && member.incarnation != 0 &&
            member.incarnation != self.incarnation;
   };
-  if (std::none_of(cluster.members.begin(), cluster.members.end(), had_other_disk)) return;
+  const auto known = std::find_if(cluster.members.begin(), cluster.members.end(), had_other_disk);
+  if (known == cluster.members.end()) return;
+  // Clusters that began with the same flags, such as the defaults, have the same ids. One of them
+  // reaches the other only through a URL that was changed later.
+  if (!IsUnused() && !WasFoundedAt(known->peer_urls)) {
+    if (std::exchange(has_warned_, true)) return;
+    return logger_.Error(
+        kNodeCaller,
+        "another cluster with the same ids dials this member; correct the peer URL there (kvctl "
+        "member update). If this member belongs to that cluster and has lost its data directory, "
+        "stop it, keep its new directory, and replace it (kvctl member replace)",
+        {{"peer-url", FormatPeerUrl(url)}});
+  }
   const std::string id = Hex(self.member.value());
   stop_(absl::FailedPreconditionError(absl::StrCat(
       "member ", id, " has had another data directory than --data-dir ", node_.options().data_dir,

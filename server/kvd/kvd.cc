@@ -316,9 +316,11 @@ class Kvd::Impl {
     self.entry_version = entry_version_;
     self.peer_urls = SplitUrls(flags_.initial_advertise_peer_urls);
     PeerTransportOptions transport = PeerOptions();
-    founder_guard_ = std::make_unique<FounderGuard>(
-        loop_, *node_, transport.tls, [this](const absl::Status& status) { Quit(status); });
+    founder_guard_ =
+        std::make_unique<FounderGuard>(loop_, *node_, logger_, transport.tls,
+                                       [this](const absl::Status& status) { Quit(status); });
     transport.on_stranger = [this](const PeerUrl& url) { founder_guard_->OnStranger(url); };
+    transport.asks_strangers = [this] { return founder_guard_->WasAlwaysAlone(); };
     peers_ = std::make_unique<AsioPeerNetwork>(loop_, self, random_, transport);
     node_->Start(peers_.get());
     if (auto status = peers_->Listen(SplitUrls(flags_.listen_peer_urls)); !status.ok()) {

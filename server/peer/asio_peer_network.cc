@@ -234,7 +234,9 @@ HandshakeVerdict AsioPeerNetwork::OnOffer(const v1::PeerHandshake& offer, const 
   }
   verdict = JudgeOffer(self_, offer, [this](const PeerHello& hello) { return Admit(hello); });
   if (verdict.ok()) CheckCertificate(stream, verdict);
-  if (!verdict.ok() && offer.to() == self_.id.value() && options_.on_stranger) {
+  // A guest that refuses this member's answer leaves before it can be dialed back.
+  const bool is_stranger = !verdict.ok() || !IsKnown(verdict.hello.id);
+  if (is_stranger && offer.to() == self_.id.value() && options_.on_stranger) {
     for (const std::string& text : verdict.hello.peer_urls) {
       const auto url = ParsePeerUrl(text);
       if (url.ok() && stream.IsWithOneOf({url->host})) options_.on_stranger(*url);
@@ -315,7 +317,9 @@ HandshakeVerdict AsioPeerNetwork::OnAnswer(const v1::PeerHandshake& offer,
                                            const v1::PeerHandshake& answer) {
   HandshakeVerdict verdict =
       JudgeAnswer(self_, offer, answer, [this](const PeerHello& hello) { return Admit(hello); });
-  if (!verdict.ok()) notices_.Refused(verdict.fault);
+  const bool is_judged_elsewhere = verdict.fault.reason == PeerRefusal::kWrongIncarnation &&
+                                   options_.asks_strangers && options_.asks_strangers();
+  if (!verdict.ok() && !is_judged_elsewhere) notices_.Refused(verdict.fault);
   return verdict;
 }
 

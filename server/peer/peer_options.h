@@ -20,8 +20,11 @@ struct PeerTransportOptions {
   std::shared_ptr<const PeerTls> tls = nullptr;
   // Peer URLs of --initial-cluster: whom a member that joins believes before it knows the others.
   std::vector<std::string> first_urls = {};
-  // Reports the URL of a refused peer that has dialed this member by its id. May be null.
+  // Reports the URL of a refused or unknown peer that dials this member by its id. May be null.
   std::function<void(const PeerUrl&)> on_stranger = nullptr;
+  // While it returns true, `on_stranger` finds out whether this member has lost its data directory,
+  // and a peer's refusal that says so is not reported. May be null.
+  std::function<bool()> asks_strangers = nullptr;
 
   // From the dial to the end of the handshake, each.
   Duration connect_timeout = std::chrono::seconds(1);

@@ -76,7 +76,7 @@ class RestartGuardsTest(TlsMembers):
         shutil.rmtree(self.dir / name)
 
     def use_peer_tls(self):
-        for number, name in enumerate(["ca", "m1", "m2"], 1):
+        for number, name in enumerate(["ca", "m1", "m2", "m3"], 1):
             issuer = [] if name == "ca" else ["-CA", "ca.crt", "-CAkey", "ca.key"]
             subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", *issuer,
                             "-subj", f"/CN={name}", "-addext", f"subjectAltName=IP:127.0.0.{number}",
@@ -131,6 +131,41 @@ class RestartGuardsTest(TlsMembers):
         for _ in range(2):
             self.expect_refusal("m1", "has had another data directory", {"election-timeout": "10000"})
             self.assertNotIn("ready to serve", self.log("m1"))
+
+    def test_a_wiped_founder_that_admits_its_peers_stops_at_every_start(self):
+        self.serve("m1")
+        self.grow("m2")
+        self.must("m2", "put", "k", "kept")
+        self.wipe("m1")
+        for _ in range(3):
+            self.expect_refusal("m1", "its cluster still runs at")
+
+    def test_a_wiped_founder_stops_although_it_has_taken_writes(self):
+        self.use_peer_tls()
+        self.serve("m1")
+        self.grow("m2")
+        self.end("m2")
+        self.wipe("m1")
+        self.serve("m1")
+        self.must("m1", "put", "k", "split")
+        self.launch("m2")
+        self.assertEqual(self.processes["m1"].wait(30), 1)
+        self.end("m1")
+        self.assertIn("has had another data directory", self.log("m1"))
+
+    def test_a_mistyped_url_in_a_cluster_with_the_same_ids_does_not_stop_a_lone_member(self):
+        self.use_peer_tls()
+        self.serve("m1")
+        founder = self.ask("m1", "member", "list").stdout.splitlines()[1].split()[0]
+        self.grow("m2")
+        self.serve("m3", self.first_flags("m1") | {"data-dir": "m3"})
+        self.must("m3", "put", "k", "own")
+        self.must("m2", "put", "k", "other")
+        self.must("m2", "member", "update", founder, "--peer-urls", self.url("m3"))
+        self.end("m1")
+        self.wait("m2 dials", lambda: "another cluster" in self.log("m3") or self.processes["m3"].poll())
+        self.assertIsNone(self.processes["m3"].poll(), self.log("m3")[-500:])
+        self.expect_value("m3", "own")
 
     def back_up_and_wipe(self):
         self.must("m1", "put", "k", "saved")

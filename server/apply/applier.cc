@@ -102,6 +102,7 @@ absl::Status UnknownEntry() {
 }
 
 void PackLargeResponse(size_t min_bytes, ApplyResult* result) {
+  if (result->body != nullptr) return;
   if (result->response == nullptr || result->response->ByteSizeLong() < min_bytes) return;
   const auto* header = result->response->GetDescriptor()->FindFieldByName("header");
   // The results of ZooKeeper's and v2's writes have no header. Their handlers read all fields.
@@ -139,6 +140,7 @@ ApplyResult Applier::Apply(const LogEntry& entry, bool want_response, storage::A
     result.status = refusal;
     return result;
   }
+  is_awaited_ = want_response;
   if (entry.has_request_id()) return ApplyNamed(entry, want_response, batch);
   return Decide(entry, want_response, batch);
 }
@@ -221,12 +223,7 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
     case LogEntry::kPut:
       return operations.Put(entry.put(), Respond<etcdserverpb::PutResponse>(result));
     case LogEntry::kDeleteRange:
-      if (!entry.delete_range().keelson_glob().empty()) {
-        return DeleteMatching(entry.delete_range(), EntryJudge(*access_, entry, batch).get(), batch,
-                              Respond<etcdserverpb::DeleteRangeResponse>(result));
-      }
-      return operations.Delete(entry.delete_range(),
-                               Respond<etcdserverpb::DeleteRangeResponse>(result));
+      return Delete(entry, want_response, batch, result);
     case LogEntry::kTxn:
       return operations.Txn(entry.txn(), Respond<etcdserverpb::TxnResponse>(result));
     case LogEntry::kCompact:
@@ -277,6 +274,22 @@ absl::Status Applier::Run(const LogEntry& entry, bool want_response, storage::Ap
   // Passing over it would leave this member apart from those that know it.
   result->fatal = true;
   return UnknownEntry();
+}
+
+absl::Status Applier::Delete(const LogEntry& entry, bool want_response, storage::ApplyBatch& batch,
+                             ApplyResult* result) {
+  // A response above this limit is not recorded, so a named write needs no more of it.
+  DeletedPairs pairs(Respond<etcdserverpb::DeleteRangeResponse>(result),
+                     {.response_bytes = requests_->limits().answer_bytes,
+                      .wants_rest = is_awaited_,
+                      .store_bytes = static_cast<uint64_t>(batch.db_size())});
+  const etcdserverpb::DeleteRangeRequest& request = entry.delete_range();
+  absl::Status status =
+      request.keelson_glob().empty()
+          ? Operations(batch, want_response).Delete(request, &pairs)
+          : DeleteMatching(request, EntryJudge(*access_, entry, batch).get(), batch, &pairs);
+  if (status.ok()) result->body = pairs.rest();
+  return status;
 }
 
 absl::Status Applier::RunOtherProtocol(const LogEntry& entry, bool want_response,

@@ -37,8 +37,8 @@ struct ApplyResult {
   bool fatal = false;
   // The wire's response, header.revision filled; null on errors and where nobody waits for it.
   std::unique_ptr<google::protobuf::Message> response;
-  // The serialized rest of a large response, of which `response` then holds the header only. On the
-  // wire it follows the serialized `response`. May be null.
+  // The serialized rest of a large response, of which `response` then holds only the beginning.
+  // On the wire it follows the serialized `response`. May be null.
   std::shared_ptr<const std::string> body = nullptr;
   // What the log decided about a write that its client named; kNone: nothing, or it has no name.
   enum class Named : uint8_t {
@@ -87,6 +87,8 @@ class Applier {
   absl::Status CheckAlarms(const v1::LogEntry& entry) const;
   absl::Status Run(const v1::LogEntry& entry, bool want_response, storage::ApplyBatch& batch,
                    ApplyResult* result);
+  absl::Status Delete(const v1::LogEntry& entry, bool want_response, storage::ApplyBatch& batch,
+                      ApplyResult* result);
   absl::Status ChangeAccess(const v1::LogEntry& entry, storage::ApplyBatch& batch,
                             ApplyResult* result);
   absl::Status Login(const v1::LogEntry& entry, storage::ApplyBatch& batch, ApplyResult* result);
@@ -103,6 +105,7 @@ class Applier {
   LeaseBook leases_;
   // If false, the store has no ZooKeeper tree, and no write needs to be checked against it.
   bool may_have_tree_ = false;
+  bool is_awaited_ = false;  // A client of this member waits for the current entry.
 };
 
 }  // namespace keelson::server

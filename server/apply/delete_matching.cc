@@ -4,7 +4,6 @@
 #include "base/try.h"
 #include "server/access/pattern.h"
 #include "server/apply/authority_keys.h"
-#include "server/apply/range_answer.h"
 #include "server/znodes/guard.h"
 #include "storage/mvcc/apply_batch.h"
 
@@ -12,7 +11,7 @@ namespace keelson::server {
 namespace {
 
 absl::Status DeleteMatch(const storage::KeyValue& pair, bool wants_pair, const Judge& judge,
-                         storage::ApplyBatch& batch, etcdserverpb::DeleteRangeResponse* response) {
+                         storage::ApplyBatch& batch, DeletedPairs* pairs) {
   const auto key = storage::KeyRange::Single(pair.key);
   if (!judge.MayRead(key).ok() && !judge.MayWrite(key).ok()) return absl::OkStatus();
   etcdserverpb::DeleteRangeRequest one;
@@ -22,22 +21,21 @@ absl::Status DeleteMatch(const storage::KeyValue& pair, bool wants_pair, const J
   KEELSON_TRY(CheckAuthorityKeys(one));
   KEELSON_TRY(zookeeper::CheckOutsideTree(key, batch));
   KEELSON_TRY(batch.Delete(pair.key).status());
-  response->set_deleted(response->deleted() + 1);
-  if (wants_pair) FillKeyValue(pair, true, response->add_prev_kvs());
+  pairs->response()->set_deleted(pairs->response()->deleted() + 1);
+  if (wants_pair) pairs->Add(pair);
   return absl::OkStatus();
 }
 
 }  // namespace
 
 absl::Status DeleteMatching(const etcdserverpb::DeleteRangeRequest& request, const Judge& judge,
-                            storage::ApplyBatch& batch,
-                            etcdserverpb::DeleteRangeResponse* response) {
+                            storage::ApplyBatch& batch, DeletedPairs* pairs) {
   KEELSON_TRY_VALUE(glob, Glob::Parse(request.keelson_glob()));
   KEELSON_TRY(batch.ForEach(RangeOf(request), [&](const storage::KeyValue& pair) {
     if (!glob.Matches(pair.key)) return absl::OkStatus();
-    return DeleteMatch(pair, request.prev_kv(), judge, batch, response);
+    return DeleteMatch(pair, request.prev_kv(), judge, batch, pairs);
   }));
-  response->mutable_header()->set_revision(batch.revision());
+  pairs->response()->mutable_header()->set_revision(batch.revision());
   return absl::OkStatus();
 }
 

@@ -3,10 +3,8 @@
 
 #include "absl/status/status.h"
 #include "server/access/judge.h"
+#include "server/apply/deleted_pairs.h"
 
-namespace etcdserverpb {
-class DeleteRangeResponse;
-}
 namespace keelson::storage {
 class ApplyBatch;
 }
@@ -16,7 +14,6 @@ namespace keelson::server {
 // A key for which the caller has no permission at all does not match. Any other matching key that
 // the caller may not delete fails the request, which must then be aborted.
 absl::Status DeleteMatching(const etcdserverpb::DeleteRangeRequest& request, const Judge& judge,
-                            storage::ApplyBatch& batch,
-                            etcdserverpb::DeleteRangeResponse* response);
+                            storage::ApplyBatch& batch, DeletedPairs* pairs);
 
 }  // namespace keelson::server

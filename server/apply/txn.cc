@@ -5,6 +5,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "server/access/ranges.h"
 #include "server/apply/compare.h"
+#include "server/apply/deleted_pairs.h"
 #include "server/apply/errors.h"
 #include "server/apply/range_answer.h"
 #include "storage/mvcc/apply_batch.h"
@@ -80,10 +81,11 @@ absl::Status Operations::Put(const etcdserverpb::PutRequest& request,
 }
 
 absl::Status Operations::Delete(const etcdserverpb::DeleteRangeRequest& request,
-                                etcdserverpb::DeleteRangeResponse* response) {
+                                DeletedPairs* pairs) {
+  etcdserverpb::DeleteRangeResponse* response = pairs->response();
   std::function<void(const storage::KeyValue&)> keep;
   if (request.prev_kv() && want_pairs_) {
-    keep = [response](const auto& pair) { FillKeyValue(pair, true, response->add_prev_kvs()); };
+    keep = [pairs](const auto& pair) { pairs->Add(pair); };
   }
   const auto removed = batch_.DeleteRange(ToRange(request.key(), request.range_end()), keep);
   if (!removed.ok()) return removed.status();
@@ -166,7 +168,8 @@ absl::Status Operations::Run(const TxnRequest& request, const Path& path, size_t
     } else if (op.has_request_put()) {
       status = Put(op.request_put(), answer->mutable_response_put());
     } else if (op.has_request_delete_range()) {
-      status = Delete(op.request_delete_range(), answer->mutable_response_delete_range());
+      DeletedPairs pairs(answer->mutable_response_delete_range(), {});
+      status = Delete(op.request_delete_range(), &pairs);
     } else if (op.has_request_txn()) {
       answer->mutable_response_txn()->mutable_header();  // present and empty, as in etcd
       status = Run(op.request_txn(), path, at, answer->mutable_response_txn());

@@ -11,7 +11,6 @@ class RangeResponse;
 class PutRequest;
 class PutResponse;
 class DeleteRangeRequest;
-class DeleteRangeResponse;
 class TxnRequest;
 class TxnResponse;
 }  // namespace etcdserverpb
@@ -20,6 +19,8 @@ class ApplyBatch;
 }
 
 namespace keelson::server {
+
+class DeletedPairs;
 
 // The four operations against one open request of a batch. Each fills its response, header.revision
 // included; the other header fields are the caller's. Errors are those of the wire, or DataLoss
@@ -33,8 +34,7 @@ class Operations {
   absl::Status Range(const etcdserverpb::RangeRequest& request,
                      etcdserverpb::RangeResponse* response);
   absl::Status Put(const etcdserverpb::PutRequest& request, etcdserverpb::PutResponse* response);
-  absl::Status Delete(const etcdserverpb::DeleteRangeRequest& request,
-                      etcdserverpb::DeleteRangeResponse* response);
+  absl::Status Delete(const etcdserverpb::DeleteRangeRequest& request, DeletedPairs* pairs);
   absl::Status Txn(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse* response);
 
  private:

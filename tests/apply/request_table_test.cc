@@ -178,6 +178,37 @@ TEST(RequestTableTest, AnAnswerThatIsTooLargeIsNotKeptButThatItWasGivenIs) {
   EXPECT_EQ(machine.store().revision(), revision);
 }
 
+v1::LogEntry NamedDeleteOfTenKeys(StateMachine& machine) {
+  for (char key = 'a'; key < 'k'; ++key)
+    machine.ApplyEntry(
+        PutEntry(std::string("0-") + key, std::string(1, key), std::string(60, 'x')));
+  v1::LogEntry entry = PutEntry("0-z", "", "");
+  entry.mutable_delete_range()->set_key("a");
+  entry.mutable_delete_range()->set_range_end("z");
+  entry.mutable_delete_range()->set_prev_kv(true);
+  return entry;
+}
+
+TEST(RequestTableTest, TheLaterPairsOfALargeDeleteExistOnlyInTheirWireForm) {
+  StateMachine machine(RequestLimits{.answer_bytes = 100});
+  const v1::LogEntry entry = NamedDeleteOfTenKeys(machine);
+  const ApplyResult result = machine.ApplyEntry(entry);
+  auto& response = static_cast<etcdserverpb::DeleteRangeResponse&>(*result.response);
+  ASSERT_EQ(response.prev_kvs_size(), 2);
+  ASSERT_TRUE(response.MergeFromString(*result.body));
+  std::string keys;
+  for (const auto& pair : response.prev_kvs()) keys += pair.key();
+  EXPECT_EQ(keys, "abcdefghij");
+  EXPECT_EQ(machine.ApplyEntry(entry).status, errors::AnswerNotKept());
+}
+
+TEST(RequestTableTest, AMemberWithoutTheClientRecordsALargeDeleteAlikeWithoutItsPairs) {
+  StateMachine machine(RequestLimits{.answer_bytes = 100});
+  const v1::LogEntry entry = NamedDeleteOfTenKeys(machine);
+  EXPECT_EQ(machine.ApplyEntry(entry, nullptr, /*want_response=*/false).body, nullptr);
+  EXPECT_EQ(machine.ApplyEntry(entry).status, errors::AnswerNotKept());
+}
+
 // Within one commit, too: the second sees what the first has kept.
 TEST(RequestTableTest, TwoOfOneBatchAreAppliedOnce) {
   StateMachine machine;

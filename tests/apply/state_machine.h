@@ -36,6 +36,7 @@ class StateMachine {
     ApplyResult result = ApplyEntry(entry, &changes);
     Applied<Response> applied{.status = result.status, .changes = std::move(changes)};
     if (result.response) applied.response = static_cast<Response&>(*result.response);
+    if (result.body) applied.response.MergeFromString(*result.body);
     return applied;
   }
 

@@ -21,7 +21,7 @@ keelson_test(log_repair_test
   SRCS drop_rule_test.cc log_repair_test.cc
   DEPS keelson_node_cluster TIMEOUT 240)
 
-keelson_test(large_entry_test SRCS large_entry_test.cc DEPS keelson_node_cluster TIMEOUT 240)
+keelson_test(large_entry_test SRCS large_entry_test.cc lease_keys_test.cc DEPS keelson_node_cluster TIMEOUT 240)
 
 keelson_test(machine_test
   SRCS disk_guard_test.cc machine_test.cc store_keeper_test.cc

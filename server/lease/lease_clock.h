@@ -26,6 +26,9 @@ class LeaseClock {
     last_contact_ = now;
   }
 
+  // A contact at which the time since the last one does not count.
+  void Skip(Instant now) { last_contact_ = std::max(last_contact_, now); }
+
   // The lease time that surely has passed. Whatever ends a lease is measured by it.
   int64_t Counted() const { return counted_; }
 

@@ -251,6 +251,10 @@ void LeaseTable::QuorumContact(Instant now) {
   if (impl_->primary) impl_->clock.Contact(now);
 }
 
+void LeaseTable::SkipTime(Instant now) {
+  if (impl_->primary) impl_->clock.Skip(now);
+}
+
 std::vector<int64_t> LeaseTable::Expired(Instant now, size_t max) {
   std::vector<int64_t> expired;
   if (!impl_->primary || !impl_->clock.InContact(now)) return expired;

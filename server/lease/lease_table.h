@@ -98,6 +98,8 @@ class LeaseTable {
   // if that is at most one election timeout, else not at all: a pause doesn't count. Call it at
   // every quorum of heartbeat answers; a member alone calls it at every tick.
   void QuorumContact(Instant now);
+  // The same, but the time since the last contact does not count, however short it is.
+  void SkipTime(Instant now);
 
   // --- the leader's work ---
 

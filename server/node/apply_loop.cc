@@ -37,6 +37,16 @@ void ApplyLoop::ApplySome() {
     StartLarge();
 }
 
+// All entries that wait at one moment count as one change. The measurement then starts again, so
+// leases still end under a queue that never empties.
+bool ApplyLoop::WritesWaitLong(Instant now) {
+  if (parts_.machine->applied() >= awaited_ || !parts_.core.IsLeader()) {
+    awaited_ = parts_.core.IsLeader() ? parts_.core.last().index : raft::Index();
+    awaited_since_ = now;
+  }
+  return now - awaited_since_ > context_.options.election_timeout / 2;
+}
+
 void ApplyLoop::OnFactsChanged() {
   const uint32_t version = std::max(parts_.machine->facts().version(), kFirstEntryVersion);
   if (context_.peers.network() != nullptr)
@@ -109,7 +119,8 @@ void ApplyLoop::LoadLeases() {
 // neither flushed nor replaced.
 void ApplyLoop::StartLarge() {
   parts_.keeper.Hold();
-  large_since_ = context_.loop->Now();
+  is_in_large_entry_ = true;
+  parts_.busy.Begin(parts_.machine->applied().Next());
   RunBeside(*context_.runner, Runner::Lane::kApply, lifetime_,
             parts_.machine->StartLarge(parts_.space.RoomToSpill(), context_.options.apply),
             [this, begin = context_.Live()] {
@@ -118,16 +129,20 @@ void ApplyLoop::StartLarge() {
 }
 
 void ApplyLoop::AfterLarge(Instant begin) {
-  if (parts_.store_switch.installing()) {
-    // The snapshot holds the entry too. What was written goes with the old store, unseen.
-    parts_.machine->DropLarge();
-    return EndLarge();
-  }
-  if (auto job = parts_.machine->ContinueLarge()) {
+  if (auto job = parts_.store_switch.installing() ? nullptr : parts_.machine->ContinueLarge()) {
     return RunBeside(*context_.runner, Runner::Lane::kStore, lifetime_, std::move(job),
                      [this, begin] {
                        if (!context_.stopped) AfterLarge(begin);
                      });
+  }
+  parts_.busy.End([this, begin] { ShowLarge(begin); });
+}
+
+void ApplyLoop::ShowLarge(Instant begin) {
+  if (parts_.store_switch.installing()) {
+    // The snapshot holds the entry too. What was written goes with the old store, unseen.
+    parts_.machine->DropLarge();
+    return EndLarge();
   }
   auto slice = parts_.machine->FinishLarge();
   if (absl::IsResourceExhausted(slice.status())) {
@@ -140,7 +155,7 @@ void ApplyLoop::AfterLarge(Instant begin) {
 }
 
 void ApplyLoop::EndLarge() {
-  large_since_.reset();
+  is_in_large_entry_ = false;
   if (!context_.stopped) parts_.keeper.LetGo();
 }
 

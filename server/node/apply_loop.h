@@ -4,13 +4,13 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "raft/core.h"
 #include "server/access/caller_desk.h"
 #include "server/lease/lease_table.h"
 #include "server/node/apply_observers.h"
+#include "server/node/busy_members.h"
 #include "server/node/leadership.h"
 #include "server/node/lease_desk.h"
 #include "server/node/machine.h"
@@ -52,6 +52,7 @@ class ApplyLoop {
     SpacePolicy& space;
     StoreHealth& health;
     Leadership& leadership;
+    BusyMembers& busy;
   };
   ApplyLoop(NodeContext& context, const Parts& parts, std::function<void()> on_ready)
       : context_(context), parts_(parts), on_ready_(std::move(on_ready)) {}
@@ -59,10 +60,9 @@ class ApplyLoop {
   // While a store takes the place of another one nothing is applied.
   bool MayApply() const;
   void ApplySome();
-  bool is_in_large_entry() const { return large_since_.has_value(); }
-  bool WritesWaitLong(Instant now) const {
-    return large_since_ && now - *large_since_ > context_.options.election_timeout / 2;
-  }
+  bool is_in_large_entry() const { return is_in_large_entry_; }
+  // Whether entries of the log have waited long for their apply. Call it at every tick.
+  bool WritesWaitLong(Instant now);
   void OnFactsChanged();
   void TellReadyIfDue();
   void AfterInstall(const raft::SnapshotMeta& meta);
@@ -75,6 +75,7 @@ class ApplyLoop {
 
   void StartLarge();
   void AfterLarge(Instant begin);
+  void ShowLarge(Instant begin);
   void EndLarge();
   void DeliverSpilled(AppliedSlice slice, Instant begin);
   void ReadPart(const std::shared_ptr<Delivery>& delivery);
@@ -87,7 +88,9 @@ class ApplyLoop {
   NodeContext& context_;
   const Parts parts_;
   const std::function<void()> on_ready_;
-  std::optional<Instant> large_since_;
+  bool is_in_large_entry_ = false;
+  raft::Index awaited_;  // the end of the log at `awaited_since_`
+  Instant awaited_since_;
   bool told_ready_ = false;
   Lifetime lifetime_;
 };

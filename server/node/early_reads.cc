@@ -11,6 +11,17 @@ bool EarlyReads::CanVouch() {
          applied >= *former_members_end_;
 }
 
+// Returns the members that this leader knows to be no further than itself.
+std::vector<raft::NodeId> EarlyReads::UninformedMembers() const {
+  const raft::EntryId applied = parts_.machine->store().applied();
+  std::vector<raft::NodeId> uninformed;
+  if (!parts_.core.IsLeader() || applied.term != parts_.core.term()) return uninformed;
+  for (const auto& [id, info] : parts_.core.configuration().members) {
+    if (context_.peers.CommitSentTo(id) <= applied.index) uninformed.push_back(id);
+  }
+  return uninformed;
+}
+
 void EarlyReads::AskIfReadsWait() {
   const Instant now = context_.loop->Now();
   const bool is_open = !unanswered_.empty() && asked_with_ == parts_.machine->applied() &&
@@ -25,6 +36,7 @@ void EarlyReads::AskIfReadsWait() {
     unanswered_.insert(id);
     context_.peers.SendSoon(id, AppliedPoll{.sequence = sequence_});
   }
+  for (const raft::NodeId id : UninformedMembers()) unanswered_.erase(id);
   if (!unanswered_.empty()) return;
   parts_.reads.LowerMarked(asked_with_);
   context_.loop->Post([] {});
@@ -32,12 +44,17 @@ void EarlyReads::AskIfReadsWait() {
 
 void EarlyReads::OnMessage(raft::NodeId from, const AppliedPoll& poll) {
   if (!poll.is_answer) {
-    if (CanVouch())
-      context_.peers.SendSoon(from, AppliedPoll{poll.sequence, true, parts_.machine->applied()});
+    if (!CanVouch()) return;
+    context_.peers.SendSoon(from, AppliedPoll{poll.sequence, true, parts_.machine->applied(),
+                                              parts_.core.term(), UninformedMembers()});
     return;
   }
-  if (poll.sequence != sequence_ || poll.applied > asked_with_) return;
-  if (unanswered_.erase(from) == 1 && unanswered_.empty()) parts_.reads.LowerMarked(asked_with_);
+  if (poll.sequence != sequence_ || poll.applied > asked_with_ || unanswered_.empty()) return;
+  unanswered_.erase(from);
+  if (poll.term == parts_.core.term()) {
+    for (const raft::NodeId id : poll.uninformed) unanswered_.erase(id);
+  }
+  if (unanswered_.empty()) parts_.reads.LowerMarked(asked_with_);
 }
 
 // A removed member keeps its connections for an election timeout after the commit (PeerRoster).

@@ -4,13 +4,19 @@
 // member has applied. This member therefore asks all others how far they have applied. If none is
 // ahead of it, the reads that arrived before the question are served from its present state.
 //
-// A member that is down, or of an older version, does not answer. The reads then wait.
+// A member that is down does not answer. The leader answers for it if it has never sent it the
+// entry's commit. No other leader has done so before the reads arrived: the commits of earlier ones
+// precede this leader's first entry, and the reads' confirmation rules out later ones.
+//
+// A member that falls silent after that commit was sent may have shown the entry to a client, and
+// so may one of an older version. The reads then wait.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "raft/core.h"
 #include "server/node/freshness.h"
@@ -41,6 +47,7 @@ class EarlyReads {
 
  private:
   bool CanVouch();
+  std::vector<raft::NodeId> UninformedMembers() const;
 
   NodeContext& context_;
   const Parts parts_;

@@ -61,6 +61,12 @@ class LeaderQuestions {
     return node ? std::optional(std::move(node.mapped())) : std::nullopt;
   }
 
+  template <typename Wanted>
+  bool Any(Wanted wanted) const {
+    return std::any_of(open_.begin(), open_.end(),
+                       [&](const auto& one) { return wanted(one.second); });
+  }
+
   // Calls visit(sequence, question) for those that are `wanted` now, oldest first, so that a seed
   // replays. `visit` may add and take questions.
   template <typename Wanted, typename Visit>

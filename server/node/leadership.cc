@@ -73,10 +73,14 @@ void Leadership::EndStreams() {
 
 void Leadership::CheckForStall() {
   const bool was_stalled = stalls_.cause().has_value();
-  stalls_.Tick({.core = parts_.core.View(),
+  const raft::StateView view = parts_.core.View();
+  stalls_.Tick({.core = view,
                 .leader_commit = parts_.freshness.leader_commit(),
                 .quorum_heard = parts_.freshness.QuorumHeard(),
-                .store_blocked = parts_.space.StoreIsBehind()});
+                .store_blocked = parts_.space.StoreIsBehind(),
+                .overdue_entry = parts_.busy.OverdueEntry(),
+                .quorum_is_busy = parts_.busy.HoldsUpQuorum(view),
+                .unanswered_probe_ticks = parts_.forward_probe.unanswered_ticks()});
   const std::optional<std::string_view> cause = stalls_.cause();
   if (!cause) {
     if (was_stalled) context_.logger->Info(kNodeCaller, "the member is no longer stalled");
@@ -102,7 +106,7 @@ void Leadership::HandOverIfUnfit(Instant now) {
   for (const raft::PeerStatus& peer : view.peers) {
     const bool takes_over =
         view.configuration.IsVoter(peer.id) && peer.recently_active &&
-        !parts_.health.IsDamagedPeer(peer.id) &&
+        !parts_.busy.IsNoFurther(peer.id) && !parts_.health.IsDamagedPeer(peer.id) &&
         !parts_.machine->facts().HasAlarm(peer.id.value(), AlarmKind::kDiskFull) &&
         !parts_.machine->facts().HasAlarm(peer.id.value(), AlarmKind::kCorrupt);
     if (takes_over && (best == nullptr || peer.match > best->match)) best = &peer;

@@ -8,7 +8,9 @@
 
 #include "raft/core.h"
 #include "server/node/apply_observers.h"
+#include "server/node/busy_members.h"
 #include "server/node/disk_guard.h"
+#include "server/node/forward_probe.h"
 #include "server/node/freshness.h"
 #include "server/node/lease_desk.h"
 #include "server/node/machine.h"
@@ -38,6 +40,8 @@ class Leadership {
     StoreHealth& health;
     Reads& reads;
     ApplyObservers& observers;
+    const BusyMembers& busy;
+    const ForwardProbe& forward_probe;
   };
   Leadership(NodeContext& context, const Parts& parts);
 

@@ -68,6 +68,8 @@ class Node::Impl {
   std::optional<LogTieKeeper> log_tie;
   std::optional<StoreFeed> feed;
   std::optional<EarlyReads> early_reads;
+  std::optional<BusyMembers> busy;
+  std::optional<ForwardProbe> forward_probe;
   std::optional<RaftOutbox> outbox;
   std::optional<PeerRoster> roster;
   std::optional<LearnerPromoter> promoter;
@@ -107,6 +109,7 @@ class Node::Impl {
   void TakeReady(raft::Ready ready);
   void NoteFreshness(const raft::Ready& ready);
   void Tick();
+  void TickLeases(Instant now);
   void TickAlong();
   void WatchStalls();
   void CompareClocks();

@@ -115,6 +115,8 @@ void Node::Impl::MakeDiskGuard(const std::string& member_dir, bool full) {
 void Node::Impl::MakeControllers(const Recovered& recovered) {
   feed.emplace(context, StoreFeed::Parts{*wal, *core, machine, *store_switch}, recovered.ready_at);
   early_reads.emplace(context, EarlyReads::Parts{*core, machine, *freshness, *feed, *reads});
+  busy.emplace(context, *core);
+  forward_probe.emplace(context, *core, *proposals);
   outbox.emplace(context, RaftOutbox::Parts{*wal, *core});
   roster.emplace(context, PeerRoster::Parts{*core});
   promoter.emplace(context, LearnerPromoter::Parts{*core, *membership});
@@ -130,14 +132,14 @@ void Node::Impl::MakeControllers(const Recovered& recovered) {
                                   observers, *feed});
   verifier.emplace(context, FileVerifier::Parts{machine, *health});
   checkpoints.emplace(context, CheckpointMaker::Parts{*core, machine, *keeper, *health});
-  leadership.emplace(
-      context, Leadership::Parts{*guard, *core, machine, *freshness, *leases, *watches,
-                                 *snapshot_sender, *feed, *space, *health, *reads, observers});
+  leadership.emplace(context, Leadership::Parts{*guard, *core, machine, *freshness, *leases,
+                                                *watches, *snapshot_sender, *feed, *space, *health,
+                                                *reads, observers, *busy, *forward_probe});
   applier.emplace(
       context,
       ApplyLoop::Parts{*core, machine, *keeper, *proposals, *lease_table, *leases, *membership,
                        *callers, *watches, *own_entries, *store_switch, *repair, observers,
-                       *snapshot_receiver, *feed, *space, *health, *leadership},
+                       *snapshot_receiver, *feed, *space, *health, *leadership, *busy},
       events.on_ready);
 }
 

@@ -32,6 +32,7 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
   } else if (auto* forward = std::get_if<ForwardProposal>(&message)) {
     writes->OnForward(from, *forward);
   } else if (auto* refused = std::get_if<ForwardRefused>(&message)) {
+    if (refused->term == ForwardProposal::kProbeTerm) return forward_probe->OnRefusal(from);
     const bool overloaded = refused->reason == ForwardRefused::Reason::kOverloaded;
     proposals->Refused(refused->sequence, refused->term,
                        overloaded ? absl::ResourceExhaustedError("etcdserver: too many requests")
@@ -55,6 +56,8 @@ void Node::Impl::OnMessage(raft::NodeId from, PeerMessage message) {
     repair->OnAnswer(from, *said);
   } else if (auto* poll = std::get_if<AppliedPoll>(&message)) {
     early_reads->OnMessage(from, *poll);
+  } else if (auto* work = std::get_if<BusyReport>(&message)) {
+    busy->OnReport(from, *work);
   } else if (auto* report = std::get_if<ClockReport>(&message)) {
     cluster_clock.OnReport(from, report->wall_ms);
   } else if (auto* about_repair = std::get_if<RepairMessage>(&message)) {

@@ -111,10 +111,10 @@ void Node::Impl::Tick() {
   proposals->Expire(now, leadership->leaderless_since());
   reads->Expire(now, has_leader);
   early_reads->Tick(now);
-  // A ZooKeeper client that reconnects needs a write to keep its session, so lease time stops.
-  // It also stops while this leader sends its clients away.
-  leases->Tick(core->IsLeader() && core->HasQuorumContact() && !applier->WritesWaitLong(now) &&
-               !leadership->stall_cause());
+  busy->Tick();
+  if (context.stopped) return;
+  if (machine->facts().version() >= kForwardTermVersion) forward_probe->Tick();
+  TickLeases(now);
   membership->Tick(leadership->leaderless_since());
   snapshot_sender->Tick();
   snapshot_receiver->Tick(now);
@@ -138,6 +138,15 @@ void Node::Impl::Tick() {
   WatchStalls();
   roster->PartWithRemoved();
   promoter->PromoteLearners(now);
+}
+
+// A ZooKeeper client that reconnects needs a write to keep its session, so lease time stops while
+// writes wait. It also stops while this leader sends its clients away.
+void Node::Impl::TickLeases(Instant now) {
+  const bool is_paused = applier->WritesWaitLong(now) || leadership->stall_cause();
+  const bool has_quorum = core->IsLeader() && core->HasQuorumContact();
+  if (has_quorum && is_paused) lease_table->SkipTime(now);
+  leases->Tick(has_quorum);
 }
 
 // An idle follower ticks with its leader's heartbeats, and is woken once instead of twice. Its own

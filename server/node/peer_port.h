@@ -1,6 +1,7 @@
 // A node's access to the network, which it has only after its start, and in some tests never.
 #pragma once
 
+#include <map>
 #include <utility>
 
 #include "server/seams/peer_network.h"
@@ -17,15 +18,16 @@ class PeerPort {
   }
 
   // The message may leave after the responses of this turn. Returns whether the network took it.
-  bool Send(raft::NodeId to, PeerMessage message) {
-    return network_ != nullptr && network_->Send(to, std::move(message));
-  }
+  bool Send(raft::NodeId to, PeerMessage message);
   // The message leaves before them.
   bool SendSoon(raft::NodeId to, PeerMessage message) {
     const bool sent = Send(to, std::move(message));
     if (sent) FlushSoon();
     return sent;
   }
+
+  // The highest index that a message of this process may have let `peer` apply.
+  raft::Index CommitSentTo(raft::NodeId peer) const;
 
   void FlushSoon() { flush_due_ = true; }
   void FlushIfDue() {
@@ -39,6 +41,7 @@ class PeerPort {
  private:
   PeerNetwork* network_ = nullptr;
   bool flush_due_ = false;
+  std::map<raft::NodeId, raft::Index> commit_sent_;
 };
 
 }  // namespace keelson::server

@@ -212,6 +212,12 @@ void Proposals::ConnectionLost(raft::NodeId peer) {
       [](uint64_t, Pending& pending) { pending.connection_lost = true; });
 }
 
+bool Proposals::HasForwardOlderThan(Duration age, Instant now) const {
+  return pending_.Any([&](const Pending& pending) {
+    return pending.state == State::kForwarded && now - pending.sent.value_or(now) > age;
+  });
+}
+
 void Proposals::FailAll(const absl::Status& status) {
   pending_.ForEach([&](uint64_t sequence, const Pending&) { Finish(sequence, Failure(status)); });
 }

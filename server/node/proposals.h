@@ -130,6 +130,7 @@ class Proposals {
   const WriteBytes& sent() const { return sent_; }
   bool has_held_back() const { return !held_small_.empty() || !held_large_.empty(); }
   bool has_waiting() const { return !waiting_.empty() || has_held_back(); }
+  bool HasForwardOlderThan(Duration age, Instant now) const;
   uint64_t failed_total() const { return failed_total_; }
 
  private:

@@ -14,8 +14,12 @@ void StallDetector::Tick(const Sample& sample) {
     ++unconfirmed_ticks_;
   }
   store_blocked_ticks_ = sample.store_blocked ? store_blocked_ticks_ + 1 : 0;
+  if (std::exchange(overdue_entry_, sample.overdue_entry) != sample.overdue_entry)
+    overdue_ticks_ = 0;
+  if (!overdue_entry_.IsNone()) ++overdue_ticks_;
+  unanswered_probe_ticks_ = sample.unanswered_probe_ticks;
   TickLog(sample);
-  TickCommit(sample.core);
+  TickCommit(sample);
 }
 
 void StallDetector::TickLog(const Sample& sample) {
@@ -38,7 +42,8 @@ void StallDetector::TickLog(const Sample& sample) {
     log_.stalled = true;
 }
 
-void StallDetector::TickCommit(const raft::StateView& core) {
+void StallDetector::TickCommit(const Sample& sample) {
+  const raft::StateView& core = sample.core;
   should_resign_ = false;
   // A voter that catches up brings the next commit closer.
   uint64_t progress = core.hard.commit.value();
@@ -52,8 +57,9 @@ void StallDetector::TickCommit(const raft::StateView& core) {
     commit_.progress = progress;
     return;
   }
+  if (sample.quorum_is_busy && ++commit_.busy_ticks < kBusyFactor * timeout_) return;
 
-  // Busy followers also withhold their acknowledgements, but they never need a probe.
+  // Slow followers also withhold their acknowledgements, but they never need a probe.
   raft::NodeSet active;
   for (const raft::PeerStatus& peer : core.peers) {
     if (peer.recently_active) active.insert(peer.id);
@@ -72,6 +78,8 @@ void StallDetector::TickCommit(const raft::StateView& core) {
 std::optional<std::string_view> StallDetector::cause() const {
   if (store_blocked_ticks_ >= kSlowFactor * timeout_)
     return "the store cannot be written; check the disk";
+  if (overdue_ticks_ >= kSlowFactor * timeout_)
+    return "a large change takes much longer than on the leader; check the disk";
   if (log_.stalled) {
     return log_.waits_for_disk
                ? "the log is not written in time; check the disk"
@@ -81,6 +89,8 @@ std::optional<std::string_view> StallDetector::cause() const {
     return "no quorum stores new entries; check the network, its MTU and the other members' disks";
   if (unconfirmed_ticks_ >= timeout_)
     return "no quorum confirms this member's messages; check the network in both directions";
+  if (unanswered_probe_ticks_ >= timeout_)
+    return "large messages do not reach the leader; check the network and its MTU";
   return std::nullopt;
 }
 

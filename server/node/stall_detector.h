@@ -18,6 +18,9 @@ class StallDetector {
     raft::Index leader_commit;             // see Freshness
     std::optional<uint64_t> quorum_heard;  // see Freshness
     bool store_blocked = false;            // Apply waits for a flush.
+    raft::Index overdue_entry{};           // see BusyMembers
+    bool quorum_is_busy = false;           // see BusyMembers
+    int64_t unanswered_probe_ticks = 0;    // see ForwardProbe
   };
 
   explicit StallDetector(int64_t timeout_ticks) : timeout_(timeout_ticks) {}
@@ -32,15 +35,20 @@ class StallDetector {
  private:
   // Slowness that may be due to load gets so many timeouts.
   static constexpr int64_t kSlowFactor = 6;
+  // Followers that report work on a large entry get so many. They also report it if they hang.
+  static constexpr int64_t kBusyFactor = 60;
 
   void TickLog(const Sample& sample);
-  void TickCommit(const raft::StateView& core);
+  void TickCommit(const Sample& sample);
 
   const int64_t timeout_;
 
   std::optional<uint64_t> quorum_heard_;
   int64_t unconfirmed_ticks_ = 0;
   int64_t store_blocked_ticks_ = 0;
+  raft::Index overdue_entry_;
+  int64_t overdue_ticks_ = 0;
+  int64_t unanswered_probe_ticks_ = 0;
 
   struct {
     raft::Index reached;  // committed and durable here
@@ -54,6 +62,7 @@ class StallDetector {
   struct {
     uint64_t progress = 0;
     int64_t idle_ticks = 0;
+    int64_t busy_ticks = 0;
     raft::NodeSet lossy;  // peers that have lost appends in that time
     bool stalled = false;
   } commit_;

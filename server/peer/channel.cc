@@ -22,13 +22,17 @@ PeerChannel ChannelOf(const PeerMessage& message) {
   };
   struct OfMessage {
     PeerChannel operator()(const raft::Message& m) const { return std::visit(OfBody(), m.body); }
-    PeerChannel operator()(const ForwardProposal&) const { return PeerChannel::kBulk; }
+    // A lost probe blocks its connection, and must not hold up the responses to appends.
+    PeerChannel operator()(const ForwardProposal& m) const {
+      return m.term == ForwardProposal::kProbeTerm ? PeerChannel::kSnapshot : PeerChannel::kBulk;
+    }
     PeerChannel operator()(const ForwardRefused&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const LeaseQuestion&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const LeaseAnswer&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const MemberQuestion&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateQuestion&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const AppliedPoll&) const { return PeerChannel::kUrgent; }
+    PeerChannel operator()(const BusyReport&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const ClockReport&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const RepairMessage&) const { return PeerChannel::kUrgent; }
     PeerChannel operator()(const StateAnswer&) const { return PeerChannel::kUrgent; }

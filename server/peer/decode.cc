@@ -167,6 +167,13 @@ absl::StatusOr<PeerMessage> GetProposal(const v1::PeerForwardProposal& from,
                          raft::Term(from.term())};
 }
 
+AppliedPoll GetPoll(const v1::PeerAppliedPoll& from) {
+  AppliedPoll to{from.sequence(), from.is_answer(), raft::Index(from.applied()),
+                 raft::Term(from.term())};
+  for (const uint64_t member : from.uninformed()) to.uninformed.emplace_back(member);
+  return to;
+}
+
 absl::StatusOr<PeerMessage> GetChunk(v1::PeerSnapshotChunk& from, std::string_view body) {
   if (from.length() != body.size()) return Bad("a snapshot chunk of another length");
   if (from.checksum() != Crc32c(body)) return Bad("a snapshot chunk does not match its checksum");
@@ -293,8 +300,9 @@ absl::StatusOr<PeerMessage> GetSmall(PeerFrame& frame) {
     case PeerFrame::kStateAnswer:
       return GetStateAnswer(frame.state_answer());
     case PeerFrame::kAppliedPoll:
-      return AppliedPoll{frame.applied_poll().sequence(), frame.applied_poll().is_answer(),
-                         raft::Index(frame.applied_poll().applied())};
+      return GetPoll(frame.applied_poll());
+    case PeerFrame::kBusyReport:
+      return BusyReport{raft::Index(frame.busy_report().index())};
     case PeerFrame::kClockReport:
       return ClockReport{frame.clock_report().wall_ms()};
     default:
@@ -352,6 +360,7 @@ absl::StatusOr<PeerMessage> DecodeFrame(std::string_view bytes) {
     case PeerFrame::kStateQuestion:
     case PeerFrame::kStateAnswer:
     case PeerFrame::kAppliedPoll:
+    case PeerFrame::kBusyReport:
     case PeerFrame::kClockReport:
     case PeerFrame::kRepair:
     case PeerFrame::kSnapshotChunkAck:

@@ -233,6 +233,11 @@ class Encoder {
     to->set_sequence(from.sequence);
     to->set_is_answer(from.is_answer);
     to->set_applied(from.applied.value());
+    to->set_term(from.term.value());
+    for (const raft::NodeId member : from.uninformed) to->add_uninformed(member.value());
+  }
+  void operator()(const BusyReport& from) {
+    frame_.mutable_busy_report()->set_index(from.index.value());
   }
 
   void operator()(const ClockReport& from) {

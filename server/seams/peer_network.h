@@ -20,6 +20,9 @@ namespace keelson::server {
 // the log under this term or not at all: an applied entry of a later one tells which. Without a
 // term (none: the receiver may be of a version that doesn't look) it is sent once and never again.
 struct ForwardProposal {
+  // No leader has this term, so the proposal only tests the link.
+  static constexpr raft::Term kProbeTerm{UINT64_MAX};
+
   uint64_t sequence = 0;  // of the sender; names it in ForwardRefused
   std::shared_ptr<const std::string> payload;
   raft::Term term{};
@@ -112,6 +115,15 @@ struct AppliedPoll {
   uint64_t sequence = 0;
   bool is_answer = false;
   raft::Index applied{};
+  // From the leader of `term`: the members that know of no commit above `applied`.
+  raft::Term term{};
+  std::vector<raft::NodeId> uninformed{};
+};
+
+// The sender is applying the large entry `index`. None: it has finished that work. A member of an
+// older version ignores it.
+struct BusyReport {
+  raft::Index index{};
 };
 
 // Requests copies of damaged log entries: those from `first` on, out of a log that contains
@@ -141,10 +153,11 @@ struct RepairMessage {
   raft::Index last{};      // kRequest: the end of the requester's log
 };
 
-using PeerMessage = std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion,
-                                 LeaseAnswer, MemberQuestion, MemberAnswer, StateQuestion,
-                                 StateAnswer, ClockReport, SnapshotChunk, SnapshotChunkAck,
-                                 EntriesRequest, EntriesResponse, RepairMessage, AppliedPoll>;
+using PeerMessage =
+    std::variant<raft::Message, ForwardProposal, ForwardRefused, LeaseQuestion, LeaseAnswer,
+                 MemberQuestion, MemberAnswer, StateQuestion, StateAnswer, ClockReport,
+                 SnapshotChunk, SnapshotChunkAck, EntriesRequest, EntriesResponse, RepairMessage,
+                 AppliedPoll, BusyReport>;
 
 // Which of the three connections to a peer a message takes.
 enum class PeerChannel : uint8_t {

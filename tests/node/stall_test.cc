@@ -50,6 +50,37 @@ TEST_F(StallTest, AFollowerBehindAWrongMtuSendsItsClientsAway) {
   ExpectFollowerToRecover();
 }
 
+TEST_F(StallTest, AFollowerWhoseLargeWritesDoNotReachTheLeaderSendsItsClientsAway) {
+  cluster_.network().LimitFrames(IdOf(follower_), IdOf(leader_), 1400);
+  EXPECT_FALSE(cluster_.Put(follower_, "k", large_).ok());
+  EXPECT_THAT(std::string(cluster_.node(follower_).StallCause().value_or("")),
+              ::testing::HasSubstr("MTU"));
+  cluster_.RunFor(seconds(20));
+  EXPECT_TRUE(cluster_.node(follower_).CutOff());
+  ASSERT_TRUE(cluster_.Put(leader_, "k", large_).ok());
+  ExpectFollowerToRecover();
+}
+
+TEST_F(StallTest, ALeaderThatNoLargeMessageReachesIsReplaced) {
+  for (size_t from = 0; from < 3; ++from)
+    cluster_.network().LimitFrames(IdOf(from), IdOf(leader_), 1400);
+  EXPECT_EQ(cluster_.Put(follower_, "k", large_).status, absl::OkStatus());
+  cluster_.RunFor(seconds(30));
+  EXPECT_EQ(cluster_.node(follower_).status().leader_changes, 2u);
+  for (size_t i = 0; i < 3; ++i) EXPECT_EQ(cluster_.node(i).CutOff(), i == leader_) << i;
+}
+
+TEST_F(StallTest, AFollowerThatHasLostOneWriteKeepsItsClients) {
+  cluster_.network().LimitFrames(IdOf(follower_), IdOf(leader_), 1400);
+  etcdserverpb::PutRequest put;
+  put.set_key(large_);
+  const OpenCall lost(cluster_, follower_, "/etcdserverpb.KV/Put", put);
+  cluster_.RunFor(seconds(2));
+  cluster_.network().Heal();
+  cluster_.RunFor(seconds(20));
+  EXPECT_THAT(cluster_.LogLines(follower_, "stalled"), ::testing::IsEmpty());
+}
+
 TEST_F(StallTest, AFollowerThatItsLeaderCannotHearSendsItsClientsAway) {
   cluster_.network().Cut(IdOf(follower_), IdOf(leader_));
   cluster_.RunFor(seconds(2));
@@ -87,6 +118,25 @@ TEST_F(StallTest, ALeaderWhoseFollowersHangReportsThatAndStays) {
   cluster_.RunFor(seconds(30));
   EXPECT_TRUE(cluster_.node(leader_).CutOff());
   EXPECT_TRUE(cluster_.node(leader_).status().is_leader);
+}
+
+TEST_F(StallTest, TheTimeUnderAStalledLeaderDoesNotCountAgainstALease) {
+  etcdserverpb::LeaseGrantRequest grant;
+  grant.set_id(1);
+  grant.set_ttl(15);
+  ASSERT_TRUE(cluster_.Call(leader_, "/etcdserverpb.Lease/LeaseGrant", grant).ok());
+  // With one member down, the leader cannot resign.
+  cluster_.member(3 - leader_ - follower_).Crash();
+  cluster_.network().LimitFrames(IdOf(leader_), IdOf(follower_), 1400);
+  EXPECT_FALSE(cluster_.Put(leader_, "k", large_).ok());
+  cluster_.RunFor(seconds(30));
+  ASSERT_TRUE(cluster_.node(leader_).StallCause());
+
+  cluster_.network().Heal();
+  ASSERT_TRUE(cluster_.WaitForRest());
+  EXPECT_TRUE(cluster_.node(leader_).lease_table().Contains(1));
+  cluster_.RunFor(seconds(16));
+  EXPECT_FALSE(cluster_.node(leader_).lease_table().Contains(1));
 }
 
 TEST(StallDetectorTest, AFollowerThatAppliesALargeChangeIsNotStalled) {

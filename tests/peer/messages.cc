@@ -89,8 +89,10 @@ class Dumper {
     Say("repair", static_cast<int>(m.kind), m.at_least, m.last);
   }
   void operator()(const AppliedPoll& m) {
-    Say("applied", m.sequence, m.is_answer, m.applied.value());
+    Say("applied", m.sequence, m.is_answer, m.applied.value(), m.term.value());
+    for (const raft::NodeId member : m.uninformed) Say(member.value());
   }
+  void operator()(const BusyReport& m) { Say("busy", m.index.value()); }
   void operator()(const ClockReport& m) { Say("clock", m.wall_ms); }
   void operator()(const EntriesRequest& m) { Say("entries?", m.boot_id, m.first, m.anchor); }
   void operator()(const EntriesResponse& m) {
@@ -187,7 +189,8 @@ std::vector<PeerMessage> OneOfEveryKind() {
       kBig, raft::Index(kBig), 8, {StatePiece::Kind::kPairs, 7, 0, "a", std::string("b\0", 2)}});
   all.push_back(StateQuestion{
       2, raft::Index(1), INT64_MAX, {StatePiece::Kind::kChanges, INT64_MAX, 3, "", std::nullopt}});
-  all.push_back(AppliedPoll{UINT64_MAX, true, raft::Index(7)});
+  all.push_back(AppliedPoll{UINT64_MAX, true, raft::Index(7), raft::Term(3), {raft::NodeId(kBig)}});
+  all.push_back(BusyReport{raft::Index(kBig)});
   all.push_back(ClockReport{INT64_MAX});
   all.push_back(StateAnswer{kBig, StateAnswer::Outcome::kHashed, UINT32_MAX});
   all.push_back(StateAnswer{3, StateAnswer::Outcome::kCannot, 0, true});

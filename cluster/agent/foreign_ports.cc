@@ -72,6 +72,7 @@ std::vector<model::HeldPort> ForeignPorts::Scan(const OwnContainers& own) {
   }
   processes_ = std::move(processes);
   std::vector<model::HeldPort> ports;
+  ports.reserve(held.size());
   for (const auto& [port, holder] : held) ports.push_back({port.first, port.second, holder});
   return ports;
 }

@@ -16,7 +16,7 @@ absl::StatusOr<std::string> Site::PathOf(const std::string& name,
                                          const model::Volume& record) const {
   if (record.kind == model::DataKind::kHostPath) {
     std::error_code error;
-    const std::string path = std::filesystem::weakly_canonical(record.path, error);
+    std::string path = std::filesystem::weakly_canonical(record.path, error);
     if (!error && record.path.starts_with('/')) return path;
     return absl::FailedPreconditionError(record.path + " is not a usable path");
   }

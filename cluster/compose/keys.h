@@ -42,6 +42,7 @@ struct Key;
 struct Keys {
   constexpr Keys() = default;
   template <size_t kSize>
+  // NOLINTNEXTLINE(google-explicit-constructor): a view of an array, as std::span is
   constexpr Keys(const Key (&keys)[kSize]) : first(keys), count(kSize) {}
   constexpr const Key* begin() const { return first; }
   const Key* end() const;

@@ -65,6 +65,7 @@ ModelReader::ModelReader(std::string project, std::string current, Files& files,
 
 std::vector<std::string> ModelReader::paths() const {
   std::vector<std::string> paths;
+  paths.reserve(documents_.size());
   for (const auto& [path, documents] : documents_) paths.push_back(path);
   return paths;
 }

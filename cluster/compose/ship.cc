@@ -130,6 +130,7 @@ absl::StatusOr<ShippedTree> Shipper::AddTree(const std::string& path) {
 
 std::vector<ShippedFile> Shipper::Take() {
   std::vector<ShippedFile> files;
+  files.reserve(shipped_.size());
   for (auto& [key, file] : shipped_) files.push_back(std::move(file));
   shipped_.clear();
   return files;

@@ -12,7 +12,7 @@ LongForm OneText(const Node& brief, const char* name) {
   return {.nodes = {std::move(map)}};
 }
 
-std::string OrElse(std::string text, const std::string& fallback) {
+std::string OrElse(const std::string& text, const std::string& fallback) {
   return text.empty() ? fallback : text;
 }
 

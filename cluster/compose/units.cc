@@ -39,11 +39,11 @@ std::optional<int64_t> ParseSize(std::string_view text) {
   if (!text.empty() && text[0] == ' ') text.remove_prefix(1);
   std::string unit(text);
   absl::AsciiStrToLower(&unit);
-  if (unit != "" && unit != "b") {
+  if (!unit.empty() && unit != "b") {
     constexpr std::string_view kUnits = "kmgtp";
     const size_t power = kUnits.find(unit[0]);
     const std::string rest = unit.substr(1);
-    if (power == std::string_view::npos || (rest != "" && rest != "b" && rest != "ib")) {
+    if (power == std::string_view::npos || (!rest.empty() && rest != "b" && rest != "ib")) {
       return std::nullopt;
     }
     for (size_t i = 0; i <= power; ++i) *number *= 1024;

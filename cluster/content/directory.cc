@@ -210,7 +210,8 @@ absl::StatusOr<Manifest> Scan(const std::string& path,
     const auto found = parent.Look(Join(real.filename(), inner), count);
     if (!found.ok()) return found.status();
     if (!*found || ((*found)->entry.is_file() && (*found)->entry.value.empty())) continue;
-    if (!(manifest[inner] = (*found)->entry).is_directory()) continue;
+    manifest[inner] = (*found)->entry;
+    if (!(*found)->entry.is_directory()) continue;
     const auto names = parent.List(Join(real.filename(), inner));
     if (!names.ok()) return names.status();
     for (const std::string& name : *names) pending.push_back(Join(inner, name));

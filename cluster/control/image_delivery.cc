@@ -92,6 +92,7 @@ class ParallelPull {
     for (const ImageNotice& warning : warnings_) context_.Report(warning);
     if (hosts_by_failure_.empty()) co_return Done();
     std::vector<std::string> lines;
+    lines.reserve(hosts_by_failure_.size());
     for (const auto& [cause, hosts] : hosts_by_failure_) {
       lines.push_back(absl::StrCat(absl::StrJoin(hosts, ", "), ": ", cause));
     }

@@ -127,6 +127,7 @@ class Templates::Renderer {
       outdated_ |= before != container || (problem_ && round % 20 == 0);
       if (!HasSources() || !std::exchange(outdated_, false)) continue;
       std::vector<absl::StatusOr<std::string>> contents;
+      contents.reserve(files_.size());
       for (const File& file : files_) contents.push_back(Render(file));
       std::optional<std::string> problem;
       for (size_t index = 0; index < files_.size(); ++index) {

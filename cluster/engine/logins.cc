@@ -100,14 +100,19 @@ std::string Written(const JsonValue& config, const std::string& registry,
 }  // namespace
 
 std::string LoginDirectory() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   if (const char* const own = std::getenv("DOCKER_CONFIG"); own != nullptr && *own != '\0') {
     return own;
   }
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* home = std::getenv("HOME");
   if (home == nullptr || *home == '\0') {
     // A service may have no such variable.
-    const passwd* const user = getpwuid(geteuid());
-    home = user != nullptr ? user->pw_dir : "";
+    passwd entry{};
+    passwd* user = nullptr;
+    std::string strings(16 << 10, '\0');
+    getpwuid_r(geteuid(), &entry, strings.data(), strings.size(), &user);
+    return absl::StrCat(user != nullptr ? user->pw_dir : "", "/.docker");
   }
   return absl::StrCat(home, "/.docker");
 }

@@ -64,12 +64,13 @@ Operation<client::Done> Command(Request request);
 template <typename Convert>
 auto Query(Request request, Convert convert) {
   using Result = decltype(convert(JsonValue()));
-  return Operation<Result>{std::move(request),
-                           [convert](const Reply& reply) -> absl::StatusOr<Result> {
-                             const auto json = JsonOf(reply);
-                             if (!json.ok()) return json.status();
-                             return convert(*json);
-                           }};
+  return Operation<Result>{
+      std::move(request),
+      [convert = std::move(convert)](const Reply& reply) -> absl::StatusOr<Result> {
+        const auto json = JsonOf(reply);
+        if (!json.ok()) return json.status();
+        return convert(*json);
+      }};
 }
 
 // The query parameter that selects objects by a label: "NAME" or "NAME=VALUE".

@@ -35,7 +35,8 @@ class ChangeLog {
   ChangeLog() = default;
   // A copy is a new log: marks of the original are not valid in it.
   ChangeLog(const ChangeLog& /*other*/) : ChangeLog() {}
-  ChangeLog& operator=(const ChangeLog& /*other*/) {
+  ChangeLog& operator=(const ChangeLog& other) {
+    if (this == &other) return *this;
     log_ = std::make_shared<const char>();
     entries_.clear();
     return *this;

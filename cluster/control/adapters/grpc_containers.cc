@@ -12,7 +12,7 @@ using api::ContainerClient;
 template <typename Call>
 auto GrpcContainers::OnHost(const Address& host, Call call) {
   using Result = std::invoke_result_t<Call, const ContainerClient&>;
-  return Offload(client_, [this, host, call]() -> Result {
+  return Offload(client_, [this, host, call = std::move(call)]() -> Result {
     constexpr absl::Duration kConnectTimeout = absl::Seconds(3);
     const absl::Status reached = agents_.hosts().Reach(host, kConnectTimeout);
     if (!reached.ok()) return Refused(reached);

@@ -186,7 +186,7 @@ int Run(const std::string& directory, std::chrono::duration<double> each) {
 }  // namespace keelson::bench
 
 int main(int argc, char** argv) {
-  const double seconds = argc == 3 ? std::atof(argv[2]) : 1;
+  const double seconds = argc == 3 ? std::strtod(argv[2], nullptr) : 1;
   if (argc < 2 || argc > 3 || seconds <= 0) {
     std::fprintf(stderr, "usage: floor_bench DIRECTORY [SECONDS]\n");
     return 2;

@@ -101,10 +101,12 @@ std::string Written(const JsonValue& config, const std::string& registry,
 
 std::string LoginDirectory() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   if (const char* const own = std::getenv("DOCKER_CONFIG"); own != nullptr && *own != '\0') {
     return own;
   }
   // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const char* home = std::getenv("HOME");
   if (home == nullptr || *home == '\0') {
     // A service may have no such variable.

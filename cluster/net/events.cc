@@ -74,6 +74,7 @@ struct Alarm::State {
 Alarm::Alarm(asio::io_context& loop, std::function<void()> on_time)
     : state_(std::make_shared<State>(loop, std::move(on_time))) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): Asio reports no error for a cancelled timer
 Alarm::~Alarm() {
   Cancel();
   state_->on_time = nullptr;

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <chrono>
@@ -93,7 +94,8 @@ void FrontDoor::Accept(Port& port) {
     if (errno != EMFILE && errno != ENFILE) return;
     // Left in the queue, the connection would wake this loop without an end.
     spare_ = OwnedFd();
-    OwnedFd(::accept4(port.tcp->fd(), nullptr, nullptr, SOCK_CLOEXEC));
+    const int refused = ::accept4(port.tcp->fd(), nullptr, nullptr, SOCK_CLOEXEC);
+    if (refused >= 0) ::close(refused);
     spare_ = OpenSpare();
   }
 }

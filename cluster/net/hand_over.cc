@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +41,8 @@ absl::Status SendFiles(int connection, const int* files, size_t count) {
   header->cmsg_len = CMSG_LEN(count * sizeof(int));
   std::memcpy(CMSG_DATA(header), files, count * sizeof(int));
   if (::sendmsg(connection, &message, MSG_NOSIGNAL) == 1) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat("cannot hand sockets over: ", strerror(errno)));
+  return absl::UnavailableError(
+      absl::StrCat("cannot hand sockets over: ", std::generic_category().message(errno)));
 }
 
 // Appends what has arrived. False if nothing more comes.
@@ -85,7 +87,8 @@ absl::StatusOr<OwnedFd> CallRunning(const std::string& path) {
       ::connect(connection.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0) {
     return connection;
   }
-  const std::string text = absl::StrCat("cannot connect to ", path, ": ", strerror(errno));
+  const std::string text =
+      absl::StrCat("cannot connect to ", path, ": ", std::generic_category().message(errno));
   const bool nobody = errno == ENOENT || errno == ECONNREFUSED;
   return nobody ? absl::NotFoundError(text) : absl::UnavailableError(text);
 }

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -46,7 +47,8 @@ absl::StatusOr<OwnedFd> ListenOnPath(const std::string& path) {
       ::listen(socket.get(), SOMAXCONN) == 0) {
     return socket;
   }
-  return absl::UnavailableError(absl::StrCat("cannot listen on ", path, ": ", strerror(errno)));
+  return absl::UnavailableError(
+      absl::StrCat("cannot listen on ", path, ": ", std::generic_category().message(errno)));
 }
 
 LineServer::LineServer(asio::io_context& loop, OwnedFd socket, Handlers handlers)

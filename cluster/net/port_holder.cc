@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 #include <map>
 #include <set>
+#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/net/listeners.h"
@@ -31,7 +31,7 @@ std::string HolderOf(Protocol protocol, uint16_t port, const std::string& proc) 
 }
 
 std::string Explain(const PortProblem& problem) {
-  if (problem.error != EADDRINUSE) return strerror(problem.error);
+  if (problem.error != EADDRINUSE) return std::generic_category().message(problem.error);
   const std::string holder = HolderOf(problem.protocol, problem.port);
   return absl::StrCat("held by ", holder.empty() ? "another program" : holder);
 }

@@ -20,7 +20,7 @@ size_t Padded(size_t size) { return (size + kAlignment - 1) / kAlignment * kAlig
 
 // The build id among the notes of a segment: each has a head, a name and a content.
 std::string_view BuildIdIn(std::string_view notes) {
-  constexpr std::string_view kOwner = {"GNU", 4};
+  constexpr std::string_view kOwner = {"GNU\0", 4};
   ElfW(Nhdr) head{};
   while (notes.size() >= sizeof head) {
     std::memcpy(&head, notes.data(), sizeof head);
@@ -39,6 +39,7 @@ int ReadObject(dl_phdr_info* object, size_t /*size*/, void* result) {
   for (size_t i = 0; i < object->dlpi_phnum; ++i) {
     const auto& segment = object->dlpi_phdr[i];
     if (segment.p_type != PT_NOTE) continue;
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader reports addresses as numbers
     const auto* const begin = reinterpret_cast<const char*>(object->dlpi_addr + segment.p_vaddr);
     const std::string_view id = BuildIdIn({begin, segment.p_memsz});
     if (!id.empty()) *static_cast<std::string*>(result) = absl::BytesToHexString(ToAbsl(id));

@@ -20,6 +20,7 @@ namespace {
 constexpr char kKeepAliveSeconds[] = "25";
 
 const RemoteHost& NextHop(const NetworkState& state, const RemoteHost& host) {
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): the state owns the host
   if (!host.relay) return host;
   const auto relay = std::ranges::find(state.hosts, *host.relay, &RemoteHost::name);
   return relay != state.hosts.end() && relay->tunnel ? *relay : host;

@@ -167,7 +167,8 @@ class Sources final : public mustache::basic_context<std::string> {
 
   // A value counts when it is read, and again in the output.
   void Count(size_t bytes) const {
-    if ((bytes_ += bytes) > (size_t{16} << 20)) Fail("the result is larger than 8 MiB");
+    bytes_ += bytes;
+    if (bytes_ > (size_t{16} << 20)) Fail("the result is larger than 8 MiB");
   }
 
   const Data* Find(const std::string& name) const {

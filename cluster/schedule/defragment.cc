@@ -173,6 +173,7 @@ std::vector<Board::Step> Exchange(Board* board) {
   constexpr size_t kEach = 12;  // hosts at either end that are looked at
   constexpr double kLeastGain = 0.002;
   std::vector<std::pair<double, size_t>> skews;
+  skews.reserve(board->hosts().size());
   for (size_t host = 0; host < board->hosts().size(); ++host) {
     skews.emplace_back(board->Skew(board->LevelOf(host)), host);
   }
@@ -204,7 +205,7 @@ std::vector<Board::Step> FreeCapacityFor(size_t piece, const Board& board) {
     Pusher pusher(exchanged);
     if (pusher.Place(piece)) {
       // The straight way is shorter, if there is one.
-      const auto whole = WayBetween(board, pusher.board());
+      auto whole = WayBetween(board, pusher.board());
       if (!whole.empty()) return whole;
       const auto rest = WayBetween(exchanged, pusher.board());
       steps.insert(steps.end(), rest.begin(), rest.end());

@@ -21,7 +21,7 @@ absl::StatusOr<client::AccessChange> EnableWithRootRole(const client::Access& ac
   if (!absl::StrContains(enabled.status().message(), "root user does not have root role")) {
     return enabled;
   }
-  const auto added = access.AddRole(kRoot);
+  auto added = access.AddRole(kRoot);
   const bool there = absl::StrContains(added.status().message(), "role name already exists");
   if (!added.ok() && !there) return added;
   const auto granted = access.GrantRole(kRoot, kRoot);

@@ -38,6 +38,7 @@ std::string ThisMachine() {
 
 // USER@MACHINE, but that "@" is no part of a name.
 std::string OwnName() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const char* const user = std::getenv("USER");
   const std::string machine = ThisMachine();
   return absl::AsciiStrToLower(

@@ -12,7 +12,7 @@ namespace {
 absl::StatusOr<client::KeyRange> GrantedRange(const Invocation& invocation, int skipped) {
   const std::vector<std::string> keys(invocation.arguments().begin() + skipped,
                                       invocation.arguments().end());
-  const auto range =
+  auto range =
       ReadRange(keys, invocation.flags().Bool("prefix"), invocation.flags().Bool("from-key"));
   if (range.ok() && range->begin().empty()) {
     return absl::InvalidArgumentError("a key cannot be empty; \"\" --prefix means all keys");

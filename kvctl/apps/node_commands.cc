@@ -27,6 +27,7 @@ std::string HostStatusText(const control::HostSummary& summary) {
 
 std::string LabelsText(const model::HostSettings& settings) {
   std::vector<std::string> labels;
+  labels.reserve(settings.labels.size());
   for (const auto& [name, value] : settings.labels) {
     labels.push_back(value.empty() ? name : absl::StrCat(name, "=", value));
   }

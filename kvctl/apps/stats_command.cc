@@ -18,6 +18,7 @@ namespace {
 std::vector<std::string> UsageRow(const control::ServiceUsage& service) {
   const api::ContainerUsage& sum = service.sum;
   std::vector<std::string> hosts;
+  hosts.reserve(service.hosts.size());
   for (const std::string& host : service.hosts) {
     hosts.push_back(service.failures.contains(host) ? host + " (no response)" : host);
   }

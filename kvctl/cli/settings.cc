@@ -215,7 +215,7 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
                                          const Environment& environment) {
   auto globals = GlobalFlagsWith({}, environment);
   if (!globals.ok()) return globals.status();
-  const auto first = ParseWith(command, *globals, words);
+  auto first = ParseWith(command, *globals, words);
   if (!first.ok()) return first;
   auto profile = ChosenProfile(first->String(NameOfGlobal(command, kProfile)), environment);
   // These commands make the profile.

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -49,7 +50,7 @@ absl::StatusOr<std::string> ReadInput(const std::string& name, std::istream& in,
     std::error_code ignored;
     if (std::filesystem::is_directory(name, ignored)) return Bad(name, "this is a directory");
     file.open(name, std::ios::binary);
-    if (!file.is_open()) return Bad(name, std::strerror(errno));
+    if (!file.is_open()) return Bad(name, std::generic_category().message(errno));
   }
   std::istream& source = file.is_open() ? file : in;
   std::string way;

@@ -12,6 +12,7 @@ namespace {
 // A scalar, the items of a list, or NAME=VALUE for each member of a mapping.
 std::vector<std::string> ValuesIn(const YamlNode& node) {
   std::vector<std::string> values;
+  values.reserve(node.items.size());
   for (const YamlNode& item : node.items) values.push_back(item.text);
   for (const auto& [name, item] : node.members)
     values.push_back(item.is_null() ? name : absl::StrCat(name, "=", item.text));

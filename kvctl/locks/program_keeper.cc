@@ -116,7 +116,7 @@ void KeepProgram(int channel, const KeeperTask& task) {
   signal(SIGCHLD, SIG_DFL);
   sigset_t all;
   sigfillset(&all);
-  sigprocmask(SIG_SETMASK, &all, nullptr);
+  pthread_sigmask(SIG_SETMASK, &all, nullptr);
   pid_t pid = -1;
   const int error = task.spawner->Start(&pid);
   dup2(channel, kChannel);

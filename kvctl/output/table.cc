@@ -64,6 +64,7 @@ void Table::Row(std::vector<std::string> cells) {
 
 std::vector<size_t> Table::ColumnWidths(std::optional<size_t> width) const {
   std::vector<size_t> widths;
+  widths.reserve(header_.size());
   for (const std::string& name : header_) widths.push_back(DisplayWidth(name));
   std::vector<size_t> minimums = widths;
   for (const auto& row : rows_) {

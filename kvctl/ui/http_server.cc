@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <system_error>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -93,7 +94,7 @@ absl::StatusOr<uint16_t> HttpServer::Listen(uint16_t port) {
                              MHD_OPTION_CONNECTION_TIMEOUT, kIdleSeconds, MHD_OPTION_END);
   if (daemon_ == nullptr) {
     return absl::FailedPreconditionError(absl::StrCat("cannot listen on 127.0.0.1:", port, ": ",
-                                                      std::strerror(errno),
+                                                      std::generic_category().message(errno),
                                                       "; choose another --port"));
   }
   return MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port;

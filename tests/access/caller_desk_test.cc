@@ -29,7 +29,7 @@ class CallerDeskTest : public ::testing::Test {
     ASSERT_EQ(machine_.ApplyEntry(entry).status, absl::OkStatus());
   }
   // "user/identity/role", or the refusal.
-  std::string Recognise(CallContext context) {
+  std::string Recognise(const CallContext& context) {
     const auto caller = desk_.Recognise(context);
     if (!caller.ok()) return std::string(caller.status().message());
     return caller->user + "/" + caller->identity + "/" + caller->role;

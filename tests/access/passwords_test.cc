@@ -24,7 +24,7 @@ class PasswordsTest : public ::testing::Test {
     std::optional<absl::StatusOr<std::string>> result;
     passwords_->Hash(password, [&result](const auto& hash) { result = hash; });
     EXPECT_FALSE(result.has_value()) << "it comes later";
-    Run();
+    RunJobs();
     return *result;
   }
   absl::Status Check(const std::string& password, const std::string& hash,
@@ -33,14 +33,14 @@ class PasswordsTest : public ::testing::Test {
     passwords_->Check(user, peer, password, hash,
                       [&result](const auto& status) { result = status; });
     EXPECT_FALSE(result.has_value()) << "it comes later";
-    Run();
+    RunJobs();
     while (!result) {
       loop_.Pass(std::chrono::milliseconds(100));
-      Run();
+      RunJobs();
     }
     return *result;
   }
-  void Run() {
+  void RunJobs() {
     do {
       loop_.Run();
     } while (runner_.RunOne());
@@ -101,7 +101,7 @@ TEST_F(PasswordsTest, AUserThatDoesNotExistCostsAHashToo) {
   passwords_->Check("nobody", "10.0.0.1:1", "x", "", [&](const auto& status) { result = status; });
   loop_.Run();
   EXPECT_EQ(runner_.waiting(), 1u);
-  Run();
+  RunJobs();
   EXPECT_EQ(result, absl::InvalidArgumentError(kWrong));
   EXPECT_FALSE(Check("x", "not a hash").ok());
   EXPECT_FALSE(Check("", std::string(60, 'x')).ok());
@@ -142,7 +142,7 @@ TEST_F(PasswordsTest, NothingIsCalledBackOnceItIsGone) {
   passwords_->Hash("x", [](const auto&) { FAIL(); });
   passwords_->Hash(std::string(100, 'x'), [](const auto&) { FAIL(); });
   passwords_.reset();
-  Run();
+  RunJobs();
 }
 
 }  // namespace

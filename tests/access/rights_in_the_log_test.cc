@@ -14,7 +14,7 @@ using v1::LogEntry;
 
 class RightsInTheLogTest : public ::testing::Test {
  protected:
-  absl::Status Apply(LogEntry entry) { return machine_.ApplyEntry(entry).status; }
+  absl::Status Apply(const LogEntry& entry) { return machine_.ApplyEntry(entry).status; }
 
   // As the user `name`, who was recognised just now.
   LogEntry By(const std::string& name) {

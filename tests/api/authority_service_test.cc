@@ -150,6 +150,7 @@ class AuthorityServiceTest : public ::testing::Test {
   std::vector<bool> AdmittedBy(const CallerCertificate& caller) {
     cluster_.RunFor(std::chrono::milliseconds(1100));
     std::vector<bool> admitted;
+    admitted.reserve(members_.size());
     for (const auto& member : members_) {
       admitted.push_back(member->service.Admit(&caller, Right::kKeys).ok());
     }

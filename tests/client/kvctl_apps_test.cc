@@ -45,7 +45,7 @@ class ArchiveTest : public ::testing::Test {
     return UnpackFiles(
         [&archive]() -> absl::StatusOr<std::string> {
           constexpr size_t kPart = 700;
-          const std::string part = archive.substr(0, kPart);
+          std::string part = archive.substr(0, kPart);
           archive.erase(0, part.size());
           return part;
         },

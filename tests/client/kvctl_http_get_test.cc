@@ -84,7 +84,7 @@ class HttpGetTest : public ::testing::Test {
   }
 
   absl::StatusOr<HttpAnswer> Get(const client::TlsOptions& tls = {}, const char* scheme = "") {
-    const auto served = std::async(std::launch::async, [this] { Serve(); });
+    [[maybe_unused]] const auto served = std::async(std::launch::async, [this] { Serve(); });
     return HttpGet(scheme + endpoint_, "/health", absl::Seconds(10), tls);
   }
   std::string ErrorOf(const client::TlsOptions& tls) {

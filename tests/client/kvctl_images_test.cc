@@ -33,6 +33,7 @@ class ImageFlagsTest : public ::testing::Test {
     const std::string docker = directory_.path() + "/docker";
     std::ofstream(docker) << kRecordingDocker;
     std::filesystem::permissions(docker, std::filesystem::perms::owner_all);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
     setenv("PATH", directory_.path().c_str(), /*overwrite=*/1);
     std::ofstream(directory_.path() + "/compose.yaml")
         << "name: shop\nservices:\n"
@@ -41,6 +42,7 @@ class ImageFlagsTest : public ::testing::Test {
            "  local: {build: ./local}\n"
            "  web: {build: ./web, image: example.test/web, depends_on: [db]}\n";
   }
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
   ~ImageFlagsTest() override { setenv("PATH", path_.c_str(), /*overwrite=*/1); }
 
   // Returns the calls of `docker` that the command line has made.
@@ -58,6 +60,7 @@ class ImageFlagsTest : public ::testing::Test {
   }
 
   const testing::TempDir directory_;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const std::string path_ = std::getenv("PATH");
   std::string printed_;
 };

@@ -100,6 +100,7 @@ std::string AskTheFake() {
 TEST(EngineContractTest, TheEngineInMemoryAnswersAsDockerDoes) {
   const std::string said = AskTheFake();
   EXPECT_NE(said.find("POST /containers/create: 409"), std::string::npos) << said;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const char* const socket = std::getenv("KEELSON_TEST_ENGINE");
   if (socket == nullptr) return;
   const engine::Docker docker(socket);

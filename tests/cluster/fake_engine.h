@@ -59,7 +59,7 @@ class FakeEngine final : public engine::Link {
   void HoldRemovals() { holds_removals_ = true; }
   void FinishRemovals();
   // The next request of this kind ("POST /containers/create") is answered with that.
-  void FailNext(const std::string& kind, engine::Reply reply) { failures_[kind] = reply; }
+  void FailNext(const std::string& kind, const engine::Reply& reply) { failures_[kind] = reply; }
   // The next request whose path ends in `suffix` takes effect, but its caller sees a timeout.
   void TimeOutNext(const std::string& suffix) { times_out_ = suffix; }
 

@@ -73,13 +73,16 @@ TEST_F(LoginsTest, AHelperIsAskedEachTime) {
         "[ $server = reg.example ] || { echo credentials not found; exit 1; }\n"
         "echo '{\"Username\":\"<token>\",\"Secret\":\"t1\"}'\n");
   chmod((directory_.path() + "/docker-credential-mine").c_str(), 0755);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const std::string path = std::getenv("PATH");
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
   setenv("PATH", (directory_.path() + ":" + path).c_str(), 1);
   Config(R"({"credHelpers":{"reg.example":"mine","other.example":"mine","gone.example":"gone"}})");
   EXPECT_EQ(LoginOf("reg.example/web").TextOf("identitytoken"), "t1");
   EXPECT_TRUE(LoginOf("other.example/web").is_null());
   EXPECT_THAT(LoginFor(directory_.path(), "gone.example/web").status().ToString(),
               HasSubstr("docker-credential-gone"));
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the test has one thread
   setenv("PATH", path.c_str(), 1);
 }
 

@@ -26,7 +26,7 @@ int main(int count, char** words) {
     const std::string option = words[i], value = words[i + 1];
     if (option == "--control") options.control_socket = value;
     if (option == "--state") options.state_file = value;
-    if (option == "--dns-port") options.dns_port = static_cast<uint16_t>(std::atoi(value.c_str()));
+    if (option == "--dns-port") options.dns_port = static_cast<uint16_t>(std::stoi(value));
     if (option == "--kernel" && value == "none") options.commands = &no_kernel;
   }
   options.log = [](std::string_view line) {

@@ -129,6 +129,7 @@ std::string Long(LongForm (*lengthen)(const Node&), const std::string& brief) {
   const LongForm form = lengthen({.kind = Node::Kind::kText, .text = brief});
   if (!form.error.empty()) return "! " + form.error;
   std::vector<std::string> texts;
+  texts.reserve(form.nodes.size());
   for (const Node& node : form.nodes) texts.push_back(ToJson(ToJsonValue(node)));
   return absl::StrJoin(texts, " ");
 }

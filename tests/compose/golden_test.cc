@@ -99,6 +99,7 @@ void Compare(const std::string& path, const JsonValue& ours, const JsonValue& th
 std::vector<std::string> Directories() {
   std::vector<std::string> names;
   std::vector<std::string> roots = {"tests/compose/golden"};
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   if (const char* const more = std::getenv("KEELSON_COMPOSE_CORPUS")) roots.emplace_back(more);
   for (const std::string& root : roots) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(root)) {

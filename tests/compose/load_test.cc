@@ -221,6 +221,7 @@ TEST(LoadTest, AKeyThatIsNotAppliedIsToldWithItsLineAndTheReason) {
         "    command: a && b\n    environment: [A=1, B, C]\nnetworks:\n  default:\n    driver: "
         "macvlan\n"}});
   std::vector<std::string> lines;
+  lines.reserve(project.notices.size());
   for (const Notice& notice : project.notices) lines.push_back(notice.Text());
   EXPECT_EQ(
       absl::StrJoin(lines, "\n"),

@@ -46,7 +46,7 @@ class MemoryFiles : public Files {
       const std::string inner = file.substr(path.size() + 1);
       const std::string name = inner.substr(0, inner.find('/'));
       if (!entries.empty() && entries.back().name == name) continue;
-      entries.push_back(*Look(path + "/" + name));
+      entries.push_back(*Look((path + "/").append(name)));
     }
     std::ranges::sort(entries, {}, &Entry::name);
     return entries;

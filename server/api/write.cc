@@ -67,8 +67,11 @@ absl::Status CheckSpace(Node& node, int64_t cost) {
   return node.HasSpaceFor(cost) ? absl::OkStatus() : errors::NoSpace();
 }
 
-absl::Status CheckUnreadResponses(const CallContext& context) {
+absl::Status CheckUnreadResponses(const CallContext& context, const ApplyResult& result) {
   if (context.account == nullptr || !context.account->HasTooManyResponses())
+    return absl::OkStatus();
+  constexpr size_t kBytesOfAnError = 512;  // Dropping a smaller response would save nothing.
+  if (!result.body && (!result.response || result.response->ByteSizeLong() < kBytesOfAnError))
     return absl::OkStatus();
   return absl::UnavailableError(
       "keelson: the write was applied, but its response was dropped because the client has not "
@@ -104,7 +107,8 @@ void ProposeFor(Node& node, const std::shared_ptr<Call>& call, WriteKind kind,
       if (auto known = node.RecordedAnswer(kind, id)) result = *std::move(known);
     }
     // Without an outcome, the client repeats the write and gets the recorded response.
-    if (auto dropped = CheckUnreadResponses(call->context()); result.status.ok() && !dropped.ok())
+    if (auto dropped = CheckUnreadResponses(call->context(), result);
+        result.status.ok() && !dropped.ok())
       return done(Refused(dropped));
     TellOutcome(node, *call, result);
     done(std::move(result));

@@ -30,7 +30,7 @@ absl::Status CheckSpace(Node& node, int64_t cost);
 
 // The response to a write cannot wait for memory. So a client that is far over its share gets this
 // error in its place, which means that the outcome is unknown.
-absl::Status CheckUnreadResponses(const CallContext& context);
+absl::Status CheckUnreadResponses(const CallContext& context, const ApplyResult& result);
 
 // Proposes `request`; `asked` are the bytes that the client sent, by which a repetition of a named
 // write is known. `done` gets what is to be answered. Where there is a name the answer's metadata
@@ -48,7 +48,7 @@ void WriteAndAnswer(Node& node, const std::shared_ptr<Call>& call, WriteKind kin
                     const absl::Status& refusal = absl::OkStatus(), size_t operations = 1) {
   auto answer = [&node, call](ApplyResult result) {
     if (!result.status.ok()) return Answer(*call, result.status);
-    if (auto status = CheckUnreadResponses(call->context());
+    if (auto status = CheckUnreadResponses(call->context(), result);
         !status.ok() && result.named == ApplyResult::Named::kNone)
       return Answer(*call, status);
     auto* response = static_cast<Response*>(result.response.get());

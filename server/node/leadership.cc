@@ -74,11 +74,15 @@ void Leadership::EndStreams() {
 void Leadership::CheckForStall() {
   const bool was_stalled = stalls_.cause().has_value();
   const raft::StateView view = parts_.core.View();
+  // An older leader sends no BusyReport, so it may still be working on the same entry.
+  const MemberFacts* const leader =
+      parts_.machine->facts().FindMember(parts_.core.leader().value());
+  const bool leader_reports = leader != nullptr && leader->version > kLastAutomaticVersion;
   stalls_.Tick({.core = view,
                 .leader_commit = parts_.freshness.leader_commit(),
                 .quorum_heard = parts_.freshness.QuorumHeard(),
                 .store_blocked = parts_.space.StoreIsBehind(),
-                .overdue_entry = parts_.busy.OverdueEntry(),
+                .overdue_entry = leader_reports ? parts_.busy.OverdueEntry() : raft::Index(),
                 .quorum_is_busy = parts_.busy.HoldsUpQuorum(view),
                 .unanswered_probe_ticks = parts_.forward_probe.unanswered_ticks()});
   const std::optional<std::string_view> cause = stalls_.cause();

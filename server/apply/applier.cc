@@ -5,9 +5,11 @@
 #include <string_view>
 #include <utility>
 
+#include "base/try.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
 #include "proto/keelson/request.pb.h"
+#include "server/access/cluster_rules.h"
 #include "server/access/mutants.h"
 #include "server/apply/author.h"
 #include "server/apply/delete_matching.h"
@@ -130,6 +132,9 @@ void Applier::Load(storage::MvccStore& store) {
 // Before the names of writes are looked at: what was answered once is for who may ask now.
 absl::Status Applier::CheckRights(const LogEntry& entry, storage::ApplyBatch& batch) const {
   if (!access_->enabled() || kMutantRightsJudgedEarly) return absl::OkStatus();
+  // Later judges read this key. The limit of work must not fail them, because they would take that
+  // for a refusal, and members reach the limit at different points.
+  if (entry.caller().role() == "manager") KEELSON_TRY(batch.Get(kSchedulerKey).status());
   return EntryJudge(*access_, entry, batch).get().May(entry);
 }
 

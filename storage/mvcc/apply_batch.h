@@ -91,6 +91,8 @@ class ApplyBatch {
   // IsTooMuchWork, and the request must be aborted. No clock is read: what was done before decides.
   void LimitWork(uint64_t units);
   bool has_work_limit() const;
+  // A key that the batch has read never fails that way, so a long loop over such keys calls this.
+  absl::Status CheckWork();
   // Work done since the batch was made, with or without a limit.
   uint64_t work() const;
 

@@ -117,7 +117,7 @@ VersionPtr Batch::IfItCounts(VersionPtr version) const {
 
 absl::StatusOr<Batch::Entry*> Batch::Load(std::string_view key) {
   if (Entry* const known = overlay_.Find(key)) {
-    KEELSON_TRY(Charge(1));
+    ++work_;
     return known;
   }
   if (spill_ != nullptr) {

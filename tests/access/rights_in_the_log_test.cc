@@ -5,6 +5,7 @@
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
 #include "tests/apply/state_machine.h"
+#include "storage/mvcc/apply_batch.h"
 
 namespace keelson::server {
 namespace {
@@ -196,6 +197,25 @@ TEST_F(RightsInTheLogTest, ProgramsOfAHostHaveTheRolesOfTheUserWithItsName) {
   ASSERT_EQ(Grant("h1.host", "writer"), absl::OkStatus());
   EXPECT_EQ(PutByHost("h1", "host", "/a/1"), absl::OkStatus());
   EXPECT_EQ(PutByHost("h1", "manager", "/a/1"), errors::PermissionDenied());
+}
+
+TEST_F(RightsInTheLogTest, TheLimitOfWorkNeverTurnsAManagersWriteIntoARefusal) {
+  AddUser("m1.manager");
+  ASSERT_EQ(Allow("writer", authpb::Permission::READWRITE, "/b", "/c"), absl::OkStatus());
+  ASSERT_EQ(Grant("m1.manager", "writer"), absl::OkStatus());
+  LogEntry entry;
+  entry.mutable_caller()->set_identity("m1");
+  entry.mutable_caller()->set_role("manager");
+  entry.mutable_v2_write()->set_path("/b");
+  int applied = 0;
+  for (uint64_t limit = 1; limit < 1000; ++limit) {
+    const auto batch = machine_.store().NewBatch();
+    batch->LimitWork(limit);
+    if (storage::IsTooMuchWork(machine_.applier().Apply(entry, true, *batch).status)) continue;
+    ASSERT_GT(batch->revision(), machine_.store().revision()) << "limit " << limit;
+    ++applied;
+  }
+  EXPECT_GT(applied, 0);
 }
 
 TEST_F(RightsInTheLogTest, AllOfItIsThereAgainAfterAStart) {

@@ -1,4 +1,5 @@
-keelson_test(protocols_test SRCS jaas_test.cc pattern_test.cc DEPS keelson_zookeeper)
+keelson_test(protocols_test SRCS jaas_test.cc multi_work_test.cc pattern_test.cc
+  DEPS keelson_apply_harness keelson_zookeeper)
 keelson_test(protocols_member_test SRCS member_test.cc DEPS keelson_node_cluster)
 
 keelson_fuzz(fuzz_zookeeper SRCS fuzz_zookeeper.cc DEPS keelson_node_cluster)

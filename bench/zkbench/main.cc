@@ -103,6 +103,7 @@ int Main(std::vector<std::string> args) {
                               : std::string(options.status().message()).c_str());
     return 2;
   }
+  // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): 0 turns the log off
   zoo_set_debug_level(ZooLogLevel{});  // what fails is in the report
   if (create) MakeRoot(*options);
   const Operation operation = create                   ? Operation::kCreate

@@ -4,8 +4,8 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
-#include "tests/apply/state_machine.h"
 #include "storage/mvcc/apply_batch.h"
+#include "tests/apply/state_machine.h"
 
 namespace keelson::server {
 namespace {

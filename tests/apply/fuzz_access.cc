@@ -214,6 +214,7 @@ class Run {
 }  // namespace keelson::server
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  // NOLINTNEXTLINE(google-build-using-namespace): libFuzzer's entry point must be global
   using namespace keelson::server;
   // Never destroyed: RocksDB's own statics go first.
   static auto& machine = *new std::unique_ptr<StateMachine>();

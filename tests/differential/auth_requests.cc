@@ -8,6 +8,7 @@
 namespace keelson::differential {
 namespace {
 
+// NOLINTNEXTLINE(google-build-using-namespace): this file uses many of etcd's messages
 using namespace etcdserverpb;
 using authpb::Permission;
 
@@ -156,7 +157,7 @@ Request RandomRoleRequest(Random& random, const rights::Rights& rights) {
   if (choice < 16) return OfRole<AuthRoleDeleteRequest>(RoleName(random));
   if (choice < 56) {
     const auto type = random.Chance(3) ? 7 : random.Below(3);
-    const auto grant =
+    auto grant =
         Grant(RoleName(random), static_cast<Permission::Type>(type), PermittedInterval(random));
     if (!MayStayTwice(rights, grant)) return grant;
   }

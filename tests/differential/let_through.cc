@@ -3,6 +3,7 @@
 namespace keelson::differential {
 namespace {
 
+// NOLINTNEXTLINE(google-build-using-namespace): this file uses many of etcd's messages
 using namespace etcdserverpb;
 using rights::Lack;
 

@@ -7,6 +7,7 @@
 namespace keelson::differential {
 namespace {
 
+// NOLINTNEXTLINE(google-build-using-namespace): this file uses many of etcd's messages
 using namespace etcdserverpb;
 
 // Enough for strangers to find ended ones.

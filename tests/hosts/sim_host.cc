@@ -24,6 +24,7 @@ int64_t Draw(Dice& dice, int64_t most) {
 }
 
 bool WantsLog() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   static const bool wanted = std::getenv("KEELSON_SIM_LOG") != nullptr;
   return wanted;
 }
@@ -112,8 +113,8 @@ struct SimHost::Agent {
   }
 
   agent::Host::Events EventsOf(SimHost& self) {
-    const auto after = [this, &self](auto value) {
-      const client::Promise<decltype(value)> promise{client::EventLoop(loop)};
+    const auto after = [this, &self]<typename Value>(const Value& value) {
+      const client::Promise<Value> promise{client::EventLoop(loop)};
       const Duration takes = self.cluster_.dice().Between(milliseconds(1), milliseconds(200));
       loop->After(absl::FromChrono(takes), [promise, value] { promise.Set(value); });
       return promise.GetFuture();

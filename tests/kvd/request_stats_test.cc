@@ -24,10 +24,11 @@ class RequestStatsTest : public ::testing::Test {
   template <typename Request, typename Response>
   void Run(std::string_view path, const Request& request, const Response& response, Duration took) {
     Methods methods([](const CallContext&, Right) { return absl::OkStatus(); });
-    methods.AddUnary<Request>(path, [&](std::shared_ptr<Call> call, Request, std::string_view) {
-      now_ = now_ + took;
-      Answer(*call, response);
-    });
+    methods.AddUnary<Request>(
+        path, [&](const std::shared_ptr<Call>& call, const Request&, std::string_view) {
+          now_ = now_ + took;
+          Answer(*call, response);
+        });
     stats_.Extend(methods);
     std::string answered;
     const auto call = std::make_shared<FakeCall>(

@@ -34,7 +34,7 @@ TEST(LogRebuildTest, AllMembersStartWithDamageInEntriesThatTheirStoresHold) {
   }
   ASSERT_TRUE(cluster.WaitForRest());
   int flushed = 0;
-  for (int i = 0; i < 3; ++i) cluster.node(i).MakeCheckpoint([&](auto) { ++flushed; });
+  for (int i = 0; i < 3; ++i) cluster.node(i).MakeCheckpoint([&](const auto&) { ++flushed; });
   ASSERT_TRUE(cluster.RunUntil([&] { return flushed == 3; }));
   ASSERT_TRUE(cluster.Put(0, "last", "only in the log").ok());
   for (int i = 0; i < 3; ++i) cluster.member(i).Crash();
@@ -100,6 +100,7 @@ void RunMatrixCase(unsigned damaged) {
 }
 
 TEST(LogRepairTest, FourEntriesOnThreeMembersAreRepairedIfEachHasOneIntactCopy) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const unsigned step = std::getenv("KEELSON_EVERY_BIT") != nullptr ? 1 : 117;
   for (unsigned damaged = 1; damaged <= 4096; damaged += step) RunMatrixCase(damaged % 4096);
 }

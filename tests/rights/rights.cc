@@ -6,6 +6,7 @@ namespace keelson::rights {
 namespace {
 
 using google::protobuf::Message;
+// NOLINTNEXTLINE(google-build-using-namespace): this file uses many of etcd's messages
 using namespace etcdserverpb;
 using authpb::Permission;
 

@@ -9,6 +9,7 @@
 namespace keelson::rights {
 namespace {
 
+// NOLINTNEXTLINE(google-build-using-namespace): this file uses many of etcd's messages
 using namespace etcdserverpb;
 using authpb::Permission;
 

@@ -15,6 +15,7 @@
 namespace keelson::rights {
 namespace {
 
+// NOLINTNEXTLINE(google-build-using-namespace): this file uses many of etcd's messages
 using namespace etcdserverpb;
 using authpb::Permission;
 
@@ -42,8 +43,8 @@ class RpcRightsTest : public ::testing::Test {
     caller_ = std::make_unique<AnyCaller>(cluster_->endpoints()[0]);
     // A member takes users a moment after it is healthy: once the cluster's version is known.
     ASSERT_TRUE(testing::WaitUntil(absl::Seconds(20), [this] {
-      return caller_->Call("/etcdserverpb.Auth/UserAdd", "name: 'root' password: 'secret'", "") ==
-             "";
+      return caller_->Call("/etcdserverpb.Auth/UserAdd", "name: 'root' password: 'secret'", "")
+          .empty();
     }));
     for (const char* name : {"deputy", "owner", "other"}) AddUser(name);
     GrantRole("root", "root");

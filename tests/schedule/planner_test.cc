@@ -31,7 +31,7 @@ TEST(PlannerTest, DecidingAfterEachChangeGivesTheSameAsANewPlanner) {
     size_t decided = 0;
     for (int turn = 0; turn < 150 && !::testing::Test::HasFailure(); ++turn) {
       for (size_t i = cluster.Below(4); i > 0; --i) cluster.Happen();
-      const model::Millis now = turn * 7000;
+      const model::Millis now = model::Millis{turn} * 7000;
       const auto fresh = schedule::Schedule(cluster.view(), now);
       ASSERT_EQ(TextsOf(planner.Decide(now)), TextsOf(fresh)) << "in turn " << turn;
       decided += fresh.actions.size();

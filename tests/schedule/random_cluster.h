@@ -150,6 +150,7 @@ class RandomCluster : public ClusterMaker {
 // Calls `check` with many seeds, or with the one that KEELSON_SEED names.
 template <typename Check>
 void WithSeeds(uint64_t count, const std::string& test, Check check) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const char* const fixed = std::getenv("KEELSON_SEED");
   const uint64_t first = fixed != nullptr ? std::strtoull(fixed, nullptr, 10) : 1;
   for (uint64_t seed = first; seed < first + (fixed != nullptr ? 1 : count); ++seed) {

@@ -45,6 +45,7 @@ std::string Carry(TlsSession& from, TlsSession& to, std::string_view* input) {
 }  // namespace keelson::server
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  // NOLINTNEXTLINE(google-build-using-namespace): libFuzzer's entry point must be global
   using namespace keelson::server;
   static auto* const world = new World();
   std::string_view input(reinterpret_cast<const char*>(data), size);

@@ -26,6 +26,7 @@ void TestFiles::Issue(const std::string& name, std::vector<std::string> hosts,
 
 void TestFiles::Revoke(const std::vector<std::string>& names) {
   std::vector<std::string> certs;
+  certs.reserve(names.size());
   for (const std::string& name : names) certs.push_back(files.at(name + ".crt"));
   files["crl"] = authority_.Revoke(certs, NowSeconds());
 }

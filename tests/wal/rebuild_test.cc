@@ -76,6 +76,7 @@ class DamagedLog {
 };
 
 TEST(LogRebuild, RepairsAFlippedBitUnlessItIsInAnEntryThatTheStoreLacks) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   const uint64_t step = std::getenv("KEELSON_EVERY_BIT") != nullptr ? 1 : 23;
   for (uint64_t entry = 1; entry <= DamagedLog::kLast; ++entry) {
     for (uint64_t bit = 0; bit < (kFrameBytes + kEntryHeadBytes + 8) * 8; bit += step) {

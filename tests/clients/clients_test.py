@@ -17,7 +17,7 @@ import programs
 import protocol_programs
 from members import PASSWORD, Members
 
-VERBS = ("kill", "stop", "start", "start-next", "join", "await-end")
+VERBS = ("kill", "stop", "start", "start-next", "join", "await-end", "finalize")
 PROGRAMS = programs.PROGRAMS + protocol_programs.PROGRAMS
 
 

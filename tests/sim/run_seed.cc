@@ -254,7 +254,10 @@ SeedResult RunSeed(uint64_t seed) {
   Settle(cluster, clients, reconfigurer);
   CheckAtEnd(cluster, clients, reconfigurer);
   cluster.CollectCounters();
-  if (clients.operations() < kMinOperations || nemesis.faults() < kMinFaults) {
+  // A cluster that needs a restore serves nobody. The campaign counts and limits such seeds.
+  const bool served_enough =
+      clients.operations() >= kMinOperations || StoppedForDamagedDiskRecord(cluster);
+  if (!served_enough || nemesis.faults() < kMinFaults) {
     cluster.truth().Violated(absl::StrCat("only ", clients.operations(), " operations and ",
                                           nemesis.faults(), " faults happened"));
   }

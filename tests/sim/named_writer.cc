@@ -112,6 +112,8 @@ void NamedWriter::Send(int tries) {
       [this, call, answer, tries, write = number_](const absl::Status& status) {
         const FakeCall::Metadata metadata = (*call)->answer_metadata();
         call->reset();
+        // The handler may still have added metadata, but a broken connection delivers none.
+        if (status == absl::UnavailableError("the connection broke")) return;
         OnAnswer(write, tries, status, *answer, metadata);
       },
       {{"keelson-request-id", id_}});

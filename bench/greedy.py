@@ -8,11 +8,12 @@ import dataclasses
 import json
 import multiprocessing
 import os
+import statistics
 import sys
 import tempfile
 import time
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -104,6 +105,7 @@ def measure(cluster: servers.Cluster, client: greedy_clients.Greedy, options: ar
     leader = cluster.leader()
     target = greedy_clients.Target(leader.client_port, multiprocessing.RawValue("q"))
     client.prepare(target)
+    os.sync()  # The disk may still be busy with the files of the previous cluster.
     first_term, operations = term(leader), well_behaved(target.port)
     greedy = multiprocessing.get_context("fork").Process(target=greedy_clients.run, args=(client, target), daemon=True)
     greedy.start()
@@ -123,12 +125,26 @@ def measure(cluster: servers.Cluster, client: greedy_clients.Greedy, options: ar
                   [name for name, is_lost in lost.items() if is_lost], target.responses.value / options.seconds)
 
 
+def measure_new_cluster(kind: servers.Kvd | servers.Etcd, client: greedy_clients.Greedy, options: argparse.Namespace) -> Result:
+    with (tempfile.TemporaryDirectory(dir=ROOT / "build") as work,
+          servers.Cluster(kind, options.base_port, work, kvbench_tool.Kvbench(options.kvbench)) as cluster):
+        return measure(cluster, client, options)
+
+
+def summarize(rounds: Sequence[Result]) -> Result:
+    """Latencies and rates are medians. For memory and losses, the worst round counts."""
+    return Result({name: statistics.median(one.p99_ms[name] for one in rounds) for name in rounds[0].p99_ms},
+                  max(one.peak_mb for one in rounds), sorted({name for one in rounds for name in one.lost}),
+                  statistics.median(one.greedy_rate for one in rounds))
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--server", default=str(ROOT / "build/release/bin/kvd"))
     parser.add_argument("--baseline", help="another server, or 'none' (default: etcd 3.7, built from bench/peers)")
     parser.add_argument("--kvbench", default=str(ROOT / "build/release/bin/kvbench"))
     parser.add_argument("--only", action="append", choices=greedy_clients.ALL)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=6)
     parser.add_argument("--base-port", type=int, default=24790)
     options = parser.parse_args()
@@ -140,10 +156,9 @@ def main() -> int:
     failed = False
     for name in options.only or greedy_clients.ALL:
         client = greedy_clients.ALL[name]
-        for kind in (one for one in kinds if client.speaks_v3 or isinstance(one, servers.Kvd)):
-            with (tempfile.TemporaryDirectory(dir=ROOT / "build") as work,
-                  servers.Cluster(kind, options.base_port, work, kvbench_tool.Kvbench(options.kvbench)) as cluster):
-                result = measure(cluster, client, options)
+        able = [one for one in kinds if client.speaks_v3 or isinstance(one, servers.Kvd)]
+        rounds = [[measure_new_cluster(kind, client, options) for kind in able] for _ in range(options.rounds)]
+        for kind, result in zip(able, map(summarize, zip(*rounds, strict=True)), strict=True):
             misses = result.misses(client.atomic)
             failed |= bool(misses) and kind is kinds[0]
             print("|", " | ".join([name, kind.name, *(f"{ms:.0f}" for ms in result.p99_ms.values()), str(result.peak_mb),

@@ -109,9 +109,12 @@ std::string DescribeEntry(std::string_view bytes) {
 
 void SlowLog::Write(const WriteTimes& times, std::string_view entry, const absl::Status& outcome) {
   if (!Allow(times.ended)) return;
+  // A member learns the commit time of a write only when it applies it.
+  const std::string_view slow_commit =
+      times.committed ? "its commit was slow" : "it was not committed, or not applied in time";
   const Stage stages[] = {
       {"queued", "it waited for a leader", times.queued, times.sent},
-      {"commit", "its commit was slow", times.sent, times.committed},
+      {"commit", slow_commit, times.sent, times.committed},
       {"apply-wait", "earlier entries were slow to apply", times.committed, times.apply_began},
       {"apply", "", times.apply_began, times.ended}};
   const Stage& longest = Longest(stages, times.ended);

@@ -84,6 +84,12 @@ TEST_F(SlowLogTest, TheStageThatTookLongestIsNamed) {
                                   HasSubstr("\"stage\":\"read-index\"")));
 }
 
+TEST_F(SlowLogTest, AWriteThatTimesOutBeforeItsApplyDoesNotBlameTheCommit) {
+  log_.Write({AtMs(0), AtMs(1), {}, {}, AtMs(7000)}, PutEntry("a", "v"),
+             absl::UnavailableError("timed out"));
+  EXPECT_THAT(lines_.at(0), HasSubstr("it was not committed, or not applied in time"));
+}
+
 TEST_F(SlowLogTest, AnOverloadWritesAFewLinesASecondAndSaysHowManyItHeldBack) {
   for (int i = 0; i < 500; ++i) log_.Read({AtMs(0), {}, AtMs(200 + i)}, absl::OkStatus());
   EXPECT_EQ(lines_.size(), SlowLog::kLines);

@@ -22,7 +22,7 @@ namespace {
 constexpr char kPreserveAll[] = "-lHogDtpAXr";
 
 void AddSharedOptions(const PassOptions& options, std::vector<std::string>& words) {
-  words.insert(words.end(), {"--numeric-ids", "--inplace"});
+  words.emplace_back("--numeric-ids");
   if (options.sparse) words.emplace_back("--sparse");
   if (options.bandwidth)
     words.push_back(absl::StrCat("--bwlimit=", std::max<int64_t>(*options.bandwidth / 1024, 1)));
@@ -69,6 +69,8 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartSender(const std::string&
   std::vector<std::string> words = {"rsync", "--server", "--sender",
                                     absl::StrCat(kPreserveAll, "e.LsfxCIvu")};
   AddSharedOptions(options, words);
+  // With this flag, the sender suits a receiver that writes in place as well as one that does not.
+  words.emplace_back("--inplace");
   words.insert(words.end(), {".", options.is_file ? path : path + "/"});
   return Start(std::move(words), std::nullopt);
 }
@@ -90,6 +92,9 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartReceiver(const std::strin
                                     "--modify-window=-1"};
   words.push_back(absl::StrCat("--block-size=", BlockSizeFor(options.tree_bytes)));
   AddSharedOptions(options, words);
+  // With both --sparse and --inplace, rsync before 3.3 leaves the old bytes in place of zeros at the
+  // end of a file, and exits with 0.
+  words.emplace_back(options.sparse ? "--partial" : "--inplace");
   if (options.is_file) {
     words.insert(words.end(), {"source:*", path});
   } else {

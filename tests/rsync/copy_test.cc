@@ -123,6 +123,14 @@ TEST_F(CopyTest, DeletionsChangesOfKindAndNewHolesArrive) {
   ExpectExactAfterLastPass();
 }
 
+// Only rsync 3.2 has this fault.
+TEST_F(CopyTest, ZerosAtTheEndOfAFileArriveBesideAFileWithHoles) {
+  Shell("printf 'balance 511' > from/db");
+  FirstPass();
+  Shell(R"(printf 'balance 5\0\0' 1<> from/db; truncate -s 1M from/index)");
+  ExpectExactAfterLastPass();
+}
+
 TEST_F(CopyTest, ASingleFileArrives) {
   Shell("rmdir from; echo old > from");
   FirstPass();

@@ -225,6 +225,7 @@ void SimCluster::NoteRoom(SimMember& member) {
 
 void SimCluster::NoteLeases(SimMember& member, const raft::StateView& now) {
   if (now.role != raft::RoleKind::kLeader || !member.node().lease_table().primary()) return;
+  if (member.IsApplyStalled()) leases_timed_since_ = world_.now();
   if (std::exchange(timed_leases_in_[member.id()], now.hard.term) == now.hard.term) return;
   leases_timed_since_ = world_.now();
 }

@@ -54,6 +54,7 @@ class SimCluster {
   std::vector<SimMember*> Current();
 
   // When a leader last began to time leases, each of which has its full time again from then on.
+  // Lease time stops during an injected stall of its apply, so the end of one counts too.
   Instant leases_timed_since() const { return leases_timed_since_; }
 
   // A member with an empty disk, ready to be added. Starts at once.

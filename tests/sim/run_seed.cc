@@ -158,6 +158,7 @@ void CheckAtRest(SimCluster& cluster, const Clients& clients, Reconfigurer& reco
 // Where a leader began to time leases late in the phase above, they have their full time from then
 // on, and not longer. REQUIRES: the cluster is at rest.
 void AwaitLeases(SimCluster& cluster, const Clients& clients) {
+  for (SimMember* const member : cluster.Current()) member->EndApplyStalls();
   cluster.world().RunUntil(cluster.leases_timed_since() + LeaseClient::kEndsWithin, [&] {
     return AllAlike(cluster) && std::all_of(clients.leases.begin(), clients.leases.end(),
                                             [](const auto& client) { return client->AllEnded(); });

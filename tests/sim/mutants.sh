@@ -33,6 +33,7 @@ else
 fi
 # These bugs must break their own rule. Any other rule would have caught them by accident.
 declare -A own_rules=(
+  [ZK_WATCHES_SURVIVE_SNAPSHOT]='the ZooKeeper client'
   [IMAGE_VOLUMES_TIE_NOTHING]='is placed away from the data of'
   [SWITCH_BEFORE_LAST_PASS]='finds .* of the .* writes'
   [NEW_VOLUME_STICKS]='starts on an empty'

@@ -71,6 +71,8 @@ class VolumeLedger {
   void SetFindMirror(FindMirror find) { find_mirror_ = std::move(find); }
   // Notes that an existing container uses `mount`.
   void Adopt(const model::Allocation& allocation, const model::DataMount& mount);
+  // Notes the host name under which `slot` uses `name`, if this host has the valid copy.
+  void SetHostname(const std::string& name, const model::SlotId& slot, const std::string& hostname);
   // Notes that this host has nothing of the new generation, if the container does not need it.
   void EnterUnused(const model::Allocation& allocation, const std::string& name);
   // Notes a record that a move has switched, unless a later one is known.
@@ -81,6 +83,7 @@ class VolumeLedger {
   // Grows with each change. A listing that began at a lower number may be out of date.
   uint64_t changes() const { return changes_; }
   void SetListing(std::vector<std::string> volumes, std::vector<std::string> other_volumes);
+  void PublishOptions(const model::StringMap& digests);  // as HostInfo::volume_options
 
   // Call it when the view has changed.
   void OnViewChanged(bool restored);

@@ -62,6 +62,10 @@ class Volumes {
   // begin the same volume.
   client::Future<Done> Create(const model::Allocation& allocation, const Data& data);
 
+  // Returns the host name for a new container, unless the service or the engine chooses it.
+  std::optional<std::string> HostnameOf(const model::Allocation& allocation,
+                                        const Data& data) const;
+
   // Enters the data of an existing container, which an earlier version may have created.
   void Adopt(const model::Allocation& allocation, const engine::Container& container);
   // Makes `mount`, which exists on this host, a volume of `owner` before any container uses it.
@@ -81,6 +85,8 @@ class Volumes {
   // Yields the names of those of `paths` that exist, on the disk on which they were before.
   client::Future<std::vector<std::string>> FindHostPaths(std::map<std::string, std::string> paths);
   client::Future<bool> Exists(const model::DataMount& mount);
+  // FailedPrecondition if `driver_opts` bind the volume to a directory whose disk is not mounted.
+  client::Future<Done> CheckBoundDirectory(const model::Allocation& allocation, std::string name);
   absl::Status MayBegin(const std::string& name);
   client::Future<Done> CheckOne(const model::Allocation& allocation, const model::DataMount& mount,
                                 Purpose purpose);

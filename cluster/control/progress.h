@@ -84,6 +84,8 @@ struct DataNotice {
     kUnmounted,     // `path` is the target at which a service has mounted the volume so far.
     kInPlace,       // `detail` is the directory of Docker Compose that is used instead.
     kThroughStore,  // `detail` is the reason why it cannot be sent to the agents.
+    kKeepsOptions,  // The volume `path` has other options on the host `detail` than in the file.
+    kStartsEmpty,   // The volume `path` is new, and a removed application has left `detail`.
     kNotTakenOver,  // `path` is the application, and `detail` a host whose agent is too old.
   };
   Kind kind = Kind::kConflict;

@@ -82,6 +82,7 @@ Container ReadContainer(const JsonValue& inspected) {
   if (const std::string own = container.Label(kRestartLabel); !own.empty()) container.policy = own;
   const auto& log = health.ItemsOf("Log");
   if (!log.empty()) container.last_check = log.back().TextOf("Output");
+  container.hostname = Field(inspected, "Config").TextOf("Hostname");
   container.nameservers = host.TextsOf("Dns");
   ReadMounts(host, container);
   ReadNetworkSettings(Field(inspected, "NetworkSettings"), container);

@@ -17,8 +17,8 @@ namespace keelson::engine {
 inline constexpr char kAllocationLabel[] = "keelson.allocation";
 inline constexpr char kSlotLabel[] = "keelson.seat";
 inline constexpr char kHashLabel[] = "keelson.hash";
-// Only the agent restarts an exclusive container. These labels hold its restart policy, and the
-// revision at which its host acquired the lock.
+// The restart policy of a container that only the agent restarts, and the revision at which the
+// host of an exclusive container acquired the lock.
 inline constexpr char kRestartLabel[] = "keelson.restart";
 inline constexpr char kFenceLabel[] = "keelson.fence";
 // The service's `pre_stop` hooks as JSON: the allocation is gone by the time they run.
@@ -66,6 +66,7 @@ struct Container {
   int64_t memory_limit = 0;
   bool terminal = false;
   absl::Duration stop_timeout = absl::Seconds(10);
+  std::string hostname = {};
 
   // Returns the label's value, which is empty if the container lacks the label.
   std::string Label(const std::string& name) const;

@@ -87,6 +87,7 @@ void Describe(Fields<HostInfo>& field) {
   field("unregistered_hosts", &HostInfo::unregistered_hosts);
   field("other_volumes", &HostInfo::other_volumes);
   field("volume_records", &HostInfo::volume_records);
+  field("volume_options", &HostInfo::volume_options);
   field("features", &HostInfo::features);
 }
 

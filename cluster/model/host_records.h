@@ -91,6 +91,8 @@ struct HostInfo {
   std::optional<std::vector<std::string>> other_volumes = {};
   // By name: what the host knows of the volumes that its containers have used.
   std::map<std::string, Volume> volume_records = {};
+  // By name: OptionsDigestOf each of the engine's volumes. An older agent reports none.
+  StringMap volume_options = {};
   int64_t mtu = 0;  // Of its route to other hosts; 0 until it is known.
   // The settings of the overlay network, which must be equal on all hosts. An older agent reports
   // neither, and uses the default port.

@@ -72,6 +72,7 @@ void Describe(Fields<Volume>& field) {
   field("proposed", &Volume::proposed);
   field("copied", &Volume::copied);
   field("mirror", &Volume::mirror);
+  field("hostnames", &Volume::hostnames);
 }
 
 std::string ToJson(const Volume& volume) { return EncodeText(volume); }

@@ -56,6 +56,12 @@ std::string DataNoticeText(const control::DataNotice& notice) {
     case Notice::kThroughStore:
       return absl::StrCat(path, " is copied without its owners, and a container cannot change a ",
                           "single file or see later edits of a directory: ", detail);
+    case Notice::kKeepsOptions:
+      return absl::StrCat("Warning: ", path, " on ", detail, " keeps the `driver` and ",
+                          "`driver_opts` that it was created with, which differ from the file's");
+    case Notice::kStartsEmpty:
+      return absl::StrCat("Warning: ", path, " starts empty. If you have renamed the project, its ",
+                          "data is in ", detail, "; pass the former name with -p");
     case Notice::kNotTakenOver:
       break;
   }

@@ -65,7 +65,8 @@ void FencedWriter::SendQueued() {
     std::vector<schedule::Action> actions(std::make_move_iterator(queued_.begin()),
                                           std::make_move_iterator(end));
     queued_.erase(queued_.begin(), end);
-    scope_.Spawn(Commit(std::move(actions)));
+    client::Txn txn = FencedTxn(fence_, actions);
+    scope_.Spawn(Commit(std::move(actions), std::move(txn)));
   }
   if (queued_.empty() && more_ && !asking_) scope_.Spawn(AskForMore());
   if (in_flight_ == 0 && !asking_) std::exchange(done_, std::nullopt)->Set(outcome_);
@@ -85,9 +86,9 @@ Background FencedWriter::AskForMore() {
   SendQueued();
 }
 
-Background FencedWriter::Commit(std::vector<schedule::Action> actions) {
+Background FencedWriter::Commit(std::vector<schedule::Action> actions, client::Txn txn) {
   ++in_flight_;
-  KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(FencedTxn(fence_, actions)));
+  KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(txn));
   --in_flight_;
   // With authentication on, the scheduler's permissions end with its leadership.
   const bool refused = result.ok() && !result->succeeded;

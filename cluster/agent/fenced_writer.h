@@ -41,7 +41,7 @@ class FencedWriter {
  private:
   void SendQueued();
   Background AskForMore();
-  Background Commit(std::vector<schedule::Action> actions);
+  Background Commit(std::vector<schedule::Action> actions, client::Txn txn);
 
   const client::Client& client_;
   const client::EventLoop loop_;

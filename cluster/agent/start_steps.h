@@ -49,6 +49,8 @@ class StartSteps {
     std::function<client::Future<std::string>(const model::Allocation& allocation,
                                               const std::optional<engine::Container>& container)>
         render_templates = {};
+    // Has the confinements of applications. If it is null, none is confined.
+    const model::RecordTables* records = nullptr;
   };
 
   StartSteps(const Parts& parts, Services services);
@@ -76,6 +78,7 @@ class StartSteps {
   client::Future<Done> Run(std::span<const Step> steps, Attempt attempt);
 
   Result SaveAllocation(Attempt& attempt);
+  Result CheckConfinement(Attempt& attempt);
   Result CheckEngine(Attempt& attempt);
   Result CheckCompose(Attempt& attempt);
   Result CheckVolumes(Attempt& attempt);

@@ -21,6 +21,10 @@ struct DataHandler {
   std::function<absl::Status(const std::string& name)> report = {};
   // Returns the path of a host path's record, if this host has a copy of it.
   std::function<std::optional<std::string>(const std::string& name)> find_host_path = {};
+  // Refuses a volume that the application's confinement forbids.
+  std::function<absl::Status(const model::AppId& app, const model::DataMount& mount,
+                             const model::VolumeSpec& spec)>
+      check_confinement = {};
 };
 
 }  // namespace keelson::api

@@ -78,6 +78,7 @@ struct DataNotice {
     kNested,        // Its own volume now hides what the volume `detail` has at that path.
     kNotNested,     // The service `detail` mounts its parent, and does not see its volume yet.
     kOfOtherApplication,  // Another application has data for the same path.
+    kShared,              // `path` names a volume, network or the like, and `detail` its owner.
     kEdited,              // The service `detail` still has the former files at the target `path`.
     kStaysOnHost,         // Only a job writes to it. `detail` is "VOLUME:SUBPATH".
     kNoLongerData,  // No service writes to it any more, so containers get a copy of the local one.

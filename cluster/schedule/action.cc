@@ -29,6 +29,7 @@ struct MainKey {
   std::string operator()(const DeleteServiceAddress& gone) {
     return model::ServiceAddressKey(gone.number);
   }
+  std::string operator()(const Write& write) { return write.key; }
   std::string operator()(const Transaction& transaction) { return transaction.writes.at(0).key; }
 };
 
@@ -42,7 +43,7 @@ const char* CauseName(Cause cause) {
       "stop requested", "start requested",  "preempted",        "adopted",
       "job submitted",  "rollout progress", "volume abandoned", "volume reported",
       "volume moves",   "mirror changed",   "port changed",     "address changed",
-      "retention",      "record outdated"};
+      "claim changed",  "retention",        "record outdated"};
   static_assert(std::size(kNames) == static_cast<size_t>(Cause::kRecordOutdated) + 1);
   return kNames[static_cast<size_t>(cause)];
 }
@@ -61,6 +62,7 @@ std::string KeyOf(const Action& action) { return std::visit(MainKey(), action.ch
 
 std::vector<Write> WritesOf(const Action& action) {
   if (const auto* const all = std::get_if<Transaction>(&action.change)) return all->writes;
+  if (const auto* const one = std::get_if<Write>(&action.change)) return {*one};
   std::vector<Write> writes = {{KeyOf(action)}};
   if (const auto* const put = std::get_if<PutAllocation>(&action.change)) {
     writes[0].value = ToJson(put->allocation);

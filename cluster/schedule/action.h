@@ -115,6 +115,7 @@ enum class Cause {
   kMirrorChanged,
   kPortChanged,
   kAddressChanged,
+  kClaimChanged,
   kRetention,
   kRecordOutdated,
 };
@@ -123,7 +124,7 @@ const char* CauseName(Cause cause);
 struct Action {
   std::variant<PutAllocation, DeleteAllocation, PutEndpoint, DeleteEndpoint, PutRolloutStatus,
                DeleteRolloutStatus, DeleteRelease, DeleteJob, PutVolume, DeleteVolume, PutPort,
-               DeletePort, PutServiceAddress, DeleteServiceAddress, Transaction>
+               DeletePort, PutServiceAddress, DeleteServiceAddress, Write, Transaction>
       change;
   Cause cause;
   friend bool operator==(const Action&, const Action&) = default;

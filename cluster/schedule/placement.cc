@@ -24,7 +24,7 @@ Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, 
 }  // namespace
 
 Placement::Placement(const model::ClusterView& view)
-    : usage_(view), priorities_(view), volumes_(view), ports_(view) {
+    : usage_(view), priorities_(view), volumes_(view), ports_(view), claims_(view, volumes_) {
   if (ReadLabelDemands()) FindScarceHosts();
 }
 

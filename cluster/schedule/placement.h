@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/model/cluster_view.h"
+#include "cluster/schedule/claim_index.h"
 #include "cluster/schedule/ports.h"
 #include "cluster/schedule/priorities.h"
 #include "cluster/schedule/service.h"
@@ -61,14 +62,16 @@ class Placement {
   const VolumeIndex& volumes() const { return volumes_; }
   VolumeIndex& volumes() { return volumes_; }
   PortOwners& ports() { return ports_; }
+  ClaimIndex& claims() { return claims_; }
 
   // As long as this is the same, so are all answers.
   uint64_t version() const {
-    return usage_.version() + volumes_.version() + ports_.version() + priority_changes_;
+    return usage_.version() + volumes_.version() + ports_.version() + claims_.version() +
+           priority_changes_;
   }
   // Grows with each question whose answer depends on other applications, too.
   uint64_t questions() const { return questions_; }
-  // For such a question that volumes() or ports() have answered.
+  // For such a question that volumes(), ports() or claims() have answered.
   void CountQuestion() { ++questions_; }
 
  private:
@@ -99,6 +102,7 @@ class Placement {
   Priorities priorities_;
   VolumeIndex volumes_;
   PortOwners ports_;
+  ClaimIndex claims_;
   std::map<std::string, Eligible> eligible_;  // by EligibilityOf()
   // By constraint: labels that containers ask for, and which hosts have them.
   std::map<std::string, std::vector<bool>> label_demands_;

@@ -48,6 +48,7 @@ class Planner {
   Placement placement_;
   PlanCache plans_;
   model::ChangeLog::Mark mark_;
+  bool has_owners_ = false;  // Whether the view had an OwnershipState at the last decision.
   std::set<model::AppId> due_;
   std::set<std::string> due_volumes_;
   std::map<model::AppId, model::Millis> run_again_at_;

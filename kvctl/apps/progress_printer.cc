@@ -38,6 +38,9 @@ std::string DataNoticeText(const control::DataNotice& notice) {
     case Notice::kOfOtherApplication:
       return absl::StrCat(path, " starts with the files that it has here, because applications do ",
                           "not share data; ", detail, " belongs to another application");
+    case Notice::kShared:
+      return absl::StrCat("The ", path, " belongs to the application ", detail,
+                          "; this deployment shares it, because you may deploy both");
     case Notice::kEdited:
       return absl::StrCat("Warning: ", detail, " still has the deployed version of ", path,
                           ", because only `up` delivers edits; run `kvctl compose up -d ", detail,

@@ -3,6 +3,7 @@
 // describes the values.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 namespace keelson::cluster_keys {
@@ -39,8 +40,8 @@ inline constexpr char kCertificates[] = "/keelson/places/_/certificates/";
 inline constexpr char kIssuers[] = "/keelson/places/_/issuers/";
 inline constexpr char kWebhooks[] = "/keelson/settings/_/webhooks/";
 
-// These lie below kFiles, which the scheduler leader may write and no agent watches. With a row of
-// their own, members of two versions would disagree on whether a write is permitted.
+// Released versions keep these below kFiles. A new record whose permissions fit no row gets a row of
+// its own, with `since`.
 inline constexpr char kEvents[] = "/keelson/files/_/events/";
 inline constexpr char kEventCursor[] = "/keelson/files/_/event-cursor";
 inline constexpr char kAlerts[] = "/keelson/files/_/alerts/";
@@ -62,14 +63,24 @@ enum class HostWriters {
   kManagerClaim,     // The same for one key, and for managers only.
 };
 
-// Whether every user with a permission for some application may read the keys.
-enum class AppUsers { kNo, kRead };
+// What the users with a permission for some application may do with the keys.
+enum class AppUsers {
+  kNo,
+  kRead,
+  kAddFiles,  // Their permission to write only adds shipped files, and changes or deletes nothing.
+};
+
+// For decisions that are not replicated, such as those about reads.
+inline constexpr uint32_t kAnyVersion = UINT32_MAX;
 
 struct Row {
   std::string_view prefix;
   HostReaders readers;
   HostWriters writers;
   AppUsers users;
+  // The cluster version from which the row counts. All members must judge a log entry alike, so a
+  // released row never changes: a row with the next version adds to it.
+  uint32_t since = 0;
 };
 
 inline constexpr Row kTable[] = {
@@ -86,6 +97,7 @@ inline constexpr Row kTable[] = {
     {kApps, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
     // Any host may also read one file whose digest it knows.
     {kFiles, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
+    {kFiles, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kAddFiles, 7},
     {kExec, HostReaders::kManagers, HostWriters::kNone, AppUsers::kNo},
     {kMachines, HostReaders::kManagers, HostWriters::kNone, AppUsers::kNo},
 };

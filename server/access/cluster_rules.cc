@@ -16,10 +16,12 @@ bool IsHexDigit(char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'
 
 }  // namespace
 
-HostKeys KeysOfHost(const std::string& name, const std::string& role, bool places) {
+HostKeys KeysOfHost(const std::string& name, const std::string& role, bool places,
+                    uint32_t version) {
   HostKeys keys;
   if (role == kManager) keys.reads.Add(KeyRange::Prefix(cluster_keys::kRoot));
   for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.since > version) continue;
     const auto own = [&] { return KeyRange::Prefix(std::string(row.prefix) + name + "/"); };
     if (role != kManager) {
       if (row.readers == HostReaders::kAllHosts) keys.reads.Add(KeyRange::Prefix(row.prefix));
@@ -33,17 +35,19 @@ HostKeys KeysOfHost(const std::string& name, const std::string& role, bool place
   return keys;
 }
 
-bool IsClaimOfHosts(std::string_view key, std::string_view role) {
+bool IsClaimOfHosts(std::string_view key, std::string_view role, uint32_t version) {
   for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.since > version) continue;
     if (row.writers == HostWriters::kHostClaim && key.starts_with(row.prefix)) return true;
     if (row.writers == HostWriters::kManagerClaim && key == row.prefix) return role == kManager;
   }
   return false;
 }
 
-KeySet ClaimsOfHosts() {
+KeySet ClaimsOfHosts(uint32_t version) {
   KeySet claims;
   for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.since > version) continue;
     if (row.writers == HostWriters::kHostClaim) claims.Add(KeyRange::Prefix(row.prefix));
     if (row.writers == HostWriters::kManagerClaim) claims.Add(KeyRange::Single(row.prefix));
   }

@@ -21,15 +21,16 @@ struct HostKeys {
 };
 
 // Of the host `name`, whose certificate is for `role`. `places`: it is the one that places
-// containers now.
-HostKeys KeysOfHost(const std::string& name, const std::string& role, bool places);
+// containers now. Here and below, `version` is the cluster's.
+HostKeys KeysOfHost(const std::string& name, const std::string& role, bool places,
+                    uint32_t version);
 
 // Keys that belong to the host that they name: one that is free may be taken, under one's own name,
 // and given back. What comes first is who may: managers alone for the scheduler's.
-bool IsClaimOfHosts(std::string_view key, std::string_view role);
+bool IsClaimOfHosts(std::string_view key, std::string_view role, uint32_t version);
 
 // All such keys.
-KeySet ClaimsOfHosts();
+KeySet ClaimsOfHosts(uint32_t version);
 
 // Parts of a file that travels with applications. Its name is the hash of its content: who knows it
 // may read it.

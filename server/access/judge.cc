@@ -77,7 +77,7 @@ absl::Status Judge::LookUpHostKeys() const {
     if (!scheduler.ok()) return scheduler.status();
     places = *scheduler == caller_.identity;
   }
-  host_keys_ = KeysOfHost(caller_.identity, caller_.role, places);
+  host_keys_ = KeysOfHost(caller_.identity, caller_.role, places, store_.cluster_version);
   const AccessTable::User* const user = table_.FindUser(caller_.identity + "." + caller_.role);
   if (user == nullptr) return absl::OkStatus();
   host_keys_->reads.Add(user->reads);
@@ -121,7 +121,7 @@ absl::Status Judge::MayWriteKeysOf(int64_t lease) const {
   if (allowed->Covers(KeyRange::From(kFirstKey))) return absl::OkStatus();
   // The walk skips the ranges that the caller may write, so its cost does not grow with the lease.
   // A host's claims are checked one by one, because the permission depends on their values.
-  const KeySet claims = IsHost() ? ClaimsOfHosts() : KeySet();
+  const KeySet claims = IsHost() ? ClaimsOfHosts(store_.cluster_version) : KeySet();
   for (std::optional<std::string> from = std::string(kFirstKey); from;) {
     const auto key = store_.next_lease_key(lease, *from);
     if (!key.ok() || !key->has_value()) return key.status();
@@ -136,7 +136,8 @@ absl::Status Judge::MayWriteKeysOf(int64_t lease) const {
 }
 
 absl::Status Judge::MayWriteKey(const std::string& key, const std::string* value) const {
-  if (IsHost() && IsClaimOfHosts(key, caller_.role)) return MayClaim(key, value);
+  if (IsHost() && IsClaimOfHosts(key, caller_.role, store_.cluster_version))
+    return MayClaim(key, value);
   return MayWrite(KeyRange::Single(key));
 }
 

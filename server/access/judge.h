@@ -38,6 +38,7 @@ struct StoreToJudgeBy {
       next_lease_key = nullptr;
   // The value of a key. Unset: what depends on one is not allowed.
   std::function<absl::StatusOr<std::optional<std::string>>(std::string_view key)> get = nullptr;
+  uint32_t cluster_version = cluster_keys::kAnyVersion;
 };
 
 // Errors are the wire's: nobody known, recognised too long ago, denied. Without authentication
@@ -90,6 +91,9 @@ class Judge {
   absl::Status LookUpHostKeys() const;
   // To put `value` there, or to delete it (null).
   absl::Status MayWriteKey(const std::string& key, const std::string* value) const;
+  // Whether `range` has keys to which the caller may only add files.
+  bool MayOnlyAddFiles(const storage::KeyRange& range) const;
+  absl::Status MayAddFile(const etcdserverpb::PutRequest& request) const;
   absl::Status MayClaim(const std::string& key, const std::string* value) const;
 
   const AccessTable& table_;

@@ -57,7 +57,9 @@ void AddKeysOfSchedulerLeader(Node& node, const CallContext& context, KeySet* al
   if (!caller.ok() || caller->role != "manager") return;
   const auto leader = node.View()->Get(kSchedulerKey);
   if (!leader.ok() || *leader == nullptr || (*leader)->value != caller->identity) return;
-  allowed->Add(KeysOfHost(caller->identity, caller->role, /*places=*/true).writes);
+  allowed->Add(
+      KeysOfHost(caller->identity, caller->role, /*places=*/true, cluster_keys::kAnyVersion)
+          .writes);
 }
 
 }  // namespace
@@ -81,7 +83,7 @@ void WhenLeasesChecked(Node& node, const Lifetime& owner, const std::shared_ptr<
     allowed = *keys;
     // What a host has claimed is on its lease.
     if (judge.IsHost()) {
-      allowed->Add(ClaimsOfHosts());
+      allowed->Add(ClaimsOfHosts(cluster_keys::kAnyVersion));
       AddKeysOfSchedulerLeader(node, call->context(), &*allowed);
     }
     return refusal;

@@ -66,6 +66,8 @@ class VolumeLedger {
   // Notes that a new container is to use `mount`, which exists on this host. Returns whether that
   // proposes a generation, which the scheduler has to accept first.
   bool Propose(const model::Allocation& allocation, const model::DataMount& mount);
+  // The same for data that has returned from the trash. REQUIRES: `record.proposed` is set.
+  void Propose(const std::string& name, const model::Volume& record) { Put(name, record); }
   // `find` returns the mirror that holds this host's volume of a name, if any does.
   using FindMirror = std::function<std::optional<std::string>(const std::string& name)>;
   void SetFindMirror(FindMirror find) { find_mirror_ = std::move(find); }

@@ -15,6 +15,8 @@
 
 namespace keelson::agent {
 
+class Trash;
+
 // The volumes of a container whose image declares `targets`, or of an existing container. The
 // anonymous volumes and host paths of a job are not among them.
 std::vector<model::DataMount> DataOf(const model::Allocation& allocation,
@@ -49,6 +51,10 @@ class Volumes {
     std::function<client::Future<Done>(const std::string& name)> remove = {};
   };
   void SetMirrorHooks(MirrorHooks hooks) { mirror_hooks_ = std::move(hooks); }
+
+  // Null only in tests that have no files in their volumes.
+  Trash* trash() const { return trash_; }
+  void SetTrash(Trash* trash) { trash_ = trash; }
 
   // FailedPrecondition if this host has lost one of `data`, has an outdated copy, or lacks an
   // external volume, and if a restored store cannot know yet that a volume is new.
@@ -95,6 +101,7 @@ class Volumes {
 
   const Parts parts_;
   MirrorHooks mirror_hooks_;
+  Trash* trash_ = nullptr;
 };
 
 }  // namespace keelson::agent

@@ -13,9 +13,13 @@
 
 namespace keelson::control {
 
+// What happens to the data of a volume that is removed.
+enum class Disposal { kTrash, kPurge };
+
 class ContainerAgents;
 
 class DataAccess;
+class TrashAccess;
 struct ClusterSnapshot;
 
 // A context, and everything it points to, must outlive the futures of the use cases that were
@@ -35,6 +39,8 @@ struct Context {
   Workstation* workstation = nullptr;
   // Required for packages that have data beside the compose file, and for the creation of volumes.
   DataAccess* data = nullptr;
+  // Required, together with `agents`, to list, undelete and purge deleted volumes.
+  TrashAccess* trash = nullptr;
   // Recorded as the author of a release; empty for an anonymous user.
   std::string user = {};
   // Optional. One use case never calls it concurrently, but may call it from any thread.

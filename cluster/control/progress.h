@@ -151,6 +151,7 @@ struct VolumeRemoval {
   std::string volume = {};
   std::string host = {};
   absl::Status status = {};
+  bool is_in_trash = false;
 };
 
 using Progress =

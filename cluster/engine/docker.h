@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cluster/engine/operation.h"
+#include "cluster/engine/blocking_link.h"
 
 namespace keelson::engine {
 
@@ -19,7 +19,7 @@ using ByteSink = std::function<bool(std::string_view part)>;
 using ByteSource = std::function<absl::StatusOr<std::string>()>;
 
 // Any thread.
-class Docker {
+class Docker final : public BlockingLink {
  public:
   // The versions of the API that this program supports. An engine below them is refused.
   static constexpr int kMinMinor = 40;
@@ -27,17 +27,9 @@ class Docker {
 
   explicit Docker(std::string socket);
 
-  template <typename T>
-  absl::StatusOr<T> Run(const Operation<T>& operation) const {
-    const auto reply = Call(operation.request);
-    if (!reply.ok()) return reply.status();
-    return operation.read(*reply);
-  }
-
   // The functions below are for this folder: other folders use Run and the *_api.h headers.
 
-  // Returns the response, whatever its status is. Unavailable: the engine is unreachable.
-  absl::StatusOr<Reply> Call(const Request& request) const;
+  absl::StatusOr<Reply> Call(const Request& request) const override;
 
   // Passes the body of a successful response to `sink` as it arrives. The transfer ends once
   // `is_cancelled` returns true, which is checked about once a second while the engine is silent.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -60,6 +61,7 @@ class Session {
   std::optional<control::GrpcAgents> agents_;
   control::GrpcData data_;
   std::optional<control::GrpcContainers> containers_;
+  std::shared_ptr<control::TrashAccess> trash_;
   control::Context context_;
 };
 

@@ -31,7 +31,7 @@ struct Volume {
   std::optional<int64_t> proposed = {};
   bool copied = false;                     // This generation began with the data of another one.
   std::optional<std::string> mirror = {};  // The mirror whose image holds this generation.
-  // By replica ("db/1"): the host name under which it has used the data; see slot_hostname.h.
+  // By slot ("shop/db/1"): the host name under which it has used the data; see slot_hostname.h.
   StringMap hostnames = {};
   Origin origin = {};
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cluster/control/context.h"
@@ -21,6 +22,8 @@ struct StoredApplication {
 
   // Returns the release that the application should run, or null if there is none.
   const model::Release* DesiredRelease() const;
+  // The same, unless that release was rolled back: then returns the restored one.
+  const model::Release* ActiveRelease() const;
 };
 
 // Identifies the rollout that a change of the desired state started; see WaitForRollout.
@@ -30,6 +33,7 @@ struct Rollout {
   int64_t attempt = 0;
   int64_t revision = 0;                               // at which the change was stored
   std::optional<model::DesiredState> requested = {};  // as the change has left it
+  std::set<std::string> services = {};                // that the user has asked for; empty for all
 };
 
 // The read is linearizable, and fails after three seconds without a quorum. DataLoss if a
@@ -40,7 +44,8 @@ using DesiredStateEdit =
     std::function<void(model::DesiredState& desired, const StoredApplication&)>;
 
 // Applies `edit` to the desired state. NotFound if the application is not deployed; Aborted if
-// another client changed it between the read and the write.
+// another client changed it between the read and the write. After a rollback, the restored release
+// becomes the desired one, so that the change does not deploy the failed release again.
 Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredStateEdit edit);
 
 // Makes `spec` the desired release and applies `edit`, in one transaction. If `spec` equals the

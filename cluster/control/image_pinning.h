@@ -18,6 +18,7 @@ struct ImageOptions {
   bool rebuild = false;              // build every service that has a `build`, whatever its policy
   bool may_build = true;             // if false, a policy to build counts as `missing`
   bool may_assume_unchanged = true;  // if false, a registry that is down is an error
+  PullPolicy default_policy = {};    // for services without a `pull_policy`
 };
 
 struct PinRequest {

@@ -10,6 +10,7 @@
 #include "cluster/compose/pack.h"
 #include "cluster/control/context.h"
 #include "cluster/control/discovery_advice.h"
+#include "cluster/control/image_pinning.h"
 #include "cluster/control/pending_fixes.h"
 #include "cluster/control/service_selection.h"
 #include "cluster/copies/survival.h"
@@ -27,6 +28,7 @@ struct PlanRequest {
   std::vector<std::string> services = {};  // as in DeployRequest
   bool force_recreate = false;
   DeployScope scope = {};
+  ImageOptions images = {};
 };
 
 struct PlanStep {

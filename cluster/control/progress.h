@@ -43,6 +43,7 @@ struct ImageChanged {
   std::string image = {};
   std::string from = {};
   std::string to = {};
+  bool upgrades_data = false;  // The service has data, and only its tag has moved in the registry.
 };
 
 // No agent could be asked, so each host will resolve the image names itself.

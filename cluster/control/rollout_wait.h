@@ -13,6 +13,7 @@ struct RolloutResult {
     kRolledBack,     // release `status.good` is running again
     kRollbackStuck,  // release `status.good` does not run either; `status.stuck` says why
     kUnreachable,  // the containers are ready, but clients cannot reach them; see `status.message`
+    kDegraded,  // the release stays, but requested services that it has not changed are `failing`
   };
   Outcome outcome = Outcome::kSucceeded;
   model::RolloutStatus status = {};

@@ -88,6 +88,11 @@ void Describe(Fields<RolloutStatus>& field) {
   field("refused", &RolloutStatus::refused);
   field("new_volumes", &RolloutStatus::new_volumes);
   field("new_volumes_at", &RolloutStatus::new_volumes_at);
+  field("fallback", &RolloutStatus::fallback);
+  field("kept", &RolloutStatus::kept);
+  field("one_offs", &RolloutStatus::one_offs);
+  field("renewed", &RolloutStatus::renewed);
+  field("failing", &RolloutStatus::failing);
 }
 
 std::string ToJson(const DesiredState& desired) { return EncodeText(desired); }

@@ -99,7 +99,8 @@ struct RolloutStatus {
   };
   Step step = Step::kRolling;
   int64_t release = 0;
-  std::optional<int64_t> good = {};  // The last release that was ready.
+  // The last release that was ready, or the one that a rollback has made of it and of `kept`.
+  std::optional<int64_t> good = {};
   // The stored releases before `good` that failed, or were replaced before they became ready.
   std::set<int64_t> never_ready = {};
   int64_t attempt = 0;
@@ -113,6 +114,14 @@ struct RolloutStatus {
   static constexpr int64_t kSpent = -1;
   std::map<std::string, int64_t> new_volumes = {};
   Millis new_volumes_at = 0;  // Of the request that `new_volumes` belongs to.
+  // By service: the release from which a rollback would take it, if that is not `good`.
+  std::map<std::string, int64_t> fallback = {};
+  // By service: the release on which the present rollback has left it.
+  std::map<std::string, int64_t> kept = {};
+  std::set<std::string> one_offs = {};  // Services of `good` that had completed before the rollout.
+  std::map<std::string, int64_t> renewed = {};  // DesiredState::renewed while `good` ran.
+  // The failure of each service that the rollout has not changed, and so has not awaited.
+  std::map<std::string, std::string> failing = {};
   Origin origin = {};
   friend bool operator==(const RolloutStatus&, const RolloutStatus&) = default;
 };

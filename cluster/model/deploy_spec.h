@@ -57,7 +57,8 @@ struct UpdateSpec {
   std::optional<Order> order = {};
   absl::Duration delay = {};    // From a new container's readiness to the next replacement.
   absl::Duration monitor = {};  // How long each new container must stay ready.
-  FailureAction failure_action = FailureAction::kRollback;
+  // If absent, a failure causes a rollback that spares data (cluster/schedule/rollback.h).
+  std::optional<FailureAction> failure_action = {};
   double max_failure_ratio = 0;  // The part of the slots that may fail before that action.
   Origin origin = {};
   friend bool operator==(const UpdateSpec&, const UpdateSpec&) = default;

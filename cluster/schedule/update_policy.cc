@@ -46,7 +46,8 @@ FailureAction ActionOnFailure(const ServiceSlots& service) {
       service.update.max_failure_ratio * static_cast<double>(service.slots.size());
   // Without a failed slot, the failure is one of the whole service, such as a port that is taken.
   const bool tolerated = service.failed > 0 && static_cast<double>(service.failed) <= allowed;
-  return tolerated ? FailureAction::kContinue : service.update.failure_action;
+  return tolerated ? FailureAction::kContinue
+                   : service.update.failure_action.value_or(FailureAction::kRollback);
 }
 
 }  // namespace keelson::schedule

@@ -20,6 +20,8 @@ struct Situation {
   model::Millis now = 0;
   std::set<std::string> long_lost = {};  // The hosts that have been lost for kLossGrace.
   bool awaits_hosts = false;             // Some host has not reported since a restore.
+  // The mirrors whose live copy has not reached the primary for kLossGrace.
+  std::set<std::string> long_apart = {};
 };
 
 // It must be written only if the record and the primary's CopyState are still those of the view.

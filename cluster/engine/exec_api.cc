@@ -54,6 +54,15 @@ Operation<std::optional<int64_t>> InspectExec(const std::string& exec) {
                });
 }
 
+Operation<std::optional<int64_t>> FindExecProcess(const std::string& exec) {
+  return Query({.path = absl::StrCat("/exec/", exec, "/json")},
+               [](const JsonValue& inspected) -> std::optional<int64_t> {
+                 const int64_t process = inspected.IntOf("Pid");
+                 if (process <= 1 || !Field(inspected, "ExitCode").is_null()) return std::nullopt;
+                 return process;
+               });
+}
+
 absl::StatusOr<Docker::Stream> AttachToExec(const Docker& docker, const std::string& exec,
                                             const ExecOptions& options) {
   return docker.Hijack(StartExecRequest(exec, options.terminal));

@@ -30,6 +30,8 @@ Operation<std::string> RunExec(const std::string& exec, absl::Duration timeout);
 
 // Yields the exit code of the process, or nothing while the engine reports none.
 Operation<std::optional<int64_t>> InspectExec(const std::string& exec);
+// Yields the id of the process on the host, while it runs.
+Operation<std::optional<int64_t>> FindExecProcess(const std::string& exec);
 
 // Starts the process and connects to its standard streams. `options` are those of CreateExec.
 absl::StatusOr<Docker::Stream> AttachToExec(const Docker& docker, const std::string& exec,

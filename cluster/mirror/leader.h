@@ -4,6 +4,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cluster/copies/controller.h"
@@ -31,6 +32,8 @@ class Leader {
 
   const Context& context_;
   std::map<std::string, client::EventLoop::Instant> lost_since_;
+  // By mirror and epoch.
+  std::map<std::pair<std::string, int64_t>, client::EventLoop::Instant> apart_since_;
   agent::Scope scope_;
 };
 

@@ -15,6 +15,8 @@ namespace keelson::model {
 
 // The name in HostInfo::features. The condition fails if the host lacks restic or rsync.
 inline constexpr char kBackupsFeature[] = "backups";
+// An agent with this feature knows the kinds kRestoreFile.
+inline constexpr char kFileRestoreFeature[] = "file-restore";
 
 // One volume in one backup: a snapshot of restic, whose tags hold these fields.
 struct VolumeBackup {
@@ -68,6 +70,7 @@ struct BackupResult {
   std::string host = {};
   VolumeBackup backup = {};
   std::optional<Millis> paused = {};  // For how long containers were paused or stopped.
+  bool partial = false;               // The backup lacks other volumes of that host.
   friend bool operator==(const BackupResult&, const BackupResult&) = default;
 };
 void Describe(Fields<BackupResult>& field);
@@ -80,7 +83,7 @@ struct BackupRequest {
   // application as its value.
   static constexpr char kConsentKeys[] = "/keelson/apps/*/backup-consents/";
 
-  enum class Kind { kBackup, kList, kRestore, kDrill };
+  enum class Kind { kBackup, kList, kRestore, kDrill, kRestoreFile };
   enum class State { kWaiting, kRunning, kDone, kFailed, kUnknown };
 
   Kind kind = Kind::kBackup;
@@ -90,6 +93,7 @@ struct BackupRequest {
   std::optional<std::string> host = {};
   std::optional<AppId> from = {};
   std::optional<ApplicationSpec> application = {};  // For a restore before the first `up`.
+  std::optional<std::string> path = {};             // Of kRestoreFile, relative to the volume.
 
   State state = State::kWaiting;
   std::string message = {};  // The present step, or the error.
@@ -113,9 +117,10 @@ struct BackupOrder {
   static constexpr char kKeys[] = "/keelson/allocations/*/backups/";
 
   enum class Kind {
-    kSave,   // Backs up the volumes.
-    kFetch,  // Restores them into the run's directory.
-    kTry,    // Runs their `load` and `check` commands in `container`, and stops it.
+    kSave,         // Backs up the volumes.
+    kFetch,        // Restores them into the run's directory.
+    kTry,          // Runs their `load` and `check` commands in `container`, and stops it.
+    kRestoreFile,  // Puts the file `path` of the backup into the live volume.
   };
 
   int64_t run = 0;
@@ -126,6 +131,7 @@ struct BackupOrder {
   std::vector<OrderedVolume> volumes = {};
   std::string container = {};
   std::string pad = {};  // Random bytes in base64, for this step only. See BackupReport::output.
+  std::optional<std::string> path = {};
 };
 void Describe(Fields<BackupOrder>& field);
 

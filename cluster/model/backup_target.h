@@ -34,6 +34,7 @@ struct BackupTarget {
   SealedValue for_hosts = {};     // The credentials, and the applications' password.
   SealedValue for_managers = {};  // The password of the cluster's repository.
   SealedValue for_admins = {};    // The recovery key.
+  bool append_only = false;       // At its test, the target has refused to delete a snapshot.
   friend bool operator==(const BackupTarget&, const BackupTarget&) = default;
 };
 void Describe(Fields<BackupTarget>& field);
@@ -58,6 +59,7 @@ struct TargetTestResult {
   bool done = false;
   std::optional<std::string> error = {};
   TargetStorage storage = TargetStorage::kRemote;
+  bool append_only = false;  // Only the creator tests that.
 };
 void Describe(Fields<TargetTestResult>& field);
 

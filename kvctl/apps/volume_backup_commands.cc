@@ -69,7 +69,7 @@ Answer BackupResultsTable(const model::AppId& app, const model::BackupRequest& r
   Answer answer{.columns = {"BACKUP", "AGE", "VOLUME", "HOST", "METHOD", "VOLUME SIZE", "RELEASE"}};
   if (request.kind == BackupKind::kBackup) answer.columns.emplace_back("PAUSE");
   JsonArray array;
-  for (const auto& [volume, host, backup, paused] : request.results) {
+  for (const auto& [volume, host, backup, paused, partial] : request.results) {
     const std::string name = model::BackupName(backup.time);
     const std::string method = model::Encode(backup.method).text;
     const bool has_pause = paused && backup.method != model::BackupMethod::kDump;

@@ -40,6 +40,8 @@ struct Claims {
   AppId app = {};
   ResourceIds owns = {};
   ResourceIds uses = {};  // Those of other applications.
+  // The record names of its shares, for the users who cannot read its prefix.
+  std::set<std::string> shares = {};
   Origin origin = {};
 
   bool Has(const ResourceId& id) const { return owns.contains(id) || uses.contains(id); }

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "cluster/model/cluster_view.h"
@@ -27,6 +28,8 @@ class ClaimIndex {
   uint64_t version() const { return version_; }
 
   std::optional<model::AppId> OwnerOf(const model::ResourceId& resource) const;
+  // The record names of the shares that `owner` has given.
+  const std::set<std::string>& SharesOf(const model::AppId& owner) const;
   // Returns the share that `app` lacks to begin a use of the resource.
   std::optional<model::Share> MissingShare(const model::AppId& app,
                                            const model::ResourceId& resource) const;
@@ -43,6 +46,7 @@ class ClaimIndex {
   uint64_t version_ = 0;
   std::map<model::ResourceId, std::set<std::pair<Role, model::AppId>>> holders_;
   std::map<model::AppId, model::Claims> counted_;
+  std::map<model::AppId, std::set<std::string>> shares_;
   std::set<model::AppId> added_;
 };
 

@@ -34,6 +34,7 @@ Command NodeDrainCommand();
 Command NodeRmCommand();
 std::vector<Command> TunnelCommands();
 std::vector<Command> AppRoleCommands();
+std::vector<Command> ShareCommands();
 std::vector<Command> TargetCommands();
 std::vector<Command> ClusterCommands();
 std::vector<Command> StatsCommands();

@@ -40,8 +40,8 @@ inline constexpr char kCertificates[] = "/keelson/places/_/certificates/";
 inline constexpr char kIssuers[] = "/keelson/places/_/issuers/";
 inline constexpr char kWebhooks[] = "/keelson/settings/_/webhooks/";
 
-// Released versions keep these below kFiles. A new record whose permissions fit no row gets a row of
-// its own, with `since`.
+// Released versions keep these below kFiles. A new record whose permissions fit no row gets a row
+// of its own, with `since`.
 inline constexpr char kEvents[] = "/keelson/files/_/events/";
 inline constexpr char kEventCursor[] = "/keelson/files/_/event-cursor";
 inline constexpr char kAlerts[] = "/keelson/files/_/alerts/";

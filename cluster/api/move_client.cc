@@ -69,6 +69,29 @@ class RemoteSender final : public rsync::Connection {
   std::optional<absl::Status> result_;
 };
 
+absl::StatusOr<std::vector<std::string>> ReadRemoteRanges(
+    const std::shared_ptr<grpc::Channel>& channel, const HostAddress& host, const MovedTree& tree,
+    const rsync::Ranges& ranges, rsync::Form form) {
+  v1::RangesRequest request;
+  *request.mutable_tree() = MessageOfTree(tree);
+  request.set_checksums(form == rsync::Form::kChecksums);
+  for (const rsync::Range& range : ranges) {
+    v1::RangesRequest::Range& message = *request.add_ranges();
+    message.set_path(range.path);
+    message.set_offset(range.offset);
+    message.set_length(range.length);
+  }
+  grpc::ClientContext context;
+  v1::RangesResponse response;
+  const grpc::Status call = v1::Moves::NewStub(channel)->ReadRanges(&context, request, &response);
+  if (call.error_code() == grpc::StatusCode::CANCELLED)
+    return absl::UnavailableError("the connection to " + host.name + " was lost");
+  if (!call.ok()) return ToStatus(call, host);
+  auto& results = *response.mutable_results();
+  return std::vector<std::string>(std::make_move_iterator(results.begin()),
+                                  std::make_move_iterator(results.end()));
+}
+
 }  // namespace
 
 absl::StatusOr<TreeListing> ListTree(HostClient& hosts, const HostAddress& host,
@@ -80,9 +103,11 @@ absl::StatusOr<TreeListing> ListTree(HostClient& hosts, const HostAddress& host,
   rsync::Listing& listing = result.listing;
   for (v1::TreeListing part; stream->Read(&part);) {
     for (const auto& file : part.files())
-      listing.files[file.path()] = {file.inode(), file.changed(), file.recent(), file.has_holes()};
+      listing.files[file.path()] = {file.inode(), file.changed(), file.recent(), file.has_holes(),
+                                    file.size()};
     listing.bytes = part.bytes();
     listing.inodes = part.inodes();
+    if (!part.structure().empty()) listing.structure = part.structure();
     result.volume.labels = {part.labels().begin(), part.labels().end()};
     result.volume.driver_options = {part.driver_options().begin(), part.driver_options().end()};
   }
@@ -104,7 +129,10 @@ rsync::Source RemoteSource(HostClient& hosts, const HostAddress& host, const Mov
                                             rsync::Writers writers) {
     return std::make_unique<RemoteSender>(hosts, host, with(writers), options);
   };
-  return {list, connect};
+  const auto reader = [&hosts, host, with](rsync::Writers writers) {
+    return std::bind_front(ReadRemoteRanges, hosts.NewWatchedChannel(host), host, with(writers));
+  };
+  return {list, connect, reader};
 }
 
 }  // namespace keelson::api

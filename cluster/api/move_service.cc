@@ -33,10 +33,12 @@ class MoveService final : public v1::Moves::Service {
       file.set_changed(stamp.changed);
       file.set_recent(stamp.recent);
       file.set_has_holes(stamp.has_holes);
+      file.set_size(stamp.size);
       if (part.files_size() == kFilesPerPart) writer->Write(std::exchange(part, {}));
     }
     part.set_bytes(listing->bytes);
     part.set_inodes(listing->inodes);
+    part.set_structure(listing->structure.value_or(""));
     part.mutable_labels()->insert(tree->labels.begin(), tree->labels.end());
     part.mutable_driver_options()->insert(tree->driver_options.begin(), tree->driver_options.end());
     writer->Write(part);
@@ -58,6 +60,21 @@ class MoveService final : public v1::Moves::Service {
     while (relay.wait_for(std::chrono::seconds(5)) != std::future_status::ready) {
       if (!Find(*context, first.tree()).ok()) context->TryCancel();
     }
+    return grpc::Status::OK;
+  }
+
+  grpc::Status ReadRanges(grpc::ServerContext* context, const v1::RangesRequest* request,
+                          v1::RangesResponse* response) override {
+    const auto tree = Find(*context, request->tree());
+    if (!tree.ok()) return ToGrpc(tree.status());
+    rsync::Ranges ranges;
+    ranges.reserve(static_cast<size_t>(request->ranges_size()));
+    for (const auto& range : request->ranges())
+      ranges.push_back({range.path(), range.offset(), range.length()});
+    auto results = rsync::ReadRanges(
+        tree->path, ranges, request->checksums() ? rsync::Form::kChecksums : rsync::Form::kBytes);
+    if (!results.ok()) return ToGrpc(results.status());
+    for (std::string& result : *results) response->add_results(std::move(result));
     return grpc::Status::OK;
   }
 

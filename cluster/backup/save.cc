@@ -138,11 +138,11 @@ class Saver {
           "a snapshot of ", volume.backup.volume, " needs a local copy: ", room.message(),
           "; free some space, or use the method dump or stop"));
     }
-    volume.copy.emplace(
-        rsync::LocalSource(volume.path),
-        rsync::Copy::Options{.target = volume.stage + "/data",
-                             .lock = volume.stage + "/lock",
-                             .progress = [this](int64_t) { return !IsCancelled(); }});
+    volume.copy.emplace(rsync::LocalSource(volume.path),
+                        rsync::Copy::Options{.target = volume.stage + "/data",
+                                             .lock = volume.stage + "/lock",
+                                             .progress = [this](int64_t) { return !IsCancelled(); },
+                                             .allows_other_writers = true});
     return volume.copy->Pass(rsync::Writers::kRunning);
   }
 

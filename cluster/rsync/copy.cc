@@ -11,6 +11,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/try.h"
 
 namespace keelson::rsync {
 namespace {
@@ -33,6 +34,12 @@ absl::Status CauseOf(const absl::Status& sent, const absl::Status& received) {
   return sent;
 }
 
+bool HasSameStamp(const Listing& listing, const std::string& path, const FileStamp& now) {
+  const auto found = listing.files.find(path);
+  return found != listing.files.end() && found->second.inode == now.inode &&
+         found->second.changed == now.changed;
+}
+
 }  // namespace
 
 Source LocalSource(const std::string& path) {
@@ -42,7 +49,8 @@ Source LocalSource(const std::string& path) {
     if (!sender.ok()) return sender.status();
     return std::make_unique<LocalConnection>(*std::move(sender));
   };
-  return {[path](Writers writers) { return List(path, writers); }, connect};
+  return {[path](Writers writers) { return List(path, writers); }, connect,
+          [path](Writers) { return std::bind_front(ReadRanges, path); }};
 }
 
 absl::StatusOr<OwnedFd> Lock(const std::string& path) {
@@ -86,34 +94,100 @@ absl::Status Copy::Transfer(Connection& sender, Process& receiver) const {
   return cancelled ? absl::CancelledError("the copy was cancelled") : CauseOf(sent, received);
 }
 
-absl::Status Copy::Pass(Writers writers) {
-  const auto lock = Lock(options_.lock);
-  if (!lock.ok()) return lock.status();
-  auto listing = source_.list(writers);
-  if (!listing.ok()) return listing.status();
+absl::Status Copy::Update(const TreePair& trees, const Listing& listing) const {
   // rsync would put a single file inside a directory that has its name.
   std::error_code error;
-  if (listing->is_file && std::filesystem::is_directory(options_.target, error) &&
+  if (listing.is_file && std::filesystem::is_directory(options_.target, error) &&
       !std::filesystem::remove(options_.target, error)) {
     return absl::FailedPreconditionError(
         absl::StrCat("can't replace ", options_.target, " by a file: ", error.message()));
   }
-  if (absl::Status marked = MarkChanged(options_.target, copied_, *listing); !marked.ok())
-    return marked;
-  // rsync is much slower if it looks for holes.
-  const bool sparse = absl::c_any_of(listing->files, [this](const auto& file) {
-    return file.second.has_holes && !copied_.IsCurrent(file.first, file.second);
+  KEELSON_TRY(MarkChanged(options_.target, copied_, listing));
+  if (!listing.structure) return absl::OkStatus();
+  Ranges changed;
+  for (const auto& [path, stamp] : listing.files) {
+    if (!copied_.IsCurrent(path, stamp)) changed.push_back({path, 0, stamp.size});
+  }
+  return UpdateBlocks(trees, changed);
+}
+
+absl::Status Copy::RunRsync(const Listing& listing, Writers writers, const OwnedFd& lock) const {
+  const bool is_updated = listing.structure.has_value();
+  // rsync is much slower if it looks for holes, and then writes each changed file anew.
+  const bool sparse = absl::c_any_of(listing.files, [&](const auto& file) {
+    if (!file.second.has_holes) return false;
+    return is_updated ? !OpenFileBelow(options_.target, file.first, O_PATH).ok()
+                      : !copied_.IsCurrent(file.first, file.second);
   });
-  const PassOptions options{listing->is_file, sparse, options_.bandwidth, listing->bytes};
-  const auto receiver = Process::StartReceiver(options_.target, options, *lock);
-  if (!receiver.ok()) return receiver.status();
-  const auto sender = source_.connect(options, writers);
-  if (!sender.ok()) return sender.status();
-  absl::Status status = Transfer(**sender, **receiver);
-  // rsync does not set the time of a file that it has failed to copy, so the next pass repeats it.
-  if (writers == Writers::kRunning && absl::IsAborted(status)) status = absl::OkStatus();
-  if (status.ok()) copied_ = *std::move(listing);
-  return status;
+  const PassOptions options{listing.is_file, sparse, options_.bandwidth, listing.bytes, is_updated};
+  KEELSON_TRY_VALUE(receiver, Process::StartReceiver(options_.target, options, lock));
+  KEELSON_TRY_VALUE(sender, source_.connect(options, writers));
+  const absl::Status status = Transfer(*sender, *receiver);
+  // The next pass repeats a file that rsync has failed to copy.
+  return writers == Writers::kRunning && absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
+// Reads a file again only if it has changed on either side since it was found to be equal.
+absl::StatusOr<Copy::Differences> Copy::Verify(const TreePair& trees, Listing listing,
+                                               Writers writers) {
+  KEELSON_TRY_VALUE(target, List(options_.target, Writers::kStopped));
+  std::set<std::string> different;
+  Ranges unverified;
+  for (auto& [path, stamp] : listing.files) {
+    const auto own = target.files.find(path);
+    if (own == target.files.end() || own->second.size != stamp.size) {
+      different.insert(path);
+    } else if (copied_.IsCurrent(path, stamp) && HasSameStamp(verified_, path, own->second)) {
+      stamp.recent = false;
+    } else if (writers == Writers::kStopped || !stamp.recent) {
+      unverified.push_back({path, 0, stamp.size});
+    }
+  }
+  KEELSON_TRY_VALUE(by_content, FindDifferentFiles(trees, unverified));
+  different.merge(by_content);
+
+  Differences differences{.in_structure = listing.structure != target.structure};
+  for (const std::string& path : different) {
+    differences.files[path] = listing.files.at(path);
+    listing.files.at(path).recent = true;
+  }
+  copied_ = std::move(listing);
+  verified_ = std::move(target);
+  return differences;
+}
+
+absl::StatusOr<Copy::Differences> Copy::Attempt(Writers writers, const OwnedFd& lock) {
+  KEELSON_TRY_VALUE(listing, source_.list(writers));
+  const TreePair trees{source_.reader(writers), options_.target, options_.bandwidth,
+                       options_.progress};
+  KEELSON_TRY(Update(trees, listing));
+  KEELSON_TRY(RunRsync(listing, writers, lock));
+  if (listing.structure) return Verify(trees, std::move(listing), writers);
+  copied_ = std::move(listing);
+  return Differences();
+}
+
+absl::Status Copy::Pass(Writers writers) {
+  KEELSON_TRY_VALUE(lock, Lock(options_.lock));
+  KEELSON_TRY_VALUE(first, Attempt(writers, lock));
+  if (writers == Writers::kRunning || first.empty()) return absl::OkStatus();
+
+  // Only after a listing for running writers does every write change a stamp.
+  const Writers assumed = options_.allows_other_writers ? Writers::kRunning : Writers::kStopped;
+  KEELSON_TRY_VALUE(second, Attempt(assumed, lock));
+  auto& files = second.files;
+  if (options_.allows_other_writers) {
+    KEELSON_TRY_VALUE(now, source_.list(Writers::kStopped));
+    std::erase_if(files, [&](const auto& file) {
+      return file.second.recent || !HasSameStamp(now, file.first, file.second);
+    });
+    second.in_structure = false;
+  }
+  if (second.empty()) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "the copy ", options_.target, "/", files.empty() ? "" : files.begin()->first,
+      " differs from its source after two attempts; stop other programs that write to either, and "
+      "check the disks"));
 }
 
 }  // namespace keelson::rsync

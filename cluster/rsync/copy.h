@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "cluster/rsync/blocks.h"
 #include "cluster/rsync/listing.h"
 #include "cluster/rsync/process.h"
 
@@ -29,6 +31,7 @@ struct Source {
   std::function<absl::StatusOr<Listing>(Writers writers)> list = {};
   std::function<absl::StatusOr<std::unique_ptr<Connection>>(const PassOptions&, Writers)> connect =
       {};
+  std::function<RangeReader(Writers writers)> reader = {};
 };
 Source LocalSource(const std::string& path);
 
@@ -44,20 +47,35 @@ class Copy {
     std::optional<int64_t> bandwidth = {};  // Bytes a second.
     // Called several times a second, with the bytes since the last call. False cancels the pass.
     std::function<bool(int64_t bytes)> progress = {};
+    // Whether the last pass accepts differences in files that a program keeps changing.
+    bool allows_other_writers = false;
   };
 
   Copy(Source source, Options options) : source_(std::move(source)), options_(std::move(options)) {}
 
   // The first pass of an object compares the contents of all files that the target has. No pass
-  // makes the target durable; see Flush.
+  // makes the target durable; see Flush. With stopped writers, the result is DataLoss unless the
+  // checksums of all files are equal on both sides.
   absl::Status Pass(Writers writers);
 
  private:
+  struct Differences {
+    std::map<std::string, FileStamp> files = {};  // With their stamps in the source.
+    bool in_structure = false;
+
+    bool empty() const { return files.empty() && !in_structure; }
+  };
+
+  absl::StatusOr<Differences> Attempt(Writers writers, const OwnedFd& lock);
+  absl::Status Update(const TreePair& trees, const Listing& listing) const;
+  absl::Status RunRsync(const Listing& listing, Writers writers, const OwnedFd& lock) const;
+  absl::StatusOr<Differences> Verify(const TreePair& trees, Listing listing, Writers writers);
   absl::Status Transfer(Connection& sender, Process& receiver) const;
 
   const Source source_;
   const Options options_;
-  Listing copied_;  // From before the last pass that succeeded.
+  Listing copied_;    // From before the last pass that succeeded.
+  Listing verified_;  // Of the target, after that pass.
 };
 
 }  // namespace keelson::rsync

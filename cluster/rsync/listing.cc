@@ -15,7 +15,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/disk_shortage.h"
 #include "base/owned_fd.h"
+#include "cluster/rsync/ranges.h"
 
 namespace keelson::rsync {
 namespace {
@@ -63,7 +65,19 @@ FileStamp StampOf(const struct stat& file, absl::Time flushed) {
   return {.inode = file.st_ino,
           .changed = absl::ToUnixNanos(changed),
           .recent = changed + lag >= flushed,
-          .has_holes = file.st_blocks * kStatBlock + file.st_blksize <= file.st_size};
+          .has_holes = file.st_blocks * kStatBlock + file.st_blksize <= file.st_size,
+          .size = file.st_size};
+}
+
+// The result does not depend on the order of the entries.
+void AddToStructure(const std::string& path, const FTSENT& entry, std::string& structure) {
+  const mode_t type = entry.fts_statp->st_mode & S_IFMT;
+  if (type != S_IFREG && type != S_IFDIR && type != S_IFLNK) return;
+  std::string text = absl::StrCat(type, " ", path.size(), " ", path);
+  std::error_code gone;
+  if (type == S_IFLNK) text += std::filesystem::read_symlink(entry.fts_path, gone).string();
+  const std::string sum = ChecksumOf(text);
+  for (size_t i = 0; i < sum.size(); ++i) structure[i] = static_cast<char>(structure[i] ^ sum[i]);
 }
 
 // Only saves time, so a failure does not matter.
@@ -84,10 +98,12 @@ bool Listing::IsCurrent(const std::string& path, const FileStamp& now) const {
 
 absl::StatusOr<Listing> List(const std::string& root, Writers writers) {
   Listing listing;
+  std::string& structure = listing.structure.emplace(kChecksumBytes, '\0');
   std::map<dev_t, absl::Time> flushed;  // Other file systems may be mounted in the tree.
   std::set<std::pair<dev_t, ino_t>> linked;
   absl::Status status = Walk(root, [&](const std::string& path, const FTSENT& entry) {
     const struct stat& file = *entry.fts_statp;
+    AddToStructure(path, entry, structure);
     const bool is_regular = S_ISREG(file.st_mode);
     if (!is_regular || file.st_nlink == 1 || linked.emplace(file.st_dev, file.st_ino).second) {
       listing.bytes += file.st_blocks * kStatBlock;
@@ -146,7 +162,8 @@ absl::Status CheckRoom(const std::string& path, int64_t bytes, int64_t inodes) {
   const int64_t needed = bytes + bytes / 10 + std::clamp(size / 100 * 3, 16 * kMiB, 768 * kMiB);
   const int64_t available = static_cast<int64_t>(system.f_bavail) * system.f_frsize;
   if (available < needed) {
-    return absl::ResourceExhaustedError(
+    return ShortageError(
+        {existing.string(), needed - available},
         absl::StrCat("the disk of ", existing.string(), " has ", available / kMiB,
                      " MiB free, and the data needs ", needed / kMiB, " MiB with a reserve"));
   }

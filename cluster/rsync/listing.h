@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -15,6 +16,7 @@ struct FileStamp {
   int64_t changed = 0;  // The ctime in nanoseconds.
   bool recent = false;  // A further write might leave `changed` the same.
   bool has_holes = false;
+  int64_t size = 0;
 };
 
 struct Listing {
@@ -22,6 +24,9 @@ struct Listing {
   int64_t bytes = 0;     // The space that the tree occupies.
   int64_t inodes = 0;
   std::map<std::string, FileStamp> files = {};  // The regular files, by their relative paths.
+  // A checksum of the paths of all files, directories and links, and of the targets of the links.
+  // An agent of release d3e5289 reports neither this nor sizes, and cannot read ranges.
+  std::optional<std::string> structure = {};
 
   // Whether a pass that began after this listing has copied the file as it is `now`.
   bool IsCurrent(const std::string& path, const FileStamp& now) const;

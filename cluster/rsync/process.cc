@@ -92,6 +92,7 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartReceiver(const std::strin
                                     "--modify-window=-1"};
   words.push_back(absl::StrCat("--block-size=", BlockSizeFor(options.tree_bytes)));
   AddSharedOptions(options, words);
+  if (options.size_only) words.emplace_back("--size-only");
   // With both --sparse and --inplace, rsync before 3.3 leaves the old bytes in place of zeros at
   // the end of a file, and exits with 0.
   words.emplace_back(options.sparse ? "--partial" : "--inplace");

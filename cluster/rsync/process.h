@@ -20,7 +20,9 @@ struct PassOptions {
   bool is_file = false;
   bool sparse = false;
   std::optional<int64_t> bandwidth = {};  // Bytes a second.
-  int64_t tree_bytes = 0;                 // Only the receiver uses it.
+  // Only the receiver uses these.
+  int64_t tree_bytes = 0;
+  bool size_only = false;  // A file of the right size has the right content already.
 };
 
 // Fails with advice if the host lacks rsync 3.2 or later.

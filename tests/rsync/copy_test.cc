@@ -17,6 +17,23 @@ namespace {
 
 using testing::HasSubstr;
 
+class ObservedConnection final : public Connection {
+ public:
+  ObservedConnection(std::unique_ptr<Connection> inner, std::function<void()> at_end)
+      : inner_(std::move(inner)), at_end_(std::move(at_end)) {}
+  std::string Read() override { return inner_->Read(); }
+  bool Write(std::string_view bytes) override { return inner_->Write(bytes); }
+  void Disconnect() override { inner_->Disconnect(); }
+  absl::Status Wait() override {
+    at_end_();
+    return inner_->Wait();
+  }
+
+ private:
+  const std::unique_ptr<Connection> inner_;
+  const std::function<void()> at_end_;
+};
+
 class CopyTest : public testing::Test {
  protected:
   CopyTest() { Shell("mkdir from"); }
@@ -54,6 +71,17 @@ class CopyTest : public testing::Test {
   void ExpectExactAfterLastPass() {
     ASSERT_EQ(copy_.Pass(Writers::kStopped), absl::OkStatus());
     EXPECT_EQ(Describe("to"), Describe("from"));
+  }
+
+  // Runs `script` at the end of each rsync, which stands for a fault of that program or a writer.
+  Source SourceWith(const std::string& script) {
+    Source source = LocalSource(root_ + "/from");
+    source.connect = [this, script, connect = source.connect](const PassOptions& options,
+                                                              Writers writers) {
+      return std::make_unique<ObservedConnection>(*connect(options, writers),
+                                                  [this, script] { Shell(script); });
+    };
+    return source;
   }
 
   const std::string root_ = MakeRoot();
@@ -129,6 +157,102 @@ TEST_F(CopyTest, ZerosAtTheEndOfAFileArriveBesideAFileWithHoles) {
   FirstPass();
   Shell(R"(printf 'balance 5\0\0' 1<> from/db; truncate -s 1M from/index)");
   ExpectExactAfterLastPass();
+}
+
+TEST_F(CopyTest, ACopyThatDiffersAfterRsyncHasSucceededIsAnError) {
+  Shell("seq 100000 > from/a; ln -s a from/link");
+  for (const char* fault : {"printf x | dd of=to/a bs=1 seek=588894 conv=notrunc", "echo >> to/a",
+                            "rm to/a", "mkdir to/more", "ln -sf b to/link"}) {
+    Copy copy(SourceWith(fault), {root_ + "/to", root_ + "/lock"});
+    EXPECT_EQ(copy.Pass(Writers::kStopped).code(), absl::StatusCode::kDataLoss) << fault;
+  }
+}
+
+TEST_F(CopyTest, AFileThatWasDamagedInTheTargetBetweenPassesIsCopiedAgain) {
+  Shell("echo good > from/a");
+  FirstPass();
+  Shell("echo evil > new; touch -r from/a new; mv new to/a");
+  ExpectExactAfterLastPass();
+}
+
+TEST_F(CopyTest, AWriterDuringTheLastPassIsAnErrorUnlessItIsAllowed) {
+  Shell("date +%s%N > from/a");
+  const Source source = SourceWith("date +%s%N 1<> from/a");
+  Copy::Options options{root_ + "/to", root_ + "/lock"};
+  EXPECT_THAT(Copy(source, options).Pass(Writers::kStopped).ToString(), HasSubstr("/to/a differs"));
+  options.allows_other_writers = true;
+  EXPECT_EQ(Copy(source, options).Pass(Writers::kStopped), absl::OkStatus());
+}
+
+TEST_F(CopyTest, AllowingWritersExcusesNoFileThatIsAtRest) {
+  Shell("echo good > from/a");
+  FirstPass();
+  Copy copy(SourceWith("echo evil > to/a"),
+            {.target = root_ + "/to", .lock = root_ + "/lock", .allows_other_writers = true});
+  EXPECT_EQ(copy.Pass(Writers::kStopped).code(), absl::StatusCode::kDataLoss);
+}
+
+TEST_F(CopyTest, TheLastPassReadsOnlyChangedFilesAndFetchesOnlyChangedBlocks) {
+  Shell("seq 100000 > from/quiet; truncate -s 65M from/table");
+  FirstPass();
+  std::map<std::string, int64_t> fetched;
+  Source source = LocalSource(root_ + "/from");
+  source.reader = [&](Writers) {
+    return [&](const Ranges& ranges, Form form) {
+      for (const Range& one : ranges) fetched[one.path] += form == Form::kBytes ? one.length : 0;
+      return ReadRanges(root_ + "/from", ranges, form);
+    };
+  };
+  Copy copy(source, {root_ + "/to", root_ + "/lock"});
+  ASSERT_EQ(copy.Pass(Writers::kRunning), absl::OkStatus());
+  Shell("for at in 0 8191 8192; do echo x | dd of=from/table bs=8k seek=$at conv=notrunc; done");
+  fetched.clear();
+  ASSERT_EQ(copy.Pass(Writers::kStopped), absl::OkStatus());
+  EXPECT_THAT(fetched, testing::ElementsAre(testing::Pair("table", 3 * kBlockBytes)));
+  EXPECT_EQ(Describe("to"), Describe("from"));
+  EXPECT_LT(List(root_ + "/to", Writers::kStopped)->bytes, 2 << 20);
+}
+
+TEST_F(CopyTest, ManyFilesThatGrowAndShrinkArrive) {
+  Shell("cd from; for i in `seq 600`; do echo $i > $i; done; seq 9000 > less; : > more");
+  FirstPass();
+  Shell("cd from; for i in `seq 600`; do echo 123 > $i; done; : > less; seq 600000 > more");
+  ExpectExactAfterLastPass();
+}
+
+TEST_F(CopyTest, ASourceOfThePreviousReleaseIsCopiedByRsyncAlone) {
+  Source source = LocalSource(root_ + "/from");
+  source.list = [this](Writers writers) {
+    auto listing = List(root_ + "/from", writers);
+    listing->structure.reset();
+    for (auto& [path, stamp] : listing->files) stamp.size = 0;
+    return listing;
+  };
+  source.reader = [](Writers) { return RangeReader(); };
+  Copy copy(source, {root_ + "/to", root_ + "/lock"});
+  Shell("printf 'balance 511' > from/db");
+  ASSERT_EQ(copy.Pass(Writers::kRunning), absl::OkStatus());
+  Shell(R"(printf 'balance 5\0\0' 1<> from/db; truncate -s 1M from/index)");
+  ASSERT_EQ(copy.Pass(Writers::kStopped), absl::OkStatus());
+  EXPECT_EQ(Describe("to"), Describe("from"));
+}
+
+TEST_F(CopyTest, ALinkThatBecomesADirectoryLeavesItsFormerTargetAlone) {
+  Shell("mkdir other; echo other > other/a; ln -s ../other from/d");
+  FirstPass();
+  Shell("rm from/d; mkdir from/d; echo new > from/d/a");
+  ExpectExactAfterLastPass();
+  EXPECT_EQ(Shell("cat other/a"), "other\n");
+}
+
+TEST_F(CopyTest, RangesAreReadOnlyFromRegularFilesOfTheTreeAndWithinLimits) {
+  Shell("echo other > other; cd from; echo text > a; ln -s .. up; ln -s ../other b; mkfifo pipe");
+  const std::string from = root_ + "/from";
+  EXPECT_THAT(*ReadRanges(from, {{"a", 1, 9}, {"up/other", 0, 9}, {"b", 0, 9}, {"pipe", 0, 9}},
+                          Form::kBytes),
+              testing::ElementsAre("ext\n", "", "", ""));
+  for (const Range& bad : Ranges{{"../other", 0, 1}, {"a", -1, 1}, {"a", 0, kMaxReadBytes + 1}})
+    EXPECT_TRUE(absl::IsInvalidArgument(ReadRanges(from, {bad}, Form::kBytes).status()));
 }
 
 TEST_F(CopyTest, ASingleFileArrives) {

@@ -68,7 +68,7 @@ LIBRARIES = {
     "libtsm.h": ["kvctl/ui"],
     "zlib.h": ["server/zookeeper", "tests"],
     "snappy.h": ["server/zookeeper"],
-    "xxhash.h": ["storage/mvcc"],
+    "xxhash.h": ["cluster/rsync", "storage/mvcc"],
     "crypt.h": ["server/access"],
     "archive": ["kvctl", "cluster/api", "cluster/discovery"],
     "kainjow/": ["cluster/registry"],

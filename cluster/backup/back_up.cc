@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/backup/procedures.h"
+#include "cluster/model/backup_target.h"
 #include "cluster/model/inventory.h"
 #include "cluster/model/move.h"
 
@@ -85,16 +86,19 @@ Future<model::BackupReport> SaveOn(Run& run, std::string host, model::BackupOrde
   co_return report;
 }
 
-// A move or a removal deletes the files of a volume, perhaps while they were being saved. Such a
-// backup is marked as incomplete, so that it expires.
-void DiscardIfReplaced(const Run& run, const std::string& host, HostBackup* saved, Catalog* all) {
+// A move or a removal deletes the files of a volume, perhaps while they were being saved. The
+// snapshots of such a backup move from `all` to `invalid`.
+void DiscardIfReplaced(const Run& run, const std::string& host, HostBackup* saved, Catalog* all,
+                       std::vector<std::string>* invalid) {
   for (const model::OrderedVolume& volume : saved->order.volumes) {
     const absl::Status valid = CheckData(run.view(), volume.backup.volume, volume.backup.record);
     if (valid.ok()) continue;
     saved->report = valid;
-    for (model::VolumeBackup& backup : *all) {
-      if (backup.time == volume.backup.time && backup.record.host == host) ++backup.parts;
-    }
+    std::erase_if(*all, [&](const model::VolumeBackup& backup) {
+      if (backup.time != volume.backup.time || backup.record.host != host) return false;
+      invalid->push_back(backup.snapshot);
+      return true;
+    });
   }
 }
 
@@ -141,17 +145,32 @@ absl::Status NoteResults(Run& run, const HostBackups& hosts, const absl::Status&
                         : absl::FailedPreconditionError(absl::StrJoin(errors, "\n"));
 }
 
-Future<Done> RemoveExpired(Run& run, Listing listing) {
-  // The volumes that were saved with an unreadable snapshot look incomplete, but must stay.
-  absl::Status result = listing.skipped;
-  if (result.ok()) {
-    const std::vector<std::string> expired =
-        Expired(listing.all, run.coverage(), run.leader().now());
-    if (expired.empty() && !run.status().retention_error) co_return Done();
+// Returns the snapshots that may go after the backup of `time`, which has ended with `result`.
+std::vector<std::string> ExpiredAfter(const Run& run, Listing listing, model::Millis time,
+                                      const absl::Status& result) {
+  const auto* const target = run.view().records().Find<model::BackupTarget>({run.target()});
+  // The volumes that were saved with an unreadable snapshot look partial, but must stay.
+  if (!listing.skipped.ok() || (target != nullptr && target->append_only)) return {};
+  model::BackupCoverage coverage = run.coverage();
+  // A user may be about to restore an earlier backup, so one by hand pushes none out. It removes
+  // those that had expired before only if no schedule does, or if the target may be full.
+  if (run.name()) {
+    std::erase_if(listing.all, [time](const auto& backup) { return backup.time == time; });
+    for (auto& [name, volume] : coverage.volumes) {
+      if (result.ok() && volume.rule && volume.rule->schedule->NextAfter(time)) volume.rule.reset();
+    }
+  }
+  return Expired(listing.all, coverage, run.leader().now());
+}
+
+Future<Done> RemoveSnapshots(Run& run, std::vector<std::string> snapshots, absl::Status skipped) {
+  absl::Status result = std::move(skipped);
+  if (result.ok() && snapshots.empty() && !run.status().retention_error) co_return Done();
+  if (result.ok() || !snapshots.empty()) {
     KEELSON_AWAIT_OK(run.Poll());
     KEELSON_AWAIT(run.Report("removing old backups"));
-    KEELSON_AWAIT_RESULT(removed, run.leader().work.Remove(run.target(), run.app(), expired));
-    result = removed.status();
+    KEELSON_AWAIT_RESULT(removed, run.leader().work.Remove(run.target(), run.app(), snapshots));
+    result.Update(removed.status());
   }
   run.status().retention_error.reset();
   if (!result.ok()) {
@@ -172,6 +191,27 @@ void NoteAttempt(const absl::Status& result, model::Millis now, model::BackupAtt
 void NoteNewest(const Catalog& complete, model::BackupStatus* status) {
   status->newest.clear();
   for (const model::VolumeBackup& backup : complete) status->newest[backup.volume] = backup;
+}
+
+void NotePartial(const Catalog& all, model::BackupRequest* request) {
+  std::map<std::string, model::Millis> complete;
+  std::map<std::string, model::Millis> newest;
+  for (const model::VolumeBackup& backup : CompleteIn(all)) complete[backup.volume] = backup.time;
+  for (const model::VolumeBackup& backup : all) newest[backup.volume] = backup.time;
+  for (const auto& [name, time] : newest) {
+    if (time == complete[name] || !(request->volumes.empty() || request->volumes.contains(name)))
+      continue;
+    request->notes.push_back(absl::StrCat(
+        "the newest backup of ", name,
+        " is partial: it lacks other volumes, so a restore uses it only with `--backup ",
+        model::BackupName(time), "`"));
+  }
+}
+
+Catalog RestorableIn(const Catalog& all, model::BackupRequest* request) {
+  if (request->backup) return all;
+  NotePartial(all, request);
+  return CompleteIn(all);
 }
 
 absl::Status CheckCovered(const Run& run, const std::string& volume) {
@@ -207,15 +247,20 @@ Future<Done> BackUp(Run& run) {
   }
   KEELSON_AWAIT(run.WithdrawOrders());
   KEELSON_AWAIT_RESULT(listing, run.leader().work.List(run.target(), run.app()));
+  std::vector<std::string> doomed;
   if (listing.ok()) {
-    for (auto& [host, saved] : *hosts) DiscardIfReplaced(run, host, &saved, &listing->all);
+    for (auto& [host, saved] : *hosts) DiscardIfReplaced(run, host, &saved, &listing->all, &doomed);
     if (const auto gone = FindVanished(run.status(), *listing, time)) run.NoteLoss(*gone);
     NoteNewest(CompleteIn(listing->all), &run.status());
+    NotePartial(listing->all, &run.request());
   }
   const absl::Status result = NoteResults(run, *hosts, listing.status());
   KEELSON_AWAIT_OK(run.SaveStatus());
   // Also after a failure, so that a lower `keep` frees a full target.
-  if (listing.ok()) KEELSON_AWAIT(RemoveExpired(run, *listing));
+  if (listing.ok()) {
+    for (const std::string& id : ExpiredAfter(run, *listing, time, result)) doomed.push_back(id);
+    KEELSON_AWAIT(RemoveSnapshots(run, doomed, listing->skipped));
+  }
   if (!result.ok()) co_return result;
   co_return Done();
 }
@@ -225,9 +270,13 @@ Future<Done> ListBackups(Run& run) {
   KEELSON_AWAIT_VALUE(listing, run.leader().work.List(run.target(), run.app()));
   model::BackupRequest& request = run.request();
   if (!listing.skipped.ok()) request.notes.emplace_back(listing.skipped.message());
-  for (const model::VolumeBackup& backup : CompleteIn(listing.all)) {
+  std::set<std::string> complete;
+  for (const model::VolumeBackup& backup : CompleteIn(listing.all))
+    complete.insert(backup.snapshot);
+  for (const model::VolumeBackup& backup : listing.all) {
     if (request.volumes.empty() || request.volumes.contains(backup.volume))
-      request.results.push_back({backup.volume, backup.record.host, backup});
+      request.results.push_back({backup.volume, backup.record.host, backup, std::nullopt,
+                                 !complete.contains(backup.snapshot)});
   }
   if (const auto gone = FindVanished(run.status(), listing, INT64_MAX))
     request.notes.push_back("warning: " + *gone);

@@ -88,6 +88,7 @@ agent::Background BackupAgent::Reconcile() {
 agent::Background BackupAgent::CheckPrograms() {
   while (true) {
     KEELSON_AWAIT_RESULT(found, parts_->workers.Run(FindPrograms));
+    host_.SetFeature(model::kFileRestoreFeature, absl::OkStatus());
     host_.SetFeature(model::kBackupsFeature, found.status());
     KEELSON_AWAIT(loop_.Sleep(found.ok() ? absl::Minutes(5) : absl::Seconds(10)));
   }

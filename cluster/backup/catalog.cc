@@ -58,6 +58,24 @@ std::set<Millis> RetainedOf(const Catalog& history, const model::Retention& keep
   return kept;
 }
 
+std::set<HostPart> RetainedParts(const Catalog& backups, const model::BackupCoverage& coverage,
+                                 Millis now) {
+  std::map<std::string, Catalog> histories;
+  for (const VolumeBackup& backup : backups) histories[backup.volume].push_back(backup);
+  std::set<HostPart> kept;
+  for (const auto& [name, history] : histories) {
+    const auto volume = coverage.volumes.find(name);
+    const bool has_rule = volume != coverage.volumes.end() && volume->second.rule;
+    const std::set<Millis> times = RetainedOf(
+        history,
+        has_rule ? *volume->second.rule->keep : model::Retention{.last = std::ssize(history)}, now);
+    for (const VolumeBackup& backup : history) {
+      if (times.contains(backup.time)) kept.insert(HostPartOf(backup));
+    }
+  }
+  return kept;
+}
+
 }  // namespace
 
 restic::Tags TagsOf(const VolumeBackup& backup) {
@@ -94,19 +112,8 @@ Catalog CompleteIn(const Catalog& all) {
 
 std::vector<std::string> Expired(const Catalog& all, const model::BackupCoverage& coverage,
                                  Millis now) {
-  std::map<std::string, Catalog> histories;
-  for (const VolumeBackup& backup : CompleteIn(all)) histories[backup.volume].push_back(backup);
-  std::set<HostPart> kept;
-  for (const auto& [name, history] : histories) {
-    const auto volume = coverage.volumes.find(name);
-    const bool has_rule = volume != coverage.volumes.end() && volume->second.rule;
-    const std::set<Millis> times = RetainedOf(
-        history,
-        has_rule ? *volume->second.rule->keep : model::Retention{.last = std::ssize(history)}, now);
-    for (const VolumeBackup& backup : history) {
-      if (times.contains(backup.time)) kept.insert(HostPartOf(backup));
-    }
-  }
+  std::set<HostPart> kept = RetainedParts(CompleteIn(all), coverage, now);
+  kept.merge(RetainedParts(all, coverage, now));
   std::vector<std::string> expired;
   for (const VolumeBackup& backup : all) {
     if (!kept.contains(HostPartOf(backup))) expired.push_back(backup.snapshot);

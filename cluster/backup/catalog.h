@@ -24,7 +24,8 @@ inline Catalog ReadCatalog(const std::vector<restic::Snapshot>& snapshots) {
 }
 
 // Returns the snapshots to remove. The volumes that a host has saved together stay together. All
-// backups of a volume without a rule stay. REQUIRES: no backup is in progress.
+// backups of a volume without a rule stay. A partial backup pushes no complete one out. REQUIRES:
+// no backup is in progress.
 std::vector<std::string> Expired(const Catalog& all, const model::BackupCoverage& coverage,
                                  model::Millis now);
 

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <csignal>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -69,6 +70,19 @@ absl::Status Exchange(const engine::Docker::Stream& stream, OwnedFd input,
   return result;
 }
 
+// The engine cannot end a command, and a dump that stays may hold locks of the database. The
+// runtime gives each command a process group of its own.
+void KillCommand(const engine::Docker& docker, const std::string& exec,
+                 const std::string& container) {
+  const auto process = docker.Run(engine::FindExecProcess(exec)).value_or(std::nullopt);
+  if (!process) return;
+  // The engine may count processes in another namespace.
+  const auto groups = ReadFileContent(absl::StrCat("/proc/", *process, "/cgroup"));
+  if (!absl::StrContains(groups.value_or(""), container)) return;
+  const auto id = static_cast<pid_t>(*process);
+  if (kill(-id, SIGKILL) != 0) kill(id, SIGKILL);
+}
+
 bool ListensOnTcp(int64_t process) {
   const auto has_listener = [process](const char* table) {
     return absl::StrContains(
@@ -92,8 +106,10 @@ absl::Status RunInContainer(const engine::Docker& docker, const ContainerCommand
     return absl::FailedPreconditionError(
         absl::StrCat("can't start ", command.name, ": ", stream.status().message()));
   std::string said;
-  if (absl::Status status = Exchange(*stream, std::move(input), command, &said); !status.ok())
+  if (absl::Status status = Exchange(*stream, std::move(input), command, &said); !status.ok()) {
+    KillCommand(docker, *exec, command.container);
     return status;
+  }
   *messages = std::string(absl::StripAsciiWhitespace(said));
   for (; !command.cancelled(); absl::SleepFor(absl::Milliseconds(50))) {
     const auto code = docker.Run(engine::InspectExec(*exec));
@@ -102,6 +118,7 @@ absl::Status RunInContainer(const engine::Docker& docker, const ContainerCommand
 
     return absl::FailedPreconditionError(absl::StrCat(command.name, " exited with code ", **code));
   }
+  KillCommand(docker, *exec, command.container);
   return absl::CancelledError(command.name + " was cancelled");
 }
 

@@ -36,7 +36,7 @@ Future<Done> RunProcedure(Run& run) {
         "this kind of request works only on the application's own repository");
   KEELSON_AWAIT_OK(run.Begin());
   // In the order of Request::Kind.
-  constexpr std::array kProcedures = {BackUp, ListBackups, Restore, Drill};
+  constexpr std::array kProcedures = {BackUp, ListBackups, Restore, Drill, RestoreFile};
   KEELSON_AWAIT_RESULT(result, kProcedures[static_cast<size_t>(request.kind)](run));
   co_return result;
 }

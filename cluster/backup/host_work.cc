@@ -8,12 +8,16 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "cluster/backup/container_command.h"
+#include "cluster/backup/place_file.h"
 #include "cluster/backup/save.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/rsync/listing.h"
@@ -22,28 +26,42 @@
 namespace keelson::backup {
 namespace {
 
+using Zeros = restic::Repository::Zeros;
+
 std::string FetchDirectory(const Site& site, const Step& step, const model::VolumeBackup& backup) {
   return site.Scratch(absl::StrCat("runs/", step.order.run, "/", FileNameOf(backup.snapshot)));
 }
 
 // restic keeps retrying on a full disk, while the other services of the host cannot write.
 absl::Status RestoreWithinRoom(const restic::Repository& repository, const std::string& snapshot,
-                               const std::string& directory, const restic::Control& control) {
-  const auto size = repository.RestoredSize(snapshot, {.cancelled = control.cancelled});
-  if (!size.ok()) return size.status();
-  if (absl::Status room = rsync::CheckRoom(directory, size->bytes, size->files); !room.ok())
-    return room;
+                               const std::string& directory, const std::optional<std::string>& only,
+                               const restic::Control& control, Zeros zeros) {
+  KEELSON_TRY(CreatePrivateDirectory(directory));
   bool is_full = false;
   const Cancelled cancelled = [&] {
     is_full |= absl::IsResourceExhausted(rsync::CheckRoom(directory, 0, 0));
     return is_full || control.cancelled();
   };
   absl::Status status =
-      repository.Restore(snapshot, directory, std::nullopt, {control.progress, cancelled});
+      repository.Restore(snapshot, directory, only, {control.progress, cancelled}, zeros);
   if (status.ok() || !is_full) return status;
   return absl::ResourceExhaustedError(
       absl::StrCat("the disk of ", directory,
                    " has filled up during the restore; free some space, or use --host"));
+}
+
+absl::Status FetchVolume(const restic::Repository& repository, const model::VolumeBackup& backup,
+                         const std::string& directory, const restic::Control& control) {
+  const restic::Control quiet{.cancelled = control.cancelled};
+  KEELSON_TRY_VALUE(size, repository.RestoredSize(backup.snapshot, quiet));
+  // restic does not know which zeros were holes. A volume without holes keeps its reserved space.
+  const bool sparse = backup.method != model::BackupMethod::kDump && backup.bytes < size.bytes &&
+                      repository.RestoresHoles();
+  RemoveTree(directory);
+  KEELSON_TRY(rsync::CheckRoom(directory, sparse ? backup.bytes : size.bytes, size.files));
+  KEELSON_TRY(RestoreWithinRoom(repository, backup.snapshot, directory, std::nullopt, control,
+                                sparse ? Zeros::kHoles : Zeros::kWritten));
+  return repository.CheckRestored(backup.snapshot, directory, quiet);
 }
 
 absl::Status FetchVolumes(const Site& site, const restic::Repository& repository,
@@ -51,11 +69,7 @@ absl::Status FetchVolumes(const Site& site, const restic::Repository& repository
   for (const model::OrderedVolume& volume : step.order.volumes) {
     const model::VolumeBackup& backup = volume.backup;
     const std::string directory = FetchDirectory(site, step, backup);
-    RemoveTree(directory);
-    if (absl::Status status = CreatePrivateDirectory(directory); !status.ok()) return status;
-    if (absl::Status status = RestoreWithinRoom(repository, backup.snapshot, directory, control);
-        !status.ok())
-      return status;
+    KEELSON_TRY(FetchVolume(repository, backup, directory, control));
     std::string path = absl::StrCat(directory, "/", backup.entry);
     if (!PathExists(path))
       return absl::DataLossError(absl::StrCat("the backup of ", backup.volume, " has no data"));
@@ -70,6 +84,30 @@ absl::Status FetchVolumes(const Site& site, const restic::Repository& repository
     }
     step.paths[backup.snapshot] = path;
   }
+  return absl::OkStatus();
+}
+
+absl::Status FetchFile(const Site& site, const restic::Repository& repository,
+                       const restic::Control& control, Step& step) {
+  if (step.order.volumes.size() != 1 || !step.order.path)
+    return absl::InvalidArgumentError("the order names no file");
+  const model::VolumeBackup& backup = step.order.volumes[0].backup;
+  const std::string& path = *step.order.path;
+  const std::string directory = FetchDirectory(site, step, backup);
+  const absl::Status fetched =
+      RestoreWithinRoom(repository, backup.snapshot, directory,
+                        absl::StrCat(backup.entry, "/", path), control, Zeros::kWritten);
+  if (absl::IsNotFound(fetched)) {
+    return absl::NotFoundError(absl::StrCat("the backup ", model::BackupName(backup.time),
+                                            " has no such file; --path begins at the root of the "
+                                            "volume, and --backup selects an earlier backup"));
+  }
+  KEELSON_TRY(fetched);
+  KEELSON_TRY_VALUE(volume, site.PathOf(backup.volume, backup.record));
+  const std::string suffix = ".before-" + model::BackupName(absl::ToUnixMillis(absl::Now()));
+  KEELSON_TRY_VALUE(placed,
+                    PlaceFile(absl::StrCat(directory, "/", backup.entry), volume, path, suffix));
+  if (placed == Placed::kReplaced) step.paths[backup.snapshot] = suffix;
   return absl::OkStatus();
 }
 
@@ -104,27 +142,43 @@ absl::Status TryVolumes(const Site& site, const Cancelled& cancelled, Step& step
 }
 
 // A killed restic leaves its lock behind. While the caller holds the lock in the store, no other
-// host of the cluster works on the repository, so a lock of restic that is in the way is stale.
-absl::Status DespiteStaleLocks(const restic::Repository& repository, const restic::Control& control,
-                               const std::function<absl::Status()>& work) {
-  if (absl::Status first = work(); !absl::IsAborted(first)) return first;
-  const absl::Status unlocked = repository.Unlock(restic::Repository::Locks::kAll, control);
-  return unlocked.ok() ? work() : unlocked;
+// agent works on the repository.
+absl::Status PrepareRepository(const restic::Repository& repository, const restic::Control& control,
+                               Step& step) {
+  KEELSON_TRY(repository.Init(control));
+  absl::Status loss;
+  absl::Status status =
+      repository.DespiteOwnLocks([&] { return repository.RepairIndex(&loss, control); }, control);
+  // A user who only reads the repository prevents the repair, but not the backup.
+  if (absl::IsAborted(status) && !absl::StrContains(status.message(), "locked exclusively"))
+    status = repository.CheckIndex(&loss, control);
+  if (!loss.ok()) step.loss = std::string(loss.message());
+  return status;
+}
+
+// A drill must read everything from the target, as a new host would. Only drills have checks.
+std::string CacheFor(const Site& site, const model::BackupOrder& order) {
+  const bool is_drill =
+      order.kind == model::BackupOrder::Kind::kFetch &&
+      absl::c_any_of(order.volumes, [](const auto& one) { return !one.rule.check.empty(); });
+  return site.Scratch(is_drill ? absl::StrCat("runs/", order.run, "/cache") : "cache");
 }
 
 }  // namespace
 
 absl::StatusOr<restic::Repository> HostWork::Open(const std::string& target,
-                                                  const model::AppId& app) const {
+                                                  const model::AppId& app,
+                                                  const std::string& cache) const {
   auto access = targets::OpenApplicationRepository(client_.kv(), target, app.str());
   if (!access.ok()) return access.status();
-  return restic::Repository(*std::move(access), {.cache_directory = site_.Scratch("cache")});
+  return restic::Repository(*std::move(access), {.cache_directory = cache});
 }
 
 absl::Status HostWork::WithLock(const std::string& target, const model::AppId& app,
-                                const restic::Control& control, const Locked& work) const {
+                                const std::string& cache, const restic::Control& control,
+                                const Locked& work) const {
   constexpr int64_t kLeaseSeconds = 20;
-  const auto repository = Open(target, app);
+  const auto repository = Open(target, app, cache);
   if (!repository.ok()) return repository.status();
   const auto lease = client_.leases().Grant(kLeaseSeconds);
   if (!lease.ok()) return lease.status();
@@ -151,7 +205,7 @@ absl::Status HostWork::WithLock(const std::string& target, const model::AppId& a
 
 Future<Listing> HostWork::List(std::string target, model::AppId app) {
   return workers_.Run([=, this]() -> absl::StatusOr<Listing> {
-    const auto repository = Open(target, app);
+    const auto repository = Open(target, app, site_.Scratch("cache"));
     if (!repository.ok()) return repository.status();
     absl::Status skipped;
     const auto snapshots = repository->Snapshots({}, {}, &skipped);
@@ -165,13 +219,16 @@ Future<Done> HostWork::Remove(std::string target, model::AppId app,
                               std::vector<std::string> snapshots) {
   const Locked remove = [snapshots](const restic::Repository& repository,
                                     const restic::Control& control) {
-    return DespiteStaleLocks(repository, control, [&] {
+    if (repository.is_append_only()) return repository.Discard(snapshots, control);
+    const auto work = [&] {
       const absl::Status removed =
           snapshots.empty() ? absl::OkStatus() : repository.Remove(snapshots, control);
       return removed.ok() ? repository.Prune(control) : removed;
-    });
+    };
+    return repository.DespiteOwnLocks(work, control);
   };
-  return workers_.Run([=, this] { return WithLock(target, app, {}, remove); });
+  return workers_.Run(
+      [=, this] { return WithLock(target, app, site_.Scratch("cache"), {}, remove); });
 }
 
 Future<Done> HostWork::Execute(std::shared_ptr<Step> step) {
@@ -179,20 +236,18 @@ Future<Done> HostWork::Execute(std::shared_ptr<Step> step) {
   const Locked transfer = [this, step](const restic::Repository& repository,
                                        const restic::Control& control) {
     if (step->order.kind == Kind::kFetch) return FetchVolumes(site_, repository, control, *step);
+    if (step->order.kind == Kind::kRestoreFile) return FetchFile(site_, repository, control, *step);
     // No container pauses or stops for a target that cannot be opened.
-    if (absl::Status status = repository.Init(control); !status.ok()) return status;
-    absl::Status loss;
-    const absl::Status repaired = DespiteStaleLocks(
-        repository, control, [&] { return repository.RepairIndex(&loss, control); });
-    if (!loss.ok()) step->loss = std::string(loss.message());
-    return repaired.ok() ? SaveVolumes(site_, repository, control, *step) : repaired;
+    KEELSON_TRY(PrepareRepository(repository, control, *step));
+    return SaveVolumes(site_, repository, control, *step);
   };
   return workers_.Run([this, step, transfer] {
     const restic::Control control{
         [&](const restic::Progress& progress) { step->bytes = progress.bytes; },
         [&] { return step->cancelled.load(); }};
     if (step->order.kind == Kind::kTry) return TryVolumes(site_, control.cancelled, *step);
-    return WithLock(step->order.target, step->order.repository, control, transfer);
+    return WithLock(step->order.target, step->order.repository, CacheFor(site_, step->order),
+                    control, transfer);
   });
 }
 

@@ -33,10 +33,12 @@ class HostWork final : public Work {
  private:
   using Locked = std::function<absl::Status(const restic::Repository&, const restic::Control&)>;
 
-  absl::StatusOr<restic::Repository> Open(const std::string& target, const model::AppId& app) const;
+  absl::StatusOr<restic::Repository> Open(const std::string& target, const model::AppId& app,
+                                          const std::string& cache) const;
   // Runs `work` under the application's lock in the store, and cancels it if the lock is lost.
   absl::Status WithLock(const std::string& target, const model::AppId& app,
-                        const restic::Control& control, const Locked& work) const;
+                        const std::string& cache, const restic::Control& control,
+                        const Locked& work) const;
 
   const client::Client& client_;
   engine::Workers& workers_;

@@ -100,7 +100,7 @@ Future<Done> Switch(Run& run, std::vector<RestoreGroup> groups) {
 Future<Done> DrillVolume(Run& run, std::string name, absl::StatusOr<Listing> listing) {
   if (!listing.ok()) co_return listing.status();
   RestoredVolumes volumes =
-      MatchBackups(ScopeOf(run), CompleteIn(listing->all), run.request().backup);
+      MatchBackups(ScopeOf(run), RestorableIn(listing->all, &run.request()), run.request().backup);
   if (!volumes.contains(name))
     co_return absl::NotFoundError(name +
                                   " has no such backup; `kvctl volume backups` lists the backups");
@@ -156,8 +156,8 @@ Future<Done> Restore(Run& run) {
                       run.leader().work.List(run.target(), request.from.value_or(run.app())));
   if (!listing.skipped.ok())
     request.notes.push_back(absl::StrCat("a backup was left out: ", listing.skipped.message()));
-  const Catalog complete = CompleteIn(listing.all);
-  auto groups = PlanRestore(ScopeOf(run), complete, run.leader().now(), &request);
+  const Catalog usable = RestorableIn(listing.all, &request);
+  auto groups = PlanRestore(ScopeOf(run), usable, run.leader().now(), &request);
   if (!groups.ok()) co_return groups.status();
   for (RestoreGroup& group : *groups) {
     KEELSON_AWAIT_VALUE(paths, Fetch(run, group.move.to, group.volumes, Checks::kSkip));
@@ -165,7 +165,7 @@ Future<Done> Restore(Run& run) {
       group.move.parameters[name] = paths.at(volume.backup.snapshot);
   }
   if (!request.from && run.target() == run.coverage().target) {
-    NoteNewest(complete, &run.status());
+    NoteNewest(CompleteIn(listing.all), &run.status());
     KEELSON_AWAIT_OK(run.SaveStatus());
   }
   KEELSON_AWAIT_OK(Switch(run, *std::move(groups)));

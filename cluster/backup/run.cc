@@ -154,7 +154,7 @@ Future<model::BackupReport> Run::Order(std::string host, model::BackupOrder orde
   const model::RecordName record{app_.str(), host};
   orders_.insert(model::KeyFor<model::BackupOrder>(record));
   KEELSON_AWAIT_OK(PutOnLease(model::KeyFor<model::BackupOrder>(record), model::EncodeText(order)));
-  for (const auto deadline = loop_.Now() + kTimeout; loop_.Now() < deadline;) {
+  for (auto deadline = loop_.Now() + kTimeout; loop_.Now() < deadline;) {
     KEELSON_AWAIT_OK(Poll());
     if (!view().IsLive(host)) co_return absl::UnavailableError(host + " was lost meanwhile");
     const auto* const report = view().records().Find<model::BackupReport>(record);
@@ -167,9 +167,11 @@ Future<model::BackupReport> Run::Order(std::string host, model::BackupOrder orde
           host, ": ", *report->error, output.empty() ? "" : "\n", WithPad(output, order.pad)));
     }
     if (report->finished) co_return *report;
-    if (std::exchange(request_.bytes, report->bytes) != report->bytes) KEELSON_AWAIT(SaveRequest());
+    if (std::exchange(request_.bytes, report->bytes) == report->bytes) continue;
+    deadline = loop_.Now() + kTimeout;
+    KEELSON_AWAIT(SaveRequest());
   }
-  co_return absl::DeadlineExceededError(host + " has not finished within 24 hours");
+  co_return absl::DeadlineExceededError(host + " has made no progress for 24 hours");
 }
 
 }  // namespace keelson::backup

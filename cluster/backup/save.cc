@@ -11,7 +11,9 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/disk_shortage.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "cluster/backup/container_command.h"
 #include "cluster/backup/quiesce.h"
 #include "cluster/backup/spool.h"
@@ -86,17 +88,21 @@ class Saver {
         .status();
   }
 
-  // The volumes have one method, and are saved as of one moment.
+  // Makes the first local copy, if the volume needs one. Copies refer to this object.
+  absl::Status Prepare(SavedVolume& volume) {
+    // A snapshot of a project's directory has a second entry, so it needs the stage in any case.
+    const bool is_direct = volume.backup.method == BackupMethod::kStop &&
+                           volume.backup.record.kind != model::DataKind::kProjectDirectory;
+    return is_direct ? absl::OkStatus() : Stage(volume);
+  }
+
+  // The volumes are prepared, have one method, and are saved as of one moment.
   absl::Status SaveFiles(SavedVolumes& volumes, BackupMethod method) {
+    paths_.clear();
     absl::Duration limit = absl::InfiniteDuration();
-    for (SavedVolume& volume : volumes) {
+    for (const SavedVolume& volume : volumes) {
       paths_[volume.backup.volume] = volume.path;
       limit = std::min(limit, volume.rule.max_pause.value_or(limit));
-      // A snapshot of a project's directory has a second entry, so it needs the stage in any case.
-      if (method == BackupMethod::kStop &&
-          volume.backup.record.kind != model::DataKind::kProjectDirectory)
-        continue;
-      if (absl::Status status = Stage(volume); !status.ok()) return status;
     }
     // A second pass leaves less for the pause.
     if (absl::Status status = CopyAll(volumes, rsync::Writers::kRunning); !status.ok())
@@ -134,9 +140,11 @@ class Saver {
     if (const absl::Status room =
             rsync::CheckRoom(volume.stage, volume.backup.bytes, volume.inodes);
         !room.ok()) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "a snapshot of ", volume.backup.volume, " needs a local copy: ", room.message(),
-          "; free some space, or use the method dump or stop"));
+      const std::string message = absl::StrCat("a snapshot of ", volume.backup.volume,
+                                               " needs a local copy: ", room.message(),
+                                               "; free some space, or use the method dump or stop");
+      const auto shortage = ShortageOf(room);
+      return shortage ? ShortageError(*shortage, message) : absl::ResourceExhaustedError(message);
     }
     volume.copy.emplace(rsync::LocalSource(volume.path),
                         rsync::Copy::Options{.target = volume.stage + "/data",
@@ -163,16 +171,16 @@ class Saver {
   absl::Status SaveStopped(SavedVolumes& volumes, const Users& users) const {
     if (absl::Status status = CopyAll(volumes, rsync::Writers::kStopped); !status.ok())
       return status;
-    std::vector<std::string> snapshots;
     for (SavedVolume& volume : volumes) {
       if (volume.copy) continue;
       const auto saved = Upload(volume, volume.path);
       if (!saved.ok()) return saved.status();
-      snapshots.push_back(saved->id);
+      if (absl::Status quiet = CheckUsers(users); !quiet.ok()) {
+        KEELSON_TRY(repository_.Discard({saved->id}));
+        return quiet;
+      }
     }
-    absl::Status quiet = CheckUsers(users);
-    if (!quiet.ok() && !snapshots.empty()) quiet.Update(repository_.Remove(snapshots));
-    return quiet;
+    return CheckUsers(users);
   }
 
   absl::StatusOr<restic::Saved> Upload(SavedVolume& volume,
@@ -181,8 +189,10 @@ class Saver {
     std::vector<std::string> names = {volume.backup.entry};
     if (volume.copy && PathExists(path.parent_path() / kDeliveriesEntry))
       names.emplace_back(kDeliveriesEntry);
-    return repository_.Backup(path.parent_path(), names, {.tags = TagsOf(volume.backup)},
-                              {control_.progress, [this] { return IsCancelled(); }});
+    restic::Control control{control_.progress, [this] { return IsCancelled(); }};
+    // Without a local copy, the services are stopped now.
+    if (!volume.copy) control.max_outage = site_.max_outage_of_stop;
+    return repository_.Backup(path.parent_path(), names, {.tags = TagsOf(volume.backup)}, control);
   }
 
   const Site& site_;
@@ -193,6 +203,33 @@ class Saver {
   Cancelled has_ended_;                       // Set during a pause or a stop.
 };
 
+// Keeps the first failure of a volume, with the output of its command, while the others are saved.
+class Failures {
+ public:
+  explicit Failures(Step& step) : step_(step) {}
+
+  // Returns an error if the other volumes would fail as well, so that none stops in vain.
+  absl::Status Note(const absl::Status& result) {
+    if (absl::IsCancelled(result) || absl::IsUnavailable(result) ||
+        absl::IsPermissionDenied(result))
+      return result;
+    if (first_.ok() && !result.ok()) output_ = step_.output;
+    step_.output.clear();
+    first_.Update(result);
+    return absl::OkStatus();
+  }
+
+  absl::Status Report() {
+    step_.output = output_;
+    return first_;
+  }
+
+ private:
+  Step& step_;
+  absl::Status first_;
+  std::string output_;
+};
+
 }  // namespace
 
 absl::Status SaveVolumes(const Site& site, const restic::Repository& repository,
@@ -200,26 +237,34 @@ absl::Status SaveVolumes(const Site& site, const restic::Repository& repository,
   const std::string stage = site.Scratch("stage/" + FileNameOf(step.order.repository.str()));
   RemoveTree(stage);
   const absl::Cleanup remove = [&stage] { RemoveTree(stage); };
+  Saver saver(site, repository, control, step);
+  Failures failures(step);
   std::map<BackupMethod, SavedVolumes> by_method;
   for (const model::OrderedVolume& ordered : step.order.volumes) {
     SavedVolume volume{.backup = ordered.backup,
                        .rule = ordered.rule,
                        .stage = stage + "/" + FileNameOf(ordered.backup.volume)};
-    if (absl::Status status = Measure(site, volume); !status.ok()) return status;
-    if (volume.backup.method != BackupMethod::kDump) {
-      by_method[volume.backup.method].push_back(std::move(volume));
-      continue;
-    }
-    if (absl::Status status = Saver(site, repository, control, step).Dump(volume); !status.ok())
-      return status;
-    step.output.clear();
+    const BackupMethod method = volume.backup.method;
+    absl::Status status = Measure(site, volume);
+    if (status.ok() && method == BackupMethod::kDump) status = saver.Dump(volume);
+    KEELSON_TRY(failures.Note(status));
+    if (status.ok() && method != BackupMethod::kDump)
+      by_method[method].push_back(std::move(volume));
   }
   for (auto& [method, volumes] : by_method) {
-    if (absl::Status status = Saver(site, repository, control, step).SaveFiles(volumes, method);
-        !status.ok())
-      return status;
+    SavedVolumes prepared;
+    for (SavedVolume& volume : volumes) {
+      const absl::Status status = saver.Prepare(volume);
+      KEELSON_TRY(failures.Note(status));
+      if (status.ok()) {
+        prepared.push_back(std::move(volume));
+      } else {
+        RemoveTree(volume.stage);
+      }
+    }
+    if (!prepared.empty()) KEELSON_TRY(failures.Note(saver.SaveFiles(prepared, method)));
   }
-  return absl::OkStatus();
+  return failures.Report();
 }
 
 }  // namespace keelson::backup

@@ -24,6 +24,8 @@ struct Site {
   // As agent::Containers::Hold and Release. They return at once.
   std::function<void(const model::AllocationId& id, std::function<void()> overruled)> hold = {};
   std::function<void(const model::AllocationId& id)> release = {};
+  // Services that have stopped for a backup start again if the target fails for this long.
+  absl::Duration max_outage_of_stop = absl::Minutes(1);
 
   std::string Scratch(const std::string& name) const { return data_directory + "/backup/" + name; }
   std::string Notes(const std::string& name) const {

@@ -40,6 +40,7 @@ class Work {
   virtual ~Work() = default;
 
   virtual Future<Listing> List(std::string target, model::AppId app) = 0;
+  // An append-only target only marks the snapshots as invalid.
   virtual Future<Done> Remove(std::string target, model::AppId app,
                               std::vector<std::string> snapshots) = 0;
   virtual Future<Done> Execute(std::shared_ptr<Step> step) = 0;

@@ -22,6 +22,19 @@ absl::Status CheckBackupLeader(const model::ClusterView& view) {
       "the scheduler leader ", host->first, " is too old for backups; upgrade the managers")));
 }
 
+// An older agent could not read such a request.
+Future<Done> CheckFileRestores(const Context& context, AppId app) {
+  ClusterPoller poller(context, app);
+  KEELSON_AWAIT_VALUE(view, poller.Next());
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live || !host.info || host.info->features.contains(model::kFileRestoreFeature))
+      continue;
+    co_return Refused(absl::FailedPreconditionError(
+        absl::StrCat("the agent of ", name, " is too old to restore a single file; upgrade it")));
+  }
+  co_return Done();
+}
+
 Future<model::BackupRequest> AwaitBackupRequest(const Context& context, AppId app, std::string key,
                                                 BackupProgress progress) {
   constexpr int kReadsPerView = 10;
@@ -54,6 +67,7 @@ Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
                                               BackupProgress progress) {
   constexpr int64_t kLeaseSeconds = 20;
   if (request.from == app) request.from.reset();
+  if (request.path) KEELSON_AWAIT_OK(CheckFileRestores(context, app));
   const client::Leases leases = context.client.leases();
   KEELSON_AWAIT_VALUE(lease, leases.GrantAsync(kLeaseSeconds));
   const auto keeper = leases.KeepAlive(lease);

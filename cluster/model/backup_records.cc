@@ -5,7 +5,8 @@
 namespace keelson::model {
 
 std::span<const std::string_view> NamesOf(BackupRequest::Kind) {
-  static constexpr std::string_view kNames[] = {"backup", "list", "restore", "drill"};
+  static constexpr std::string_view kNames[] = {"backup", "list", "restore", "drill",
+                                                "restore-file"};
   return kNames;
 }
 
@@ -15,7 +16,7 @@ std::span<const std::string_view> NamesOf(BackupRequest::State) {
 }
 
 std::span<const std::string_view> NamesOf(BackupOrder::Kind) {
-  static constexpr std::string_view kNames[] = {"save", "fetch", "try"};
+  static constexpr std::string_view kNames[] = {"save", "fetch", "try", "restore-file"};
   return kNames;
 }
 
@@ -56,6 +57,7 @@ void Describe(Fields<BackupResult>& field) {
   field("host", &BackupResult::host);
   field("backup", &BackupResult::backup);
   field("paused", &BackupResult::paused);
+  field("partial", &BackupResult::partial);
 }
 
 void Describe(Fields<BackupRequest>& field) {
@@ -66,6 +68,7 @@ void Describe(Fields<BackupRequest>& field) {
   field("host", &BackupRequest::host);
   field("from", &BackupRequest::from);
   field("application", &BackupRequest::application);
+  field("path", &BackupRequest::path);
   field("state", &BackupRequest::state);
   field("message", &BackupRequest::message);
   field("bytes", &BackupRequest::bytes);
@@ -87,6 +90,7 @@ void Describe(Fields<BackupOrder>& field) {
   field("volumes", &BackupOrder::volumes);
   field("container", &BackupOrder::container);
   field("pad", &BackupOrder::pad);
+  field("path", &BackupOrder::path);
 }
 
 void Describe(Fields<BackupReport>& field) {

@@ -20,6 +20,7 @@ void Describe(Fields<BackupTarget>& field) {
   field("for_hosts", &BackupTarget::for_hosts, kRequired);
   field("for_managers", &BackupTarget::for_managers, kRequired);
   field("for_admins", &BackupTarget::for_admins, kRequired);
+  field("append_only", &BackupTarget::append_only);
 }
 
 void Describe(Fields<TargetTest>& field) {
@@ -32,6 +33,7 @@ void Describe(Fields<TargetTestResult>& field) {
   field("done", &TargetTestResult::done);
   field("error", &TargetTestResult::error);
   field("storage", &TargetTestResult::storage);
+  field("append_only", &TargetTestResult::append_only);
 }
 
 void Describe(Fields<StoreBackupRequest>& field) {

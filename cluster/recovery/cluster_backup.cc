@@ -148,6 +148,7 @@ class ClusterSaver {
   }
 
   absl::Status RemoveOld() {
+    if (repository_.is_append_only()) return absl::OkStatus();
     auto snapshots = AllSnapshots(repository_);
     if (!snapshots.ok()) return snapshots.status();
     const std::set<model::Millis> kept = RetainedStores(*snapshots, backup_.plan.keep);

@@ -3,6 +3,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/keelson/upgrade.h"
 #include "cluster/control/cluster_poller.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/recovery/backup_plan.h"
@@ -112,6 +113,18 @@ absl::Status CheckTargetName(const std::string& name) {
   return absl::InvalidArgumentError("the name of a target has up to 63 letters, digits, - and _");
 }
 
+// Release d3e5289 could not use such a target after a return to it.
+absl::Status CheckFinalized(const Context& context, const NewTarget& target) {
+  if (!target.location.starts_with("rest:") && !target.credentials.s3_virtual_host) return {};
+  constexpr uint32_t kFirstVersion = 7;
+  const auto upgrade = client::Upgrade(context.client.kv().core()).Status();
+  if (upgrade.ok() ? upgrade->cluster_version >= kFirstVersion
+                   : !absl::IsUnimplemented(upgrade.status()))
+    return upgrade.status();
+  return absl::FailedPreconditionError(
+      "the previous release cannot use this kind of target; run `kvctl upgrade --finalize` first");
+}
+
 }  // namespace
 
 absl::StatusOr<TestResults> TestTarget(const Context& context, const std::string& name) {
@@ -139,6 +152,7 @@ absl::Status InstallTarget(const Context& context, const std::string& name,
   for (const Step step : {moves ? Step::kAdopt : Step::kPrepare, Step::kTest}) {
     auto results = AskHosts(context, *target, step);
     if (!results.ok()) return results.status();
+    target->append_only |= results->begin()->second.append_only;
     // One host cannot tell whether the others share its directory.
     if (step != Step::kTest && !results->begin()->second.error) continue;
     if (const absl::Status passed = targets::Evaluate(*results); !passed.ok()) {
@@ -152,6 +166,7 @@ absl::Status InstallTarget(const Context& context, const std::string& name,
 
 absl::Status AddTarget(const Context& context, const NewTarget& target) {
   absl::Status status = CheckTargetName(target.name);
+  if (status.ok()) status = CheckFinalized(context, target);
   auto file = status.ok() ? UpdatedFile(context, target.recovery_file) : status;
   if (!file.ok()) return file.status();
   const Definition definition = DefinitionFor(target, *file);

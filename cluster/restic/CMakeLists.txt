@@ -1,3 +1,3 @@
 keelson_library(keelson_restic
-  SRCS access.cc child.cc command.cc errors.cc repository.cc
+  SRCS access.cc child.cc command.cc errors.cc maintenance.cc repository.cc restored_files.cc
   DEPS keelson_subprocess absl::status absl::statusor absl::strings absl::time)

@@ -35,7 +35,7 @@ absl::Status ReadServer(std::string_view text, Location* location) {
   if (const size_t at = text.rfind('@'); at != std::string_view::npos) {
     location->user = text.substr(0, at);
     text.remove_prefix(at + 1);
-    if (location->kind == Location::Kind::kS3 || !IsPlainWord(location->user, "._-@")) {
+    if (location->kind != Location::Kind::kSftp || !IsPlainWord(location->user, "._-@")) {
       return absl::InvalidArgumentError("a location must not contain a password or a key");
     }
   } else if (location->kind == Location::Kind::kSftp) {
@@ -57,6 +57,7 @@ absl::Status ReadServer(std::string_view text, Location* location) {
 
 absl::Status ReadPath(std::string_view path, Location* location) {
   while (path.ends_with('/')) path.remove_suffix(1);
+  if (path.empty() && location->kind == Location::Kind::kRest) return absl::OkStatus();
   const bool is_s3 = location->kind == Location::Kind::kS3;
   if (path.empty() || (is_s3 && path[0] == '/')) {
     return absl::InvalidArgumentError(is_s3 ? "an S3 location needs a bucket: s3:HOST/BUCKET"
@@ -76,7 +77,9 @@ absl::Status ReadPath(std::string_view path, Location* location) {
 
 Location Location::Below(std::string_view directory) const {
   Location below = *this;
-  below.path.append("/").append(directory);
+  std::string name(directory);
+  if (kind == Kind::kRest) std::replace(name.begin(), name.end(), '/', '-');
+  absl::StrAppend(&below.path, path.empty() ? "" : "/", name);
   return below;
 }
 
@@ -86,6 +89,8 @@ std::string Location::ToString() const {
   std::string server = ipv6 ? absl::StrCat("[", host, "]") : host;
   if (port) absl::StrAppend(&server, ":", *port);
   if (kind == Kind::kS3) return absl::StrCat(tls ? "s3:https://" : "s3:http://", server, "/", path);
+  if (kind == Kind::kRest)
+    return absl::StrCat(tls ? "rest:https://" : "rest:http://", server, "/", path);
   if (port || ipv6) return absl::StrCat("sftp://", user, "@", server, "/", path);
   return absl::StrCat("sftp:", user, "@", server, ":", path);
 }
@@ -104,9 +109,19 @@ absl::StatusOr<Location> ParseLocation(std::string_view text) {
     location.kind = Location::Kind::kS3;
     location.tls = TakePrefix(text, "https://") || !TakePrefix(text, "http://");
     status = ReadServer(TakeUntil(text, '/'), &location);
+  } else if (TakePrefix(text, "rest:")) {
+    location.kind = Location::Kind::kRest;
+    location.tls = TakePrefix(text, "https://") || !TakePrefix(text, "http://");
+    if (text.find('@') != std::string_view::npos) {
+      return absl::InvalidArgumentError(
+          "a location must not contain a password; set RESTIC_REST_USERNAME and "
+          "RESTIC_REST_PASSWORD");
+    }
+    status = ReadServer(TakeUntil(text, '/'), &location);
   } else if (!text.starts_with('/')) {
     return absl::InvalidArgumentError(
-        "a location is an absolute directory, sftp:USER@HOST:PATH or s3:https://HOST/BUCKET");
+        "a location is an absolute directory, sftp:USER@HOST:PATH, s3:https://HOST/BUCKET or "
+        "rest:https://HOST");
   }
   status.Update(ReadPath(text, &location));
   if (!status.ok()) return status;

@@ -10,24 +10,26 @@
 namespace keelson::restic {
 
 struct Location {
-  enum class Kind { kDirectory, kSftp, kS3 };
+  enum class Kind { kDirectory, kSftp, kS3, kRest };
   Kind kind = Kind::kDirectory;
   std::string user = {};  // SFTP
-  std::string host = {};  // SFTP and S3. An IPv6 address has no brackets.
+  std::string host = {};  // An IPv6 address has no brackets.
   std::optional<int> port = {};
-  bool tls = true;  // S3
+  bool tls = true;  // S3 and REST
   // Without a final slash. For S3 it begins with the bucket. For SFTP it may be relative to the
-  // user's home.
+  // user's home. For REST it may be empty.
   std::string path = {};
 
+  // rest-server allows only two levels of directories, so for REST, a/b becomes a-b.
   Location Below(std::string_view directory) const;
   // As restic's --repo takes it.
   std::string ToString() const;
   friend bool operator==(const Location&, const Location&) = default;
 };
 
-// Reads restic's forms: /PATH, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH, and
-// s3:[https://]HOST[:PORT]/BUCKET[/PREFIX]. No error quotes `text`, which may hold a password.
+// Reads restic's forms: /PATH, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH,
+// s3:[https://]HOST[:PORT]/BUCKET[/PREFIX], and rest:https://HOST[:PORT][/PATH]. No error quotes
+// `text`, which may hold a password.
 absl::StatusOr<Location> ParseLocation(std::string_view text);
 
 struct Credentials {
@@ -37,6 +39,9 @@ struct Credentials {
   std::string ca_certificates = {};  // PEM. Empty means those of the system.
   std::string ssh_key = {};          // The content of a private key without a passphrase.
   std::string ssh_known_hosts = {};
+  std::string rest_user = {};
+  std::string rest_password = {};
+  bool s3_virtual_host = false;  // The server needs the bucket as a part of its name.
   friend bool operator==(const Credentials&, const Credentials&) = default;
 };
 
@@ -44,6 +49,7 @@ struct Access {
   Location location = {};
   std::string password = {};
   Credentials credentials = {};
+  bool append_only = false;  // The target deletes nothing but locks.
 };
 
 // Refuses missing credentials. Without them, restic would ask a cloud's metadata service, and ssh

@@ -1,5 +1,6 @@
 #include "cluster/restic/child.h"
 
+#include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -8,6 +9,7 @@
 
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <cstdlib>
 #include <fstream>
 
@@ -27,12 +29,22 @@ std::vector<char*> PointersTo(std::vector<std::string>& texts) {
   return pointers;
 }
 
+std::string MarkedHostName() {
+  char name[HOST_NAME_MAX + 1] = {};
+  if (gethostname(name, sizeof name) != 0) name[0] = '\0';
+  return absl::StrCat(kOwnHostPrefix, name).substr(0, HOST_NAME_MAX);
+}
+
 // Runs between fork and exec, so it must not allocate.
-bool PrepareChild(pid_t parent, const std::array<OwnedFd, 3>& streams, const char* directory) {
+bool PrepareChild(pid_t parent, const std::array<OwnedFd, 3>& streams, const char* directory,
+                  const std::string& host) {
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent || setsid() < 0) return false;
   for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; ++stream) {
     if (dup2(streams[stream].get(), stream) < 0) return false;
   }
+  // Without the privilege, the child's locks count as a user's, and expire after 30 minutes.
+  [[maybe_unused]] const bool renamed =
+      unshare(CLONE_NEWUTS) == 0 && sethostname(host.data(), host.size()) == 0;
   closefrom(STDERR_FILENO + 1);
   sigset_t none;
   sigemptyset(&none);
@@ -68,9 +80,11 @@ absl::Status Child::Start(std::vector<std::string> words, std::vector<std::strin
   const std::vector<char*> argv = PointersTo(words);
   const std::vector<char*> envp = PointersTo(variables);
   const pid_t parent = getpid();
+  const std::string host = MarkedHostName();
   id_ = fork();
   if (id_ == 0) {
-    if (PrepareChild(parent, theirs, directory.c_str())) execve(argv[0], argv.data(), envp.data());
+    if (PrepareChild(parent, theirs, directory.c_str(), host))
+      execve(argv[0], argv.data(), envp.data());
     _exit(127);
   }
   return id_ < 0 ? SpawnError(words[0], errno) : absl::OkStatus();

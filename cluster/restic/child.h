@@ -13,6 +13,9 @@
 
 namespace keelson::restic {
 
+// A child of root sees this before the host's name. restic writes that name into its locks.
+inline constexpr char kOwnHostPrefix[] = "kvagent--";
+
 // Searches PATH, unless `name` has a slash.
 std::optional<std::string> FindProgram(const std::string& name);
 

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdlib>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/spawn.h"
 #include "cluster/restic/child.h"
@@ -23,9 +24,28 @@ absl::Duration MonotonicTime() {
   return absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
 }
 
+std::string PercentEncoded(const std::string& text) {
+  std::string encoded;
+  for (const char c : text)
+    absl::StrAppend(&encoded, "%", absl::Hex(static_cast<uint8_t>(c), absl::kZeroPad2));
+  return encoded;
+}
+
+// Before 0.16.1, restic takes the password of a REST server only as a part of the location.
+std::string LocationWithLogin(const Access& access) {
+  std::string text = access.location.ToString();
+  const Credentials& given = access.credentials;
+  if (access.location.kind == Location::Kind::kRest && !given.rest_user.empty()) {
+    text.insert(text.find("//") + 2, absl::StrCat(PercentEncoded(given.rest_user), ":",
+                                                  PercentEncoded(given.rest_password), "@"));
+  }
+  return text;
+}
+
 // Inherits little, so that no RESTIC_ or AWS_ variable of this process has an effect.
 std::vector<std::string> VariablesFor(const Access& access) {
   std::vector<std::string> variables = {"RESTIC_PASSWORD=" + access.password,
+                                        "RESTIC_REPOSITORY=" + LocationWithLogin(access),
                                         "RESTIC_PROGRESS_FPS=1", "TZ=UTC"};
   for (const char* name : {"PATH", "TMPDIR", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy",
                            "https_proxy", "no_proxy"}) {
@@ -92,12 +112,13 @@ class Execution {
   }
 
   std::vector<std::string> Words(const std::string& program) {
-    std::vector<std::string> words = {
-        program, "--repo=" + access_.location.ToString(),
-        options_.cache_directory ? "--cache-dir=" + *options_.cache_directory : "--no-cache"};
+    std::vector<std::string> words = {program, options_.cache_directory
+                                                   ? "--cache-dir=" + *options_.cache_directory
+                                                   : "--no-cache"};
     if (access_.location.kind == Location::Kind::kSftp) {
       words.push_back("--option=sftp.command=" + SshCommand());
     }
+    if (access_.credentials.s3_virtual_host) words.emplace_back("--option=s3.bucket-lookup=dns");
     if (!access_.credentials.ca_certificates.empty()) {
       words.push_back("--cacert=" + Share(access_.credentials.ca_certificates));
     }
@@ -161,7 +182,9 @@ class Execution {
     constexpr size_t kKept = 16 << 10;  // of the beginning, and of the end
     messages_.append(part);
     if (messages_.size() > 2 * kKept) messages_.erase(kKept, messages_.size() - 2 * kKept);
-    if (IsRetryingInVain(part)) status_.Update(Diagnose(access_.location, 1, messages_));
+    // Each delay is half as long again as the last one, so all of them add up to three times that.
+    const bool is_out = 3 * LongestRetryDelay(part) > control_.max_outage;
+    if (is_out || IsRetryingInVain(part)) status_.Update(Diagnose(access_.location, 1, messages_));
   }
 
   // restic 0.14 waits for ever for a server that accepts connections and then says nothing.
@@ -177,7 +200,8 @@ class Execution {
       moved_ = moved;
       idle_ = absl::ZeroDuration();
     }
-    const absl::Duration limit = options_.timeout * (command_.short_timeout ? 1 : 10);
+    const absl::Duration limit =
+        std::min(control_.max_outage, options_.timeout * (command_.short_timeout ? 1 : 10));
     if (idle_ < limit) return;
     status_.Update(absl::UnavailableError(
         absl::StrCat(access_.location.ToString(), ": the target is unreachable: no response for ",
@@ -201,6 +225,34 @@ class Execution {
 };
 
 }  // namespace
+
+Sink AppendTo(std::string* text) {
+  return [text](std::string_view part) {
+    text->append(part);
+    return absl::OkStatus();
+  };
+}
+
+absl::Status CheckId(const std::string& id) {
+  if (!id.empty() && std::all_of(id.begin(), id.end(), absl::ascii_isxdigit)) return {};
+  return absl::InvalidArgumentError("the id of a snapshot consists of hexadecimal digits");
+}
+
+Sink JsonLines(std::function<absl::Status(const JsonValue& line)> take) {
+  return [each = std::move(take), pending = std::string()](std::string_view part) mutable {
+    pending.append(part);
+    absl::Status status;
+    size_t begin = 0;
+    for (size_t end = pending.find('\n'); end != std::string::npos;
+         end = pending.find('\n', begin)) {
+      if (const auto line = ParseJson(pending.substr(begin, end - begin)); line.ok())
+        status.Update(each(*line));
+      begin = end + 1;
+    }
+    pending.erase(0, begin);
+    return status;
+  };
+}
 
 absl::Status RunCommand(const Access& access, const Options& options, const Command& command,
                         const Control& control) {

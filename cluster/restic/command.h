@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/json_value.h"
 #include "cluster/restic/repository.h"
 
 namespace keelson::restic {
@@ -18,6 +19,15 @@ struct Command {
   bool report_writes = false;
   std::string* messages = nullptr;  // Receives restic's standard error if restic runs to its end.
 };
+
+Sink AppendTo(std::string* text);
+// Calls `take` for each whole line that is JSON.
+Sink JsonLines(std::function<absl::Status(const JsonValue& line)> take);
+// Keeps an id from being taken for a flag.
+absl::Status CheckId(const std::string& id);
+
+// The tags of a snapshot that marks another one as discarded: kind=discard, snapshot=ID.
+inline constexpr char kDiscardKind[] = "discard";
 
 absl::Status RunCommand(const Access& access, const Options& options, const Command& command,
                         const Control& control);

@@ -32,7 +32,11 @@ constexpr Cause kCauses[] = {
      "the server's key is not among the target's known hosts; check the server"},
     {"x509:", Code::kPermissionDenied,
      "the server's certificate is not trusted; check the target's name and CA"},
-    {"permission denied (|access denied|access key id|signature we calculated|403 forbidden",
+    {"bucketexists: access denied", Code::kPermissionDenied,
+     "the server refuses the target's credentials; check them, and allow s3:ListBucket on the "
+     "whole bucket, which restic 0.14 needs"},
+    {"permission denied (|access denied|access key id|signature we calculated|403 forbidden|401 "
+     "unauthorized",
      Code::kPermissionDenied, "the server refuses the target's credentials; check them"},
     {"connection refused|no route to host|network is unreachable|no such host|could not resolve|"
      "timed out|i/o timeout|connection reset|connection lost|connection closed|dial tcp|"
@@ -42,12 +46,15 @@ constexpr Cause kCauses[] = {
      "access is denied; check the owner and the mode of the files"},
     {"no matching id|not found in snapshot", Code::kNotFound, "it has no such snapshot or file"},
     {"config: no such file|config file: lstat: file does not exist|repository does not exist|"
-     "config file: stat: the specified key|bucket does not exist",
+     "config file: stat: the specified key|bucket does not exist|<config/> does not exist",
      Code::kNotFound, "no repository is there"},
+    {"streampack: readfull: unexpected eof", Code::kDataLoss,
+     "a download broke off; run `restic check`, and use restic 0.16.3 or later for very large "
+     "files"},
     {"ciphertext verification failed|invalid data returned|not found in repository|"
      "not found in index|data seems to be missing|ignoring error for|load(<data/",
      Code::kDataLoss, "data could not be read or restored; run `restic check` on it"},
-    {"ssh_fx_failure|internal error", Code::kUnavailable,
+    {"ssh_fx_failure|internal error|internal server error|service unavailable", Code::kUnavailable,
      "the server fails requests; check whether its disk is full"},
 };
 
@@ -67,7 +74,18 @@ bool Shows(const std::string& line, const Cause& cause) {
                      [&lower](const auto& phrase) { return absl::StrContains(lower, phrase); });
 }
 
+bool RefusesDeletion(const std::string& line) {
+  constexpr Cause kRefusal = {"denied|forbidden|not permitted", Code::kFailedPrecondition, ""};
+  return absl::StrContains(line, "Remove(<") && !absl::StrContains(line, "Remove(<lock") &&
+         Shows(line, kRefusal);
+}
+
 std::string Quote(std::string line) {
+  // A URL may have the password of a REST server.
+  for (size_t at = line.find("://"); at != std::string::npos; at = line.find("://", at + 1)) {
+    const size_t login = line.find_first_of("@/ ", at + 3);
+    if (login != std::string::npos && line[login] == '@') line.erase(at + 3, login - at - 2);
+  }
   size_t end = 300;
   while (end < line.size() && !absl::ascii_isascii(line[end])) ++end;
   if (end < line.size()) line.replace(end, std::string::npos, "...");
@@ -82,7 +100,16 @@ absl::Status Diagnose(const Location& location, int exit_code, std::string_view 
   if (exit_code > 128) {
     return absl::UnknownError(absl::StrCat(name, "restic was killed by signal ", exit_code - 128));
   }
-  if (exit_code == 3 && !lines.empty()) {
+  if (const auto refusal = std::find_if(lines.begin(), lines.end(), RefusesDeletion);
+      refusal != lines.end()) {
+    return absl::FailedPreconditionError(name +
+                                         "the target refuses to delete files; if it is "
+                                         "append-only, run `kvctl backup-target add` again" +
+                                         Quote(*refusal));
+  }
+  // From 0.19 on, `forget` has this code too.
+  if (exit_code == 3 && !lines.empty() &&
+      !absl::StrContains(ToAbsl(messages), "unable to remove")) {
     return absl::DataLossError(name + "some files could not be read" + Quote(lines.front()));
   }
   for (const Cause& cause : kCauses) {
@@ -110,12 +137,24 @@ absl::Status FindSkippedSnapshot(const Location& location, std::string_view mess
 
 absl::Status FindLostPack(const Location& location, std::string_view messages) {
   for (const std::string& line : LinesOf(messages)) {
-    if (!absl::StrContains(line, "not found pack") && !absl::StrContains(line, "unexpected size"))
-      continue;
+    constexpr Cause kRepaired = {"not found pack|unexpected size", Code::kDataLoss, ""};
+    constexpr Cause kChecked = {": does not exist|unexpected file size", Code::kDataLoss, ""};
+    if (!Shows(line, kRepaired) && !(line.starts_with("pack ") && Shows(line, kChecked))) continue;
     return absl::DataLossError(
         location.ToString() + " has lost a file, so earlier backups may not restore" + Quote(line));
   }
   return absl::OkStatus();
+}
+
+absl::Duration LongestRetryDelay(std::string_view messages) {
+  absl::Duration longest;
+  for (const std::string& line : LinesOf(messages)) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(line, "retrying after ");
+    if (absl::Duration delay;
+        absl::ParseDuration(parts.second.substr(0, parts.second.find(':')), &delay))
+      longest = std::max(longest, delay);
+  }
+  return longest;
 }
 
 bool IsRetryingInVain(std::string_view messages) {
@@ -124,7 +163,7 @@ bool IsRetryingInVain(std::string_view messages) {
     if (!absl::StrContains(line, "retrying after")) return false;
     const Code code = Diagnose(Location(), 1, line).code();
     return code == Code::kResourceExhausted || code == Code::kPermissionDenied ||
-           code == Code::kNotFound;
+           code == Code::kNotFound || code == Code::kFailedPrecondition;
   });
 }
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <set>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -40,21 +40,9 @@ std::optional<Snapshot> ReadSnapshot(const JsonValue& json) {
   return snapshot;
 }
 
-Sink AppendTo(std::string* text) {
-  return [text](std::string_view part) {
-    text->append(part);
-    return absl::OkStatus();
-  };
-}
-
 absl::Status UnknownOutput(const Location& location) {
   return absl::UnknownError(location.ToString() +
                             ": the output of restic is not understood; 0.14 or later is needed");
-}
-
-absl::Status CheckId(const std::string& id) {
-  if (!id.empty() && std::all_of(id.begin(), id.end(), absl::ascii_isxdigit)) return {};
-  return absl::InvalidArgumentError("the id of a snapshot consists of hexadecimal digits");
 }
 
 bool HasEntry(const std::string& directory, const std::string& name) {
@@ -64,23 +52,32 @@ bool HasEntry(const std::string& directory, const std::string& name) {
 
 // Reads the lines of `restic backup --json`.
 Sink BackupReader(const Control& control, std::optional<Saved>* saved) {
-  return [&control, saved, pending = std::string()](std::string_view part) mutable {
-    pending.append(part);
-    for (size_t end = pending.find('\n'); end != std::string::npos; end = pending.find('\n')) {
-      const JsonValue line = ParseJson(pending.substr(0, end)).value_or(JsonValue());
-      pending.erase(0, end + 1);
-      const std::string type = line.TextOf("message_type");
-      if (type == "summary" && !line.TextOf("snapshot_id").empty()) {
-        *saved = Saved{line.TextOf("snapshot_id").substr(0, 8), line.IntOf("total_bytes_processed"),
-                       line.IntOf("data_added")};
-      } else if (type == "status" && control.progress) {
-        Progress progress{.bytes = line.IntOf("bytes_done")};
-        if (const int64_t total = line.IntOf("total_bytes")) progress.total_bytes = total;
-        control.progress(progress);
-      }
+  return JsonLines([&control, saved](const JsonValue& line) {
+    const std::string type = line.TextOf("message_type");
+    if (type == "summary" && !line.TextOf("snapshot_id").empty()) {
+      *saved = Saved{line.TextOf("snapshot_id").substr(0, 8), line.IntOf("total_bytes_processed"),
+                     line.IntOf("data_added")};
+    } else if (type == "status" && control.progress) {
+      Progress progress{.bytes = line.IntOf("bytes_done")};
+      if (const int64_t total = line.IntOf("total_bytes")) progress.total_bytes = total;
+      control.progress(progress);
     }
     return absl::OkStatus();
-  };
+  });
+}
+
+void DropDiscarded(std::vector<Snapshot>& snapshots) {
+  constexpr size_t kShortId = 8;
+  std::set<std::string> ids;
+  for (const Snapshot& mark : snapshots) {
+    const auto kind = mark.tags.find("kind");
+    if (kind == mark.tags.end() || kind->second != kDiscardKind || !mark.tags.contains("snapshot"))
+      continue;
+    ids.insert({mark.id, mark.tags.at("snapshot")});
+  }
+  std::erase_if(snapshots, [&ids](const Snapshot& one) {
+    return ids.contains(one.id) || ids.contains(one.id.substr(0, kShortId));
+  });
 }
 
 absl::StatusOr<Saved> Save(const Access& access, const Options& options, Command command,
@@ -94,7 +91,7 @@ absl::StatusOr<Saved> Save(const Access& access, const Options& options, Command
   std::optional<Saved> saved;
   command.output = BackupReader(control, &saved);
   const absl::Status status = RunCommand(access, options, command, control);
-  if (saved && absl::IsDataLoss(status) && !Repository(access, options).Remove({saved->id}).ok()) {
+  if (saved && absl::IsDataLoss(status) && !Repository(access, options).Discard({saved->id}).ok()) {
     return absl::DataLossError(absl::StrCat(
         status.message(), "; remove the incomplete snapshot with `restic forget ", saved->id, "`"));
   }
@@ -160,6 +157,7 @@ absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
                   .output = AppendTo(&text),
                   .messages = &messages};
   AddTagFlag(tags, &command.words);
+  if (!tags.empty()) AddTagFlag({{"kind", kDiscardKind}}, &command.words);
   if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
   if (skipped != nullptr) *skipped = FindSkippedSnapshot(location(), messages);
   const auto json = ParseJson(text);
@@ -170,6 +168,7 @@ absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
     if (!snapshot) return UnknownOutput(location());
     snapshots.push_back(*std::move(snapshot));
   }
+  DropDiscarded(snapshots);
   std::sort(snapshots.begin(), snapshots.end(), [](const Snapshot& a, const Snapshot& b) {
     return a.time != b.time ? a.time < b.time : a.id < b.id;
   });
@@ -179,22 +178,34 @@ absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
 absl::StatusOr<Repository::Size> Repository::RestoredSize(const std::string& id,
                                                           const Control& control) const {
   if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
-  std::string text;
+  absl::StatusOr<Size> size = UnknownOutput(location());
+  // 0.19.0 also prints its progress.
+  const Sink read = JsonLines([&size](const JsonValue& line) {
+    if (line.Find("total_size") != nullptr)
+      size = Size{line.IntOf("total_size"), line.IntOf("total_file_count")};
+    return absl::OkStatus();
+  });
   const Command command{.words = {"stats", "--no-lock", "--json", "--mode=restore-size", id},
-                        .output = AppendTo(&text)};
+                        .output = read};
   if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
-  const auto json = ParseJson(text);
-  if (!json.ok()) return UnknownOutput(location());
-  return Size{json->IntOf("total_size"), json->IntOf("total_file_count")};
+  return size;
+}
+
+bool Repository::RestoresHoles() const {
+  std::string help;
+  const Command command{.words = {"restore", "--help"}, .output = AppendTo(&help)};
+  return RunCommand(access_, options_, command, {}).ok() &&
+         help.find("--sparse") != std::string::npos;
 }
 
 absl::Status Repository::Restore(const std::string& id, const std::string& directory,
-                                 const std::optional<std::string>& only,
-                                 const Control& control) const {
+                                 const std::optional<std::string>& only, const Control& control,
+                                 Zeros zeros) const {
   if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
   Command command{.words = {"restore", "--no-lock", "--target=" + directory, id},
                   .directory = ".",
                   .report_writes = true};
+  if (zeros == Zeros::kHoles) command.words.emplace_back("--sparse");
   if (only) {
     command.words.push_back(
         "--include=/" +
@@ -213,35 +224,6 @@ absl::Status Repository::Dump(const std::string& id, const std::string& name, co
       access_, options_,
       {.words = {"dump", "--no-lock", id, "/" + name}, .output = sink, .report_writes = true},
       control);
-}
-
-absl::Status Repository::RepairIndex(absl::Status* loss, const Control& control) const {
-  std::string messages;
-  // Since 0.16 this is another name of `repair index`.
-  absl::Status ran =
-      RunCommand(access_, options_, {.words = {"rebuild-index"}, .messages = &messages}, control);
-  loss->Update(FindLostPack(location(), messages));
-  return ran;
-}
-
-absl::Status Repository::Remove(const std::vector<std::string>& ids, const Control& control) const {
-  if (ids.empty()) return absl::OkStatus();
-  Command command{.words = {"forget"}};
-  for (const std::string& id : ids) {
-    if (absl::Status valid = CheckId(id); !valid.ok()) return valid;
-    command.words.push_back(id);
-  }
-  return RunCommand(access_, options_, command, control);
-}
-
-absl::Status Repository::Prune(const Control& control) const {
-  return RunCommand(access_, options_, {.words = {"prune"}}, control);
-}
-
-absl::Status Repository::Unlock(Locks locks, const Control& control) const {
-  Command command{.words = {"unlock"}};
-  if (locks == Locks::kAll) command.words.emplace_back("--remove-all");
-  return RunCommand(access_, options_, command, control);
 }
 
 }  // namespace keelson::restic

@@ -9,6 +9,7 @@
 //   PermissionDenied   the target refuses the credentials, or its identity is not the known one
 //   Unavailable        the target does not respond
 //   ResourceExhausted  the target, or the disk of a restore, is full
+//   FailedPrecondition the target refuses to delete files
 //   Aborted            the repository is locked
 //   DataLoss           the repository is damaged, or a file could not be read or restored
 //   Cancelled          Control::cancelled returned true
@@ -38,6 +39,8 @@ struct Progress {
 struct Control {
   std::function<void(const Progress&)> progress = {};  // About once a second.
   std::function<bool()> cancelled = {};                // Polled ten times a second.
+  // The call fails once the target has been silent, or has failed a request, for about this long.
+  absl::Duration max_outage = absl::InfiniteDuration();
 };
 
 // Stored as restic's tags, "NAME=VALUE". A value may be any text.
@@ -99,34 +102,51 @@ class Repository {
   absl::StatusOr<std::vector<Snapshot>> Snapshots(const Tags& tags = {},
                                                   const Control& control = {},
                                                   absl::Status* skipped = nullptr) const;
-  // Returns the space that Restore needs. The holes of sparse files count, since restic fills them.
+  // Returns the space that Restore needs. The holes of sparse files count as well.
   struct Size {
     int64_t bytes = 0;
     int64_t files = 0;
   };
   absl::StatusOr<Size> RestoredSize(const std::string& id, const Control& control = {}) const;
   // Restores each /NAME, or `only` that one, as `directory`/NAME, with owners, modes and times.
+  enum class Zeros { kWritten, kHoles };
   absl::Status Restore(const std::string& id, const std::string& directory,
-                       const std::optional<std::string>& only = {},
-                       const Control& control = {}) const;
+                       const std::optional<std::string>& only = {}, const Control& control = {},
+                       Zeros zeros = Zeros::kWritten) const;
+  // Whether this restic supports Zeros::kHoles. It does from 0.15 on.
+  bool RestoresHoles() const;
+  // Compares the sizes, modes, owners and times in `directory` with those of the whole snapshot.
+  absl::Status CheckRestored(const std::string& id, const std::string& directory,
+                             const Control& control = {}) const;
   // Streams the file /`name`. A directory arrives as a tar archive.
   absl::Status Dump(const std::string& id, const std::string& name, const Sink& sink,
                     const Control& control = {}) const;
 
   // Drops the files that the target has lost or cut short from the index, so that the next backup
-  // uploads their data again. If there were any, `*loss` becomes an error.
+  // uploads their data again. If there were any, `*loss` becomes an error. If the target deletes
+  // nothing, this does what CheckIndex does.
   absl::Status RepairIndex(absl::Status* loss, const Control& control = {}) const;
+  // Changes nothing, and takes no lock. A lost file is also an error of the call.
+  absl::Status CheckIndex(absl::Status* loss, const Control& control = {}) const;
 
+  // Removes snapshots that are not valid. If that is impossible, it saves a mark for each one, and
+  // Snapshots leaves both out.
+  absl::Status Discard(const std::vector<std::string>& ids, const Control& control = {}) const;
   // Forgets snapshots. Their data stays until Prune.
   absl::Status Remove(const std::vector<std::string>& ids, const Control& control = {}) const;
   absl::Status Prune(const Control& control = {}) const;
 
   // Stale locks are those of dead processes of this host, and those older than 30 minutes.
-  // kAll REQUIRES: nobody else works on the repository.
-  enum class Locks { kStale, kAll };
+  // kOwn also removes the locks of all agents, unless a user has one too. REQUIRES: no other agent
+  // works on the repository.
+  enum class Locks { kStale, kOwn };
   absl::Status Unlock(Locks locks, const Control& control = {}) const;
+  // If a lock is in the way of `work`, calls Unlock with kOwn and runs `work` again.
+  absl::Status DespiteOwnLocks(const std::function<absl::Status()>& work,
+                               const Control& control = {}) const;
 
   const Location& location() const { return access_.location; }
+  bool is_append_only() const { return access_.append_only; }
 
  private:
   Access access_;

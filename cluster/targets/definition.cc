@@ -13,6 +13,9 @@ void Describe(model::Fields<Credentials>& field) {
   field("ca_certificates", &Credentials::ca_certificates);
   field("ssh_key", &Credentials::ssh_key);
   field("ssh_known_hosts", &Credentials::ssh_known_hosts);
+  field("rest_user", &Credentials::rest_user);
+  field("rest_password", &Credentials::rest_password);
+  field("s3_virtual_host", &Credentials::s3_virtual_host);
 }
 
 }  // namespace keelson::restic

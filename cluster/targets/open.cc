@@ -8,14 +8,19 @@
 namespace keelson::targets {
 namespace {
 
-absl::StatusOr<Definition> OpenTarget(const client::Kv& kv, const std::string& name,
-                                      Reader reader) {
+// Without `app`, opens the repository of the cluster.
+absl::StatusOr<restic::Access> OpenTarget(const client::Kv& kv, const std::string& name,
+                                          const std::optional<std::string>& app) {
   const auto record = GetRecord<model::BackupTarget>(kv, {name});
   if (!record.ok()) return record.status();
   const std::optional<model::BackupTarget>& target = *record;
   if (!target) return NoSuchTarget(name);
   if (absl::Status shared = CheckMarker(*target); !shared.ok()) return shared;
-  return Unseal(kv, *target, reader);
+  const auto definition = Unseal(kv, *target, app ? Reader::kHost : Reader::kManager);
+  if (!definition.ok()) return definition.status();
+  auto access = app ? definition->OfApplication(*app) : definition->OfCluster();
+  if (access.ok()) access->append_only = target->append_only;
+  return access;
 }
 
 }  // namespace
@@ -28,14 +33,12 @@ absl::Status NoSuchTarget(const std::string& target) {
 absl::StatusOr<restic::Access> OpenApplicationRepository(const client::Kv& kv,
                                                          const std::string& target,
                                                          const std::string& app) {
-  const auto definition = OpenTarget(kv, target, Reader::kHost);
-  return definition.ok() ? definition->OfApplication(app) : definition.status();
+  return OpenTarget(kv, target, app);
 }
 
 absl::StatusOr<restic::Access> OpenClusterRepository(const client::Kv& kv,
                                                      const std::string& target) {
-  const auto definition = OpenTarget(kv, target, Reader::kManager);
-  return definition.ok() ? definition->OfCluster() : definition.status();
+  return OpenTarget(kv, target, std::nullopt);
 }
 
 }  // namespace keelson::targets

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/atomic_file.h"
+#include "base/try.h"
 #include "cluster/restic/repository.h"
 #include "cluster/targets/definition.h"
 
@@ -66,17 +67,34 @@ absl::Status PrepareTarget(const model::TargetTest& test, const restic::Reposito
   return WriteFileAtomically(MarkerPath(target), "Keelson writes backups only beside this file.\n");
 }
 
-absl::Status TryTarget(const client::Kv& kv, const model::TargetTest& test) {
+absl::StatusOr<restic::Saved> SaveSample(const restic::Repository& tests) {
+  return tests.BackupStream("test", [](const restic::Sink& sink) { return sink("test\n"); }, {});
+}
+
+absl::Status TryDeleting(const restic::Repository& tests, model::TargetTestResult* result) {
+  const absl::Status removed = tests.DespiteOwnLocks([&tests] {
+    const auto saved = SaveSample(tests);
+    return saved.ok() ? tests.Remove({saved->id}) : saved.status();
+  });
+  result->append_only = absl::IsFailedPrecondition(removed);
+  // A lock that stays must not keep a cluster from being recovered.
+  return result->append_only || absl::IsAborted(removed) ? absl::OkStatus() : removed;
+}
+
+absl::Status TryTarget(const client::Kv& kv, const model::TargetTest& test,
+                       model::TargetTestResult* result) {
   const auto definition = Unseal(kv, test.target, Reader::kHost);
   const auto access = definition.ok() ? definition->OfTests() : definition.status();
   if (!access.ok()) return access.status();
   const restic::Repository tests(*access, {.timeout = absl::Seconds(60)});
-  if (test.creator) return PrepareTarget(test, tests);
+  if (test.creator) {
+    KEELSON_TRY(PrepareTarget(test, tests));
+    return IsDirectory(test.target) ? absl::OkStatus() : TryDeleting(tests, result);
+  }
   absl::Status status = CheckMarker(test.target);
   if (status.ok()) status = tests.Open();
   if (!status.ok()) return status;
-  return tests.BackupStream("test", [](const restic::Sink& sink) { return sink("test\n"); }, {})
-      .status();
+  return SaveSample(tests).status();
 }
 
 }  // namespace
@@ -93,7 +111,7 @@ absl::Status CheckMarker(const model::BackupTarget& target) {
 model::TargetTestResult RunTest(const client::Kv& kv, const model::TargetTest& test,
                                 const std::string& data_directory) {
   model::TargetTestResult result{.done = true};
-  if (const absl::Status status = TryTarget(kv, test); !status.ok()) {
+  if (const absl::Status status = TryTarget(kv, test, &result); !status.ok()) {
     result.error = std::string(status.message());
   } else if (IsDirectory(test.target)) {
     result.storage = StorageOf(test.target.location, data_directory);

@@ -18,13 +18,25 @@
 namespace keelson::kvctl {
 namespace {
 
+void NoteAppendOnly(const Session& session, const std::string& name) {
+  const auto view = control::ReadCluster(session.context()).Get();
+  const auto* const target =
+      view.ok() ? view->records().Find<model::BackupTarget>({name}) : nullptr;
+  if (target == nullptr || !target->append_only) return;
+  session.invocation().err() << name
+                             << " is append-only, so `keep` removes nothing there. Remove old "
+                                "backups with `restic forget`, from outside the cluster.\n";
+}
+
 ExitCode RunTargetAdd(Invocation& invocation) {
   const auto target = ReadNewTarget(invocation);
   if (!target.ok()) return invocation.Misused(std::string(target.status().message()));
   const Session session(invocation);
   invocation.err() << "Testing the target from every live host\n";
+  const absl::Status added = recovery::AddTarget(session.context(), *target);
+  if (added.ok()) NoteAppendOnly(session, target->name);
   return ShowOutcome(
-      invocation, recovery::AddTarget(session.context(), *target),
+      invocation, added,
       absl::StrCat(
           "Target ", target->name,
           " stored. The managers can now read the whole store, in order to back it up.\n", "Keep ",
@@ -54,12 +66,13 @@ ExitCode RunTargetLs(Invocation& invocation) {
     const char* const unsaved = plans.contains(key.name) ? "never" : "not in use";
     const recovery::BackupPlan& plan = plans[key.name];
     answer.rows.push_back(
-        {key.name, target.location,
+        {key.name, target.location + (target.append_only ? " (append-only)" : ""),
          is_default ? plan.schedule.ToString() + ", keep " + RetentionText(plan.keep) : "no",
          plan.last.saved ? AgeOf(*plan.last.saved) + " ago" : unsaved});
     absl::StrAppend(&answer.plain, key.name, "\n");
     JsonObject json;
     json.Text("target", key.name).Text("location", target.location).Bool("default", is_default);
+    json.Bool("append_only", target.append_only);
     if (is_default) {
       json.Text("schedule", plan.schedule.ToString()).Raw("keep", model::EncodeText(plan.keep));
     }
@@ -116,6 +129,7 @@ ExitCode RunTargetDefault(Invocation& invocation) {
                      ", keep ", RetentionText(setting->keep.value_or(model::kDefaultRetention)),
                      ".\nTo make a backup now: kvctl cluster backup");
   }
+  if (setting) NoteAppendOnly(session, setting->target);
   return ShowOutcome(invocation, recovery::SetDefaultTarget(session.context(), setting), message);
 }
 
@@ -139,7 +153,9 @@ Command TargetAddCommand() {
   sftp://USER@HOST:PORT//PATH      the same with a port
   s3:https://HOST/BUCKET[/PREFIX]  with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, if the server
                                    needs it, AWS_DEFAULT_REGION in the environment
+  rest:https://HOST[:PORT][/PATH]  with RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD
 
+A server that refuses to delete backups is recognized as append-only, and keeps all of them.
 The target is stored only if every live host can write to it. Each needs the package restic.
 Keelson chooses the passwords and writes them to the recovery file. Use one file for all targets.
 This needs an admin. From then on, managers may read the whole store in order to save it.

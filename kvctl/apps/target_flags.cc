@@ -42,6 +42,15 @@ absl::Status ReadS3Variables(std::map<std::string, std::string> variables,
       "AWS_SESSION_TOKEN is set, so these credentials expire; use a permanent access key");
 }
 
+absl::Status ReadRestVariables(std::map<std::string, std::string> variables,
+                               restic::Credentials* credentials) {
+  credentials->rest_user = variables["RESTIC_REST_USERNAME"];
+  credentials->rest_password = variables["RESTIC_REST_PASSWORD"];
+  if (credentials->rest_user.empty() == credentials->rest_password.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "set both RESTIC_REST_USERNAME and RESTIC_REST_PASSWORD, or neither");
+}
+
 absl::Status CheckSshFiles(const restic::Credentials& credentials) {
   if (credentials.ssh_key.empty() || credentials.ssh_known_hosts.empty()) {
     return absl::InvalidArgumentError(
@@ -59,7 +68,9 @@ std::vector<FlagSpec> NewTargetFlags() {
            "The file to create or update; required unless `kvctl init` wrote one"},
           {"ssh-key", kString, "FILE", "SFTP: a private key without a passphrase"},
           {"known-hosts", kString, "FILE", "SFTP: the server's keys, as ssh-keyscan prints them"},
-          {"s3-cacert", kString, "FILE", "S3: the server's CA, if the hosts do not trust it"}};
+          {"s3-cacert", kString, "FILE", "S3: the server's CA, if the hosts do not trust it"},
+          {"s3-virtual-host", FlagSpec::Kind::kBool, "", "S3: address the bucket as BUCKET.HOST"},
+          {"rest-cacert", kString, "FILE", "REST: the server's CA, if the hosts do not trust it"}};
 }
 
 absl::Status CheckRecoveryPath(const std::string& path) {
@@ -88,11 +99,18 @@ absl::StatusOr<recovery::NewTarget> ReadNewTarget(const Invocation& invocation) 
   restic::Credentials& given = target.credentials;
   const bool sftp = location->kind == restic::Location::Kind::kSftp;
   const bool s3 = location->kind == restic::Location::Kind::kS3;
+  const bool rest = location->kind == restic::Location::Kind::kRest;
   absl::Status status = CheckRecoveryPath(target.recovery_file);
   status.Update(ReadCredentialFile(invocation, "ssh-key", sftp, &given.ssh_key));
   status.Update(ReadCredentialFile(invocation, "known-hosts", sftp, &given.ssh_known_hosts));
   status.Update(
       ReadCredentialFile(invocation, "s3-cacert", s3 && location->tls, &given.ca_certificates));
+  status.Update(
+      ReadCredentialFile(invocation, "rest-cacert", rest && location->tls, &given.ca_certificates));
+  given.s3_virtual_host = invocation.flags().Bool("s3-virtual-host");
+  if (given.s3_virtual_host && !s3)
+    status.Update(absl::InvalidArgumentError("--s3-virtual-host has no effect on this location"));
+  if (rest) status.Update(ReadRestVariables(invocation.environment().all_variables, &given));
   if (sftp) status.Update(CheckSshFiles(given));
   if (s3) status.Update(ReadS3Variables(invocation.environment().all_variables, &given));
   if (!status.ok()) return status;

@@ -36,6 +36,10 @@ model::BackupRequest BackupRequestOf(const Invocation& invocation, BackupKind ki
     request.host = flag("host");
   }
   if (kind == BackupKind::kRestore && flag("from")) request.from = model::AppId(*flag("from"));
+  if (kind == BackupKind::kRestore && invocation.flags().Given("path")) {
+    request.kind = BackupKind::kRestoreFile;
+    request.path = invocation.flags().String("path");
+  }
   request.volumes.insert(invocation.arguments().begin(), invocation.arguments().end());
   return request;
 }
@@ -73,8 +77,8 @@ Answer BackupResultsTable(const model::AppId& app, const model::BackupRequest& r
     const std::string name = model::BackupName(backup.time);
     const std::string method = model::Encode(backup.method).text;
     const bool has_pause = paused && backup.method != model::BackupMethod::kDump;
-    answer.rows.push_back({name, AgeOf(backup.time), volume, host, method, HumanBytes(backup.bytes),
-                           std::to_string(backup.release)});
+    answer.rows.push_back({partial ? name + " (partial)" : name, AgeOf(backup.time), volume, host,
+                           method, HumanBytes(backup.bytes), std::to_string(backup.release)});
     if (request.kind == BackupKind::kBackup)
       answer.rows.back().push_back(has_pause ? absl::FormatDuration(absl::Milliseconds(*paused))
                                              : "-");
@@ -88,6 +92,7 @@ Answer BackupResultsTable(const model::AppId& app, const model::BackupRequest& r
         .Int("bytes", backup.bytes)
         .Int("release", backup.release)
         .Text("snapshot", backup.snapshot);
+    if (partial) object.Bool("partial", true);
     if (has_pause) object.Int("pause_ms", *paused);
     array.Raw(object.Done());
   }
@@ -110,6 +115,8 @@ ExitCode RunVolumeBackupRequest(Invocation& invocation) {
   model::BackupRequest request = BackupRequestOf(invocation, kKind);
   if (kKind == BackupKind::kRestore && request.volumes.empty() != invocation.flags().Bool("all"))
     return invocation.Misused("name the volumes to restore, or pass --all, but not both");
+  if (request.path && (request.volumes.size() != 1 || request.host || request.from))
+    return invocation.Misused("--path takes one volume, and neither --all, --host nor --from");
   Session session(invocation);
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());
@@ -136,7 +143,7 @@ ExitCode RunVolumeBackupRequest(Invocation& invocation) {
 }
 
 constexpr char kVolumeBackupHelp[] =
-    R"(Backs up the named volumes, or all of the project, and then removes the backups that have expired.
+    R"(Backs up the named volumes, or all of the project. This backup pushes no earlier one out.
 The compose file or `kvctl backup-target default` says where to, and how often without this command:
 
   x-backup:
@@ -151,6 +158,7 @@ constexpr char kVolumeRestoreHelp[] =
     R"(Fetches the backup while the services run. Then it stops them, switches to the restored data, and
 waits until they are ready. The former data stays until you remove it with `kvctl volume rm`.
 In a project's directory, this also works before the first `kvctl up`.
+With --path, only that file returns, and no service stops. The former file stays beside it.
 )";
 constexpr char kVolumeDrillHelp[] =
     R"(Restores the backup on another host, starts the service on it without a network, and runs the `check`
@@ -194,6 +202,7 @@ std::vector<Command> VolumeBackupCommands() {
            .summary = "Replace the data of volumes by a backup",
            .details = kVolumeRestoreHelp,
            .examples = "  kvctl volume restore shop_rows\n"
+                       "  kvctl volume restore shop_uploads --path 2026/invoice.pdf\n"
                        "  kvctl volume restore --all --backup 20260131-030000 --host h2\n"
                        "  kvctl volume restore --all -p staging --from shop\n",
            .flags = {{.name = "all",
@@ -204,6 +213,8 @@ std::vector<Command> VolumeBackupCommands() {
                      BackupFlag(
                          "host", "HOST",
                          "host for the data; the default is its present one, if that is usable"),
+                     BackupFlag("path", "FILE",
+                                "restore only this file, given from the root of the volume"),
                      BackupFlag("from", "APP", "use the backups of this other application")},
            .run = RunVolumeBackupRequest<BackupKind::kRestore>}),
       VolumeBackupCommand({.name = "volume drill",

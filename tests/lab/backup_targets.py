@@ -5,6 +5,8 @@
     lab.kvctl("backup-target", "default", target.name)
 """
 
+import base64
+import hashlib
 import json
 import os
 from dataclasses import dataclass, field
@@ -81,6 +83,20 @@ def s3(lab: Lab) -> Target:
     _wait_for_port(lab, port)
     return Target(lab, "s3", f"s3:http://{USER_ADDRESS}:{port}/backups", "/srv/s3/backups",
                   variables={"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret})
+
+
+def rest(lab: Lab) -> Target:
+    """Starts restic's own server, which refuses to delete."""
+    server = unpacked("rest-server", "trixie", ["restic-rest-server"]) / "usr/bin/restic-rest-server"
+    password, port = "lab-secret-91d4/a7", 8000
+    digest = base64.b64encode(hashlib.sha1(password.encode()).digest()).decode()
+    lab.user.run("mkdir", "-p", "/srv/rest")
+    lab.user.write("/srv/rest/.htpasswd", f"lab:{{SHA}}{digest}\n")
+    lab.user.start("rest", lab.user.install(server), "--append-only", "--private-repos", "--path", "/srv/rest",
+                   "--listen", f"{USER_ADDRESS}:{port}")
+    _wait_for_port(lab, port)
+    return Target(lab, "rest", f"rest:http://{USER_ADDRESS}:{port}/lab", "/srv/rest/lab",
+                  variables={"RESTIC_REST_USERNAME": "lab", "RESTIC_REST_PASSWORD": password})
 
 
 def _rclone() -> Path:

@@ -38,6 +38,21 @@ class ResticTest : public ::testing::Test {
   std::string At(const std::string& name) const { return directory_.path() + "/" + name; }
   bool IsEmpty(const std::string& name) const { return fs::is_empty(At("repository/" + name)); }
 
+  // Returns the id of a backup of the file data/file.
+  std::string SaveFile(const Repository& repository, const Tags& tags = {}) const {
+    fs::create_directories(At("in/data"));
+    std::ofstream(At("in/data/file")) << "text";
+    const auto saved = repository.Backup(At("in"), {"data"}, {.tags = tags});
+    EXPECT_EQ(saved.status(), absl::OkStatus());
+    return saved.value_or(Saved()).id;
+  }
+  // A repository whose restic is a shell script.
+  Repository Scripted(const std::string& script) const {
+    std::ofstream(At("script")) << "#!/bin/sh\n" << script << "\n";
+    fs::permissions(At("script"), fs::perms::owner_all);
+    return Repository(AccessAt(At("repository")), {.program = At("script")});
+  }
+
   const testing::TempDir directory_;
   const Repository repository_{AccessAt(At("repository"))};
 };
@@ -142,6 +157,104 @@ TEST_F(ResticTest, ResticDiesWithItsParentAndItsLockCanBeRemoved) {
   EXPECT_EQ(repository_.Prune().code(), Code::kAborted);
   EXPECT_EQ(repository_.Unlock(Repository::Locks::kStale), absl::OkStatus());
   EXPECT_EQ(repository_.Prune(), absl::OkStatus());
+}
+
+TEST_F(ResticTest, TheLockOfAnAgentIsRemovedButNotThatOfAUser) {
+  if (!Scripted("unshare --uts true").Open().ok()) GTEST_SKIP() << "needs root";
+  const auto lock_stays = [this](const std::string& host) {
+    bool stays = false;
+    const Source source = [&](const Sink& sink) {
+      EXPECT_EQ(WriteMuch(sink), absl::OkStatus());
+      EXPECT_EQ(repository_.Unlock(Repository::Locks::kOwn), absl::OkStatus());
+      stays = !IsEmpty("locks");
+      return absl::CancelledError("enough");
+    };
+    Scripted(R"(exec unshare --uts sh -c 'hostname "$0"; exec restic "$@"' )" + host + R"( "$@")")
+        .BackupStream("dump", source, {})
+        .IgnoreError();
+    return stays;
+  };
+  EXPECT_FALSE(lock_stays("$(hostname | cut -c-20)-2"));
+  EXPECT_TRUE(lock_stays("laptop"));
+}
+
+TEST_F(ResticTest, AnAppendOnlyTargetHidesADiscardedSnapshotAndNoticesALostFile) {
+  const Repository keeping({repository_.location(), "word", {}, /*append_only=*/true});
+  const Tags tags = {{"volume", "rows"}};
+  ASSERT_EQ(keeping.Discard({SaveFile(keeping, tags)}), absl::OkStatus());
+  EXPECT_EQ(std::distance(fs::directory_iterator(At("repository/snapshots")), {}), 2);
+  EXPECT_TRUE(keeping.Snapshots(tags).value().empty());
+  absl::Status loss;
+  EXPECT_EQ(keeping.RepairIndex(&loss), absl::OkStatus());
+  fs::remove_all(At("repository/data"));
+  fs::create_directory(At("repository/data"));
+  EXPECT_EQ(keeping.RepairIndex(&loss).code(), Code::kDataLoss);
+  EXPECT_EQ(loss.code(), Code::kDataLoss);
+}
+
+TEST_F(ResticTest, ARestServerThatRefusesToDeleteTakesFurtherBackups) {
+  // tests/versions.py starts one.
+  const char* const server = secure_getenv("KEELSON_TEST_REST_SERVER");
+  if (server == nullptr) GTEST_SKIP() << "needs rest-server";
+  Access access{ParseLocation(server)->Below("apps/shop"),
+                "word",
+                {.rest_user = "me", .rest_password = "a b/@:%secret"}};
+  const Repository remote(access);
+  EXPECT_EQ(remote.Snapshots().status().code(), Code::kNotFound);
+  ASSERT_EQ(remote.Init(), absl::OkStatus());
+  const std::string first = SaveFile(remote);
+  EXPECT_EQ(remote.Remove({first}).code(), Code::kFailedPrecondition);
+  absl::Status loss;
+  EXPECT_EQ(remote.RepairIndex(&loss), absl::OkStatus());
+  EXPECT_EQ(remote.Restore(SaveFile(remote), At("out")), absl::OkStatus());
+  EXPECT_EQ(remote.Discard({first}), absl::OkStatus());
+  EXPECT_EQ(remote.Snapshots().value().size(), 1U);
+  access.credentials.rest_password = "wrong-secret";
+  const absl::Status refused = Repository(access).Open();
+  EXPECT_EQ(refused.code(), Code::kPermissionDenied) << refused;
+  EXPECT_EQ(refused.ToString().find("secret"), std::string::npos) << refused;
+}
+
+TEST_F(ResticTest, ARestoreIsComparedWithItsSnapshot) {
+  fs::create_directories(At("in/data/not\xff text"));
+  std::ofstream(At("in/data/holes")).seekp(8 << 20) << "end";
+  const std::string id = SaveFile(repository_);
+  const bool sparse = repository_.RestoresHoles();
+  ASSERT_EQ(repository_.Restore(id, At("out"), {}, {},
+                                sparse ? Repository::Zeros::kHoles : Repository::Zeros::kWritten),
+            absl::OkStatus());
+  struct stat holes {};
+  ASSERT_EQ(stat(At("out/data/holes").c_str(), &holes), 0);
+  EXPECT_TRUE(!sparse || holes.st_blocks < 4096);
+  EXPECT_EQ(repository_.CheckRestored(id, At("out")), absl::OkStatus());
+  fs::permissions(At("out/data/file"), fs::perms::all);
+  EXPECT_EQ(repository_.CheckRestored(id, At("out")).code(), Code::kDataLoss);
+}
+
+TEST_F(ResticTest, ASnapshotThatStaysIsAnErrorWhateverTheExitCode) {
+  for (const std::string code : {"0", "3"}) {
+    const Repository failing =
+        Scripted("echo unable to remove snapshot/ab from the repository >&2; exit " + code);
+    EXPECT_EQ(failing.Remove({"ab"}).code(), Code::kUnknown);
+  }
+}
+
+TEST_F(ResticTest, TheSizeIsReadBesideALineOfProgress) {
+  const Repository chatty = Scripted(R"(echo '[0:00] 100.00%'; echo '{"total_size":9}')");
+  EXPECT_EQ(chatty.RestoredSize("ab").value_or(Repository::Size()).bytes, 9);
+}
+
+TEST_F(ResticTest, ACallGivesUpOnATargetThatFailsForLongerThanItAllows) {
+  const Repository retrying = Scripted(
+      "echo 'Save(<data/ab>) returned error, retrying after 21.5s: connection refused' >&2");
+  EXPECT_EQ(retrying.Prune({.max_outage = absl::Minutes(2)}), absl::OkStatus());
+  EXPECT_EQ(retrying.Prune({.max_outage = absl::Minutes(1)}).code(), Code::kUnavailable);
+}
+
+TEST_F(ResticTest, AnErrorQuotesNoPasswordOfAUrl) {
+  const absl::Status failed =
+      Scripted("echo 'Fatal: rest:http://me:secret@host/a' >&2; exit 1").Open();
+  EXPECT_TRUE(failed.ToString().ends_with("rest:http://host/a)")) << failed;
 }
 
 TEST_F(ResticTest, EachMistakeHasItsOwnCode) {

@@ -14,7 +14,8 @@ namespace {
 TEST(Locations, AreWrittenAsResticReadsThem) {
   for (const std::string text :
        {"/mnt/a b", "sftp:u@nas:backups", "sftp:u@nas:/srv/[b]", "sftp://u@nas:23//srv",
-        "sftp://u@[::1]:23/b", "s3:http://nas:9000/b/p", "s3:https://nas/b"}) {
+        "sftp://u@[::1]:23/b", "s3:http://nas:9000/b/p", "s3:https://nas/b", "rest:https://nas/",
+        "rest:http://nas:8000/u"}) {
     EXPECT_EQ(restic::ParseLocation(text + "/").value_or(restic::Location()).ToString(), text);
   }
   EXPECT_EQ(restic::ParseLocation("s3:nas/b")->ToString(), "s3:https://nas/b");
@@ -22,9 +23,10 @@ TEST(Locations, AreWrittenAsResticReadsThem) {
 
 TEST(Locations, ThatAreUnclearOrHoldAPasswordAreRefusedWithoutAQuote) {
   for (const char* text :
-       {"", "/", "backups", "rest:http://nas/", "s3://bucket/p", "s3:nas", "s3:nas:0/b",
-        "s3:https://key:sesame@nas/b", "sftp://u:sesame@nas/b", "sftp:u:sesame@nas:b",
-        "sftp:nas:/b", "sftp:u@-v:/b", "sftp:u@nas:~/b"}) {
+       {"", "/", "backups", "rest:http://u:sesame@nas/", "rest:https://u:1/sesame@nas",
+        "s3://bucket/p", "s3:nas", "s3:nas:0/b", "s3:https://key:sesame@nas/b",
+        "sftp://u:sesame@nas/b", "sftp:u:sesame@nas:b", "sftp:nas:/b", "sftp:u@-v:/b",
+        "sftp:u@nas:~/b"}) {
     const absl::Status status = restic::ParseLocation(text).status();
     EXPECT_TRUE(absl::IsInvalidArgument(status)) << text;
     EXPECT_FALSE(absl::StrContains(status.message(), "sesame"));

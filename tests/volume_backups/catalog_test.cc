@@ -20,12 +20,15 @@ TEST(BackupRetention, EachPeriodKeepsItsNewestAndGapsDoNotCount) {
               ElementsAre(kHour, 41 * kDay + 1, 50 * kDay));
 }
 
-TEST_F(ShopTest, AnIncompleteBackupExpiresAndDisplacesNoGoodOne) {
+TEST_F(ShopTest, APartialBackupStaysUntilALaterOneAndDisplacesNoCompleteOne) {
   Deploy(With("{target: t, keep: 1}"));
   Catalog all = {Saved("rows", kDay), Saved("rows", 2 * kDay)};
   all[1].parts = 2;
   EXPECT_THAT(CompleteIn(all), ElementsAre(all[0]));
-  EXPECT_THAT(Expired(all, Coverage(), 2 * kDay), ElementsAre("rows2"));
+  EXPECT_THAT(Expired(all, Coverage(), 2 * kDay), IsEmpty());
+  all.push_back(Saved("rows", 3 * kDay));
+  all[2].parts = 2;
+  EXPECT_THAT(Expired(all, Coverage(), 3 * kDay), ElementsAre("rows2"));
 }
 
 TEST_F(ShopTest, AVolumeWithoutARuleKeepsItsBackupsWhole) {

@@ -3,6 +3,7 @@
 
 #include "cluster/backup/coordinator.h"
 #include "cluster/backup/order_runner.h"
+#include "cluster/model/backup_target.h"
 #include "tests/cluster/played_store.h"
 #include "tests/volume_backups/shop.h"
 
@@ -89,12 +90,29 @@ class BackupRunTest : public ShopTest, public Work {
       {store_.client, view_, *this, [] { return 1; }, [] { return 2 * kDay; }}};
 };
 
-TEST_F(BackupRunTest, AGoodBackupBecomesTheNewestAndTheOldOneExpires) {
-  catalog_.push_back(Saved("rows", 2 * kDay));
+TEST_F(BackupRunTest, ABackupByHandBecomesTheNewestAndRemovesOnlyThoseThatHadExpiredBefore) {
+  catalog_ = {Saved("rows", kHour), Saved("rows", kDay), Saved("rows", 2 * kDay)};
   EXPECT_EQ(End(Done()), "");
   EXPECT_EQ(Rows().newest->snapshot, "rows2");
-  EXPECT_THAT(removed_, ElementsAre("rows1"));
+  EXPECT_THAT(removed_, ElementsAre("rows0"));
   EXPECT_FALSE(Coverage().loss);
+}
+
+TEST_F(BackupRunTest, NothingExpiresOnAnAppendOnlyTarget) {
+  Store({"t"}, model::BackupTarget{.location = "rest:https://host/", .append_only = true});
+  catalog_ = {Saved("rows", kHour), Saved("rows", kDay), Saved("rows", 2 * kDay)};
+  EXPECT_EQ(End(Done()), "");
+  EXPECT_THAT(removed_, IsEmpty());
+}
+
+TEST_F(BackupRunTest, TheVolumesThatAFailedBackupHasSavedStayAsAPartialOne) {
+  catalog_.push_back(Saved("rows", 2 * kDay));
+  catalog_[1].parts = 2;
+  End(absl::UnknownError("another volume fails"));
+  EXPECT_THAT(removed_, IsEmpty());
+  EXPECT_EQ(Rows().newest->snapshot, "rows1");
+  EXPECT_THAT(view_.records().Find<model::BackupRequest>(request_)->notes,
+              ElementsAre(HasSubstr("--backup 19700103-000000")));
 }
 
 TEST_F(BackupRunTest, ABackupIntoARepositoryThatWasDeletedSaysThatTheEarlierOnesAreGone) {

@@ -4,11 +4,12 @@ import dataclasses
 import json
 from pathlib import Path
 
-from lab import backup_targets
+from lab import backup_targets, demo
 from lab.backup_targets import RECOVERY_FILE, Target
 from lab.check import scenario
 from lab.cluster import Lab
 from lab.commands import REPOSITORY, Done, require, say, wait_until
+from lab.project import Project
 
 
 def refused(done: Done, words: str) -> None:
@@ -23,7 +24,7 @@ def require_sealed(lab: Lab) -> None:
     require(file.stat().st_mode & 0o777 == 0o600, "others can read the recovery file")
     secrets = [max(entry[field].split(), key=len)
                for entry in json.loads(file.read_text())["targets"].values()
-               for field in ("password", "cluster_password", "recovery_key", "s3_secret", "ssh_key")
+               for field in ("password", "cluster_password", "recovery_key", "s3_secret", "ssh_key", "rest_password")
                if field in entry]
     for host in lab.hosts:
         files = host.run("grep", "-rlFf", "-", "/var/lib/kvd", "/var/lib/kvagent", "/tmp",
@@ -104,3 +105,25 @@ def s3(programs: Path) -> str:
         lab.user.kill("s3")
         refused(lab.kvctl("backup-target", "test", "s3", check=False), "unreachable")
     return "wrong credentials did not replace the working ones"
+
+
+@scenario("target-append-only", "a REST server that deletes nothing takes one backup after the other")
+def append_only(programs: Path) -> str:
+    with Lab(programs) as lab:
+        demo.make_images(lab)
+        target = backup_targets.rest(lab)
+        wrong = dataclasses.replace(target, variables=target.variables | {"RESTIC_REST_PASSWORD": "wrong"})
+        refused(wrong.add(check=False), "refuses the target's credentials")
+        project = Project(lab, "kept", '  db: {<<: *base, volumes: ["rows:/rows"]}\nvolumes: {rows: {}}\n')
+        project.up()
+        project.kvctl("exec", "-T", "db", "touch", "/rows/x")
+        use(target, "--schedule", "manual", "--keep", "last=1")
+        require(lab.json("backup-target", "ls")["targets"][0]["append_only"], "ls does not say append-only")
+        lab.kvctl("cluster", "backup", timeout=400)
+        require("not removed" not in project.kvctl("volume backup", timeout=400).stderr, "retention has run")
+        target.restic("apps-kept", "forget", "--keep-within", "90d", "--prune")
+        project.kvctl("exec", "-T", "db", "rm", "/rows/x")
+        project.kvctl("volume restore", "kept_rows", timeout=400)
+        project.kvctl("exec", "-T", "db", "ls", "/rows/x")
+        lab.kvctl("cluster", "recover", RECOVERY_FILE, "--dry-run", timeout=400)
+    return "3 backups"

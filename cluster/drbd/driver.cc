@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "cluster/drbd/connect.h"
 #include "cluster/drbd/file_system.h"
 #include "cluster/drbd/handler.h"
@@ -39,7 +40,8 @@ absl::Status CheckModule() {
 class KernelDriver final : public mirror::Driver {
  public:
   explicit KernelDriver(DriverOptions options)
-      : handler_(std::move(options), "/sys/module/drbd/parameters/usermode_helper") {}
+      : image_directory_(options.image_directory),
+        handler_(std::move(options), "/sys/module/drbd/parameters/usermode_helper") {}
 
   absl::Status CheckSupport() override {
     absl::Status status = CheckModule();
@@ -52,6 +54,7 @@ class KernelDriver final : public mirror::Driver {
       status.Update(absl::FailedPreconditionError(
           absl::StrCat(program, " is missing; install the package ", package)));
     }
+    if (status.ok() && image_directory_) status = CheckSynchronousFiles(*image_directory_);
     return status;
   }
 
@@ -93,7 +96,8 @@ class KernelDriver final : public mirror::Driver {
     // This fails if another resource has the minor.
     status = RunProgram({"drbdsetup", "new-minor", device.name, absl::StrCat(device.minor), "0"});
     if (status.ok()) status = handler_.Register(device);
-    return status.ok() ? Attach(device) : status;
+    if (status.ok()) status = Attach(device);
+    return status.ok() ? RefuseFlushes(device) : status;
   }
 
   absl::Status Down(const Device& device) override {
@@ -153,12 +157,12 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Format(const Device& device) override {
-    const absl::Status status = RequireUp(device);
+    const absl::Status status = RefuseFlushes(device);
     return status.ok() ? FormatFileSystem(device) : status;
   }
 
   absl::Status Mount(const Device& device) override {
-    const absl::Status status = RequireUp(device);
+    const absl::Status status = RefuseFlushes(device);
     return status.ok() ? MountFileSystem(device) : status;
   }
 
@@ -184,6 +188,7 @@ class KernelDriver final : public mirror::Driver {
     if (is_smaller()) {
       return absl::UnavailableError("the other copy of " + device.name + " has not grown yet");
     }
+    KEELSON_TRY(RefuseFlushes(device));
     return GrowFileSystem(device);
   }
 
@@ -216,12 +221,18 @@ class KernelDriver final : public mirror::Driver {
     return status.ok() ? RunProgram(words) : status;
   }
 
+  // No flush may reach DRBD: see README.md. The image makes every write durable instead. From Linux
+  // 6.12 on, attaching, connecting and resizing undo this setting.
+  absl::Status RefuseFlushes(const Device& device) const {
+    constexpr char kWithoutCache[] = "write through";
+    KEELSON_TRY(RequireUp(device));
+    const std::string setting = absl::StrCat("/sys/block/drbd", device.minor, "/queue/write_cache");
+    return FirstLine(setting) == kWithoutCache ? absl::OkStatus()
+                                               : WriteSetting(setting, kWithoutCache);
+  }
+
   absl::Status Attach(const Device& device) const {
     const Image image(device);
-    // No flush may reach DRBD: see README.md. The image makes every write durable instead.
-    absl::Status status = WriteSetting(
-        absl::StrCat("/sys/block/drbd", device.minor, "/queue/write_cache"), "write through");
-    if (!status.ok()) return status;
     const auto data = image.OpenData();
     if (!data.ok()) return data.status();
     const auto metadata = image.OpenMetadata();
@@ -233,6 +244,7 @@ class KernelDriver final : public mirror::Driver {
                   "--c-fill-target=4M", "--c-min-rate=20M", "--c-max-rate=500M"});
   }
 
+  const std::optional<std::string> image_directory_;
   Handler handler_;
 };
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@ struct DriverOptions {
   // Runs with the resource's name as a further argument: when a primary has lost its peer, and
   // before it starts a resync. Exit code 0 lets DRBD continue.
   std::vector<std::string> fence_command = {};
+  std::optional<std::string> image_directory = {};  // CheckSupport tests its file system.
 };
 
 // Changes nothing on the host. Any thread may call the driver.

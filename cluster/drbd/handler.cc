@@ -33,6 +33,12 @@ case $1 in
 esac
 # The kernel opens no standard files for its helpers.
 exec </dev/null >/dev/null 2>&1
+# From Linux 6.12 on, each connection lets flushes reach the device again. Changing the setting
+# waits for the device's requests, which may wait for this script.
+cache=/sys/block/drbd${2#minor-}/queue/write_cache
+if [ "$1" = before-resync-source ]; then
+  (read -r mode <"$cache" && [ "$mode" != 'write through' ] && echo 'write through' >"$cache") &
+fi
 @COMMAND@"$name" || exit 1
 exit $success
 )";

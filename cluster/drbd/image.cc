@@ -104,6 +104,19 @@ absl::Status CheckDurableLoops() {
       absl::StrCat("the kernel is Linux ", release, "; install version 6.1 or later"));
 }
 
+absl::Status CheckSynchronousFiles(const std::string& directory) {
+  const std::string path = directory + "/.attribute-test";
+  CreatePrivateDirectory(directory).IgnoreError();
+  // A full disk says nothing about the attribute, and must not disable the images that exist.
+  if (!OwnedFd(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)).ok())
+    return absl::OkStatus();
+  const absl::Status changed = ChangeFileFlag(path, FS_SYNC_FL, FlagChange::kSet);
+  ::unlink(path.c_str());
+  if (changed.ok()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the file system of ", directory, " refuses `chattr +S`; mount ext4, XFS or btrfs there"));
+}
+
 Image::Image(const mirror::Device& device)
     : minor_(device.minor),
       directory_(device.directory),

@@ -17,6 +17,8 @@ struct LoopDevice {
 
 // Fails on an older kernel, whose loop devices ignore that a file is synchronous.
 absl::Status CheckDurableLoops();
+// Fails if the file system of `directory` cannot make a file synchronous, as with ZFS.
+absl::Status CheckSynchronousFiles(const std::string& directory);
 
 class Image {
  public:

@@ -10,6 +10,7 @@
 #include "absl/time/clock.h"
 #include "cluster/agent/local_disk.h"
 #include "cluster/drbd/driver.h"
+#include "cluster/drbd/file_system.h"
 #include "cluster/mirror/device_calls.h"
 #include "cluster/mirror/saved_mirrors.h"
 
@@ -36,7 +37,8 @@ std::unique_ptr<mirror::Driver> KernelDriverOf(const AgentFlags& flags) {
       {.handler_directory = flags.data_directory + "/drbd",
        .fence_command = {LinkTarget("/proc/self/exe").value_or("/usr/bin/kvagent"), "fence",
                          "--join", absl::StrJoin(flags.endpoints, ","), "--data-dir",
-                         flags.data_directory}});
+                         flags.data_directory},
+       .image_directory = flags.data_directory + "/mirrors"});
 }
 
 }  // namespace
@@ -89,6 +91,8 @@ absl::Status DetachMirrors(const AgentFlags& flags) {
       status.Update(driver->Abandon(device));
     status.Update(driver->Unmount(device));
     status.Update(driver->Down(device));
+    // It is immutable, so a user could not delete the data directory. A mount creates it again.
+    if (status.ok()) status = drbd::RemoveMountPoint(device);
   }
   return status;
 }

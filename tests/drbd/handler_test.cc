@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "base/atomic_file.h"
+#include "cluster/drbd/image.h"
 #include "cluster/drbd/system.h"
 #include "gtest/gtest.h"
 #include "tests/drbd/verbs.h"
@@ -42,6 +43,25 @@ TEST_F(DrbdHandler, TheCommandGetsTheResourceOfBothEvents) {
   Install("test \"$0 x\" = 'keelson-test x'");
   EXPECT_EQ(Call("fence-peer keelson-test"), "4");
   EXPECT_EQ(Call("before-resync-source minor-1000"), "0");
+}
+
+TEST_F(DrbdHandler, AResyncTurnsTheFlushesOfItsDeviceOffAgain) {
+  const std::string setting = directory_ + "/drbd1000/queue/write_cache";
+  std::filesystem::create_directories(directory_ + "/drbd1000/queue");
+  ASSERT_TRUE(WriteFileAtomically(setting, "write back\n").ok());
+  Install("true");
+  ASSERT_TRUE(
+      RunProgram({"sed", "-i", "s|/sys/block|" + directory_ + "|", directory_ + "/handler"}).ok());
+  // The pipe stays open until the script's background job has ended.
+  Call("before-resync-source minor-1000 3>&1 | cat");
+  EXPECT_EQ(FirstLine(setting), "write through");
+}
+
+TEST(DrbdImage, AFileSystemWithoutSynchronousFilesIsNamed) {
+  std::string in_memory = "/dev/shm/keelson-drbd-XXXXXX";
+  ASSERT_NE(::mkdtemp(in_memory.data()), nullptr);
+  EXPECT_TRUE(absl::IsFailedPrecondition(CheckSynchronousFiles(in_memory)));
+  EXPECT_EQ(::rmdir(in_memory.c_str()), 0);
 }
 
 TEST_F(DrbdHandler, AFailureNeverLooksLikeAFencedPeer) {

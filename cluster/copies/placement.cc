@@ -127,6 +127,19 @@ bool MirrorPlacement::AreServicesStranded() const {
   });
 }
 
+bool MirrorPlacement::AreServicesIsolated() const {
+  const auto host = view_.hosts().find(mirror_.primary);
+  if (host == view_.hosts().end() || !host->second.isolation || !host->second.isolation->lasting)
+    return false;
+  for (const model::Allocation& slot : DesiredSlotsOf(view_, mirror_.app)) {
+    if (!IsAllocatedOn(view_, slot.slot, mirror_.primary)) continue;
+    for (const model::DataMount& mount : AllDataOf(view_, slot)) {
+      if (!mount.ephemeral && !volumes_.contains(mount.name)) return false;
+    }
+  }
+  return absl::c_any_of(users_, [](const auto& user) { return !user.spec->networks.empty(); });
+}
+
 absl::StatusOr<std::string> MirrorPlacement::ChooseCopy() const {
   constexpr size_t kMaxObjections = 5;
   std::map<std::string, int64_t> images;

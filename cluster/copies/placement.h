@@ -36,6 +36,9 @@ class MirrorPlacement {
 
   // Whether the primary's engine has been down for long, and no user of the volumes still runs.
   bool AreServicesStranded() const;
+  // Whether other hosts have long been unable to reach the users of the volumes, and no other data
+  // keeps a part of their application on the primary.
+  bool AreServicesIsolated() const;
 
   // Prefers a host on which the services can run, and then the one with the fewest images. The
   // error has the objection against each host.

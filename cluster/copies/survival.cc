@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "cluster/copies/conversions.h"
@@ -90,6 +91,14 @@ std::map<std::string, std::string> LossesWithout(model::ClusterView view, const 
   return losses;
 }
 
+bool RunsOn(const model::ClusterView& view, const model::ServiceId& service,
+            const std::string& host) {
+  return absl::c_any_of(view.TasksOn(host), [&service](const auto* entry) {
+    const std::optional<model::TaskStatus>& status = entry->second.status;
+    return status && status->running && status->slot.service == service;
+  });
+}
+
 }  // namespace
 
 Survival ForecastSurvival(const model::ClusterView& view, const model::AppId& app, int64_t bytes,
@@ -147,6 +156,24 @@ std::map<model::ServiceId, absl::StatusOr<std::string>> ForecastLoss(const model
       services.emplace(allocation->slot.service, LiveHostOf(after, allocation->slot.service));
   }
   return services;
+}
+
+std::map<model::ServiceId, std::string> FindBlockedFailovers(const model::ClusterView& view,
+                                                             model::Millis now) {
+  std::map<std::string, std::set<model::ServiceId>> by_primary;
+  for (const auto& [name, record] : view.resources().volumes()) {
+    if (record.mirror && !record.removed &&
+        StatusOf(view, *record.mirror).state == MirrorStatus::State::kCurrent)
+      by_primary[record.host].insert(record.owner.service);
+  }
+  std::map<model::ServiceId, std::string> blocked;
+  for (const auto& [host, services] : by_primary) {
+    for (const auto& [service, next] : ForecastLoss(view, host, now)) {
+      if (!next.ok() && services.contains(service) && RunsOn(view, service, host))
+        blocked[service] = std::string(next.status().message());
+    }
+  }
+  return blocked;
 }
 
 }  // namespace keelson::copies

@@ -30,9 +30,10 @@ class Transitions {
   Result Decide() {
     if (mirror_.removed) return Delete();
     if (!mirror_.formatted) return Create();
-    for (const auto rule : {&Transitions::FailOver, &Transitions::EndHandOver, &Transitions::Tidy,
-                            &Transitions::Retire, &Transitions::LeaveFailedEngine,
-                            &Transitions::Move, &Transitions::ReplaceCopy, &Transitions::Grow}) {
+    for (const auto rule :
+         {&Transitions::FailOver, &Transitions::EndHandOver, &Transitions::Tidy,
+          &Transitions::Retire, &Transitions::LeaveFailedEngine, &Transitions::LeaveFailedNetwork,
+          &Transitions::Move, &Transitions::ReplaceCopy, &Transitions::Grow}) {
       if (Result change = (this->*rule)()) return change;
     }
     return std::nullopt;
@@ -194,6 +195,16 @@ class Transitions {
     return Change("the primary's container engine is down");
   }
 
+  // The services still run, and each attempt stops them, so this waits for a user after a failure.
+  Result LeaveFailedNetwork() {
+    if (!IsServing() || mirror_.move_to || mirror_.move_error ||
+        !placement_.AreServicesIsolated() || !CopyCanTakeOver() ||
+        placement_.ServiceObjection(*mirror_.copy))
+      return std::nullopt;
+    next_.move_to = mirror_.copy;
+    return Change("other hosts cannot reach the primary's containers");
+  }
+
   Result Move() {
     if (!IsServing()) return std::nullopt;
     if (!mirror_.move_to) return BeginMove();
@@ -208,6 +219,17 @@ class Transitions {
     return Change("the services stop for the move");
   }
 
+  // The fault may be the primary's, so only one other host is tried. The former copy keeps its
+  // image until the new one is current, and would lose it if it were chosen again.
+  bool ShouldLeaveBrokenLink() const {
+    if (!situation_.long_apart.contains(name_) || !placement_.ChooseCopy().ok()) return false;
+    return absl::c_none_of(view_.records().Of<model::MirrorHost>(), [this](const auto& host) {
+      const model::MirrorReport* const report = FindMirrorReport(view_, name_, host.first.scope);
+      return report != nullptr && report->image_bytes > 0 && view_.IsLive(host.first.scope) &&
+             !mirror_.hosts().contains(host.first.scope);
+    });
+  }
+
   Result ReplaceCopy() {
     if (!IsServing() || mirror_.move_to) return std::nullopt;
     if (mirror_.copy && !IsDrained(*mirror_.copy)) {
@@ -216,7 +238,7 @@ class Transitions {
                                 situation_.now > mirror_.version + kLossGrace;
       const bool is_gone =
           situation_.long_lost.contains(*mirror_.copy) || !view_.hosts().contains(*mirror_.copy);
-      if (!is_gone && !cannot_start) return SetProblem(std::nullopt);
+      if (!is_gone && !cannot_start && !ShouldLeaveBrokenLink()) return SetProblem(std::nullopt);
     }
     const absl::StatusOr<std::string> host = placement_.ChooseCopy();
     if (!host.ok()) return SetProblem(std::string(host.status().message()));

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/job_records.h"
+#include "cluster/model/mirror.h"
 #include "cluster/model/route_health.h"
 
 namespace keelson::events {
@@ -19,6 +20,7 @@ class Collector {
     }
     AddJobs();
     AddBackups();
+    AddCopies();
     for (const std::string& host : TlsNamesOf(view_)) {
       const std::string name = CertificateNameFor(view_, host);
       const auto problem =
@@ -88,6 +90,18 @@ class Collector {
         Add("job-failed", {now_, app, subject, what, run->name + ": " + run->message},
             run->started);
       }
+    }
+  }
+
+  void AddCopies() {
+    constexpr model::Millis kLasting = 300'000;
+    for (const auto& [key, mirror] : view_.records().Of<model::Mirror>()) {
+      const auto* const copy = view_.records().Find<model::CopyState>({key.name, mirror.primary});
+      if (mirror.removed || copy == nullptr || copy->current || copy->term != mirror.term ||
+          now_ - copy->since < kLasting)
+        continue;
+      Add("copy-stale", {now_, mirror.app, "mirror " + key.name, "has no current second copy",
+                         "its services cannot fail over; see `kvctl volume ls`"});
     }
   }
 

@@ -15,6 +15,14 @@ client::Compare IsStill(const std::string& key, const Record* record) {
                            : client::Compare::CreateRevision(key).Equals(0);
 }
 
+// Whether both hosts are live and the primary serves, but the copy has no connection to it.
+bool IsApart(const model::ClusterView& view, const std::string& name, const model::Mirror& mirror) {
+  const model::MirrorReport* const primary = FindMirrorReport(view, name, mirror.primary);
+  const model::MirrorReport* const copy = FindMirrorReport(view, name, mirror.copy);
+  return primary != nullptr && primary->mounted && view.IsLive(mirror.primary) && copy != nullptr &&
+         !copy->sees_primary && view.IsLive(*mirror.copy) && !IsCopyCurrent(view, name, mirror);
+}
+
 }  // namespace
 
 Background Leader::Run() {
@@ -24,6 +32,7 @@ Background Leader::Run() {
     const std::optional<int64_t> fence = context_.host.scheduler_fence();
     if (!fence) {
       lost_since_.clear();
+      apart_since_.clear();
       continue;
     }
     std::vector<Write> writes = Decide();
@@ -42,7 +51,14 @@ copies::Situation Leader::CurrentSituation() {
   const client::EventLoop::Instant now = context_.loop().Now();
   std::erase_if(lost_since_,
                 [this](const auto& host) { return context_.view().IsLive(host.first); });
+  const auto earlier = std::exchange(apart_since_, {});
   for (const auto& [key, mirror] : context_.view().records().Of<model::Mirror>()) {
+    if (IsApart(context_.view(), key.name, mirror)) {
+      const std::pair epoch(key.name, mirror.epoch);
+      apart_since_[epoch] = earlier.contains(epoch) ? earlier.at(epoch) : now;
+      if (now - apart_since_[epoch] >= absl::Milliseconds(copies::kLossGrace))
+        situation.long_apart.insert(key.name);
+    }
     for (const std::string& host : mirror.hosts()) {
       if (context_.view().IsLive(host)) continue;
       const client::EventLoop::Instant since = lost_since_.try_emplace(host, now).first->second;

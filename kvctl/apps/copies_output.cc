@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/copies/placement.h"
@@ -110,6 +111,14 @@ std::vector<Finding> CopiesListing::Findings() const {
                         .check = "copies",
                         .evidence = CopyWarningText(warning),
                         .advice = warning.advice});
+  }
+  for (const auto& [service, reason] :
+       copies::FindBlockedFailovers(view_, absl::ToUnixMillis(absl::Now()))) {
+    findings.push_back(
+        {.level = Finding::Level::kWarning,
+         .check = "copies",
+         .evidence = service.ToString() + " could not start after a fail-over: " + reason,
+         .advice = "Make room for it on the host of its second copy."});
   }
   if (findings.empty() && !view_.records().Of<model::Mirror>().empty())
     findings.push_back({.check = "copies", .evidence = "every mirrored volume has a current copy"});

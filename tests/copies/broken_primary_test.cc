@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 
 #include "cluster/control/mirrors.h"
+#include "cluster/copies/survival.h"
+#include "cluster/events/alerts.h"
 #include "tests/copies/copies_fixture.h"
 
 namespace keelson::sim {
@@ -26,6 +28,61 @@ TEST_F(CopiesTest, ServicesThatOutliveTheEngineOfThePrimaryStay) {
   sim_.Host(before.primary).StopEngine(SimHost::LiveRestore::kYes);
   Pass(90);
   EXPECT_EQ(record(), before);
+}
+
+TEST_F(CopiesTest, TheServicesMoveToTheCopyIfNoHostReachesThem) {
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  model::ServiceSpec db = *request.package.application.services.at("db");
+  db.networks["shop_default"] = {};
+  request.package.application.networks["shop_default"] = {};
+  request.package.application.services["db"] = db;
+  ASSERT_EQ(Up(request), absl::OkStatus());
+  const model::Mirror before = record();
+  for (const auto& host : sim_.hosts) {
+    host->SetOverlayCut(before.primary, true);
+    sim_.Host(before.primary).SetOverlayCut(host->name(), true);
+  }
+  EXPECT_TRUE(Eventually([&] { return record().primary == before.copy && Writes(); }));
+}
+
+TEST_F(CopiesTest, AThirdHostReplacesACopyThatCannotConnect) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  sim_.mirrors.drbd().Cut(sim_.Host(*before.copy).address());
+  Pass(45);
+  EXPECT_EQ(record().copy, before.copy);
+  EXPECT_TRUE(Eventually([&] { return IsCopyCurrent(view(), name(), record()); }));
+}
+
+TEST_F(CopiesTest, APrimaryThatReachesNoCopyRaisesAnAlertAndTheStaleImageStays) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  sim_.mirrors.drbd().Cut(sim_.Host(before.primary).address());
+  Pass(15);
+  const std::vector<int64_t> stale = DeviceOn(*before.copy).image.data;
+  const std::string alert = "copy-stale/mirror " + name();
+  EXPECT_FALSE(events::AlertsOf(view(), sim_.context.now()).contains(alert));
+  Pass(200);
+  EXPECT_TRUE(events::AlertsOf(view(), sim_.context.now() + 100'000).contains(alert));
+  EXPECT_EQ(DeviceOn(*before.copy).image.data, stale);
+  sim_.mirrors.drbd().Heal(sim_.Host(before.primary).address());
+  EXPECT_TRUE(Heals());
+}
+
+TEST_F(CopiesTest, AFailoverIsKnownToBeBlockedOnceTheHostOfTheCopyIsFull) {
+  Pass(5);
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  model::ServiceSpec db = *request.package.application.services.at("db");
+  db.deploy.resources.reservations.memory = view().hosts().at("h1").info->memory / 10 * 6;
+  request.package.application.services["db"] = db;
+  ASSERT_EQ(Up(request), absl::OkStatus());
+  EXPECT_TRUE(copies::FindBlockedFailovers(view(), sim_.context.now()).empty());
+  model::ApplicationSpec other{.name = model::AppId("other")};
+  db.mounts.clear();
+  db.deploy.placement.constraints = {"node.hostname == " + *record().copy};
+  other.services["large"] = db;
+  ASSERT_EQ(Up({.package = {.application = other}}), absl::OkStatus());
+  EXPECT_EQ(copies::FindBlockedFailovers(view(), sim_.context.now()).size(), 1U);
 }
 
 TEST_F(CopiesTest, ADamagedFileSystemIsReportedUntilItIsMountedAgain) {

@@ -102,13 +102,19 @@ absl::Status IncomingCopy::Prepare() {
     const absl::Time begin = absl::Now();
     absl::Status status = Pass(rsync::Writers::kRunning);
     const absl::Duration took = absl::Now() - begin;
+    if (status.ok()) status = CheckInnerPaths();
     if (!status.ok() || took < absl::Seconds(1) || took > last * 0.7) return status;
     last = took;
   }
 }
 
 absl::Status IncomingCopy::Finish() {
-  absl::Status status = Pass(rsync::Writers::kStopped);
+  const absl::Status status = Pass(rsync::Writers::kStopped);
+  return status.ok() ? CheckInnerPaths() : status;
+}
+
+absl::Status IncomingCopy::CheckInnerPaths() const {
+  absl::Status status;
   std::vector<std::string> trees;
   trees.reserve(copies_.size());
   for (const auto& [path, copy] : copies_) trees.push_back(path);

@@ -42,6 +42,7 @@ class IncomingCopy {
   absl::Status AddCopies();
   void AddCopy(const api::MovedTree& tree, const std::string& path);
   absl::Status Pass(rsync::Writers writers);
+  absl::Status CheckInnerPaths() const;
 
   const Parts parts_;
   const SharedMoveWork work_;

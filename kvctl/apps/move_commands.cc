@@ -18,6 +18,23 @@ bool IsSettledOn(const model::ClusterView& view, const std::string& name, const 
          !model::IsMissing(view, name, *volume) && !model::FindMoveOf(view, name);
 }
 
+// Reports the containers that use one of the volumes and should run, but are not ready.
+ExitCode CheckUsersOf(const model::ClusterView& view, const std::set<std::string>& volumes,
+                      const std::string& host, std::ostream& out) {
+  ExitCode code = kOk;
+  for (const auto* const entry : view.TasksOn(host)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation || task.allocation->stopped || task.allocation->is_job()) continue;
+    if (task.status && (task.status->ready() || task.status->phase == model::Phase::kComplete))
+      continue;
+    const auto is_named = [&](const model::DataMount& one) { return volumes.contains(one.name); };
+    if (absl::c_none_of(AllDataOf(view, *task.allocation), is_named)) continue;
+    out << task.allocation->slot.ToString() << " is not ready; see `kvctl ps`\n";
+    code = kFailed;
+  }
+  return code;
+}
+
 // Shows all moves, or those of `ids`.
 ExitCode ShowMoves(const Session& session, const std::optional<std::vector<std::string>>& ids) {
   const auto view = control::ReadCluster(session.context()).Get();
@@ -38,11 +55,16 @@ ExitCode RunVolumeMove(Invocation& invocation) {
   if (const auto code = MoveIfMirrored(session)) return *code;
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());
+  const std::set<std::string> all = names;
   std::erase_if(names, [&](const std::string& name) {
     return IsSettledOn(*view, name, to) && invocation.err()
                                                << name << " is on " << to << " already\n";
   });
-  if (names.empty()) return ShowMoves(session, std::vector<std::string>());
+  if (names.empty()) {
+    const ExitCode shown = ShowMoves(session, std::vector<std::string>());
+    const bool waits = !invocation.flags().Bool("detach") && !invocation.flags().Bool("dry-run");
+    return shown == kOk && waits ? CheckUsersOf(*view, all, to, invocation.err()) : shown;
+  }
   auto move = schedule::GatherMove(*view, names, schedule::Named::kByUser, session.context().now());
   if (move.ok()) move = schedule::AimMove(*view, *move, to);
   if (!move.ok()) return invocation.Report(control::Refused(move.status()));

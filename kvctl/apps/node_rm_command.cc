@@ -19,12 +19,17 @@ control::Force ForceOf(const Invocation& invocation) {
   return invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
 }
 
-void WarnOfDataOn(const model::ClusterView& view, const std::string& host, std::ostream& out) {
+std::vector<std::string> ValidCopiesOn(const model::ClusterView& view, const std::string& host) {
   std::vector<std::string> names;
   for (const model::VolumeCopy& copy : model::VolumesIn(view)) {
     if (copy.host == host && copy.state == model::VolumeCopy::State::kValid)
       names.push_back(copy.name);
   }
+  return names;
+}
+
+void WarnOfDataOn(const model::ClusterView& view, const std::string& host, std::ostream& out) {
+  const std::vector<std::string> names = ValidCopiesOn(view, host);
   if (names.empty()) return;
   out << "Warning: " << host << " has the valid copy of " << absl::StrJoin(names, ", ")
       << ". Do not erase its disk: the data is available again once it joins under the same name. "
@@ -75,6 +80,14 @@ ExitCode RunNodeRm(Invocation& invocation) {
   const Session session(invocation);
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());
+  // A drained host looks empty, and is erased next. A lost one has to be removable in any case.
+  if (const auto left = ValidCopiesOn(*view, host); !left.empty() && view->hosts().contains(host) &&
+                                                    view->hosts().at(host).drained() &&
+                                                    ForceOf(invocation) == control::Force::kNo) {
+    return invocation.Misused(absl::StrCat(
+        "the drain has left the valid copy of ", absl::StrJoin(left, ", "), " on ", host,
+        "; use `kvctl volume move` or `kvctl volume rm` first, or pass --force"));
+  }
   auto fleet = setup::ReadInventory(invocation.client());
   if (!fleet.ok()) return invocation.Report(fleet.status());
   if (std::ranges::count(*fleet, host, &setup::Machine::label) > 0) {
@@ -97,9 +110,10 @@ ExitCode RunNodeRm(Invocation& invocation) {
 
 Command NodeRmCommand() {
   std::vector<FlagSpec> flags = SshFlags();
-  flags.push_back({.name = "force",
-                   .help = "Remove it even if it is live, or is lost and has no replacement",
-                   .fallback = "false"});
+  flags.push_back(
+      {.name = "force",
+       .help = "Remove it even if it is live, still has data, or is lost and has no replacement",
+       .fallback = "false"});
   return {
       .name = "node rm",
       .arguments = "NAME",

@@ -165,3 +165,34 @@ def drain_moves_data(lab: Lab, _: int) -> str:
     require("h1" in [ready_host(one) for one in projects], "h1 stays empty")
     require([row_of(one) for one in projects] == ["42", "42"], "a row is lost")
     return ""
+
+
+@check("move-refusals", "a link out of a path stops nothing, and neither a move nor `node rm` feigns success")
+def refusals(lab: Lab, _: int) -> str:
+    for host in ("h1", "h2"):
+        lab.kvctl("node", "cordon", host)
+    lab["h3"].sh("mkdir -p /srv/outer /srv/elsewhere; ln -s /srv/elsewhere /srv/outer/link")
+    project = Project(lab, "refused", """\
+  db:
+    <<: *base
+    volumes: ["/srv/outer:/outer", "/srv/outer/link:/inner"]
+    healthcheck: {test: "! test -e /outer/ill", interval: 1s, retries: 1}
+""")
+    project.up()
+    for host in ("h1", "h2"):
+        lab.kvctl("node", "uncordon", host)
+    paths = ("refused/db/1:/srv/outer", "refused/db/1:/srv/outer/link")
+    before = project.the("db")["state"]["container"]
+    moved = lab.kvctl("volume", "move", *paths, "h1", check=False)
+    require("leads out" in moved.stdout + moved.stderr, f"the move says: {moved.stderr}")
+    require(project.the("db")["state"].get("container") == before, "the service has stopped in vain")
+    lab.kvctl("volume", "move", *paths, "h3")
+    lab["h3"].run("touch", "/srv/outer/ill")
+    wait_until("a move to the present host fails with the service",
+               lambda: lab.kvctl("volume", "move", *paths, "h3", check=False).returncode == 1, 60, 1)
+    project.kvctl("down")
+    lab.kvctl("node", "drain", "h3", "--wait")
+    removed = lab.kvctl("node", "rm", "h3", check=False)
+    require("has left the valid copy" in removed.stderr, f"node rm says: {removed.stderr}")
+    lab.kvctl("node", "uncordon", "h3")
+    return "3 refusals"

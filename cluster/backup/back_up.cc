@@ -238,8 +238,10 @@ Future<Done> BackUp(Run& run) {
   for (const auto& [name, attempt] : run.status().failed)
     time = std::max(time, attempt.time + 1000);
   time -= time % 1000;
+  if (!run.adopted().empty()) time = run.adopted().begin()->second.volumes[0].backup.time;
   auto hosts = PlanBackup(run, time);
   if (!hosts.ok()) co_return hosts.status();
+  for (const auto& [host, order] : run.adopted()) (*hosts)[host].order = order;
   KEELSON_AWAIT_OK(run.SaveStatus());
   for (auto& entry : *hosts) {
     KEELSON_AWAIT_RESULT(report, SaveOn(run, entry.first, entry.second.order));

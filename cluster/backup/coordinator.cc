@@ -23,6 +23,17 @@ bool IsBackupDue(const model::CoveredVolume& volume, model::Millis now) {
          now >= volume.rule->schedule->NextAfter(last.time);
 }
 
+// Returns the name of the request, if a user waits for the backup in progress.
+std::optional<std::string> RunningBackupOf(const model::ClusterView& view,
+                                           const model::AppId& app) {
+  for (const auto& [name, request] : view.records().Of<Request>()) {
+    if (name.scope == app.str() && request.kind == Request::Kind::kBackup &&
+        request.state == Request::State::kRunning)
+      return name.name;
+  }
+  return std::nullopt;
+}
+
 Future<Done> RunProcedure(Run& run) {
   const Request& request = run.request();
   const bool needs_release =
@@ -77,8 +88,15 @@ std::optional<Request> DueRequest(const model::ClusterView& view, const model::A
 void Coordinator::Reconcile() {
   if (!leader_.fence()) return;
   for (const auto& [name, status] : leader_.view.records().Of<model::BackupStatus>()) {
-    if (!status.running.empty() && name.name.empty())
-      scope_.Spawn(NoteInterruption(model::AppId(name.scope), status.target));
+    const model::AppId app(name.scope);
+    if (status.running.empty() || !name.name.empty() || busy_.contains({app, Lane::kWork}))
+      continue;
+    if (OrdersOfBackup(leader_.view, app).empty()) {
+      scope_.Spawn(NoteInterruption(app, status.target));
+    } else {
+      scope_.Spawn(Execute(app, RunningBackupOf(leader_.view, app),
+                           {.volumes = status.running, .state = Request::State::kRunning}));
+    }
   }
   for (const auto& [name, request] : leader_.view.records().Of<Request>()) {
     if (request.state <= Request::State::kRunning)

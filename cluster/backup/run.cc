@@ -24,6 +24,23 @@ absl::Status CheckHost(const model::ClusterView& view, const std::string& host) 
   return absl::FailedPreconditionError(absl::StrCat(host, ": ", feature->second.message));
 }
 
+HostOrders OrdersOfBackup(const model::ClusterView& view, const model::AppId& app) {
+  HostOrders orders;
+  const auto* const status = view.records().Find<model::BackupStatus>({.scope = app.str()});
+  if (status == nullptr || status->running.empty() || ActiveRelease(view, app) == nullptr)
+    return orders;
+  const auto target = CoverageOf(view, app).target;
+  for (const auto& [name, order] : view.records().Of<model::BackupOrder>()) {
+    if (name.name != app.str()) continue;
+    // The orders of an earlier run may not have expired yet.
+    if (order.kind != model::BackupOrder::Kind::kSave || order.volumes.empty() ||
+        order.target != target || (!orders.empty() && orders.begin()->second.run != order.run))
+      return {};
+    orders[name.scope] = order;
+  }
+  return orders;
+}
+
 Run::Run(const Leader& leader, model::AppId app, std::optional<std::string> name,
          BackupRequest request)
     : leader_(leader),
@@ -53,9 +70,16 @@ Run::Run(const Leader& leader, model::AppId app, std::optional<std::string> name
 }
 
 Future<Done> Run::Begin() {
-  constexpr int64_t kLeaseSeconds = 20;
-  if (std::exchange(request_.state, BackupRequest::State::kRunning) ==
-      BackupRequest::State::kRunning)
+  constexpr int64_t kLeaseSeconds = 30;  // It outlasts the election of another leader.
+  const bool has_begun = std::exchange(request_.state, BackupRequest::State::kRunning) ==
+                         BackupRequest::State::kRunning;
+  if (has_begun && request_.kind == BackupRequest::Kind::kBackup)
+    adopted_ = OrdersOfBackup(view(), app_);
+  if (!adopted_.empty()) {
+    lease_ = leader_.client.leases().KeepAlive(adopted_.begin()->second.run);
+    co_return Done();
+  }
+  if (has_begun)
     co_return absl::UnknownError(
         "the scheduler leader changed meanwhile; `kvctl volume backups` and `kvctl ps` show the "
         "result");
@@ -73,7 +97,8 @@ Future<Done> Run::Begin() {
 
 Future<Done> Run::End(absl::Status outcome) {
   using State = BackupRequest::State;
-  if (lease_ != nullptr) KEELSON_AWAIT(leader_.client.leases().RevokeAsync(id()));
+  if (lease_ != nullptr && !is_left_to_successor())
+    KEELSON_AWAIT(leader_.client.leases().RevokeAsync(id()));
   request_.state = outcome.ok() ? State::kDone : State::kFailed;
   if (absl::IsUnknown(outcome)) request_.state = State::kUnknown;
   request_.message = std::string(outcome.message());
@@ -84,6 +109,8 @@ Future<Done> Run::End(absl::Status outcome) {
 
 Future<Done> Run::Poll() {
   KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(100)));
+  if (leads() && !adopted_.empty() && !lease_->Lost().ok())
+    co_return absl::AbortedError("the scheduler leader changed meanwhile");
   if (!leads() || !lease_->Lost().ok())
     co_return absl::CancelledError("the scheduler leader lost the store");
   if (name_ && view().records().Find<BackupRequest>({*name_, app_.str()}) == nullptr)
@@ -113,6 +140,7 @@ Future<Done> Run::Delete(std::string key) {
 }
 
 Future<Done> Run::WithdrawOrders() {
+  if (is_left_to_successor()) co_return Done();
   for (const std::string& key : orders_) KEELSON_AWAIT_OK(Delete(key));
   co_return Done();
 }
@@ -143,7 +171,12 @@ Future<Done> Run::Report(std::string step) {
 
 Future<model::BackupReport> Run::Order(std::string host, model::BackupOrder order) {
   constexpr size_t kMaxOutput = 600;
-  constexpr absl::Duration kTimeout = absl::Hours(24);
+  const std::string key = model::KeyFor<model::BackupOrder>({app_.str(), host});
+  orders_.insert(key);
+  if (adopted_.contains(host)) {
+    KEELSON_AWAIT_RESULT(continued, AwaitReport(host, adopted_.at(host)));
+    co_return continued;
+  }
   if (absl::Status usable = CheckHost(view(), host); !usable.ok()) co_return usable;
   KEELSON_AWAIT_OK(Poll());
   order.run = id();
@@ -151,9 +184,14 @@ Future<model::BackupReport> Run::Order(std::string host, model::BackupOrder orde
   order.target = target_;
   order.repository = request_.from.value_or(app_);
   order.pad = absl::Base64Escape(leader_.work.RandomBytes(kMaxOutput));
+  KEELSON_AWAIT_OK(PutOnLease(key, model::EncodeText(order)));
+  KEELSON_AWAIT_RESULT(report, AwaitReport(host, std::move(order)));
+  co_return report;
+}
+
+Future<model::BackupReport> Run::AwaitReport(std::string host, model::BackupOrder order) {
+  constexpr absl::Duration kTimeout = absl::Hours(24);
   const model::RecordName record{app_.str(), host};
-  orders_.insert(model::KeyFor<model::BackupOrder>(record));
-  KEELSON_AWAIT_OK(PutOnLease(model::KeyFor<model::BackupOrder>(record), model::EncodeText(order)));
   for (auto deadline = loop_.Now() + kTimeout; loop_.Now() < deadline;) {
     KEELSON_AWAIT_OK(Poll());
     if (!view().IsLive(host)) co_return absl::UnavailableError(host + " was lost meanwhile");

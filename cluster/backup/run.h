@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,10 @@ struct Leader {  // The references outlive its users.
 // FailedPrecondition unless the host is live and has the programs for backups.
 absl::Status CheckHost(const model::ClusterView& view, const std::string& host);
 
+// By host: the orders of the application's backup in progress, which a new leader can adopt.
+using HostOrders = std::map<std::string, model::BackupOrder>;
+HostOrders OrdersOfBackup(const model::ClusterView& view, const model::AppId& app);
+
 // Loop thread only. It outlives its futures.
 class Run {
  public:
@@ -32,6 +37,7 @@ class Run {
   Run(const Leader& leader, model::AppId app, std::optional<std::string> name,
       model::BackupRequest request);
 
+  // Adopts the lease and the orders of a former leader's backup, if this run continues that.
   Future<Done> Begin();
   // Withdraws the orders, stores the outcome, and yields once the view has the run's writes.
   Future<Done> End(absl::Status outcome);
@@ -59,6 +65,7 @@ class Run {
   const std::optional<std::string>& name() const { return name_; }
   int64_t id() const { return lease_->id(); }
   const std::string& target() const { return target_; }
+  const HostOrders& adopted() const { return adopted_; }
   // These three are copies from the start of the run.
   const std::optional<model::ApplicationSpec>& application() const { return application_; }
   const model::BackupCoverage& coverage() const { return coverage_; }
@@ -68,6 +75,10 @@ class Run {
 
  private:
   Future<Done> SaveRequest();
+  Future<model::BackupReport> AwaitReport(std::string host, model::BackupOrder order);
+  bool is_left_to_successor() const {
+    return request_.kind == model::BackupRequest::Kind::kBackup && !leads();
+  }
 
   const Leader& leader_;
   const client::EventLoop loop_;
@@ -81,6 +92,7 @@ class Run {
   model::BackupStatus status_;
   std::string target_;
   std::unique_ptr<client::LeaseKeeper> lease_;
+  HostOrders adopted_;
   std::set<std::string> orders_;  // Their keys.
   int64_t steps_ = 0;
   int64_t written_ = 0;  // The revision of the last put.

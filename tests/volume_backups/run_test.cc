@@ -1,4 +1,5 @@
 
+#include <algorithm>
 #include <utility>
 
 #include "cluster/backup/coordinator.h"
@@ -51,6 +52,10 @@ class BackupRunTest : public ShopTest, public Work {
       store_.Answer<etcdserverpb::LeaseRevokeRequest>(method, etcdserverpb::LeaseRevokeResponse());
     while (store_.Waiting("/etcdserverpb.KV/Txn") > 0) {
       const auto txn = store_.AnswerTxn(true, view_.revision());
+      const auto is_fenced = [this](const auto& compare) {
+        return compare.key() == cluster_keys::kScheduler && compare.create_revision() != fence_;
+      };
+      if (std::any_of(txn.compare().begin(), txn.compare().end(), is_fenced)) continue;
       for (const auto& op : txn.success()) {
         if (op.has_request_put()) Put(op.request_put().key(), op.request_put().value());
         if (op.has_request_delete_range()) Erase(op.request_delete_range().key());
@@ -81,13 +86,14 @@ class BackupRunTest : public ShopTest, public Work {
   const client::EventLoop loop_{store_.client};
   const client::Promise<Done> done_{loop_};
   Catalog catalog_ = {Saved("rows", kDay)};
+  int64_t fence_ = 1;
   absl::Status skipped_;
   std::vector<std::string> removed_;
   std::shared_ptr<Step> step_;
   agent::Publisher publisher_{store_.client};
   std::optional<OrderRunner> orders_{std::in_place, "h1", publisher_, *this};
   Coordinator coordinator_{
-      {store_.client, view_, *this, [] { return 1; }, [] { return 2 * kDay; }}};
+      {store_.client, view_, *this, [this] { return fence_; }, [] { return 2 * kDay; }}};
 };
 
 TEST_F(BackupRunTest, ABackupByHandBecomesTheNewestAndRemovesOnlyThoseThatHadExpiredBefore) {
@@ -164,6 +170,17 @@ TEST_F(BackupRunTest, ABackupOfAVolumeThatMovedMeanwhileIsDiscarded) {
 TEST_F(BackupRunTest, TheOutputOfAFailedCommandReachesItsUser) {
   step_->output = "no such table";
   EXPECT_EQ(End(absl::UnknownError("code 1")), "h1: code 1\nno such table");
+}
+
+TEST_F(BackupRunTest, ANewLeaderCompletesTheBackupOfTheFormerOne) {
+  const std::shared_ptr<Step> first = step_;
+  ++fence_;
+  Settle();
+  EXPECT_FALSE(first->cancelled);
+  catalog_.push_back(Saved("rows", 2 * kDay));
+  EXPECT_EQ(End(Done()), "");
+  EXPECT_EQ(step_, first);
+  EXPECT_EQ(Rows().newest->snapshot, "rows2");
 }
 
 TEST_F(BackupRunTest, ARestartedAgentReportsItsStepAsFailed) {

@@ -2,9 +2,10 @@
 
 import json
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 from lab.check import check
-from lab.checks.volume_backups import MANUAL, add_target, fails, sh, volume
+from lab.checks.volume_backups import MANUAL, add_target, fails, leader, other_than, sh, volume
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.project import Project, ids, on
@@ -69,3 +70,24 @@ volumes: {{rows: {{x-backup: {{check: "true"}}}}}}
                     file.write(bytes(64))
     fails(project.kvctl("volume drill", check=False, timeout=400), "restic check")
     return "1 drill"
+
+
+@check("backup-new-leader", "a backup goes on when the scheduler leader dies")
+def new_leader(lab: Lab, _: int) -> str:
+    add_target(lab)
+    first = lab[leader(lab)]
+    project = Project(lab, "adopted", f"""\
+  db: {{<<: *base, volumes: ["rows:/rows"], {on(other_than(first.name))}}}
+volumes: {{rows: {{x-backup: {{load: cat, dump: "echo row; until [ -e /rows/go ]; do sleep 1; done"}}}}}}
+""" + MANUAL)
+    project.up()
+    with ThreadPoolExecutor() as pool:
+        backup = pool.submit(volume, project, "backup")
+        wait_until("the dump runs", lambda: "echo row" in sh(project, "ps"), 120, 1)
+        first.kill("kvagent", signal.SIGKILL)
+        wait_until("the leader is lost", lambda: first.name not in lab.ready_hosts(), 60, 1)
+        sh(project, "touch /rows/go")
+        saved = backup.result()
+    first.start_agent()
+    lab.wait_until_ready()
+    return f"{len(saved)} backup"

@@ -42,7 +42,7 @@ if(KEELSON_WITH_GRPC)
       tune/databases.cc tune/store.cc tune/tune_command.cc
     DEPS kvctl_apps)
   add_subdirectory(ui)
-  keelson_library(kvctl_lib SRCS command_table.cc completion_command.cc habits.cc help.cc invoke.cc run.cc
+  keelson_library(kvctl_lib SRCS cluster_choice.cc command_table.cc completion_command.cc habits.cc help.cc invoke.cc run.cc
     DEPS kvctl_ui kvctl_generators kvctl_services kvctl_apps kvctl_store)
 
   add_executable(kvctl main.cc)

@@ -1,11 +1,13 @@
 #include "kvctl/habits.h"
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/verbs.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/cluster_choice.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -22,17 +24,29 @@ std::string ValueAt(const std::vector<std::string>& words, size_t at) {
   return at + 1 < words.size() ? words[at + 1] : "";
 }
 
-// A mistyped profile of a cluster must not send the command to the default cluster.
-bool IsProfileOfProject(const std::string& name, const std::vector<FlagSpec>& specs,
-                        const std::vector<std::string>& flag_words,
-                        const Environment& environment) {
+// `word` is a --profile before the command, with the value `name`. It names a cluster unless the
+// project has that profile, so a mistyped name does not send the command to the default cluster.
+absl::Status ReadLeadingProfile(const std::string& name, const ParsedFlags& flags,
+                                const Environment& environment, std::string* word) {
   const auto clusters = LoadProfiles(environment);
-  if (!clusters.ok() || clusters->named.contains(name)) return false;
-  const auto flags = ParseFlags(specs, flag_words);
   // The standard input can be read only once.
-  if (!flags.ok() || absl::c_linear_search(flags->List("file"), "-")) return false;
-  const auto project = LoadProject(*flags, environment, {});
-  return project.ok() && (name == "*" || absl::c_linear_search(project->profiles, name));
+  if (!clusters.ok() || absl::c_linear_search(flags.List("file"), "-")) return absl::OkStatus();
+  const auto project = LoadProject(flags, environment, {});
+  if (!project.ok() || (name != "*" && !absl::c_linear_search(project->profiles, name)))
+    return absl::OkStatus();
+  // Beside a second --profile after the command, it can only mean the cluster.
+  if (clusters->named.contains(name) && !flags.Given("context"))
+    return flags.Given("profile") ? absl::OkStatus() : AmbiguousProfileError(name);
+  RenameFlag("--profile", word);
+  return absl::OkStatus();
+}
+
+// `word` is the -p of `run`.
+absl::Status ReadPortOrProject(const std::string& value, std::string* word) {
+  if (absl::StrContains(value, ':')) RenameFlag("--publish", word);
+  if (value.empty() || !absl::c_all_of(value, absl::ascii_isdigit)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      "-p ", value, " may mean a port or an application; use --publish or --project-name"));
 }
 
 }  // namespace
@@ -45,17 +59,16 @@ void SpellOutLeadingFlags(size_t position, std::vector<std::string>* words) {
         flag != word || (at + 1 < position && !(*words)[at + 1].starts_with("--"));
     if (flag == "-d") RenameFlag("--discovery-srv", &word);
     if (flag == "-f" && has_value) RenameFlag("--file", &word);
-    for (const std::string shared : kSharedFlags) {
-      if (flag == "--" + shared || flag == "-" + shared) {
-        RenameFlag(absl::StrCat("--", kClusterPrefix, shared), &word);
-      }
-    }
+    if (flag == "-p" && has_value) RenameFlag("--project-name", &word);
+    if (flag == "-w" && has_value) RenameFlag("--output", &word);
+    if (flag == "--user" || flag == "-user") RenameFlag("--cluster-user", &word);
+    if (flag == "--profile" || flag == "-profile") RenameFlag("--leading-profile", &word);
   }
 }
 
-void ReadAmbiguousFlags(const Command& command, const Environment& environment,
-                        std::vector<std::string>* words) {
-  if (NameOfGlobal(command, "profile") == "profile") return;
+absl::Status ReadAmbiguousFlags(const Command& command, const Environment& environment,
+                                std::vector<std::string>* words) {
+  if (NameOfGlobal(command, "profile") == "profile") return absl::OkStatus();
   std::vector<FlagSpec> specs = command.flags;
   for (FlagSpec flag : GlobalFlags()) {
     flag.name = NameOfGlobal(command, flag.name);
@@ -63,16 +76,19 @@ void ReadAmbiguousFlags(const Command& command, const Environment& environment,
   }
   const auto end = static_cast<std::ptrdiff_t>(FirstArgument(specs, *words));
   const std::vector<std::string> flag_words(words->begin(), words->begin() + end);
+  // Flags may follow the arguments, unless those are a program's.
+  const ComposeVerb* const verb = FindComposeVerb(command.name);
+  const auto flags = ParseFlags(specs, verb != nullptr && verb->runs_program ? flag_words : *words);
+  absl::Status status;
   for (size_t at = 0; at < flag_words.size(); ++at) {
     const std::string flag = FlagPart(flag_words[at]);
     const std::string value = ValueAt(flag_words, at);
-    if (flag == "-p" && command.name == "run" && absl::StrContains(value, ':')) {
-      RenameFlag("--publish", &(*words)[at]);
-    }
-    if (flag == "--cluster-profile" && IsProfileOfProject(value, specs, flag_words, environment)) {
-      RenameFlag("--profile", &(*words)[at]);
-    }
+    if (flag == "-p" && command.name == "run")
+      status.Update(ReadPortOrProject(value, &(*words)[at]));
+    if (flag == "--leading-profile" && flags.ok())
+      status.Update(ReadLeadingProfile(value, *flags, environment, &(*words)[at]));
   }
+  return status;
 }
 
 std::optional<Command> SecondMeaningOf(const Command& command) {

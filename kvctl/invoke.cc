@@ -9,6 +9,7 @@
 #include "client/keelson/identity.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/cluster_choice.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -63,6 +64,7 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
                      << "\nName the members with --endpoints instead.\n";
     return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
   }
+  AnnounceCluster(command, flags, *endpoints, environment);
   if (command.asks_members) RenewIdentity(flags, *endpoints, environment);
   const client::TlsOptions tls = command.asks_members ? TlsOf(flags) : client::TlsOptions();
   if (tls.skip_verify) {

@@ -10,6 +10,7 @@
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/verbs.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/cluster_choice.h"
 #include "kvctl/compose/command_line.h"
 #include "kvctl/compose/reference.h"
 #include "kvctl/habits.h"
@@ -152,6 +153,13 @@ std::string ArgumentProblem(const Command& command, size_t count) {
                       " (quote a value that has blanks in it)");
 }
 
+ExitCode RunIfUnambiguous(const Command& command, const ParsedFlags& flags, const Chosen& chosen,
+                          const Environment& environment) {
+  const absl::Status clear = CheckClusterChoice(command, flags, chosen.rest, environment);
+  if (!clear.ok()) return UsageError(environment, std::string(clear.message()), "help flags");
+  return RunCommand(command, flags, environment);
+}
+
 // `chosen` has kvctl's own flags, and then the words after `compose`.
 ExitCode RunCompose(const Chosen& chosen, Environment environment) {
   environment.dialect = Dialect::kCompose;
@@ -171,12 +179,12 @@ ExitCode RunCompose(const Chosen& chosen, Environment environment) {
   const auto flags = ResolveFlags(command, words, environment);
   if (!flags.ok())
     return UsageError(environment, std::string(flags.status().message()), "compose --help");
-  return RunCommand(command, *flags, environment);
+  return RunIfUnambiguous(command, *flags, chosen, environment);
 }
 
 absl::StatusOr<ParsedFlags> ReadLine(const Command& command, std::vector<std::string> words,
                                      const Environment& environment) {
-  ReadAmbiguousFlags(command, environment, &words);
+  if (auto clear = ReadAmbiguousFlags(command, environment, &words); !clear.ok()) return clear;
   auto flags = ResolveFlags(command, words, environment);
   if (!flags.ok()) return flags;
   const std::string problem = ArgumentProblem(command, flags->arguments().size());
@@ -187,16 +195,24 @@ absl::StatusOr<ParsedFlags> ReadLine(const Command& command, std::vector<std::st
 ExitCode RunChosen(const Chosen& chosen, const Environment& environment) {
   const Command& command = *chosen.command;
   const auto flags = ReadLine(command, chosen.rest, environment);
-  if (flags.ok()) return RunCommand(command, *flags, environment);
+  if (flags.ok()) return RunIfUnambiguous(command, *flags, chosen, environment);
   if (const std::optional<Command> second = SecondMeaningOf(command)) {
     const auto second_flags = ReadLine(*second, chosen.rest, environment);
-    if (second_flags.ok()) return RunCommand(*second, *second_flags, environment);
+    if (second_flags.ok()) return RunIfUnambiguous(*second, *second_flags, chosen, environment);
   }
   return UsageError(environment, std::string(flags.status().message()), "help " + command.name);
 }
 
 ExitCode RunWords(const std::vector<std::string>& words, const Environment& environment) {
   Chosen chosen = Choose(words);
+  const auto leading_end = chosen.rest.begin() + static_cast<std::ptrdiff_t>(chosen.position);
+  // Whoever types `kvctl -v down` asks for a verbose run rather than for the removal of volumes.
+  if (chosen.command != nullptr && Contains({chosen.rest.begin(), leading_end}, {"-v"})) {
+    return UsageError(environment,
+                      "-v before the command is refused, because `down -v` removes volumes; put it "
+                      "after the command if you mean that",
+                      "help " + chosen.command->name);
+  }
   if (chosen.command != nullptr && chosen.command->name == "compose")
     return RunCompose(chosen, environment);
   const bool asks_for_help = Contains(OwnWords(chosen), {"--help", "-h", "-help"});

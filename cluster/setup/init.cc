@@ -41,7 +41,7 @@ absl::Status RefuseOtherCluster(const InitRequest& request, const Fleet& fleet) 
   }
   return absl::FailedPreconditionError(absl::StrCat(
       "your profile belongs to the cluster at ", absl::StrJoin(known, ","),
-      "; `kvctl node add` enlarges that cluster, and --profile NAME sets up another one"));
+      "; `kvctl node add` enlarges that cluster, and --context NAME sets up another one"));
 }
 
 absl::StatusOr<Nodes> Forecast(const Fleet& fleet) {

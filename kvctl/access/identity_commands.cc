@@ -203,7 +203,7 @@ Command LoginCommand() {
           .summary = "Log in with a token, and save the certificate in a profile",
           .details =
               R"(The command creates a private key, gets a certificate for it, and writes a profile
-that uses both: [default], or the one that --profile names. kvctl renews the certificate
+that uses both: [default], or the one that --context names. kvctl renews the certificate
 automatically. The cluster must be its own CA (kvd --cluster-secret-file).
 
 Each member writes a token to DATA-DIR/admin.token. Use it for the first admin, or if no admin can

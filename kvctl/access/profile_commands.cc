@@ -49,7 +49,7 @@ std::vector<Command> ProfileCommands() {
            .details =
                R"(The file is $XDG_CONFIG_HOME/keelson/kvctl.conf, or ~/.config/keelson/kvctl.conf:
 
-  [default]                                   used where no profile is named
+  [default]                                   used without --context
   endpoints = 127.0.0.1:2379
   [prod]
   endpoints = 10.0.0.1:2379,10.0.0.2:2379     or discovery-srv = example.com
@@ -57,11 +57,11 @@ std::vector<Command> ProfileCommands() {
   user = app                                  asks for the password, unless `password` is set
 
 A flag on the command line wins over the environment, that over the profile. Only you may write
-the file, nor may others read it if a password is in it.
+the file, nor may others read it if a password is in it. --context also wins over KVCTL_ENDPOINTS.
 )",
            .examples = R"(  kvctl profile list
-  kvctl --profile prod endpoint status
-  KVCTL_PROFILE=prod kvctl get greeting
+  kvctl --context prod endpoint status
+  KVCTL_CONTEXT=prod kvctl get greeting
 )",
            .default_output = OutputFormat::kTable,
            .run = RunProfileList,

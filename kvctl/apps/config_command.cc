@@ -144,8 +144,7 @@ std::vector<Command> ConfigCommands() {
            R"(Merges all files, resolves variables, profiles, `extends` and `include`, and uses the long forms.
 The output is a valid compose file for this directory. The cluster is not contacted.
 
-For each key that Keelson does not apply, a line on stderr gives the reason. A cluster profile goes
-before the command: kvctl --profile prod config
+For each key that Keelson does not apply, a line on stderr gives the reason.
 )",
        .examples = R"(  kvctl config                                  compose.yaml of this directory
   kvctl config -f compose.yaml -f prod.yaml     changed by a second file

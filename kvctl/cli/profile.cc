@@ -39,10 +39,10 @@ const FlagSpec* FindByName(const std::vector<FlagSpec>& specs, const std::string
 std::string Problem(const std::vector<FlagSpec>& specs, const std::string& name,
                     const std::string& value) {
   const FlagSpec* spec = FindByName(specs, name);
-  if (spec == nullptr || name == "profile") {
+  if (spec == nullptr || name == "profile" || name == "context") {
     std::vector<std::string> names;
     for (const FlagSpec& one : specs) {
-      if (one.name != "profile") names.push_back(one.name);
+      if (one.name != "profile" && one.name != "context") names.push_back(one.name);
     }
     return absl::StrCat("\"", name,
                         "\" is not a setting; the settings are: ", absl::StrJoin(names, ", "));

@@ -17,6 +17,7 @@ namespace {
 using Kind = FlagSpec::Kind;
 
 constexpr char kDefaultProfile[] = "default";
+constexpr char kContext[] = "context";
 constexpr char kProfile[] = "profile";
 constexpr char kUser[] = "user";
 constexpr char kPassword[] = "password";
@@ -64,6 +65,50 @@ absl::StatusOr<Settings> ChosenProfile(const std::string& asked, const Environme
       absl::StrCat("there is no profile \"", asked, "\" in ",
                    profiles->path.empty() ? "any file ($HOME is not set)" : profiles->path,
                    names.empty() ? "" : "; there are: ", absl::StrJoin(names, ", ")));
+}
+
+// Returns the name of the profile that the command line or else the environment asks for, or "".
+absl::StatusOr<std::string> AskedProfile(const Command& command, const ParsedFlags& flags,
+                                         const Environment& environment) {
+  const std::string older = NameOfGlobal(command, kProfile);
+  const std::string& context = flags.String(kContext);
+  if (flags.Given(kContext)) {
+    // An unset variable of a script must not select the default cluster.
+    if (context.empty()) return absl::InvalidArgumentError("--context is empty; name a cluster");
+    if (!flags.Given(older) || flags.String(older) == context) return context;
+    return absl::InvalidArgumentError("--context and --profile name different clusters");
+  }
+  if (flags.Given(older) || context.empty()) return flags.String(older);
+  for (const char* rival : {"KVCTL_PROFILE", "KVCTL_ENDPOINTS", "KVCTL_DISCOVERY_SRV"}) {
+    const auto found = environment.variables.find(rival);
+    if (found == environment.variables.end() || found->second.empty() || found->second == context)
+      continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "KVCTL_CONTEXT and ", rival, " both name a cluster; unset one of them, or pass --context"));
+  }
+  return context;
+}
+
+// Variables that are left over from another cluster must not redirect --context.
+void DropOtherCluster(const Settings& profile, Environment* environment) {
+  for (const char* name : {"KVCTL_ENDPOINTS", "KVCTL_DISCOVERY_SRV", "KVCTL_DISCOVERY_SRV_NAME"})
+    environment->variables.erase(name);
+  if (profile.contains("identity")) environment->variables.erase("KVCTL_IDENTITY");
+}
+
+FlagSpec ContextFlag() {
+  return {.name = kContext,
+          .kind = Kind::kString,
+          .value_name = "NAME",
+          .help = "use the cluster [NAME] of ~/.config/keelson/kvctl.conf"};
+}
+
+// The former name of --context. SpellOutLeadingFlags gives it the last alias.
+FlagSpec ProfileFlag() {
+  return {.name = kProfile,
+          .kind = Kind::kString,
+          .aliases = {"cluster-profile", "leading-profile"},
+          .hidden = true};
 }
 
 FlagSpec UserFlag() {
@@ -175,11 +220,8 @@ const std::vector<FlagSpec>& GlobalFlags() {
       {.name = "insecure-skip-tls-verify",
        .help = "use TLS without verifying the members; only for tests",
        .fallback = "false"},
-      {.name = "profile",
-       .kind = Kind::kString,
-       .value_name = "NAME",
-       .help = "take global flags from [NAME] of ~/.config/keelson/kvctl.conf",
-       .aliases = {"cluster-profile"}},
+      ContextFlag(),
+      ProfileFlag(),
       OutputFlag(),
       {.name = "command-timeout",
        .kind = Kind::kDuration,
@@ -217,15 +259,21 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
   if (!globals.ok()) return globals.status();
   auto first = ParseWith(command, *globals, words);
   if (!first.ok()) return first;
-  auto profile = ChosenProfile(first->String(NameOfGlobal(command, kProfile)), environment);
+  const auto asked = AskedProfile(command, *first, environment);
+  if (!asked.ok()) return asked.status();
+  auto profile = ChosenProfile(*asked, environment);
+  // Commands find the name under both flags.
+  Environment resolved = environment;
+  resolved.variables["KVCTL_CONTEXT"] = resolved.variables["KVCTL_PROFILE"] = *asked;
   // These commands make the profile.
   const bool makes_it =
       (command.name == "login" || command.name == "init") && absl::IsNotFound(profile.status());
   if (!profile.ok() && !makes_it) return profile.status();
   if (profile.ok()) {
     KeepPasswordForItsUser(first->String(NameOfGlobal(command, kUser)), &*profile);
+    if (first->Given(kContext)) DropOtherCluster(*profile, &resolved);
   }
-  globals = GlobalFlagsWith(makes_it ? Settings{} : *profile, environment);
+  globals = GlobalFlagsWith(makes_it ? Settings{} : *profile, resolved);
   if (!globals.ok()) return globals.status();
   return ParseWith(command, *globals, words);
 }

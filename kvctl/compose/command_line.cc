@@ -11,12 +11,18 @@
 namespace keelson::kvctl {
 namespace {
 
+// kvctl's --context is accepted at every position.
+std::vector<FlagSpec> WithContextFlag(std::vector<FlagSpec> specs) {
+  specs.push_back({.name = "context", .kind = FlagSpec::Kind::kString});
+  return specs;
+}
+
 // Reads the words before the verb, or those after it.
 class PartReader {
  public:
   // `rest` loses the words that are read.
   PartReader(std::vector<FlagSpec> specs, std::deque<std::string>* rest)
-      : specs_(std::move(specs)), rest_(*rest) {}
+      : specs_(WithContextFlag(std::move(specs))), rest_(*rest) {}
 
   // Reads flags and arguments. With `stop_at_argument`, it leaves the first argument and the rest.
   absl::Status Read(bool stop_at_argument) {
@@ -111,7 +117,7 @@ bool ConcernsVerb(const FlagSpec& global) {
 }
 
 absl::Status CheckLine(const ComposeVerb& verb, const std::vector<std::string>& words) {
-  const auto flags = ParseFlags(FlagsOfComposeLine(verb), words);
+  const auto flags = ParseFlags(WithContextFlag(FlagsOfComposeLine(verb)), words);
   if (!flags.ok()) return flags.status();
   const auto count = static_cast<int>(flags->arguments().size());
   if (count < verb.min_arguments || (verb.max_arguments >= 0 && count > verb.max_arguments)) {
@@ -189,7 +195,7 @@ absl::StatusOr<ComposeLine> ReadComposeLine(const std::vector<std::string>& word
     const bool concerns_verb = absl::c_any_of(ComposeGlobalFlags(), [&word](const FlagSpec& flag) {
       return ConcernsVerb(flag) && word.starts_with(absl::StrCat("--", flag.name, "="));
     });
-    if (concerns_verb) line.words.push_back(word);
+    if (concerns_verb || word.starts_with("--context=")) line.words.push_back(word);
   }
   return ReadVerb(std::move(line), std::move(rest));
 }

@@ -96,7 +96,7 @@ void ShowNodes(Invocation& invocation, const setup::Nodes& nodes) {
 ExitCode FinishInit(Invocation& invocation, const std::string& identity) {
   const std::string path = RecoveryFileIn(identity);
   const std::string profile = ProfileNameOf(invocation);
-  const std::string kvctl = profile == "default" ? "kvctl" : "kvctl --profile " + profile;
+  const std::string kvctl = profile == "default" ? "kvctl" : "kvctl --context " + profile;
   invocation.err() << "You are logged in as an admin. `" << kvctl
                    << " up` deploys a compose file.\n";
   if (std::error_code error; std::filesystem::exists(path, error)) return kOk;
@@ -210,7 +210,7 @@ One machine is enough; three survive the loss of one. After an error or an inter
 same command again.
 )",
       .examples = R"(  kvctl init root@10.0.0.1 root@10.0.0.2 root@10.0.0.3
-  kvctl init --profile staging web1=admin@staging.example.com:2222
+  kvctl init --context staging web1=admin@staging.example.com:2222
 )",
       .flags = JoinFlags(
           {{"network", FlagSpec::Kind::kString, "RANGE",

@@ -38,6 +38,7 @@ if(KEELSON_WITH_GRPC)
       kvctl_run_test.cc
       kvctl_save_file_test.cc
       kvctl_settings_test.cc
+      kvctl_context_test.cc
       kvctl_text_test.cc
       kvctl_transfer_test.cc
       kvctl_txn_text_test.cc

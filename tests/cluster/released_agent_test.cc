@@ -7,6 +7,7 @@
 #include "cluster/agent/desired_allocations.h"
 #include "cluster/agent/image_records.h"
 #include "cluster/agent/net_state.h"
+#include "cluster/model/slot_hostname.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/fake_host.h"
@@ -135,6 +136,23 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
     return body;
   }
 
+  // Applies two intended changes for a slot with data: it has a lasting host name, and the agent
+  // restarts its container.
+  JsonValue WithTodaysData(JsonValue body) const {
+    const model::AllocationId id(body.Find("Labels")->TextOf(engine::kAllocationLabel));
+    const model::Allocation& allocation = with_container_.at(id);
+    const bool has_data = !model::DataOf(allocation).empty() ||
+                          !testing::FakeEngine::VolumesOf({.body = body}).empty();
+    if (!has_data || allocation.slot.is_global()) return body;
+    if (KeepsHostname(allocation))
+      body.Set("Hostname", JsonValue::Text(DefaultHostname(allocation.slot)));
+    JsonValue& policy = *body.Find("HostConfig")->Find("RestartPolicy");
+    if (policy.TextOf("Name") == "no") return body;
+    body.Find("Labels")->Set(engine::kRestartLabel, *policy.Find("Name"));
+    policy = JsonValue::Object({{"Name", JsonValue::Text("no")}});
+    return body;
+  }
+
   // Replaces what an engine or the order of creation decides: overlay addresses and container ids.
   static std::string Comparable(JsonValue body, const std::map<std::string, std::string>& names) {
     if (JsonValue* const networking = body.Find("NetworkingConfig")) {
@@ -235,8 +253,9 @@ TEST_P(ReleasedAgentTest, EachAllocationYieldsTheRequestThatTheReleasedAgentSent
   for (const JsonValue& container : released_) {
     const std::string name = names.at(container.Find("inspect")->TextOf("Id"));
     ASSERT_NE(host_.engine.Find(name), nullptr) << name;
-    EXPECT_EQ(Comparable(host_.engine.Find(name)->body, names),
-              Comparable(WithTodaysResolver(*container.Find("create_body")), names));
+    EXPECT_EQ(
+        Comparable(host_.engine.Find(name)->body, names),
+        Comparable(WithTodaysData(WithTodaysResolver(*container.Find("create_body"))), names));
   }
 }
 

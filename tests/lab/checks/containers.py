@@ -89,6 +89,9 @@ def facts(inspected: dict[str, Any], project: str) -> dict[str, Any]:
     mounts = {one["Destination"]: (one["Type"], one["RW"],
                                    one.get("Name", one["Source"]).removeprefix(project))
               for one in inspected["Mounts"]}
+    # The agent applies the restart policy of a container with data.
+    if policy := inspected["Config"]["Labels"].get("keelson.restart"):
+        inspected["HostConfig"]["RestartPolicy"]["Name"] = policy
     return dict([*flat(inspected["Config"], "Config"), *flat(inspected["HostConfig"], "HostConfig"),
                  *flat(mounts, "Mounts")])
 

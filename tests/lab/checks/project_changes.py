@@ -34,11 +34,11 @@ def parents_show_live_data(lab: Lab, _: int) -> str:
 
 @check("project-copies", "a copy of live data is refused, and replaces the data only as a whole", calm=True)
 def copies_are_not_merged(lab: Lab, _: int) -> str:
-    shop = with_files(Project(lab, "copies", '  db: {<<: *base, volumes: ["./rows:/rows", "./conf:/conf:ro"]}\n'),
+    shop = with_files(Project(lab, "copies", '  db: {<<: *base, volumes: ["./books:/rows", "./conf:/conf:ro"]}\n'),
                       {"conf": "1\n"})
-    rows, backup = shop.directory / "rows", shop.directory / "backup"
+    rows, backup = shop.directory / "books", shop.directory / "backup"
     shop.up()
-    volume = volume_of(lab, "copies_rows")
+    volume = volume_of(lab, "copies_books")
     sh(shop, "db", "echo 1 > /rows/dropped")
     shop.kvctl("cp", "db:/rows/.", str(backup))
     sh(shop, "db", "rm /rows/dropped; echo 2 > /rows/later")

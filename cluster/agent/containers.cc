@@ -256,7 +256,7 @@ Background Containers::ProbeOnce(Id id, Task& task) {
   Reconcile(id);
 }
 
-// After a reboot the engine starts containers by itself, even if their disk is not mounted. Once
+// After a reboot the engine starts an older agent's containers, even without their disk. Once
 // stopped, such a container goes through the start steps, which report the cause.
 Background Containers::StopIfDataIsGone(model::Allocation allocation, engine::Container container) {
   const Volumes::Data data = DataOf(allocation, container);

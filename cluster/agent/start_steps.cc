@@ -23,6 +23,13 @@ bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
 }
 
+// After a reboot, the engine would start the container on an unmounted disk or an outdated copy.
+bool HasCheckedData(const model::Allocation& allocation, const Volumes::Data& data) {
+  const auto is_durable = [](const model::DataMount& mount) { return !mount.ephemeral; };
+  return !allocation.slot.is_global() && !allocation.is_job() &&
+         std::any_of(data.begin(), data.end(), is_durable);
+}
+
 }  // namespace
 
 StartSteps::StartSteps(const Parts& parts, Services services)
@@ -155,6 +162,9 @@ StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
 
 StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
+  if (auto hostname = parts_.volumes.HostnameOf(attempt.allocation, attempt.data))
+    attempt.spec.hostname = *std::move(hostname);
+  attempt.options.has_checked_data = HasCheckedData(attempt.allocation, attempt.data);
   auto volumes_from = VolumesFromOf(attempt.allocation, parts_.tasks);
   if (!volumes_from.ok()) co_return volumes_from.status();
   attempt.options.volumes_from = *std::move(volumes_from);

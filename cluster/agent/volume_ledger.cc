@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/slot_hostname.h"
 
 namespace keelson::agent {
 
@@ -70,6 +71,9 @@ std::optional<Volume> VolumeLedger::Known(const std::string& name) const {
   const auto record = records.find(name);
   if (record != records.end() && (!known || record->second.IsNewerThan(*known)))
     known = record->second;
+  // The scheduler may have added host names when it switched a move.
+  if (record != records.end() && record->second.generation == known->generation)
+    known->hostnames.insert(record->second.hostnames.begin(), record->second.hostnames.end());
   return known;
 }
 
@@ -133,14 +137,16 @@ void VolumeLedger::Put(const std::string& name, Volume volume) {
 Volume VolumeLedger::NextGeneration(const model::Allocation& allocation,
                                     const model::DataMount& mount) const {
   const std::optional<int64_t> pending = PendingOf(allocation, mount.name);
-  const int64_t unused = Known(mount.name).value_or(Volume()).generation + 1;
+  const Volume former = Known(mount.name).value_or(Volume());
+  const int64_t unused = former.generation + 1;
   return {.host = host(),
           .owner = allocation.slot,
           .kind = mount.kind,
           .path = mount.path,
           .generation = pending.value_or(std::max(allocation.since, unused)),
           .adopted = !pending,
-          .mirror = find_mirror_ ? find_mirror_(mount.name) : std::nullopt};
+          .mirror = find_mirror_ ? find_mirror_(mount.name) : std::nullopt,
+          .hostnames = former.hostnames};
 }
 
 bool VolumeLedger::Propose(const model::Allocation& allocation, const model::DataMount& mount) {
@@ -171,6 +177,23 @@ void VolumeLedger::Adopt(const model::Allocation& allocation, const model::DataM
     is_new = known->adopted && allocation.since > known->generation;
   }
   if (is_new) Put(mount.name, NextGeneration(allocation, mount));
+}
+
+void VolumeLedger::SetHostname(const std::string& name, const model::SlotId& slot,
+                               const std::string& hostname) {
+  // Hundreds of replicas may share a volume. A default name needs its entry only for a restore into
+  // another application.
+  constexpr size_t kManySlots = 16;
+  std::optional<Volume> known = Known(name);
+  const auto own = state_.volume_records.find(name);
+  const bool is_proposed = own != state_.volume_records.end() && own->second.proposed;
+  if (!known || known->removed || known->host != host() || is_proposed) return;
+  const auto [entry, is_new] = known->hostnames.try_emplace(slot.ToString());
+  if (is_new && known->hostnames.size() > kManySlots && hostname == DefaultHostname(slot)) return;
+  if (std::exchange(entry->second, hostname) == hostname) return;
+  const LedgerState before = state_;
+  state_.volume_records.insert_or_assign(name, *std::move(known));
+  Commit(before);
 }
 
 void VolumeLedger::EnterUnused(const model::Allocation& allocation, const std::string& name) {
@@ -217,6 +240,11 @@ void VolumeLedger::SetListing(std::vector<std::string> volumes,
   state_.restore = std::move(guard);
   if (changed) Commit(before);
   WakeWaiters();
+}
+
+void VolumeLedger::PublishOptions(const model::StringMap& digests) {
+  if (parts_.report.info().volume_options == digests) return;
+  parts_.report.AmendInfo([&digests](model::HostInfo& info) { info.volume_options = digests; });
 }
 
 void VolumeLedger::Prune() {

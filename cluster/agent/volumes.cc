@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/engine/volume_api.h"
+#include "cluster/model/slot_hostname.h"
+#include "cluster/model/volume_options.h"
 
 namespace keelson::agent {
 namespace {
@@ -18,6 +20,10 @@ using model::DataMount;
 // The engine names its own anonymous volumes so. A host may have thousands of them.
 bool IsRandomName(const std::string& name) {
   return name.size() == 64 && std::all_of(name.begin(), name.end(), absl::ascii_isxdigit);
+}
+
+std::string DigestOfOptions(const engine::Volume& volume) {
+  return model::OptionsDigestOf({.driver = volume.driver, .driver_opts = volume.driver_options});
 }
 
 absl::Status MissingError(const std::string& name) {
@@ -50,6 +56,19 @@ absl::Status PrepareHostPath(Disk& disk, const std::string& path, bool may_creat
   }
   if (may_create) return disk.MakeDirectory(path, {.mode = 0755});
   return absl::FailedPreconditionError(absl::StrCat("this host has no ", path));
+}
+
+// Returns the directories to which users have bound this host's valid volumes, by volume.
+std::map<std::string, std::string> BoundDirectoriesOf(const std::vector<engine::Volume>& volumes,
+                                                      const VolumeLedger& ledger) {
+  std::map<std::string, std::string> directories;
+  for (const engine::Volume& volume : volumes) {
+    const std::optional<std::string> directory = volume.BoundDirectory();
+    const auto known = directory ? ledger.Known(volume.name) : std::nullopt;
+    if (known && known->host == ledger.host() && !known->mirror)
+      directories[volume.name] = *directory;
+  }
+  return directories;
 }
 
 }  // namespace
@@ -116,6 +135,22 @@ client::Future<Done> Volumes::Delete(const DataMount& mount) {
   return parts_.link.Run(engine::RemoveVolume(mount.name));
 }
 
+client::Future<Done> Volumes::CheckBoundDirectory(const model::Allocation& allocation,
+                                                  std::string name) {
+  const auto spec = allocation.volumes.find(name);
+  if (spec == allocation.volumes.end() ||
+      (spec->second.driver_opts.empty() && !spec->second.external))
+    co_return Done();
+  KEELSON_AWAIT_VALUE(volume, parts_.link.Run(engine::InspectVolume(name)));
+  const std::vector<engine::Volume> only(1, volume);
+  const std::map<std::string, std::string> directories = BoundDirectoriesOf(only, parts_.ledger);
+  KEELSON_AWAIT_VALUE(found, FindHostPaths(directories));
+  if (found.size() == directories.size()) co_return Done();
+  co_return absl::FailedPreconditionError(absl::StrCat(
+      "the data of ", name, " is not at ", directories.at(name),
+      "; mount its disk. If you have moved the files off that disk, give the volume a new `name`"));
+}
+
 absl::Status Volumes::MayBegin(const std::string& name) {
   const std::optional<std::string> awaited = parts_.ledger.AwaitedHost();
   if (!awaited || kMutantRestoreAwaitsNoHost) return absl::OkStatus();
@@ -143,6 +178,7 @@ client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, cons
     co_return Done();
   }
   if (known->host == parts_.ledger.host()) {
+    if (exists && !mount.ephemeral) KEELSON_AWAIT_OK(CheckBoundDirectory(allocation, mount.name));
     if (exists || mount.ephemeral || kMutantLostVolumeStartsEmpty) co_return Done();
     co_return MissingError(mount.name);
   }
@@ -226,8 +262,29 @@ client::Future<Done> Volumes::Create(const model::Allocation& allocation, const 
 }
 
 void Volumes::Adopt(const model::Allocation& allocation, const engine::Container& container) {
-  for (const DataMount& mount : DataOf(allocation, container))
+  const bool keeps_hostname = KeepsHostname(allocation) && !container.hostname.empty();
+  for (const DataMount& mount : DataOf(allocation, container)) {
     parts_.ledger.Adopt(allocation, mount);
+    if (keeps_hostname) parts_.ledger.SetHostname(mount.name, allocation.slot, container.hostname);
+  }
+}
+
+std::optional<std::string> Volumes::HostnameOf(const model::Allocation& allocation,
+                                               const Data& data) const {
+  // Shared storage is not among `data`.
+  const bool has_data = !data.empty() || !allocation.volumes.empty();
+  if (!has_data || !KeepsHostname(allocation)) return std::nullopt;
+  std::string hostname = DefaultHostname(allocation.slot);
+  // The volumes disagree only after a restore of some of them. Those have the latest generation.
+  int64_t latest = 0;
+  for (const DataMount& mount : data) {
+    const model::Volume known = parts_.ledger.Known(mount.name).value_or(model::Volume());
+    const auto recorded = known.hostnames.find(allocation.slot.ToString());
+    if (recorded == known.hostnames.end() || known.generation <= latest) continue;
+    hostname = recorded->second;
+    latest = known.generation;
+  }
+  return hostname;
 }
 
 client::Future<Done> Volumes::Record(model::SlotId owner, DataMount mount, model::Millis now) {
@@ -262,13 +319,19 @@ client::Future<bool> Volumes::TryList() {
   const uint64_t changes = parts_.ledger.changes();
   KEELSON_AWAIT_VALUE(listed, parts_.link.Run(engine::ListVolumes()));
   KEELSON_AWAIT_VALUE(others, FindHostPaths(parts_.ledger.HostPaths()));
+  // The ledger learns the disks of these directories while their containers run.
+  const std::map<std::string, std::string> bound = BoundDirectoriesOf(listed, parts_.ledger);
+  if (!bound.empty()) KEELSON_AWAIT_OK(FindHostPaths(bound));
   // The listing may lack a volume that was entered meanwhile, which would then count as missing.
   if (parts_.ledger.changes() != changes) co_return false;
   std::vector<std::string> of_projects = parts_.files.DataDirectories();
+  model::StringMap digests;
   for (const engine::Volume& volume : listed) {
     if (IsRandomName(volume.name)) continue;
+    digests[volume.name] = DigestOfOptions(volume);
     (volume.labels.contains(engine::kProjectLabel) ? of_projects : others).push_back(volume.name);
   }
+  parts_.ledger.PublishOptions(digests);
   parts_.ledger.SetListing(std::move(of_projects), std::move(others));
   co_return true;
 }

@@ -13,6 +13,9 @@ using model::Millis;
 using model::VolumeBackup;
 using HostPart = std::pair<Millis, std::string>;
 
+// Followed by a slot. Older backups have no such tags.
+constexpr std::string_view kHostnameTag = "hostname:";
+
 HostPart HostPartOf(const VolumeBackup& backup) { return {backup.time, backup.record.host}; }
 
 template <typename Backup, typename Visit>
@@ -82,6 +85,8 @@ restic::Tags TagsOf(const VolumeBackup& backup) {
   restic::Tags tags = {{"backup", model::BackupName(backup.time)}};
   ForEachTag(backup,
              [&](const char* name, const auto& value) { tags[name] = model::Encode(value).text; });
+  for (const auto& [slot, hostname] : backup.record.hostnames)
+    tags[std::string(kHostnameTag) + slot] = hostname;
   return tags;
 }
 
@@ -93,6 +98,10 @@ Catalog ReadSnapshots(const std::vector<restic::Snapshot>& snapshots) {
     ForEachTag(backup, [&](const char* name, auto& value) {
       valid = valid && snapshot.tags.contains(name) && ReadTag(snapshot.tags.at(name), &value);
     });
+    for (const auto& [tag, value] : snapshot.tags) {
+      if (tag.starts_with(kHostnameTag))
+        backup.record.hostnames[tag.substr(kHostnameTag.size())] = value;
+    }
     if (valid && backup.entry != ".." && backup.entry.find('/') == std::string::npos)
       all.push_back(std::move(backup));
   }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/backup/run.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/slot_hostname.h"
 #include "cluster/schedule/eligible.h"
 #include "cluster/schedule/move_plan.h"
 #include "cluster/schedule/together.h"
@@ -199,7 +200,8 @@ void AddVolumes(const RestoreScope& scope, model::Millis now, RestoreGroup* grou
                        .owner = into.mounts.begin()->first,
                        .kind = into.data.kind,
                        .generation = std::max(now, replaces + 1),
-                       .copied = true};
+                       .copied = true,
+                       .hostnames = HostnamesFor(scope.app, volume.backup.record)};
     if (next.kind != DataKind::kProjectDirectory) next.path = into.data.path;
     move.volumes[name] = {.next = next, .replaces = replaces, .named = true};
     if (into.record && !(move.from && scope.view.IsLive(*move.from))) move.from = into.record->host;

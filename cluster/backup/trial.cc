@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/model/slot_hostname.h"
 
 namespace keelson::backup {
 namespace {
@@ -92,6 +93,18 @@ Future<Done> Try(Run& run, std::string host, model::SlotId slot, model::Job job,
   co_return Done();
 }
 
+std::string TrialHostname(const model::ServiceSpec& service, const model::SlotId& slot,
+                          const RestoredVolumes& volumes) {
+  if (!service.hostname.empty()) return service.hostname;
+  for (const auto& [name, volume] : volumes) {
+    model::StringMap hostnames = HostnamesFor(slot.app(), volume.backup.record);
+    if (const auto& record = volume.into.record)
+      hostnames.insert(record->hostnames.begin(), record->hostnames.end());
+    if (hostnames.contains(slot.ToString())) return hostnames.at(slot.ToString());
+  }
+  return DefaultHostname(slot);
+}
+
 }  // namespace
 
 model::Job TrialJob(const model::ApplicationSpec& application, const model::SlotId& slot,
@@ -102,7 +115,7 @@ model::Job TrialJob(const model::ApplicationSpec& application, const model::Slot
                           .pinned = service.pinned,
                           .image_platforms = service.image_platforms,
                           .platform = service.platform,
-                          .hostname = service.hostname,
+                          .hostname = TrialHostname(service, slot, volumes),
                           .process = service.process,
                           .security = {.cap_add = service.security.cap_add,
                                        .cap_drop = service.security.cap_drop,

@@ -69,6 +69,7 @@ keelson_library(keelson_control
     tasks.cc
     tunnel.cc
     undelivered_edits.cc
+    volume_checks.cc
     volume_choice.cc
     volume_creation.cc
     volumes.cc

@@ -52,39 +52,117 @@ std::map<std::string, std::string> VolumesOfOthers(const model::ClusterView& vie
   return volumes;
 }
 
-absl::Status RenamedProjectError(const compose::Package& package, const compose::Mount& mount,
-                                 const std::string& volume, const std::set<std::string>& fresh) {
-  const std::string& app = package.application.name.str();
-  const std::string way_out = fresh.empty()
-                                  ? absl::StrCat("put a file into ", mount.path)
-                                  : absl::StrCat("run `kvctl up -p ", app, " --new-volume ",
-                                                 absl::StrJoin(fresh, " --new-volume "), "` once");
-  return Refused(absl::FailedPreconditionError(absl::StrCat(
-      mount.path, " would be empty in the application ", app, ", because its data in ", volume,
-      " belongs to the application ", package.name_of_directory, ". To use that data, pass `-p ",
-      package.name_of_directory, "`. To start without it, ", way_out)));
+std::string HowToStartEmpty(const compose::Package& package, const compose::Mount& mount,
+                            const std::set<std::string>& fresh) {
+  if (fresh.empty()) return absl::StrCat("To start without it, put a file into ", mount.path);
+  return absl::StrCat("To start without it, run `kvctl up -p ", package.application.name.str(),
+                      " --new-volume ", absl::StrJoin(fresh, " --new-volume "), "` once");
+}
+
+// Returns the application among `others` that this project probably was under its former name.
+std::optional<std::string> FormerNameOf(const model::ClusterView& view,
+                                        const compose::Package& package,
+                                        const std::map<std::string, std::string>& others) {
+  if (others.contains(package.name_of_directory)) return package.name_of_directory;
+  // Several applications with the path, or one that still has containers, are deliberate copies.
+  if (others.size() != 1 || !view.TasksOf(AppId(others.begin()->first)).empty())
+    return std::nullopt;
+  return others.begin()->first;
 }
 
 // Docker Compose shows a directory to every project that is started in it, whatever its name is.
 absl::Status CheckRenamedProject(const Context& context, const model::ClusterView& view,
                                  const VolumeChoice& choice, const compose::Package& package,
                                  const std::vector<const compose::Mount*>& mounts) {
-  std::optional<std::pair<const compose::Mount*, std::string>> refused;
+  const AppId& app = package.application.name;
+  const compose::Mount* refused = nullptr;
+  std::string cause;
   std::set<std::string> fresh;
   std::set<std::string> reported;
   for (const compose::Mount* const mount : mounts) {
-    const auto others = VolumesOfOthers(view, package.application.name, *mount);
-    const auto usual = others.find(package.name_of_directory);
-    if (usual != others.end() && mount->is_empty) {
-      if (!refused) refused.emplace(mount, usual->second);
+    auto others = VolumesOfOthers(view, app, *mount);
+    // Unrelated projects have a ./data too.
+    std::erase_if(others, [&](const auto& other) {
+      const std::string& service = view.resources().volumes().at(other.second).owner.service.name;
+      return other.first != package.name_of_directory &&
+             !package.application.services.contains(service);
+    });
+    const std::optional<std::string> former = FormerNameOf(view, package, others);
+    if (former && mount->is_empty) {
       if (const auto place = choice.PlaceOf(*mount)) fresh.insert(place->volume);
+      if (refused != nullptr) continue;
+      refused = mount;
+      cause =
+          absl::StrCat(mount->path, " would be empty in the application ", app.str(),
+                       ", because its data in ", others.at(*former), " belongs to the application ",
+                       *former, ". To use that data, pass `-p ", *former, "`. ");
     } else if (!others.empty() && reported.insert(mount->path).second) {
-      const std::string& volume = (usual != others.end() ? usual : others.begin())->second;
+      const std::string& volume = others.at(former.value_or(others.begin()->first));
       context.Report(DataNotice{DataNotice::Kind::kOfOtherApplication, mount->path, volume});
     }
   }
+  if (refused == nullptr) return absl::OkStatus();
+  return Refused(absl::FailedPreconditionError(cause + HowToStartEmpty(package, *refused, fresh)));
+}
+
+// Returns the existing volumes that the package's mounts lead to.
+std::set<std::string> MountedVolumes(const VolumeChoice& choice, const compose::Package& package) {
+  std::set<std::string> volumes;
+  for (const compose::Mount& mount : package.mounts) {
+    if (const auto existing = choice.ExistingPlaceOf(mount)) volumes.insert(existing->volume);
+    if (!choice.PlaceOf(mount)) continue;
+    for (const auto& [path, place] : choice.InnerVolumesOf(mount)) volumes.insert(place.volume);
+  }
+  return volumes;
+}
+
+// Returns the volume that the new `mount` takes the place of, unless it is among `mounted`.
+std::optional<std::string> ReplacedVolumeOf(const model::ClusterView& view, const AppId& app,
+                                            const compose::Mount& mount,
+                                            const std::set<std::string>& mounted) {
+  const model::Release* const current = DesiredRelease(view, app);
+  const bool is_deployed =
+      current != nullptr && current->application.services.contains(mount.service);
+  const model::MountSpec* const stored =
+      is_deployed ? FindMount(current->application, mount.service, mount.target) : nullptr;
+  for (const auto& [name, record] : view.resources().volumes()) {
+    if (record.removed || record.kind != model::DataKind::kProjectDirectory ||
+        mounted.contains(name))
+      continue;
+    // After `kvctl down`, only the record tells which service has mounted a volume.
+    if (is_deployed ? stored != nullptr && stored->source == name
+                    : record.owner.service == model::ServiceId{app, mount.service})
+      return name;
+  }
+  return std::nullopt;
+}
+
+// Under Docker Compose, the data moves with a directory that the user renames.
+absl::Status CheckRenamedDirectories(const Context& context, const model::ClusterView& view,
+                                     const VolumeChoice& choice, const compose::Package& package,
+                                     const std::vector<const compose::Mount*>& mounts) {
+  const AppId& app = package.application.name;
+  const std::set<std::string> mounted = MountedVolumes(choice, package);
+  std::optional<std::pair<const compose::Mount*, std::string>> refused;
+  std::set<std::string> fresh;
+  for (const compose::Mount* const mount : mounts) {
+    const auto place = choice.PlaceOf(*mount);
+    const auto former = place ? ReplacedVolumeOf(view, app, *mount, mounted) : std::nullopt;
+    if (former && mount->is_empty) {
+      if (!refused) refused.emplace(mount, *former);
+      fresh.insert(place->volume);
+    } else if (former && DesiredRelease(view, app) == nullptr) {
+      context.Report(DataNotice{DataNotice::Kind::kUnmounted, mount->service, *former});
+    }
+  }
   if (!refused) return absl::OkStatus();
-  return RenamedProjectError(package, *refused->first, refused->second, fresh);
+  const auto& [mount, former] = *refused;
+  return Refused(absl::FailedPreconditionError(absl::StrCat(
+      mount->path, " would be empty, and the data of ", mount->service, " would stay behind in ",
+      former,
+      ". To keep that data, mount the directory under its former name. Or stop the service, ",
+      "and fetch the data as root with `kvctl volume cp --archive ", former, ":. ", mount->path,
+      "`. ", HowToStartEmpty(package, *mount, fresh))));
 }
 
 }  // namespace
@@ -94,12 +172,7 @@ void ReportUnusedData(const Context& context, const model::ClusterView& view,
   ReportCopies(context, choice, package.mounts);
   const model::Release* const current = DesiredRelease(view, package.application.name);
   if (current == nullptr) return;
-  std::set<std::string> known;
-  for (const compose::Mount& mount : package.mounts) {
-    if (const auto existing = choice.ExistingPlaceOf(mount)) known.insert(existing->volume);
-    if (!choice.PlaceOf(mount)) continue;
-    for (const auto& [path, place] : choice.InnerVolumesOf(mount)) known.insert(place.volume);
-  }
+  std::set<std::string> known = MountedVolumes(choice, package);
   for (const auto& [name, spec] : current->application.services) {
     if (!package.application.services.contains(name)) continue;
     for (const model::MountSpec& mount : spec->mounts) {
@@ -131,7 +204,8 @@ absl::Status CheckNewMounts(const Context& context, const model::ClusterView& vi
     }
     if (choice.InnerVolumesOf(mount).empty()) undeployed.push_back(&mount);
   }
-  if (package.name_of_directory == package.application.name.str()) return absl::OkStatus();
+  absl::Status status = CheckRenamedDirectories(context, view, choice, package, undeployed);
+  if (!status.ok()) return status;
   return CheckRenamedProject(context, view, choice, package, undeployed);
 }
 

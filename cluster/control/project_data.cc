@@ -12,6 +12,7 @@
 #include "cluster/control/data_checks.h"
 #include "cluster/control/nested_volumes.h"
 #include "cluster/control/released_files.h"
+#include "cluster/control/volume_checks.h"
 
 namespace keelson::control {
 namespace {
@@ -174,6 +175,9 @@ Future<std::vector<DataPath>> ResolveProjectData(const Context& context,
   const VolumeChoice choice(view, *package, options.keeps_other_services);
   if (absl::Status safe = CheckNewMounts(context, view, choice, options, *package); !safe.ok())
     co_return safe;
+  if (absl::Status same = CheckVolumeOptions(context, view, application); !same.ok())
+    co_return same;
+  ReportVolumesOfFormerName(context, view, application);
   ReportUnusedData(context, view, choice, *package);
   std::vector<DataPath> paths = ApplyChoice(view, choice, package);
   std::erase_if(paths, [&options](const DataPath& path) {

@@ -93,7 +93,8 @@ model::Volume AsLost(const model::Volume& saved) {
           .owner = saved.owner,
           .kind = saved.kind,
           .path = saved.kind == model::DataKind::kProjectDirectory ? "" : saved.path,
-          .generation = saved.generation};
+          .generation = saved.generation,
+          .hostnames = saved.hostnames};
 }
 
 bool IsLost(const model::Volume& record) { return record.host.ends_with(kLostSuffix); }

@@ -177,7 +177,8 @@ model::MovedVolume MovedTo(const model::Volume& record, const std::string& to, m
                      .owner = record.owner,
                      .kind = record.kind,
                      .generation = std::max(now, record.generation + 1),
-                     .copied = true};
+                     .copied = true,
+                     .hostnames = record.hostnames};
   // A directory that was used in place becomes an ordinary one.
   if (record.kind != model::DataKind::kProjectDirectory) next.path = record.path;
   return {.next = std::move(next), .replaces = record.generation};

@@ -123,7 +123,10 @@ class MoveController {
       const bool exists =
           view_.resources().volumes().contains(name) || view_.unreadable().contains(key);
       change_.unchanged[key] = exists ? view_.RevisionOf(key) : 0;
-      change_.writes.push_back({key, ToJson(volume.next)});
+      // The request of an older kvctl has no host names, and neither has an older backup.
+      model::Volume next = volume.next;
+      if (newest) next.hostnames.insert(newest->hostnames.begin(), newest->hostnames.end());
+      change_.writes.push_back({key, ToJson(next)});
     }
     Enter(Phase::kSwitched);
   }

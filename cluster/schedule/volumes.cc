@@ -32,6 +32,24 @@ bool AllHostsListTheirVolumes(const model::ClusterView& view) {
   });
 }
 
+// The host of the valid copy sees the containers, so its host names override those of the record.
+std::optional<Action> AmendHostnames(const std::string& name, const Volume& record,
+                                     const model::ClusterView& view) {
+  const auto host = view.hosts().find(record.host);
+  if (record.removed || host == view.hosts().end() || !host->second.info) return std::nullopt;
+  const std::map<std::string, Volume>& reports = host->second.info->volume_records;
+  const auto report = reports.find(name);
+  if (report == reports.end() || report->second.generation != record.generation)
+    return std::nullopt;
+  Volume amended = record;
+  for (const auto& [slot, hostname] : report->second.hostnames) amended.hostnames[slot] = hostname;
+  if (amended == record) return std::nullopt;
+  // A move or an admin may replace the record at the same time.
+  const std::string key = model::VolumeKey(name);
+  return Action{Transaction{{{key, view.RevisionOf(key)}}, {{key, ToJson(amended)}}},
+                Cause::kVolumeReported};
+}
+
 }  // namespace
 
 std::optional<Action> ReconcileVolumeRecord(const std::string& name, const model::ClusterView& view,
@@ -46,7 +64,8 @@ std::optional<Action> ReconcileVolumeRecord(const std::string& name, const model
     return is_recorded ? std::optional(Action{DeleteVolume{name}, Cause::kVolumeReported})
                        : std::nullopt;
   }
-  if (is_recorded && !newest->IsNewerThan(record->second)) return std::nullopt;
+  if (is_recorded && !newest->IsNewerThan(record->second))
+    return AmendHostnames(name, record->second, view);
   return Action{PutVolume{name, *newest}, Cause::kVolumeReported};
 }
 

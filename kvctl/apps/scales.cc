@@ -25,14 +25,21 @@ absl::StatusOr<std::map<std::string, int64_t>> ParseScales(const std::vector<std
 }
 
 bool WarnOfSharedData(const Session& session, const model::AppId& app,
-                      const std::map<std::string, int64_t>& replicas) {
+                      const std::map<std::string, int64_t>& replicas,
+                      const model::ApplicationSpec* next) {
   const auto view = control::ReadCluster(session.context(), app).Get();
   const model::Release* const release = view.ok() ? control::DesiredRelease(*view, app) : nullptr;
-  if (release == nullptr) return false;
+  const model::ApplicationSpec none;
+  const model::ApplicationSpec& deployed = release != nullptr ? release->application : none;
   bool warned = false;
-  for (const auto& [name, spec] : release->application.services) {
-    const bool grows = replicas.contains(name) && replicas.at(name) > 1 && ReplicasOf(*spec) <= 1;
-    if (!grows || !WriteToSameData(*spec, *spec)) continue;
+  for (const auto& [name, spec] : (next != nullptr ? *next : deployed).services) {
+    if (!replicas.contains(name) || replicas.at(name) <= 1 || !WriteToSameData(*spec, *spec))
+      continue;
+    const auto before = deployed.services.find(name);
+    const bool shared_before = before != deployed.services.end() &&
+                               ReplicasOf(*before->second) > 1 &&
+                               WriteToSameData(*before->second, *spec);
+    if (shared_before) continue;
     session.invocation().err()
         << "Warning: all replicas of " << name
         << " write to the same volume. That corrupts a database such as PostgreSQL.\n";

@@ -54,7 +54,7 @@ void WarnOfMoreWriters(const Session& session, const control::DeployRequest& req
     if (count > 1 && selected.contains(name) && WriteToSameData(*spec, *spec))
       writers[name] = count;
   }
-  if (!writers.empty()) WarnOfSharedData(session, application.name, writers);
+  if (!writers.empty()) WarnOfSharedData(session, application.name, writers, &application);
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ keelson_test(containers_test
        restarts_test.cc start_steps_test.cc
        usage_meter_test.cc
        volumes_test.cc
+       finding_data_test.cc
   DEPS keelson_agent keelson_content keelson_client_core keelson_fake_engine keelson_harness)
 if(KEELSON_WITH_GRPC)
   keelson_test(layer_archive_test SRCS layer_archive_test.cc DEPS keelson_host_api)

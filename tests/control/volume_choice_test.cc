@@ -129,6 +129,38 @@ TEST_F(VolumeChoiceTest, AnotherNameStartsFromLocalFilesWithANotice) {
               ElementsAre("./files " + MountOf("db").source));
 }
 
+TEST_F(VolumeChoiceTest, ARenamedDirectoryStartsEmptyOnlyOnRequest) {
+  Store({{"db", "./rows:/x"}});
+  Record(MountOf("db").source);
+  const Mounts renamed = {{"db", "./tables:/x"}};
+  EXPECT_THAT(RefusalOf(renamed), HasSubstr("stay behind in " + MountOf("db").source));
+  const std::string fresh = Packed(renamed).mounts[0].places[0].volume;
+  Value(Deploy(context_, {.package = Packed(renamed), .new_volumes = {fresh}}));
+  Store({{"db", "./tables:/x, ./logs:/y"}});
+}
+
+TEST_F(VolumeChoiceTest, ARenamedDirectoryIsNoticedAfterDown) {
+  Record(Packed({{"db", "./rows:/x"}}).mounts[0].places[0].volume);
+  EXPECT_THAT(RefusalOf({{"db", "./tables:/x"}}), HasSubstr("./tables would be empty"));
+  Store({{"db", "./rows:/x, ./tables:/y"}});
+}
+
+TEST_F(VolumeChoiceTest, ARemovedApplicationCountsAsTheFormerNameOnlyIfItIsTheOnlyOne) {
+  const Mounts project = {{"db", "./rows:/x"}};
+  const auto leave_data = [&](const std::string& name) {
+    name_ = name;
+    const model::Volume record{
+        "h1", {{AppId(name), "db"}, 1}, model::DataKind::kProjectDirectory, "", 1};
+    const std::string volume = Packed(project).mounts[0].places[0].volume;
+    Value(client_.kv().PutAsync(model::VolumeKey(volume), model::ToJson(record)));
+    name_.clear();
+  };
+  leave_data("first");
+  EXPECT_THAT(RefusalOf(project), HasSubstr("pass `-p first`"));
+  leave_data("second");
+  Store(project);
+}
+
 TEST_F(VolumeChoiceTest, TheNameOfAVolumeLeadsBackToItsPath) {
   for (const std::string path : {"./a", "./a-b/c d/e.f", "./.hidden/.x", "../up", "./count"}) {
     const auto place = Packed({{"db", "'" + path + ":/x'"}}).mounts[0].places[0];

@@ -73,6 +73,18 @@ class MovesTest : public testing::DataFixture {
   int64_t round_ = 1;
 };
 
+TEST_F(MovesTest, HostNamesMoveWithTheDataEvenIfTheRequestLacksThem) {
+  Request();
+  model::Volume record = cluster_.view().resources().volumes().at("rows");
+  record.hostnames = {{"shop/db/1", "0123456789ab"}};
+  cluster_.Put(model::VolumeKey("rows"), ToJson(record));
+  Report("h2", {.prepared = true});
+  Complete();
+  const model::Volume& moved = cluster_.view().resources().volumes().at("rows");
+  EXPECT_EQ(moved.host, "h2");
+  EXPECT_EQ(moved.hostnames, record.hostnames);
+}
+
 TEST_F(MovesTest, VolumesThatServicesUseTogetherMoveTogether) {
   UpOnFirstHost(Service("db", Mount("rows")) + "," +
                 Service("dump", Mount("rows") + "," + Mount("dumps")) + "," +

@@ -69,6 +69,14 @@ TEST_F(RestorePlanTest, AVolumeGetsItsOwnBackupAndNotThatOfAnotherVolumeAtItsMou
   EXPECT_EQ(Plan().value().at(0).volumes.at("shop_rows").backup.snapshot, "rows2");
 }
 
+TEST_F(RestorePlanTest, ABackupBringsItsHostNamesAlsoIntoAnotherApplication) {
+  model::VolumeBackup backup = Saved("rows", kDay, "bank");
+  backup.record.hostnames = {{"bank/db/1", "0123456789ab"}};
+  catalog_ = ReadSnapshots({{.id = "rows1", .tags = TagsOf(backup)}});
+  EXPECT_EQ(Plan().value().at(0).move.volumes.at("shop_rows").next.hostnames,
+            (model::StringMap{{"shop/db/1", "0123456789ab"}}));
+}
+
 TEST_F(RestorePlanTest, AHostPathIsRestoredOnlyIfItIsNamed) {
   Deploy("services: {db: {image: db, volumes: ['/srv/rows:/rows']}}");
   EXPECT_THAT(Refusal(), HasSubstr("no volume is left"));

@@ -11,6 +11,13 @@ from lab.images import SUITE, Recipe, make_root
 PROMETHEUS = Recipe("prometheus", "2", ("prometheus",), "prometheus --version")
 JAVA = Recipe("java", "17", ("openjdk-17-jre-headless", "kcat"),
               "ln -s /usr/lib/jvm/java-17-openjdk-*/bin/java /usr/bin/java")
+ERLANG = ("base", "asn1", "crypto", "eldap", "inets", "mnesia", "os-mon", "parsetools", "public-key",
+          "runtime-tools", "ssl", "syntax-tools", "tools", "xmerl")
+DATABASES = Recipe("databases", "1",
+                   ("mariadb-server", "mariadb-server-core", "mariadb-client-core", "rabbitmq-server",
+                    *(f"erlang-{part}" for part in ERLANG), "python3-pika", "python3-psycopg2",
+                    "python3-pymysql", "python3-redis", "python3"),
+                   "mariadbd --version; python3 -c 'import pika, psycopg2, pymysql, redis, sqlite3, xmlrpc.server'")
 KAFKA_VERSION = "3.9.1"
 
 # Debian has no Kafka, so Maven fetches Apache's own build.
@@ -33,6 +40,12 @@ KAFKA_POM = f"""<project>
 def prometheus_root() -> Path:
     return cached("prometheus-image", "making an image of Prometheus",
                   lambda scratch, root: make_root(PROMETHEUS, Archive(SUITE, scratch), root))
+
+
+def databases_root() -> Path:
+    """The image has MariaDB, RabbitMQ, and Python with the libraries of database_clients.py."""
+    return cached("databases-image", "making an image of MariaDB and RabbitMQ",
+                  lambda scratch, root: make_root(DATABASES, Archive(SUITE, scratch), root))
 
 
 def kafka_root() -> Path:

@@ -8,6 +8,7 @@
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/keys.h"
+#include "cluster/schedule/update_policy.h"
 
 namespace keelson::control {
 namespace {
@@ -41,6 +42,13 @@ const model::Release* StoredApplication::DesiredRelease() const {
   return found != releases.end() ? &found->second : nullptr;
 }
 
+const model::Release* StoredApplication::ActiveRelease() const {
+  const bool is_back = desired && schedule::IsRollback(status) &&
+                       status.release == desired->release && status.attempt == desired->attempt;
+  const auto restored = is_back ? releases.find(status.good.value_or(0)) : releases.end();
+  return restored != releases.end() ? &restored->second : DesiredRelease();
+}
+
 absl::Status NoSuchApplication(const AppId& app) {
   return Refused(absl::NotFoundError(
       absl::StrCat("there is no application ", app.str(), "; `kvctl ls` lists the applications")));
@@ -71,6 +79,11 @@ Future<StoredApplication> ReadApplication(const Context& context, AppId app) {
 Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredStateEdit edit) {
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   if (!stored.desired) co_return NoSuchApplication(app);
+  if (const model::Release* const active = stored.ActiveRelease();
+      active != stored.DesiredRelease()) {
+    stored.desired->release = active->number;
+    ++stored.desired->attempt;
+  }
   model::DesiredState desired = *stored.desired;
   edit(desired, stored);
   KEELSON_CHECK(desired.release == stored.desired->release, "only StoreRelease picks a release");
@@ -85,7 +98,9 @@ Future<Rollout> StoreRelease(const Context& context, AppId app, model::Applicati
   model::DesiredState desired = stored.desired.value_or(model::DesiredState());
   client::Txn txn;
   const model::Release* const current = stored.DesiredRelease();
-  if (current != nullptr && model::IsSameDocument(current->application, spec)) {
+  // A rollback may have stored a later release, and a rollout leads to a higher number.
+  if (current != nullptr && stored.status.good <= current->number &&
+      model::IsSameDocument(current->application, spec)) {
     // The release may have failed, or have lost tasks since, so the scheduler tries it again.
     ++desired.attempt;
   } else {
@@ -94,7 +109,9 @@ Future<Rollout> StoreRelease(const Context& context, AppId app, model::Applicati
                                  .at = context.now(),
                                  .by = context.user,
                                  .application = std::move(spec)};
-    txn.Then(client::Op::Put(model::ReleaseKey(app, release.number), model::ToJson(release)));
+    const std::string key = model::ReleaseKey(app, release.number);
+    txn.If(client::Compare::Version(key).Equals(0))
+        .Then(client::Op::Put(key, model::ToJson(release)));
   }
   const int64_t number = desired.release;
   edit(desired, stored);

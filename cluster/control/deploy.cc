@@ -145,6 +145,7 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
     desired.moves.insert(moves.begin(), moves.end());
   };
   KEELSON_AWAIT_RESULT(rollout, StoreRelease(context, app, package.application, reset));
+  if (rollout.ok() && !request.services.empty()) rollout->services = selected;
   if (rollout.ok() && copies_later) {
     KEELSON_AWAIT_OK(DeliverRemainingImages(context, view, package.application));
   }

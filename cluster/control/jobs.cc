@@ -51,7 +51,7 @@ void ApplyOverrides(const JobRequest& request, model::ServiceSpec* spec) {
 
 absl::StatusOr<model::Job> JobRecord(const StoredApplication& stored, const JobRequest& request) {
   const std::string& app = stored.app.str();
-  const model::Release* const release = stored.DesiredRelease();
+  const model::Release* const release = stored.ActiveRelease();
   if (release == nullptr) {
     return Refused(absl::NotFoundError(
         absl::StrCat("there is no application ", app, "; deploy it with `kvctl up`")));

@@ -3,11 +3,13 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/known_services.h"
 #include "cluster/control/recreation.h"
 #include "cluster/control/service_changes.h"
+#include "cluster/control/service_selection.h"
 
 namespace keelson::control {
 namespace {
@@ -22,13 +24,27 @@ Future<Rollout> BeginAttempt(const Context& context, AppId app, DesiredStateEdit
       });
 }
 
+absl::Status CheckRestored(const model::ClusterView& view, const AppId& app,
+                           const std::vector<std::string>& services) {
+  const model::Release* const restored = RestoredRelease(view, app);
+  for (const std::string& name : services) {
+    if (restored == nullptr || restored->application.services.contains(name)) continue;
+    return Refused(absl::NotFoundError(absl::StrCat(app.str(), " was rolled back to release ",
+                                                    restored->number, ", which has no service ",
+                                                    name, "; `kvctl up` deploys it")));
+  }
+  return absl::OkStatus();
+}
+
 Future<Rollout> ChangeServices(const Context& context, AppId app, std::vector<std::string> services,
                                DesiredStateEdit edit) {
   if (!services.empty()) {
     KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
     if (absl::Status known = CheckServicesExist(view, app, services); !known.ok()) co_return known;
+    if (absl::Status kept = CheckRestored(view, app, services); !kept.ok()) co_return kept;
   }
   KEELSON_AWAIT_RESULT(rollout, BeginAttempt(context, app, std::move(edit)));
+  if (rollout.ok()) rollout->services = {services.begin(), services.end()};
   co_return rollout;
 }
 

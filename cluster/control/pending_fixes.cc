@@ -5,9 +5,9 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/control/cluster_reader.h"
 #include "cluster/control/port_assignment.h"
 #include "cluster/control/released_files.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/model/spec_hash.h"
 
 namespace keelson::control {
@@ -110,7 +110,7 @@ const model::Shared<ServiceSpec>* FindStored(const model::Release* current,
 absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
                                                    const std::set<std::string>& recreated,
                                                    model::ApplicationSpec* application) {
-  const model::Release* const current = DesiredRelease(view, application->name);
+  const model::Release* const current = CurrentRelease(view, application->name);
   PortAssignment ports(view, *application);
   std::vector<PendingFix> pending;
   for (auto& [name, spec] : application->services) {

@@ -85,11 +85,6 @@ void AddPendingResolvers(const model::ClusterView& view, Plan* plan) {
   }
 }
 
-const model::Release* RunningRelease(const model::ClusterView& view, const AppId& app) {
-  const model::Release* const restored = RestoredRelease(view, app);
-  return restored != nullptr ? restored : DesiredRelease(view, app);
-}
-
 void AddSurvival(const model::ClusterView& after, const compose::Package& package,
                  model::Millis now, Plan* plan) {
   plan->survival =
@@ -106,7 +101,7 @@ Plan MakePlan(const model::ClusterView& view, const compose::Package& package,
               std::set<std::string> recreated, model::Millis now) {
   const model::ApplicationSpec& spec = package.application;
   const AppId& app = spec.name;
-  AddRestartedDependents(spec, RunningRelease(view, app), &recreated);
+  AddRestartedDependents(spec, CurrentRelease(view, app), &recreated);
   const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
   Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
   if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
@@ -143,7 +138,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   const std::set<std::string> recreated = ServicesToRecreate(package.application, request.services,
                                                              request.force_recreate, request.scope);
   package.application = SelectServices(package.application, request.services,
-                                       RunningRelease(view, app), request.scope);
+                                       CurrentRelease(view, app), request.scope);
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
   if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
   // The two checks run in parallel, because each may wait for a host that has just died.

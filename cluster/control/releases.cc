@@ -16,6 +16,8 @@ absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::opt
         "release ", *to, " is not kept; `kvctl rollout status` lists the releases that are")));
   }
   const int64_t desired = stored.desired ? stored.desired->release : 0;
+  // An earlier release would take back what the automatic rollback has spared.
+  if (stored.ActiveRelease() != stored.DesiredRelease()) return stored.ActiveRelease()->number;
   for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
     if (entry->first < desired && !WasNeverReady(stored.status, entry->first)) return entry->first;
   }

@@ -8,6 +8,7 @@
 #include "cluster/control/cluster_poller.h"
 #include "cluster/control/failure_output.h"
 #include "cluster/control/reachability.h"
+#include "cluster/control/service_wait.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/planner.h"
@@ -51,26 +52,63 @@ bool IsWithdrawn(const model::ClusterView& view, const Rollout& rollout) {
   return rollout.requested && Contradicts(desired, *rollout.requested);
 }
 
+bool LacksRequestedService(const model::RolloutStatus& status, const Rollout& rollout) {
+  return absl::c_any_of(status.failing, [&rollout](const auto& entry) {
+    return rollout.services.empty() || rollout.services.contains(entry.first);
+  });
+}
+
+// A change of some services of a good release does not depend on the failure of another one.
+std::optional<RolloutResult::Outcome> OutcomeOfRequestedServices(const model::ClusterView& view,
+                                                                 const Rollout& rollout) {
+  using Goal = model::Dependency::Condition;
+  const model::AppView& app = view.apps().at(rollout.app);
+  if (app.application() == nullptr) return RolloutResult::Outcome::kFailed;
+  const auto& specs = app.application()->services;
+  const auto& waiting = FindRolloutStatus(view, rollout.app)->waiting;
+  bool all = true;
+  for (const std::string& name : rollout.services) {
+    if (!specs.contains(name) || app.desired.value().IsStopped(name)) continue;
+    const Goal goal = RunsToCompletion(*specs.at(name)) ? Goal::kCompleted : Goal::kHealthy;
+    const absl::StatusOr<bool> reached = HasReached(view, rollout, name, goal);
+    if (!reached.ok()) return RolloutResult::Outcome::kFailed;
+    all &= *reached;
+  }
+  if (all) return RolloutResult::Outcome::kSucceeded;
+  // The status names only one failure, so a slot that waits for no container may wait for ever.
+  const bool progresses =
+      waiting.empty() || absl::c_any_of(view.TasksOf(rollout.app), [&](const auto* entry) {
+        const model::Task& task = entry->second;
+        if (!view.IsLive(entry->first.host)) return false;
+        if (!task.allocation || !task.status) return true;
+        return !task.allocation->stopped && !task.status->ready() && !task.status->failing() &&
+               !HasExited(*task.status);
+      });
+  return progresses ? std::nullopt : std::optional(RolloutResult::Outcome::kFailed);
+}
+
 // Returns nothing while the rollout is in progress.
 std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView& view,
                                                        const Rollout& rollout, model::Millis now) {
   using Outcome = RolloutResult::Outcome;
   using Step = model::RolloutStatus::Step;
   const model::RolloutStatus* const status = FindRolloutStatus(view, rollout.app);
-  if (status == nullptr) return std::nullopt;
+  if (status == nullptr || status->attempt < rollout.attempt) return std::nullopt;
   if (status->release > rollout.release) return Outcome::kSuperseded;
-  if (status->release != rollout.release || status->attempt < rollout.attempt) return std::nullopt;
+  if (status->release != rollout.release) return std::nullopt;
   // A later attempt at the same release, such as a second `up`, stands for this one if it succeeds.
   const bool was_halted = status->step == Step::kStopped || status->step == Step::kPaused;
   if (status->attempt > rollout.attempt && was_halted) return Outcome::kSuperseded;
   if (HasPendingActions(view, rollout.app, now)) return std::nullopt;
   switch (status->step) {
     case Step::kReady:
+      return LacksRequestedService(*status, rollout) ? Outcome::kDegraded : Outcome::kSucceeded;
     case Step::kStopped:
     case Step::kPaused:
       return Outcome::kSucceeded;
     case Step::kFailed:
-      return Outcome::kFailed;
+      if (status->good != status->release || rollout.services.empty()) return Outcome::kFailed;
+      return OutcomeOfRequestedServices(view, rollout);
     case Step::kRolledBack:
       return Outcome::kRolledBack;
     case Step::kRollingBack:
@@ -104,7 +142,8 @@ Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
       const bool failed = outcome != Outcome::kSucceeded && outcome != Outcome::kSuperseded;
       if (failed) KEELSON_AWAIT(output.ReportRemaining(view));
       RolloutResult result{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
-      const bool is_ready = result.status.step == model::RolloutStatus::Step::kReady;
+      const bool is_ready = result.status.step == model::RolloutStatus::Step::kReady ||
+                            result.status.step == model::RolloutStatus::Step::kFailed;
       if (outcome != Outcome::kSucceeded || !is_ready || stops) co_return result;
       KEELSON_AWAIT_VALUE(state, reachability.Check(view));
       if (state == ReachabilityWait::State::kUndecided) continue;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/control/volumes.h"
 #include "cluster/model/spec_hash.h"
 
@@ -130,8 +131,8 @@ void SetStopped(const model::ApplicationSpec& application, const ServiceNames& s
 
 Future<Done> StopInOrder(const Context& context, ServiceSelection selection) {
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, selection.app));
-  if (stored.DesiredRelease() == nullptr) co_return NoSuchApplication(selection.app);
-  const model::ApplicationSpec& application = stored.DesiredRelease()->application;
+  if (stored.ActiveRelease() == nullptr) co_return NoSuchApplication(selection.app);
+  const model::ApplicationSpec& application = stored.ActiveRelease()->application;
   ServiceNames remaining = std::move(selection.services);
   std::erase_if(remaining, [&](const auto& name) { return !application.services.contains(name); });
   while (!remaining.empty()) {
@@ -182,7 +183,7 @@ Future<Rollout> StartInOrder(const Context& context, ServiceSelection selection)
 
 Future<std::optional<Rollout>> RestartInOrder(const Context& context, ServiceSelection* selection) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, selection->app));
-  const model::Release* const release = DesiredRelease(view, selection->app);
+  const model::Release* const release = CurrentRelease(view, selection->app);
   if (release == nullptr) co_return NoSuchApplication(selection->app);
   const ServiceNames selected = std::exchange(selection->services, ServiceNames());
   for (const Container& container : ContainersIn(view, selection->app)) {

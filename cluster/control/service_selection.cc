@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/recreation.h"
 #include "cluster/control/service_changes.h"
 #include "cluster/model/merge.h"
@@ -48,6 +49,11 @@ const model::Release* RestoredRelease(const model::ClusterView& view, const mode
   if (!is_back || status.release != records.desired->release) return nullptr;
   const auto good = records.releases.find(status.good.value_or(0));
   return good != records.releases.end() ? &good->second : nullptr;
+}
+
+const model::Release* CurrentRelease(const model::ClusterView& view, const model::AppId& app) {
+  const model::Release* const restored = RestoredRelease(view, app);
+  return restored != nullptr ? restored : DesiredRelease(view, app);
 }
 
 model::ApplicationSpec SelectServices(model::ApplicationSpec spec,

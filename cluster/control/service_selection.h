@@ -26,6 +26,8 @@ std::set<std::string> SelectedServices(const model::ApplicationSpec& spec,
 // Returns the release that runs because the desired one has been rolled back, or null. A deployment
 // takes its unselected services from that release, so that it does not repeat the failure.
 const model::Release* RestoredRelease(const model::ClusterView& view, const model::AppId& app);
+// Returns the restored release if there is one, or else the desired one, or null.
+const model::Release* CurrentRelease(const model::ClusterView& view, const model::AppId& app);
 
 // Takes the selected services from `spec`, and all other services from `current`, which may be
 // null. With an empty list, no service of `current` remains that `spec` lacks.

@@ -64,6 +64,9 @@ absl::Status TaskFailure(const model::Task& task) {
 absl::Status ObstacleOf(const model::ClusterView& view, const AppId& app,
                         const model::ServiceSpec& spec, const model::Waiting& waiting) {
   const model::RolloutStatus& status = *FindRolloutStatus(view, app);
+  if (const auto unrelated = status.failing.find(waiting.service);
+      unrelated != status.failing.end())
+    return Refused(absl::FailedPreconditionError(unrelated->second));
   if (status.step != model::RolloutStatus::Step::kFailed) return absl::OkStatus();
   // The scheduler's message begins with the service that it concerns.
   if (status.message.starts_with(waiting.service + ": ")) {

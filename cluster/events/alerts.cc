@@ -1,5 +1,6 @@
 #include "cluster/events/alerts.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/job_records.h"
@@ -58,6 +59,7 @@ class Collector {
 
   void AddApplication(const model::AppId& app, const model::RolloutStatus& status) {
     using Step = model::RolloutStatus::Step;
+    constexpr model::Millis kOverdue = 120'000;
     if (status.step == Step::kFailed || status.step == Step::kRollingBack ||
         status.step == Step::kRolledBack) {
       Add("release-failed",
@@ -72,8 +74,17 @@ class Collector {
       const bool fails = task.status->failing() ||
                          (task.status->phase == model::Phase::kFailed && !task.status->refused());
       // The failure of a new container is reported as that of its release.
-      const bool is_on_trial = task.allocation->release > status.good.value_or(0);
-      if (!fails || is_on_trial || !view_.IsLive(entry->first.host)) continue;
+      const int64_t release = task.allocation->release;
+      const bool is_on_trial = release > status.good.value_or(0) ||
+                               (status.step == Step::kRollingBack && release == status.release);
+      // A rollout may wait without a limit for a service with data, and does not fail meanwhile.
+      const bool is_awaited = status.step == Step::kRolling && task.status->running &&
+                              now_ - task.status->since >= kOverdue &&
+                              absl::c_any_of(status.waiting, [&task](const model::Waiting& one) {
+                                return one.service == task.allocation->service() &&
+                                       one.slot == task.allocation->slot.number;
+                              });
+      if (!fails || (is_on_trial && !is_awaited) || !view_.IsLive(entry->first.host)) continue;
       Add("service-failing", {now_, app, "service " + task.allocation->slot.service.ToString(),
                               "fails on " + entry->first.host, task.status->message});
     }

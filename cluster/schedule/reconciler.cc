@@ -65,6 +65,8 @@ Decision RunApplication(const model::AppId& app, const model::AppView& view,
   ReplicasResult replicas = ReconcileReplicas(
       {app, cluster, *view.desired, table, rollout, ports.conflicts, plan.number, now}, placer);
   rollout.Advance(table, replicas.failures, std::move(replicas.waiting));
+  // The rollback was planned for the present containers, so the failed release changes no more.
+  if (rollout.begins_rollback()) replicas.decision = {};
   // Jobs have no influence on the rollout's step.
   JobsResult jobs = ReconcileJobs(view, tasks, placer);
 

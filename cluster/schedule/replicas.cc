@@ -136,11 +136,24 @@ class ServiceReplicas {
     }
     Update(*task.allocation);
     Monitor(slot, task);
+    if (service_.awaits_overdue && !service_.stopped && task.live && IsOverdue(task)) {
+      Wait(slot,
+           absl::StrCat("is not ready in time, but keeps running, because it may be migrating its "
+                        "data; `kvctl logs` shows its progress, and `kvctl rollout undo --to ",
+                        ReleaseBefore(), "` ends it"));
+    }
     if (task.stays && !task.live) Wait(slot, "its host is lost, and may return soon");
     if (task.held && !service_.hashes.Match(*task.allocation)) {
       Wait(slot, absl::StrCat("runs a release that the store has lost, on ", task.id->host,
                               "; run `kvctl up` to set the desired state"));
     }
+  }
+
+  int64_t ReleaseBefore() const {
+    const model::RolloutStatus& status = input_.rollout.status();
+    const auto own = status.fallback.find(service_.service().name);
+    const bool is_kept = IsRollback(status) && own != status.fallback.end();
+    return is_kept ? own->second : status.good.value_or(0);
   }
 
   void Monitor(const Slot& slot, const SlotTask& task) {
@@ -182,7 +195,10 @@ class ServiceReplicas {
     using Step = model::RolloutStatus::Step;
     if (!service_.service().beside.empty()) return true;  // It needs their containers.
     const Step step = input_.rollout.status().step;
-    if (step == Step::kReady || step == Step::kRolledBack) return false;
+    const bool has_ended = step == Step::kReady || step == Step::kRolledBack;
+    // The rollout may have ended without this service, whose dependency fails.
+    if (has_ended && !input_.rollout.status().failing.contains(service_.service().name))
+      return false;
     return std::none_of(slot.tasks.begin(), slot.tasks.end(),
                         [](const SlotTask& task) { return task.current && task.ready(); });
   }

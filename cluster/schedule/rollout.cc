@@ -1,11 +1,14 @@
 #include "cluster/schedule/rollout.h"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "cluster/schedule/release_changes.h"
+#include "cluster/schedule/rollback.h"
 #include "cluster/schedule/update_policy.h"
 
 namespace keelson::schedule {
@@ -46,8 +49,13 @@ Rollout::Rollout(const model::AppId& app, const model::AppView& view, const Volu
     status_.release = desired.release;
     status_.attempt = desired.attempt;
     status_.refused.clear();
-    SetStep(Step::kRolling, "");
+    status_.kept.clear();
+    status_.failing.clear();
+    const std::optional<std::string> loss = LossByOlderClient(view, status_);
+    SetStep(loss ? Step::kRollingBack : Step::kRolling, loss.value_or(""));
   }
+  if (status_.good == status_.release || status_.step == Step::kRolledBack)
+    status_.renewed = desired.renewed;
   NoteNewVolumes(volumes);
 }
 
@@ -72,8 +80,7 @@ const model::Release* Rollout::good_release() const {
 }
 
 const model::Release* Rollout::active_release() const {
-  const bool back = status_.step == Step::kRollingBack || status_.step == Step::kRolledBack;
-  const std::optional<int64_t> number = back ? status_.good : status_.release;
+  const std::optional<int64_t> number = IsRollback(status_) ? status_.good : status_.release;
   const auto found = number ? view_.releases.find(*number) : view_.releases.end();
   return found != view_.releases.end() ? &found->second : nullptr;
 }
@@ -106,6 +113,7 @@ void Rollout::Observe(const SlotTable& table) {
     }
     if (hosts.empty()) status_.refused.erase(name);
   }
+  if (good_release() != nullptr) NoteFallbacks(view_, *active_release(), table, &status_);
 }
 
 const std::set<std::string>& Rollout::HostsThatRefused(const std::string& service) const {
@@ -114,13 +122,39 @@ const std::set<std::string>& Rollout::HostsThatRefused(const std::string& servic
   return found != status_.refused.end() ? found->second : *none;
 }
 
-void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::string>& failures,
+void Rollout::SetAsideUnrelated(const SlotTable& table,
+                                std::map<std::string, std::string>* failures) {
+  if (IsUnderWay(status_)) {
+    status_.failing = UnrelatedFailures(table, *failures, status_.waiting);
+  } else {
+    std::erase_if(status_.failing, [&table](const auto& entry) {
+      const auto service = table.services.find(entry.first);
+      return service == table.services.end() ||
+             service->second.Meets(model::Dependency::Condition::kHealthy);
+    });
+  }
+  for (const auto& [name, reason] : status_.failing) failures->erase(name);
+}
+
+bool Rollout::IsComplete(const SlotTable& table) const {
+  return absl::c_all_of(table.services, [this](const auto& entry) {
+    return entry.second.stopped || status_.failing.contains(entry.first) ||
+           entry.second.Meets(model::Dependency::Condition::kHealthy);
+  });
+}
+
+void Rollout::Advance(const SlotTable& table, std::map<std::string, std::string> failures,
                       std::vector<model::Waiting> waiting) {
   status_.waiting = std::move(waiting);
   if (view_.desired->stopped) return SetStep(Step::kStopped, "");
-  const bool all = std::all_of(table.services.begin(), table.services.end(), [](const auto& entry) {
-    const ServiceSlots& service = entry.second;
-    return service.stopped || service.ready + service.complete >= service.slots.size();
+  SetAsideUnrelated(table, &failures);
+  const auto is_on_trial = [this](const auto& one) { return status_.fallback.contains(one.first); };
+  if (IsRollback(status_) && absl::c_any_of(failures, is_on_trial))
+    return RollBack(table, failures, status_.message);
+
+  const bool all = IsComplete(table);
+  const bool waits = absl::c_any_of(status_.waiting, [this](const model::Waiting& one) {
+    return !status_.failing.contains(one.service);
   });
   const Step step = status_.step;
   if (step == Step::kRollingBack && !all && !failures.empty()) {
@@ -128,12 +162,16 @@ void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::s
   }
   const bool forward =
       step != Step::kReady && step != Step::kRollingBack && step != Step::kRolledBack;
-  if (all && status_.waiting.empty()) {
+  if (all && !waits) {
     // A host that refused a container may accept the next one.
-    status_.refused.clear();
+    if (status_.failing.empty()) status_.refused.clear();
     if (step == Step::kRollingBack) return SetStep(Step::kRolledBack, status_.message);
     if (!forward) return;
-    MarkGood();
+    MarkGood(status_.release);
+    status_.fallback.clear();
+    status_.kept.clear();
+    status_.one_offs.clear();
+    status_.renewed = view_.desired->renewed;
     return SetStep(Step::kReady, "");
   }
   if (view_.desired->paused && forward) return SetStep(Step::kPaused, "");
@@ -143,16 +181,14 @@ void Rollout::Advance(const SlotTable& table, const std::map<std::string, std::s
 
 // A rollout that continues after a failure ends as failed once it has tried all slots.
 void Rollout::Fail(const SlotTable& table, const std::map<std::string, std::string>& failures) {
-  const bool can_roll_back = status_.good && status_.good != status_.release &&
-                             view_.releases.contains(*status_.good) &&
-                             view_.desired->no_rollback_of != status_.release;
   bool ended = true;
   std::optional<std::string> pause;
   for (const auto& [name, failure] : failures) {
     const ServiceSlots& service = table.services.at(name);
     const FailureAction action = ActionOnFailure(service);
     if (action == FailureAction::kRollback) {
-      return SetStep(can_roll_back ? Step::kRollingBack : Step::kFailed, failure);
+      if (!CanRollBack(view_, status_)) return SetStep(Step::kFailed, failure);
+      return RollBack(table, failures, failure);
     }
     if (action == FailureAction::kPause && !pause) pause = failure;
     ended &= service.failed == 0 ||
@@ -162,15 +198,36 @@ void Rollout::Fail(const SlotTable& table, const std::map<std::string, std::stri
   if (ended) SetStep(Step::kFailed, failures.begin()->second);
 }
 
-void Rollout::MarkGood() {
-  std::erase_if(status_.never_ready, [this](int64_t number) {
-    return number == status_.release || !view_.releases.contains(number);
-  });
-  for (const auto& [number, release] : view_.releases) {
-    if (number > status_.good.value_or(0) && number < status_.release)
-      status_.never_ready.insert(number);
+void Rollout::RollBack(const SlotTable& table, const std::map<std::string, std::string>& failures,
+                       std::string message) {
+  const model::Release& good = *good_release();
+  RollbackPlan plan = PlanRollback(view_, *active_release(), table, status_, failures);
+  for (const std::string& note : plan.notes) absl::StrAppend(&message, "; ", note);
+  status_.kept = std::move(plan.kept);
+  const int64_t newest = view_.releases.rbegin()->first;
+  if (!plan.possible || newest == std::numeric_limits<int64_t>::max())
+    return SetStep(Step::kFailed, message);
+
+  status_.fallback = std::move(plan.fallback);
+  if (plan.mixture) {
+    if (!IsRollback(status_))
+      absl::StrAppend(&message, "; the other services return to release ", good.number);
+    // With a later time, the restored images would count as newer than the user's last build.
+    mixture_ = {newest + 1, good.at, "(rollback)", *std::move(plan.mixture)};
+    if (IsRollback(status_)) status_.never_ready.insert(good.number);
+    MarkGood(newest + 1);
   }
-  status_.good = status_.release;
+  begins_rollback_ = true;
+  SetStep(Step::kRollingBack, message);
+}
+
+void Rollout::MarkGood(int64_t good) {
+  std::erase_if(status_.never_ready,
+                [&](int64_t number) { return number == good || !view_.releases.contains(number); });
+  for (const auto& [number, release] : view_.releases) {
+    if (number > status_.good.value_or(0) && number < good) status_.never_ready.insert(number);
+  }
+  status_.good = good;
 }
 
 Decision Rollout::FailWithoutRelease() {
@@ -182,12 +239,22 @@ Decision Rollout::Publish(const std::vector<model::Waiting>& waiting_jobs) {
   KEELSON_CHECK(status_.release == view_.desired->release, "the status is of the desired release");
   status_.waiting.insert(status_.waiting.end(), waiting_jobs.begin(), waiting_jobs.end());
   Decision decision;
-  if (view_.status != status_) {
+  if (mixture_) {
+    // A user may be storing a release with the same number.
+    const std::string key = model::ReleaseKey(app_, mixture_->number);
+    decision.actions.push_back(
+        {Transaction{.unchanged = {{key, 0}},
+                     .writes = {{model::RolloutStatusKey(app_), ToJson(status_)},
+                                {key, ToJson(*mixture_)}}},
+         Cause::kRolloutProgress});
+  } else if (view_.status != status_) {
     decision.actions.push_back({PutRolloutStatus{app_, status_}, Cause::kRolloutProgress});
   }
   if (view_.releases.size() <= kReleasesKept) return decision;
   const int64_t oldest = view_.releases.begin()->first;
-  if (oldest != status_.good && oldest != status_.release) {
+  const bool is_fallback =
+      absl::c_any_of(status_.fallback, [oldest](const auto& one) { return one.second == oldest; });
+  if (oldest != status_.good && oldest != status_.release && !is_fallback && !mixture_) {
     decision.actions.push_back({DeleteRelease{app_, oldest}, Cause::kRetention});
   }
   return decision;
@@ -200,7 +267,9 @@ UpdateGate::UpdateGate(const ServiceSlots& service, const model::DesiredState& d
   const bool pauses = service.failure ? ActionOnFailure(service) == FailureAction::kPause
                                       : service.update.failure_action == FailureAction::kPause &&
                                             rollout.step == Step::kFailed;
-  if (pauses && IsUnderWay(rollout)) {
+  // A service that no rollback restores must not lose its other replicas as well.
+  const bool is_kept = service.failure && rollout.kept.contains(service.service().name);
+  if ((pauses || is_kept) && IsUnderWay(rollout)) {
     paused_ = "the rollout is paused, because a replica has failed";
   }
   for (const Slot& slot : service.slots) {
@@ -261,9 +330,7 @@ std::optional<std::string> UnmetDependency(const Service& service, const SlotTab
         !absl::c_linear_search(service.beside, name))
       continue;
     const Until until = dependency.condition;
-    size_t met = other.complete;
-    if (until != Until::kCompleted) met += until == Until::kHealthy ? other.ready : other.running;
-    if (met >= other.slots.size()) continue;
+    if (other.Meets(until)) continue;
     if (const auto failure = failures.find(name); failure != failures.end()) {
       if (!dependency.required) continue;
       return absl::StrCat("depends on ", name, ", which failed: ", failure->second);

@@ -5,6 +5,8 @@
 //      | a user pauses it: kPaused
 //      | a container fails, and an earlier release was ready: kRollingBack --ready--> kRolledBack
 //      | a container fails, and none was, or `failure_action` forbids a rollback: kFailed
+//
+// Only the services that a release changes can fail it. rollback.h says what a rollback restores.
 #pragma once
 
 #include <optional>
@@ -31,13 +33,15 @@ class Rollout {
   // The last release that was ready. Null if there is none.
   const model::Release* good_release() const;
 
-  // Records which hosts have refused or accepted current containers.
+  // Records which hosts have refused or accepted current containers, and what a rollback must keep.
   void Observe(const SlotTable& table);
   const std::set<std::string>& HostsThatRefused(const std::string& service) const;
 
   // Moves to the next step. `failures` has the first failure of each service that has one.
-  void Advance(const SlotTable& table, const std::map<std::string, std::string>& failures,
+  void Advance(const SlotTable& table, std::map<std::string, std::string> failures,
                std::vector<model::Waiting> waiting);
+  // Whether Advance() has chosen another active release.
+  bool begins_rollback() const { return begins_rollback_; }
 
   // Writes the status if it differs from the stored one, and deletes a release that is too old.
   Decision Publish(const std::vector<model::Waiting>& waiting_jobs);
@@ -45,14 +49,20 @@ class Rollout {
 
  private:
   void Fail(const SlotTable& table, const std::map<std::string, std::string>& failures);
+  void RollBack(const SlotTable& table, const std::map<std::string, std::string>& failures,
+                std::string message);
+  void SetAsideUnrelated(const SlotTable& table, std::map<std::string, std::string>* failures);
+  bool IsComplete(const SlotTable& table) const;
   void NoteNewVolumes(const VolumeIndex& volumes);
-  void MarkGood();
+  void MarkGood(int64_t good);
   void SetStep(model::RolloutStatus::Step step, const std::string& message);
 
   const model::AppId& app_;
   const model::AppView& view_;
   const model::Millis now_;
   model::RolloutStatus status_;
+  bool begins_rollback_ = false;
+  std::optional<model::Release> mixture_;  // To be stored together with the status.
 };
 
 // Limits how many slots of one service are updated at a time.

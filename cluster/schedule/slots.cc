@@ -7,20 +7,12 @@
 #include "base/check.h"
 #include "cluster/schedule/mutants.h"
 #include "cluster/schedule/neighbours.h"
+#include "cluster/schedule/release_changes.h"
 #include "cluster/schedule/update_policy.h"
 #include "cluster/schedule/volumes.h"
 
 namespace keelson::schedule {
 namespace {
-
-Hashes HashesOf(const ServicePlan& plan, const model::DesiredState& desired) {
-  const auto renewed = desired.renewed.find(plan.service.name);
-  const std::string suffix =
-      renewed != desired.renewed.end() ? absl::StrCat("~", renewed->second) : "";
-  Hashes hashes{.document = absl::StrCat(plan.document_hash, suffix, plan.owners_suffix)};
-  if (plan.container_hash) hashes.container = *plan.container_hash + suffix;
-  return hashes;
-}
 
 std::vector<Slot> EmptySlots(const model::AppId& app, const Service& service,
                              const model::DesiredState& desired, Placement& placement) {
@@ -50,7 +42,7 @@ Slot* SlotOf(const AppTask& task, ServiceSlots& service) {
   return found != slots.end() && found->host == task.id->host ? &*found : nullptr;
 }
 
-bool IsCurrent(const AppTask& task, const Hashes& hashes, const model::DesiredState& desired,
+bool IsCurrent(const AppTask& task, const ServiceSlots& service, const model::DesiredState& desired,
                const model::RolloutStatus& rollout) {
   // A container that failed before this rollout began gets a successor.
   const model::Millis started = std::max(task.allocation->since, task.allocation->restarted);
@@ -58,7 +50,8 @@ bool IsCurrent(const AppTask& task, const Hashes& hashes, const model::DesiredSt
                   task.failed();
   // Docker Compose keeps a container that is unhealthy but runs.
   if (given_up && desired.no_rollback_of == desired.release) given_up = !task.status->running;
-  const bool same = hashes.Match(*task.allocation) || kMutantOldReleaseCounts;
+  if (service.guards_data && IsOverdue(task)) given_up = false;
+  const bool same = service.hashes.Match(*task.allocation) || kMutantOldReleaseCounts;
   return task.held || (same && !given_up);
 }
 
@@ -116,6 +109,22 @@ void SetUpdatePolicy(const model::AppId& app, const model::AppView& view,
   }
 }
 
+void SetRollbackPolicy(const model::AppId& app, const model::AppView& view,
+                       const model::RolloutStatus& rollout, const VolumeIndex& volumes,
+                       ServiceSlots& slots) {
+  if (!IsUnderWay(rollout) && rollout.fallback.empty()) return;
+  const std::string& name = slots.service().name;
+  const model::ServiceSpec& spec = *slots.service().spec;
+  slots.unchanged = IsUnchangedByRollout(name, view, rollout);
+  slots.guards_data =
+      !AsksForRollback(spec) && (WritesLastingData(spec, slots.plan->volumes) ||
+                                 (!spec.ephemeral && HasImageVolume(app, slots, volumes)));
+  const bool would_roll_back = IsRollback(rollout)
+                                   ? rollout.fallback.contains(name)
+                                   : CanRollBack(view, rollout) && !slots.update.failure_action;
+  slots.awaits_overdue = slots.guards_data && !slots.unchanged && would_roll_back;
+}
+
 void Count(const Slot& slot, const model::RolloutStatus& rollout, ServiceSlots& service) {
   bool running = false;
   bool ready = false;
@@ -138,6 +147,22 @@ void Count(const Slot& slot, const model::RolloutStatus& rollout, ServiceSlots& 
 }
 
 }  // namespace
+
+Hashes HashesOf(const ServicePlan& plan, const model::DesiredState& desired) {
+  const auto renewed = desired.renewed.find(plan.service.name);
+  const std::string suffix =
+      renewed != desired.renewed.end() ? absl::StrCat("~", renewed->second) : "";
+  Hashes hashes{.document = absl::StrCat(plan.document_hash, suffix, plan.owners_suffix)};
+  if (plan.container_hash) hashes.container = *plan.container_hash + suffix;
+  return hashes;
+}
+
+bool ServiceSlots::Meets(model::Dependency::Condition condition) const {
+  using Until = model::Dependency::Condition;
+  size_t met = complete;
+  if (condition != Until::kCompleted) met += condition == Until::kHealthy ? ready : running;
+  return met >= slots.size();
+}
 
 bool Hashes::Match(const model::Allocation& allocation) const {
   if (container && allocation.container_hash) return container == allocation.container_hash;
@@ -164,6 +189,7 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
         .stopped = view.desired->IsStopped(name),
         .slots = EmptySlots(app, service.service, *view.desired, placement)};
     SetUpdatePolicy(app, view, rollout, placement.volumes(), slots);
+    SetRollbackPolicy(app, view, rollout, placement.volumes(), slots);
   }
   for (const AppTask& task : tasks) {
     const auto found = table.services.find(task.allocation->service());
@@ -182,8 +208,8 @@ SlotTable SortIntoSlots(const model::AppId& app, const model::AppView& view,
       continue;
     }
     const bool abandoned = IsAbandoned(task, placement.volumes());
-    SlotTask& added = slot->tasks.emplace_back(SlotTask{
-        task, !abandoned && IsCurrent(task, service.hashes, *view.desired, rollout), abandoned});
+    SlotTask& added = slot->tasks.emplace_back(
+        SlotTask{task, !abandoned && IsCurrent(task, service, *view.desired, rollout), abandoned});
     added.removable |= abandoned;
     FollowNeighbours(service.service(), placement, added);
   }

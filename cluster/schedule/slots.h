@@ -35,12 +35,18 @@ struct Hashes {
   bool Match(const model::Allocation& allocation) const;
 };
 
+Hashes HashesOf(const ServicePlan& plan, const model::DesiredState& desired);
+
 struct ServiceSlots {
   const ServicePlan* plan = nullptr;
   Hashes hashes = {};
   bool stopped = false;
   bool stop_first = false;        // As the spec demands, or because the image declares a volume.
   model::UpdateSpec update = {};  // `update_config`, or `rollback_config` during a rollback.
+  // These three are set only until the rollout has ended.
+  bool unchanged = false;    // See IsUnchangedByRollout.
+  bool guards_data = false;  // It writes to data that must last, and does not ask for a rollback.
+  bool awaits_overdue = false;  // A rollback would stop a container that may be migrating the data.
   std::vector<Slot> slots = {};
   // The slots with a current task in that state. Only completed ones count on a lost host.
   size_t running = 0;
@@ -50,6 +56,8 @@ struct ServiceSlots {
   std::optional<std::string> failure = {};  // The first one: "web on h1: ended with 1".
 
   const Service& service() const { return plan->service; }
+  // Whether all slots are in the state for which a dependent service waits.
+  bool Meets(model::Dependency::Condition condition) const;
 };
 
 struct SlotTable {

@@ -10,6 +10,39 @@ bool IsUnderWay(const model::RolloutStatus& rollout) {
          rollout.step != Step::kStopped;
 }
 
+bool IsRollback(const model::RolloutStatus& rollout) {
+  using Step = model::RolloutStatus::Step;
+  return rollout.step == Step::kRollingBack || rollout.step == Step::kRolledBack;
+}
+
+bool CanRollBack(const model::AppView& view, const model::RolloutStatus& rollout) {
+  return rollout.good && rollout.good != rollout.release && view.releases.contains(*rollout.good) &&
+         view.desired && view.desired->no_rollback_of != rollout.release;
+}
+
+// A canary is always ready before its verdict.
+bool AsksForRollback(const model::ServiceSpec& spec) {
+  return spec.deploy.update_config.failure_action == FailureAction::kRollback || spec.canary;
+}
+
+bool WritesLastingData(const model::ServiceSpec& spec, const model::VolumeSpecs& volumes) {
+  return std::any_of(spec.mounts.begin(), spec.mounts.end(), [&](const model::MountSpec& mount) {
+    const std::optional<model::DataKind> kind = LocalDataOf(mount);
+    if (!kind || mount.read_only) return false;
+    if (kind == model::DataKind::kProjectDirectory) return true;
+    if (kind != model::DataKind::kNamedVolume) return !spec.ephemeral;
+    const auto volume = volumes.find(mount.source);
+    return volume == volumes.end() || volume->second.external || !volume->second.ephemeral;
+  });
+}
+
+bool IsOverdue(const AppTask& task) {
+  // A container that exits repeatedly has the phase kStarting.
+  if (!task.failed() || task.status->phase != model::Phase::kRunning) return false;
+  const std::optional<model::HealthcheckSpec>& check = task.allocation->spec->healthcheck;
+  return !check || check->disable || !(check->interval || check->retries || check->start_period);
+}
+
 const model::UpdateSpec* RollbackConfigOf(const Service& service, const model::AppView& view,
                                           const model::RolloutStatus& rollout) {
   if (rollout.step != model::RolloutStatus::Step::kRollingBack) return nullptr;
@@ -33,6 +66,7 @@ std::optional<model::Millis> ReadyForAt(const AppTask& task, absl::Duration peri
 bool HasFailed(const SlotTask& task, const ServiceSlots& service,
                const model::RolloutStatus& rollout) {
   if (!task.current || !task.live || task.status == nullptr) return false;
+  if (service.awaits_overdue && IsOverdue(task)) return false;
   // A refusal is no failure yet: another host may run the container.
   if (task.failed()) return !task.refused();
   return service.update.monitor > absl::ZeroDuration() && task.status->restarts > 0 &&

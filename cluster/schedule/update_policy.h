@@ -14,6 +14,21 @@ using FailureAction = model::UpdateSpec::FailureAction;
 // Whether the rollout has not reached its end yet, in either direction.
 bool IsUnderWay(const model::RolloutStatus& rollout);
 
+bool IsRollback(const model::RolloutStatus& rollout);
+
+// Whether a failure of the desired release would be rolled back.
+bool CanRollBack(const model::AppView& view, const model::RolloutStatus& rollout);
+
+// Whether the file asks for the service's rollback, whatever has become of its data.
+bool AsksForRollback(const model::ServiceSpec& spec);
+
+// Whether one of the service's mounts is writable, and holds data that is not ephemeral.
+bool WritesLastingData(const model::ServiceSpec& spec, const model::VolumeSpecs& volumes);
+
+// Whether the container runs, and fails only by a time limit that its file has not set: that of the
+// probe of its ports, or of a health check with the image's or the engine's timing.
+bool IsOverdue(const AppTask& task);
+
 // During a rollback, returns the `rollback_config` of the release that failed, or else that of the
 // release that returns. Null at other times, and if neither has one.
 const model::UpdateSpec* RollbackConfigOf(const Service& service, const model::AppView& view,

@@ -151,7 +151,7 @@ absl::StatusOr<control::JobRequest> PrepareJobRequest(const Session& session,
     request->service = {*app, service};
     const auto stored = control::ReadApplication(session.context(), *app).Get();
     if (!stored.ok()) return stored.status();
-    const model::Release* const release = stored->DesiredRelease();
+    const model::Release* const release = stored->ActiveRelease();
     if (release != nullptr && release->application.services.contains(service)) return request;
     // With -p alone, the compose file of this directory may be that of another application.
     if (invocation.flags().Given("project-name") && !invocation.flags().Given("file"))

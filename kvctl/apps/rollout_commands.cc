@@ -20,7 +20,8 @@ Answer ReleasesTable(const control::ReleaseHistory& history) {
   JsonArray releases;
   for (const auto& [number, created, author, never_ready] : history.releases) {
     std::string text = number == status.good ? "was good" : "";
-    if (never_ready && number < status.release) text = "never ready";
+    if (never_ready && number != history.latest.release) text = "never ready";
+    if (number == status.good && number > status.release) text = "partial rollback";
     if (number == status.release) text = model::StepName(status.step);
     answer.rows.push_back({std::to_string(number), AgeOf(created), author, text});
     releases.Raw(JsonObject()

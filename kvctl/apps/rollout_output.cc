@@ -69,8 +69,19 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
   if (!waited) return ReportDetached(invocation, rollout.app);
   if (!waited->ok()) return invocation.Report(waited->status());
   const auto& [outcome, status] = **waited;
-  if (outcome == Ending::kSucceeded) return kOk;
   std::ostream& err = invocation.err();
+  for (const auto& [service, failure] : status.failing)
+    err << "Warning: an unchanged service fails: " << failure << "\n";
+  if (outcome == Ending::kSucceeded) {
+    if (!status.message.empty())
+      err << "Warning: another service fails: " << status.message << "\n";
+    return kOk;
+  }
+  if (outcome == Ending::kDegraded) {
+    err << "Release " << status.release << " of " << rollout.app.str()
+        << " stays in place, but not all services are ready; `kvctl ps` lists them.\n";
+    return kFailed;
+  }
   if (outcome == Ending::kSuperseded) {
     err << "Another change of " << rollout.app.str()
         << " has replaced this one before it was complete; "
@@ -84,13 +95,17 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
     return kFailed;
   }
   err << rollout.app.str() << " failed";
-  if (outcome == Ending::kRolledBack) {
+  const bool is_partial = status.good > status.release;
+  if (outcome == Ending::kRolledBack && is_partial) {
+    err << ", and is rolled back in part, as release " << status.good.value_or(0);
+  } else if (outcome == Ending::kRolledBack) {
     err << ", and release " << status.good.value_or(0) << " runs again";
   }
   err << ": " << status.message << "\n";
   if (outcome == Ending::kRollbackStuck) {
     err << "Release " << status.good.value_or(0)
-        << ", which ran before, does not run either: " << status.stuck << "\n";
+        << (is_partial ? ", which the rollback has stored" : ", which ran before")
+        << ", does not run either: " << status.stuck << "\n";
   }
   return kFailed;
 }

@@ -67,6 +67,10 @@ class ClusterMaker {
 
   // `services` is the JSON of that member of an application.
   void Up(const std::string& app, const std::string& services, const std::string& volumes = "{}") {
+    // A rollback may have stored a release.
+    const auto known = view_.apps().find(model::AppId(app));
+    if (known != view_.apps().end() && !known->second.releases.empty())
+      releases_ = std::max(releases_, known->second.releases.rbegin()->first);
     const model::Release release{
         .number = ++releases_,
         .application = Parsed<model::ApplicationSpec>(R"({"services":)" + services +

@@ -3,6 +3,7 @@
 #include "cluster/control/failure_output.h"
 #include "cluster/control/logs.h"
 #include "cluster/control/releases.h"
+#include "cluster/control/service_changes.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -32,6 +33,34 @@ TEST_F(FailedReleaseTest, ARollbackSkipsReleasesThatHaveFailed) {
   EXPECT_TRUE(history.releases.at(1).never_ready);
   EXPECT_FALSE(history.releases.at(2).never_ready);
   EXPECT_EQ(Value(RollBack(context_, shop_)).restored, 1);
+}
+
+TEST_F(FailedReleaseTest, ChangesAfterARollbackActOnTheRestoredRelease) {
+  Up(Web("good:1"));
+  DeployBroken();
+  EXPECT_EQ(Finish(Scale(context_, shop_, {{"web", 2}})), RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("web good:1", "web good:1"));
+  DeployBroken();
+  EXPECT_EQ(Finish(RestartServices(context_, shop_, {})), RolloutOutcome::kSucceeded);
+  DeployBroken();
+  Value(StopInOrder(context_, {shop_, {"web"}}));
+  EXPECT_EQ(Finish(StartServices(context_, shop_, {})), RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("web good:1"));
+}
+
+TEST_F(FailedReleaseTest, NeitherARetryNorAnUndoDowngradesAServiceWithData) {
+  const auto shop = [](const char* db, const char* web) {
+    return Shop(absl::StrCat(
+        R"("db":{"image":")", db, R"(","volumes":[{"type":"volume","target":"/d"}]},)",
+        R"("web":{"image":")", web, R"(","depends_on":{"db":{"condition":"service_healthy"}}})"));
+  };
+  Up(shop("good:1", "good:1"));
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(Finish(Deploy(context_, {.package = shop("good:2", "broken:1")})),
+              RolloutOutcome::kRolledBack);
+  }
+  EXPECT_EQ(Finish(Value(RollBack(context_, shop_)).rollout), RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("db good:2", "web good:1"));
 }
 
 TEST_F(FailedReleaseTest, AReleaseThatHasFailedIsRestoredOnlyByItsNumber) {

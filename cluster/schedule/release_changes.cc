@@ -1,0 +1,127 @@
+#include "cluster/schedule/release_changes.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+
+namespace keelson::schedule {
+namespace {
+
+const model::ApplicationSpec* ApplicationAt(const model::AppView& view, int64_t release) {
+  const auto found = view.releases.find(release);
+  return found != view.releases.end() ? &found->second.application : nullptr;
+}
+
+int64_t RenewalsOf(const std::string& service, const std::map<std::string, int64_t>& renewed) {
+  const auto found = renewed.find(service);
+  return found != renewed.end() ? found->second : 0;
+}
+
+bool IsSameIn(const std::string& service, const model::ApplicationSpec& a,
+              const model::ApplicationSpec& b) {
+  const auto one = a.services.find(service), other = b.services.find(service);
+  return one != a.services.end() && other != b.services.end() && one->second == other->second &&
+         NetworksOf(*one->second, a) == NetworksOf(*one->second, b) &&
+         VolumesOf(*one->second, a) == VolumesOf(*one->second, b);
+}
+
+// Returns the services that wait for `failed`, directly or not, each with its reason.
+std::map<std::string, std::string> BlockedBy(const std::string& failed, const SlotTable& table,
+                                             const std::vector<model::Waiting>& waiting) {
+  std::map<std::string, std::string> blocked;
+  for (std::vector<std::string> next = {failed}; !next.empty();) {
+    const std::string cause = std::move(next.back());
+    next.pop_back();
+    for (const model::Waiting& one : waiting) {
+      const auto service = table.services.find(one.service);
+      if (service == table.services.end()) continue;
+      const auto& dependencies = service->second.service().spec->depends_on;
+      const auto found = dependencies.find(cause);
+      if (found == dependencies.end() || (cause == failed && !found->second.required)) continue;
+      if (table.services.at(cause).Meets(found->second.condition)) continue;
+      if (blocked.try_emplace(one.service, absl::StrCat(one.service, ": ", one.reason)).second)
+        next.push_back(one.service);
+    }
+  }
+  return blocked;
+}
+
+// Every later kvctl sets one of the two in a service that it changes (control/pending_fixes.cc).
+bool HasFirstForm(const model::ServiceSpec& spec) {
+  return !spec.all_keys && spec.image_platforms.empty();
+}
+
+// Names a part of the service that release 8a4b631 cannot store.
+std::optional<std::string> LaterPartOf(const model::ServiceSpec& spec) {
+  if (!spec.routes.empty()) return "the routes";
+  if (spec.schedule) return "the schedule";
+  if (!spec.templates.empty()) return "the templates";
+  if (spec.listing != model::ListingSpec()) return "x-service";
+  if (!spec.registry_links.empty()) return "x-external-links";
+  if (spec.neighbours != model::NeighbourSpec()) return "x-placement";
+  if (spec.create_only) return "x-create-only";
+  for (const model::MountSpec& mount : spec.mounts) {
+    const bool is_part = mount.content && (mount.content->replaces || mount.tree == "nested" ||
+                                           !mount.content->subpath.empty());
+    if (is_part || mount.volume.distinct) return "the data at " + mount.target;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool IsUnchangedByRollout(const std::string& service, const model::AppView& view,
+                          const model::RolloutStatus& rollout) {
+  const auto* const good = ApplicationAt(view, rollout.good.value_or(0));
+  const auto* const next = ApplicationAt(view, rollout.release);
+  if (good == nullptr || next == nullptr || good == next) return false;
+  const auto stays = [&](const std::string& name) {
+    return !rollout.kept.contains(name) && !rollout.fallback.contains(name) &&
+           RenewalsOf(name, view.desired.value().renewed) == RenewalsOf(name, rollout.renewed) &&
+           IsSameIn(name, *good, *next);
+  };
+  return stays(service) && absl::c_all_of(NamespaceOwnersOf(*next->services.at(service)), stays);
+}
+
+std::map<std::string, std::string> UnrelatedFailures(
+    const SlotTable& table, const std::map<std::string, std::string>& failures,
+    const std::vector<model::Waiting>& waiting) {
+  const auto is_unchanged = [&table](const auto& one) {
+    return table.services.at(one.first).unchanged;
+  };
+  std::map<std::string, std::string> unrelated;
+  for (const auto& failure : failures) {
+    if (!is_unchanged(failure)) continue;
+    const auto blocked = BlockedBy(failure.first, table, waiting);
+    if (!absl::c_all_of(blocked, is_unchanged)) continue;
+    unrelated[failure.first] = failure.second;
+    unrelated.insert(blocked.begin(), blocked.end());
+  }
+  return unrelated;
+}
+
+std::optional<std::string> LossByOlderClient(const model::AppView& view,
+                                             const model::RolloutStatus& rollout) {
+  const auto* const good = ApplicationAt(view, rollout.good.value_or(0));
+  const auto* const next = ApplicationAt(view, rollout.release);
+  // With a fallback, the return to `good` could do more harm.
+  if (good == nullptr || next == nullptr || !rollout.fallback.empty()) return std::nullopt;
+  // `kvctl rollout undo` may restore a release of that version.
+  const auto is_restored = [&](const auto& earlier) {
+    return earlier.first < rollout.good && earlier.first != rollout.release &&
+           !rollout.never_ready.contains(earlier.first) && earlier.second.application == *next;
+  };
+  for (const auto& [name, spec] : next->services) {
+    const auto before = good->services.find(name);
+    if (before == good->services.end() || HasFirstForm(*before->second)) continue;
+    if (!HasFirstForm(*spec) || LaterPartOf(*spec)) continue;
+    const std::optional<std::string> part = LaterPartOf(*before->second);
+    if (!part || absl::c_any_of(view.releases, is_restored)) continue;
+    return absl::StrCat(name, ": the release is refused, because its kvctl is too old to keep ",
+                        *part, "; deploy with kvctl 0.1.1090 or later");
+  }
+  return std::nullopt;
+}
+
+}  // namespace keelson::schedule

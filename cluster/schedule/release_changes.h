@@ -1,0 +1,29 @@
+// How a release differs from the one before it, and what follows from that for its rollout.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/schedule/slots.h"
+
+namespace keelson::schedule {
+
+// Whether the rollout goes from one release to another, in either direction, and leaves the
+// service as it is.
+bool IsUnchangedByRollout(const std::string& service, const model::AppView& view,
+                          const model::RolloutStatus& rollout);
+
+// Returns the unchanged services that fail or wait for one that does, each with the reason. The
+// rollout ends without them. A service for which a changed one waits is not among them.
+std::map<std::string, std::string> UnrelatedFailures(
+    const SlotTable& table, const std::map<std::string, std::string>& failures,
+    const std::vector<model::Waiting>& waiting);
+
+// Returns why the desired release is refused, if the kvctl of release 8a4b631 has stored it and has
+// dropped something that `good` uses.
+std::optional<std::string> LossByOlderClient(const model::AppView& view,
+                                             const model::RolloutStatus& rollout);
+
+}  // namespace keelson::schedule

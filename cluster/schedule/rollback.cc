@@ -1,0 +1,265 @@
+#include "cluster/schedule/rollback.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "cluster/schedule/update_policy.h"
+
+namespace keelson::schedule {
+namespace {
+
+const model::ServiceSpec* SpecIn(const model::Release& release, const std::string& service) {
+  const auto found = release.application.services.find(service);
+  return found != release.application.services.end() ? &*found->second : nullptr;
+}
+
+const model::Release& FallbackOf(const std::string& service, const model::AppView& view,
+                                 const model::RolloutStatus& status) {
+  const auto entry = status.fallback.find(service);
+  const auto own =
+      entry != status.fallback.end() ? view.releases.find(entry->second) : view.releases.end();
+  if (own != view.releases.end() && SpecIn(own->second, service) != nullptr) return own->second;
+  const auto good = view.releases.find(status.good.value_or(0));
+  KEELSON_CHECK(good != view.releases.end(), "a rollback has a release to return to");
+  return good->second;
+}
+
+bool HaveSameImage(const model::ServiceSpec& a, const model::ServiceSpec& b) {
+  if (!a.pinned || !b.pinned) return a.image == b.image;
+  return a.pinned->substr(a.pinned->find('@') + 1) == b.pinned->substr(b.pinned->find('@') + 1);
+}
+
+// Whether a return to `former` would repeat a one-off, or give the data to another image.
+bool IsRiskyToRestore(const ServiceSlots& service, const model::Release& former,
+                      const model::Release& active, const model::RolloutStatus& status) {
+  const model::ServiceSpec& spec = *service.service().spec;
+  const model::ServiceSpec* const before = SpecIn(former, service.service().name);
+  if (AsksForRollback(spec)) return false;
+  if (status.one_offs.contains(service.service().name)) return before != nullptr && *before != spec;
+  if (!service.guards_data) return false;
+  if (before != nullptr) return !HaveSameImage(*before, spec);
+  // The service may have been renamed.
+  return absl::c_any_of(former.application.services, [&](const auto& other) {
+    return SpecIn(active, other.first) == nullptr && !status.one_offs.contains(other.first) &&
+           WriteToSameData(*other.second, spec) && !HaveSameImage(*other.second, spec);
+  });
+}
+
+bool IsAwaitedToComplete(const std::string& name, const model::ApplicationSpec& application) {
+  return absl::c_any_of(application.services, [&name](const auto& other) {
+    const auto found = other.second->depends_on.find(name);
+    return found != other.second->depends_on.end() &&
+           found->second.condition == model::Dependency::Condition::kCompleted;
+  });
+}
+
+void NoteOneOff(const AppTask& task, const model::Release& good, model::RolloutStatus* status) {
+  const model::Allocation& allocation = *task.allocation;
+  const model::ServiceSpec* const spec = SpecIn(good, allocation.service());
+  if (spec == nullptr || spec->create_only || allocation.release > good.number) return;
+  // A stopped container no longer reports that it had completed.
+  const bool was_stopped =
+      allocation.stopped &&
+      (RunsToCompletion(*spec) || IsAwaitedToComplete(allocation.service(), good.application));
+  if (task.complete() || was_stopped) status->one_offs.insert(allocation.service());
+}
+
+template <typename Predicate>
+bool HasTaskThat(const ServiceSlots& service, Predicate predicate) {
+  return absl::c_any_of(service.slots,
+                        [&](const Slot& slot) { return absl::c_any_of(slot.tasks, predicate); });
+}
+
+bool PublishSamePort(const model::ServiceSpec& a, const model::ServiceSpec& b) {
+  for (const model::PortSpec& one : a.ports) {
+    for (const model::PortSpec& other : b.ports) {
+      const auto first = ClusterPortOf(one), second = ClusterPortOf(other);
+      if (first && second && first->id == second->id && first->Overlaps(*second)) return true;
+    }
+  }
+  return false;
+}
+
+// One run of PlanRollback.
+class RollbackPlanner {
+ public:
+  RollbackPlanner(const model::AppView& view, const model::Release& active, const SlotTable& table,
+                  const model::RolloutStatus& status,
+                  const std::map<std::string, std::string>& failures)
+      : view_(view),
+        active_(active),
+        good_(view.releases.at(status.good.value_or(0))),
+        table_(table),
+        status_(status),
+        failures_(failures),
+        mixture_(good_.application) {}
+
+  RollbackPlan Run() && {
+    if (&active_ == &good_) plan_.kept = status_.kept;
+    for (const auto& [name, service] : table_.services) KeepIfStarting(name, service);
+    for (const auto& [name, number] : status_.fallback) {
+      if (!plan_.fallback.contains(name)) TakeFallback(name);
+    }
+    LeaveOutOneOffs();
+    if (mixture_ == good_.application) return std::move(plan_);
+
+    DropAbsentDependencies();
+    if (const auto obstacle = &active_ != &good_ ? Obstacle() : std::nullopt) {
+      plan_.notes.push_back("nothing is rolled back, because " + *obstacle);
+      plan_.possible = false;
+    }
+    plan_.mixture = std::move(mixture_);
+    return std::move(plan_);
+  }
+
+ private:
+  // The container may already work on the data, even if its host has not reported it yet.
+  void KeepIfStarting(const std::string& name, const ServiceSlots& service) {
+    const model::Release& former = FallbackOf(name, view_, status_);
+    if (failures_.contains(name) || !IsRiskyToRestore(service, former, active_, status_)) return;
+    if (!HasTaskThat(service, [](const SlotTask& task) { return task.current; })) return;
+    plan_.fallback[name] = former.number;
+    if (&active_ != &good_) Keep(name, active_, "it may be migrating data");
+  }
+
+  void TakeFallback(const std::string& name) {
+    const model::Release& release = FallbackOf(name, view_, status_);
+    if (&release == &good_) return;
+    if (&active_ != &good_) {
+      return Keep(name, release,
+                  status_.one_offs.contains(name) ? "it has completed"
+                                                  : "its new image may have converted its data");
+    }
+    Take(name, release);
+    plan_.kept.erase(name);
+    plan_.notes.push_back(
+        absl::StrCat(name, " has failed since, and returns to release ", release.number));
+  }
+
+  void Keep(const std::string& name, const model::Release& release, const std::string& reason) {
+    Take(name, release);
+    plan_.kept[name] = release.number;
+    plan_.notes.push_back(
+        absl::StrCat(name, " stays on release ", release.number, ", because ", reason));
+    for (const auto& [other, dependency] : SpecIn(release, name)->depends_on) {
+      const bool is_new = !mixture_.services.contains(other) && SpecIn(release, other) != nullptr;
+      if (is_new && !failures_.contains(other)) Keep(other, release, name + " depends on it");
+    }
+  }
+
+  void Take(const std::string& name, const model::Release& release) {
+    const model::ApplicationSpec& source = release.application;
+    const auto& spec = mixture_.services[name] = source.services.at(name);
+    for (const auto& [key, network] : NetworksOf(*spec, source)) mixture_.networks[key] = network;
+    for (const auto& [key, volume] : VolumesOf(*spec, source)) mixture_.volumes[key] = volume;
+  }
+
+  // A one-off whose container is gone or outdated would get a new one.
+  void LeaveOutOneOffs() {
+    if (status_.one_offs.empty()) return;
+    const ReleasePlan target = MakePlan({.application = mixture_});
+    for (const std::string& name : status_.one_offs) {
+      const auto plan = target.services.find(name);
+      if (plan == target.services.end() || !WouldRunAgain(plan->second)) continue;
+      const auto needs_container = [&name](const auto& other) {
+        return absl::c_linear_search(other.second.service.beside, name);
+      };
+      if (absl::c_any_of(target.services, needs_container)) continue;
+      mixture_.services.erase(name);
+      plan_.kept.erase(name);
+      plan_.fallback.erase(name);
+      plan_.notes.push_back(name + " is left out, so that its earlier version does not run again");
+    }
+  }
+
+  bool WouldRunAgain(const ServicePlan& plan) const {
+    const auto service = table_.services.find(plan.service.name);
+    if (service == table_.services.end()) return !AsksForRollback(*plan.service.spec);
+    if (AsksForRollback(*service->second.service().spec)) return false;
+    const Hashes hashes = HashesOf(plan, view_.desired.value());
+    return !HasTaskThat(service->second, [&hashes](const SlotTask& task) {
+      return hashes.Match(*task.allocation) && !task.failed();
+    });
+  }
+
+  void DropAbsentDependencies() {
+    const auto is_absent = [this](const auto& one) {
+      return !mixture_.services.contains(one.first);
+    };
+    for (auto& [name, service] : mixture_.services) {
+      if (absl::c_none_of(service->depends_on, is_absent)) continue;
+      model::ServiceSpec changed = *service;
+      std::erase_if(changed.depends_on, is_absent);
+      service = std::move(changed);
+    }
+  }
+
+  std::optional<std::string> Obstacle() const {
+    if (mixture_.services == active_.application.services) return "no other service has changed";
+    for (const auto& [name, number] : plan_.kept) {
+      if (FitsAmongRestored(name)) continue;
+      return absl::StrCat(name, " has another name, network or port in release ", good_.number);
+    }
+    return std::nullopt;
+  }
+
+  bool FitsAmongRestored(const std::string& name) const {
+    const model::ServiceSpec& spec = *mixture_.services.at(name);
+    const model::ServiceSpec* const before = SpecIn(good_, name);
+    const auto is_joined = [&spec](const auto& one) { return spec.networks.contains(one.first); };
+    if (before != nullptr && !absl::c_all_of(before->networks, is_joined)) return false;
+    for (const std::string& owner : NamespaceOwnersOf(spec)) {
+      if (!mixture_.services.contains(owner)) return false;
+    }
+    return absl::c_none_of(mixture_.services, [&](const auto& other) {
+      if (plan_.kept.contains(other.first)) return false;
+      const bool was_replaced = before == nullptr && SpecIn(active_, other.first) == nullptr;
+      return PublishSamePort(spec, *other.second) ||
+             (was_replaced && WriteToSameData(spec, *other.second));
+    });
+  }
+
+  const model::AppView& view_;
+  const model::Release& active_;  // The same as `good_` if a kept service has failed.
+  const model::Release& good_;
+  const SlotTable& table_;
+  const model::RolloutStatus& status_;
+  const std::map<std::string, std::string>& failures_;
+  model::ApplicationSpec mixture_;
+  RollbackPlan plan_;
+};
+
+}  // namespace
+
+void NoteFallbacks(const model::AppView& view, const model::Release& active, const SlotTable& table,
+                   model::RolloutStatus* status) {
+  const model::Release& good = view.releases.at(status->good.value_or(0));
+  if (&active != &good) {
+    for (const AppTask* const task : table.unlisted) NoteOneOff(*task, good, status);
+    for (const AppTask* const task : table.surplus) NoteOneOff(*task, good, status);
+    for (const auto& [name, service] : table.services) {
+      for (const Slot& slot : service.slots) {
+        for (const SlotTask& task : slot.tasks) NoteOneOff(task, good, status);
+      }
+    }
+  }
+  for (const auto& [name, service] : table.services) {
+    const bool succeeded = (status->one_offs.contains(name) ? service.complete : service.ready) > 0;
+    if (AsksForRollback(*service.service().spec) || (succeeded && &active == &good)) {
+      status->fallback.erase(name);
+    } else if (succeeded &&
+               IsRiskyToRestore(service, FallbackOf(name, view, *status), active, *status)) {
+      status->fallback[name] = active.number;
+    }
+  }
+}
+
+RollbackPlan PlanRollback(const model::AppView& view, const model::Release& active,
+                          const SlotTable& table, const model::RolloutStatus& status,
+                          const std::map<std::string, std::string>& failures) {
+  return RollbackPlanner(view, active, table, status, failures).Run();
+}
+
+}  // namespace keelson::schedule

@@ -35,6 +35,7 @@ keelson_library(keelson_control
     image_pinning.cc
     image_publisher.cc
     image_survey.cc
+    image_tags.cc
     images.cc
     job_preparation.cc
     jobs.cc

@@ -12,7 +12,9 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/image_publisher.h"
 #include "cluster/control/image_survey.h"
+#include "cluster/control/image_tags.h"
 #include "cluster/control/service_image.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/control/tasks.h"
 #include "cluster/engine/image_name.h"
 
@@ -31,6 +33,19 @@ class ImagePinner {
         services_(std::move(services)),
         publisher_(context, package.builds, CommonPlatform(view)) {}
 
+  Future<Done> ReadTags() {
+    // A plan also works without a quorum, and needs the tags only if it asks no registry.
+    if (dry_run_ && DesiredRelease(view_, app_) != nullptr &&
+        absl::c_none_of(services_, KeepsImage))
+      co_return Done();
+    if (!context_.agents.ok()) co_return Done();
+    KEELSON_AWAIT_RESULT(tags, ReadImageTags(context_, app_, CurrentRelease(view_, app_),
+                                             dry_run_ ? VoidTags::kKeep : VoidTags::kRemove));
+    if (!tags.ok() && !dry_run_) co_return tags.status();
+    tags_ = tags.value_or(ImageTags());
+    co_return Done();
+  }
+
   // Makes each choice that needs no registry. Fails if no agent can be asked.
   Future<Done> Choose() {
     if (!context_.agents.ok()) co_return context_.agents.status();
@@ -42,6 +57,11 @@ class ImagePinner {
     for (ServiceImage& one : services_) {
       const std::string& image = one.request.image;
       one.facts = FactsInCluster(image);
+      if (const auto tag = tags_.find(image); tag != tags_.end() && KeepsImage(one)) {
+        one.facts.in_release =
+            KnownImage{.reference = tag->second.reference, .since = tag->second.at};
+        one.facts.in_release->platforms = tag->second.platforms;
+      }
       if (local.ok() && local->contains(image)) one.facts.on_workstation = local->at(image);
       one.choice = ChooseImage(one.request, one.facts, context_.now());
     }
@@ -72,7 +92,7 @@ class ImagePinner {
         failures.push_back(
             absl::StrCat(one.service, ": ", one.request.image, ": ", image.status().message()));
       } else if (image->has_value()) {
-        ReportChange(one, **image);
+        ReportChange(one, **image, *spec);
         Pin(one, **image, spec);
       } else if (one.choice.action == Action::kUpload) {
         // A plan shows where the workstation's image could run.
@@ -88,6 +108,11 @@ class ImagePinner {
 
  private:
   using Action = ImageChoice::Action;
+
+  static bool KeepsImage(const ServiceImage& one) {
+    const PullPolicy::Kind policy = one.request.policy.kind;
+    return policy == PullPolicy::Kind::kMissing || policy == PullPolicy::Kind::kNever;
+  }
 
   static bool IsFromWorkstation(const ServiceImage& one) {
     return one.choice.action == Action::kBuild || one.choice.action == Action::kUpload;
@@ -228,17 +253,24 @@ class ImagePinner {
 
   // Returns the service in the current release, if it is pinned there.
   const model::ServiceSpec* FindPinned(const std::string& service) const {
-    const model::Release* const current = DesiredRelease(view_, app_);
+    const model::Release* const current = CurrentRelease(view_, app_);
     if (current == nullptr) return nullptr;
     const auto found = current->application.services.find(service);
     if (found == current->application.services.end() || !found->second->pinned) return nullptr;
     return &*found->second;
   }
 
-  void ReportChange(const ServiceImage& one, const KnownImage& image) const {
+  void ReportChange(const ServiceImage& one, const KnownImage& image,
+                    const model::ApplicationSpec& spec) const {
+    const std::string& name = one.request.image;
     const model::ServiceSpec* const old = FindPinned(one.service);
-    if (old == nullptr || ShortDigest(*old->pinned) == ShortDigest(image.reference)) return;
-    context_.Report(ImageChanged{one.service, one.request.image, *old->pinned, image.reference});
+    if (old == nullptr && !tags_.contains(name)) return;
+    const std::string& from = old != nullptr ? ImageOf(*old) : tags_.at(name).reference;
+    if (ShortDigest(from) == ShortDigest(image.reference)) return;
+    const bool has_moved =
+        (old == nullptr || old->image == name) && one.facts.registry && one.build == nullptr;
+    context_.Report(ImageChanged{one.service, name, from, image.reference,
+                                 has_moved && HasStoredData(view_, spec, one.service)});
   }
 
   void Pin(const ServiceImage& one, const KnownImage& image, model::ApplicationSpec* spec) const {
@@ -261,6 +293,7 @@ class ImagePinner {
   std::vector<ServiceImage> services_;
   ImagePublisher publisher_;
   HostImages hosts_;
+  ImageTags tags_;
 };
 
 absl::Status AsImageFailure(const absl::Status& status) {
@@ -280,6 +313,7 @@ Future<Done> PinImages(const Context& context, const model::ClusterView& view, P
   if (services->empty()) co_return Done();
   const AppId app = package->application.name;
   ImagePinner pinner(context, view, *package, request.dry_run, *std::move(services));
+  KEELSON_AWAIT_OK(pinner.ReadTags());
   KEELSON_AWAIT_RESULT(chosen, pinner.Choose());
   if (!chosen.ok()) {
     context.Report(ImagesNotPinned{std::string(chosen.status().message())});

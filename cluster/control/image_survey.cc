@@ -6,9 +6,11 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/control/tasks.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/model/platform.h"
+#include "cluster/schedule/update_policy.h"
 
 namespace keelson::control {
 namespace {
@@ -111,15 +113,33 @@ Future<RegistryImages> SurveyRegistries(Agents& agents, api::HostAddress host,
   co_return std::move(images);
 }
 
+bool HasStoredData(const model::ClusterView& view, const model::ApplicationSpec& application,
+                   const std::string& service) {
+  const model::ServiceSpec& spec = *application.services.at(service);
+  if (schedule::WritesLastingData(spec, application.volumes)) return true;
+  const model::ServiceId id{application.name, service};
+  return !spec.ephemeral && absl::c_any_of(view.resources().volumes(), [&id](const auto& entry) {
+    const model::Volume& volume = entry.second;
+    return volume.owner.service == id && !volume.removed &&
+           volume.kind != model::DataKind::kNamedVolume;
+  });
+}
+
 std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, const AppId& app,
                                                const std::string& name) {
-  const model::Release* const current = DesiredRelease(view, app);
-  const auto pinned = current != nullptr ? PinnedIn(*current, name) : std::nullopt;
+  const model::Release* current = DesiredRelease(view, app);
+  auto pinned = current != nullptr ? PinnedIn(*current, name) : std::nullopt;
+  const model::Release* const restored = RestoredRelease(view, app);
+  const bool is_built = pinned && engine::IsImageId(pinned->reference);
+  if (restored != nullptr && !is_built && PinnedIn(*restored, name)) {
+    current = restored;
+    pinned = PinnedIn(*restored, name);
+  }
   if (!pinned) return std::nullopt;
   ReleasedImage released{.image = *pinned};
   const model::AppView& records = view.apps().at(app);
   for (auto release = records.releases.rbegin(); release != records.releases.rend(); ++release) {
-    if (release->first > records.desired->release) continue;
+    if (release->first > current->number) continue;
     const auto earlier = PinnedIn(release->second, name);
     if (!earlier || earlier->reference != pinned->reference) break;
     released.first_released = release->second.at;

@@ -42,7 +42,12 @@ struct ReleasedImage {
   model::Millis first_released = 0;  // all releases since then have had this image
 };
 
-// Returns the image that the desired release of `app` has pinned for `name`.
+// Whether the service mounts data that must last, or its image has declared a volume.
+bool HasStoredData(const model::ClusterView& view, const model::ApplicationSpec& application,
+                   const std::string& service);
+
+// Returns the image that the desired release of `app` has pinned for `name`. After a rollback,
+// an image from a registry is that of the restored release.
 std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, const AppId& app,
                                                const std::string& name);
 

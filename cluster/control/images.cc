@@ -10,6 +10,9 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/image_builder.h"
 #include "cluster/control/image_pinning.h"
+#include "cluster/control/image_survey.h"
+#include "cluster/control/image_tags.h"
+#include "cluster/control/service_selection.h"
 
 namespace keelson::control {
 namespace {
@@ -46,10 +49,29 @@ Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest 
   std::vector<PulledImage> pulled;
   if (pin.services.empty()) co_return pulled;
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &request.package));
+  KEELSON_AWAIT_OK(TagPulledImages(context, application, CurrentRelease(view, application.name)));
   for (const std::string& name : pin.services) {
     pulled.push_back({name, model::ImageOf(*application.services.at(name))});
   }
   co_return pulled;
+}
+
+Future<std::vector<ImageChanged>> FindDataUpgrades(const Context& context, PullRequest request) {
+  const model::ApplicationSpec& application = request.package.application;
+  std::vector<ImageChanged> upgrades;
+  Context quiet = context;
+  quiet.on_progress = [&upgrades](const Progress& progress) {
+    const auto* const change = std::get_if<ImageChanged>(&progress);
+    if (change != nullptr && change->upgrades_data) upgrades.push_back(*change);
+  };
+  KEELSON_AWAIT_VALUE(view, ReadCluster(quiet, application.name));
+  PinRequest pin{.options = {.pull_policy = request.policy}, .dry_run = true};
+  for (const auto& [name, spec] : application.services) {
+    if (IsSelected(request.services, name) && HasStoredData(view, application, name))
+      pin.services.push_back(name);
+  }
+  if (!pin.services.empty()) KEELSON_AWAIT(PinImages(quiet, view, pin, &request.package));
+  co_return std::move(upgrades);
 }
 
 Future<int> BuildImages(const Context& context, BuildRequest request) {

@@ -23,8 +23,13 @@ struct PulledImage {
 };
 
 // Delivers images from registries to the hosts that would run them, and changes no application.
+// The next deployment uses these images even if it does not ask the registry.
 // Skips the services whose image exists only as a build. Reports and fails as PinImages does.
 Future<std::vector<PulledImage>> PullImages(const Context& context, PullRequest request);
+
+// Returns the services with data whose tags have moved, so that a deployment would upgrade them.
+// Reports nothing. An image that cannot be looked up is left to the deployment.
+Future<std::vector<ImageChanged>> FindDataUpgrades(const Context& context, PullRequest request);
 
 struct BuildRequest {
   std::vector<compose::Build> builds = {};

@@ -60,6 +60,8 @@ Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation
   if (!application.services.contains(service)) {
     co_return Refused(absl::NotFoundError(absl::StrCat(service, " is not run in a container")));
   }
+  // A job must not upgrade the services that it needs, nor use their data with another version.
+  preparation.images.default_policy = {PullPolicy::Kind::kMissing};
   if (!preparation.start_dependencies) DropDependencies(service, &application);
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, application.name));
   if (NeedsDeployment(stored, preparation)) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/service_selection.h"
 
 namespace keelson::control {
 
@@ -17,6 +18,9 @@ absl::Status CheckServicesExist(const model::ClusterView& view, const AppId& app
   if (const model::Release* const release = DesiredRelease(view, app)) {
     for (const auto& [name, spec] : release->application.services) known.insert(name);
     for (const auto& [name, job] : view.apps().at(app).jobs) known.insert(name);
+  }
+  if (const model::Release* const restored = RestoredRelease(view, app)) {
+    for (const auto& [name, spec] : restored->application.services) known.insert(name);
   }
   for (const std::string& name : names) {
     if (known.contains(name)) continue;

@@ -142,7 +142,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
   if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
   // The two checks run in parallel, because each may wait for a host that has just died.
-  auto pinning = PinImages(context, view, {.dry_run = true}, &package);
+  auto pinning = PinImages(context, view, {.options = request.images, .dry_run = true}, &package);
   absl::Status compose_containers;
   if (!view.apps().contains(app)) {
     KEELSON_AWAIT_RESULT(checked,

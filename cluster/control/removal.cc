@@ -7,6 +7,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_poller.h"
+#include "cluster/control/image_tags.h"
 #include "cluster/control/task_reporter.h"
 #include "cluster/model/keys.h"
 
@@ -45,6 +46,13 @@ Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolic
   if (policy == VolumePolicy::kRemove && release != nullptr) {
     KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
     removal.volumes = {release->application, VolumesOwnedBy(view, app, release->application)};
+  }
+  if (policy != VolumePolicy::kKeep) {
+    KEELSON_AWAIT_OK(RemoveImageTags(context, app));
+  } else if (release != nullptr) {
+    // A full store accepts only deletions, and must still let an application go.
+    KEELSON_AWAIT_RESULT(tagged, TagDeployedImages(context, app, *stored.ActiveRelease()));
+    if (!tagged.ok() && !absl::IsResourceExhausted(tagged.status())) co_return tagged.status();
   }
   KEELSON_AWAIT_VALUE(deletion, context.client.kv().DeleteAsync(
                                     client::KeyRange::Key(model::DesiredStateKey(app))));

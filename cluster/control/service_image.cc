@@ -11,6 +11,7 @@ absl::StatusOr<PullPolicy> EffectivePolicy(const ImageOptions& options, const st
                                            bool has_build) {
   using Kind = PullPolicy::Kind;
   auto policy = options.pull_policy ? *options.pull_policy : ParsePullPolicy(in_file);
+  if (!options.pull_policy && in_file.empty()) policy = options.default_policy;
   if (options.rebuild && has_build) policy = PullPolicy{Kind::kBuild};
   if (policy.ok() && policy->kind == Kind::kBuild && !options.may_build) {
     return PullPolicy{Kind::kMissing};

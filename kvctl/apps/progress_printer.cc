@@ -92,7 +92,8 @@ struct ProgressVisitor {
   }
   void operator()(const control::ImageChanged& event) const {
     err << event.service << ": " << event.image << " changes from "
-        << control::ShortDigest(event.from) << " to " << control::ShortDigest(event.to) << "\n";
+        << control::ShortDigest(event.from) << " to " << control::ShortDigest(event.to)
+        << (event.upgrades_data ? "; the new version may convert its data for good\n" : "\n");
   }
   void operator()(const control::ImagesNotPinned& event) const {
     err << "No image was looked up or built. Each host resolves the names that are not pinned: "

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/known_services.h"
+#include "cluster/control/service_selection.h"
 #include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {
@@ -67,7 +68,7 @@ absl::StatusOr<Target> FindTarget(const Session& session, std::vector<std::strin
   if (absl::Status status = LoadTarget(invocation, &target); !status.ok()) return status;
   const auto view = control::ReadCluster(session.context(), target.app).Get();
   if (!view.ok()) return view.status();
-  if (const model::Release* const release = control::DesiredRelease(*view, target.app)) {
+  if (const model::Release* const release = control::CurrentRelease(*view, target.app)) {
     target.deployed = release->application;
   }
   if (!invocation.is_compose() || !target.project) {

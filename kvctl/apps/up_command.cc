@@ -2,6 +2,7 @@
 #include <ostream>
 #include <utility>
 
+#include "cluster/control/images.h"
 #include "cluster/control/recreation.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
@@ -12,6 +13,7 @@
 #include "kvctl/apps/target.h"
 #include "kvctl/apps/up_request.h"
 #include "kvctl/apps/verbs.h"
+#include "kvctl/members/member_names.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -31,7 +33,35 @@ ExitCode ShowDryRun(const Session& session, control::DeployRequest request) {
   return ShowPlan(session, {.package = std::move(request.package),
                             .services = request.services,
                             .force_recreate = recreate,
-                            .scope = request.scope});
+                            .scope = request.scope,
+                            .images = request.images});
+}
+
+// A script is not asked. The deployment names each upgrade in any case.
+bool AgreesToUpgrades(const Session& session, const control::DeployRequest& request) {
+  const Invocation& invocation = session.invocation();
+  const bool has_decided = request.images.pull_policy || request.scope.keep_deployed ||
+                           invocation.flags().IsOn("yes") || invocation.flags().IsOn("dry-run");
+  if (invocation.is_compose() || has_decided || !invocation.in_is_terminal() ||
+      !invocation.err_is_terminal())
+    return true;
+  const control::ServiceNames selected =
+      control::SelectedServices(request.package.application, request.services, request.scope);
+  const auto upgrades =
+      control::FindDataUpgrades(session.context(),
+                                {request.package, {selected.begin(), selected.end()}})
+          .Get();
+  if (!upgrades.ok()) {
+    session.ReportFailedChange(upgrades.status());
+    return false;
+  }
+  for (const control::ImageChanged& upgrade : *upgrades) {
+    invocation.err() << upgrade.service << " has data, and the registry has another image as "
+                     << upgrade.image << ". A new version may convert the data for good.\n";
+  }
+  if (upgrades->empty() || Agreed(invocation, "Upgrade?")) return true;
+  invocation.err() << "Nothing has changed. `kvctl up --pull missing` keeps the deployed images.\n";
+  return false;
 }
 
 // The data goes only after a first deployment has shown that the images and files are available.
@@ -111,6 +141,11 @@ std::vector<FlagSpec> OwnUpFlags() {
        {.name = "take-over",
         .help = "replace the containers that Docker Compose runs for this project on the hosts",
         .fallback = "false"},
+       {.name = "yes",
+        .help = "do not ask before a moved tag upgrades a service with data",
+        .fallback = "false",
+        .short_name = "y",
+        .aliases = {"y"}},
        CopiesFlag(),
        TakenFlag("remove-orphans", Kind::kBool, "true"),
        TakenFlag("wait", Kind::kBool, "true")}));
@@ -126,6 +161,7 @@ absl::StatusOr<int> Up(Session& session) {
   if (!request.ok()) return request.status();
   control::DeployRequest& deploy = request->deploy;
   deploy.start = !flags.Bool("no-start");
+  if (!AgreesToUpgrades(session, deploy)) return kFailed;
   if (!RunsInForeground(invocation) || flags.Bool("dry-run")) {
     return DeployInBackground(session, std::move(deploy));
   }
@@ -165,10 +201,10 @@ free capacity, reach each other by name, and are replaced when a host is lost. F
 compose file are copied to the hosts. Naming services limits the change to them and their
 dependencies.
 
-Waits until all services are ready, and exits with 0. If a service fails, the application is rolled
-back and the exit code is 1. Ctrl-C ends only the wait, with exit code 5. After a change, only the
-containers that differ are replaced. Clients see no downtime if old and new containers can run
-together.
+Waits until all services are ready, and exits with 0. If a changed service fails, the application is
+rolled back and the exit code is 1; a service with data stays on a new image that has become ready.
+Ctrl-C ends only the wait, with exit code 5. After a change, only the containers that differ are
+replaced. Clients see no downtime if old and new containers can run together.
 
 With --exit-code-from or an --abort-on flag, it follows the logs until a container exits, as `kvctl
 compose up` does, and does not roll back.

@@ -41,6 +41,7 @@ absl::Status ApplyComposeRules(const Session& session, UpRequest* request) {
   if (!orphans.ok()) return orphans.status();
   deploy.scope.removed = *std::move(orphans);
   deploy.roll_back = false;
+  deploy.images.default_policy = {control::PullPolicy::Kind::kMissing};
   return absl::OkStatus();
 }
 

@@ -1,6 +1,7 @@
 // Which image, and which of its platforms, a deployment stores.
 #include "cluster/control/images.h"
 #include "cluster/control/plan.h"
+#include "cluster/control/removal.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -63,6 +64,32 @@ TEST_F(ImagePinningTest, AChangedBuildGoesToAHostWithThePreviousImage) {
   DeployBuild(ImageId('2'), "new");
   EXPECT_THAT(agents_.upload_hosts, ElementsAre("h1", "h2"));
   EXPECT_THAT(StoredRelease(2), HasSubstr(ImageId('2')));
+}
+
+TEST_F(ImagePinningTest, UnderThePolicyMissingOnlyAPullFollowsAMovedTag) {
+  const compose::Package package = Shop(R"("web":{"image":"good:1","pull_policy":"missing"})");
+  const auto deployed = [&] {
+    const Rollout rollout = Value(Deploy(context_, {.package = package}));
+    Finish(rollout);
+    return StoredRelease(static_cast<int>(rollout.release));
+  };
+  Up(package);
+  agents_.registry["good:1"] = "good@sha256:2";
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  Value(WaitForRemoval(context_, shop_));
+  EXPECT_THAT(deployed(), HasSubstr("good@sha256:1"));
+  Value(PullImages(context_, {.package = package, .policy = PullPolicy()}));
+  EXPECT_THAT(deployed(), HasSubstr("good@sha256:2"));
+}
+
+TEST_F(ImagePinningTest, AMovedTagIsAnUpgradeOnlyForAServiceWithData) {
+  const compose::Package package = Shop(
+      R"("db":{"image":"good:1","volumes":[{"type":"volume","target":"/d"}]},"web":{"image":"good:1"})");
+  Up(package);
+  EXPECT_THAT(Value(FindDataUpgrades(context_, {package})), IsEmpty());
+  agents_.registry["good:1"] = "good@sha256:2";
+  EXPECT_THAT(Value(FindDataUpgrades(context_, {package})),
+              ElementsAre(Field(&ImageChanged::service, "db")));
 }
 
 TEST_F(ImagePinningTest, AMissingImageNamesTheHostThatDidNotRespond) {

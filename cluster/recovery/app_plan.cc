@@ -80,12 +80,40 @@ std::set<std::string> CaveatsOf(const model::ClusterView& saved,
       if (mount.type != model::MountType::kBind || !mount.read_only ||
           model::IsSystemPath(mount.source) || absl::c_any_of(restored_paths, holds))
         continue;
-      caveats.insert(absl::StrCat("the read-only host path ", mount.source,
-                                  " has no backup; unless a host has it, ", name,
-                                  " starts without those files"));
+      caveats.insert(absl::StrCat("the read-only host path ", mount.source, " has no backup; ",
+                                  name, " needs a host that has it"));
     }
   }
   return caveats;
+}
+
+std::map<std::string, model::AppId> VolumesOfRemovedApplications(const model::ClusterView& view) {
+  std::map<std::string, model::AppId> volumes;
+  for (const auto& [name, record] : view.resources().volumes()) {
+    const auto app = view.apps().find(record.owner.app());
+    if (!record.removed && (app == view.apps().end() || !app->second.desired))
+      volumes[name] = record.owner.app();
+  }
+  return volumes;
+}
+
+void RequireReadOnlyPaths(model::ApplicationSpec* application) {
+  std::vector<std::string> written;
+  for (const auto& [name, spec] : application->services) {
+    for (const model::MountSpec& mount : spec->mounts) {
+      if (LocalDataOf(mount) == model::DataKind::kHostPath) written.push_back(mount.source);
+    }
+  }
+  for (auto& [name, shared] : application->services) {
+    model::ServiceSpec spec = *shared;
+    for (model::MountSpec& mount : spec.mounts) {
+      const auto holds = [&](const auto& path) { return model::IsAtOrBelow(mount.source, path); };
+      if (mount.type == model::MountType::kBind && !model::IsSystemPath(mount.source) &&
+          absl::c_none_of(written, holds))
+        mount.bind.create_host_path = false;
+    }
+    if (spec != *shared) shared = std::move(spec);
+  }
 }
 
 model::Volume AsLost(const model::Volume& saved) {

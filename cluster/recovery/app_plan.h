@@ -30,4 +30,11 @@ std::set<std::string> CaveatsOf(const model::ClusterView& saved,
 model::Volume AsLost(const model::Volume& saved);
 bool IsLost(const model::Volume& record);
 
+// The volumes that `kvctl down` has left behind, each with its application.
+std::map<std::string, model::AppId> VolumesOfRemovedApplications(const model::ClusterView& view);
+
+// Keeps the hosts from creating an empty directory for a host path that the application only reads.
+// No backup has such a path. The change replaces no container.
+void RequireReadOnlyPaths(model::ApplicationSpec* application);
+
 }  // namespace keelson::recovery

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
 #include "cluster/model/backup_records.h"
+#include "cluster/recovery/sealed_records.h"
 
 namespace keelson::recovery {
 namespace {
@@ -52,6 +53,7 @@ std::string BackupPlan::HashOfReleases() const {
   for (const ReleaseId& id : releases) {
     hash.Add(absl::StrCat(id.app.str(), "/", id.number, "/", id.at, "\n"));
   }
+  for (const std::string& name : secrets) hash.Add(name);
   return absl::BytesToHexString(hash.Finish()).substr(0, 16);
 }
 
@@ -104,7 +106,13 @@ std::map<std::string, BackupPlan> PlanBackups(const model::ClusterView& view) {
     const auto own = model::BackupSpecOf(*app.application()).value_or(model::BackupSpec()).target;
     if (own && records.Find<model::BackupTarget>({*own})) AddReleases(view, name, &plans[*own]);
   }
+  std::set<std::string> secrets;
+  ForEachSealedRecord(view,
+                      [&secrets](const auto&, const auto&, auto&, model::SealedValue& secret) {
+                        secrets.insert(secret.name);
+                      });
   for (auto& [target, plan] : plans) {
+    plan.secrets = secrets;
     if (setting != nullptr) {
       plan.schedule = setting->schedule.value_or(plan.schedule);
       plan.keep = setting->keep.value_or(plan.keep);

@@ -30,8 +30,9 @@ struct BackupPlan {
   std::set<ReleaseId> releases = {};
   std::string request = {};
   model::StoreBackupStatus last = {};
+  std::set<std::string> secrets = {};  // Their names; see sealed_records.h.
 
-  std::string HashOfReleases() const;
+  std::string HashOfReleases() const;  // And of the secrets.
   bool IsDue(model::Millis now) const;
   // Whether a backup at `now` is neither the first one, scheduled, requested nor a retry.
   bool FollowsOnlyDeployment(model::Millis now) const;

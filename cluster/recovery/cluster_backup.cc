@@ -4,11 +4,13 @@
 #include <filesystem>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/keelson/recovery.h"
 #include "cluster/recovery/release_export.h"
+#include "cluster/recovery/sealed_records.h"
 #include "cluster/targets/open.h"
 
 namespace keelson::recovery {
@@ -58,6 +60,7 @@ class ClusterSaver {
                                               ": ", id.status().message())));
     }
     store->tags["needs"] = absl::StrJoin(ids, "+");
+    status.Update(StoreRecoveryKeys());
     if (absl::Status saved = SaveStore(*store); !saved.ok()) return {.status = saved};
     status.Update(loss_);
     // The old snapshots may be the only complete ones.
@@ -107,6 +110,19 @@ class ClusterSaver {
       if (snapshot.time > absl::Now()) next.time = snapshot.time + absl::Seconds(1);
     }
     return next;
+  }
+
+  absl::Status StoreRecoveryKeys() const {
+    if (backup_.plan.secrets.empty()) return absl::OkStatus();
+    JsonValue keys = JsonValue::Object();
+    for (const std::string& name : backup_.plan.secrets) {
+      const auto key = client::Recovery(client_.kv().core()).SealedKey(name, backup_.target);
+      // The cluster itself cannot open a value that was sealed under a former secret.
+      if (absl::IsNotFound(key.status())) continue;
+      if (!key.ok()) return key.status();
+      keys.Set(name, JsonValue::Text(absl::Base64Escape(*key)));
+    }
+    return client_.kv().Put(kRecoveryKeys + backup_.target, ToJson(keys)).status();
   }
 
   absl::Status SaveStore(const restic::NewSnapshot& snapshot) {

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/target_admin.h"
 
 namespace keelson::recovery {
@@ -59,6 +60,8 @@ absl::StatusOr<RecoveryResult> BackUpEverything(const control::Context& context,
       status.Update(absl::FailedPreconditionError("its first rollout has not ended"));
     }
   }
+  for (const auto& [name, app] : VolumesOfRemovedApplications(*view))
+    report(absl::StrCat("warning: ", name, " is not backed up, because ", app.str(), " is down"));
   report("backing up the releases and the store");
   const absl::Status saved = BackUpStore(context);
   if (saved.ok()) return result;

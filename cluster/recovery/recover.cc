@@ -3,15 +3,19 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/backup_coverage.h"
+#include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/tunnel.h"
+#include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/app_recovery.h"
 #include "cluster/recovery/cluster_backup.h"
+#include "cluster/recovery/sealed_records.h"
 #include "cluster/recovery/target_admin.h"
 #include "cluster/targets/records.h"
 
@@ -56,6 +60,7 @@ class ClusterRecovery {
     absl::Status status = request_.dry_run ? absl::OkStatus() : ReadState();
     if (status.ok()) status = OpenStore();
     if (status.ok()) status = Plan();
+    if (status.ok()) ReportOmissions();
     if (!request_.dry_run) {
       if (status.ok()) status = InstallTargets();
       if (status.ok() && !state_.has_store) status = RestoreStore();
@@ -116,6 +121,7 @@ class ClusterRecovery {
     auto store = FetchStore(*source, request_.kvd);
     if (!store.ok()) return store.status();
     store_ = *std::move(store);
+    store_target_ = source->target;
     for (const auto& [key, target] : saved().records().Of<model::BackupTarget>()) {
       if (request_.targets.contains(key.name)) continue;
       Report("warning: the cluster also had the target ", key.name,
@@ -149,6 +155,43 @@ class ClusterRecovery {
         "--new-volume: no application that comes back has the volume " + *unknown.begin());
   }
 
+  absl::StatusOr<std::string> ContentOf(const model::SealedValue& secret) const {
+    return store_.OpenSecret(secret, store_target_,
+                             request_.targets.at(store_target_).recovery_key);
+  }
+
+  void ReportOmissions() const {
+    ForEachSealedRecord(saved(), [this](const std::string& what, const auto&, auto&, auto& secret) {
+      const absl::Status opened = ContentOf(secret).status();
+      if (!opened.ok()) Report("warning: ", what, " does not come back: ", opened.message());
+    });
+    for (const auto& [name, app] : VolumesOfRemovedApplications(saved())) {
+      Report("warning: ", name, " does not come back, because ", app.str(),
+             " was down; `kvctl volume restore` restores an earlier backup of it");
+    }
+  }
+
+  // A record that the new cluster has already stays as it is.
+  absl::Status RestoreSealedRecords() const {
+    absl::Status status;
+    ForEachSealedRecord(saved(), [&](const std::string& what, const std::string& key, auto& record,
+                                     model::SealedValue& secret) {
+      const auto content = ContentOf(secret);
+      if (!content.ok() || !status.ok()) return;
+      const auto sealed = context_.authority->SealSecret(*content).Get();
+      status = sealed.status();
+      if (!status.ok()) return;
+      secret = {sealed->name, absl::Base64Escape(sealed->content)};
+      client::Txn txn;
+      txn.If(client::Compare::Version(key).Equals(0))
+          .Then(client::Op::Put(key, model::EncodeText(record)));
+      const auto put = kv_.Commit(txn);
+      status = put.status();
+      if (put.ok()) Report(put->succeeded ? "store: restored " : "store: already has ", what);
+    });
+    return status;
+  }
+
   absl::Status InstallTargets() const {
     // Afterwards, the credentials in the cluster may be newer than those in the file.
     if (state_.has_store && plans_.empty()) return absl::OkStatus();
@@ -170,6 +213,7 @@ class ClusterRecovery {
       if (status.ok()) status = targets::PutRecord(kv_, key, ages);
     }
     if (status.ok()) status = RestoreHostSettings();
+    if (status.ok()) status = RestoreSealedRecords();
     if (status.ok()) status = store_.CopyAccess(context_.client, request_.report);
     const auto count = status.ok() ? store_.CopyKeys(kv_, IsCopied) : status;
     if (!count.ok()) return count.status();
@@ -230,6 +274,7 @@ class ClusterRecovery {
   model::RecoveryState state_;
   std::vector<Source> sources_;
   SavedStore store_;
+  std::string store_target_;
   std::vector<AppPlan> plans_;
   RecoveryResult result_;
 };

@@ -9,6 +9,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/control/tasks.h"
+#include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/release_export.h"
 
 namespace keelson::recovery {
@@ -24,6 +25,7 @@ class Importer {
     const auto text = ReadFileContent(directory_ + "/release.json");
     auto release = text.ok() ? model::ReadRelease(*text) : text.status();
     if (!release.ok()) return release;
+    RequireReadOnlyPaths(&release->application);
     for (auto& [name, shared] : release->application.services) {
       model::ServiceSpec spec = *shared;
       if (absl::Status imported = ImportService(&spec); !imported.ok()) return imported;

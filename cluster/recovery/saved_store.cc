@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/subprocess.h"
 #include "client/keelson/recovery.h"
+#include "cluster/recovery/sealed_records.h"
 #include "proto/etcd/auth.pb.h"
 #include "proto/keelson/cluster_keys.h"
 
@@ -75,6 +76,8 @@ absl::StatusOr<SavedStore> SavedStore::Open(const std::string& kvd, const std::s
     store.authenticates_ |= line.BoolOf("auth");
     if (const std::string key = BytesOf(line, "key"); IsClusterKey(key)) {
       const std::string value = BytesOf(line, "value");
+      if (key.starts_with(kRecoveryKeys))
+        store.recovery_keys_[key] = ParseJson(value).value_or(JsonValue());
       // The view marks the application of a record that it cannot read.
       store.view_.Apply(key, &value, 1).IgnoreError();
     }
@@ -82,6 +85,18 @@ absl::StatusOr<SavedStore> SavedStore::Open(const std::string& kvd, const std::s
   });
   if (!status.ok()) return status;
   return store;
+}
+
+absl::StatusOr<std::string> SavedStore::OpenSecret(const model::SealedValue& secret,
+                                                   const std::string& target,
+                                                   const std::string& recovery_key) const {
+  const auto keys = recovery_keys_.find(kRecoveryKeys + target);
+  if (keys == recovery_keys_.end() || keys->second.Find(secret.name) == nullptr)
+    return absl::NotFoundError("the backup lacks its key");
+  std::string content;
+  absl::Base64Unescape(secret.content, &content);
+  return client::Recovery::OpenSecret({secret.name, content},
+                                      BytesOf(keys->second, secret.name.c_str()), recovery_key);
 }
 
 absl::Status SavedStore::ForEachLine(const Visitor& visit) const {

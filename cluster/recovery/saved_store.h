@@ -2,11 +2,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "base/owned_fd.h"
 #include "client/keelson/client.h"
+#include "cluster/model/backup_target.h"
 #include "cluster/model/cluster_view.h"
 
 namespace keelson::recovery {
@@ -25,6 +27,11 @@ class SavedStore {
 
   const model::ClusterView& view() const { return view_; }
 
+  // Returns the content of a secret of sealed_records.h. NotFound if the backup lacks its key.
+  absl::StatusOr<std::string> OpenSecret(const model::SealedValue& secret,
+                                         const std::string& target,
+                                         const std::string& recovery_key) const;
+
   // Adds the roles and users, and switches authentication on if it was on. A user that the cluster
   // has already keeps its password.
   absl::Status CopyAccess(const client::Client& client, const Reporter& report) const;
@@ -41,6 +48,7 @@ class SavedStore {
   OwnedFd file_;
   std::vector<std::string> roles_;  // Encoded authpb messages.
   std::vector<std::string> users_;
+  std::map<std::string, JsonValue> recovery_keys_;  // By their key in the store.
   bool authenticates_ = false;
   model::ClusterView view_;
 };

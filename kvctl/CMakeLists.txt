@@ -24,7 +24,7 @@ if(KEELSON_WITH_GRPC)
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc access/login_advice.cc
       access/profile_commands.cc access/role_commands.cc access/user_commands.cc
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
-    DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_subprocess keelson_version keelson_worker_pool
+    DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_registry keelson_subprocess keelson_version keelson_worker_pool
       OpenSSL::SSL PkgConfig::CURL resolv)
   keelson_library(kvctl_compose
     SRCS

@@ -1,8 +1,13 @@
 #include "cluster/control/registry.h"
 
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/await.h"
+#include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/codec.h"
 #include "cluster/registry/layouts.h"
@@ -38,15 +43,49 @@ Future<OptionalPrefix> ChoosePrefix(const Context& context, const Layout& layout
   KEELSON_AWAIT_VALUE(keys, CountExported(context, prefix + layout.root));
   if (keys == 0 || current == prefix) co_return OptionalPrefix(prefix);
   co_return Refused(absl::FailedPreconditionError(
-      absl::StrCat("the export would delete the keys below ", prefix, layout.root, " (", keys,
+      absl::StrCat("the export could overwrite the keys below ", prefix, layout.root, " (", keys,
                    "); delete them first, or choose another prefix")));
+}
+
+Future<std::set<std::string>> KeysBelow(const Context& context, std::string prefix) {
+  std::set<std::string> keys;
+  client::RangeReader reader(context.client.kv(), client::KeyRange::Prefix(prefix),
+                             {.keys_only = true});
+  while (!reader.done()) {
+    KEELSON_AWAIT_VALUE(page, reader.NextAsync());
+    for (client::KeyValue& pair : page) keys.insert(std::move(pair.key));
+  }
+  co_return std::move(keys);
+}
+
+// Deletes `keys` and all marked ones, except those of the present exports. A later call thus
+// completes one that was interrupted.
+Future<Done> RemoveFormerExports(const Context& context, model::RegistrySetting setting,
+                                 std::set<std::string> keys) {
+  const std::string marks = registry::kExportMarks;
+  KEELSON_AWAIT_VALUE(marked, KeysBelow(context, marks + "/"));
+  for (const std::string& mark : marked) keys.insert(mark.substr(marks.size()));
+  for (const std::string& key : keys) {
+    const bool is_exported = absl::c_any_of(registry::kLayouts, [&](const Layout& layout) {
+      const OptionalPrefix& prefix = setting.*layout.prefix;
+      return prefix && key.starts_with(*prefix + layout.root);
+    });
+    if (is_exported || !registry::IsExportPrefix(key)) continue;
+    client::Txn txn;
+    txn.Then(client::Op::Delete(client::KeyRange::Key(key)))
+        .Then(client::Op::Delete(client::KeyRange::Key(marks + key)));
+    KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
+  }
+  co_return Done();
 }
 
 Future<Done> AwaitExport(const Context& context, const Layout& layout, std::string prefix) {
   for (int round = 0; round < 100; ++round) {
     KEELSON_AWAIT_VALUE(view, ReadCluster(context));
-    KEELSON_AWAIT_VALUE(keys, CountExported(context, prefix + layout.root));
-    if (view.scheduler() && keys == std::ssize(layout.KeysOf(registry::CatalogOf(view), prefix)))
+    KEELSON_AWAIT_VALUE(keys, KeysBelow(context, prefix + layout.root));
+    const auto is_stored = [&keys](const auto& pair) { return keys.contains(pair.first); };
+    if (view.scheduler() &&
+        absl::c_all_of(layout.KeysOf(registry::CatalogOf(view), prefix), is_stored))
       co_return Done();
     KEELSON_AWAIT(context.Sleep(absl::Milliseconds(200)));
   }
@@ -93,25 +132,30 @@ Future<model::RegistrySetting> ConfigureRegistry(const Context& context, Registr
   model::RegistrySetting setting = stored != nullptr ? *stored : model::RegistrySetting();
   if (change.exports.empty() && !change.meta_variables) co_return setting;
   setting.meta_variables = change.meta_variables.value_or(setting.meta_variables);
-  client::Txn txn;
+  std::set<std::string> former;  // A leader of an earlier version does not mark its keys.
   for (const Layout& layout : registry::kLayouts) {
     if (!change.exports.contains(layout.name)) continue;
     OptionalPrefix& prefix = setting.*layout.prefix;
     KEELSON_AWAIT_VALUE(chosen, ChoosePrefix(context, layout, change.exports[layout.name], prefix,
                                              has_permissions));
-    if (prefix && prefix != chosen && registry::IsExportPrefix(*prefix))
-      txn.Then(client::Op::Delete(client::KeyRange::Prefix(*prefix + layout.root)));
+    if (prefix && prefix != chosen) {
+      for (const auto& pair : layout.KeysOf(registry::CatalogOf(view), *prefix))
+        former.insert(pair.first);
+    }
     prefix = chosen;
   }
   const std::string one = setting.registrator.value_or("one") + "/",
                     other = setting.skydns.value_or("other") + "/";
   if (one.starts_with(other) || other.starts_with(one))
     co_return Refused(absl::InvalidArgumentError("the prefixes of the two exports overlap"));
+  client::Txn txn;
   txn.If(client::Compare::ModRevision(key).Equals(view.RevisionOf(key)));
   txn.Then(client::Op::Put(key, model::EncodeText(setting)));
   KEELSON_AWAIT_VALUE(written, context.client.kv().CommitAsync(txn));
   if (!written.succeeded)
     co_return Refused(absl::AbortedError("another user has just changed the setting; try again"));
+  if (!change.exports.empty())
+    KEELSON_AWAIT_OK(RemoveFormerExports(context, setting, std::move(former)));
   for (const Layout& layout : registry::kLayouts) {
     if (setting.*layout.prefix)
       KEELSON_AWAIT_OK(AwaitExport(context, layout, *(setting.*layout.prefix)));

@@ -17,11 +17,24 @@ client::Future<DerivedKeys::Values> ReadPrefix(client::Kv kv, std::string prefix
   co_return std::move(values);
 }
 
+client::Future<DerivedKeys::Values> ReadOwnKeys(client::Kv kv, std::string prefix,
+                                                std::optional<std::string> marks) {
+  KEELSON_AWAIT_VALUE(all, ReadPrefix(kv, prefix));
+  if (!marks) co_return std::move(all);
+  KEELSON_AWAIT_VALUE(marked, ReadPrefix(kv, *marks + prefix));
+  DerivedKeys::Values own;
+  for (const auto& mark : marked) {
+    const std::string key = mark.first.substr(marks->size());
+    own[key] = std::move(all[key]);
+  }
+  co_return std::move(own);
+}
+
 }  // namespace
 
 DerivedKeys::DerivedKeys(const agent::LeaderContext& context, int64_t fence, std::string prefix,
-                         const std::optional<std::string>& guard)
-    : context_(context), fence_(fence), prefix_(std::move(prefix)) {
+                         const std::optional<std::string>& guard, std::optional<std::string> marks)
+    : context_(context), fence_(fence), prefix_(std::move(prefix)), marks_(std::move(marks)) {
   if (guard) guard_ = context.Unchanged(*guard);
   scope_.Spawn(Tick());
 }
@@ -87,6 +100,10 @@ client::Txn DerivedKeys::TakeBatch() {
     txn.Then(value != desired_.end() ? client::Op::Put(key, value->second)
                                      : client::Op::Delete(client::KeyRange::Key(key)));
     if (value != desired_.end()) bytes += value->second.size();
+    if (!marks_) continue;
+    ++writes;
+    txn.Then(value != desired_.end() ? client::Op::Put(*marks_ + key, "")
+                                     : client::Op::Delete(client::KeyRange::Key(*marks_ + key)));
   }
   return txn;
 }
@@ -96,7 +113,7 @@ agent::Background DerivedKeys::Run() {
   for (bool logged = false; must_read_ || !queue_.empty();) {
     absl::Status status;
     if (std::exchange(must_read_, false)) {
-      KEELSON_AWAIT_RESULT(stored, ReadPrefix(context_.client.kv(), prefix_));
+      KEELSON_AWAIT_RESULT(stored, ReadOwnKeys(context_.client.kv(), prefix_, marks_));
       status = stored.status();
       queue_.clear();
       queued_.clear();

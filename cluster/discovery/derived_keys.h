@@ -19,8 +19,10 @@ class DerivedKeys {
 
   // Set all keys in the turn of the construction: the other keys of the prefix are then deleted.
   // With `guard`, a write succeeds only while that key is as it is now in the view.
+  // With `marks`, others may use the prefix too: each key is written together with an empty one
+  // below `marks`, and only a key that has such a mark is deleted.
   DerivedKeys(const agent::LeaderContext& context, int64_t fence, std::string prefix,
-              const std::optional<std::string>& guard = {});
+              const std::optional<std::string>& guard = {}, std::optional<std::string> marks = {});
 
   void Set(const std::string& key, std::optional<std::string> value);
   void SetAll(Values values);
@@ -39,6 +41,7 @@ class DerivedKeys {
   const agent::LeaderContext& context_;
   const int64_t fence_;
   const std::string prefix_;
+  const std::optional<std::string> marks_;
   std::optional<client::Compare> guard_;
   Values desired_;
   std::deque<std::string> queue_;

@@ -46,7 +46,9 @@ void RegistryKeeper::ReconcileExports() {
     if (setting == nullptr || !(setting->*layout.prefix)) continue;
     const std::string& prefix = *(setting->*layout.prefix);
     if (!registry::IsExportPrefix(prefix)) continue;
-    exports_.try_emplace(layout.name, context_, *fence_, prefix + layout.root, key)
+    exports_
+        .try_emplace(layout.name, context_, *fence_, prefix + layout.root, key,
+                     registry::kExportMarks)
         .first->second.SetAll(layout.KeysOf(registry::CatalogOf(context_.view()), prefix));
   }
 }

@@ -15,7 +15,7 @@ struct Layout {
   const char* name;
   const char* usual_prefix;
   std::optional<std::string> model::RegistrySetting::*prefix;
-  const char* root;  // The export owns the keys that begin with the prefix and this text.
+  const char* root;  // The keys of the export begin with the prefix and this text.
   std::string (*value_of)(const Address& address);
 
   std::map<std::string, std::string> KeysOf(const Catalog& catalog, const std::string& at) const;
@@ -24,6 +24,9 @@ extern const Layout kLayouts[2];
 
 // With permissions on, the scheduler leader can write an export only below this prefix.
 inline constexpr char kOwnExports[] = "/keelson/places/_derived/export";
+
+// This prefix and an exported key make the key that marks it as the export's own.
+inline constexpr char kExportMarks[] = "/keelson/places/_derived/written";
 
 // Whether an export at the prefix leaves the cluster's records alone.
 bool IsExportPrefix(const std::string& prefix);

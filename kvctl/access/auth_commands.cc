@@ -4,6 +4,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "cluster/model/codec.h"
+#include "cluster/registry/layouts.h"
 #include "kvctl/access/access_text.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/keys/kv_arguments.h"
@@ -28,7 +30,30 @@ absl::StatusOr<client::AccessChange> EnableWithRootRole(const client::Access& ac
   return granted.ok() ? access.Enable() : granted;
 }
 
+// With permissions on, hosts cannot write outside /keelson/, so readers would keep dead addresses.
+absl::Status CheckExportsCanContinue(const client::Client& client) {
+  const auto stored = client.kv().Get(client::KeyRange::Key(model::RegistrySetting::kKeys));
+  // The call that follows reports a store that does not respond.
+  if (!stored.ok() || stored->kvs.empty()) return absl::OkStatus();
+  const auto setting = model::DecodeText<model::RegistrySetting>(stored->kvs[0].value);
+  const auto access = client.access().Status();
+  if (!setting.ok() || !access.ok() || access->enabled) return absl::OkStatus();
+  for (const registry::Layout& layout : registry::kLayouts) {
+    const std::optional<std::string>& prefix = *setting.*layout.prefix;
+    if (!prefix || prefix->starts_with(registry::kOwnExports)) continue;
+    return client::WithOutcome(
+        absl::FailedPreconditionError(absl::StrCat(
+            "with permissions on, the export below ", *prefix,
+            " would stop changing; first run `kvctl service config --", layout.name, " ",
+            registry::kOwnExports, layout.usual_prefix, "`, and give its readers that prefix")),
+        client::Outcome::kFailed);
+  }
+  return absl::OkStatus();
+}
+
 ExitCode RunEnable(Invocation& invocation) {
+  if (const absl::Status status = CheckExportsCanContinue(invocation.client()); !status.ok())
+    return invocation.Report(status);
   const auto enabled = EnableWithRootRole(invocation.client().access());
   const ExitCode code = ShowChange(invocation, enabled, "Authentication Enabled");
   if (enabled.ok() && invocation.err_is_terminal()) {

@@ -98,8 +98,13 @@ def containers_by_hand(lab: Lab, count: int) -> str:
 def permissions(lab: Lab, _: int) -> str:
     for command in ("user add root --no-password", "user add ann --no-password", "role add api", "user grant-role ann api",
                     "role grant-permission api readwrite /keelson/settings/_/services/api/ --prefix",
-                    "role grant-app api api look", "service config --registrator on", "auth enable"):
+                    "role grant-app api api look", "service config --registrator on"):
         lab.kvctl(*command.split())
+    require("would stop changing" in lab.kvctl("auth", "enable", check=False).stderr, "auth enable freezes the export")
+    lab.kvctl("service", "config", "--registrator", "off")
+    lab.kvctl("auth", "enable")
+    # Another client of etcd's API can still leave this state.
+    lab.kvctl("put", "/keelson/settings/_/registry", '{"registrator":"/services"}')
     require("export below /services" in lab.kvctl("doctor", check=False).stdout, "the doctor misses a frozen export")
     ann = Person(lab, "ann")
     tls = tls_files(lab, f"{lab.directory}/config-ann")

@@ -127,6 +127,25 @@ def permissions(lab: Lab, _: int) -> str:
     return ""
 
 
+@check("registry-export", "an export deletes only the keys that it has written")
+def export_spares_foreign_keys(lab: Lab, _: int) -> str:
+    def exported() -> list[str]:
+        return lab.kvctl("get", "/services/mail/", "--prefix", "--keys-only").stdout.split()
+
+    for name in ("a", "b"):
+        lab.kvctl("put", f"/keelson/settings/_/services/mail/{name}", json.dumps({"address": lab.user.address, "port": 25}))
+    lab.kvctl("service", "config", "--registrator", "on")
+    lab.kvctl("put", "/services/mail/foreign", "x")
+    lab.kvctl("service", "config", "--registrator", "on")  # The leader compares all keys again.
+    lab.kvctl("del", "/keelson/settings/_/services/mail/a")
+    wait_until("the instance is gone", lambda: "/services/mail/a" not in exported(), 60)
+    lab.kvctl("service", "config", "--registrator", "off")
+    require(exported() == ["/services/mail/foreign"], f"the keys are {exported()}")
+    for key in ("/services/mail/foreign", "/keelson/settings/_/services/mail/b"):
+        lab.kvctl("del", key)
+    return ""
+
+
 @check("registry-readers", "CoreDNS resolves the export, and Prometheus scrapes each instance that the agent lists", spoils=True)
 def coredns_and_prometheus(lab: Lab, _: int) -> str:
     project = Project(lab, "read", "  web: {<<: *base, command: sh -c 'echo pages 1 >/www/metrics; httpd -f -h /www', expose: [80]}")

@@ -1,0 +1,101 @@
+"""Rollbacks and updates that must respect data."""
+
+import os
+import pty
+import subprocess
+
+from lab.check import check
+from lab.checks.images import REGISTRY, registry
+from lab.cluster import Lab
+from lab.commands import require, wait_until
+from lab.project import Project
+
+
+def version_of(project: Project, service: str) -> str:
+    return project.kvctl("exec", service, "cat", "/etc/version").stdout.strip()
+
+
+@check("rollback-data", "a rollback and later changes neither downgrade a database nor repeat a migration", calm=True)
+def rollback_spares_data(lab: Lab, _: int) -> str:
+    project = Project(lab, "spared", """
+  db: {<<: *base, image: "demo:$VERSION", volumes: ["rows:/rows"]}
+  migrate:
+    <<: *base
+    command: sh -c 'echo $VERSION >> /rows/migrations'
+    volumes: ["rows:/rows"]
+    depends_on: [db]
+  web:
+    <<: *base
+    command: sh -c '[ $VERSION = 1 ] && exec sleep 9999; echo wrong password; exit 1'
+    healthcheck: {test: "[ $VERSION = 1 ]", interval: 1s}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes: {rows: {}}
+""", VERSION="1")
+    project.up()
+    project.set(VERSION="2")
+    failed = project.up(check=False)
+    require(version_of(project, "db") == "2", "the rollback has downgraded the database")
+    require(failed.returncode == 1 and "db stays on release 2" in failed.stderr, failed.stderr)
+    require("wrong password" in project.kvctl("logs", "web").stdout, "the log of the failed container is missing")
+    project.kvctl("scale", "web=2")
+    runs = project.kvctl("exec", "db", "cat", "/rows/migrations").stdout.split()
+    require(runs == ["1", "2"] and version_of(project, "db") == "2", f"the migrations were {runs}")
+    return ""
+
+
+@check("unrelated-failure", "an unchanged service that fails takes back no update of another one", calm=True)
+def unrelated_failure(lab: Lab, _: int) -> str:
+    project = Project(lab, "aside", """
+  web: {<<: *base, image: "demo:$VERSION"}
+  exporter:
+    <<: *base
+    volumes: ["state:/state"]
+    healthcheck: {test: "test ! -e /state/sick", interval: 1s, retries: 2}
+volumes: {state: {}}
+""", VERSION="1")
+    project.up()
+    project.kvctl("exec", "exporter", "touch", "/state/sick")
+    wait_until("the exporter fails", lambda: project.the("exporter")["state"].get("failing"), 60)
+    for version, words, code in (("2", ("up",), 1), ("1", ("up", "web"), 0), ("1", ("restart", "web"), 0)):
+        project.set(VERSION=version)
+        done = project.kvctl(*words, check=False)
+        require(version_of(project, "web") == version, f"{words} has rolled web back")
+        require(done.returncode == code and "fails: exporter" in done.stderr, f"{words}: {done.returncode}, {done.stderr}")
+    return ""
+
+
+def up_on_terminal(project: Project, answer: bytes) -> int:
+    terminal, end = pty.openpty()
+    try:
+        os.write(terminal, answer + b"\n")
+        command = project.lab.user.inside("kvctl", "up", "--quiet-pull", "--file", project.directory / "compose.yaml")
+        return subprocess.run(command, stdin=end, stdout=end, stderr=end, timeout=180, check=False).returncode
+    finally:
+        os.close(end)
+        os.close(terminal)
+
+
+@check("moved-database-tag", "a moved tag upgrades a database only after a pull, or with the user's consent")
+def moved_tag(lab: Lab, _: int) -> str:
+    project = Project(lab, "floating", f"""
+  db: {{<<: *base, image: "{REGISTRY}/db:alpine", volumes: ["rows:/rows"]}}
+  tool: {{<<: *base, depends_on: [db], profiles: [tools]}}
+volumes: {{rows: {{}}}}
+""")
+
+    def require_after(version: str, *lines: str) -> None:
+        for line in lines:
+            lab.kvctl("compose", "-f", project.directory / "compose.yaml", *line.split())
+        require(version_of(project, "db") == version, f"after {lines}, the database lacks the {version} image")
+
+    with registry(lab) as shelf:
+        shelf.push("db:alpine", "first")
+        require_after("first", "up -d")
+        shelf.push("db:alpine", "second")
+        require_after("first", "run --rm tool true", "up -d", "down", "up -d")
+        require_after("second", "pull db", "up -d")
+        shelf.push("db:alpine", "third")
+        for answer, code, version in ((b"n", 1, "second"), (b"y", 0, "third")):
+            require(up_on_terminal(project, answer) == code, f"the answer {answer!r} has no effect")
+            require_after(version)
+    return ""

@@ -159,7 +159,7 @@ Command ServiceConfigCommand() {
       .arguments = "",
       .summary = "Export the registry as keys, for CoreDNS and confd",
       .details =
-          R"(An export keeps one key for each healthy instance, and deletes all other keys below its prefix.
+          R"(An export keeps one key for each healthy instance, and deletes only the keys that it has written.
 Without flags, the command prints the setting. A change needs an admin.
 )",
       .examples =

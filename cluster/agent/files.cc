@@ -116,7 +116,9 @@ std::string Files::DataDirectoryOf(const std::string& name) const {
 }
 
 std::vector<std::string> Files::DataDirectories() const {
-  return disk_.List(options_.directory + "/data");
+  std::vector<std::string> names = disk_.List(options_.directory + "/data");
+  std::erase(names, ".trash");
+  return names;
 }
 
 client::Future<std::string> Files::ReadOnce(std::string name, Encoding encoding) {

@@ -72,9 +72,6 @@ class Host {
   // Call it if events of the engine may have been lost.
   void Resync() { containers_.Resync(); }
 
-  // Call it after a user has removed the volume. Yields once the store knows that.
-  client::Future<Done> ForgetVolume(std::string name) { return volumes_.Forget(std::move(name)); }
-
   void SetHeldPorts(const std::vector<model::HeldPort>& held);
   void SetUsage(const std::map<model::AllocationId, Usage>& usage) { containers_.SetUsage(usage); }
   // Call it before Start, and whenever the host's address or other networks change.

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/agent/trash.h"
 #include "cluster/model/inventory.h"
 
 namespace keelson::agent {
@@ -129,6 +130,10 @@ client::Future<Done> MoveRun::Advance() {
   }
   const int64_t bytes_before = work_->bytes;
   KEELSON_AWAIT_RESULT(result, (this->*step)());
+  if (ShortageOf(result.status())) {
+    KEELSON_AWAIT_VALUE(has_room, context_.volumes.trash()->MakeRoomFor(result.status()));
+    if (has_room) co_return Done();
+  }
   // A long copy may be interrupted several times, and each interruption has its own timeout.
   constexpr int kMaxResumptions = 20;
   if (!result.ok() && step == &MoveRun::Prepare && work_->bytes > bytes_before &&
@@ -181,6 +186,8 @@ client::Future<Done> MoveRun::Check() {
 }
 
 client::Future<Done> MoveRun::Prepare() {
+  KEELSON_CHECK(is_target() && entry_.receiving && !entry_.switched,
+                "a move fills only copies of its own that are not valid yet");
   // After a restore of the store, a complete copy is used again only after another last pass.
   report_.complete.reset();
   KEELSON_AWAIT_OK(Save());
@@ -211,6 +218,8 @@ client::Future<Done> MoveRun::Seal() {
 }
 
 client::Future<Done> MoveRun::Finish() {
+  KEELSON_CHECK(entry_.receiving && report_.prepared && !entry_.switched,
+                "the last pass lies between the preparation and the switch");
   const int64_t round = record()->round;
   if (const absl::Status status = CheckGenerations(); !status.ok()) co_return status;
   KEELSON_AWAIT_OK(receiver().Finish(work_));
@@ -238,6 +247,8 @@ client::Future<Done> MoveRun::Commit() {
 }
 
 client::Future<Done> MoveRun::RemoveOld() {
+  KEELSON_CHECK(entry_.sealed && entry_.committed,
+                "an old copy goes only after its seal and the switch");
   // A user may have returned to an old copy while this host was away.
   const bool is_replaced = absl::c_all_of(move().volumes, [this](const auto& volume) {
     const std::optional<model::Volume> newest = model::NewestVolume(context_.view, volume.first);
@@ -246,12 +257,18 @@ client::Future<Done> MoveRun::RemoveOld() {
            volume.second.IsNext(context_.ledger.Known(volume.first));
   });
   if (is_replaced && is_target()) KEELSON_AWAIT_OK(receiver().RemoveReplaced(work_));
-  if (is_replaced && !is_target()) KEELSON_AWAIT_OK(context_.sender->RemoveOld(work_));
+  if (is_replaced && !is_target()) {
+    const auto cause =
+        move().kind == model::Move::Kind::kRestore ? Trash::Cause::kRestored : Trash::Cause::kMoved;
+    for (const auto& [name, volume] : move().volumes)
+      KEELSON_AWAIT_OK(context_.volumes.trash()->Discard(name, cause, name));
+  }
   KEELSON_AWAIT_OK(End());
   co_return Done();
 }
 
 client::Future<Done> MoveRun::Undo() {
+  KEELSON_CHECK(!entry_.switched, "a copy that may have been written to is never undone");
   // A restore of the store may bring the move back. It must not continue with deleted copies.
   report_ = {.error = report_.error};
   work_->cancelled = true;

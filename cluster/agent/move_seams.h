@@ -43,7 +43,7 @@ class MoveReceiver {
   virtual client::Future<Done> Commit(SharedMoveWork work) = 0;
   // The records will never switch. Removes what Prepare and Finish have made.
   virtual client::Future<Done> Undo(SharedMoveWork work) = 0;
-  // Only for a move within one host, without `keep_old`: deletes what Commit has set aside.
+  // Only for a move within one host, without `keep_old`: gives the trash what Commit has set aside.
   virtual client::Future<Done> RemoveReplaced(SharedMoveWork work) = 0;
 };
 
@@ -54,8 +54,6 @@ class MoveSender {
 
   // Unavailable while any container of the engine can write to the old copies.
   virtual client::Future<Done> CheckIdle(SharedMoveWork work) = 0;
-  // Deletes the old copies after a move to another host.
-  virtual client::Future<Done> RemoveOld(SharedMoveWork work) = 0;
 };
 
 }  // namespace keelson::agent

@@ -44,4 +44,28 @@ KEELSON_DEFINE_MUTANT(kMutantEngineDownStaysReady, "ENGINE_DOWN_STAYS_READY");
 // All containers count as stopped when their engine is down, although they may run on.
 KEELSON_DEFINE_MUTANT(kMutantLiveRestoreIgnored, "LIVE_RESTORE_IGNORED");
 
+// A power loss destroys the description of an entry of the trash.
+KEELSON_DEFINE_MUTANT(kMutantTrashEntryNotSynced, "TRASH_ENTRY_NOT_SYNCED");
+
+// The trash erases an entry before its time is over.
+KEELSON_DEFINE_MUTANT(kMutantTrashExpiresAtOnce, "TRASH_EXPIRES_AT_ONCE");
+
+// A mirrored volume is deleted at once.
+KEELSON_DEFINE_MUTANT(kMutantMirrorSkipsTrash, "MIRROR_SKIPS_TRASH");
+
+// The data that a restore has replaced is deleted at once.
+KEELSON_DEFINE_MUTANT(kMutantRestoreSkipsTrash, "RESTORE_SKIPS_TRASH");
+
+// An agent forgets the undeletion that the agent before it has begun.
+KEELSON_DEFINE_MUTANT(kMutantUndeletionNotResumed, "UNDELETION_NOT_RESUMED");
+
+// A conversion omits the pass after the containers have stopped.
+KEELSON_DEFINE_MUTANT(kMutantConversionSkipsLastPass, "CONVERSION_SKIPS_LAST_PASS");
+
+// The repeated commit of a restore exchanges the directories again.
+KEELSON_DEFINE_MUTANT(kMutantRestoreExchangesTwice, "RESTORE_EXCHANGES_TWICE");
+
+// A restore uses files that were fetched before a power loss.
+KEELSON_DEFINE_MUTANT(kMutantUnsyncedFetchTrusted, "UNSYNCED_FETCH_TRUSTED");
+
 }  // namespace keelson::agent

@@ -5,7 +5,6 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/container_api.h"
 #include "cluster/engine/system_api.h"
 
 namespace keelson::agent {
@@ -170,15 +169,6 @@ absl::Status VolumeDisk::Remove(const std::string& name, const model::Volume& re
   if (const auto path = PlainPathOf(name, record)) {
     const absl::Status removed = RemoveWholePath(*path);
     return removed.ok() ? RemoveWholePath(DeliveriesOf(name)) : removed;
-  }
-  const auto containers = docker_.Run(engine::ListAllMounts());
-  if (!containers.ok()) return containers.status();
-  for (const engine::ContainerMounts& container : *containers) {
-    const auto is_volume = [&name](const auto& mount) { return mount.volume == name; };
-    if (container.has_exited && container.labels.contains(engine::kAllocationLabel) &&
-        absl::c_any_of(container.mounts, is_volume)) {
-      docker_.Run(engine::RemoveContainer(container.id, engine::IfRunning::kFail)).IgnoreError();
-    }
   }
   const absl::Status removed = docker_.Run(engine::RemoveVolume(name)).status();
   return absl::IsNotFound(removed) ? absl::OkStatus() : removed;

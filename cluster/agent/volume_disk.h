@@ -44,9 +44,9 @@ class VolumeDisk {
 
   // Unavailable if a container that has not exited can write to the volume.
   absl::Status CheckIdle(const std::string& name, const model::Volume& record) const;
-  // Deletes the volume, and the cluster's exited containers that mount it.
+  // Deletes a copy that Create has made and no container has used. All others go to the trash.
   absl::Status Remove(const std::string& name, const model::Volume& record) const;
-  // The same for a copy that no container has used. It also empties a user's path.
+  // The same, but it also empties a user's path.
   absl::Status RemoveIncomplete(const std::string& name, const model::Volume& record) const;
 
  private:

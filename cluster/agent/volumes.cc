@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
+#include "cluster/agent/trash.h"
 #include "cluster/engine/volume_api.h"
 #include "cluster/model/slot_hostname.h"
 #include "cluster/model/volume_options.h"
@@ -132,6 +133,7 @@ client::Future<Done> Volumes::Delete(const DataMount& mount) {
   KEELSON_CHECK(mount.ephemeral && (mount.kind == DataKind::kNamedVolume ||
                                     mount.kind == DataKind::kAnonymousVolume),
                 "an agent deletes only ephemeral volumes of the engine by itself");
+  if (trash_ != nullptr) return trash_->Discard(mount.name, Trash::Cause::kEphemeral, mount.name);
   return parts_.link.Run(engine::RemoveVolume(mount.name));
 }
 
@@ -162,6 +164,7 @@ absl::Status Volumes::MayBegin(const std::string& name) {
 client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, const DataMount& mount,
                                        Purpose purpose) {
   if (parts_.await_moves) KEELSON_AWAIT_OK(parts_.await_moves(mount.name));
+  if (trash_ != nullptr) KEELSON_AWAIT_OK(trash_->AwaitUsable(mount.name));
   if (mirror_hooks_.prepare) KEELSON_AWAIT_OK(mirror_hooks_.prepare(allocation, mount));
   KEELSON_AWAIT_VALUE(exists, Exists(mount));
   if (mount.external && !exists) {
@@ -305,14 +308,6 @@ client::Future<Done> Volumes::Report(std::string name) {
 std::optional<std::string> Volumes::FindHostPath(const std::string& name) const {
   auto path = parts_.ledger.HostPaths().extract(name);
   return path ? std::optional(std::move(path.mapped())) : std::nullopt;
-}
-
-client::Future<Done> Volumes::Forget(std::string name) {
-  if (mirror_hooks_.remove) KEELSON_AWAIT_OK(mirror_hooks_.remove(name));
-  parts_.ledger.MarkRemoved(name);
-  KEELSON_AWAIT_OK(parts_.ledger.Flush());
-  KEELSON_AWAIT_RESULT(published, parts_.ledger.AwaitPublished(name));
-  co_return published;
 }
 
 client::Future<bool> Volumes::TryList() {

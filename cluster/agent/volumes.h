@@ -47,8 +47,6 @@ class Volumes {
     // Runs before each check. Waits for the image, and makes the volume exist on this host.
     std::function<client::Future<Done>(const model::Allocation&, const model::DataMount&)> prepare =
         {};
-    // Deletes the data behind a name that a user has removed.
-    std::function<client::Future<Done>(const std::string& name)> remove = {};
   };
   void SetMirrorHooks(MirrorHooks hooks) { mirror_hooks_ = std::move(hooks); }
 
@@ -81,8 +79,6 @@ class Volumes {
   client::Future<Done> Report(std::string name);
   // Returns the path of the host path `name`, if containers have written to it on this host.
   std::optional<std::string> FindHostPath(const std::string& name) const;
-  // Call it after the data was deleted. Yields once the store knows that.
-  client::Future<Done> Forget(std::string name);
   // Reads which volumes the host has.
   client::Future<Done> List();
 

@@ -124,15 +124,4 @@ absl::Status ReceiveFiles(const Volumes& volumes, const v1::FilesPlace& place,
   });
 }
 
-absl::Status RemoveVolume(const Volumes& volumes, const std::string& name) {
-  const auto directory = DataDirectoryOf(volumes, name);
-  if (!directory) return volumes.docker.Run(engine::RemoveVolume(name)).status();
-  std::error_code error;
-  // This removes only the link to a directory that is used in place.
-  std::filesystem::remove_all(*directory, error);
-  if (!error && volumes.data.store != nullptr) volumes.data.store->Forget(name);
-  if (!error) return absl::OkStatus();
-  return absl::UnknownError(absl::StrCat("can't remove ", *directory, ": ", error.message()));
-}
-
 }  // namespace keelson::api

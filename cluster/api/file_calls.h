@@ -26,6 +26,4 @@ absl::Status SendFiles(const Volumes& volumes, const agents::v1::FilesPlace& pla
 absl::Status ReceiveFiles(const Volumes& volumes, const agents::v1::FilesPlace& place,
                           grpc::ServerReaderInterface<agents::v1::PutFilesRequest>& reader);
 
-absl::Status RemoveVolume(const Volumes& volumes, const std::string& name);
-
 }  // namespace keelson::api

@@ -43,6 +43,7 @@ class HostServer::Impl final : public v1::Host::Service {
     builder.RegisterService(containers_.get());
     if (options_.data.store != nullptr) builder.RegisterService(data_service_.get());
     if (options_.find_moved_tree) builder.RegisterService(moves_.get());
+    if (options_.trash.list) builder.RegisterService(trash_.get());
     if (options_.find_agent) builder.RegisterService(relay_.get());
     if (options_.discovery.find) builder.RegisterService(discovery_.get());
     // For HostClient::NewWatchedChannel.
@@ -127,13 +128,7 @@ class HostServer::Impl final : public v1::Host::Service {
     const std::string& name = request->name();
     auto refused = authorizer_.ForVolume(*context, name, AppPermission::kDeploy);
     if (!refused.ok()) return refused;
-    // A host path is named "APP/SERVICE/NUMBER:PATH". It is forgotten, and never deleted.
-    const bool is_host_path = name.find('/') != std::string::npos;
-    const absl::Status removed =
-        is_host_path ? absl::OkStatus() : api::RemoveVolume(HostVolumes(), name);
-    if (!removed.ok() && !absl::IsNotFound(removed)) return ToGrpc(removed);
-    const absl::Status forgotten = options_.forget_volume(name);
-    return ToGrpc(forgotten.ok() ? removed : forgotten);
+    return ToGrpc(options_.trash.remove({name}).status());
   }
 
   grpc::Status ForeignContainers(grpc::ServerContext* context,
@@ -236,6 +231,7 @@ class HostServer::Impl final : public v1::Host::Service {
   const std::unique_ptr<grpc::Service> relay_ = MakeRelayService(callers_, options_.find_agent);
   const std::unique_ptr<grpc::Service> discovery_ =
       MakeDiscoveryService(docker_, authorizer_, callers_, options_.discovery);
+  const std::unique_ptr<grpc::Service> trash_ = MakeTrashService(authorizer_, options_.trash);
   std::unique_ptr<grpc::Server> server_;
 };
 

@@ -17,6 +17,7 @@
 #include "cluster/api/kept_log_handler.h"
 #include "cluster/api/move_calls.h"
 #include "cluster/api/relay_service.h"
+#include "cluster/api/trash_calls.h"
 #include "cluster/engine/docker.h"
 #include "cluster/model/port_claim.h"
 
@@ -35,8 +36,7 @@ struct HostServerOptions {
   DataHandler data = {};
   ImageHandler images = {};
   KeptLogHandler kept_logs = {};
-  // Records that a user has removed the volume, and blocks until the store knows it. Any thread.
-  std::function<absl::Status(const std::string& name)> forget_volume = {};
+  TrashHandler trash = {};
   TreeLookup find_moved_tree = {};
   AgentLookup find_agent = {};
   DiscoveryHandler discovery = {};

@@ -1,5 +1,7 @@
 #include "cluster/backup/backup_agent.h"
 
+#include "cluster/agent/local_disk.h"
+#include "cluster/agent/local_trees.h"
 #include "cluster/backup/coordinator.h"
 #include "cluster/backup/host_work.h"
 #include "cluster/backup/metrics.h"
@@ -37,14 +39,16 @@ struct BackupAgent::Parts {
       : workers(client::EventLoop(client)),
         site(SiteOf(client::EventLoop(client), docker, host, options.data_directory)),
         work(client, workers, site, options.host),
-        receiver(workers, site),
-        orders(options.host, host.publisher(), work),
+        receiver({workers, docker, disk, trees, *host.volumes().trash(), options.data_directory}),
+        orders(options.host, host.publisher(), work, host.volumes().trash()),
         coordinator({client, host.cache().view(), work, [&host] { return host.scheduler_fence(); },
                      options.now, options.log}) {}
 
   engine::Workers workers;  // A backup may take hours, so it gets none of the agent's threads.
   const Site site;
   HostWork work;
+  agent::LocalDisk disk;
+  agent::LocalTrees trees;
   RestoreReceiver receiver;
   OrderRunner orders;
   Coordinator coordinator;

@@ -64,6 +64,12 @@ void OrderRunner::Begin(const model::ClusterView& view, const model::RecordName&
 agent::Background OrderRunner::Execute(model::RecordName name) {
   Entry& entry = entries_.at(name);
   KEELSON_AWAIT_RESULT(done, work_.Execute(entry.step));
+  while (trash_ != nullptr && ShortageOf(done.status()) && !entry.step->cancelled) {
+    KEELSON_AWAIT_RESULT(has_room, trash_->MakeRoomFor(done.status()));
+    if (!has_room.value_or(false)) break;
+    KEELSON_AWAIT_RESULT(repeated, work_.Execute(entry.step));
+    done = repeated;
+  }
   const std::shared_ptr<Step> step = std::exchange(entry.step, nullptr);
   entry.report.finished = true;
   entry.report.paused = step->paused;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cluster/agent/publisher.h"
+#include "cluster/agent/trash.h"
 #include "cluster/backup/work.h"
 
 namespace keelson::backup {
@@ -19,9 +20,10 @@ std::string WithPad(std::string text, const std::string& pad);
 // Loop thread only.
 class OrderRunner {
  public:
-  // `publisher` and `work` outlive it.
-  OrderRunner(std::string host, agent::Publisher& publisher, Work& work)
-      : host_(std::move(host)), publisher_(publisher), work_(work) {}
+  // `publisher`, `work` and `trash` outlive it.
+  OrderRunner(std::string host, agent::Publisher& publisher, Work& work,
+              agent::Trash* trash = nullptr)
+      : host_(std::move(host)), publisher_(publisher), work_(work), trash_(trash) {}
 
   // Call it several times a second, while `view` is complete.
   void Reconcile(const model::ClusterView& view);
@@ -40,6 +42,7 @@ class OrderRunner {
   const std::string host_;
   agent::Publisher& publisher_;
   Work& work_;
+  agent::Trash* const trash_;
   std::map<model::RecordName, Entry> entries_;
   std::optional<std::set<int64_t>> kept_runs_;
   agent::Scope scope_;

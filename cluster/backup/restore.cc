@@ -47,17 +47,34 @@ Future<model::Move> AwaitMove(Run& run, model::RecordName name) {
       "the restore goes on or is undone by itself; `kvctl ps` shows the result");
 }
 
-void NoteRestored(Run& run, const RestoreGroup& group, const std::set<std::string>& existing) {
-  const model::Move& move = group.move;
+bool IsFormerDataInTrash(const model::ClusterView& view, const model::Move& move,
+                         const std::string& name) {
+  const model::Volume& next = move.volumes.at(name).next;
+  if (move.keep_old || !move.from || !view.IsLive(*move.from) ||
+      next.kind == model::DataKind::kHostPath)
+    return false;
+  const auto& source = view.hosts().at(*move.from).info;
+  return source && !source->HasVolume(move.from == move.to ? SetAsideName(name, next) : name);
+}
+
+void NoteRestored(Run& run, const RestoreGroup& group, const model::Move& move,
+                  const std::set<std::string>& existing) {
   for (const auto& [name, volume] : group.volumes) {
     run.request().results.push_back({name, move.to, volume.backup});
     const model::Volume& next = move.volumes.at(name).next;
+    const bool is_in_trash = IsFormerDataInTrash(run.view(), move, name);
+    if (is_in_trash && (move.from != move.to || existing.contains(name))) {
+      run.request().notes.push_back(absl::StrCat("the former data of ", name,
+                                                 " goes to the trash of ", *move.from,
+                                                 "; see `kvctl volume ls --deleted`"));
+    }
+    if (is_in_trash && move.from == move.to) continue;
     if (existing.contains(name) && !IsPartOfAnother(move, name)) {
       run.request().notes.push_back(absl::StrCat(
           "the former data on ", move.to, " stays as ",
           SetAsideName(next.kind == model::DataKind::kHostPath ? next.path : name, next)));
     }
-    if (volume.into.record && volume.into.record->host != move.to &&
+    if (!is_in_trash && volume.into.record && volume.into.record->host != move.to &&
         run.view().hosts().contains(volume.into.record->host))
       run.request().notes.push_back(absl::StrCat("the copy of ", name, " on ",
                                                  volume.into.record->host,
@@ -86,7 +103,7 @@ Future<Done> Switch(Run& run, std::vector<RestoreGroup> groups) {
   absl::Status result;
   for (size_t i = 0; i < groups.size(); ++i) {
     KEELSON_AWAIT_VALUE(move, AwaitMove(run, names[i]));
-    if (move.has_switched()) NoteRestored(run, groups[i], existing);
+    if (move.has_switched()) NoteRestored(run, groups[i], move, existing);
     if (move.has_switched() && !move.error) continue;
     result.Update(absl::FailedPreconditionError(absl::StrCat(
         move.has_switched() ? "the data is restored, but " : "the restore was undone: ",

@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/backup/run.h"
+#include "cluster/model/deleted_volume.h"
 #include "cluster/model/inventory.h"
 #include "cluster/model/slot_hostname.h"
 #include "cluster/schedule/eligible.h"
@@ -209,6 +210,16 @@ void AddVolumes(const RestoreScope& scope, model::Millis now, RestoreGroup* grou
   schedule::AddUsers(scope.view, &move);
 }
 
+// An older agent would delete it at once.
+bool CanTrashFormerData(const model::ClusterView& view, const RestoreGroup& group) {
+  const auto host = view.hosts().find(group.move.from.value_or(""));
+  return host != view.hosts().end() && host->second.live && host->second.info &&
+         host->second.info->features.contains(model::kTrashFeature) &&
+         absl::c_all_of(group.volumes, [&host](const auto& one) {
+           return one.second.into.record && one.second.into.record->host == host->first;
+         });
+}
+
 absl::Status CheckEligible(const RestoreScope& scope, const std::set<model::SlotId>& slots,
                            const std::string& host) {
   if (!scope.application) return absl::OkStatus();
@@ -333,8 +344,8 @@ absl::StatusOr<std::vector<RestoreGroup>> PlanRestore(const RestoreScope& scope,
     NoteDifferentMoments(group, &request->notes);
     group.move.kind = model::Move::Kind::kRestore;
     group.move.to = *host;
-    group.move.keep_old = true;
     AddVolumes(scope, now, &group);
+    group.move.keep_old = !CanTrashFormerData(scope.view, group);
     if (absl::Status status = CheckNothingStays(scope, group.move, &request->notes); !status.ok())
       return status;
     if (absl::Status status = CheckUnchanged(scope.view, group.move); !status.ok()) return status;

@@ -1,21 +1,20 @@
 #include "cluster/backup/restore_receiver.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
-#include <cstdio>
-#include <filesystem>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "base/files.h"
+#include "cluster/agent/mutants.h"
 #include "cluster/backup/restore_plan.h"
+#include "cluster/backup/site.h"
+#include "cluster/content/store.h"
 #include "cluster/engine/volume_api.h"
 #include "cluster/model/codec.h"
-#include "cluster/rsync/copy.h"
 
 namespace keelson::backup {
 namespace {
+
+constexpr char kRunsDirectory[] = "/backup/runs";
 
 struct RestoreNote {
   int64_t inode = 0;
@@ -29,87 +28,62 @@ void Describe(model::Fields<RestoreNote>& field) {
   field("deliveries", &RestoreNote::deliveries);
 }
 
-std::optional<int64_t> InodeOf(const std::string& path) {
-  struct stat facts {};
-  if (lstat(path.c_str(), &facts) != 0) return std::nullopt;
-  return static_cast<int64_t>(facts.st_ino);
-}
-
-bool IsMountPoint(const std::string& path) {
-  struct statx facts {};
-  return statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, 0, &facts) == 0 &&
-         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-}
-
-// Some file systems, such as NFS, cannot do this.
-absl::Status ExchangePaths(const std::string& from, const std::string& to) {
-  if (renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(),
-                PathExists(to) ? RENAME_EXCHANGE : 0) == 0)
-    return absl::OkStatus();
-  return absl::ErrnoToStatus(errno, absl::StrCat("can't exchange ", from, " and ", to));
-}
-
-// Commit must not find that out after the switch.
-absl::Status CheckExchange(const std::string& directory) {
-  absl::Status result = CreatePrivateDirectory(directory + "/a");
-  if (result.ok()) result = CreatePrivateDirectory(directory + "/b");
-  if (result.ok()) result = ExchangePaths(directory + "/a", directory + "/b");
-  RemoveTree(directory);
-  return result;
-}
-
 }  // namespace
 
 // One volume of a move. Each step is safe to repeat.
 class RestoreReceiver::Placement {
  public:
-  Placement(const Site& site, const agent::MoveWork& work, const std::string& name)
-      : site_(site),
+  Placement(const Parts& parts, const std::vector<std::string>& earlier_runs,
+            const agent::MoveWork& work, const std::string& name)
+      : parts_(parts),
+        earlier_runs_(earlier_runs),
+        disk_(parts.disk),
+        trees_(parts.trees),
         work_(work),
         name_(name),
         next_(work.move.volumes.at(name).next),
         aside_(SetAsideName(name, next_)),
-        note_(site.Notes(absl::StrCat("restores/", next_.generation, "-", FileNameOf(name)))) {}
+        note_(absl::StrCat(parts.data_directory, "/backup-notes/restores/", next_.generation, "-",
+                           FileNameOf(name))) {}
 
   absl::Status Check() const {
-    if (PathExists(AsidePath().value_or("")))
+    if (disk_.Exists(AsidePath().value_or("")))
       return absl::AlreadyExistsError(absl::StrCat("the host has ", aside_, " already; try again"));
     if (is_in_engine()) return CheckEngineVolume();
-    const auto path = site_.PathOf(name_, next_);
+    const auto path = PathOf(name_);
     if (!path.ok()) return path.status();
     if (IsMountPoint(*path))
       return absl::FailedPreconditionError(
           *path + " is a mount point, and cannot be set aside; restore it with restic");
-    std::error_code error;
-    if (next_.kind != model::DataKind::kHostPath || is_recorded_here() || !PathExists(*path) ||
-        std::filesystem::is_empty(*path, error))
+    if (next_.kind != model::DataKind::kHostPath || is_recorded_here() || !disk_.Exists(*path) ||
+        trees_.IsEmpty(*path))
       return absl::OkStatus();
     return absl::AlreadyExistsError(*path +
                                     " has other data; move that away, or choose another host");
   }
 
   absl::Status Prepare() const {
-    if (PathExists(note_)) return absl::OkStatus();
+    if (disk_.Exists(note_)) return absl::OkStatus();
     const auto fetched = work_.move.parameters.find(name_);
-    if (fetched == work_.move.parameters.end() || !PathExists(fetched->second))
+    if (fetched == work_.move.parameters.end() || !IsWhole(fetched->second))
       return absl::AbortedError("the restore was interrupted; run it again");
-    RestoreNote note{.had_volume = PathExists(site_.PathOf(name_, next_).value_or(""))};
+    RestoreNote note{.had_volume = disk_.Exists(PathOf(name_).value_or(""))};
     const auto deliveries =
-        ReadFileContent(std::filesystem::path(fetched->second).replace_filename(kDeliveriesEntry));
+        disk_.Read(agent::DirectoryOf(fetched->second) + "/" + kDeliveriesEntry);
     if (deliveries.ok()) note.deliveries = *deliveries;
     if (absl::Status status = CreateInEngine(aside_); !status.ok()) return status;
     const auto aside = AsidePath();
     if (!aside.ok()) return aside.status();
     if (absl::Status status = Fill(fetched->second, *aside); !status.ok()) return status;
-    if (absl::Status status = rsync::Flush(*aside); !status.ok()) return status;
-    note.inode = InodeOf(*aside).value_or(0);
+    if (absl::Status status = trees_.Flush(*aside); !status.ok()) return status;
+    note.inode = trees_.InodeOf(*aside).value_or(0);
     return WriteNote(note_, model::EncodeText(note));
   }
 
   absl::Status Finish() const {
     const auto note = ReadNote();
     const auto aside = note.ok() ? AsidePath() : note.status();
-    if (!aside.ok() || InodeOf(*aside) == note->inode) return aside.status();
+    if (!aside.ok() || trees_.InodeOf(*aside) == note->inode) return aside.status();
     return absl::DataLossError(*aside + " was removed during the restore");
   }
 
@@ -117,31 +91,34 @@ class RestoreReceiver::Placement {
     const auto note = ReadNote();
     if (!note.ok()) return absl::IsNotFound(note.status()) ? absl::OkStatus() : note.status();
     if (absl::Status status = CreateInEngine(name_); !status.ok()) return status;
-    const auto path = site_.PathOf(name_, next_);
+    const auto path = PathOf(name_);
     if (!path.ok()) return path.status();
     absl::Status result;
-    if (InodeOf(*path) != note->inode) {
+    if (trees_.InodeOf(*path) != note->inode || agent::kMutantRestoreExchangesTwice) {
       const auto aside = AsidePath();
-      result = aside.ok() ? ExchangePaths(*aside, *path) : aside.status();
+      // The former data keeps its deliveries. A full disk must not stop this step.
+      if (const auto former = disk_.Read(DeliveriesOf(name_)); former.ok())
+        WriteNote(DeliveriesOf(aside_), *former).IgnoreError();
+      result = aside.ok() ? trees_.Exchange(*aside, *path) : aside.status();
     }
     if (result.ok() && next_.kind == model::DataKind::kProjectDirectory) {
-      RemoveTree(site_.DeliveriesOf(name_));
-      if (note->deliveries) result = WriteNote(site_.DeliveriesOf(name_), *note->deliveries);
+      disk_.RemoveAll(DeliveriesOf(name_));
+      if (note->deliveries) result = WriteNote(DeliveriesOf(name_), *note->deliveries);
     }
-    if (result.ok()) result = rsync::Flush(*path);
-    if (result.ok() && !note->had_volume && EntriesOf(AsidePath().value_or("")).empty())
+    if (result.ok()) result = trees_.Flush(*path);
+    if (result.ok() && !note->had_volume && disk_.List(AsidePath().value_or("")).empty())
       result = RemoveAside();
-    if (result.ok()) RemoveTree(note_);
+    if (result.ok()) disk_.RemoveAll(note_);
     return result;
   }
 
   absl::Status RemoveAside() const {
-    RemoveTree(note_);
+    disk_.RemoveAll(note_);
     if (is_in_engine()) {
-      const absl::Status removed = site_.docker.Run(engine::RemoveVolume(aside_)).status();
+      const absl::Status removed = parts_.docker.Run(engine::RemoveVolume(aside_)).status();
       return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
     }
-    if (const auto aside = AsidePath(); aside.ok()) RemoveTree(*aside);
+    if (const auto aside = AsidePath(); aside.ok()) disk_.RemoveAll(*aside);
     return absl::OkStatus();
   }
 
@@ -154,20 +131,62 @@ class RestoreReceiver::Placement {
     return work_.move.from == next_.host && work_.move.volumes.at(name_).replaces != 0;
   }
 
+  bool IsWhole(const std::string& fetched) const {
+    if (agent::kMutantUnsyncedFetchTrusted) return disk_.Exists(fetched);
+    return disk_.Exists(fetched) && absl::c_none_of(earlier_runs_, [&](const std::string& run) {
+             return model::IsAtOrBelow(
+                 fetched, absl::StrCat(parts_.data_directory, kRunsDirectory, "/", run));
+           });
+  }
+  bool IsMountPoint(const std::string& path) const {
+    return disk_.MountPointOf(path) == trees_.Resolve(path) && !trees_.IsLink(path);
+  }
+  std::string DeliveriesOf(const std::string& name) const {
+    return *agent::FilesOfDirectory(parts_.data_directory, name).deliveries;
+  }
+
+  // The files may not exist. NotFound if the engine lacks the volume.
+  absl::StatusOr<std::string> PathOf(const std::string& name) const {
+    if (next_.kind == model::DataKind::kHostPath) {
+      if (next_.path.starts_with('/')) return trees_.Resolve(next_.path);
+      return absl::FailedPreconditionError(next_.path + " is not a usable path");
+    }
+    if (!content::IsVolumeName(name) || name.find_first_of("?#%") != std::string::npos)
+      return absl::InvalidArgumentError(name + " is not the name of a volume");
+    if (!is_in_engine()) return agent::FilesOfDirectory(parts_.data_directory, name).data;
+    const auto volume = parts_.docker.Run(engine::InspectVolume(name));
+    if (!volume.ok()) return volume.status();
+    return trees_.Resolve(volume->path);
+  }
+
+  absl::Status WriteNote(const std::string& path, const std::string& text) const {
+    const absl::Status made = disk_.MakeDirectory(agent::DirectoryOf(path), {.mode = 0700});
+    return made.ok() ? disk_.Write(path, text, {.mode = 0600}) : made;
+  }
+
+  // Commit must not find out after the switch that the file system cannot exchange directories.
+  absl::Status CheckExchange(const std::string& directory) const {
+    absl::Status result = disk_.MakeDirectory(directory + "/a", {.mode = 0700});
+    if (result.ok()) result = disk_.MakeDirectory(directory + "/b", {.mode = 0700});
+    if (result.ok()) result = trees_.Exchange(directory + "/a", directory + "/b");
+    disk_.RemoveAll(directory);
+    return result;
+  }
+
   absl::StatusOr<RestoreNote> ReadNote() const {
-    const auto text = ReadFileContent(note_);
+    const auto text = disk_.Read(note_);
     return text.ok() ? model::DecodeText<RestoreNote>(*text) : text.status();
   }
 
   absl::StatusOr<std::string> AsidePath() const {
-    if (is_in_engine()) return site_.PathOf(aside_, next_);
-    const auto path = site_.PathOf(name_, next_);
+    if (is_in_engine()) return PathOf(aside_);
+    const auto path = PathOf(name_);
     if (!path.ok()) return path.status();
     return SetAsideName(*path, next_);
   }
 
   absl::Status CheckEngineVolume() const {
-    auto volume = site_.docker.Run(engine::InspectVolume(name_));
+    auto volume = parts_.docker.Run(engine::InspectVolume(name_));
     if (!volume.ok()) return absl::IsNotFound(volume.status()) ? absl::OkStatus() : volume.status();
     if (volume->driver != "local" || !volume->driver_options.empty() || IsMountPoint(volume->path))
       return absl::FailedPreconditionError(
@@ -180,7 +199,7 @@ class RestoreReceiver::Placement {
 
   absl::Status CreateInEngine(const std::string& name) const {
     if (!is_in_engine()) return absl::OkStatus();
-    return site_.docker
+    return parts_.docker
         .Run(engine::CreateVolume(
             {.name = name, .labels = {{engine::kProjectLabel, next_.owner.app().str()}}}))
         .status();
@@ -188,24 +207,25 @@ class RestoreReceiver::Placement {
 
   absl::Status Fill(const std::string& fetched, const std::string& aside) const {
     if (absl::Status status = CheckExchange(aside); !status.ok()) return status;
-    if (rename(fetched.c_str(), aside.c_str()) == 0) return absl::OkStatus();
-    if (errno != EXDEV) return absl::ErrnoToStatus(errno, "can't create " + aside);
-    const auto listing = rsync::List(fetched, rsync::Writers::kStopped);
-    if (!listing.ok()) return listing.status();
-    if (absl::Status status = rsync::CheckRoom(aside, listing->bytes, listing->inodes);
-        !status.ok())
-      return status;
-    rsync::Copy copy(rsync::LocalSource(fetched),
-                     {.target = aside, .lock = fetched + ".lock", .progress = [this](int64_t) {
-                        return !work_.cancelled;
-                      }});
-    if (absl::Status status = copy.Pass(rsync::Writers::kStopped); !status.ok()) return status;
+    absl::Status status = disk_.Rename(fetched, aside);
+    if (status.ok()) return status;
+    // The volume is on another file system.
+    const auto size = trees_.Measure(fetched);
+    status = size.ok() ? trees_.CheckRoom(aside, *size) : size.status();
+    const auto progress = [this](int64_t) { return !work_.cancelled; };
+    if (status.ok())
+      status =
+          trees_.NewCopy({fetched, aside, fetched + ".lock", progress})(rsync::Writers::kStopped);
+    if (!status.ok()) return status;
     // If the run ends meanwhile, its directory is renamed before any file is deleted.
-    return PathExists(fetched) ? absl::OkStatus()
-                               : absl::AbortedError("the restore was interrupted; run it again");
+    return disk_.Exists(fetched) ? absl::OkStatus()
+                                 : absl::AbortedError("the restore was interrupted; run it again");
   }
 
-  const Site& site_;
+  const Parts& parts_;
+  const std::vector<std::string>& earlier_runs_;
+  agent::Disk& disk_;
+  agent::Trees& trees_;
   const agent::MoveWork& work_;
   const std::string& name_;
   const model::Volume& next_;
@@ -213,13 +233,18 @@ class RestoreReceiver::Placement {
   const std::string note_;
 };
 
+RestoreReceiver::RestoreReceiver(Parts parts)
+    : parts_(std::move(parts)),
+      earlier_runs_(parts_.disk.List(parts_.data_directory + kRunsDirectory)) {}
+
 client::Future<client::Done> RestoreReceiver::ForEachVolume(agent::SharedMoveWork work,
                                                             absl::Status (Placement::*step)()
                                                                 const) {
-  return workers_.Run([this, shared = std::move(work), step] {
+  return parts_.workers.Run([this, shared = std::move(work), step] {
     for (const auto& [name, volume] : shared->move.volumes) {
       if (IsPartOfAnother(shared->move, name)) continue;
-      if (absl::Status status = (Placement(site_, *shared, name).*step)(); !status.ok())
+      if (absl::Status status = (Placement(parts_, earlier_runs_, *shared, name).*step)();
+          !status.ok())
         return status;
     }
     return absl::OkStatus();
@@ -247,7 +272,10 @@ client::Future<client::Done> RestoreReceiver::Undo(agent::SharedMoveWork work) {
 }
 
 client::Future<client::Done> RestoreReceiver::RemoveReplaced(agent::SharedMoveWork work) {
-  return ForEachVolume(std::move(work), &Placement::RemoveAside);
+  for (const auto& [name, volume] : work->move.volumes)
+    KEELSON_AWAIT_OK(parts_.trash.Discard(name, agent::Trash::Cause::kRestored,
+                                          SetAsideName(name, volume.next)));
+  co_return client::Done();
 }
 
 }  // namespace keelson::backup

@@ -6,15 +6,25 @@
 #pragma once
 
 #include "cluster/agent/move_seams.h"
-#include "cluster/backup/site.h"
+#include "cluster/agent/trash.h"
+#include "cluster/engine/blocking_link.h"
 #include "cluster/engine/workers.h"
 
 namespace keelson::backup {
 
 class RestoreReceiver final : public agent::MoveReceiver {
  public:
-  // Both outlive it.
-  RestoreReceiver(engine::Workers& workers, const Site& site) : workers_(workers), site_(site) {}
+  struct Parts {  // the references outlive it
+    engine::Workers& workers;
+    const engine::BlockingLink& docker;
+    agent::Disk& disk;
+    agent::Trees& trees;
+    agent::Trash& trash;
+    std::string data_directory = {};
+  };
+
+  // Construct it before the agent fetches anything.
+  explicit RestoreReceiver(Parts parts);
 
   client::Future<client::Done> Check(agent::SharedMoveWork work) override;
   client::Future<client::Done> Prepare(agent::SharedMoveWork work) override;
@@ -28,8 +38,10 @@ class RestoreReceiver final : public agent::MoveReceiver {
   client::Future<client::Done> ForEachVolume(agent::SharedMoveWork work,
                                              absl::Status (Placement::*step)() const);
 
-  engine::Workers& workers_;
-  const Site& site_;
+  const Parts parts_;
+  // The runs whose files an earlier agent has fetched. Nothing has synced those, so a power loss
+  // may have damaged them.
+  const std::vector<std::string> earlier_runs_;
 };
 
 }  // namespace keelson::backup

@@ -278,10 +278,4 @@ absl::Status Store::Create(const std::string& volume, const std::optional<std::s
   return linked.ok() ? data.Sync("") : linked;
 }
 
-void Store::Forget(const std::string& volume) {
-  const std::lock_guard lock(MutexOf(volume));
-  std::error_code error;
-  fs::remove_all(absl::StrCat(directory_, "/content/", volume), error);
-}
-
 }  // namespace keelson::content

@@ -79,8 +79,6 @@ class Store {
   // Creates a volume that its user fills. With `in_place` the volume is that existing directory,
   // and nothing is ever delivered to it. AlreadyExists if the host has other data of that name.
   absl::Status Create(const std::string& volume, const std::optional<std::string>& in_place);
-  // Forgets the deliveries and the blobs of a volume that was removed.
-  void Forget(const std::string& volume);
   // Removes the old blobs that none of a volume's last deliveries needs.
   void Sweep(absl::Time now);
 

@@ -68,6 +68,7 @@ keelson_library(keelson_control
     take_over.cc
     task_reporter.cc
     tasks.cc
+    trash.cc
     tunnel.cc
     undelivered_edits.cc
     volume_checks.cc

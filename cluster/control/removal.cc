@@ -92,7 +92,7 @@ void UseVolumesOfFile(const model::VolumeSpecs& file, UnlistedVolumes unlisted, 
   });
 }
 
-Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal) {
+Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal, Disposal disposal) {
   KEELSON_CHECK(removal.volumes.has_value(), "volumes are removed only on request");
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, removal.app));
   std::vector<VolumeCopy>& copies = removal.volumes->known;
@@ -108,7 +108,7 @@ Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal) 
                         record.owner.app() == removal.app;
     if (is_own && !removal.volumes->spec.volumes.contains(name)) removed.unlisted.insert(name);
   }
-  if (!copies.empty()) KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies)));
+  if (!copies.empty()) KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies), disposal));
   co_return std::move(removed);
 }
 

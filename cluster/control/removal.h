@@ -47,6 +47,7 @@ struct RemovedVolumes {
 };
 
 // Reports and fails as RemoveVolumeCopies does. REQUIRES: `removal.volumes` is set.
-Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal);
+Future<RemovedVolumes> RemoveVolumesOf(const Context& context, Removal removal,
+                                       Disposal disposal = Disposal::kTrash);
 
 }  // namespace keelson::control

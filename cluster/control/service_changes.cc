@@ -221,7 +221,8 @@ Future<size_t> KillServices(const Context& context, ServiceSelection selection,
 }
 
 Future<Done> RemoveContainers(const Context& context, ServiceSelection selection,
-                              VolumesToRemove volumes, std::set<std::string> kept_volumes) {
+                              VolumesToRemove volumes, std::set<std::string> kept_volumes,
+                              Disposal disposal) {
   KEELSON_AWAIT_OK(StopInOrder(context, selection));
   // The scheduler removes the outdated containers of a stopped service, and creates none.
   const ServicesEdit outdate = [&selection](const auto& application, model::DesiredState* desired) {
@@ -234,7 +235,7 @@ Future<Done> RemoveContainers(const Context& context, ServiceSelection selection
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, selection.app));
   std::vector<VolumeCopy> copies = VolumesOfServices(view, selection, volumes);
   std::erase_if(copies, [&](const VolumeCopy& copy) { return kept_volumes.contains(copy.name); });
-  if (!copies.empty()) KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies)));
+  if (!copies.empty()) KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies), disposal));
   co_return Done();
 }
 

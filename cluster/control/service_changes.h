@@ -45,7 +45,8 @@ enum class VolumesToRemove { kNone, kAnonymous, kAlsoNamed };
 // their next start. External volumes, and named ones that another container has, are kept, and
 // so are `kept_volumes`.
 Future<Done> RemoveContainers(const Context& context, ServiceSelection selection,
-                              VolumesToRemove volumes, std::set<std::string> kept_volumes = {});
+                              VolumesToRemove volumes, std::set<std::string> kept_volumes = {},
+                              Disposal disposal = Disposal::kTrash);
 
 // Stops or starts `services` of `application`, and leaves its other services as they are.
 void SetStopped(const model::ApplicationSpec& application, const ServiceNames& services,

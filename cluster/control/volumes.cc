@@ -10,6 +10,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/moves.h"
 #include "cluster/control/tasks.h"
+#include "cluster/control/trash_seam.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
 
@@ -59,15 +60,26 @@ Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volu
       absl::AbortedError(absl::StrCat("the record of ", name, " has changed; try again")));
 }
 
-Future<Done> RemoveVolumeCopy(const Context& context, VolumeCopy copy) {
+Future<bool> RemoveOnHost(const Context& context, VolumeCopy copy, Disposal disposal) {
+  if (context.trash != nullptr) {
+    KEELSON_AWAIT_RESULT(kept, context.trash->Remove(*copy.agent, copy.name, disposal));
+    if (!absl::IsUnimplemented(kept.status())) co_return kept;
+  }
+  // An older agent deletes at once.
+  KEELSON_AWAIT_OK((*context.agents)->RemoveVolume(*copy.agent, copy.name));
+  co_return false;
+}
+
+// Yields whether the data is in the trash.
+Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal disposal) {
   if (!copy.changeable.ok()) co_return copy.changeable;
   if (!copy.agent) {
     // No agent can report the removal of a volume whose host has left the cluster.
     KEELSON_CHECK(copy.record.has_value(), "only a record names such a host");
     model::Volume removed = *copy.record;
     removed.removed = context.now();
-    KEELSON_AWAIT_RESULT(marked, ReplaceRecord(context, copy.name, *copy.record, removed));
-    co_return marked;
+    KEELSON_AWAIT_OK(ReplaceRecord(context, copy.name, *copy.record, removed));
+    co_return false;
   }
   Agents& agents = **context.agents;
   KEELSON_AWAIT_RESULT(reached, agents.Ping(*copy.agent, absl::Seconds(3)));
@@ -77,8 +89,10 @@ Future<Done> RemoveVolumeCopy(const Context& context, VolumeCopy copy) {
                      "good, run `kvctl node rm ", copy.host, "`, and then try again")));
   }
   if (!reached.ok()) co_return Refused(reached.status());
-  KEELSON_AWAIT_RESULT(removed, agents.RemoveVolume(*copy.agent, copy.name));
-  if (absl::IsNotFound(removed.status())) co_return Done();
+  KEELSON_AWAIT_RESULT(removed, RemoveOnHost(context, copy, disposal));
+  if (absl::IsNotFound(removed.status())) co_return false;
+  if (absl::IsInvalidArgument(removed.status()))
+    co_return Refused(absl::FailedPreconditionError(removed.status().message()));
   if (absl::IsAlreadyExists(removed.status())) {
     co_return Refused(absl::FailedPreconditionError(
         absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
@@ -150,7 +164,7 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
 }
 
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,
-                                          std::optional<std::string> host) {
+                                          std::optional<std::string> host, Disposal disposal) {
   std::vector<VolumeCopy> copies;
   for (const std::string& name : names) {
     KEELSON_AWAIT_VALUE(copy, FindVolume(context, name, host));
@@ -159,7 +173,7 @@ Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<st
       co_return RemoveVolumesResult{.in_use = std::move(copy)};
     copies.push_back(std::move(copy));
   }
-  KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies)));
+  KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies), disposal));
   co_return RemoveVolumesResult();
 }
 
@@ -174,12 +188,13 @@ std::vector<VolumeCopy> VolumesOwnedBy(const model::ClusterView& view, const App
   return owned;
 }
 
-Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> copies) {
+Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> copies,
+                                Disposal disposal) {
   if (!context.agents.ok()) co_return context.agents.status();
   absl::StatusOr<Done> result = Done();
   for (const VolumeCopy& copy : copies) {
-    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy));
-    context.Report(VolumeRemoval{copy.name, copy.host, removed.status()});
+    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy, disposal));
+    context.Report(VolumeRemoval{copy.name, copy.host, removed.status(), removed.value_or(false)});
     // An unknown outcome matters more than a refusal.
     const bool is_unknown = client::OutcomeOf(result.status()) == client::Outcome::kUnknown;
     if (!removed.ok() && !is_unknown) result = removed.status();

@@ -36,7 +36,8 @@ Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string
 // Removes the volumes with their data, but only forgets a host path. Does nothing if a service uses
 // one of them. Fails as FindVolume and RemoveVolumeCopies do.
 Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,
-                                          std::optional<std::string> host);
+                                          std::optional<std::string> host,
+                                          Disposal disposal = Disposal::kTrash);
 
 // Returns what `docker compose down --volumes` would remove: the named volumes of `spec` except
 // external ones, and the anonymous volumes of `app`.
@@ -44,6 +45,7 @@ std::vector<VolumeCopy> VolumesOwnedBy(const model::ClusterView& view, const App
                                        const model::ApplicationSpec& spec);
 
 // Tries every copy, reports VolumeRemoval for each, and returns the last failure.
-Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> copies);
+Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> copies,
+                                Disposal disposal = Disposal::kTrash);
 
 }  // namespace keelson::control

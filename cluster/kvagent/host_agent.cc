@@ -82,6 +82,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       file_collector_(client.kv(), {.now = Now, .removed = LogCollected}),
       images_({loop_, link_, workers_, disk_}, ImageOptions()),
       host_({client, link_, workers_, disk_, sensors_}, HostOptions(flags, identity), HostEvents()),
+      trash_({client, link_, workers_, disk_, sensors_}, host_, HostEvents(), flags.data_directory),
       planner_(host_, flags.name, flags.range),
       network_(loop_, workers_, flags.run_directory + "/net.sock",
                [this](const net::NetworkReport& report) { host_.SetNetworkReport(report); }),
@@ -159,20 +160,6 @@ Background HostAgent::FetchForClient(ImageRequest request, client::Promise<std::
   result.Set(std::move(name));
 }
 
-absl::Status HostAgent::AwaitForgetting(const std::string& volume) {
-  const client::Promise<Done> result(loop_);
-  loop_.Post([this, volume, result] { scope_.Spawn(ForgetVolume(volume, result)); });
-  absl::Status status = result.GetFuture().Get(absl::Seconds(5)).status();
-  if (!absl::IsDeadlineExceeded(status)) return status;
-  return absl::DeadlineExceededError(
-      "the data is deleted, but the store has not confirmed that yet");
-}
-
-Background HostAgent::ForgetVolume(std::string volume, client::Promise<Done> result) {
-  KEELSON_AWAIT_RESULT(forgotten, host_.ForgetVolume(std::move(volume)));
-  result.Set(std::move(forgotten));
-}
-
 api::HostServerOptions HostAgent::ServerOptions() {
   return {
       .address = absl::StrCat("0.0.0.0:", flags_.port),
@@ -189,7 +176,7 @@ api::HostServerOptions HostAgent::ServerOptions() {
       .images = ImageHandler(),
       .kept_logs = {.list = std::bind_front(&LogArchive::List, &host_.kept_logs()),
                     .read = std::bind_front(&LogArchive::Read, &host_.kept_logs())},
-      .forget_volume = [this](const std::string& name) { return AwaitForgetting(name); },
+      .trash = trash_.Handler(),
       .find_moved_tree = std::bind_front(&MoveAgent::FindTree, &moves_),
       .find_agent =
           [this](const std::string& name) {
@@ -215,6 +202,7 @@ absl::Status HostAgent::Start() {
   if (!metrics.ok()) ProcessLog().Warn("can't serve /metrics", metrics);
   loop_.Post([this] {
     host_.SetHostNetwork(host_network_.address, OccupiedSubnets(host_network_, flags_.range));
+    trash_.Start();
     backups_.Start();
     mirrors_.Start();
     discovery_.Start();

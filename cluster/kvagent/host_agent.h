@@ -24,6 +24,7 @@
 #include "cluster/kvagent/host_mirrors.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
+#include "cluster/kvagent/host_trash.h"
 #include "cluster/kvagent/leader_duties.h"
 #include "cluster/kvagent/move_agent.h"
 #include "cluster/kvagent/peer_agents.h"
@@ -61,8 +62,6 @@ class HostAgent {
   void OnChange();
   Background UpdateNetwork();
   Background FollowHostNetwork();
-  absl::Status AwaitForgetting(const std::string& volume);  // On a thread of the server.
-  Background ForgetVolume(std::string volume, client::Promise<Done> result);
   Background FetchForClient(ImageRequest request, client::Promise<std::string> result);
   Background SweepImages();
   Background CollectFiles();
@@ -85,6 +84,7 @@ class HostAgent {
   FileCollector file_collector_;
   Images images_;
   Host host_;
+  HostTrash trash_;
   NetworkPlanner planner_;
   NetLink network_;
   TunnelKeeper tunnel_;

@@ -63,7 +63,7 @@ HostMirrors::HostMirrors(const AgentFlags& flags, const Host::Parts& parts, Host
               .new_secret = NewMirrorSecret,
               .now = events.now,
               .log = events.log}),
-      conversions_(agent_, docker) {
+      conversions_(agent_, docker, trees_) {
   host.moves().SetReceiver(model::Move::Kind::kConvert, &conversions_);
 }
 

@@ -4,8 +4,9 @@
 #include <memory>
 
 #include "client/keelson/identity.h"
+#include "cluster/agent/local_trees.h"
 #include "cluster/kvagent/agent_flags.h"
-#include "cluster/kvagent/conversion.h"
+#include "cluster/mirror/conversion.h"
 #include "cluster/mirror/mirror_agent.h"
 
 namespace keelson::agent {
@@ -24,7 +25,8 @@ class HostMirrors {
   // The agent's other workers may all hang in a file system that waits for one of these.
   engine::Workers workers_;
   mirror::MirrorAgent agent_;
-  ConversionReceiver conversions_;
+  LocalTrees trees_;
+  mirror::ConversionReceiver conversions_;
 };
 
 // `kvagent fence`: succeeds once the store has the other copy of `flags.resource` as stale.

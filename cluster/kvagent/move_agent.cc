@@ -42,21 +42,13 @@ absl::StatusOr<engine::Volume> MoveAgent::FindTree(const std::string& caller,
   return found;
 }
 
-client::Future<Done> MoveAgent::ForEachVolume(SharedMoveWork work, VolumeStep step) {
-  return parts_.workers.Run([this, step, shared = std::move(work)] {
+client::Future<Done> MoveAgent::CheckIdle(SharedMoveWork work) {
+  return parts_.workers.Run([this, shared = std::move(work)] {
     absl::Status status;
     for (const auto& [name, moved] : shared->move.volumes)
-      status.Update((disk_.*step)(name, moved.next));
+      status.Update(disk_.CheckIdle(name, moved.next));
     return status;
   });
-}
-
-client::Future<Done> MoveAgent::CheckIdle(SharedMoveWork work) {
-  return ForEachVolume(std::move(work), &VolumeDisk::CheckIdle);
-}
-
-client::Future<Done> MoveAgent::RemoveOld(SharedMoveWork work) {
-  return ForEachVolume(std::move(work), &VolumeDisk::Remove);
 }
 
 client::Future<Done> MoveAgent::Run(SharedMoveWork work, absl::Status (IncomingCopy::*step)(),

@@ -28,7 +28,6 @@ class MoveAgent final : public MoveSender, public MoveReceiver {
   absl::StatusOr<engine::Volume> FindTree(const std::string& caller, const api::MovedTree& tree);
 
   client::Future<Done> CheckIdle(SharedMoveWork work) override;
-  client::Future<Done> RemoveOld(SharedMoveWork work) override;
 
   client::Future<Done> Check(SharedMoveWork work) override;
   client::Future<Done> Prepare(SharedMoveWork work) override;
@@ -38,11 +37,9 @@ class MoveAgent final : public MoveSender, public MoveReceiver {
   client::Future<Done> RemoveReplaced(SharedMoveWork work) override;
 
  private:
-  using VolumeStep = absl::Status (VolumeDisk::*)(const std::string&, const model::Volume&) const;
   enum class Then { kKeep, kForget };
 
   Background ProbeRsync();
-  client::Future<Done> ForEachVolume(SharedMoveWork work, VolumeStep step);
   client::Future<Done> Run(SharedMoveWork work, absl::Status (IncomingCopy::*step)(), Then then);
 
   const Parts parts_;

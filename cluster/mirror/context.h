@@ -15,6 +15,9 @@ using agent::Background;
 using client::Done;
 using client::Future;
 
+// Images must leave room for the engine and the store.
+inline constexpr int64_t kDiskReserve = int64_t{512} << 20;
+
 using DriverCall = std::function<absl::Status(Driver&)>;
 
 inline std::string MountPointIn(const std::string& data_directory, const std::string& mirror) {

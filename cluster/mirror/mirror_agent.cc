@@ -72,8 +72,6 @@ void MirrorAgent::Start() {
 }
 
 Background MirrorAgent::Probe() {
-  // Images must leave room for the engine and the store.
-  constexpr int64_t kReserve = int64_t{512} << 20;
   constexpr int kRoundsPerCheck = 6;
   const DriverCall check = [](Driver& driver) { return driver.CheckSupport(); };
   const auto measure = [this] { return context_.sensors.SpaceAt(context_.data_directory); };
@@ -85,7 +83,9 @@ Background MirrorAgent::Probe() {
     }
     if (support.ok()) {
       KEELSON_AWAIT_RESULT(space, context_.workers.Run(measure));
-      const int64_t available = space.ok() ? std::max<int64_t>(space->free_bytes - kReserve, 0) : 0;
+      const int64_t in_trash = context_.host.volumes().trash()->bins().reclaimable_bytes();
+      const int64_t available =
+          space.ok() ? std::max<int64_t>(space->free_bytes + in_trash - kDiskReserve, 0) : 0;
       if (std::abs(available - free_bytes_) > free_bytes_ / 50) free_bytes_ = available;
     }
     if (support_ != support) context_.host.SetFeature("copies", support);

@@ -33,8 +33,8 @@ bool IsFilledFromStore(const model::Allocation& allocation, const std::string& v
 MirroredVolumes::MirroredVolumes(const Context& context, const Replicas& replicas)
     : context_(context), replicas_(replicas), aliases_(context) {
   context.host.volumes().SetMirrorHooks(
-      {.prepare = std::bind_front(&MirroredVolumes::Prepare, this),
-       .remove = std::bind_front(&MirroredVolumes::Remove, this)});
+      {.prepare = std::bind_front(&MirroredVolumes::Prepare, this)});
+  context.host.volumes().trash()->SetMirrorRemover(std::bind_front(&MirroredVolumes::Remove, this));
   context.host.ledger().SetFindMirror(std::bind_front(&Aliases::MirrorOf, &aliases_));
 }
 
@@ -131,7 +131,24 @@ Future<std::string> MirroredVolumes::AwaitMount(const model::Allocation& allocat
   }
 }
 
-Future<Done> MirroredVolumes::Remove(std::string volume) {
+Future<Done> MirroredVolumes::RemoveFrom(std::string mirror, std::string volume,
+                                         agent::Trash::Taker take) {
+  if (Holds(mirror, volume)) {
+    const Content& content = Mounted(mirror)->contents()->at(volume);
+    agent::Trash::Source source{.transfer = agent::TrashFiles::Transfer::kCopy};
+    source.volume.name = volume;
+    source.volume.is_directory = content.kind == model::DataKind::kProjectDirectory;
+    source.volume.labels = content.labels;
+    source.files.data = DataPath(context_.MountPointOf(mirror), volume);
+    source.files.deliveries = agent::DirectoryOf(source.files.data) + "/delivered";
+    KEELSON_AWAIT_OK(take(std::move(source)));
+  }
+  if (Mounted(mirror) == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
+  KEELSON_AWAIT_RESULT(removed, Mounted(mirror)->RemoveVolume(volume));
+  co_return removed;
+}
+
+Future<Done> MirroredVolumes::Remove(std::string volume, agent::Trash::Taker take) {
   const std::optional<model::Volume> known = context_.host.ledger().Known(volume);
   if (known && known->mirror && !known->removed && known->host == context_.name() &&
       Mounted(*known->mirror) == nullptr &&
@@ -148,7 +165,7 @@ Future<Done> MirroredVolumes::Remove(std::string volume) {
         known && !known->removed && known->mirror == mirror && known->host != context_.name();
     if (!Holds(mirror, volume) || lags) continue;
     const model::DataKind kind = Mounted(mirror)->contents()->at(volume).kind;
-    KEELSON_AWAIT_OK(Mounted(mirror)->RemoveVolume(volume));
+    KEELSON_AWAIT_OK(RemoveFrom(mirror, volume, take));
     KEELSON_AWAIT_OK(aliases_.Remove(volume, kind));
   }
   co_return Done();

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 
+#include "cluster/agent/trash.h"
 #include "cluster/mirror/aliases.h"
 #include "cluster/mirror/replica.h"
 
@@ -23,6 +24,9 @@ class MirroredVolumes {
   Aliases& aliases() { return aliases_; }
   // Null unless containers may use the mirror's file system.
   Replica* Mounted(const std::string& mirror) const;
+  // Deletes the volume from the mirror, once `take` has copied it. An entry of the trash inside the
+  // image would keep the whole image on two hosts.
+  Future<Done> RemoveFrom(std::string mirror, std::string volume, agent::Trash::Taker take);
 
  private:
   Future<Done> Prepare(const model::Allocation& allocation, const model::DataMount& mount);
@@ -32,7 +36,7 @@ class MirroredVolumes {
   // Waits for `mirror`, or else for one that takes the application's new volumes.
   Future<std::string> AwaitMount(const model::Allocation& allocation, std::string volume,
                                  std::optional<std::string> mirror);
-  Future<Done> Remove(std::string volume);
+  Future<Done> Remove(std::string volume, agent::Trash::Taker take);
 
   Background KeepAliases();
   Future<Done> ReconcileAliases();

@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/agent/trash.h"
 #include "cluster/mirror/device_calls.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/move.h"
@@ -148,7 +149,24 @@ Future<Done> Replica::Drive(Step step) {
   return context_.drive(CallOf(step, device_, saved_.record));
 }
 
+Future<Done> Replica::MakeRoomForImage() {
+  const auto measure = [this] { return context_.sensors.SpaceAt(context_.data_directory); };
+  KEELSON_AWAIT_VALUE(space, context_.workers.Run(measure));
+  const DiskShortage shortage{context_.data_directory, saved_.record.bytes - state_->image_bytes +
+                                                           kDiskReserve - space.free_bytes};
+  if (shortage.bytes > 0)
+    KEELSON_AWAIT_OK(context_.host.volumes().trash()->bins().MakeRoom(shortage));
+  co_return Done();
+}
+
 Future<Done> Replica::Perform(Step step) {
+  const bool is_primary = saved_.record.primary == context_.name() && !saved_.record.removed;
+  KEELSON_CHECK(step != Step::kDestroy || !is_primary, "a primary never deletes its image");
+  KEELSON_CHECK(step != Step::kFormat || !saved_.record.formatted,
+                "an image that may have data is never formatted");
+  KEELSON_CHECK(is_primary || (step != Step::kPromote && step != Step::kMount),
+                "only the primary writes to a mirror");
+  if (step == Step::kCreate || step == Step::kExtend) KEELSON_AWAIT(MakeRoomForImage());
   if (step == Step::kConnect) KEELSON_AWAIT_OK(Connect());
   if (step == Step::kMarkCurrent) KEELSON_AWAIT_OK(MarkCopyCurrent());
   if (step == Step::kEndVerify) KEELSON_AWAIT_OK(EndVerify());

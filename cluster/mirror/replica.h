@@ -57,6 +57,7 @@ class Replica {
   Background PerformAside(Step step);
   Background LoadContents();
   Future<Done> Drive(Step step);
+  Future<Done> MakeRoomForImage();
   Future<Done> Connect();
   Future<Done> MarkCopyCurrent();
   Future<Done> EndVerify();

@@ -54,6 +54,7 @@ keelson_library(kvctl_apps
     up_request.cc
     verbs.cc
     volume_backup_commands.cc
+    trash_commands.cc
     volume_commands.cc
     webhook_commands.cc
     why_command.cc

@@ -11,6 +11,7 @@
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"
+#include "kvctl/apps/trash_commands.h"
 #include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
@@ -32,7 +33,8 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
   const bool follows_file = invocation.is_compose() && target.project;
   control::UseVolumesOfFile(target.project ? VolumesOfFile(*target.project) : model::VolumeSpecs(),
                             follows_file ? Unlisted::kKeep : Unlisted::kRemove, &removal);
-  const auto removed = control::RemoveVolumesOf(session.context(), removal).Get();
+  const auto removed =
+      control::RemoveVolumesOf(session.context(), removal, DisposalOf(invocation)).Get();
   if (!removed.ok()) return removed.status();
   if (!knows_volumes && !removed->unlisted.empty()) {
     invocation.err() << "Warning: " << absl::StrJoin(removed->unlisted, ", ")
@@ -102,7 +104,8 @@ absl::StatusOr<int> RemoveServices(Session& session, const Target& target,
                                                           : control::VolumesToRemove::kNone;
   const auto removed =
       Await(session, control::RemoveContainers(session.context(), selection, volumes,
-                                               ProtectedVolumes(invocation, target)));
+                                               ProtectedVolumes(invocation, target),
+                                               DisposalOf(invocation)));
   if (removed.ok() && target.named.empty()) {
     invocation.err() << "Warning: " << target.app.str() << " keeps the services "
                      << absl::StrJoin(remaining, ", ")
@@ -169,6 +172,8 @@ absl::StatusOr<int> RemoveWholeApplication(Session& session, const model::AppId&
 
 absl::StatusOr<int> Down(Session& session) {
   const Invocation& invocation = session.invocation();
+  if (invocation.flags().IsOn("purge") && !invocation.flags().Bool("volumes"))
+    return invocation.Misused("--purge needs --volumes");
   auto target = FindTarget(session, invocation.arguments(), /*may_be_absent=*/true);
   if (!target.ok()) return target.status();
   // With -p, kvctl's own `down` needs the file only for the names of volumes and images.
@@ -194,9 +199,10 @@ std::vector<Command> DownCommands() {
            .examples = "  kvctl down\n  kvctl down -p shop --volumes\n",
            .flags = WithProjectFlags(WithComposeFlags(
                "down", {{.name = "volumes",
-                         .help = "also remove its named and anonymous volumes, with all their data",
+                         .help = "also move its named and anonymous volumes to the trash",
                          .fallback = "false",
                          .short_name = "v"},
+                        PurgeFlag(),
                         TakenFlag("remove-orphans", FlagSpec::Kind::kBool, "true")})),
            .max_arguments = -1,
            .run = RunVerb<Down>}};

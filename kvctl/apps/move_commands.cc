@@ -109,8 +109,8 @@ Command VolumeMoveCommand() {
       .summary = "Move volumes to another host, with the services that use them",
       .details =
           R"(The data is copied while the services run. They stop only for the last changes, and then start on
-HOST. Their other volumes move as well; a host path does so only if you name it. The old copy is
-deleted once the services are ready. If anything fails before the switch, the move is undone.
+HOST. Their other volumes move as well; a host path does so only if you name it. The old copy goes
+to the trash once the services are ready. If anything fails before the switch, the move is undone.
 Exits with 0 if the data is on HOST and its services are ready. This needs an admin.
 A volume with two copies moves to the host of its second copy with only a stop and a start.
 )",

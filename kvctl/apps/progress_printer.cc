@@ -145,6 +145,9 @@ struct ProgressVisitor {
   void operator()(const control::VolumeRemoval& event) const {
     if (event.status.ok()) {
       ResultStream(invocation) << event.volume << " on " << event.host << " is removed\n";
+      if (event.is_in_trash)
+        err << "  its data is in the trash; `kvctl volume undelete " << event.volume
+            << "` brings it back\n";
     } else {
       const bool refused = client::OutcomeOf(event.status) == client::Outcome::kFailed;
       err << event.volume << " on " << event.host

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "client/keelson/identity.h"
+#include "cluster/control/adapters/grpc_trash.h"
 #include "cluster/control/adapters/system.h"
 #include "cluster/control/cluster_reader.h"
 #include "kvctl/cli/settings.h"
@@ -43,6 +44,8 @@ Session::Session(Invocation& invocation)
   if (directory.empty()) return;
   context_.agents = &agents_.emplace(invocation.client(), client::TlsOfIdentity(directory));
   context_.containers = &containers_.emplace(invocation.client(), *agents_);
+  trash_ = std::make_shared<control::GrpcTrash>(invocation.client(), *agents_);
+  context_.trash = trash_.get();
   if (const auto identity = client::LoadIdentity(directory); identity.ok()) {
     context_.user = identity->name;
   }

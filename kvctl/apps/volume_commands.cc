@@ -1,4 +1,4 @@
-// volume ls, rm, use, cp: the volumes of applications, on all hosts.
+// volume ls, rm, undelete, use, cp: the volumes of applications, on all hosts.
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -13,6 +13,7 @@
 #include "kvctl/apps/mirror_commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
+#include "kvctl/apps/trash_commands.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -48,6 +49,7 @@ std::string HostText(const control::VolumeCopy& volume) {
 
 ExitCode RunVolumeLs(Invocation& invocation) {
   const Session session(invocation);
+  if (invocation.flags().Bool("deleted")) return ListDeletedVolumes(session);
   const auto volumes = control::ListVolumes(session.context()).Get();
   if (!volumes.ok()) return invocation.Report(volumes.status());
   Answer answer{.columns = {"VOLUME", "HOST", "USED BY", "KIND", "STATE", "SECOND COPY"}};
@@ -79,14 +81,23 @@ ExitCode RunVolumeLs(Invocation& invocation) {
 ExitCode RunVolumeRm(Invocation& invocation) {
   const Session session(invocation);
   if (const auto code = RemoveIfMirrorCopy(session, SelectedHost(invocation))) return *code;
-  const auto result =
-      control::RemoveVolumes(session.context(), invocation.arguments(), SelectedHost(invocation))
-          .Get();
+  const auto targets = FindRemovalTargets(session, SelectedHost(invocation));
+  if (!targets.ok()) return invocation.Report(targets.status());
+  const auto result = control::RemoveVolumes(session.context(), targets->volumes,
+                                             SelectedHost(invocation), DisposalOf(invocation))
+                          .Get();
   if (!result.ok()) return invocation.Report(result.status());
-  if (!result->in_use) return kOk;
+  if (!result->in_use) {
+    const auto purged = control::PurgeFromTrash(session.context(), targets->deleted).Get();
+    return purged.ok() ? kOk : invocation.Report(purged.status());
+  }
   return invocation.Misused(absl::StrCat(result->in_use->name, " is used by ",
                                          absl::StrJoin(UserNames(*result->in_use), ", "),
                                          "; run `kvctl down` first"));
+}
+
+ExitCode RunVolumeUndelete(Invocation& invocation) {
+  return UndeleteVolumes(Session(invocation), SelectedHost(invocation));
 }
 
 ExitCode RunVolumeUse(Invocation& invocation) {
@@ -181,6 +192,45 @@ starts on that host. If another host has the valid copy, the new one waits for `
       .run = RunVolumeCreate};
 }
 
+Command VolumeRmCommand() {
+  return {
+      .name = "volume rm",
+      .arguments = "VOLUME...",
+      .summary = "Move volumes to the trash",
+      .details =
+          R"(Refuses volumes that a service uses. The data stays on its host for three days, or until the disk
+needs the space. With --purge, VOLUME may also be an id from `kvctl volume ls --deleted`, or a name
+that only the trash has. A host path is not deleted: the cluster only forgets that it holds data.
+)",
+      .examples =
+          "  kvctl volume rm shop_rows\n  kvctl volume rm --purge shop_rows@20270131-030000.000\n",
+      .flags = {HostFlag(), PurgeFlag()},
+      .min_arguments = 1,
+      .max_arguments = -1,
+      .run = RunVolumeRm};
+}
+
+Command VolumeUndeleteCommand() {
+  FlagSpec host = HostFlag();
+  host.help = "search only the trash of this host";
+  return {
+      .name = "volume undelete",
+      .arguments = "VOLUME...",
+      .summary = "Bring volumes back from the trash",
+      .details =
+          R"(A name selects the data that was removed last; the next `kvctl up` starts on it. An id from `kvctl
+volume ls --deleted` selects any entry, such as the data from before a restore. With an id, a volume
+that has the name now goes to the trash in exchange; run `kvctl down` first if a service uses it.
+)",
+      .examples =
+          "  kvctl volume undelete shop_rows\n  kvctl volume undelete "
+          "shop_rows@20270131-030000.000\n",
+      .flags = {host},
+      .min_arguments = 1,
+      .max_arguments = -1,
+      .run = RunVolumeUndelete};
+}
+
 }  // namespace
 
 std::vector<Command> VolumeCommands() {
@@ -195,19 +245,14 @@ std::vector<Command> VolumeCommands() {
                   "on it. A volume is\n"
                   "missing if its host has lost it or has left the cluster. A move is filling an "
                   "incoming copy.\n",
-       .examples = "  kvctl volume ls\n",
+       .examples = "  kvctl volume ls\n  kvctl volume ls --deleted\n",
+       .flags = {{.name = "deleted",
+                  .help = "list the volumes in the trash instead",
+                  .fallback = "false"}},
        .default_output = OutputFormat::kTable,
        .run = RunVolumeLs},
-      {.name = "volume rm",
-       .arguments = "VOLUME...",
-       .summary = "Remove volumes with all their data",
-       .details = "Refuses volumes that a service uses. A host path is not deleted: the "
-                  "cluster only forgets\nthat it holds data.\n",
-       .examples = "  kvctl volume rm shop_rows\n",
-       .flags = {HostFlag()},
-       .min_arguments = 1,
-       .max_arguments = -1,
-       .run = RunVolumeRm},
+      VolumeRmCommand(),
+      VolumeUndeleteCommand(),
       {.name = "volume use",
        .arguments = "VOLUME HOST",
        .summary = "Make the copy on a host the valid one",

@@ -89,6 +89,34 @@ void FakeDisk::RemoveAll(const std::string& path) {
   std::erase_if(entries_, [&path](const auto& entry) { return IsAtOrBelow(entry.first, path); });
 }
 
+void FakeDisk::Flush() {
+  for (auto& [path, entry] : entries_) {
+    if (entry.kind == Entry::Kind::kUnsyncedFile) entry.kind = Entry::Kind::kFile;
+  }
+}
+
+void FakeDisk::AddDirectory(const std::string& path) {
+  const bool was_full = std::exchange(full_, false);
+  if (!Exists(path)) Create(path, {}).IgnoreError();
+  full_ = was_full;
+}
+
+std::optional<int64_t> FakeDisk::InodeOf(const std::string& path) const {
+  if (!Exists(path)) return std::nullopt;
+  int64_t& inode = entries_.at(path).inode;
+  if (inode == 0) inode = ++last_inode_;
+  return inode;
+}
+
+std::map<std::string, std::string> FakeDisk::FilesEndingIn(std::string_view suffix) const {
+  std::map<std::string, std::string> files;
+  for (const auto& [path, entry] : entries_) {
+    if (entry.kind != Entry::Kind::kDirectory && path.ends_with(suffix))
+      files[path] = entry.content;
+  }
+  return files;
+}
+
 void FakeDisk::LosePower() {
   RemoveAll(kMemory);
   std::erase_if(entries_,

@@ -38,6 +38,14 @@ class FakeDisk final : public agent::Disk {
   // Drops everything in kMemory, and the files that were not synced.
   void LosePower();
 
+  // Syncs all files.
+  void Flush();
+  // Works even on a full disk.
+  void AddDirectory(const std::string& path);
+  std::optional<int64_t> InodeOf(const std::string& path) const;
+  // Their contents, by path.
+  std::map<std::string, std::string> FilesEndingIn(std::string_view suffix) const;
+
   // REQUIRES: the path exists.
   const agent::Ownership& OwnerOf(const std::string& path) const { return entries_.at(path).owner; }
   int failed_writes() const { return failed_writes_; }
@@ -48,6 +56,7 @@ class FakeDisk final : public agent::Disk {
     Kind kind = Kind::kDirectory;
     std::string content = {};  // of a link: its target
     agent::Ownership owner = {.mode = 0755};
+    mutable int64_t inode = 0;  // Assigned when it is first read.
   };
 
   absl::Status Create(const std::string& path, Entry entry);
@@ -56,6 +65,7 @@ class FakeDisk final : public agent::Disk {
   std::optional<std::string> mounted_;
   bool full_ = false;
   int failed_writes_ = 0;
+  mutable int64_t last_inode_ = 0;
 };
 
 }  // namespace keelson::testing

@@ -16,6 +16,14 @@ using engine::Request;
 
 bool Runs(const FakeEngine::Container& container) { return container.status == "running"; }
 
+JsonValue MountsOf(const FakeEngine::Container& container) {
+  JsonValue mounts = JsonValue::Array();
+  for (const std::string& name : FakeEngine::VolumesOf(container))
+    mounts.items.push_back(
+        JsonValue::Object({{"Type", JsonValue::Text("volume")}, {"Name", JsonValue::Text(name)}}));
+  return mounts;
+}
+
 }  // namespace
 
 client::Future<Reply> FakeEngine::Send(Request request) {
@@ -116,6 +124,7 @@ Reply FakeEngine::Answer(const Request& request) {
   }
   if (path[0] == "info") {
     return JsonReply(200, JsonValue::Object({{"ServerVersion", JsonValue::Text("20.10.24")},
+                                             {"DockerRootDir", JsonValue::Text("/var/lib/docker")},
                                              {"OSType", JsonValue::Text("linux")},
                                              {"Architecture", JsonValue::Text("x86_64")},
                                              {"NCPU", JsonValue::Int(cpus_)},
@@ -149,12 +158,18 @@ Reply FakeEngine::OnVolumes(const Request& request, const std::vector<std::strin
     if (VolumesOf(container).contains(path[1])) return ErrorReply(409, "volume is in use");
   }
   volumes_.erase(found);
+  if (disk_ != nullptr) disk_->RemoveAll("/var/lib/docker/volumes/" + path[1]);
   return {204, ""};
 }
 
 const JsonValue& FakeEngine::AddVolume(JsonValue body) {
   const std::string name = body.TextOf("Name");
   body.Set("CreatedAt", JsonValue::Text(absl::StrCat("volume ", ++last_volume_)));
+  if (body.Find("Driver") == nullptr) body.Set("Driver", JsonValue::Text("local"));
+  if (const JsonValue* const options = body.Find("DriverOpts"))
+    body.Set("Options", JsonValue(*options));
+  body.Set("Mountpoint", JsonValue::Text(PathOf(name)));
+  if (disk_ != nullptr && !volumes_.contains(name)) disk_->AddDirectory(PathOf(name));
   return volumes_.try_emplace(name, std::move(body)).first->second;
 }
 
@@ -231,6 +246,8 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
       list.items.push_back(
           JsonValue::Object({{"Id", JsonValue::Text(id)},
                              {"Names", JsonValue::Texts({"/" + container.name})},
+                             {"State", JsonValue::Text(container.status)},
+                             {"Mounts", MountsOf(container)},
                              {"Labels", engine::Field(container.body, "Labels")}}));
     }
     return JsonReply(200, list);
@@ -247,6 +264,10 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
   if (verb == "logs") return {200, container.log};
   if (verb == "start") {
     if (Runs(container)) return {304, ""};
+    for (const std::string& volume : VolumesOf(container)) {
+      if (disk_ != nullptr && !disk_->Exists(PathOf(volume)))
+        return ErrorReply(500, PathOf(volume) + ": no such file or directory");
+    }
     container.status = std::exchange(exits_at_start_, false) ? "exited" : "running";
     ++container.starts;
   } else if (verb == "exec") {

@@ -13,6 +13,7 @@
 #include "base/json_value.h"
 #include "client/keelson/event_loop.h"
 #include "cluster/engine/link.h"
+#include "tests/cluster/fake_disk.h"
 #include "tests/cluster/fake_images.h"
 
 namespace keelson::testing {
@@ -23,6 +24,14 @@ class FakeEngine final : public engine::Link {
   explicit FakeEngine(client::EventLoop loop) : loop_(std::move(loop)) {}
 
   client::Future<engine::Reply> Send(engine::Request request) override;
+
+  engine::Reply Answer(const engine::Request& request);
+
+  // Gives each volume a directory. `disk` outlives the engine's last request.
+  void SetDisk(FakeDisk* disk) { disk_ = disk; }
+  static std::string PathOf(const std::string& volume) {
+    return "/var/lib/docker/volumes/" + volume + "/_data";
+  }
 
   FakeImages& images() { return images_; }
   // The machine has 2 GiB for each CPU.
@@ -90,7 +99,6 @@ class FakeEngine final : public engine::Link {
   Storage SwapStorage(Storage other);
 
  private:
-  engine::Reply Answer(const engine::Request& request);
   engine::Reply OnContainers(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply OnNetworks(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply OnVolumes(const engine::Request& request, const std::vector<std::string>& path);
@@ -102,6 +110,7 @@ class FakeEngine final : public engine::Link {
   FakeImages images_;
   std::map<std::string, JsonValue> networks_;
   Storage volumes_;
+  FakeDisk* disk_ = nullptr;
   std::map<std::string, engine::Reply> failures_;
   std::optional<std::string> times_out_;
   std::vector<std::string> asked_;  // methods and paths

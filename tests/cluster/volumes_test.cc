@@ -115,7 +115,7 @@ TEST_F(AgentVolumesTest, AVolumeThatAUserHasRemovedStartsEmptyWithoutAQuestion) 
   Record("h1", 7);
   Clear();
   engine_.SwapStorage({});
-  agent::Detach(volumes_.volumes.Forget("rows"));
+  volumes_.ledger.MarkRemoved("rows");
   Want({Rows("b")});
   EXPECT_TRUE(states_["b"].running);
   EXPECT_GT(Reported().at("rows").generation, 7);

@@ -5,9 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/core.h"
 #include "cluster/copies/status.h"
+#include "cluster/mirror/conversion.h"
 #include "cluster/mirror/mirror_agent.h"
 #include "cluster/mirror/saved_mirrors.h"
-#include "tests/copies/mounted_disk.h"
 
 namespace keelson::sim {
 namespace {
@@ -20,18 +20,11 @@ constexpr char kDataDirectory[] = "/var/lib/kvagent";
 
 struct SimMirrors::Extension {
   Extension(SimMirrors& all, SimHost& host, const SimHost::AgentParts& given)
-      : disk([&all, &host, own = &given.parts.disk](const std::string& path) -> agent::Disk* {
-          const std::string root = mirror::MountPointIn(kDataDirectory, "");
-          if (!path.starts_with(root)) return own;
-          const std::string name =
-              path.substr(root.size(), path.find('/', root.size()) - root.size());
-          return all.DeviceOf(host, name).state.mounted ? &all.file_systems_ : nullptr;
-        }),
-        mirrors({.client = given.parts.client,
+      : mirrors({.client = given.parts.client,
                  .host = given.host,
                  .link = given.parts.link,
                  .workers = given.parts.workers,
-                 .disk = disk,
+                 .disk = given.parts.disk,
                  .sensors = given.parts.sensors,
                  .data_directory = kDataDirectory,
                  .drive = std::bind_front(&SimMirrors::Drive, &all, std::ref(host),
@@ -40,12 +33,14 @@ struct SimMirrors::Extension {
                  .fetch_image = given.events.fetch_image,
                  .new_secret = [&all] { return absl::StrCat(all.cluster_.dice().Next()); },
                  .now = given.events.now,
-                 .log = given.events.log}) {
+                 .log = given.events.log}),
+        conversions(mirrors, given.engine, given.trees) {
+    given.host.moves().SetReceiver(model::Move::Kind::kConvert, &conversions);
     client::EventLoop(given.parts.client).Post([this] { mirrors.Start(); });
   }
 
-  testing::MountedDisk disk;
   mirror::MirrorAgent mirrors;
+  mirror::ConversionReceiver conversions;
 };
 
 SimMirrors::SimMirrors(SimCluster& cluster, Rules& rules, Hosts& hosts)
@@ -60,6 +55,9 @@ SimMirrors::SimMirrors(SimCluster& cluster, Rules& rules, Hosts& hosts)
     host.extensions.emplace_back([this, &host](const SimHost::AgentParts& parts) {
       return std::make_shared<Extension>(*this, host, parts);
     });
+    host.find_mounted = [this, &host](const std::string& name) {
+      return DeviceOf(host, name).state.mounted ? &file_systems_ : nullptr;
+    };
     host.on_power_loss = [this, &host] {
       for (const auto& loop : std::exchange(handlers_[host.name()], {})) loop->End();
       KernelOf(host).LosePower();
@@ -139,11 +137,14 @@ void SimMirrors::RunContainers(SimHost& host) {
       }
       if (!device.waiting.empty() || cluster_.dice().OneIn(2)) continue;
       const int64_t number = ++last_number_;
-      KernelOf(host).Write(mirror::kResourcePrefix + name, number,
-                           [=, this, &host](bool acknowledged) {
-                             acknowledged ? OnAcknowledged(host, name, volume, number)
-                                          : cluster_.Count("mirrored writes that failed");
-                           });
+      const auto done = [=, this, &host, writer = id](bool acknowledged) {
+        if (!acknowledged) return cluster_.Count("mirrored writes that failed");
+        OnAcknowledged(host, name, on_acknowledged ? name : volume, number);
+        const auto* const waiting = host.engine().Find(writer);
+        if (on_acknowledged && waiting != nullptr && waiting->status == "running")
+          on_acknowledged(host, volume);
+      };
+      KernelOf(host).Write(mirror::kResourcePrefix + name, number, done);
     }
   }
 }
@@ -152,6 +153,13 @@ bool SimMirrors::HasAllWrites(const testing::ModelDevice& device, const std::str
   const std::vector<int64_t>& writes = acknowledged_[volume];
   return std::includes(device.image.data.begin(), device.image.data.end(), writes.begin(),
                        writes.end());
+}
+
+bool SimMirrors::HasCompleteImage(const std::string& mirror) {
+  return std::any_of(hosts_.begin(), hosts_.end(), [&](const auto& host) {
+    const testing::ModelDevice& device = DeviceOf(*host, mirror);
+    return device.image.filesystem_bytes > 0 && HasAllWrites(device, mirror);
+  });
 }
 
 void SimMirrors::OnAcknowledged(SimHost& host, const std::string& mirror, const std::string& volume,

@@ -21,6 +21,12 @@ class SimMirrors {
   // Construct it before the agents start. All arguments outlive it.
   SimMirrors(SimCluster& cluster, Rules& rules, Hosts& hosts);
 
+  // If set, volumes may enter and leave mirrors. The callee then checks their contents, and this
+  // object checks each mirror as a whole.
+  std::function<void(SimHost& host, const std::string& volume)> on_acknowledged;
+  const testing::FakeDisk& file_systems() const { return file_systems_; }
+  bool HasCompleteImage(const std::string& mirror);
+
   testing::DrbdModel& drbd() { return drbd_; }
   testing::ModelHost& KernelOf(const SimHost& host) { return drbd_.HostAt(host.address()); }
   size_t AcknowledgedOn(const std::string& volume) { return acknowledged_[volume].size(); }

@@ -17,6 +17,9 @@ class HostFaults {
   using Hosts = std::vector<std::unique_ptr<SimHost>>;
 
   HostFaults(SimCluster& cluster, Hosts& hosts, OldBackup& backup);
+  void Omit(const std::string& name) {
+    std::erase_if(kinds_, [&name](const Fault& fault) { return fault.name == name; });
+  }
   void Start() { NextSoon(); }
   // Everything works from now on.
   void HealEverything();

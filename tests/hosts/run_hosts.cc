@@ -16,6 +16,7 @@
 #include "tests/hosts/quiet.h"
 #include "tests/hosts/rules.h"
 #include "tests/hosts/run_copies.h"
+#include "tests/hosts/run_data.h"
 #include "tests/hosts/run_moves.h"
 #include "tests/hosts/sim_host.h"
 
@@ -58,6 +59,7 @@ SeedResult RunHosts(uint64_t seed) {
   SetSeedForReports(seed, "./dev sim --hosts");
   client::internal::UseRandomSource(
       [dice = std::make_shared<Dice>(~seed)] { return dice->Next(); });
+  if (seed < kFirstSeedOfCopiesOnly ? seed % 11 == 10 : seed / 1'000'000 == 3) return RunData(seed);
   if (seed >= kFirstSeedOfMovesOnly) return RunMoves(seed);
   if (seed % 8 == 3 || seed >= kFirstSeedOfCopiesOnly) return RunCopies(seed);
   if (seed % 8 == 7) return RunMoves(seed);

@@ -5,9 +5,10 @@
 #include "cluster/control/moves.h"
 #include "cluster/schedule/move_plan.h"
 #include "tests/hosts/host_faults.h"
-#include "tests/hosts/moved_data.h"
 #include "tests/hosts/person.h"
 #include "tests/hosts/quiet.h"
+#include "tests/trash/sim_transfers.h"
+#include "tests/trash/written_data.h"
 
 namespace keelson::sim {
 namespace {
@@ -20,6 +21,7 @@ class MovesRun {
       rules_.OnApplied(changes);
       MaybeStrikeAtSwitch();
     };
+    AddTransfers(cluster_, hosts_);
     for (const auto& host : hosts_) {
       host->keeps_index = seed % 3 == 0;
       host->is_manager = host == hosts_[0] || !host->keeps_index;
@@ -132,7 +134,7 @@ class MovesRun {
   Dice& dice_ = cluster_.dice();
   Rules rules_{cluster_};
   HostFaults::Hosts hosts_ = MakeHosts();
-  MovedData data_{cluster_, rules_, hosts_};
+  WrittenData data_{cluster_, rules_, hosts_, nullptr};
   OldBackup backup_{cluster_, rules_, hosts_};
   HostFaults faults_{cluster_, hosts_, backup_};
   const std::shared_ptr<AgentLoop> loop_ = std::make_shared<AgentLoop>(world_, 0);

@@ -10,6 +10,7 @@
 #include "cluster/discovery/index_keeper.h"
 #include "cluster/model/registry_records.h"
 #include "cluster/net/watchdog.h"
+#include "tests/hosts/fake_trees.h"
 
 namespace keelson::sim {
 namespace {
@@ -23,6 +24,10 @@ int64_t Draw(Dice& dice, int64_t most) {
   return static_cast<int64_t>(dice.Below(2 * static_cast<uint64_t>(most) + 1)) - most;
 }
 
+std::string HiddenPathOf(const std::string& volume) {
+  return "/var/lib/unmounted/volumes/" + volume + "/_data";
+}
+
 bool WantsLog() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment
   static const bool wanted = std::getenv("KEELSON_SIM_LOG") != nullptr;
@@ -32,13 +37,24 @@ bool WantsLog() {
 }  // namespace
 
 // The engine as one agent reaches it: it takes its time, and is forgotten with the agent.
-class SimHost::EngineLink final : public engine::Link {
+class SimHost::EngineLink final : public engine::Link, public engine::BlockingLink {
  public:
   EngineLink(SimHost& host, std::shared_ptr<AgentLoop> loop)
       : host_(host), loop_(std::move(loop)) {}
   client::Future<engine::Reply> Send(engine::Request request) override {
+    if (has_ended) return client::Promise<engine::Reply>(client::EventLoop(loop_)).GetFuture();
     return host_.AskEngine(loop_, std::move(request));
   }
+  absl::StatusOr<engine::Reply> Call(const engine::Request& request) const override {
+    if (has_ended || host_.engine_stopped_ || host_.cluster_.world().now() < host_.hangs_until_)
+      return absl::UnavailableError("the engine does not respond");
+    host_.Log(absl::StrCat(request.method, " ", request.path));
+    host_.CheckRequest(request);
+    return host_.engine_->Answer(request);
+  }
+
+  // An agent that ends in the middle of a turn finishes that turn without any effect.
+  bool has_ended = false;
 
  private:
   SimHost& host_;
@@ -59,7 +75,7 @@ class SimHost::HostSensors final : public agent::Sensors {
   }
   absl::StatusOr<agent::DiskSpace> SpaceAt(const std::string&) override {
     constexpr int64_t kSize = int64_t{1} << 36;
-    return agent::DiskSpace{.bytes = kSize, .free_bytes = host_.disk_full_ ? 0 : kSize / 2};
+    return agent::DiskSpace{.bytes = kSize, .free_bytes = host_.FreeBytes()};
   }
   absl::StatusOr<std::vector<agent::PingResult>> Ping(
       const std::vector<agent::PingTarget>& targets) override {
@@ -94,7 +110,18 @@ struct SimHost::Agent {
         workers(client::EventLoop(loop), 0),
         link(self, loop),
         sensors(self),
-        host({client, link, workers, self.disk_, sensors},
+        disk([this, &self](
+                 const std::string& path) { return link.has_ended ? nullptr : self.DiskOf(path); },
+             [this, &self](const std::string& path) {
+               for (const auto& observe : self.before_change) {
+                 if (!link.has_ended) observe(path);
+               }
+             }),
+        trees(disk,
+              [&self](const std::string& path) {
+                return self.DiskOf(path) == &self.disk_ ? self.FreeBytes() : int64_t{1} << 35;
+              }),
+        host({client, link, workers, disk, sensors},
              {.name = self.name_,
               .address = self.address(),
               .port = 7600,
@@ -105,11 +132,14 @@ struct SimHost::Agent {
               .is_manager = self.is_manager,
               // Many applications, or one after the other.
               .max_batch = self.cluster_.dice().OneIn(2) ? 1 : agent::SchedulerLeader::kMaxBatch},
-             EventsOf(self)) {
+             EventsOf(self)),
+        trash({client::EventLoop(loop), link, workers, disk, trees, sensors, "/var/lib/kvagent",
+               EventsOf(self).now, EventsOf(self).log, self.trash_limits},
+              host) {
     if (self.keeps_index) index.emplace(agent::LeaderContext{client, host, {}, {}}, 1);
     for (const auto& extend : self.extensions)
       extensions.push_back(
-          extend({host, {client, link, workers, self.disk_, sensors}, EventsOf(self)}));
+          extend({host, {client, link, workers, disk, sensors}, EventsOf(self), trees, link}));
   }
 
   agent::Host::Events EventsOf(SimHost& self) {
@@ -124,11 +154,7 @@ struct SimHost::Agent {
     };
     return {.drain = [after](const std::string&) { return after(client::Done()); },
             .fetch_image = [after](const model::ServiceSpec& spec) { return after(spec.image); },
-            .now =
-                [&self] {
-                  return int64_t{1'800'000'000'000} + self.clock_ahead_ +
-                         self.cluster_.world().now().nanos / 1'000'000;
-                },
+            .now = [&self] { return self.Now(); },
             .mtu = [] { return int64_t{1500}; },
             .changed =
                 [this] {
@@ -143,7 +169,10 @@ struct SimHost::Agent {
   engine::Workers workers;
   EngineLink link;
   HostSensors sensors;
+  testing::MountedDisk disk;
+  testing::FakeTrees trees;
   agent::Host host;
+  agent::Trash trash;
   std::optional<discovery::IndexKeeper> index;
   std::vector<std::shared_ptr<void>> extensions;
 };
@@ -156,6 +185,7 @@ SimHost::SimHost(SimCluster& cluster, Rules& rules, int number)
       clock_ahead_(Draw(cluster.dice(), 5000)),
       machine_(std::make_shared<AgentLoop>(cluster.world(), clock_ppm_)),
       engine_(std::make_unique<testing::FakeEngine>(client::EventLoop(machine_))) {
+  engine_->SetDisk(&disk_);
   for (const char* image : {"good:1", "good:2", "good:3", "broken:1"}) engine_->images().Add(image);
   for (const char* image : {"stateful:1", "stateful:2"}) {
     engine_->images().Add(image, *ParseJson(R"({"Volumes":{"/state":{}}})"));
@@ -181,6 +211,7 @@ void SimHost::StartAgent() {
       agent->host.SetFeature(model::kRegistryFeature, absl::OkStatus());
       agent->index->Start();
     }
+    agent->trash.Start();
     agent->host.Start();
     agent->host.SetNetworkReport({});
   });
@@ -190,6 +221,7 @@ void SimHost::StartAgent() {
 void SimHost::KillAgent() {
   if (agent_ == nullptr) return;
   paused_ = false;
+  agent_->link.has_ended = true;
   agent_->loop->End();
   cluster_.world().Keep(std::exchange(agent_, nullptr));
 }
@@ -245,10 +277,20 @@ void SimHost::SetEngineDiskMounted(bool mounted) {
   if (mounted) {
     // The volumes that it has got in the meantime are copied over.
     testing::FakeEngine::Storage both = engine_->volumes();
+    for (const auto& [volume, body] : *unmounted_) {
+      const std::string path = testing::FakeEngine::PathOf(volume);
+      if (both.contains(volume)) continue;
+      disk_.AddDirectory(path);
+      disk_.Rename(HiddenPathOf(volume), path).IgnoreError();
+    }
     both.merge(*std::exchange(unmounted_, std::nullopt));
     engine_->SwapStorage(std::move(both));
   } else {
     unmounted_ = engine_->SwapStorage({});
+    for (const auto& [volume, body] : *unmounted_) {
+      disk_.RemoveAll(HiddenPathOf(volume));
+      disk_.Rename(testing::FakeEngine::PathOf(volume), HiddenPathOf(volume)).IgnoreError();
+    }
   }
   if (had_power) Boot();
 }
@@ -262,7 +304,30 @@ void SimHost::Resume() {
   if (std::exchange(paused_, false)) agent_->loop->Resume();
 }
 
-const agent::Host* SimHost::agent() const { return agent_ ? &agent_->host : nullptr; }
+testing::FakeDisk* SimHost::DiskOf(const std::string& path) {
+  constexpr std::string_view kRoot = "/var/lib/kvagent/mirrored/";
+  if (!path.starts_with(kRoot)) return &disk_;
+  return find_mounted(path.substr(kRoot.size(), path.find('/', kRoot.size()) - kRoot.size()));
+}
+
+int64_t SimHost::FreeBytes() const {
+  using testing::FakeTrees;
+  return disk_full_ ? 0
+                    : capacity_ -
+                          std::ssize(disk_.FilesEndingIn(FakeTrees::kRows)) * FakeTrees::kRowsBytes;
+}
+
+model::Millis SimHost::Now() const {
+  return int64_t{1'800'000'000'000} + clock_ahead_ + cluster_.world().now().nanos / 1'000'000;
+}
+
+void SimHost::Log(const std::string& text) const {
+  if (WantsLog()) Print(text);
+}
+
+void SimHost::PostToAgent(std::function<void()> task) { agent_->loop->Post(std::move(task)); }
+
+agent::Host* SimHost::agent() const { return agent_ ? &agent_->host : nullptr; }
 
 client::Future<engine::Reply> SimHost::AskEngine(const std::shared_ptr<AgentLoop>& loop,
                                                  engine::Request request) {

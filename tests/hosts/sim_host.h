@@ -9,6 +9,8 @@
 #include <string>
 
 #include "cluster/agent/host.h"
+#include "cluster/agent/trash.h"
+#include "cluster/engine/blocking_link.h"
 #include "tests/cluster/fake_disk.h"
 #include "tests/cluster/fake_engine.h"
 #include "tests/hosts/agent_loop.h"
@@ -27,9 +29,16 @@ class SimHost {
     agent::Host& host;
     agent::Host::Parts parts;
     agent::Host::Events events;
+    agent::Trees& trees;
+    const engine::BlockingLink& engine;
   };
   std::vector<std::function<std::shared_ptr<void>(const AgentParts&)>> extensions;
   std::function<void()> on_power_loss = [] {};
+  // These run before each change that an agent makes to a disk, and may end that agent.
+  std::vector<std::function<void(const std::string& path)>> before_change;
+  // Returns the file system of a mirror, or null if it is not mounted.
+  std::function<testing::FakeDisk*(const std::string& mirror)> find_mounted;
+  agent::TrashLimits trash_limits;
   bool is_manager = true;
   bool keeps_index = false;  // as the scheduler leader, however small the cluster is
 
@@ -60,6 +69,9 @@ class SimHost {
   void SetOverlayCut(const std::string& peer, bool cut);
   // While the disk is full, the agent can write only to its run directory.
   void SetDiskFull(bool full) { disk_.SetFull(disk_full_ = full); }
+  // Other programs take or release space.
+  void SetFreeBytes(int64_t bytes) { capacity_ += bytes - FreeBytes(); }
+  int64_t FreeBytes() const;
   // As `docker volume create` does.
   void CreateVolume(const std::string& name);
   // The host boots without the disk of its engine, or with it again.
@@ -78,7 +90,13 @@ class SimHost {
   std::shared_ptr<const Way> way() const { return way_; }
   const testing::FakeEngine& engine() const { return *engine_; }
   const testing::FakeDisk& disk() const { return disk_; }
-  const agent::Host* agent() const;
+  testing::FakeDisk* DiskOf(const std::string& path);
+  agent::Host* agent() const;
+  // REQUIRES: it has an agent.
+  void PostToAgent(std::function<void()> task);
+  model::Millis Now() const;
+  // Prints only with KEELSON_SIM_LOG.
+  void Log(const std::string& text) const;
 
  private:
   class EngineLink;
@@ -106,6 +124,7 @@ class SimHost {
   const std::shared_ptr<Way> way_ = std::make_shared<Way>();
   std::shared_ptr<Agent> agent_;
   std::optional<testing::FakeEngine::Storage> unmounted_;
+  int64_t capacity_ = int64_t{1} << 35;  // For the files of volumes.
   int boots_ = 1;
   bool has_power_ = true;
   bool paused_ = false;

@@ -51,7 +51,10 @@ def fill_disk(lab: Lab) -> None:
 def full_host(lab: Lab, _: int) -> str:
     project = start_on_small_disk(lab)
     volume(project, "backup")
+    # Without a ready service, the former data stays out of the trash.
+    project.kvctl("stop")
     volume(project, "restore", "tight_rows")
+    project.kvctl("start")
     fill_disk(lab)
     fails(project.kvctl("volume backup", check=False), "h1 has a full disk")
     lab.kvctl("node", "uncordon", "h2")

@@ -90,10 +90,13 @@ def restores(lab: Lab, _: int) -> str:
     fill(project, "two")
     volume(project, "restore", *(one["volume"] for one in saved))
     expect(project, "one")
-    aside = [one["volume"] for one in lab.json("volume", "ls")["volumes"] if ".before-" in one["volume"]]
-    require(len(aside) == 3, f"the former data is in {aside}")
-    for name in aside:
-        require("two\n" in lab.kvctl("volume", "cp", f"{name}:x", "-").stdout, f"{name} lacks the former data")
+    former = [one["id"] for one in lab.json("volume", "ls", "--deleted")["deleted"]
+              if one["cause"] == "restored" and one["application"] == "saved"]
+    require(len(former) == 3, f"the former data is in {former}")
+    project.kvctl("down")
+    lab.kvctl("volume", "undelete", *former)
+    project.up()
+    expect(project, "two", PLACES[:3])
     copy = with_all_kinds(lab, "copy")
     volume(copy, "restore", "--all", "--from", "saved", "--host", other_than(before["host"]))
     copy.up()

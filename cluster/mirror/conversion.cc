@@ -1,26 +1,25 @@
-#include "cluster/kvagent/conversion.h"
+#include "cluster/mirror/conversion.h"
 
-#include <filesystem>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/agent/mutants.h"
 #include "cluster/copies/conversions.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/system_api.h"
 #include "cluster/engine/volume_api.h"
 #include "cluster/model/codec.h"
-#include "cluster/rsync/copy.h"
 
-namespace keelson::agent {
+namespace keelson::mirror {
 namespace {
 
-bool EntersMirror(const MoveWork& work) {
+bool EntersMirror(const agent::MoveWork& work) {
   return absl::c_any_of(work.move.volumes,
                         [](const auto& one) { return one.second.next.mirror.has_value(); });
 }
 
-std::string MirrorOfMove(const MoveWork& work) {
+std::string MirrorOfMove(const agent::MoveWork& work) {
   const auto found = work.move.parameters.find(copies::kMirrorParameter);
   return found != work.move.parameters.end() ? found->second : std::string();
 }
@@ -30,8 +29,10 @@ std::string MirrorOfMove(const MoveWork& work) {
 // The part of a conversion that blocks. One worker thread uses it at a time.
 class ConversionReceiver::Files {
  public:
-  Files(const mirror::Context& context, const engine::Docker& docker, SharedMoveWork work)
+  Files(const Context& context, const engine::BlockingLink& docker, agent::Trees& trees,
+        agent::SharedMoveWork work)
       : disk_(context.disk),
+        trees_(trees),
         docker_(docker),
         work_(std::move(work)),
         data_directory_(context.data_directory),
@@ -46,6 +47,11 @@ class ConversionReceiver::Files {
   absl::Status CopyLast() { return ForEach(&Files::CopyLastOne); }
   absl::Status Switch() { return ForEach(enters_ ? &Files::SetAside : &Files::Install); }
   absl::Status RemoveSpares() { return ForEach(&Files::RemoveSpare); }
+  // Returns the plain copies that Switch has set aside.
+  absl::StatusOr<std::vector<agent::Trash::Source>> FindReplaced() {
+    if (absl::Status status = ForEach(&Files::AddReplaced); !status.ok()) return status;
+    return replaced_;
+  }
 
  private:
   struct Place {
@@ -69,20 +75,19 @@ class ConversionReceiver::Files {
                         in_engine ? absl::StrCat(root, "/volumes/", name, "/_data")
                                   : absl::StrCat(root, "/data/", name),
                         absl::StrCat(root, "/keelson-converted/", work_->id),
-                        mirror::DataPath(mount_point_, name)};
-      const absl::Status status = (this->*step)(place);
+                        DataPath(mount_point_, name)};
+      absl::Status status = (this->*step)(place);
+      if (ShortageOf(status)) return status;
       if (!status.ok()) return {status.code(), absl::StrCat(name, ": ", status.message())};
     }
     return absl::OkStatus();
   }
 
   absl::Status MeasureOne(const Place& place) {
-    const std::filesystem::path root =
-        std::filesystem::path(place.spares).parent_path().parent_path();
-    if (disk_.MountPointOf(std::filesystem::path(place.plain).parent_path()) !=
-        disk_.MountPointOf(root))
+    const std::string root = agent::DirectoryOf(agent::DirectoryOf(place.spares));
+    if (disk_.MountPointOf(agent::DirectoryOf(place.plain)) != disk_.MountPointOf(root))
       return absl::FailedPreconditionError(
-          absl::StrCat(place.plain, " is not on the file system of ", root.string()));
+          absl::StrCat(place.plain, " is not on the file system of ", root));
     if (enters_ && place.in_engine) {
       const auto volume = docker_.Run(engine::InspectVolume(place.name));
       if (!volume.ok()) return volume.status();
@@ -90,13 +95,12 @@ class ConversionReceiver::Files {
         return absl::FailedPreconditionError(
             "it was created with driver options, and is not mirrored");
     }
-    const auto listing =
-        rsync::List(enters_ ? place.plain : place.mirrored, rsync::Writers::kStopped);
+    const auto listing = trees_.Measure(trees_.Resolve(enters_ ? place.plain : place.mirrored));
     if (!listing.ok()) return listing.status();
     work_->total += listing->bytes;
     inodes_ += listing->inodes;
     absl::Status room =
-        rsync::CheckRoom(enters_ ? mount_point_ : place.spares, work_->total, inodes_);
+        trees_.CheckRoom(enters_ ? mount_point_ : place.spares, {work_->total, inodes_});
     if (room.ok() || !enters_) return room;
     return {room.code(), absl::StrCat(room.message(), "; raise `x-size`")};
   }
@@ -104,22 +108,23 @@ class ConversionReceiver::Files {
   absl::Status Pass(const Place& place, rsync::Writers writers) {
     if (absl::Status made = disk_.MakeDirectory(place.spares, {.mode = 0700}); !made.ok())
       return made;
-    const rsync::Copy::Options options{.target = enters_ ? place.mirrored : place.spare(),
-                                       .lock = place.spares + "/.lock",
-                                       .progress = [work = work_](int64_t bytes) {
-                                         work->bytes += bytes;
-                                         return !work->cancelled;
-                                       }};
-    const rsync::Source source = rsync::LocalSource(enters_ ? place.plain : place.mirrored);
-    return copies_.try_emplace(place.name, source, options).first->second.Pass(writers);
+    const agent::Trees::CopyOptions options{.from = enters_ ? place.plain : place.mirrored,
+                                            .to = enters_ ? place.mirrored : place.spare(),
+                                            .lock = place.spares + "/.lock",
+                                            .progress = [work = work_](int64_t bytes) {
+                                              work->bytes += bytes;
+                                              return !work->cancelled;
+                                            }};
+    return copies_.try_emplace(place.name, trees_.NewCopy(options)).first->second(writers);
   }
 
   absl::Status CopyLiveOne(const Place& place) { return Pass(place, rsync::Writers::kRunning); }
 
   absl::Status CopyLastOne(const Place& place) {
     absl::Status status = place.in_engine ? Release(place) : CopyDeliveries(place);
-    if (status.ok()) status = Pass(place, rsync::Writers::kStopped);
-    return status.ok() ? rsync::Flush(enters_ ? mount_point_ : place.spares) : status;
+    if (status.ok() && !agent::kMutantConversionSkipsLastPass)
+      status = Pass(place, rsync::Writers::kStopped);
+    return status.ok() ? trees_.Flush(enters_ ? mount_point_ : place.spares) : status;
   }
 
   absl::Status CopyDeliveries(const Place& place) {
@@ -149,7 +154,7 @@ class ConversionReceiver::Files {
     }
     auto volume = docker_.Run(engine::InspectVolume(place.name));
     if (!volume.ok()) return volume.status();
-    volume->labels.erase(mirror::kMirrorLabel);
+    volume->labels.erase(kMirrorLabel);
     return disk_.Write(place.labels(), model::EncodeText(volume->labels), {});
   }
 
@@ -160,12 +165,12 @@ class ConversionReceiver::Files {
       status = disk_.Rename(place.plain, place.spare());
     if (status.ok() && place.in_engine)
       status = docker_.Run(engine::RemoveVolume(place.name)).status();
-    return status.ok() || absl::IsNotFound(status) ? rsync::Flush(place.spares) : status;
+    return status.ok() || absl::IsNotFound(status) ? trees_.Flush(place.spares) : status;
   }
 
   // REQUIRES: the alias is removed.
   absl::Status Install(const Place& place) {
-    if (!disk_.Exists(place.spare())) return rsync::Flush(place.plain);
+    if (!disk_.Exists(place.spare())) return trees_.Flush(place.plain);
     if (place.in_engine) {
       const auto labels =
           model::DecodeText<engine::Labels>(disk_.Read(place.labels()).value_or("{}"));
@@ -174,43 +179,56 @@ class ConversionReceiver::Files {
       if (!made.ok()) return made.status();
     }
     const absl::Status renamed = disk_.Rename(place.spare(), place.plain);
-    return renamed.ok() ? rsync::Flush(place.plain) : renamed;
+    return renamed.ok() ? trees_.Flush(place.plain) : renamed;
+  }
+
+  absl::Status AddReplaced(const Place& place) {
+    if (!disk_.Exists(place.spare())) return absl::OkStatus();
+    const auto labels =
+        model::DecodeText<engine::Labels>(disk_.Read(place.labels()).value_or("{}"));
+    if (!labels.ok()) return labels.status();
+    replaced_.push_back(
+        {{.name = place.name, .is_directory = !place.in_engine, .labels = *labels},
+         {place.spare(), agent::FilesOfDirectory(data_directory_, place.name).deliveries}});
+    return absl::OkStatus();
   }
 
   absl::Status RemoveSpare(const Place& place) {
     if (!disk_.Exists(place.spares)) return absl::OkStatus();
-    const auto lock = rsync::Lock(place.spares + "/.lock");
+    trees_.AwaitCopy(place.spares + "/.lock");
     disk_.RemoveAll(place.spares);
     return disk_.Exists(place.spares) ? absl::UnknownError("can't remove " + place.spares)
                                       : absl::OkStatus();
   }
 
-  Disk& disk_;
-  const engine::Docker& docker_;
-  const SharedMoveWork work_;
+  agent::Disk& disk_;
+  agent::Trees& trees_;
+  const engine::BlockingLink& docker_;
+  const agent::SharedMoveWork work_;
   const std::string data_directory_;
   const std::string mount_point_;
   const bool enters_;
   int64_t inodes_ = 0;
-  std::map<std::string, rsync::Copy> copies_;
+  std::map<std::string, agent::Trees::CopyPass> copies_;
+  std::vector<agent::Trash::Source> replaced_;
 };
 
-client::Future<Done> ConversionReceiver::Run(const SharedMoveWork& work,
-                                             absl::Status (Files::*step)()) {
+Future<Done> ConversionReceiver::Run(const agent::SharedMoveWork& work,
+                                     absl::Status (Files::*step)()) {
   std::shared_ptr<Files>& kept = files_[work->id];
-  if (kept == nullptr) kept = std::make_shared<Files>(context_, docker_, work);
+  if (kept == nullptr) kept = std::make_shared<Files>(context_, docker_, trees_, work);
   auto result = context_.workers.Run([files = kept, step] { return (*files.*step)(); });
   if (step != &Files::CopyLive) files_.erase(work->id);
   return result;
 }
 
-absl::StatusOr<mirror::Replica*> ConversionReceiver::MountedMirrorOf(const MoveWork& work) const {
-  mirror::Replica* const replica = volumes_.Mounted(MirrorOfMove(work));
+absl::StatusOr<Replica*> ConversionReceiver::MountedMirrorOf(const agent::MoveWork& work) const {
+  Replica* const replica = volumes_.Mounted(MirrorOfMove(work));
   if (replica == nullptr) return absl::UnavailableError("the mirror is not mounted");
   return replica;
 }
 
-client::Future<Done> ConversionReceiver::Check(SharedMoveWork work) {
+Future<Done> ConversionReceiver::Check(agent::SharedMoveWork work) {
   for (const auto& entry : work->move.volumes) {
     const auto replica = MountedMirrorOf(*work);
     if (!replica.ok()) co_return replica.status();
@@ -221,9 +239,9 @@ client::Future<Done> ConversionReceiver::Check(SharedMoveWork work) {
   co_return measured;
 }
 
-client::Future<Done> ConversionReceiver::Prepare(SharedMoveWork work) {
+Future<Done> ConversionReceiver::Prepare(agent::SharedMoveWork work) {
   for (const auto& entry : work->move.volumes) {
-    mirror::Content content{.kind = entry.second.next.kind};
+    Content content{.kind = entry.second.next.kind};
     if (content.kind != model::DataKind::kProjectDirectory) {
       KEELSON_AWAIT_VALUE(volume, context_.link.Run(engine::InspectVolume(entry.first)));
       content.labels = volume.labels;
@@ -236,7 +254,7 @@ client::Future<Done> ConversionReceiver::Prepare(SharedMoveWork work) {
   co_return copied;
 }
 
-client::Future<Done> ConversionReceiver::Finish(SharedMoveWork work) {
+Future<Done> ConversionReceiver::Finish(agent::SharedMoveWork work) {
   if (const auto replica = MountedMirrorOf(*work); !replica.ok()) co_return replica.status();
   KEELSON_AWAIT_OK(Run(work, &Files::CopyLast));
   // The last writes of a primary that has been deposed may seem to have succeeded.
@@ -245,7 +263,7 @@ client::Future<Done> ConversionReceiver::Finish(SharedMoveWork work) {
   co_return Done();
 }
 
-client::Future<Done> ConversionReceiver::Commit(SharedMoveWork work) {
+Future<Done> ConversionReceiver::Commit(agent::SharedMoveWork work) {
   for (const auto& entry : work->move.volumes)
     KEELSON_AWAIT_OK(volumes_.aliases().Remove(entry.first, entry.second.next.kind));
   KEELSON_AWAIT_RESULT(switched, Run(work, &Files::Switch));
@@ -253,7 +271,8 @@ client::Future<Done> ConversionReceiver::Commit(SharedMoveWork work) {
 }
 
 // If another host has the mirror now, that host lists the volumes as outdated copies.
-client::Future<Done> ConversionReceiver::RemoveFromMirror(SharedMoveWork work) {
+Future<Done> ConversionReceiver::RemoveFromMirror(agent::SharedMoveWork work,
+                                                  agent::Trash::Taker take) {
   for (const auto& entry : work->move.volumes) {
     const model::Mirror* const record = FindMirror(context_.view(), MirrorOfMove(*work));
     if (record == nullptr || record->primary != context_.name() || record->removed) break;
@@ -261,21 +280,34 @@ client::Future<Done> ConversionReceiver::RemoveFromMirror(SharedMoveWork work) {
     if (valid && valid->mirror == MirrorOfMove(*work)) continue;
     const auto replica = MountedMirrorOf(*work);
     if (!replica.ok()) co_return replica.status();
-    KEELSON_AWAIT_OK((*replica)->RemoveVolume(entry.first));
+    KEELSON_AWAIT_OK(volumes_.RemoveFrom(MirrorOfMove(*work), entry.first, take));
   }
   co_return Done();
 }
 
-client::Future<Done> ConversionReceiver::Undo(SharedMoveWork work) {
+Future<Done> ConversionReceiver::Undo(agent::SharedMoveWork work) {
   KEELSON_AWAIT_OK(Run(work, &Files::RemoveSpares));
-  if (EntersMirror(*work)) KEELSON_AWAIT_OK(RemoveFromMirror(work));
+  // No container has used the incomplete copy.
+  const agent::Trash::Taker drop = [this](const auto&) {
+    return context_.loop().Sleep(absl::ZeroDuration());
+  };
+  if (EntersMirror(*work)) KEELSON_AWAIT_OK(RemoveFromMirror(work, drop));
   co_return Done();
 }
 
-client::Future<Done> ConversionReceiver::RemoveReplaced(SharedMoveWork work) {
+Future<Done> ConversionReceiver::RemoveReplaced(agent::SharedMoveWork work) {
+  const agent::Trash::Taker take = [this](agent::Trash::Source source) {
+    return context_.host.volumes().trash()->Take(std::move(source),
+                                                 agent::Trash::Cause::kConverted);
+  };
+  const auto find = [files = std::make_shared<Files>(context_, docker_, trees_, work)] {
+    return files->FindReplaced();
+  };
+  KEELSON_AWAIT_VALUE(replaced, context_.workers.Run(find));
+  for (const agent::Trash::Source& source : replaced) KEELSON_AWAIT_OK(take(source));
   KEELSON_AWAIT_OK(Run(work, &Files::RemoveSpares));
-  if (!EntersMirror(*work)) KEELSON_AWAIT_OK(RemoveFromMirror(work));
+  if (!EntersMirror(*work)) KEELSON_AWAIT_OK(RemoveFromMirror(work, take));
   co_return Done();
 }
 
-}  // namespace keelson::agent
+}  // namespace keelson::mirror

@@ -13,8 +13,9 @@ namespace keelson::testing {
 class MountedDisk final : public agent::Disk {
  public:
   // `find` returns the disk that has a path, or null below a mount point without a file system.
-  explicit MountedDisk(std::function<agent::Disk*(const std::string& path)> find)
-      : find_(std::move(find)) {
+  MountedDisk(std::function<FakeDisk*(const std::string& path)> find,
+              std::function<void(const std::string& path)> before_change)
+      : find_(std::move(find)), before_change_(std::move(before_change)) {
     unmounted_.SetFull(true);
   }
 
@@ -33,30 +34,35 @@ class MountedDisk final : public agent::Disk {
   }
   absl::Status Write(const std::string& path, std::string_view text,
                      const agent::Ownership& owner) override {
-    return At(path).Write(path, text, owner);
+    return Changing(path).Write(path, text, owner);
   }
   absl::Status WriteUnsynced(const std::string& path, std::string_view text) override {
-    return At(path).WriteUnsynced(path, text);
+    return Changing(path).WriteUnsynced(path, text);
   }
   absl::Status MakeDirectory(const std::string& path, const agent::Ownership& owner) override {
-    return At(path).MakeDirectory(path, owner);
+    return Changing(path).MakeDirectory(path, owner);
   }
   absl::Status MakeLink(const std::string& path, const std::string& target,
                         const agent::Ownership& owner) override {
-    return At(path).MakeLink(path, target, owner);
+    return Changing(path).MakeLink(path, target, owner);
   }
   absl::Status Rename(const std::string& from, const std::string& to) override {
-    return At(from).Rename(from, to);
+    return Changing(from).Rename(from, to);
   }
-  void RemoveAll(const std::string& path) override { At(path).RemoveAll(path); }
+  void RemoveAll(const std::string& path) override { Changing(path).RemoveAll(path); }
 
- private:
-  agent::Disk& At(const std::string& path) const {
-    agent::Disk* const disk = find_(path);
+  FakeDisk& At(const std::string& path) const {
+    FakeDisk* const disk = find_(path);
     return disk != nullptr ? *disk : unmounted_;
   }
+  FakeDisk& Changing(const std::string& path) const {
+    before_change_(path);
+    return At(path);
+  }
 
-  const std::function<agent::Disk*(const std::string&)> find_;
+ private:
+  const std::function<FakeDisk*(const std::string&)> find_;
+  const std::function<void(const std::string&)> before_change_;
   mutable FakeDisk unmounted_;
 };
 

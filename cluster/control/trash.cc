@@ -1,0 +1,166 @@
+#include "cluster/control/trash.h"
+
+#include <tuple>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/tasks.h"
+#include "cluster/control/volumes.h"
+
+namespace keelson::control {
+namespace {
+
+// `down --volumes` may delete an outdated copy after the valid one, and the clocks of hosts differ.
+bool HasOlderData(const TrashedCopy& a, const TrashedCopy& b) {
+  using Cause = model::DeletedVolume::Cause;
+  const auto rank = [](const TrashedCopy& one) {
+    return std::tuple(one.name, one.cause != Cause::kOutdated,
+                      one.record ? one.record->generation : 0, one.cause == Cause::kRemoved,
+                      one.deleted, one.host.name);
+  };
+  return rank(a) < rank(b);
+}
+
+bool IsOfGlobalService(const std::optional<model::Volume>& record) {
+  return record && record->owner.is_global();
+}
+
+bool HasTrash(const model::ClusterView& view, const std::string& host) {
+  const auto found = view.hosts().find(host);
+  return found != view.hosts().end() && found->second.info &&
+         found->second.info->features.contains(model::kTrashFeature);
+}
+
+std::vector<TrashedCopy> NewestEntries(const std::vector<TrashedCopy>& entries) {
+  if (!IsOfGlobalService(entries.back().record)) return {entries.back()};
+  std::vector<TrashedCopy> newest;
+  std::set<std::string> hosts;
+  for (auto at = entries.rbegin(); at != entries.rend(); ++at) {
+    if (IsOfGlobalService(at->record) && hosts.insert(at->host.name).second) newest.push_back(*at);
+  }
+  return newest;
+}
+
+absl::Status CheckReplaceable(const model::ClusterView& view, const VolumeCopy& copy,
+                              const TrashedCopy& entry, const std::string& word) {
+  std::string obstacle;
+  if (word != entry.id()) {
+    obstacle = absl::StrCat("; to replace it, run ", copy.users.empty() ? "" : "`kvctl down` and ",
+                            "`kvctl volume undelete ", entry.id(),
+                            "`, which moves its present data to the trash");
+  } else if (!copy.users.empty()) {
+    obstacle =
+        absl::StrCat(", and ", copy.users.begin()->ToString(), " uses it; run `kvctl down` first");
+  } else if (copy.agent && !HasTrash(view, copy.host)) {
+    obstacle = ", whose agent has no trash; upgrade it, or delete that copy with `kvctl volume rm`";
+  }
+  if (obstacle.empty()) return copy.changeable;
+  return Refused(
+      absl::FailedPreconditionError(absl::StrCat(copy.name, " exists on ", copy.host, obstacle)));
+}
+
+// Removes the copies that are in the way of `entries`.
+Future<Done> ClearNameFor(const Context& context, std::vector<TrashedCopy> entries,
+                          std::string word) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  KEELSON_AWAIT_VALUE(copies, ListVolumes(context));
+  std::vector<VolumeCopy> replaced;
+  for (const TrashedCopy& entry : entries) {
+    for (const VolumeCopy& copy : copies) {
+      const bool is_valid = copy.record && !copy.record->removed &&
+                            copy.record->host == copy.host && !IsOfGlobalService(copy.record);
+      if (copy.name != entry.name || (!is_valid && copy.host != entry.host.name)) continue;
+      if (absl::Status status = CheckReplaceable(view, copy, entry, word); !status.ok())
+        co_return status;
+      replaced.push_back(copy);
+    }
+  }
+  KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopies(context, std::move(replaced)));
+  co_return removed;
+}
+
+}  // namespace
+
+Future<TrashListing> ListTrash(const Context& context, std::optional<std::string> host) {
+  constexpr size_t kHostsAtOnce = 32;
+  if (!context.agents.ok()) co_return context.agents.status();
+  KEELSON_CHECK(context.trash != nullptr, "the context of this use case reaches the trash");
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  if (host && !view.hosts().contains(*host))
+    co_return Refused(
+        absl::NotFoundError("there is no host " + *host + "; `kvctl node ls` lists the hosts"));
+  std::vector<api::HostAddress> agents;
+  for (const auto& [name, one] : view.hosts()) {
+    if (HasTrash(view, name) && host.value_or(name) == name)
+      agents.push_back(AgentAddress(name, *one.info));
+  }
+  TrashListing listing;
+  std::vector<Future<std::vector<model::DeletedVolume>>> calls;
+  for (size_t i = 0; i < agents.size(); ++i) {
+    while (calls.size() < std::min(agents.size(), i + kHostsAtOnce))
+      calls.push_back(context.trash->List(agents[calls.size()]));
+    KEELSON_AWAIT_RESULT(entries, std::move(calls[i]));
+    if (!entries.ok()) {
+      listing.unreachable[agents[i].name] = entries.status();
+      continue;
+    }
+    for (model::DeletedVolume& entry : *entries)
+      listing.entries.push_back({std::move(entry), agents[i]});
+  }
+  absl::c_sort(listing.entries, HasOlderData);
+  co_return std::move(listing);
+}
+
+Future<std::vector<TrashedCopy>> FindInTrash(const Context& context, std::string word,
+                                             std::optional<std::string> host) {
+  KEELSON_AWAIT_VALUE(listing, ListTrash(context, std::move(host)));
+  std::vector<TrashedCopy>& entries = listing.entries;
+  std::erase_if(entries,
+                [&word](const TrashedCopy& one) { return one.name != word && one.id() != word; });
+  const bool is_id = !entries.empty() && entries[0].name != word;
+  if (is_id && entries.size() > 1)
+    co_return Refused(
+        absl::FailedPreconditionError("several hosts have " + word + "; choose one with --host"));
+  if (!is_id && !listing.unreachable.empty()) {
+    const auto& [name, error] = *listing.unreachable.begin();
+    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "the trash of ", name, " may have ", word, ", but cannot be read: ", error.message(),
+        "; bring that host back, or name an id from `kvctl volume ls --deleted`")));
+  }
+  if (!entries.empty()) co_return std::move(entries);
+  co_return Refused(absl::NotFoundError("the trash has no " + word +
+                                        "; `kvctl volume ls --deleted` lists what it has"));
+}
+
+Future<Undeleted> UndeleteVolume(const Context& context, std::string word,
+                                 std::optional<std::string> host) {
+  KEELSON_AWAIT_VALUE(entries, FindInTrash(context, word, std::move(host)));
+  Undeleted result{NewestEntries(entries)};
+  result.others = entries.size() - result.entries.size();
+  // The last data may have been purged, or have expired.
+  const TrashedCopy& newest = entries.back();
+  if (word != newest.id() && newest.cause != model::DeletedVolume::Cause::kRemoved) {
+    co_return Refused(absl::FailedPreconditionError(
+        absl::StrCat("the trash has only a copy of ", word,
+                     " that another one had replaced, so it may lack later writes; ",
+                     "`kvctl volume undelete ", newest.id(), "` returns to it")));
+  }
+  KEELSON_AWAIT_OK(ClearNameFor(context, result.entries, word));
+  for (const TrashedCopy& entry : result.entries)
+    KEELSON_AWAIT_OK(context.trash->Undelete(entry.host, entry.id()));
+  co_return std::move(result);
+}
+
+Future<Done> PurgeFromTrash(const Context& context, std::vector<TrashedCopy> entries) {
+  for (const TrashedCopy& entry : entries) {
+    KEELSON_AWAIT_OK(context.trash->Purge(entry.host, entry.id()));
+    context.Report(VolumeRemoval{entry.id(), entry.host.name});
+  }
+  co_return Done();
+}
+
+}  // namespace keelson::control

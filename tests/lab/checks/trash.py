@@ -1,0 +1,95 @@
+"""Removed volumes go to the trash of their host, and come back whole."""
+
+from typing import Any
+
+from lab.check import check
+from lab.checks.data import DATABASE, row_of, write_row
+from lab.checks.people import LEVELS, authentication
+from lab.checks.volume_backups import expect, fails, fill, with_all_kinds
+from lab.cluster import Lab
+from lab.commands import require, wait_until
+from lab.project import Project, on
+
+
+def deleted(lab: Lab, app: str) -> list[dict[str, Any]]:
+    return [one for one in lab.json("volume", "ls", "--deleted")["deleted"] if one.get("application") == app]
+
+
+@check("undelete", "every kind of volume returns from the trash with its owners, and --purge leaves nothing", calm=True)
+def undeletes(lab: Lab, _: int) -> str:
+    project = with_all_kinds(lab, "oops")
+    project.up()
+    fill(project, "one")
+    home = lab[project.the("db")["host"]]
+    names = [one["volume"] for one in lab.json("volume", "ls")["volumes"] if one["volume"].startswith("oops_")]
+    directory = next(name for name in names if name.startswith("oops_files"))
+    fails(project.kvctl("down", "--purge", check=False), "--purge needs --volumes")
+    require("volume undelete oops_rows" in project.kvctl("down", "--volumes").stderr, "down does not name the way back")
+    lab.kvctl("volume", "rm", directory)
+    require(sorted(one["volume"] for one in deleted(lab, "oops")) == names, f"the trash has {deleted(lab, 'oops')}")
+    lab.kvctl("volume", "undelete", *names)
+    project.write("files/settings", "second\n")
+    project.up()
+    expect(project, "one")
+    require(project.kvctl("exec", "db", "cat", "/files/settings").stdout == "second\n", "an edit no longer arrives")
+    project.kvctl("down", "--volumes", "--purge")
+    lab.kvctl("volume", "rm", directory)
+    (entry,) = deleted(lab, "oops")
+    fails(lab.kvctl("volume", "rm", entry["id"], check=False), "--purge")
+    lab.kvctl("volume", "rm", "--purge", entry["id"])
+    fails(lab.kvctl("volume", "undelete", "oops_rows", check=False), "the trash has no oops_rows")
+    wait_until("no file is left", lambda: "oops" not in home.sh("ls /var/lib/docker/keelson-trash").stdout, 30)
+    return ""
+
+
+@check("trash-permissions", "users see and undelete only the volumes of their applications")
+def permissions(lab: Lab, _: int) -> str:
+    for name in ("ours", "theirs"):
+        project = Project(lab, name, DATABASE)
+        project.up()
+        project.kvctl("down", "--volumes")
+    with authentication(lab, "ours") as people:
+        by_level = {level: people[name] for name, level in LEVELS.items()}
+        listed = by_level["look"].kvctl("volume", "ls", "--deleted").stdout
+        require("ours_rows@" in listed and "theirs" not in listed, f"a user sees {listed}")
+        for words in (("undelete",), ("rm", "--purge")):
+            fails(by_level["look"].kvctl("volume", *words, "ours_rows", check=False), "permission denied")
+            fails(by_level["deploy"].kvctl("volume", *words, "theirs_rows", check=False), "the trash has no")
+        by_level["deploy"].kvctl("volume", "undelete", "ours_rows")
+    return ""
+
+
+@check("trash-room", "on a disk of the volumes' own, the trash works and gives way to a move", spoils=True)
+def gives_way(lab: Lab, _: int) -> str:
+    lab["h1"].sh("mount -t tmpfs -o size=100m small /var/lib/docker/volumes")
+    projects = {}
+    for name, host in (("first", "h1"), ("second", "h2")):
+        projects[name] = Project(lab, name, DATABASE.replace("restart: always", on(host)))
+        projects[name].up()
+        projects[name].kvctl("exec", "db", "dd", "if=/dev/urandom", "of=/rows/large", "bs=1M", "count=50")
+        write_row(projects[name], name)
+    projects["first"].kvctl("down", "--volumes")
+    require(deleted(lab, "first")[0]["bytes"] >= 50 << 20, f"the trash has {deleted(lab, 'first')}")
+    second = Project(lab, "second", DATABASE)
+    second.up()
+    lab.kvctl("volume", "move", "second_rows", "h1")
+    require(row_of(second) == "second" and not deleted(lab, "first"), "the trash has not made room")
+    require([one["cause"] for one in deleted(lab, "second")] == ["moved"], "the old copy is not in the trash")
+    return ""
+
+
+@check("trash-interrupted", "no container starts on a volume whose removal was interrupted")
+def interrupted(lab: Lab, _: int) -> str:
+    project = Project(lab, "half", DATABASE)
+    project.up()
+    home = lab[project.the("db")["host"]]
+    project.kvctl("down")
+    home.power_off()
+    home.boot()
+    home.sh("mv /var/lib/docker/volumes/half_rows/_data /var/lib/docker/half")
+    home.start_daemons()
+    lab.wait_until_ready()
+    fails(project.up(check=False), "half_rows")
+    project.kvctl("down", "--volumes")
+    project.up()
+    return ""

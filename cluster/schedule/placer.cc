@@ -159,11 +159,10 @@ Placer::Choice Placer::Choose(const ServicePlan& plan, const Slot& slot,
   Choice choice = !required && plan_.affinity.Attracts(plan.service)
                       ? ChooseBesideAnchors(plan, slot, avoid)
                       : ChooseByData(plan, slot, avoid, required);
-  // A directory is created only after other hosts have said that they do not have it either.
-  constexpr size_t kMaxHostsAsked = 16;
-  choice.create_host_paths = choice.host && CreatesHostPaths(*plan.service.spec) &&
-                             (slot.host || plan.service.spec->ephemeral ||
-                              avoid.contains(*choice.host) || avoid.size() >= kMaxHostsAsked);
+  // A directory is created only after all other hosts have said that they lack it as well.
+  choice.create_host_paths =
+      choice.host && CreatesHostPaths(*plan.service.spec) &&
+      (slot.host || plan.service.spec->ephemeral || avoid.contains(*choice.host));
   const bool moved = required && !shared_host_ && plan.service.beside.empty();
   if (moved && choice.host) choice.reason = "a user moved it there";
   return choice;

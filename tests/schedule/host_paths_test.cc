@@ -65,6 +65,17 @@ TEST_F(HostPathsTest, TheHostThatHasThePathIsFound) {
   EXPECT_EQ(HostOf("gallery"), "h2");
 }
 
+TEST_F(HostPathsTest, TheLastOfTwentyHostsIsAskedForThePathToo) {
+  cluster_.lacking["/srv/photos"] = {"h1", "h2", "h3"};
+  for (int number = 4; number < 20; ++number) {
+    cluster_.Host("h" + std::to_string(number));
+    cluster_.lacking["/srv/photos"].insert("h" + std::to_string(number));
+  }
+  cluster_.Host("last");
+  Up(Service("gallery", Bind("/srv/photos")));
+  EXPECT_EQ(HostOf("gallery"), "last");
+}
+
 TEST_F(HostPathsTest, ANewVolumeIsCreatedOnAHostThatLacksThePath) {
   cluster_.lacking["/srv/w"] = {"h1", "h2"};
   Up(Service("db", Bind("/srv/w")));

@@ -3,6 +3,8 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
@@ -151,6 +153,41 @@ absl::Status Judge::MayClaim(const std::string& key, const std::string* value) c
   return free ? absl::OkStatus() : errors::PermissionDenied();
 }
 
+bool Judge::MayOnlyAddFiles(const KeyRange& range) const {
+  for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.users != cluster_keys::AppUsers::kAddFiles || row.since > store_.cluster_version)
+      continue;
+    if (!range.begin.starts_with(row.prefix) && !range.Contains(row.prefix)) continue;
+    absl::Status ignored;
+    const AccessTable::User* const user = UserToAsk(&ignored);
+    return user != nullptr && !user->writes.Covers(KeyRange::Prefix(cluster_keys::kRoot));
+  }
+  return false;
+}
+
+// Applications with equal files share their keys, so a deployer may only repeat a stored part.
+absl::Status Judge::MayAddFile(const etcdserverpb::PutRequest& request) const {
+  constexpr size_t kPartBytes = 1'000'000;
+  const std::string& key = request.key();
+  if (!store_.get || request.lease() != 0 || !IsOneFile(KeyRange::Single(key)))
+    return errors::PermissionDenied();
+  const size_t name = key.find('/', std::string_view(cluster_keys::kFiles).size()) + 1;
+  if (key.substr(name) == "used") return absl::OkStatus();
+  uint32_t part = 0;
+  if (!absl::SimpleAtoi(key.substr(name), &part) || key.substr(name) != absl::StrCat(part))
+    return errors::PermissionDenied();
+  const auto stored = store_.get(key);
+  if (!stored.ok()) return stored.status();
+  if (stored->has_value())
+    return **stored == request.value() ? absl::OkStatus() : errors::PermissionDenied();
+  if (part == 0) return absl::OkStatus();
+  // A shorter part has ended the file.
+  const auto previous = store_.get(absl::StrCat(key.substr(0, name), part - 1));
+  if (!previous.ok()) return previous.status();
+  return previous->has_value() && (*previous)->size() >= kPartBytes ? absl::OkStatus()
+                                                                    : errors::PermissionDenied();
+}
+
 absl::Status Judge::May(const etcdserverpb::RangeRequest& request) const {
   if (!request.keelson_glob().empty()) return MayReadSome(RangeOfPattern(request.keelson_glob()));
   return MayRead(ToRange(request.key(), request.range_end()));
@@ -159,6 +196,7 @@ absl::Status Judge::May(const etcdserverpb::RangeRequest& request) const {
 absl::Status Judge::May(const etcdserverpb::PutRequest& request) const {
   const KeyRange key = KeyRange::Single(request.key());
   absl::Status status = MayWriteKey(request.key(), &request.value());
+  if (status.ok() && MayOnlyAddFiles(key)) status = MayAddFile(request);
   // Else the key would end what others may not end, or be ended by who may not write it.
   if (status.ok()) status = MayWriteKeysOf(request.lease());
   return status.ok() && request.prev_kv() ? MayRead(key) : status;
@@ -167,6 +205,7 @@ absl::Status Judge::May(const etcdserverpb::PutRequest& request) const {
 absl::Status Judge::May(const etcdserverpb::DeleteRangeRequest& request) const {
   if (!request.keelson_glob().empty()) return MayUseSome(true, RangeOf(request));
   const KeyRange range = ToRange(request.key(), request.range_end());
+  if (MayOnlyAddFiles(range)) return errors::PermissionDenied();
   const absl::Status status =
       range.single() ? MayWriteKey(request.key(), nullptr) : MayWrite(range);
   return status.ok() && request.prev_kv() ? MayRead(range) : status;

@@ -135,7 +135,7 @@ absl::Status Applier::CheckRights(const LogEntry& entry, storage::ApplyBatch& ba
   // Later judges read this key. The limit of work must not fail them, because they would take that
   // for a refusal, and members reach the limit at different points.
   if (entry.caller().role() == "manager") KEELSON_TRY(batch.Get(kSchedulerKey).status());
-  return EntryJudge(*access_, entry, batch).get().May(entry);
+  return EntryJudge(*access_, entry, batch, facts_->version()).get().May(entry);
 }
 
 ApplyResult Applier::Apply(const LogEntry& entry, bool want_response, storage::ApplyBatch& batch) {
@@ -292,7 +292,8 @@ absl::Status Applier::Delete(const LogEntry& entry, bool want_response, storage:
   absl::Status status =
       request.keelson_glob().empty()
           ? Operations(batch, want_response).Delete(request, &pairs)
-          : DeleteMatching(request, EntryJudge(*access_, entry, batch).get(), batch, &pairs);
+          : DeleteMatching(request, EntryJudge(*access_, entry, batch, facts_->version()).get(),
+                           batch, &pairs);
   if (status.ok()) result->body = pairs.rest();
   return status;
 }
@@ -303,8 +304,8 @@ absl::Status Applier::RunOtherProtocol(const LogEntry& entry, bool want_response
   const auto revoke = [&](int64_t id) { return leases_.Revoke(id, batch); };
   if (entry.has_v2_write()) {
     return v2::ApplyWrite(entry.v2_write(), entry.time_ms(),
-                          EntryJudge(*access_, entry, batch).get(), {grant, revoke}, batch,
-                          Respond<v1::V2Result>(result));
+                          EntryJudge(*access_, entry, batch, facts_->version()).get(),
+                          {grant, revoke}, batch, Respond<v1::V2Result>(result));
   }
   may_have_tree_ = true;
   return zookeeper::ApplyEntry(entry.zookeeper(), entry.time_ms(), {grant, revoke}, batch,

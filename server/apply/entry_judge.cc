@@ -6,7 +6,7 @@
 namespace keelson::server {
 namespace {
 
-StoreToJudgeBy StoreOfBatch(storage::ApplyBatch& batch) {
+StoreToJudgeBy StoreOfBatch(storage::ApplyBatch& batch, uint32_t cluster_version) {
   const auto next_lease_key = [&batch](int64_t lease, std::string_view from) {
     return batch.NextLeaseKey(lease, from);
   };
@@ -15,18 +15,18 @@ StoreToJudgeBy StoreOfBatch(storage::ApplyBatch& batch) {
     if (!found.ok()) return found.status();
     return *found == nullptr ? std::nullopt : std::optional((*found)->value);
   };
-  return {next_lease_key, get};
+  return {next_lease_key, get, cluster_version};
 }
 
 }  // namespace
 
 EntryJudge::EntryJudge(const AccessTable& access, const v1::LogEntry& entry,
-                       storage::ApplyBatch& batch)
+                       storage::ApplyBatch& batch, uint32_t cluster_version)
     : caller_{.user = entry.caller().user(),
               .revision = entry.caller().revision(),
               .identity = entry.caller().identity(),
               .role = entry.caller().role(),
               .member = entry.caller().member()},
-      judge_(access, caller_, StoreOfBatch(batch)) {}
+      judge_(access, caller_, StoreOfBatch(batch, cluster_version)) {}
 
 }  // namespace keelson::server

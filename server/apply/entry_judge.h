@@ -12,7 +12,8 @@ namespace keelson::server {
 class EntryJudge {
  public:
   // `access` and `batch` outlive it.
-  EntryJudge(const AccessTable& access, const v1::LogEntry& entry, storage::ApplyBatch& batch);
+  EntryJudge(const AccessTable& access, const v1::LogEntry& entry, storage::ApplyBatch& batch,
+             uint32_t cluster_version);
   EntryJudge(const EntryJudge&) = delete;
   EntryJudge& operator=(const EntryJudge&) = delete;
 

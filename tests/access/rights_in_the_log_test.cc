@@ -227,5 +227,32 @@ TEST_F(RightsInTheLogTest, AllOfItIsThereAgainAfterAStart) {
   EXPECT_EQ(PutBy("ann", "/b"), errors::PermissionDenied());
 }
 
+TEST_F(RightsInTheLogTest, FromVersionSevenADeployerOnlyAddsFiles) {
+  ASSERT_EQ(Allow("writer", authpb::Permission::WRITE, "/keelson/files/", "/keelson/files0"),
+            absl::OkStatus());
+  const std::string file = "/keelson/files/" + std::string(64, 'a');
+  LogEntry deletion = By("ann");
+  deletion.mutable_delete_range()->set_key("/keelson/files/");
+  deletion.mutable_delete_range()->set_range_end("/keelson/files0");
+  LogEntry change = By("ann");
+  change.mutable_put()->set_key(file + "/0");
+  change.mutable_put()->set_value("other");
+  for (const uint32_t version : {6, 7}) {
+    LogEntry raise;
+    raise.mutable_cluster_version()->set_version(version);
+    ASSERT_EQ(Apply(raise), absl::OkStatus());
+    for (const char* name : {"/used", "/0", "/used", "/0"})
+      EXPECT_EQ(PutBy("ann", file + name), absl::OkStatus());
+    const absl::Status expected = version < 7 ? absl::OkStatus() : errors::PermissionDenied();
+    EXPECT_EQ(Apply(change), expected);
+    EXPECT_EQ(PutBy("ann", file + "/1"), expected);
+    EXPECT_EQ(PutBy("ann", "/keelson/files/_/alerts/a"), expected);
+    EXPECT_EQ(Apply(deletion), expected);
+  }
+  EXPECT_EQ(PutBy("ann", file + "/0", 7), errors::PermissionDenied()) << "a lease would delete it";
+  deletion.mutable_caller()->set_user("root");
+  EXPECT_EQ(Apply(deletion), absl::OkStatus());
+}
+
 }  // namespace
 }  // namespace keelson::server

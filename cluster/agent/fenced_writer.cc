@@ -12,6 +12,8 @@ namespace {
 
 constexpr size_t kMaxPerTxn = 60;
 static_assert(kMaxPerTxn * schedule::kMaxWritesOfAction <= 128, "the store's limit of operations");
+// Well below the store's limit for a request. A larger action goes alone, and so fails no other.
+constexpr size_t kMaxTxnBytes = size_t{512} << 10;
 constexpr size_t kMaxInFlight = 48;
 // Hosts may have joined or failed since an older decision.
 constexpr absl::Duration kMaxDecisionAge = absl::Seconds(1);
@@ -20,20 +22,29 @@ bool IsTransaction(const schedule::Action& action) {
   return std::holds_alternative<schedule::Transaction>(action.change);
 }
 
-client::Txn FencedTxn(int64_t fence, const std::vector<schedule::Action>& actions) {
-  client::Txn txn;
-  txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(fence));
-  for (const schedule::Action& action : actions) {
-    if (const auto* const transaction = std::get_if<schedule::Transaction>(&action.change)) {
+// Moves as many actions from the front of `queue` into `txn` as it can take, and returns them.
+std::vector<schedule::Action> FillTxn(std::deque<schedule::Action>& queue, client::Txn& txn) {
+  std::vector<schedule::Action> actions;
+  size_t bytes = 0;
+  while (!queue.empty() && actions.size() < kMaxPerTxn) {
+    // A Transaction goes alone, so that its comparisons fail no other action.
+    if (!actions.empty() && (IsTransaction(actions.front()) || IsTransaction(queue.front()))) break;
+    std::vector<schedule::Write> writes = schedule::WritesOf(queue.front());
+    for (const schedule::Write& write : writes)
+      bytes += write.key.size() + (write.value ? write.value->size() : 0);
+    if (!actions.empty() && bytes > kMaxTxnBytes) break;
+    if (const auto* const transaction = std::get_if<schedule::Transaction>(&queue.front().change)) {
       for (const auto& [key, revision] : transaction->unchanged)
         txn.If(client::Compare::ModRevision(key).Equals(revision));
     }
-    for (schedule::Write& write : schedule::WritesOf(action)) {
+    for (schedule::Write& write : writes) {
       txn.Then(write.value ? client::Op::Put(std::move(write.key), *std::move(write.value))
                            : client::Op::Delete(client::KeyRange::Key(write.key)));
     }
+    actions.push_back(std::move(queue.front()));
+    queue.pop_front();
   }
-  return txn;
+  return actions;
 }
 
 }  // namespace
@@ -59,13 +70,9 @@ void FencedWriter::SendQueued() {
     more_ = nullptr;
   }
   while (!queued_.empty() && in_flight_ < kMaxInFlight) {
-    auto end = queued_.begin() + static_cast<ptrdiff_t>(std::min(queued_.size(), kMaxPerTxn));
-    // A Transaction goes alone, so that its comparisons fail no other action.
-    end = std::max(std::find_if(queued_.begin(), end, IsTransaction), queued_.begin() + 1);
-    std::vector<schedule::Action> actions(std::make_move_iterator(queued_.begin()),
-                                          std::make_move_iterator(end));
-    queued_.erase(queued_.begin(), end);
-    client::Txn txn = FencedTxn(fence_, actions);
+    client::Txn txn;
+    txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(fence_));
+    std::vector<schedule::Action> actions = FillTxn(queued_, txn);
     scope_.Spawn(Commit(std::move(actions), std::move(txn)));
   }
   if (queued_.empty() && more_ && !asking_) scope_.Spawn(AskForMore());

@@ -83,5 +83,16 @@ TEST_F(FencedWriterTest, OldDecisionIsNotWrittenToItsEnd) {
   EXPECT_LT(cache_.view().tasks().size(), 10'000);
 }
 
+TEST_F(FencedWriterTest, LargeAllocationsAreSplitIntoRequestsThatTheStoreAccepts) {
+  std::vector<schedule::Action> all;
+  for (int slot = 1; slot <= 30; ++slot) {
+    std::get<schedule::PutAllocation>(all.emplace_back(Put(slot)).change).allocation.spec =
+        model::ServiceSpec{.labels = {{"text", std::string(60'000, 'x')}}};
+  }
+  writer_.Write(std::move(all), 5, nullptr).Then([this](auto end) { end_ = *end; });
+  while (store_.Waiting(kTxn) > 0) EXPECT_LT(store_.AnswerTxn(true, 10).ByteSizeLong(), 1'500'000U);
+  EXPECT_EQ(cache_.view().tasks().size(), 30);
+}
+
 }  // namespace
 }  // namespace keelson

@@ -7,7 +7,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "client/keelson/secrets.h"
 #include "cluster/agent/manifest.h"
 #include "cluster/agent/stored_file.h"
@@ -38,7 +40,29 @@ const std::string& ManifestOf(const model::MountSpec& mount) {
 }
 
 bool StaysInside(const std::string& path) {
-  return !path.empty() && path[0] != '/' && !absl::StrContains("/" + path + "/", "/../");
+  return !path.empty() && path[0] != '/' && !absl::StrContains(path, '\0') &&
+         !absl::StrContains("/" + path + "/", "/../");
+}
+
+// A link may lead anywhere on the host, so no other link may lie at or below it.
+absl::Status CheckLinks(const std::vector<TreeEntry>& entries) {
+  std::multiset<std::vector<std::string>> links;
+  for (const TreeEntry& item : entries) {
+    if (!item.entry.link) continue;
+    std::vector<std::string> names = absl::StrSplit(item.entry.path, '/', absl::SkipEmpty());
+    std::erase(names, ".");
+    links.insert(std::move(names));
+  }
+  const std::vector<std::string>* previous = nullptr;
+  for (const std::vector<std::string>& names : links) {
+    const bool is_below = previous != nullptr && previous->size() <= names.size() &&
+                          std::equal(previous->begin(), previous->end(), names.begin());
+    if (names.empty() || is_below)
+      return absl::InvalidArgumentError("a manifest names a path behind a link: " +
+                                        absl::StrJoin(names, "/"));
+    previous = &names;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status WriteEntry(Disk& disk, const std::string& root, const TreeEntry& item) {
@@ -59,9 +83,14 @@ absl::Status WriteEntry(Disk& disk, const std::string& root, const TreeEntry& it
 absl::Status WriteTree(Disk& disk, const std::string& path, const std::string& partial,
                        const Ownership& owner, const std::vector<TreeEntry>& entries) {
   disk.RemoveAll(partial);
-  absl::Status status = disk.MakeDirectory(partial, owner);
-  for (const TreeEntry& entry : entries) {
-    if (status.ok()) status = WriteEntry(disk, partial, entry);
+  absl::Status status = CheckLinks(entries);
+  if (status.ok()) status = disk.MakeDirectory(partial, owner);
+  // Links come last, so that no file is written through one.
+  for (const bool links : {false, true}) {
+    for (const TreeEntry& item : entries) {
+      if (status.ok() && item.entry.link.has_value() == links)
+        status = WriteEntry(disk, partial, item);
+    }
   }
   if (status.ok() && !disk.Exists(path)) status = disk.Rename(partial, path);
   disk.RemoveAll(partial);

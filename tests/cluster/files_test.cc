@@ -156,5 +156,10 @@ TEST_F(FilesTest, AManifestCannotWriteOutsideItsDirectory) {
   EXPECT_TRUE(absl::IsInvalidArgument(paths.status())) << paths.status();
 }
 
+TEST_F(FilesTest, AManifestCannotPlaceALinkBehindAnother) {
+  const auto paths = Fetch(Tree(R"([{"path":"a","link":"../b"},{"path":"./a/c","link":"d"}])"));
+  EXPECT_TRUE(absl::IsInvalidArgument(paths.status())) << paths.status();
+}
+
 }  // namespace
 }  // namespace keelson

@@ -83,7 +83,8 @@ Containers::Events Host::ContainerEvents() {
                       const auto& container) { return locks_.Guard(id, container); },
       .deliver_content = events_.deliver_content,
       .ensure_overlay_network = [this] { return engine_.EnsureOverlayNetwork(); },
-      .render_templates = events_.render_templates};
+      .render_templates = events_.render_templates,
+      .records = &cache_.view().records()};
   return {.report = [this](const auto& id, const auto& status) { OnStatus(id, status); },
           .drain = events_.drain,
           .start = start,

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "cluster/model/keys.h"
+#include "cluster/schedule/admission.h"
 #include "cluster/schedule/moves.h"
 #include "cluster/schedule/reconciler.h"
 
@@ -159,6 +160,8 @@ void SchedulerLeader::Schedule() {
   std::vector<schedule::Action> actions = Accept(planner_.Decide(options_.now(), batch_size_));
   for (auto& action : Accept(schedule::ReconcileMoves(cache_.view(), round_, options_.now())))
     actions.insert(actions.begin(), std::move(action));
+  for (auto& action : Accept(schedule::RecordExistingUses(cache_.view(), options_.now())))
+    actions.push_back(std::move(action));
   if (actions.empty() && !endpoints_checked_) {
     actions = schedule::RepairEndpoints(cache_.view()).actions;
     endpoints_checked_ = actions.empty();

@@ -14,6 +14,8 @@
 #include "cluster/agent/stop_steps.h"
 #include "cluster/engine/container_api.h"
 #include "cluster/engine/image_api.h"
+#include "cluster/engine/volume_api.h"
+#include "cluster/model/confinement.h"
 #include "cluster/net/resolv_conf.h"
 
 namespace keelson::agent {
@@ -38,12 +40,14 @@ StartSteps::StartSteps(const Parts& parts, Services services)
 client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
       &StartSteps::SaveAllocation,    //
+      &StartSteps::CheckConfinement,  //
       &StartSteps::CheckEngine,       //
       &StartSteps::CheckCompose,      //
       &StartSteps::CheckVolumes,      //
       &StartSteps::PrepareHostPaths,  //
       &StartSteps::FetchImage,        //
-      &StartSteps::CheckVolumes,      // again, with those that the image declares
+      &StartSteps::CheckConfinement,  // again, with the volumes that the image declares
+      &StartSteps::CheckVolumes,      // the same
       &StartSteps::DeliverContent,    //
       &StartSteps::FetchFiles,        //
       &StartSteps::RenderTemplates,   //
@@ -100,6 +104,35 @@ StartSteps::Result StartSteps::SaveAllocation(Attempt& /*attempt*/) {
   if (saved.ok()) co_return Next::kContinue;
   co_return absl::FailedPreconditionError(
       absl::StrCat("the agent can't write to its data directory: ", saved.status().message()));
+}
+
+StartSteps::Result StartSteps::CheckConfinement(Attempt& attempt) {
+  const model::Allocation& allocation = attempt.allocation;
+  const std::string& app = allocation.app().str();
+  if (services_.records == nullptr) co_return Next::kContinue;
+  const auto* const found = services_.records->Find<model::Confinement>({app});
+  if (found == nullptr) co_return Next::kContinue;
+  const model::Confinement confinement = *found;
+  const model::Job container{allocation.spec, allocation.networks, allocation.volumes};
+  if (const auto breach = BreachOf(*services_.records, allocation.slot.service, container))
+    co_return absl::FailedPreconditionError(*breach);
+  // A container inherits the labels of its image, which could name a privileged hook.
+  attempt.options.labels.try_emplace(engine::kPreStopLabel, "[]");
+  // The names of the volumes of shop_old also begin with "shop_".
+  for (const model::MountSpec& mount : attempt.spec.mounts) {
+    if (mount.type != model::MountType::kVolume || mount.source.empty() ||
+        AllowsForeignVolume(confinement, mount.source))
+      continue;
+    KEELSON_AWAIT_RESULT(volume, parts_.link.Run(engine::InspectVolume(mount.source)));
+    if (absl::IsNotFound(volume.status())) continue;
+    if (!volume.ok()) co_return volume.status();
+    const auto project = volume->labels.find(engine::kProjectLabel);
+    if (project == volume->labels.end() || project->second == app) continue;
+    co_return absl::FailedPreconditionError(absl::StrCat(app, " is confined, and the volume ",
+                                                         mount.source, " belongs to ",
+                                                         project->second, "; use another name"));
+  }
+  co_return Next::kContinue;
 }
 
 StartSteps::Result StartSteps::CheckEngine(Attempt& attempt) {

@@ -8,6 +8,7 @@
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
+#include "cluster/model/ownership.h"
 
 namespace keelson::agent {
 namespace {
@@ -24,9 +25,11 @@ std::vector<client::WatchTarget> NarrowTargets(const std::string& host) {
     targets.push_back({KeyRange::Glob(absl::StrCat(cluster_keys::kHosts, pattern))});
   targets.push_back({KeyRange::Prefix(model::kIndexedHosts)});
   targets.push_back({KeyRange::Prefix(model::HostPrefix(host))});
-  // The addresses come from the index.
+  // The addresses come from the index, and only a scheduler needs the claims.
   targets.push_back({KeyRange::Between(cluster_keys::kResources, cluster_keys::kAddresses)});
-  targets.push_back({KeyRange::Between(KeyRange::Prefix(cluster_keys::kAddresses).end(),
+  targets.push_back(
+      {KeyRange::Between(KeyRange::Prefix(cluster_keys::kAddresses).end(), model::Claims::kKeys)});
+  targets.push_back({KeyRange::Between(KeyRange::Prefix(model::Claims::kKeys).end(),
                                        KeyRange::Prefix(cluster_keys::kResources).end())});
   return targets;
 }

@@ -174,15 +174,22 @@ client::Future<Done> Volumes::CheckOne(const model::Allocation& allocation, cons
   const std::optional<model::Volume> known = parts_.ledger.Known(mount.name);
   if (allocation.slot.is_global()) co_return Done();
   const bool pending = parts_.ledger.PendingOf(allocation, mount.name).has_value();
+  const bool is_foreign = known && known->owner.app() != allocation.app();
   if (pending || !known || known->removed) {
     if (purpose == Purpose::kStart) co_return Done();
+    if (is_foreign && (!known->removed || (pending && exists && mount.ephemeral))) {
+      co_return absl::FailedPreconditionError(
+          absl::StrCat(mount.name, " belongs to ", known->owner.app().str(),
+                       ", and only that application may replace its data"));
+    }
     if (const absl::Status allowed = MayBegin(mount.name); !allowed.ok()) co_return allowed;
     if (pending && known && exists && mount.ephemeral) KEELSON_AWAIT_OK(Delete(mount));
     co_return Done();
   }
   if (known->host == parts_.ledger.host()) {
     if (exists && !mount.ephemeral) KEELSON_AWAIT_OK(CheckBoundDirectory(allocation, mount.name));
-    if (exists || mount.ephemeral || kMutantLostVolumeStartsEmpty) co_return Done();
+    if (exists || (mount.ephemeral && !is_foreign) || kMutantLostVolumeStartsEmpty)
+      co_return Done();
     co_return MissingError(mount.name);
   }
   // An earlier version may have left a container on a second copy. It runs until it is replaced.

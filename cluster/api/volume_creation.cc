@@ -121,6 +121,13 @@ absl::Status CreateVolumeHere(const engine::Docker& docker, const DataHandler& h
   const auto kind = model::Decode<DataKind>(JsonValue::Text(request.kind()));
   if (!kind.ok()) return absl::InvalidArgumentError("there is no such kind of volume");
   model::DataMount mount{.name = request.name(), .kind = *kind, .path = request.path()};
+  if (handler.check_confinement) {
+    // Only a volume of the engine has a spec, and an unreadable one is refused below.
+    const auto spec = model::DecodeText<model::VolumeSpec>(request.spec());
+    absl::Status allowed =
+        handler.check_confinement(slot.app(), mount, spec.value_or(model::VolumeSpec()));
+    if (!allowed.ok()) return allowed;
+  }
   if (absl::Status made = CreateData(docker, *handler.store, slot, request, &mount); !made.ok())
     return made;
   return request.is_spare() ? handler.report(mount.name) : handler.record(slot, mount);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/backup/order_runner.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/confinement.h"
 
 namespace keelson::backup {
 
@@ -83,6 +84,11 @@ Future<Done> Run::Begin() {
     co_return absl::UnknownError(
         "the scheduler leader changed meanwhile; `kvctl volume backups` and `kvctl ps` show the "
         "result");
+  // A restore writes to the host paths that the application names.
+  if (application_ && request_.kind == BackupRequest::Kind::kRestore) {
+    if (const auto breach = BreachOf(view().records(), app_, *application_))
+      co_return absl::FailedPreconditionError(*breach);
+  }
   if (target_.empty()) {
     co_return absl::FailedPreconditionError(
         absl::StrCat(request_.from.value_or(app_).str(),

@@ -5,6 +5,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/model/codec.h"
+#include "cluster/model/confinement.h"
 #include "cluster/model/slot_hostname.h"
 
 namespace keelson::backup {
@@ -76,6 +78,14 @@ Future<std::string> AwaitTrial(Run& run, model::ServiceId job) {
     if (status.failing())
       co_return absl::FailedPreconditionError(absl::StrCat(job.name, ": ", status.message));
   }
+}
+
+// A confined application may otherwise mount no path of the host.
+Future<Done> AllowTrialPaths(Run& run, const std::string& host, const FetchedPaths& fetched) {
+  model::TrialPaths record;
+  for (const auto& [snapshot, path] : fetched) record.paths.insert(path);
+  return run.PutOnLease(model::KeyFor<model::TrialPaths>({run.app().str(), host}),
+                        model::EncodeText(record));
 }
 
 Future<Done> Try(Run& run, std::string host, model::SlotId slot, model::Job job,
@@ -170,6 +180,7 @@ Future<FetchedPaths> Fetch(Run& run, std::string host, RestoredVolumes volumes, 
     if (!report.paths.contains(volume.backup.snapshot))
       co_return absl::InternalError(absl::StrCat(host, " has not fetched ", name));
   }
+  if (!trials.empty()) KEELSON_AWAIT_OK(AllowTrialPaths(run, host, report.paths));
   for (const auto& trial : trials) {
     const model::SlotId& slot = trial.first.second;
     const model::Job job = TrialJob(*run.application(), slot, host, volumes, report.paths);

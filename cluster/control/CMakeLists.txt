@@ -11,6 +11,7 @@ keelson_library(keelson_control
     certificates.cc
     cluster_poller.cc
     cluster_reader.cc
+    confine.cc
     containers.cc
     compose_data.cc
     copies.cc
@@ -63,6 +64,7 @@ keelson_library(keelson_control
     service_image.cc
     service_selection.cc
     service_wait.cc
+    sharing.cc
     shipped_files.cc
     stats.cc
     take_over.cc

@@ -7,17 +7,33 @@
 #include "base/check.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/model/app_limits.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/update_policy.h"
 
 namespace keelson::control {
 namespace {
 
+// Reads the cluster only for a number that a small cluster refuses.
+Future<Done> CheckScale(const Context& context, const StoredApplication& stored,
+                        const model::DesiredState& desired) {
+  const auto release = stored.releases.find(desired.release);
+  if (release == stored.releases.end() || !stored.desired || desired.scale == stored.desired->scale)
+    co_return Done();
+  const model::ApplicationSpec& application = release->second.application;
+  if (!ExceededLimit(application, desired.scale, {})) co_return Done();
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, stored.app));
+  if (const auto exceeded = ExceededLimit(application, desired.scale, AppLimitsOf(view)))
+    co_return Refused(absl::FailedPreconditionError(*exceeded));
+  co_return Done();
+}
+
 // Commits `txn` together with `desired`, unless the desired state has changed since `stored`.
 Future<Rollout> CommitDesiredState(const Context& context, const StoredApplication& stored,
                                    model::DesiredState desired, client::Txn txn) {
   KEELSON_CHECK(stored.desired.has_value() == (stored.desired_revision != 0),
                 "only a stored desired state has a revision");
+  KEELSON_AWAIT_OK(CheckScale(context, stored, desired));
   const std::string key = model::DesiredStateKey(stored.app);
   txn.If(client::Compare::ModRevision(key).Equals(stored.desired_revision))
       .Then(client::Op::Put(key, model::ToJson(desired)));

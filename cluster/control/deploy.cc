@@ -17,6 +17,7 @@
 #include "cluster/control/registry.h"
 #include "cluster/control/routes.h"
 #include "cluster/control/service_changes.h"
+#include "cluster/control/sharing.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/service.h"
@@ -35,6 +36,13 @@ absl::Status CheckNewVolumes(const model::ClusterView& view, const DeployRequest
     if (copy.record && copy.record->owner.app() == application.name) known.insert(copy.name);
   }
   for (const std::string& name : request.new_volumes) {
+    const auto record = view.resources().volumes().find(name);
+    if (record != view.resources().volumes().end() && !record->second.removed &&
+        record->second.owner.app() != application.name) {
+      return Refused(absl::FailedPreconditionError(absl::StrCat(
+          "--new-volume: ", name, " belongs to ", record->second.owner.app().str(),
+          "; give the flag to that application, or run `kvctl volume rm ", name, "`")));
+    }
     if (known.contains(name)) continue;
     return Refused(absl::NotFoundError(
         absl::StrCat("--new-volume: ", application.name.str(), " has no volume ", name, "; it has ",
@@ -112,10 +120,14 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
       SelectServices(package.application, request.services, current, request.scope);
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
   if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
+  if (auto fits = CheckAdmissible(view, package.application, request.scale); !fits.ok())
+    co_return fits;
   if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
   if (absl::Status valid = CheckBackups(view, package.application); !valid.ok()) co_return valid;
   KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
   if (absl::Status possible = CheckCopies(view, package); !possible.ok()) co_return possible;
+  KEELSON_AWAIT_OK(
+      ObtainShares(context, &view, app, ResourcesOf(app, package.application), ShareMode::kStore));
   // If no container can be stopped for it, hosts copy a built image while other services start.
   const bool copies_later = !takes_over && view.TasksOf(app).empty();
   const PinRequest pin{.options = request.images,

@@ -6,6 +6,8 @@
 #include "base/check.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/cluster_poller.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/sharing.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/keys.h"
 
@@ -72,6 +74,18 @@ absl::StatusOr<model::Job> JobRecord(const StoredApplication& stored, const JobR
                     .volumes = model::VolumesOf(spec, application)};
 }
 
+// The scheduler would let the job wait for ever.
+Future<Done> AdmitJob(const Context& context, ServiceId service, model::Job job) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, service.app));
+  model::ApplicationSpec alone{
+      .name = service.app, .networks = job.networks, .volumes = job.volumes};
+  alone.services[service.name] = job.spec;
+  if (absl::Status fits = CheckAdmissible(view, alone, {}); !fits.ok()) co_return fits;
+  KEELSON_AWAIT_OK(
+      ObtainShares(context, &view, service.app, ResourcesOfJob(*job.spec), ShareMode::kStore));
+  co_return Done();
+}
+
 // Returns the job's task once it has started. Until then, sets `reason` if one is known.
 absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& view,
                                                     const StartedJob& job, std::string* reason) {
@@ -109,6 +123,7 @@ Future<StartedJob> StartJob(const Context& context, JobRequest request) {
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, request.service.app));
   const auto record = JobRecord(stored, request);
   if (!record.ok()) co_return record.status();
+  KEELSON_AWAIT_OK(AdmitJob(context, request.service, *record));
   StartedJob job{.id = request.service};
   absl::StrAppend(&job.id.name, "-run-", absl::Hex(context.random(), absl::kZeroPad8));
   client::PutOptions options;

@@ -17,6 +17,7 @@
 #include "cluster/control/registry.h"
 #include "cluster/control/routes.h"
 #include "cluster/control/service_selection.h"
+#include "cluster/control/sharing.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/control/take_over.h"
 #include "cluster/model/mirror.h"
@@ -141,6 +142,9 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
                                        CurrentRelease(view, app), request.scope);
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
   if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
+  if (auto fits = CheckAdmissible(view, package.application, {}); !fits.ok()) co_return fits;
+  KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, package.application),
+                                ShareMode::kOnlyInView));
   // The two checks run in parallel, because each may wait for a host that has just died.
   auto pinning = PinImages(context, view, {.options = request.images, .dry_run = true}, &package);
   absl::Status compose_containers;

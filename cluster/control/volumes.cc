@@ -181,9 +181,10 @@ std::vector<VolumeCopy> VolumesOwnedBy(const model::ClusterView& view, const App
                                        const model::ApplicationSpec& spec) {
   std::vector<VolumeCopy> owned = AllVolumes(view);
   std::erase_if(owned, [&](const VolumeCopy& copy) {
+    if (copy.record && copy.record->owner.app() != app) return true;
     const auto named = spec.volumes.find(copy.name);
     if (named != spec.volumes.end()) return named->second.external;
-    return !IsAnonymous(copy) || copy.record->owner.app() != app;
+    return !IsAnonymous(copy);
   });
   return owned;
 }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "cluster/model/app_limits.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/eligible.h"
 #include "cluster/schedule/stranded.h"
@@ -29,6 +30,7 @@ std::vector<model::Allocation> DesiredSlotsOf(const model::ClusterView& view,
   const auto found = view.apps().find(app);
   if (found == view.apps().end() || found->second.application() == nullptr) return slots;
   const model::ApplicationSpec& application = *found->second.application();
+  if (ExceededLimit(view, app, application)) return slots;
   const auto& scale = found->second.desired->scale;
   for (const auto& [name, spec] : application.services) {
     if (spec->deploy.mode == model::DeploySpec::Mode::kGlobal) continue;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/model/ownership.h"
 
 namespace keelson::ingress {
 namespace {
@@ -17,10 +18,14 @@ void AddWanted(const model::ClusterView& view, const model::AppId& app,
   for (const auto& [service, spec] : release.application.services) {
     for (const model::RouteSpec& route : spec->routes) {
       if (model::FaultOf(route)) continue;
+      const Route* const stored = view.records().Find<Route>({route.name()});
+      const bool is_held = stored != nullptr && stored->app == app;
+      if (!is_held &&
+          !IsGranted(view.records(), app, {model::ResourceId::Kind::kDomain, route.host}))
+        continue;
       const WantedRoute own{model::RouteRecordOf({app, service}, route), route.users};
       WantedRoute& chosen = wanted->try_emplace(route.name(), own).first->second;
-      const Route* const stored = view.records().Find<Route>({route.name()});
-      if (chosen.record.app != app && stored != nullptr && stored->app == app) chosen = own;
+      if (chosen.record.app != app && is_held) chosen = own;
     }
   }
 }

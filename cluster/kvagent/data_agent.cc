@@ -8,6 +8,7 @@
 #include "absl/time/clock.h"
 #include "cluster/api/data_client.h"
 #include "cluster/kvagent/log.h"
+#include "cluster/model/confinement.h"
 
 namespace keelson::agent {
 namespace {
@@ -116,7 +117,21 @@ api::DataHandler DataAgent::Handler() {
     parts_.loop.Post([this, name, path] { path.Set(parts_.host.volumes().FindHostPath(name)); });
     return path.GetFuture().Get().value_or(std::nullopt);
   };
-  return {&store_, record, report, find_host_path};
+  const auto check_confinement = [this](const model::AppId& app, const model::DataMount& mount,
+                                        const model::VolumeSpec& spec) {
+    const client::Promise<Done> result(parts_.loop);
+    parts_.loop.Post([this, app, mount, spec, result] {
+      const ViewCache& cache = parts_.host.cache();
+      if (!cache.is_complete())
+        return result.Set(
+            absl::UnavailableError("the agent has not read the store yet; try again"));
+      const auto breach = BreachOf(cache.view().records(), app, mount, spec);
+      if (breach) return result.Set(absl::FailedPreconditionError(*breach));
+      result.Set(Done());
+    });
+    return result.GetFuture().Get().status();
+  };
+  return {&store_, record, report, find_host_path, check_confinement};
 }
 
 Background DataAgent::Sweep() {

@@ -11,6 +11,7 @@
 #include "cluster/discovery/dns_state.h"
 #include "cluster/discovery/guests.h"
 #include "cluster/discovery/network_plugin.h"
+#include "cluster/model/confinement.h"
 #include "cluster/net/dns_redirect.h"
 #include "cluster/net/interfaces.h"
 #include "cluster/net/tcp_connect.h"
@@ -72,6 +73,7 @@ discovery::Probe HostDiscovery::ProbeOnWorkers() {
 
 void HostDiscovery::Start() {
   host_.SetFeature(model::kRegistryFeature, absl::OkStatus());
+  host_.SetFeature(model::kConfinementFeature, absl::OkStatus());
   if (const absl::Status served = ServePlugin(); !served.ok())
     events_.log.Warn("can't serve Docker's network driver", served);
   foreign_.Start();

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/model/app_limits.h"
 #include "cluster/model/inventory.h"
 
 namespace keelson::model {
@@ -148,6 +149,8 @@ std::vector<std::string> BackupCoverage::Problems(Millis now) const {
 }
 
 BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& application) {
+  if (const auto exceeded = ExceededLimit(view, application.name, application))
+    return {.errors = {*exceeded}};
   const auto spec = BackupSpecOf(application);
   if (!spec.ok())
     return {.errors = {absl::StrCat("x-backup cannot be read: ", spec.status().message())}};

@@ -69,7 +69,7 @@ void Describe(Fields<Share>& field);
 
 // Exists once the uses of an earlier version have their claims. Until then, nothing is refused.
 struct OwnershipState {
-  static constexpr char kKeys[] = "/keelson/places/_/ownership";
+  static constexpr char kKeys[] = "/keelson/places/_/ownership/state";
 
   Millis since = 0;
 };

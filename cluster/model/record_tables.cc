@@ -7,12 +7,14 @@
 #include "cluster/model/backup_records.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/confinement.h"
 #include "cluster/model/endpoint_index.h"
 #include "cluster/model/event_records.h"
 #include "cluster/model/ingress_records.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"
+#include "cluster/model/ownership.h"
 #include "cluster/model/registry_records.h"
 #include "cluster/model/tunnel.h"
 
@@ -100,6 +102,11 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   status.Update(ApplyTo<ForeignReport>(key, value, concerns));
   status.Update(ApplyTo<RegistrySetting>(key, value, concerns));
   status.Update(ApplyTo<IndexState>(key, value, concerns));
+  status.Update(ApplyTo<Claims>(key, value, concerns));
+  status.Update(ApplyTo<Share>(key, value, concerns));
+  status.Update(ApplyTo<OwnershipState>(key, value, concerns));
+  status.Update(ApplyTo<Confinement>(key, value, concerns));
+  status.Update(ApplyTo<TrialPaths>(key, value, concerns));
   return status;
 }
 

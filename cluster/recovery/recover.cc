@@ -17,6 +17,7 @@
 #include "cluster/recovery/cluster_backup.h"
 #include "cluster/recovery/sealed_records.h"
 #include "cluster/recovery/target_admin.h"
+#include "cluster/schedule/admission.h"
 #include "cluster/targets/records.h"
 
 namespace keelson::recovery {
@@ -214,12 +215,30 @@ class ClusterRecovery {
     }
     if (status.ok()) status = RestoreHostSettings();
     if (status.ok()) status = RestoreSealedRecords();
+    if (status.ok()) status = RestoreOwners();
     if (status.ok()) status = store_.CopyAccess(context_.client, request_.report);
     const auto count = status.ok() ? store_.CopyKeys(kv_, IsCopied) : status;
     if (!count.ok()) return count.status();
     Report("store: restored the keys and settings (", *count, ")");
     state_.has_store = true;
     return SaveState();
+  }
+
+  // The applications return in any order. Shares come first, since an absent owner keeps only the
+  // claims that it shares.
+  absl::Status RestoreOwners() const {
+    model::ClusterView view = saved();
+    // The backup may be older than the owners.
+    for (schedule::Action& action : schedule::RecordExistingUses(view, context_.now()).actions)
+      ApplyAction(std::move(action), view.revision() + 1, &view);
+    absl::Status status;
+    for (const auto& [key, share] : view.records().Of<model::Share>()) {
+      if (status.ok()) status = targets::PutRecord(kv_, key, share);
+    }
+    for (const auto& [key, claims] : view.records().Of<model::Claims>()) {
+      if (status.ok()) status = targets::PutRecord(kv_, key, claims);
+    }
+    return status;
   }
 
   absl::Status RestoreHostSettings() const {

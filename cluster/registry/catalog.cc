@@ -8,10 +8,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "base/json.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/ownership.h"
 #include "cluster/model/registry_records.h"
 #include "proto/keelson/registration.h"
 
@@ -48,9 +48,7 @@ void SetAddresses(const model::ServiceSpec& spec, const std::string& host_ip, In
 Instance InstanceOfTask(const model::HostView& host, const model::Task& task) {
   const model::Allocation& allocation = *task.allocation;
   const model::ListingSpec& listing = allocation.spec->listing;
-  const std::string name = absl::StrCat(allocation.app().str(), "-", allocation.service());
-  Instance instance{.service = listing.name.value_or(
-                        absl::StrReplaceAll(absl::AsciiStrToLower(name), {{".", "-"}})),
+  Instance instance{.service = ListedNameOf(allocation.slot.service, *allocation.spec),
                     .id = allocation.id.str(),
                     .source = Source::kApplication,
                     .owner = allocation.slot.service,

@@ -8,13 +8,20 @@
 namespace keelson::schedule {
 
 JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>& tasks,
-                         Placer& placer) {
+                         const ReleasePlan& release, Admission& admission, Placer& placer) {
   JobsResult result;
   if (view.jobs.empty()) return result;
   std::set<std::string_view> placed;
   for (const AppTask& task : tasks) placed.insert(task.allocation->service());
   for (const auto& [name, job] : view.jobs) {
     if (placed.contains(name)) continue;
+    const std::optional<std::string> refusal = release.services.contains(name)
+                                                   ? "a job cannot have the name of a service"
+                                                   : admission.Admit(name, job);
+    if (refusal) {
+      result.waiting.push_back({name, 1, *refusal});
+      continue;
+    }
     const ServicePlan plan{ServiceOf(name, job.spec), job.networks, job.volumes};
     const Slot slot{.number = 1};
     if (const auto hold = placer.HoldOn(plan, slot)) {

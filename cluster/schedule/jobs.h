@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cluster/schedule/action.h"
+#include "cluster/schedule/admission.h"
 #include "cluster/schedule/placer.h"
 
 namespace keelson::schedule {
@@ -14,6 +15,6 @@ struct JobsResult {
 };
 
 JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>& tasks,
-                         Placer& placer);
+                         const ReleasePlan& release, Admission& admission, Placer& placer);
 
 }  // namespace keelson::schedule

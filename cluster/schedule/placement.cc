@@ -32,6 +32,7 @@ void Placement::Refresh() {
   const UsageIndex::News news = usage_.Refresh();
   volumes_.Refresh();
   ports_.Refresh();
+  claims_.Refresh();
   if (priorities_.Refresh()) ++priority_changes_;
   if (news.rebuilt) {
     eligible_.clear();

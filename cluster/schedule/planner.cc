@@ -34,7 +34,8 @@ bool Planner::ReadChanges() {
       hosts.insert(host->name);
     }
   });
-  if (!complete) {
+  const bool has_owners = view_.records().Find<model::OwnershipState>({}) != nullptr;
+  if (std::exchange(has_owners_, has_owners) != has_owners || !complete) {
     asked_.clear();
     due_.clear();
     for (const auto& [app, records] : view_.apps()) due_.insert(app);
@@ -42,6 +43,8 @@ bool Planner::ReadChanges() {
     for (const auto& [app, tasks] : view_.tasks_by_app()) due_.insert(app);
     for (const auto& [app, ports] : view_.resources().ports_by_app()) due_.insert(app);
     for (const auto& [number, address] : view_.resources().addresses()) due_.insert(address.app);
+    for (const auto& [key, claims] : view_.records().Of<model::Claims>()) due_.insert(claims.app);
+    for (const auto& [key, share] : view_.records().Of<model::Share>()) due_.insert(share.owner);
     return false;
   }
   for (const std::string& host : hosts) {
@@ -88,8 +91,14 @@ Decision Planner::Decide(model::Millis now, size_t enough) {
 }
 
 Decision Planner::Continue(model::Millis now, size_t enough) {
+  std::set<model::AppId> changed = std::exchange(due_, {});
   if (!ReadChanges()) order_.clear();
-  return DecideSome(now, enough);
+  due_.swap(changed);
+  due_.insert(changed.begin(), changed.end());
+  Decision decision = DecideSome(now, enough);
+  // Placement reads these changes only in the next decision.
+  due_.merge(changed);
+  return decision;
 }
 
 Decision Planner::DecideSome(model::Millis now, size_t enough) {
@@ -132,7 +141,9 @@ std::vector<Action> Planner::DecideFor(const model::AppId& app, model::Millis no
   run_again_at_.erase(app);
   if (!view_.apps().contains(app) && !view_.tasks_by_app().contains(app) &&
       !view_.resources().ports_by_app().contains(app) &&
-      view_.resources().AddressesOf(app).empty()) {
+      view_.resources().AddressesOf(app).empty() &&
+      view_.records().Find<model::Claims>({app.str()}) == nullptr &&
+      placement_.claims().SharesOf(app).empty()) {
     sizes_.erase(app);
     plans_.Forget(app);
     return {};

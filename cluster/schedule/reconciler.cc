@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/model/app_limits.h"
+#include "cluster/model/confinement.h"
+#include "cluster/schedule/admission.h"
 #include "cluster/schedule/adoption.h"
 #include "cluster/schedule/jobs.h"
 #include "cluster/schedule/mutants.h"
@@ -16,6 +19,9 @@ namespace {
 bool HasUnreadableRecord(const model::AppId& app, const model::AppView& view,
                          const model::ClusterView& cluster) {
   if (cluster.unreadable().empty()) return false;
+  if (cluster.unreadable().contains(model::KeyFor<model::Confinement>({app.str()})) ||
+      cluster.unreadable().contains(model::KeyFor<model::Claims>({app.str()})))
+    return true;
   const auto tasks = cluster.TasksOf(app);
   return !view.unreadable.empty() || std::any_of(tasks.begin(), tasks.end(), [](const auto* task) {
     return task->second.unreadable;
@@ -44,6 +50,36 @@ Decision RemoveApplication(const model::AppId& app, const model::AppView& view,
   return decision;
 }
 
+// Changes no container. If the last good release still runs as a whole, it becomes the active one
+// again, so that its containers are replaced when their host fails.
+Decision RefuseRelease(const model::AppId& app, const model::AppView& view,
+                       model::RolloutStatus status, bool has_good, const std::string& reason,
+                       model::Millis now) {
+  using State = model::RolloutStatus::Step;
+  const State before = view.status ? view.status->step : State::kRolling;
+  if (status.step == State::kRollingBack || status.step == State::kRolledBack) {
+    status.step = State::kRollingBack;
+    status.stuck = reason;
+  } else {
+    const bool good_runs = has_good && (before == State::kReady || before == State::kRolledBack);
+    status.step = good_runs ? State::kRollingBack : State::kFailed;
+    status.message = reason;
+  }
+  if (status.step != before) status.since = now;
+  if (view.status == status) return {};
+  return {.actions = {{PutRolloutStatus{app, std::move(status)}, Cause::kRolloutProgress}}};
+}
+
+// The store would refuse a larger status at every attempt.
+void LimitStatus(const model::AppView& view, std::vector<Action>& actions) {
+  for (auto action = actions.begin(); action != actions.end(); ++action) {
+    auto* const put = std::get_if<PutRolloutStatus>(&action->change);
+    if (put == nullptr) continue;
+    if (!FitIntoRecord(&put->status, {}) || view.status == put->status) actions.erase(action);
+    return;
+  }
+}
+
 Decision RunApplication(const model::AppId& app, const model::AppView& view,
                         const model::ClusterView& cluster, const std::vector<AppTask>& tasks,
                         Placement& placement, PlanCache& plans, ClaimedAddresses& addresses,
@@ -51,11 +87,14 @@ Decision RunApplication(const model::AppId& app, const model::AppView& view,
   Rollout rollout(app, view, placement.volumes(), now);
   const model::Release* const release = rollout.active_release();
   if (release == nullptr) return rollout.FailWithoutRelease();
-  const AddressInput for_addresses{
-      app, cluster, tasks, &*view.desired, release, rollout.good_release()};
+  Admission admission(app, cluster, tasks, placement);
+  const std::optional<std::string> refusal = admission.Admit(*release);
+  const model::Release* good = rollout.good_release();
+  if (good != nullptr && (good == release ? refusal : admission.Admit(*good))) good = nullptr;
+  if (refusal) return RefuseRelease(app, view, rollout.status(), good != nullptr, *refusal, now);
+  const AddressInput for_addresses{app, cluster, tasks, &*view.desired, release, good};
   const ReleasePlan& plan = plans.PlanOf(app, *release);
-  PortsResult ports =
-      ReconcilePorts(app, cluster, *release, rollout.good_release(), placement.ports());
+  PortsResult ports = ReconcilePorts(app, cluster, *release, good, placement.ports());
   if (ports.depends_on_others) placement.CountQuestion();
 
   const SlotTable table = SortIntoSlots(app, view, plan, rollout.status(), tasks, placement);
@@ -68,9 +107,10 @@ Decision RunApplication(const model::AppId& app, const model::AppView& view,
   // The rollback was planned for the present containers, so the failed release changes no more.
   if (rollout.begins_rollback()) replicas.decision = {};
   // Jobs have no influence on the rollout's step.
-  JobsResult jobs = ReconcileJobs(view, tasks, placer);
+  JobsResult jobs = ReconcileJobs(view, tasks, plan, admission, placer);
 
-  Decision decision = std::move(ports.decision);
+  Decision decision = admission.Publish();
+  decision.Append(std::move(ports.decision));
   decision.Append(std::move(replicas.decision));
   decision.Append(std::move(jobs.decision));
   decision.Append(rollout.Publish(jobs.waiting));
@@ -91,8 +131,10 @@ Decision Reconcile(const model::AppId& app, const model::ClusterView& cluster, P
   if (view.desired) {
     decision.Append(
         RunApplication(app, view, cluster, tasks.all(), placement, plans, addresses, now));
+    LimitStatus(view, decision.actions);
     return decision;
   }
+  decision.Append(Admission(app, cluster, tasks.all(), placement).Publish());
   decision.Append(RemoveApplication(app, view, cluster, tasks.all()));
   ReconcileAddresses({app, cluster, tasks.all()}, addresses, &decision);
   return decision;

@@ -269,14 +269,17 @@ class ServiceReplicas {
   }
 
   // Whether no live host has a container of the slot, including one that is still stopping.
-  bool IsVacant(const Slot& slot) const {
-    const model::SlotId id{{input_.app, service_.service().name}, slot.number};
-    const auto tasks = input_.cluster.TasksOf(input_.app);
-    return std::none_of(tasks.begin(), tasks.end(), [&](const auto* entry) {
-      const std::string& host = entry->first.host;
-      return *entry->second.slot() == id && input_.cluster.IsLive(host) &&
-             (!slot.host || slot.host == host);
-    });
+  bool IsVacant(const Slot& slot) {
+    if (!occupied_) {
+      occupied_.emplace();
+      for (const auto* const entry : input_.cluster.TasksOf(input_.app)) {
+        const model::SlotId& id = *entry->second.slot();
+        if (id.service.name == service_.service().name && input_.cluster.IsLive(entry->first.host))
+          (*occupied_)[id.number].insert(entry->first.host);
+      }
+    }
+    const auto hosts = occupied_->find(slot.number);
+    return hosts == occupied_->end() || (slot.host && !hosts->second.contains(*slot.host));
   }
 
   template <typename Predicate>
@@ -295,6 +298,8 @@ class ServiceReplicas {
   const std::set<std::string>& avoid_;
   UpdateGate gate_;
   std::optional<CanaryHold> canary_;
+  // By slot: the live hosts that have a container of it. IsVacant fills it once.
+  std::optional<std::map<int64_t, std::set<std::string>>> occupied_;
   Placer& placer_;
   ReplicasResult& result_;
 };

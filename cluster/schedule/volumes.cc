@@ -163,6 +163,10 @@ void VolumeNeeds::Add(const model::DataMount& mount, const model::SlotId& slot,
   if (is_unknown && !need.problem) FindCopies(service, need);
   // Two services that cannot share a host would otherwise take the volume from each other for ever.
   if (mount.ephemeral && !HasOtherUser(mount.name, slot)) need.may_abandon = true;
+  // Only its owner may declare the data outdated.
+  const std::optional<Volume> recorded = index_.Reported(mount.name);
+  if (recorded && recorded->owner.app() != slot.app())
+    need.may_abandon = need.mount.ephemeral = false;
   needs_.push_back(std::move(need));
 }
 

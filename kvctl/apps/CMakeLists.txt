@@ -40,6 +40,7 @@ keelson_library(kvctl_apps
     rebalance_command.cc
     remote_terminal.cc
     role_commands.cc
+    share_commands.cc
     rollout_commands.cc
     rollout_output.cc
     run_command.cc

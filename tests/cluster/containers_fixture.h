@@ -56,7 +56,8 @@ class ContainersFixture : public ::testing::Test {
             [this](const Id&, const std::string& container) {
               guarded_ = container;
               return absl::OkStatus();
-            }};
+            },
+        .records = &records_};
     auto containers = std::make_unique<agent::Containers>(
         agent::Containers::Parts{host_.loop, engine_, host_.workers, files_, volumes_.volumes,
                                  logs_},
@@ -86,6 +87,7 @@ class ContainersFixture : public ::testing::Test {
     co_return client::Done();
   }
 
+  model::RecordTables records_;
   FakeHost host_;
   FakeEngine& engine_ = host_.engine;
   agent::SavedFile plan_{

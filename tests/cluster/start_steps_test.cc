@@ -12,6 +12,19 @@ using ::testing::HasSubstr;
 
 using StartStepsTest = testing::ContainersFixture;
 
+TEST_F(StartStepsTest, TheAgentItselfRefusesWhatTheConfinementForbids) {
+  const std::string record = R"({"app":"shop"})";
+  ASSERT_TRUE(
+      records_.Apply("/keelson/settings/_/confined/shop", &record, [](const auto&) {}).ok());
+  Want({Web("a", R"({"image":"nginx","privileged":true})")});
+  EXPECT_THAT(states_["a"].message, HasSubstr("may not use privileged"));
+  EXPECT_EQ(engine_.Find(kWeb), nullptr);
+  Want({Web("b", R"({"image":"nginx"})")});
+  ASSERT_NE(engine_.Find(kWeb), nullptr);
+  EXPECT_THAT(ToJson(engine_.Find(kWeb)->body), HasSubstr(R"("keelson.pre-stop":"[]")"))
+      << "the image's label must not count";
+}
+
 TEST_F(StartStepsTest, AnExclusiveContainerIsStartedByItsAgentAloneAndGetsItsFencingToken) {
   Want({Web("a", R"({"image":"nginx","x-exclusive":true,"restart":"always"})")});
   const std::string id = engine_.Find(kWeb)->id;

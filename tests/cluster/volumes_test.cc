@@ -132,6 +132,18 @@ TEST_F(AgentVolumesTest, TheOutdatedCopyOfAnEphemeralVolumeIsDeleted) {
   EXPECT_NE(engine_.volumes().at("rows").TextOf("CreatedAt"), first);
 }
 
+TEST_F(AgentVolumesTest, AnotherApplicationCannotReplaceAVolumeAsEphemeral) {
+  Want({Rows("a", 7)});
+  const std::string first = engine_.volumes().at("rows").TextOf("CreatedAt");
+  Clear();
+  model::Allocation guest = Rows("b", 9, 7);
+  guest.slot.service.app = model::AppId("blog");
+  guest.volumes["rows"].ephemeral = true;
+  Want({guest});
+  EXPECT_THAT(states_["b"].message, HasSubstr("rows belongs to shop"));
+  EXPECT_EQ(engine_.volumes().at("rows").TextOf("CreatedAt"), first);
+}
+
 TEST_F(AgentVolumesTest, AContainerStartsOnlyAfterTheFormerWriterOfItsVolumeHasStopped) {
   Want({Rows("a", 7)});
   Run(absl::Seconds(2));

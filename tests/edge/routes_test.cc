@@ -2,6 +2,7 @@
 
 #include "cluster/haproxy/config.h"
 #include "cluster/ingress/renewals.h"
+#include "cluster/model/ownership.h"
 #include "cluster/web/x509.h"
 #include "tests/edge/view.h"
 
@@ -105,6 +106,14 @@ TEST(BundleTest, ACertificateNeedsItsOwnKey) {
   EXPECT_THAT(web::ReadBundle(authority + "a remark\n" + pem).value().names, ElementsAre("a.test"));
   EXPECT_THAT(web::ReadBundle(key.Pem() + pem).status().ToString(), HasSubstr("does not belong"));
   EXPECT_THAT(web::ReadBundle(authority).status().ToString(), HasSubstr("no private key"));
+}
+
+TEST_F(RoutesTest, ARouteIsStoredOnlyOnceTheSchedulerHasGrantedItsDomain) {
+  view_.Store({}, model::OwnershipState());
+  EXPECT_EQ(Up("shop"), "none");
+  view_.Store({"shop"},
+              model::Claims{model::AppId("shop"), {{model::ResourceId::Kind::kDomain, kName}}});
+  EXPECT_EQ(Up("shop"), "shop");
 }
 
 }  // namespace

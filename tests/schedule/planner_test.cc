@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "cluster/schedule/admission.h"
 #include "cluster/schedule/forecast.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -32,6 +33,7 @@ TEST(PlannerTest, DecidingAfterEachChangeGivesTheSameAsANewPlanner) {
     for (int turn = 0; turn < 150 && !::testing::Test::HasFailure(); ++turn) {
       for (size_t i = cluster.Below(4); i > 0; --i) cluster.Happen();
       const model::Millis now = model::Millis{turn} * 7000;
+      if (turn > 40) cluster.Make(schedule::RecordExistingUses(cluster.view(), now), SIZE_MAX);
       const auto fresh = schedule::Schedule(cluster.view(), now);
       ASSERT_EQ(TextsOf(planner.Decide(now)), TextsOf(fresh)) << "in turn " << turn;
       decided += fresh.actions.size();

@@ -1,0 +1,40 @@
+// Shares between applications, and the early checks of what the scheduler would refuse
+// (cluster/schedule/admission.h).
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "cluster/control/context.h"
+#include "cluster/model/cluster_view.h"
+#include "cluster/model/ownership.h"
+
+namespace keelson::control {
+
+// Checks the limits and the confinement.
+absl::Status CheckAdmissible(const model::ClusterView& view,
+                             const model::ApplicationSpec& application,
+                             const std::map<std::string, int64_t>& scale);
+
+enum class ShareMode { kStore, kOnlyInView };
+
+// Lets `app` use those resources that belong to other applications, if the user may deploy their
+// owners too. Adds the shares to `view`, and reports each as a DataNotice.
+Future<Done> ObtainShares(const Context& context, model::ClusterView* view, AppId app,
+                          model::ResourceIds resources, ShareMode mode);
+
+struct SharedResource {
+  model::Share share = {};
+  bool is_shared = false;  // Otherwise the share was removed while `share.app` used the resource.
+  bool is_used = false;
+};
+std::vector<SharedResource> SharedResourcesIn(const model::ClusterView& view);
+
+// `app` may be Share::kAllApps.
+Future<Done> AddShare(const Context& context, model::ResourceId resource, AppId app);
+// Yields the applications that continue their use without a share.
+Future<std::vector<std::string>> RemoveShare(const Context& context, model::ResourceId resource,
+                                             AppId app);
+
+}  // namespace keelson::control

@@ -1,0 +1,67 @@
+// Deployments that share resources, or that come near the limits.
+#include "cluster/control/sharing.h"
+
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/lifecycle.h"
+#include "cluster/control/plan.h"
+#include "cluster/control/volumes.h"
+#include "tests/control/control_fixture.h"
+
+namespace keelson::control {
+namespace {
+
+class SharingTest : public ControlTest {
+ protected:
+  static compose::Package WithRows(const std::string& app) {
+    compose::Package package = Shop(
+        R"("db":{"image":"good:1","volumes":[{"type":"volume","source":"rows","target":"/d"}]})");
+    package.application.name = AppId(app);
+    package.application.volumes["rows"];
+    return package;
+  }
+  std::vector<SharedResource> Shares() { return SharedResourcesIn(Value(ReadCluster(context_))); }
+};
+
+TEST_F(SharingTest, AUserWhoMayDeployBothSharesAVolumeByADeploymentButNotByAPlan) {
+  Up(WithRows("shop"));
+  EXPECT_EQ(Value(PlanDeployment(context_, {.package = WithRows("blog")})).steps.size(), 1U);
+  EXPECT_TRUE(Shares().empty());
+  Up(WithRows("blog"));
+  ASSERT_EQ(Shares().size(), 1U);
+  EXPECT_EQ(Shares()[0].share.owner, shop_);
+  EXPECT_TRUE(Shares()[0].is_used);
+}
+
+TEST_F(SharingTest, ADeploymentSharesWithOneThatTheSchedulerHasNotSeenYet) {
+  model::ClusterView view = Value(ReadCluster(context_));
+  const std::string release =
+      ToJson(model::Release{.number = 1, .application = WithRows("shop").application});
+  const std::string desired = ToJson(model::DesiredState{.release = 1});
+  ASSERT_TRUE(view.Apply(ReleaseKey(shop_, 1), &release, 1).ok());
+  ASSERT_TRUE(view.Apply(DesiredStateKey(shop_), &desired, 1).ok());
+  Value(ObtainShares(context_, &view, AppId("blog"), {{model::ResourceId::Kind::kVolume, "rows"}},
+                     ShareMode::kStore));
+  EXPECT_EQ(Shares().size(), 2U) << "one for each possible owner";
+}
+
+TEST_F(SharingTest, AGuestNeitherRemovesNorEmptiesTheVolume) {
+  Up(WithRows("shop"));
+  Up(WithRows("blog"));
+  EXPECT_TRUE(
+      VolumesOwnedBy(Value(ReadCluster(context_)), AppId("blog"), WithRows("blog").application)
+          .empty());
+  const auto emptied =
+      Await(Deploy(context_, {.package = WithRows("blog"), .new_volumes = {"rows"}}));
+  EXPECT_THAT(emptied.status().ToString(), HasSubstr("belongs to shop"));
+}
+
+TEST_F(SharingTest, TooManyReplicasAreRefusedBeforeTheyAreStored) {
+  Up(Web("good:1"));
+  const std::string before = Stored(DesiredStateKey(shop_));
+  EXPECT_FALSE(Await(Scale(context_, shop_, {{"web", 100'000'000}})).ok());
+  EXPECT_FALSE(Await(Deploy(context_, {.package = Web("good:1", 100'000'000)})).ok());
+  EXPECT_EQ(Stored(DesiredStateKey(shop_)), before);
+}
+
+}  // namespace
+}  // namespace keelson::control

@@ -1,0 +1,59 @@
+"""Deployers who may change only their own application."""
+
+import json
+
+from lab.check import check
+from lab.checks.people import Person, authentication
+from lab.cluster import Lab
+from lab.commands import require
+from lab.project import Project
+
+OWNER = """\
+  db: {<<: *base, volumes: [rows:/data], configs: [page]}
+volumes: {rows: {}}
+configs: {page: {content: page of the owner}}
+"""
+JOINS = "  c: {<<: *base, networks: [n]}\nnetworks: {n: {name: landlord_default, external: true}}\n"
+
+
+def deploys(person: Person, project: Project, refusal: str = "") -> None:
+    done = person.kvctl("up", "--wait-timeout", "60", "-f", project.directory / "compose.yaml")
+    require(done.returncode == (1 if refusal else 0) and refusal in done.stderr, f"expected {refusal or 'success'}: {done}")
+
+
+@check("owners", "a deployer uses the volume or network of another application only once it is shared")
+def owners(lab: Lab, count: int) -> str:
+    Project(lab, "landlord", OWNER).up()
+    with authentication(lab, "lodger") as people:
+        dan = people["dan"]
+        mounts = "  c: {<<: *base, volumes: [x:/x]}\nvolumes: {x: {name: landlord_rows}}\n"
+        deploys(dan, Project(lab, "lodger", mounts), "the volume landlord_rows belongs to landlord")
+        lodger = Project(lab, "lodger", JOINS)
+        deploys(dan, lodger, "kvctl share add network landlord_default lodger")
+        share = ("network", "landlord_default", "lodger")
+        require(dan.kvctl("share", "add", *share).returncode != 0, "the guest has shared the network itself")
+        require(dan.kvctl("del", "/keelson/files/", "--prefix").returncode != 0, "a deployer has deleted the files")
+        lab.kvctl("share", "add", *share)
+        deploys(dan, lodger)
+        listed = json.loads(dan.kvctl("share", "ls", "-o", "json").stdout)["shares"]
+        require(any(one["owner"] == "landlord" and one["in_use"] for one in listed), f"the share is not listed: {listed}")
+        require("keeps using" in lab.kvctl("share", "rm", *share).stderr, "no warning that the use goes on")
+    return "refused, shared and listed"
+
+
+@check("confined", "a confined application gets a host path only as an admin's exception")
+def confined(lab: Lab, count: int) -> str:
+    grant = ("role", "grant-app", "dans", "caged", "deploy")
+    reads = OWNER.replace("rows:/data", "rows:/data, ./state:/state, '/srv/caged:/media:ro'")
+    with authentication(lab, "caged") as people:
+        dan = people["dan"]
+        lab.kvctl(*grant, "--confined")
+        deploys(dan, Project(lab, "caged", OWNER))
+        deploys(dan, Project(lab, "caged", reads), "may not use /srv/caged:ro;")
+        require(dan.kvctl(*grant, "--confined=false").returncode != 0, "the deployer has lifted the confinement")
+        lab.kvctl(*grant, "--confined", "--allow", "/srv/caged:ro")
+        deploys(dan, Project(lab, "caged", reads))
+        narrowed = lab.kvctl(*grant, "--confined", "--allow", "none", check=False)
+        require("add --allow /srv/caged:ro" in narrowed.stderr, f"an exception in use was removed: {narrowed}")
+        lab.kvctl(*grant, "--confined=false")
+    return "refused, and then allowed"

@@ -1,0 +1,158 @@
+// Volumes, networks, domains and service names have an owner.
+#include "cluster/model/ownership.h"
+
+#include "cluster/schedule/admission.h"
+#include "tests/schedule/data_fixture.h"
+
+namespace keelson {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class OwnershipTest : public testing::DataFixture {
+ protected:
+  static constexpr char kVolume[] =
+      R"("volumes":[{"type":"volume","source":"shop_rows","target":"/d"}])";
+  static constexpr char kNetwork[] = R"("networks":{"shop_default":{}})";
+  static constexpr char kDomain[] = R"("routes":[{"host":"shop.test","path":"/login","port":80}])";
+  static constexpr char kName[] = R"("listing":{"name":"shop-db"})";
+
+  OwnershipTest() { UpShop(); }
+
+  void UpShop() {
+    Up(absl::StrCat(R"("db":{"image":"a","routes":[{"host":"shop.test","port":80}],)", kVolume, ",",
+                    kNetwork, "}"));
+  }
+  void UpBlog(const std::string& keys, const std::string& volumes = "{}") {
+    cluster_.Up("blog", R"({"guest":{"image":"a",)" + keys + "}}", volumes);
+    cluster_.Settle();
+  }
+  void Down(const std::string& app) {
+    cluster_.Down(app);
+    cluster_.Settle();
+  }
+  // As a scheduler leader of this version does first.
+  void Upgrade() {
+    for (int round = 0; round < 3; ++round)
+      cluster_.Make(schedule::RecordExistingUses(cluster_.view(), 1), SIZE_MAX);
+    ASSERT_NE(cluster_.view().records().Find<model::OwnershipState>({}), nullptr);
+  }
+  // Returns the key.
+  std::string Share(const std::string& owner, const std::string& resource, const std::string& app) {
+    const model::Share share{model::AppId(owner), *model::ResourceId::Parse(resource),
+                             model::AppId(app)};
+    std::string key = model::KeyFor<model::Share>(share.record_name());
+    cluster_.Put(key, model::EncodeText(share));
+    cluster_.Settle();
+    return key;
+  }
+  const model::RolloutStatus& Blog() const { return cluster_.StatusOf("blog"); }
+};
+
+TEST_F(OwnershipTest, AReleaseWithAResourceOfAnotherApplicationGetsNoContainerAndNoAddress) {
+  Upgrade();
+  for (const char* keys : {kVolume, kNetwork, kDomain, kName}) {
+    UpBlog(keys);
+    EXPECT_EQ(Blog().step, Step::kFailed) << keys;
+    EXPECT_THAT(Blog().message, HasSubstr("belongs to shop"));
+    EXPECT_THAT(cluster_.HostsOf("guest"), IsEmpty());
+    EXPECT_THAT(cluster_.view().resources().AddressesOf(model::AppId("blog")), IsEmpty());
+  }
+}
+
+TEST_F(OwnershipTest, AVolumeKeepsItsOwnerWhileTheApplicationIsDown) {
+  Upgrade();
+  Down("shop");
+  EXPECT_THAT(cluster_.view().records().Of<model::Claims>(), IsEmpty());
+  UpBlog(kVolume);
+  EXPECT_EQ(Blog().step, Step::kFailed);
+}
+
+TEST_F(OwnershipTest, ARefusedUpdateLeavesTheFormerReleaseInCharge) {
+  Upgrade();
+  UpBlog(R"("user":"a")");
+  const auto before = cluster_.IdsOf("guest");
+  UpBlog(kNetwork);
+  EXPECT_EQ(Blog().step, Step::kRolledBack);
+  EXPECT_EQ(cluster_.IdsOf("guest"), before);
+  const std::string host = HostOf("guest");
+  Lose(host);
+  EXPECT_NE(HostOf("guest"), host);
+}
+
+TEST_F(OwnershipTest, AStatusThatCallsTheReleaseGoodAdmitsNothing) {
+  Upgrade();
+  UpBlog(kNetwork);
+  for (const Step step : {Step::kReady, Step::kRolledBack}) {
+    const int64_t release = cluster_.last_release();
+    cluster_.Put(RolloutStatusKey(model::AppId("blog")),
+                 ToJson(model::RolloutStatus{step, release, release}));
+    cluster_.Settle();
+    EXPECT_THAT(cluster_.HostsOf("guest"), IsEmpty());
+  }
+}
+
+TEST_F(OwnershipTest, AJobWaitsUntilTheOwnerItselfSharesTheVolume) {
+  Upgrade();
+  UpBlog(R"("user":"a")");
+  cluster_.Run("blog", "dump", absl::StrCat("{", kVolume, "}"));
+  Share("blog", "volume/shop_rows", "blog");
+  EXPECT_THAT(cluster_.HostsOf("dump"), IsEmpty());
+  Share("shop", "volume/shop_rows", "*");
+  EXPECT_EQ(HostOf("dump"), HostOf("db"));
+}
+
+TEST_F(OwnershipTest, AGuestCannotDeclareASharedVolumeEphemeral) {
+  Upgrade();
+  const std::string home = HostOf("db");
+  Share("shop", "volume/shop_rows", "blog");
+  Down("shop");
+  UpBlog(kVolume + On(home == "h1" ? "h2" : "h1"), R"({"shop_rows":{"x-ephemeral":true}})");
+  EXPECT_EQ(cluster_.view().resources().volumes().at("shop_rows").host, home);
+}
+
+TEST_F(OwnershipTest, AUseOutlastsItsShareButDoesNotBeginAgain) {
+  Upgrade();
+  const std::string share = Share("shop", "network/shop_default", "blog");
+  UpBlog(kNetwork);
+  cluster_.Delete(share);
+  UpBlog(absl::StrCat(kNetwork, R"(,"user":"b")"));
+  EXPECT_EQ(Blog().step, Step::kReady);
+  Down("blog");
+  UpBlog(kNetwork);
+  EXPECT_EQ(Blog().step, Step::kFailed);
+}
+
+TEST_F(OwnershipTest, UsesFromBeforeTheUpgradeGoOnInWhateverOrderTheApplicationsReturn) {
+  const std::string all = absl::StrCat(kVolume, ",", kNetwork, ",", kDomain, ",", kName);
+  UpBlog(all);
+  Upgrade();
+  EXPECT_EQ(cluster_.Step(), 0U);
+  EXPECT_EQ(cluster_.view().records().Of<model::Share>().size(), 4U);
+  Down("shop");
+  Down("blog");
+  UpBlog(all);
+  UpShop();
+  EXPECT_EQ(Blog().step, Step::kReady);
+  EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
+}
+
+TEST_F(OwnershipTest, AServiceWithoutAContainerAtTheUpgradeKeepsItsVolume) {
+  UpBlog(absl::StrCat(kVolume, R"(,"deploy":{"replicas":0})"));
+  Upgrade();
+  cluster_.Run("blog", "dump", absl::StrCat("{", kVolume, "}"));
+  cluster_.Settle();
+  EXPECT_EQ(HostOf("dump"), HostOf("db"));
+}
+
+TEST_F(OwnershipTest, OfTwoApplicationsThatComeTogetherOnlyOneGetsTheNetwork) {
+  Upgrade();
+  for (const char* app : {"blog", "mail"})
+    cluster_.Up(app, R"({"guest":{"networks":{"edge":{}}}})");
+  cluster_.Settle();
+  EXPECT_EQ(cluster_.HostsOf("guest").size(), 1U);
+}
+
+}  // namespace
+}  // namespace keelson

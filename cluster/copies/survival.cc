@@ -95,7 +95,7 @@ bool RunsOn(const model::ClusterView& view, const model::ServiceId& service,
             const std::string& host) {
   return absl::c_any_of(view.TasksOn(host), [&service](const auto* entry) {
     const std::optional<model::TaskStatus>& status = entry->second.status;
-    return status && status->running && status->slot.service == service;
+    return status && status->running && status->slot && status->slot->service == service;
   });
 }
 

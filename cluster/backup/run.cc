@@ -85,7 +85,8 @@ Future<Done> Run::Begin() {
         "the scheduler leader changed meanwhile; `kvctl volume backups` and `kvctl ps` show the "
         "result");
   // A restore writes to the host paths that the application names.
-  if (application_ && request_.kind == BackupRequest::Kind::kRestore) {
+  if (application_ && (request_.kind == BackupRequest::Kind::kRestore ||
+                       request_.kind == BackupRequest::Kind::kRestoreFile)) {
     if (const auto breach = BreachOf(view().records(), app_, *application_))
       co_return absl::FailedPreconditionError(*breach);
   }

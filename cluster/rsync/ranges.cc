@@ -39,6 +39,14 @@ int64_t ReadFully(const OwnedFd& file, char* buffer, int64_t wanted, int64_t off
   return filled;
 }
 
+// Most blocks of a sparse file are zeros.
+std::string ChecksumOfBlock(std::string_view block) {
+  static constexpr char kZeros[kBlockBytes] = {};
+  constexpr std::string_view kEmptyBlock(kZeros, sizeof kZeros);
+  static const std::string of_zeros = ChecksumOf(kEmptyBlock);
+  return block == kEmptyBlock ? of_zeros : ChecksumOf(block);
+}
+
 absl::Status ReadRange(const OwnedFd& file, const Range& range, Form form, std::string& result) {
   char buffer[16 * kBlockBytes];
   for (int64_t done = 0; done < range.length; done += std::ssize(buffer)) {
@@ -50,7 +58,7 @@ absl::Status ReadRange(const OwnedFd& file, const Range& range, Form form, std::
       result += part;
     } else {
       for (size_t at = 0; at < part.size(); at += kBlockBytes)
-        result += ChecksumOf(part.substr(at, kBlockBytes));
+        result += ChecksumOfBlock(part.substr(at, kBlockBytes));
     }
     if (got < wanted) break;
   }

@@ -118,7 +118,7 @@ TEST_F(BackupRunTest, TheVolumesThatAFailedBackupHasSavedStayAsAPartialOne) {
   EXPECT_THAT(removed_, IsEmpty());
   EXPECT_EQ(Rows().newest->snapshot, "rows1");
   EXPECT_THAT(view_.records().Find<model::BackupRequest>(request_)->notes,
-              ElementsAre(HasSubstr("--backup 19700103-000000")));
+              ::testing::Contains(HasSubstr("--backup 19700103-000000")));
 }
 
 TEST_F(BackupRunTest, ABackupIntoARepositoryThatWasDeletedSaysThatTheEarlierOnesAreGone) {

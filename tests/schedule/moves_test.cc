@@ -79,7 +79,8 @@ TEST_F(MovesTest, HostNamesMoveWithTheDataEvenIfTheRequestLacksThem) {
   record.hostnames = {{"shop/db/1", "0123456789ab"}};
   cluster_.Put(model::VolumeKey("rows"), ToJson(record));
   Report("h2", {.prepared = true});
-  Complete();
+  Report("h1", {.sealed = round_});
+  ASSERT_EQ(Report("h2", {.prepared = true, .complete = round_}), Phase::kSwitched);
   const model::Volume& moved = cluster_.view().resources().volumes().at("rows");
   EXPECT_EQ(moved.host, "h2");
   EXPECT_EQ(moved.hostnames, record.hostnames);

@@ -125,5 +125,6 @@ def append_only(programs: Path) -> str:
         project.kvctl("exec", "-T", "db", "rm", "/rows/x")
         project.kvctl("volume restore", "kept_rows", timeout=400)
         project.kvctl("exec", "-T", "db", "ls", "/rows/x")
+        lab.user.install(programs / "kvd")
         lab.kvctl("cluster", "recover", RECOVERY_FILE, "--dry-run", timeout=400)
     return "3 backups"

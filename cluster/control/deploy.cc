@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
+#include "base/try.h"
 #include "cluster/control/backups.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/compose_data.h"
@@ -49,6 +50,14 @@ absl::Status CheckNewVolumes(const model::ClusterView& view, const DeployRequest
                      known.empty() ? "none" : absl::StrJoin(known, ", "))));
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckDeployRequest(const model::ClusterView& view, const DeployRequest& request) {
+  const model::ApplicationSpec& application = request.package.application;
+  KEELSON_TRY(CheckDiscoveryKeys(view, application));
+  KEELSON_TRY(CheckAdmissible(view, application, request.scale));
+  KEELSON_TRY(CheckNewVolumes(view, request));
+  return CheckBackups(view, application);
 }
 
 // Compose has left its data in the host paths of the host on which it ran.
@@ -119,11 +128,7 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   package.application =
       SelectServices(package.application, request.services, current, request.scope);
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
-  if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
-  if (auto fits = CheckAdmissible(view, package.application, request.scale); !fits.ok())
-    co_return fits;
-  if (absl::Status known = CheckNewVolumes(view, request); !known.ok()) co_return known;
-  if (absl::Status valid = CheckBackups(view, package.application); !valid.ok()) co_return valid;
+  if (absl::Status valid = CheckDeployRequest(view, request); !valid.ok()) co_return valid;
   KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
   if (absl::Status possible = CheckCopies(view, package); !possible.ok()) co_return possible;
   KEELSON_AWAIT_OK(

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/owned_fd.h"
 #include "cluster/rsync/copy.h"
+#include "cluster/rsync/process.h"
 
 namespace keelson::agent {
 
@@ -72,7 +73,12 @@ Trees::CopyPass LocalTrees::NewCopy(const CopyOptions& options) {
       rsync::LocalSource(options.from),
       rsync::Copy::Options{
           .target = options.to, .lock = options.lock, .progress = options.progress});
-  return [copy](rsync::Writers writers) { return copy->Pass(writers); };
+  return [copy](rsync::Writers writers) {
+    absl::Status status = copy->Pass(writers);
+    if (status.ok()) return status;
+    const absl::Status installed = rsync::CheckInstalled();
+    return installed.ok() ? status : absl::UnimplementedError(installed.message());
+  };
 }
 
 void LocalTrees::AwaitCopy(const std::string& lock) { rsync::Lock(lock).IgnoreError(); }

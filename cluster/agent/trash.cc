@@ -10,15 +10,6 @@
 #include "cluster/engine/volume_api.h"
 
 namespace keelson::agent {
-namespace {
-
-absl::Status CannotKeep(const std::string& name, absl::string_view cause) {
-  return absl::InvalidArgumentError(absl::StrCat("the trash cannot keep ", name, ": ", cause,
-                                                 "; `kvctl volume rm --purge ", name,
-                                                 "` deletes it for good"));
-}
-
-}  // namespace
 
 Trash::Trash(TrashContext context, Host& host) : context_(std::move(context)), host_(host) {
   host.volumes().SetTrash(this);
@@ -78,8 +69,13 @@ client::Future<Done> Trash::Keep(Removal* removal, Source source) {
     co_return Done();
   }
   const auto explain = [this, source, error = entry.status()] {
-    const bool is_intact = !absl::IsUnavailable(error) && context_.disk.Exists(source.files.data);
-    return is_intact ? CannotKeep(source.volume.name, error.message()) : error;
+    if (absl::IsUnavailable(error) || !context_.disk.Exists(source.files.data)) return error;
+    if (absl::IsResourceExhausted(error) || absl::IsUnimplemented(error))
+      return absl::UnimplementedError(error.message());
+    return absl::InvalidArgumentError(
+        absl::StrCat("can't move ", source.volume.name, " to the trash: ", error.message(),
+                     "; try again, or delete it for good with `kvctl volume rm --purge ",
+                     source.volume.name, "`"));
   };
   KEELSON_AWAIT_RESULT(failure, context_.workers.Run(explain));
   co_return failure;
@@ -139,8 +135,8 @@ client::Future<Done> Trash::RemoveFromEngine(Removal* removal) {
       is_local && context_.disk.Exists(DirectoryOf(DirectoryOf(volume->path)));
   if (loses_files && !is_reachable && removal->mode == Mode::kKeep &&
       removal->cause != Cause::kEphemeral)
-    co_return CannotKeep(removal->name,
-                         "the agent cannot reach the files of the driver " + volume->driver);
+    co_return absl::UnimplementedError("the agent cannot reach the files of the driver " +
+                                       volume->driver);
   const Source source{{.labels = volume->labels, .driver_options = volume->driver_options},
                       {volume->path}};
   // An interrupted removal has taken the files already.

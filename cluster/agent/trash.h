@@ -37,7 +37,8 @@ class Trash {
 
   // Removes this host's copy for a user, and notes that in the ledger. It only forgets a host path.
   // Yields whether the trash has received data. These errors have had no effect: AlreadyExists if a
-  // container has the volume, and InvalidArgument if the trash cannot keep it.
+  // container has the volume, Unimplemented if the trash lacks the space or the means to keep it,
+  // and InvalidArgument for any other refusal.
   client::Future<bool> Remove(std::string name, Mode mode);
   // Removes a copy that another one has replaced, and the cluster's exited containers that have it.
   // `stored_as` is its present name. It is safe to repeat.

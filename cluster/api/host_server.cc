@@ -128,7 +128,11 @@ class HostServer::Impl final : public v1::Host::Service {
     const std::string& name = request->name();
     auto refused = authorizer_.ForVolume(*context, name, AppPermission::kDeploy);
     if (!refused.ok()) return refused;
-    return ToGrpc(options_.trash.remove({name}).status());
+    absl::Status status = options_.trash.remove({name}).status();
+    // An older kvctl has no --purge, and must still be able to relieve a full disk.
+    if (absl::IsUnimplemented(status))
+      status = options_.trash.remove({.name = name, .purge = true}).status();
+    return ToGrpc(status);
   }
 
   grpc::Status ForeignContainers(grpc::ServerContext* context,

@@ -14,7 +14,11 @@
 namespace keelson::control {
 
 // What happens to the data of a volume that is removed.
-enum class Disposal { kTrash, kPurge };
+enum class Disposal {
+  kTrash,  // Data that the trash cannot keep is deleted, with a notice.
+  kTrashOrRefuse,
+  kPurge,
+};
 
 class ContainerAgents;
 

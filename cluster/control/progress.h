@@ -82,13 +82,15 @@ struct DataNotice {
     kShared,              // `path` names a volume, network or the like, and `detail` its owner.
     kEdited,              // The service `detail` still has the former files at the target `path`.
     kStaysOnHost,         // Only a job writes to it. `detail` is "VOLUME:SUBPATH".
-    kNoLongerData,  // No service writes to it any more, so containers get a copy of the local one.
-    kUnmounted,     // `path` is the target at which a service has mounted the volume so far.
-    kInPlace,       // `detail` is the directory of Docker Compose that is used instead.
-    kThroughStore,  // `detail` is the reason why it cannot be sent to the agents.
-    kKeepsOptions,  // The volume `path` has other options on the host `detail` than in the file.
-    kStartsEmpty,   // The volume `path` is new, and a removed application has left `detail`.
-    kNotTakenOver,  // `path` is the application, and `detail` a host whose agent is too old.
+    kNoLongerData,   // No service writes to it any more, so containers get a copy of the local one.
+    kUnmounted,      // `path` is the target at which a service has mounted the volume so far.
+    kInPlace,        // `detail` is the directory of Docker Compose that is used instead.
+    kThroughStore,   // `detail` is the reason why it cannot be sent to the agents.
+    kKeepsOptions,   // The volume `path` has other options on the host `detail` than in the file.
+    kStartsEmpty,    // The volume `path` is new, and a removed application has left `detail`.
+    kSkipsTrash,     // The volume `path` is deleted at once, for the reason `detail`.
+    kUntrackedPath,  // Only jobs of the service `detail` write to the host path `path`.
+    kNotTakenOver,   // `path` is the application, and `detail` a host whose agent is too old.
   };
   Kind kind = Kind::kConflict;
   std::string path = {};

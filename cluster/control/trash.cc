@@ -45,8 +45,8 @@ std::vector<TrashedCopy> NewestEntries(const std::vector<TrashedCopy>& entries) 
   return newest;
 }
 
-absl::Status CheckReplaceable(const model::ClusterView& view, const VolumeCopy& copy,
-                              const TrashedCopy& entry, const std::string& word) {
+absl::Status CheckReplaceable(const VolumeCopy& copy, const TrashedCopy& entry,
+                              const std::string& word) {
   std::string obstacle;
   if (word != entry.id()) {
     obstacle = absl::StrCat("; to replace it, run ", copy.users.empty() ? "" : "`kvctl down` and ",
@@ -55,8 +55,6 @@ absl::Status CheckReplaceable(const model::ClusterView& view, const VolumeCopy& 
   } else if (!copy.users.empty()) {
     obstacle =
         absl::StrCat(", and ", copy.users.begin()->ToString(), " uses it; run `kvctl down` first");
-  } else if (copy.agent && !HasTrash(view, copy.host)) {
-    obstacle = ", whose agent has no trash; upgrade it, or delete that copy with `kvctl volume rm`";
   }
   if (obstacle.empty()) return copy.changeable;
   return Refused(
@@ -66,7 +64,6 @@ absl::Status CheckReplaceable(const model::ClusterView& view, const VolumeCopy& 
 // Removes the copies that are in the way of `entries`.
 Future<Done> ClearNameFor(const Context& context, std::vector<TrashedCopy> entries,
                           std::string word) {
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
   KEELSON_AWAIT_VALUE(copies, ListVolumes(context));
   std::vector<VolumeCopy> replaced;
   for (const TrashedCopy& entry : entries) {
@@ -74,12 +71,12 @@ Future<Done> ClearNameFor(const Context& context, std::vector<TrashedCopy> entri
       const bool is_valid = copy.record && !copy.record->removed &&
                             copy.record->host == copy.host && !IsOfGlobalService(copy.record);
       if (copy.name != entry.name || (!is_valid && copy.host != entry.host.name)) continue;
-      if (absl::Status status = CheckReplaceable(view, copy, entry, word); !status.ok())
-        co_return status;
+      if (absl::Status status = CheckReplaceable(copy, entry, word); !status.ok()) co_return status;
       replaced.push_back(copy);
     }
   }
-  KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopies(context, std::move(replaced)));
+  KEELSON_AWAIT_RESULT(removed,
+                       RemoveVolumeCopies(context, std::move(replaced), Disposal::kTrashOrRefuse));
   co_return removed;
 }
 

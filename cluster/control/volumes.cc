@@ -60,13 +60,32 @@ Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volu
       absl::AbortedError(absl::StrCat("the record of ", name, " has changed; try again")));
 }
 
-Future<bool> RemoveOnHost(const Context& context, VolumeCopy copy, Disposal disposal) {
+Future<Done> PurgeOnHost(const Context& context, VolumeCopy copy) {
   if (context.trash != nullptr) {
+    KEELSON_AWAIT_RESULT(purged, context.trash->Remove(*copy.agent, copy.name, Disposal::kPurge));
+    if (purged.ok()) co_return Done();
+    if (!absl::IsUnimplemented(purged.status())) co_return purged.status();
+  }
+  // An older agent has only this call, and deletes at once.
+  KEELSON_AWAIT_RESULT(removed, (*context.agents)->RemoveVolume(*copy.agent, copy.name));
+  co_return removed;
+}
+
+Future<bool> RemoveOnHost(const Context& context, VolumeCopy copy, Disposal disposal) {
+  const bool is_only_forgotten = copy.record && copy.record->kind == model::DataKind::kHostPath;
+  if (context.trash != nullptr && disposal != Disposal::kPurge && !is_only_forgotten) {
     KEELSON_AWAIT_RESULT(kept, context.trash->Remove(*copy.agent, copy.name, disposal));
     if (!absl::IsUnimplemented(kept.status())) co_return kept;
+    std::string cause(kept.status().message());
+    if (cause.empty()) cause = absl::StrCat("the agent of ", copy.host, " is too old to have one");
+    if (disposal == Disposal::kTrashOrRefuse) {
+      co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+          "the trash cannot keep ", copy.name, ": ", cause, "; `kvctl volume rm --purge ",
+          copy.name, " --host ", copy.host, "` deletes it for good")));
+    }
+    context.Report(DataNotice{DataNotice::Kind::kSkipsTrash, copy.name, cause});
   }
-  // An older agent deletes at once.
-  KEELSON_AWAIT_OK((*context.agents)->RemoveVolume(*copy.agent, copy.name));
+  KEELSON_AWAIT_OK(PurgeOnHost(context, copy));
   co_return false;
 }
 

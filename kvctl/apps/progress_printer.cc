@@ -65,6 +65,12 @@ std::string DataNoticeText(const control::DataNotice& notice) {
     case Notice::kStartsEmpty:
       return absl::StrCat("Warning: ", path, " starts empty. If you have renamed the project, its ",
                           "data is in ", detail, "; pass the former name with -p");
+    case Notice::kSkipsTrash:
+      return absl::StrCat("Warning: ", path, " does not go to the trash: ", detail);
+    case Notice::kUntrackedPath:
+      return absl::StrCat("Warning: each host has its own ", path, ", and jobs may run on ",
+                          "different hosts. To keep its files, give ", detail,
+                          " a placement constraint, or use a named volume");
     case Notice::kNotTakenOver:
       break;
   }

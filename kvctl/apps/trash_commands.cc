@@ -24,7 +24,10 @@ FlagSpec PurgeFlag() {
 }
 
 control::Disposal DisposalOf(const Invocation& invocation) {
-  return invocation.flags().IsOn("purge") ? control::Disposal::kPurge : control::Disposal::kTrash;
+  if (invocation.flags().IsOn("purge")) return control::Disposal::kPurge;
+  // Scripts that are older than the trash rely on the removal.
+  const bool is_attended = invocation.in_is_terminal() && invocation.err_is_terminal();
+  return is_attended ? control::Disposal::kTrashOrRefuse : control::Disposal::kTrash;
 }
 
 ExitCode ListDeletedVolumes(const Session& session) {

@@ -113,7 +113,8 @@ client::Future<bool> DataCluster::Remove(api::HostAddress host, std::string name
         name, disposal == control::Disposal::kPurge ? Mode::kPurge : Mode::kKeep);
   };
   KEELSON_AWAIT_RESULT(kept, Call<bool>(host.name, remove));
-  if (kept.ok() || absl::IsAlreadyExists(kept.status()) || absl::IsInvalidArgument(kept.status()))
+  if (kept.ok() || absl::IsAlreadyExists(kept.status()) || absl::IsInvalidArgument(kept.status()) ||
+      absl::IsUnimplemented(kept.status()))
     --interrupted_removals_;
   if (kept.ok()) KEELSON_AWAIT_OK(Report(host.name, name));
   co_return kept;

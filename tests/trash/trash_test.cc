@@ -174,14 +174,30 @@ TEST_F(TrashTest, ADiskThatIsShortOfSpaceKeepsAnEntryOnlyForTheGracePeriod) {
   EXPECT_THAT(Causes(), IsEmpty());
 }
 
-TEST_F(TrashTest, AFullDiskRemovesAVolumeOnlyWithPurge) {
+TEST_F(TrashTest, OnATerminalAFullDiskRemovesAVolumeOnlyWithPurge) {
   Do(sim_.Up(1));
   SimHost& host = Holder();
   host.SetFreeBytes(100 * kMiB);
-  EXPECT_THAT(Try(sim_.Down(Disposal::kTrash)), HasSubstr("--purge"));
+  EXPECT_THAT(Try(sim_.Down(Disposal::kTrashOrRefuse)), HasSubstr("--purge"));
   EXPECT_EQ(WrittenData::ContentOf(host, kRows), Newest());
   Do(sim_.Down(Disposal::kPurge));
   EXPECT_THAT(host.engine().volumes(), IsEmpty());
+}
+
+TEST_F(TrashTest, AScriptStillRemovesAVolumeFromAFullDisk) {
+  Do(sim_.Up(1));
+  SimHost& host = Holder();
+  host.SetFreeBytes(100 * kMiB);
+  Do(sim_.Down(Disposal::kTrash));
+  EXPECT_THAT(host.engine().volumes(), IsEmpty());
+}
+
+TEST_F(TrashTest, AMirroredVolumeThatDoesNotFitIntoTheTrashStaysUsable) {
+  Do(sim_.Up(2));
+  Holder().SetFreeBytes(900 * kMiB);
+  EXPECT_THAT(Try(sim_.Down(Disposal::kTrashOrRefuse)), HasSubstr("--purge"));
+  Pass(15);
+  EXPECT_TRUE(StartsWith(Newest(), 2));
 }
 
 TEST_F(TrashTest, TheTrashMakesRoomForARestore) {

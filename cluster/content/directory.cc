@@ -115,10 +115,15 @@ absl::Status Directory::CheckUnchanged(const std::string& path, const Found& bef
 absl::Status Directory::Fill(const OwnedFd& file, const std::string& path,
                              const Source& source) const {
   if (!file.ok()) return Error(path);
+  struct stat before {};
+  if (fstat(file.get(), &before) != 0) return Error(path);
   off_t size = 0;
   absl::Status written = source([&](std::string_view part) {
+    const bool is_hole =
+        size >= before.st_size && part.find_first_not_of('\0') == std::string_view::npos;
     size += static_cast<off_t>(part.size());
-    return file.WriteAll(part) ? absl::OkStatus() : Error(path);
+    const bool stored = is_hole ? lseek(file.get(), size, SEEK_SET) == size : file.WriteAll(part);
+    return stored ? absl::OkStatus() : Error(path);
   });
   if (!written.ok()) return written;
   const bool done = ftruncate(file.get(), size) == 0 && fsync(file.get()) == 0;

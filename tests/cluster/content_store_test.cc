@@ -1,4 +1,6 @@
 // Deliveries of a project's files to a data directory, on the real disk.
+#include <sys/stat.h>
+
 #include <filesystem>
 #include <fstream>
 
@@ -63,6 +65,24 @@ TEST_F(ContentStoreTest, TheFirstDeliveryCopiesModesLinksAndOddNames) {
   Deliver(Send());
   const auto ignore = [](uint64_t) {};
   EXPECT_EQ(ToText(*Scan(volume_, ignore)), ToText(*Scan(local_, ignore)));
+}
+
+TEST_F(ContentStoreTest, ASparseFileKeepsItsHoles) {
+  const std::string hole(1 << 20, '\0');
+  Write(local_ / "image", hole + "middle" + hole);
+  Deliver(Send());
+  EXPECT_TRUE(Read(volume_ / "image") == hole + "middle" + hole);
+  struct stat file {};
+  ASSERT_EQ(stat((volume_ / "image").c_str(), &file), 0);
+  EXPECT_LT(file.st_blocks * 512, std::ssize(hole));
+}
+
+TEST_F(ContentStoreTest, ZerosOverwriteTheContentOfAMountedFile) {
+  for (const std::string& text : {std::string("text"), std::string(4, '\0')}) {
+    Write(local_ / "file", text);
+    Deliver(Send("file"));
+    EXPECT_EQ(Read(volume_ / "file"), text);
+  }
 }
 
 TEST_F(ContentStoreTest, EditsAndDeletionsSpareWhatAContainerHasChanged) {

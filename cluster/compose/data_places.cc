@@ -1,6 +1,8 @@
 #include "cluster/compose/data_places.h"
 
 #include <filesystem>
+#include <map>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -11,11 +13,13 @@
 #include "absl/strings/str_split.h"
 #include "base/sha256.h"
 #include "cluster/compose/paths.h"
+#include "cluster/model/volume.h"
 
 namespace keelson::compose {
 namespace {
 
 constexpr size_t kNameHashDigits = 6;
+constexpr int kMaxLinksInPath = 40;
 constexpr char kFileMark[] = ":file";
 
 std::string StemOfPath(const std::string& path) {
@@ -47,10 +51,9 @@ Mount::Place PlaceOfFile(const std::string& application, const std::string& path
 // Follows only the links that stay in the project. Other links differ between checkouts, and the
 // volume of a path must not.
 std::string ResolveLinks(const Project& project, Files& files, std::string path) {
-  constexpr int kMaxLinks = 40;
   const Paths paths{.project = project.directory, .base = project.directory};
   int links = 0;
-  for (size_t end = 1; path.starts_with("./") && end < path.size() && links < kMaxLinks;) {
+  for (size_t end = 1; path.starts_with("./") && end < path.size() && links < kMaxLinksInPath;) {
     end = std::min(path.find('/', end + 1), path.size());
     const std::filesystem::path step = PathFrom(project.directory, path.substr(0, end));
     const auto entry = files.Look(step);
@@ -59,6 +62,21 @@ std::string ResolveLinks(const Project& project, Files& files, std::string path)
     if (target != "." && !target.starts_with("./")) break;
     path.replace(0, end, target);
     end = 1;
+    ++links;
+  }
+  return path;
+}
+
+// Follows all links of an absolute path.
+std::string PhysicalPathOf(Files& files, std::string path) {
+  int links = 0;
+  for (size_t end = 0; end < path.size() && links < kMaxLinksInPath;) {
+    end = std::min(path.find('/', end + 1), path.size());
+    const std::filesystem::path step = path.substr(0, end);
+    const auto entry = files.Look(step);
+    if (!entry.ok() || entry->link.empty()) continue;
+    path.replace(0, end, PathFrom(step.parent_path(), entry->link));
+    end = 0;
     ++links;
   }
   return path;
@@ -109,6 +127,28 @@ void LocateMount(const Project& project, Files& files, const std::optional<Entry
     subpath = absl::StrCat(LastPartOf(at), subpath.empty() ? "" : "/", subpath);
     at.erase(at.rfind('/'));
     mount->places.push_back({DataName(project.name, at), subpath, is_file});
+  }
+}
+
+void RemarkOnSeparateCopies(Files& files, Package* package) {
+  std::map<std::string, std::string> physical;
+  for (const Mount& mount : package->mounts)
+    physical[mount.path] = PhysicalPathOf(files, mount.local);
+  std::set<std::set<std::string>> reported;
+  for (const Mount& outer : package->mounts) {
+    const auto is_in_outer = [&outer](const Mount::Place& place) {
+      return place.volume == outer.places.front().volume;
+    };
+    for (const Mount& inner : package->mounts) {
+      if ((!outer.is_writable && !inner.is_writable) || absl::c_any_of(inner.places, is_in_outer) ||
+          !model::IsAtOrBelow(physical[inner.path], physical[outer.path]) ||
+          !reported.insert(std::set{outer.path, inner.path}).second)
+        continue;
+      package->remarks.push_back(
+          absl::StrCat("Warning: ", outer.path, " and ", inner.path,
+                       " share files here, but are separate copies in the cluster; mount ",
+                       inner.path, " itself wherever its data is needed"));
+    }
   }
 }
 

@@ -13,6 +13,10 @@ namespace keelson::compose {
 void LocateMount(const Project& project, Files& files, const std::optional<Entry>& entry,
                  Mount* mount);
 
+// Warns of mounts that overlap only through a parent of the project or a link that leaves it. They
+// cannot share a volume, because that would depend on the checkout.
+void RemarkOnSeparateCopies(Files& files, Package* package);
+
 struct VolumeRoot {
   std::string path = {};
   Mount::Place place = {};

@@ -12,6 +12,7 @@
 #include "cluster/compose/backups.h"
 #include "cluster/compose/complete.h"
 #include "cluster/compose/copies.h"
+#include "cluster/compose/data_places.h"
 #include "cluster/compose/discovery_keys.h"
 #include "cluster/compose/edge_keys.h"
 #include "cluster/compose/mounts.h"
@@ -213,7 +214,9 @@ class Packer {
 }  // namespace
 
 absl::StatusOr<Package> Pack(const Project& project, Files& files) {
-  return Packer(project, files).Run();
+  auto package = Packer(project, files).Run();
+  if (package.ok()) RemarkOnSeparateCopies(files, &*package);
+  return package;
 }
 
 }  // namespace keelson::compose

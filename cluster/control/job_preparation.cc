@@ -10,6 +10,7 @@
 #include "cluster/control/data_delivery.h"
 #include "cluster/control/service_changes.h"
 #include "cluster/control/shipped_files.h"
+#include "cluster/schedule/eligible.h"
 
 namespace keelson::control {
 namespace {
@@ -51,6 +52,32 @@ void DropDependencies(const std::string& service, model::ApplicationSpec* applic
   application->services[service] = std::move(spec);
 }
 
+// The host path of a job gets no record, because it may be a network file system that all hosts
+// have. The job therefore follows its files only if something else ties it to their host.
+void ReportUntrackedPaths(const Context& context, const model::ClusterView& view,
+                          const model::ApplicationSpec& application, const std::string& name) {
+  const schedule::Service service = schedule::ServiceOf(name, application.services.at(name));
+  const auto is_allowed = [&service](const auto& host) {
+    return host.second.info && schedule::MeetsAll(host.first, host.second, service.constraints);
+  };
+  const auto ties_job = [&](const model::DataMount& mount) {
+    if (mount.kind != model::DataKind::kHostPath)
+      return mount.kind != model::DataKind::kAnonymousVolume && !mount.ephemeral;
+    return absl::c_any_of(view.resources().volumes(), [&](const auto& entry) {
+      const model::Volume& record = entry.second;
+      return record.kind == mount.kind && !record.removed &&
+             record.owner.app() == application.name && model::PathsOverlap(record.path, mount.path);
+    });
+  };
+  const auto data =
+      model::DataOf({{application.name, name}, 1}, *service.spec, application.volumes);
+  if (absl::c_count_if(view.hosts(), is_allowed) < 2 || absl::c_any_of(data, ties_job)) return;
+  for (const model::DataMount& mount : data) {
+    if (mount.kind == model::DataKind::kHostPath)
+      context.Report(DataNotice{DataNotice::Kind::kUntrackedPath, mount.path, name});
+  }
+}
+
 }  // namespace
 
 Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation preparation) {
@@ -81,6 +108,7 @@ Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation
   const DataOptions options{.keeps_other_services = true, .only_services = {service}};
   KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
   ReportOutputOfJob(context, view, application, data);
+  ReportUntrackedPaths(context, view, application, service);
   const std::vector<std::string> no_new_volumes;
   KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), no_new_volumes, &package));
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));

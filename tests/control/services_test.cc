@@ -173,6 +173,17 @@ TEST_F(ServicesTest, DeployingOneServiceDoesNotRepeatTheRolledBackUpdateOfAnothe
   EXPECT_THAT(Running(), ElementsAre("db good:2", "web good:2"));
 }
 
+TEST_F(ServicesTest, AJobWarnsOfAHostPathUnlessAVolumeTiesItToOneHost) {
+  const std::string start =
+      R"("web":{"image":"good:1","volumes":[{"source":"/srv/a","target":"/a","type":"bind"})";
+  const compose::Package tied =
+      Shop(start + R"(,{"source":"b","target":"/b","type":"volume"}]})", R"(,"volumes":{"b":{}})");
+  Value(PrepareJob(context_, {.package = tied, .service = "web"}));
+  EXPECT_THAT(Reported<DataNotice>(), IsEmpty());
+  Value(PrepareJob(context_, {.package = Shop(start + "]}"), .service = "web"}));
+  EXPECT_THAT(Reported<DataNotice>(), ElementsAre(::testing::Field(&DataNotice::path, "/srv/a")));
+}
+
 TEST_F(ServicesTest, NoReleaseListsAVolumeThatAJobOnlyBorrows) {
   const compose::Package package = Shop(
       R"("web":{"image":"good:1","volumes":[{"source":"theirs","target":"/a","type":"volume"}]})",

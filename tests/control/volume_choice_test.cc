@@ -100,6 +100,12 @@ TEST_F(VolumeChoiceTest, ALinkInsideTheProjectSharesTheVolumeOfItsTarget) {
   EXPECT_THAT(MountOf("db", 2).source, HasSubstr("shop_disk-"));
 }
 
+TEST_F(VolumeChoiceTest, TwoLinksToOneDirectoryOutsideTheProjectGetAWarning) {
+  links_ = {{"/shop/one", "/mnt/disk"}, {"/shop/two", "../mnt/disk"}, {"/shop/current", "files"}};
+  EXPECT_THAT(Packed({{"db", "./one:/a, ./two:/b, ./current:/c, ./files/in:/d"}}).remarks,
+              ElementsAre(HasSubstr("./one and ./two share files here")));
+}
+
 TEST_F(VolumeChoiceTest, AVolumeThatIsNamedAfterALinkAlsoServesItsTarget) {
   Store({{"db", "./current:/a"}});
   const std::string own = MountOf("db").source;

@@ -124,6 +124,19 @@ void PrintVolumeNotes(const control::Plan& plan, std::ostream& out) {
   }
 }
 
+// A plan fetches no image, so it cannot know the volumes that a new image declares.
+void PrintImageVolumeNote(const control::Plan& plan, std::ostream& out) {
+  std::set<std::string> services;
+  for (const auto& [action, allocation] : plan.steps) {
+    if (action == control::PlanStep::Action::kCreate && !allocation.slot.is_global() &&
+        !allocation.spec->ephemeral)
+      services.insert(allocation.service());
+  }
+  if (!plan.survival || services.empty()) return;
+  out << "a VOLUME in the image of " << absl::StrJoin(services, ", ")
+      << " is mirrored as well, and is listed after the first start\n";
+}
+
 void PrintAffinityNotes(const control::Plan& plan, std::ostream& out) {
   if (plan.affinity.anchors.empty()) return;
   const std::string& anchor = plan.affinity.anchors.front();
@@ -163,6 +176,7 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
   }
   PrintAffinityNotes(plan, out);
   PrintVolumeNotes(plan, out);
+  PrintImageVolumeNote(plan, out);
   PrintBackupPlan(plan.backups, out);
   for (const auto& [service, fix] : plan.pending) {
     out << "pending for " << service << " until its next change or `kvctl up --force-recreate "

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"
+#include "base/check.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::backup {
@@ -72,6 +73,8 @@ std::set<HostPart> RetainedParts(const Catalog& backups, const model::BackupCove
     const std::set<Millis> times = RetainedOf(
         history,
         has_rule ? *volume->second.rule->keep : model::Retention{.last = std::ssize(history)}, now);
+    KEELSON_CHECK(*times.rbegin() >= history.back().time,
+                  "retention keeps the newest backup of each volume");
     for (const VolumeBackup& backup : history) {
       if (times.contains(backup.time)) kept.insert(HostPartOf(backup));
     }
@@ -127,6 +130,7 @@ std::vector<std::string> Expired(const Catalog& all, const model::BackupCoverage
   for (const VolumeBackup& backup : all) {
     if (!kept.contains(HostPartOf(backup))) expired.push_back(backup.snapshot);
   }
+  KEELSON_CHECK(all.empty() || expired.size() < all.size(), "retention never empties a repository");
   return expired;
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/check.h"
 #include "client/keelson/recovery.h"
 #include "cluster/recovery/release_export.h"
 #include "cluster/recovery/sealed_records.h"
@@ -215,6 +216,8 @@ std::set<model::Millis> RetainedStores(const Snapshots& snapshots, const model::
   }
   std::set<model::Millis> kept = model::Retained(all, keep);
   kept.merge(model::Retained(planned, keep));
+  KEELSON_CHECK(all.empty() || kept.contains(*all.rbegin()),
+                "retention keeps the newest backup of the store");
   return kept;
 }
 

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/backup_coverage.h"
@@ -205,6 +206,8 @@ class ClusterRecovery {
 
   // Authentication is on before the keys arrive, and volumes have records before anything starts.
   absl::Status RestoreStore() {
+    KEELSON_CHECK(!request_.dry_run, "a dry run writes nothing");
+    KEELSON_CHECK(!state_.has_store, "a resumed recovery does not restore the store again");
     absl::Status status = SaveState();
     for (const auto& [name, record] : saved().resources().volumes()) {
       if (status.ok() && !record.removed) status = MarkLost(kv_, name, record);
@@ -261,7 +264,10 @@ class ClusterRecovery {
 
   // All start before any is awaited, since one may need the network or a volume of another.
   absl::Status RestoreApplications() {
+    KEELSON_CHECK(state_.has_store, "every volume has a record before a release is stored");
     for (const AppPlan& plan : plans_) {
+      KEELSON_CHECK(!state_.recovered.contains(plan.app().str()),
+                    "an application is recovered once");
       result_[plan.app()] = RecoverApplication(context_, *agents_, request_, plan);
       if (!result_[plan.app()].ok()) continue;
       state_.recovered.insert(plan.app().str());

@@ -24,8 +24,6 @@ namespace keelson::sim {
 namespace {
 
 constexpr int kHosts = 4;
-constexpr uint64_t kFirstSeedOfCopiesOnly = 1'000'000;
-constexpr uint64_t kFirstSeedOfMovesOnly = 2'000'000;
 constexpr std::chrono::seconds kLeastTrouble{25};
 constexpr std::chrono::seconds kMostTrouble{75};
 constexpr std::chrono::seconds kTimeout{240};
@@ -53,16 +51,7 @@ void CheckNarrowView(SimCluster& cluster, const Rules& rules, const SimHost& hos
     cluster.Count("views with indexed tasks");
 }
 
-}  // namespace
-
-SeedResult RunHosts(uint64_t seed) {
-  SetSeedForReports(seed, "./dev sim --hosts");
-  client::internal::UseRandomSource(
-      [dice = std::make_shared<Dice>(~seed)] { return dice->Next(); });
-  if (seed < kFirstSeedOfCopiesOnly ? seed % 11 == 10 : seed / 1'000'000 == 3) return RunData(seed);
-  if (seed >= kFirstSeedOfMovesOnly) return RunMoves(seed);
-  if (seed % 8 == 3 || seed >= kFirstSeedOfCopiesOnly) return RunCopies(seed);
-  if (seed % 8 == 7) return RunMoves(seed);
+SeedResult RunApplications(uint64_t seed) {
   SimCluster cluster(seed, 3, SimCluster::Stores::kCalm);
   cluster.truth().LetValuesRepeat();
   Rules rules(cluster);
@@ -124,6 +113,22 @@ SeedResult RunHosts(uint64_t seed) {
   result.simulated_seconds = static_cast<double>((world.now() - begin).count()) / 1e9;
   result.counters = cluster.counters();
   return result;
+}
+
+}  // namespace
+
+SeedResult RunHosts(uint64_t seed) {
+  SetSeedForReports(seed, "./dev sim --hosts");
+  client::internal::UseRandomSource(
+      [dice = std::make_shared<Dice>(~seed)] { return dice->Next(); });
+  // Three ranges have one kind each, for its campaigns. All other seeds take turns.
+  const uint64_t million = seed / 1'000'000;
+  if (million == 1) return RunCopies(seed);
+  if (million == 2) return RunMoves(seed);
+  if (million == 3 || seed % 11 == 10) return RunData(seed);
+  if (seed % 8 == 3) return RunCopies(seed);
+  if (seed % 8 == 7) return RunMoves(seed);
+  return RunApplications(seed);
 }
 
 }  // namespace keelson::sim

@@ -5,11 +5,26 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
+#include "cluster/model/codec.h"
 #include "cluster/model/endpoint.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/task_output.h"
 
 namespace keelson::agent {
+namespace {
+
+void PublishTaskStatus(Publisher& publisher, const model::TaskId& task, model::TaskStatus status) {
+  const std::string key = model::TaskStatusKey(task);
+  std::string whole = model::ToJson(status);
+  const std::optional<model::TaskOutput> output = TakeOutput(&status);
+  if (!output || !status.slot) return publisher.Set(key, std::move(whole));
+  publisher.SetWithDetail(key, model::ToJson(status),
+                          {model::KeyFor<model::TaskOutput>(OutputNameOf(status.slot->app(), task)),
+                           model::EncodeText(*output), std::move(whole)});
+}
+
+}  // namespace
 
 HostReport::HostReport(Publisher& publisher, const LocalState& local, Options options)
     : publisher_(publisher), local_(local), options_(std::move(options)), info_(options_.info) {}
@@ -76,8 +91,8 @@ void HostReport::PublishConditionsIn(model::HostInfo stored) {
 void HostReport::CorrectStoredStatus(const model::AllocationId& id,
                                      const std::optional<model::TaskStatus>& status) {
   KEELSON_CHECK(!statuses_.contains(id), "a status of this agent is changed through SetStatus");
-  publisher_.Set(model::TaskStatusKey({options_.host, id}),
-                 status ? std::optional(model::ToJson(*status)) : std::nullopt);
+  if (status) return PublishTaskStatus(publisher_, {options_.host, id}, *status);
+  publisher_.Set(model::TaskStatusKey({options_.host, id}), std::nullopt);
 }
 
 void HostReport::SetStatus(const model::AllocationId& id,
@@ -97,7 +112,7 @@ void HostReport::PublishAllStatuses() {
 void HostReport::PublishStatus(const model::AllocationId& id, model::TaskStatus status) {
   if (local_.orphaned.contains(id))
     status.orphan = model::OrphanReportOf(local_.allocations.at(id));
-  publisher_.Set(model::TaskStatusKey({options_.host, id}), model::ToJson(status));
+  PublishTaskStatus(publisher_, {options_.host, id}, std::move(status));
 }
 
 void HostReport::DeleteStaleStatuses(const model::ClusterView& view) {

@@ -1,11 +1,19 @@
 #include "cluster/agent/publisher.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace keelson::agent {
 
 void Publisher::Set(const std::string& key, std::optional<std::string> value, int64_t lease) {
-  Entry entry{std::move(value), lease};
+  SetEntry(key, {std::move(value), lease});
+}
+
+void Publisher::SetWithDetail(const std::string& key, std::string value, Detail detail) {
+  SetEntry(key, {.value = std::move(value), .detail = std::move(detail)});
+}
+
+void Publisher::SetEntry(const std::string& key, Entry entry) {
   const auto known = entries_.find(key);
   if (known != entries_.end() && known->second == entry) return;
   entries_[key] = std::move(entry);
@@ -29,7 +37,16 @@ Background Publisher::WriteDirtyKeys() {
   KEELSON_AWAIT(loop_.Sleep(absl::ZeroDuration()));
   while (!dirty_.empty()) {
     const Batch batch = NextBatch();
-    KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(TxnOf(batch)));
+    client::Txn txn = TxnOf(batch);
+    if (std::ranges::any_of(batch, [](const auto& one) { return one.second.detail.has_value(); })) {
+      KEELSON_AWAIT_RESULT(rest, WriteDetails(batch));
+      if (!rest.ok()) {
+        KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
+        continue;
+      }
+      txn = TxnOf(*rest);
+    }
+    KEELSON_AWAIT_RESULT(result, client_.kv().CommitAsync(txn));
     if (!result.ok()) {
       KEELSON_AWAIT(loop_.Sleep(kRetryDelay));
       continue;
@@ -39,6 +56,20 @@ Background Publisher::WriteDirtyKeys() {
     if (result->succeeded) MarkWritten(batch);
   }
   writing_ = false;
+}
+
+client::Future<Publisher::Batch> Publisher::WriteDetails(Batch batch) const {
+  client::Txn txn;
+  for (const auto& [key, entry] : batch) {
+    if (entry.detail) txn.Then(client::Op::Put(entry.detail->key, entry.detail->value));
+  }
+  KEELSON_AWAIT_RESULT(written, client_.kv().CommitAsync(txn));
+  if (written.ok()) co_return batch;
+  if (!absl::IsPermissionDenied(written.status())) co_return written.status();
+  for (auto& [key, entry] : batch) {
+    if (entry.detail) entry.value = entry.detail->combined;
+  }
+  co_return batch;
 }
 
 Publisher::Batch Publisher::NextBatch() const {

@@ -22,6 +22,17 @@ class Publisher {
   // Without a `value` the key is deleted. With a `lease` the key ends with that lease.
   void Set(const std::string& key, std::optional<std::string> value, int64_t lease = 0);
 
+  // A key with fewer readers, which holds the private part of a value.
+  struct Detail {
+    std::string key = {};
+    std::string value = {};
+    // Replaces the public value if the store denies the key, as it does before cluster version 7.
+    std::string combined = {};
+    friend bool operator==(const Detail&, const Detail&) = default;
+  };
+  // Writes the detail first, so that a reader of the value finds it. Never deletes the detail.
+  void SetWithDetail(const std::string& key, std::string value, Detail detail);
+
   // Writes every key again, after the store was restored or reset.
   void Republish();
 
@@ -29,12 +40,16 @@ class Publisher {
   struct Entry {
     std::optional<std::string> value = {};
     int64_t lease = 0;
+    std::optional<Detail> detail = {};
     friend bool operator==(const Entry&, const Entry&) = default;
   };
   using Batch = std::map<std::string, Entry>;
 
+  void SetEntry(const std::string& key, Entry entry);
   void StartWriting();
   Background WriteDirtyKeys();
+  // Returns the batch with the values that are left to write.
+  client::Future<Batch> WriteDetails(Batch batch) const;
   Batch NextBatch() const;
   client::Txn TxnOf(const Batch& batch) const;
   void MarkWritten(const Batch& batch);

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "cluster/model/keys.h"
+#include "cluster/model/task_output.h"
 #include "cluster/schedule/admission.h"
 #include "cluster/schedule/moves.h"
 #include "cluster/schedule/reconciler.h"
@@ -24,6 +25,15 @@ bool HasMovable(const model::ClusterView& view, const std::string& host) {
     if (!task.status || task.status->phase != model::Phase::kComplete) return true;
   }
   return false;
+}
+
+void RemoveStaleOutputs(const model::ClusterView& view, std::vector<schedule::Action>& actions) {
+  for (const auto& [name, output] : view.records().Of<model::TaskOutput>()) {
+    std::string key = model::KeyFor<model::TaskOutput>(name);
+    const std::optional<model::TaskId> task = model::TaskOfOutputKey(key);
+    if (!task || !view.tasks().contains(*task))
+      actions.push_back({schedule::Write{std::move(key)}, schedule::Cause::kRecordOutdated});
+  }
 }
 
 }  // namespace
@@ -162,6 +172,7 @@ void SchedulerLeader::Schedule() {
     actions.insert(actions.begin(), std::move(action));
   for (auto& action : Accept(schedule::RecordExistingUses(cache_.view(), options_.now())))
     actions.push_back(std::move(action));
+  RemoveStaleOutputs(cache_.view(), actions);
   if (actions.empty() && !endpoints_checked_) {
     actions = schedule::RepairEndpoints(cache_.view()).actions;
     endpoints_checked_ = actions.empty();

@@ -6,6 +6,7 @@
 #include "client/keelson/range_reader.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/task_output.h"
 
 namespace keelson::control {
 namespace {
@@ -33,12 +34,14 @@ EventStream::EventStream(const Context& context, std::optional<AppId> app)
 
 std::optional<model::Event> EventStream::Apply(const client::WatchEvent& change) {
   const std::optional<model::RecordKey> key = model::ParseKey(change.kv.key);
+  const bool is_put = change.type == client::WatchEvent::Type::kPut;
+  const std::string* const value = is_put ? &change.kv.value : nullptr;
+  if (model::TaskOfOutputKey(change.kv.key))
+    view_.Apply(change.kv.key, value, change.kv.mod_revision).IgnoreError();
   if (!key) return std::nullopt;
   // A deleted status names its application only before the change.
   const bool was_selected = !app_ || key->app == *app_ || IsTaskOf(view_, *key, *app_);
-  const bool is_put = change.type == client::WatchEvent::Type::kPut;
-  const absl::Status applied =
-      view_.Apply(change.kv.key, is_put ? &change.kv.value : nullptr, change.kv.mod_revision);
+  const absl::Status applied = view_.Apply(change.kv.key, value, change.kv.mod_revision);
   if (!applied.ok()) context_.Report(UnreadableRecord{applied});
   if (!was_selected && !IsTaskOf(view_, *key, *app_)) return std::nullopt;
   return model::EventOf(view_, *key);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_split.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/event_records.h"
+#include "cluster/model/task_output.h"
 
 namespace keelson::events {
 namespace {
@@ -17,6 +18,7 @@ using client::KeyRange;
 using Position = std::pair<int64_t, std::string>;
 
 std::optional<model::StoredEvent> EventOfChange(const client::WatchEvent& change,
+                                                const model::RecordTables& records,
                                                 model::Millis now) {
   using Kind = model::RecordKind;
   const auto key = model::ParseKey(change.kv.key);
@@ -32,9 +34,14 @@ std::optional<model::StoredEvent> EventOfChange(const client::WatchEvent& change
     return readable ? model::EventOf(view, *key) : std::nullopt;
   };
   const auto before = read(change.prev_kv ? &change.prev_kv->value : nullptr);
-  const auto after =
-      read(change.type == client::WatchEvent::Type::kPut ? &change.kv.value : nullptr);
+  auto after = read(change.type == client::WatchEvent::Type::kPut ? &change.kv.value : nullptr);
   if (!after || before == after) return std::nullopt;
+  if (auto* const task = std::get_if<model::TaskEvent>(&*after);
+      task != nullptr && task->observed) {
+    model::TaskStatus status{.slot = task->observed->slot, .message = task->observed->message};
+    RestoreOutput(records, task->task, &status);
+    task->observed->message = status.message;
+  }
   model::StoredEvent event = model::TextOf(*after);
   event.time = now;
   event.app = app;
@@ -86,9 +93,11 @@ class Recorder {
   }
 
   void Add(const client::WatchBatch& batch) {
+    const model::RecordTables& records = context_.host.cache().view().records();
     for (const client::WatchEvent& change : batch.events) {
       const Position position(change.kv.mod_revision, change.kv.key);
-      auto event = position > cursor_ ? EventOfChange(change, context_.now()) : std::nullopt;
+      auto event =
+          position > cursor_ ? EventOfChange(change, records, context_.now()) : std::nullopt;
       if (event) pending_[position] = *std::move(event);
     }
   }

@@ -7,5 +7,5 @@ keelson_library(keelson_model
        cron.cc event_records.cc ingress_records.cc job_records.cc route_health.cc route_spec.cc tunnel.cc endpoint_index.cc registry_records.cc
        slot_hostname.cc volume_options.cc
        deleted_volume.cc
-       app_limits.cc confinement.cc ownership.cc
+       app_limits.cc confinement.cc ownership.cc task_output.cc
   DEPS keelson_base absl::status absl::statusor absl::strings absl::str_format absl::time)

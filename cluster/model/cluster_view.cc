@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "cluster/model/endpoint.h"
 #include "cluster/model/host_health.h"
+#include "cluster/model/task_output.h"
 
 namespace keelson::model {
 namespace {
@@ -158,6 +159,11 @@ absl::Status ClusterView::Apply(const std::string& key, const std::string* value
   const std::optional<RecordKey> parsed = ParseKey(key);
   absl::Status status = parsed ? ApplyRecord(key, *parsed, value)
                                : records_.Apply(key, value, [this](const AppId& app) { Log(app); });
+  if (const auto id = parsed ? std::nullopt : TaskOfOutputKey(key); id && tasks_.contains(*id)) {
+    ChangeTask(*id, [&](Task& task) {
+      if (task.status) RestoreOutput(records_, *id, &*task.status);
+    });
+  }
   if (status.ok()) {
     unreadable_.erase(key);
     return status;
@@ -316,6 +322,7 @@ absl::Status ClusterView::ApplyTaskStatus(const TaskId& id, const std::string* v
   ChangeTask(id, [&](Task& task) {
     const auto read = [&id](const std::string& json) { return ReadTaskStatus(json, id); };
     status = Store(value, read, &task.status);
+    if (task.status) RestoreOutput(records_, id, &*task.status);
     // The container still exists, but nothing shows that it is ready.
     if (!status.ok() && task.status && task.status->ready()) {
       task.status->health = Health::kNotReady;

@@ -8,6 +8,7 @@
 #include "cluster/model/codec.h"
 #include "cluster/model/endpoint.h"
 #include "cluster/model/registry_records.h"
+#include "cluster/model/task_output.h"
 
 namespace keelson::model {
 namespace {
@@ -117,6 +118,7 @@ IndexEntry IndexEntryOf(const Task& task) {
   status.memory = 0;
   status.cpus = 0;
   status.message.clear();
+  TakeOutput(&status);
   entry.status = ToJson(status);
   return entry;
 }

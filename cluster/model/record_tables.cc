@@ -16,6 +16,7 @@
 #include "cluster/model/move.h"
 #include "cluster/model/ownership.h"
 #include "cluster/model/registry_records.h"
+#include "cluster/model/task_output.h"
 #include "cluster/model/tunnel.h"
 
 namespace keelson::model {
@@ -107,6 +108,8 @@ absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
   status.Update(ApplyTo<OwnershipState>(key, value, concerns));
   status.Update(ApplyTo<Confinement>(key, value, concerns));
   status.Update(ApplyTo<TrialPaths>(key, value, concerns));
+  // It only explains, so an unreadable one must not block its application.
+  ApplyTo<TaskOutput>(key, value, concerns).IgnoreError();
   return status;
 }
 

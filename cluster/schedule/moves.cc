@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/task_output.h"
 #include "cluster/schedule/move_plan.h"
 #include "cluster/schedule/mutants.h"
 
@@ -159,7 +160,8 @@ class MoveController {
       const model::TaskStatus* const found = StatusOf(slot);
       const model::TaskStatus status = found != nullptr ? *found : model::TaskStatus();
       if (status.failing() || (status.phase == model::Phase::kFailed && !status.refused()))
-        return Enter(Phase::kDone, absl::StrCat(slot.ToString(), " fails: ", status.message));
+        return Enter(Phase::kDone, absl::StrCat(slot.ToString(),
+                                                " fails: ", model::WithoutOutput(status.message)));
       any_ready |= status.ready();
       if (!status.ready() && status.phase != model::Phase::kComplete) awaited = slot.ToString();
     }

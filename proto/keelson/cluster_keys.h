@@ -58,6 +58,7 @@ enum class HostReaders {
 enum class HostWriters {
   kNone,
   kOwnHost,          // Each host, below its own name.
+  kOwnOutputs,       // Each host, below APP/outputs/ and its own name.
   kSchedulerLeader,  // The manager that holds kScheduler.
   kHostClaim,        // Any host may take a free key under its own name, and release it.
   kManagerClaim,     // The same for one key, and for managers only.
@@ -95,6 +96,7 @@ inline constexpr Row kTable[] = {
     {kExclusive, HostReaders::kAllHosts, HostWriters::kHostClaim, AppUsers::kNo},
     {kAllocations, HostReaders::kOwnHost, HostWriters::kSchedulerLeader, AppUsers::kNo},
     {kApps, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
+    {kApps, HostReaders::kManagers, HostWriters::kOwnOutputs, AppUsers::kNo, 7},
     // Any host may also read one file whose digest it knows.
     {kFiles, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kNo},
     {kFiles, HostReaders::kManagers, HostWriters::kSchedulerLeader, AppUsers::kAddFiles, 7},

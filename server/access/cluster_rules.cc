@@ -54,6 +54,18 @@ KeySet ClaimsOfHosts(uint32_t version) {
   return claims;
 }
 
+bool IsOutputOfHost(std::string_view key, const std::string& host, uint32_t version) {
+  for (const cluster_keys::Row& row : cluster_keys::kTable) {
+    if (row.since > version || row.writers != HostWriters::kOwnOutputs ||
+        !key.starts_with(row.prefix))
+      continue;
+    const size_t slash = key.find('/', row.prefix.size());
+    return slash != std::string_view::npos &&
+           key.substr(slash).starts_with("/outputs/" + host + "/");
+  }
+  return false;
+}
+
 bool IsOneFile(const KeyRange& range) {
   constexpr size_t kDigits = 64;
   const std::string_view begin = range.begin;

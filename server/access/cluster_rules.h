@@ -32,6 +32,9 @@ bool IsClaimOfHosts(std::string_view key, std::string_view role, uint32_t versio
 // All such keys.
 KeySet ClaimsOfHosts(uint32_t version);
 
+// Whether `key` is one at which `host` reports the output of a container to its application.
+bool IsOutputOfHost(std::string_view key, const std::string& host, uint32_t version);
+
 // Parts of a file that travels with applications. Its name is the hash of its content: who knows it
 // may read it.
 bool IsOneFile(const storage::KeyRange& range);

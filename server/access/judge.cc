@@ -114,7 +114,12 @@ absl::Status Judge::MayUseSome(bool to_write, const KeyRange& range) const {
 }
 
 absl::Status Judge::MayRead(const KeyRange& range) const { return MayUse(false, range); }
-absl::Status Judge::MayWrite(const KeyRange& range) const { return MayUse(true, range); }
+
+// A judge without a store is asked only whether the caller has the permission.
+absl::Status Judge::MayWrite(const KeyRange& range) const {
+  if (store_.get && MayOnlyAddFiles(range)) return errors::PermissionDenied();
+  return MayUse(true, range);
+}
 
 absl::Status Judge::MayWriteKeysOf(int64_t lease) const {
   absl::Status status;
@@ -140,7 +145,9 @@ absl::Status Judge::MayWriteKeysOf(int64_t lease) const {
 absl::Status Judge::MayWriteKey(const std::string& key, const std::string* value) const {
   if (IsHost() && IsClaimOfHosts(key, caller_.role, store_.cluster_version))
     return MayClaim(key, value);
-  return MayWrite(KeyRange::Single(key));
+  if (IsHost() && IsOutputOfHost(key, caller_.identity, store_.cluster_version))
+    return absl::OkStatus();
+  return MayUse(true, KeyRange::Single(key));
 }
 
 absl::Status Judge::MayClaim(const std::string& key, const std::string* value) const {

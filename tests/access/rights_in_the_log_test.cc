@@ -250,8 +250,22 @@ TEST_F(RightsInTheLogTest, FromVersionSevenADeployerOnlyAddsFiles) {
     EXPECT_EQ(Apply(deletion), expected);
   }
   EXPECT_EQ(PutBy("ann", file + "/0", 7), errors::PermissionDenied()) << "a lease would delete it";
+  LogEntry revert = By("ann");
+  revert.mutable_revert()->mutable_request()->set_prefix(file + "/");
+  EXPECT_EQ(Apply(revert), errors::PermissionDenied());
   deletion.mutable_caller()->set_user("root");
   EXPECT_EQ(Apply(deletion), absl::OkStatus());
+}
+
+TEST_F(RightsInTheLogTest, FromVersionSevenAHostWritesOnlyItsOwnOutputsBelowAnApplication) {
+  for (const uint32_t version : {6, 7}) {
+    LogEntry raise;
+    raise.mutable_cluster_version()->set_version(version);
+    ASSERT_EQ(Apply(raise), absl::OkStatus());
+    EXPECT_EQ(PutByHost("h1", "host", "/keelson/apps/shop/outputs/h1/a").ok(), version == 7);
+    for (const std::string rest : {"", "/wanted", "/outputs/h10/a", "/shares/outputs/h1/a"})
+      EXPECT_EQ(PutByHost("h1", "host", "/keelson/apps/shop" + rest), errors::PermissionDenied());
+  }
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "cluster/agent/host_report.h"
 
+#include "cluster/agent/hooks.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/played_store.h"
 
@@ -55,6 +56,25 @@ TEST_F(HostReportTest, ManyPortsOfAnotherHostsAddressDoNotHideABlockedPort) {
   ports.push_back({8080, "tcp", "", "held by nginx"});
   report_.SetFailedPorts(ports);
   EXPECT_EQ(report_.info().conditions.ports->message, "8080/tcp: held by nginx");
+}
+
+TEST_F(HostReportTest, OnlyAViewThatReadsTheApplicationHasTheOutputOfAHook) {
+  const model::TaskId task{"h1", model::AllocationId("a")};
+  for (const char* hook : {"post_start \"login secret\"", "pre_start step 1"}) {
+    const std::string text(agent::HookFailure(hook, 1, "secret").message());
+    report_.SetStatus(task.allocation, model::TaskStatus{.slot = model::SlotId::Parse("shop/web/1"),
+                                                         .message = text,
+                                                         .warning = text});
+    const auto output = store_.AnswerTxn(true, ++revision_).success(0).request_put();
+    const auto status = store_.AnswerTxn(true, ++revision_).success(0).request_put();
+    EXPECT_EQ(output.key(), "/keelson/apps/shop/outputs/h1/a");
+    EXPECT_EQ(status.value().find("secret"), std::string::npos);
+    for (const auto& order : {std::vector{output, status}, std::vector{status, output}}) {
+      model::ClusterView view;
+      for (const auto& put : order) ASSERT_TRUE(view.Apply(put.key(), &put.value(), 1).ok());
+      EXPECT_EQ(view.tasks().at(task).status, report_.statuses().at(task.allocation));
+    }
+  }
 }
 
 }  // namespace

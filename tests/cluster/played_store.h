@@ -42,6 +42,13 @@ class PlayedStore {
     return Answer<etcdserverpb::TxnRequest>("/etcdserverpb.KV/Txn", answer);
   }
 
+  // Ends the newest request with an error.
+  void Refuse(const absl::Status& error) {
+    core_.scheduler->RunReady();
+    const auto done = std::exchange(core_.transport->attempts.back().done, nullptr);
+    done({.status = error, .reach = client::internal::Reach::kAnswered});
+  }
+
   // How many requests of this method wait for an answer.
   size_t Waiting(const std::string& method) {
     core_.scheduler->RunReady();

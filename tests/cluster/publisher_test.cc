@@ -34,5 +34,12 @@ TEST_F(PublisherTest, WriteThatFindsALaterOneIsRepeated) {
   EXPECT_EQ(store_.Waiting("/etcdserverpb.KV/Txn"), 0);
 }
 
+TEST_F(PublisherTest, ADetailThatTheStoreDeniesStaysInTheValue) {
+  publisher_.SetWithDetail("k", "public", {"d", "private", "both"});
+  store_.Refuse(absl::PermissionDeniedError("etcdserver: permission denied"));
+  EXPECT_EQ(store_.AnswerTxn(true, 7).success(0).request_put().value(), "both");
+  EXPECT_EQ(store_.Waiting("/etcdserverpb.KV/Txn"), 0);
+}
+
 }  // namespace
 }  // namespace keelson

@@ -1,6 +1,7 @@
 #include "cluster/model/app_records.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -75,6 +76,73 @@ void Describe(Fields<Waiting>& field) {
   field("reason", &Waiting::reason, kAlways);
 }
 
+// A scheduler of release d3e5289 carries these fields along without updating them. They are
+// therefore stored with the state that they belong to, and are ignored in any other.
+struct RolloutNotes {
+  int64_t good = 0;
+  int64_t release = 0;
+  int64_t attempt = 0;
+  RolloutStatus::Step step = RolloutStatus::Step::kRolling;
+  std::map<std::string, int64_t> fallback = {};
+  std::map<std::string, int64_t> kept = {};
+  std::set<std::string> one_offs = {};
+  std::map<std::string, int64_t> renewed = {};
+  std::map<std::string, std::string> failing = {};
+  friend bool operator==(const RolloutNotes&, const RolloutNotes&) = default;
+};
+
+struct StoredRolloutNotes {
+  RolloutNotes notes = {};
+};
+
+void Describe(Fields<RolloutNotes>& field) {
+  field("good", &RolloutNotes::good);
+  field("release", &RolloutNotes::release);
+  field("attempt", &RolloutNotes::attempt);
+  field("step", &RolloutNotes::step);
+  field("fallback", &RolloutNotes::fallback);
+  field("kept", &RolloutNotes::kept);
+  field("one_offs", &RolloutNotes::one_offs);
+  field("renewed", &RolloutNotes::renewed);
+  field("failing", &RolloutNotes::failing);
+}
+
+void Describe(Fields<StoredRolloutNotes>& field) { field("notes", &StoredRolloutNotes::notes); }
+
+namespace {
+
+StoredRolloutNotes NotesOfStatus(const RolloutStatus& status) {
+  RolloutNotes notes{.fallback = status.fallback,
+                     .kept = status.kept,
+                     .one_offs = status.one_offs,
+                     .renewed = status.renewed,
+                     .failing = status.failing};
+  if (notes == RolloutNotes()) return {};
+  notes.good = status.good.value_or(0);
+  notes.release = status.release;
+  notes.attempt = status.attempt;
+  notes.step = status.step;
+  return {std::move(notes)};
+}
+
+void TakeValidNotes(StoredRolloutNotes stored, RolloutStatus* status) {
+  RolloutNotes& notes = stored.notes;
+  if (notes.good != status->good.value_or(0)) return;
+  status->fallback = std::move(notes.fallback);
+  status->one_offs = std::move(notes.one_offs);
+  status->renewed = std::move(notes.renewed);
+  if (notes.release == status->release && notes.attempt == status->attempt &&
+      notes.step == status->step) {
+    status->kept = std::move(notes.kept);
+    status->failing = std::move(notes.failing);
+    return;
+  }
+  // A service that was still starting may have become ready, and so may have converted its data.
+  std::erase_if(status->fallback, [&notes](const auto& one) { return one.second < notes.good; });
+}
+
+}  // namespace
+
 void Describe(Fields<RolloutStatus>& field) {
   field("step", &RolloutStatus::step, kRequired);
   field("release", &RolloutStatus::release, kAlways);
@@ -88,11 +156,7 @@ void Describe(Fields<RolloutStatus>& field) {
   field("refused", &RolloutStatus::refused);
   field("new_volumes", &RolloutStatus::new_volumes);
   field("new_volumes_at", &RolloutStatus::new_volumes_at);
-  field("fallback", &RolloutStatus::fallback);
-  field("kept", &RolloutStatus::kept);
-  field("one_offs", &RolloutStatus::one_offs);
-  field("renewed", &RolloutStatus::renewed);
-  field("failing", &RolloutStatus::failing);
+  field.Inline(NotesOfStatus, TakeValidNotes);
 }
 
 std::string ToJson(const DesiredState& desired) { return EncodeText(desired); }

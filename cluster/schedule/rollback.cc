@@ -47,12 +47,16 @@ bool IsRiskyToRestore(const ServiceSlots& service, const model::Release& former,
   });
 }
 
-bool IsAwaitedToComplete(const std::string& name, const model::ApplicationSpec& application) {
-  return absl::c_any_of(application.services, [&name](const auto& other) {
-    const auto found = other.second->depends_on.find(name);
-    return found != other.second->depends_on.end() &&
-           found->second.condition == model::Dependency::Condition::kCompleted;
-  });
+// Their containers may be gone already, if an earlier version has begun the rollout.
+void NoteAwaitedOneOffs(const model::Release& good, model::RolloutStatus* status) {
+  for (const auto& [dependent, spec] : good.application.services) {
+    for (const auto& [name, dependency] : spec->depends_on) {
+      if (dependency.condition != model::Dependency::Condition::kCompleted) continue;
+      const model::ServiceSpec* const awaited = SpecIn(good, name);
+      if (awaited != nullptr && !awaited->create_only && ReplicasOf(*awaited) > 0)
+        status->one_offs.insert(name);
+    }
+  }
 }
 
 void NoteOneOff(const AppTask& task, const model::Release& good, model::RolloutStatus* status) {
@@ -60,9 +64,7 @@ void NoteOneOff(const AppTask& task, const model::Release& good, model::RolloutS
   const model::ServiceSpec* const spec = SpecIn(good, allocation.service());
   if (spec == nullptr || spec->create_only || allocation.release > good.number) return;
   // A stopped container no longer reports that it had completed.
-  const bool was_stopped =
-      allocation.stopped &&
-      (RunsToCompletion(*spec) || IsAwaitedToComplete(allocation.service(), good.application));
+  const bool was_stopped = allocation.stopped && RunsToCompletion(*spec);
   if (task.complete() || was_stopped) status->one_offs.insert(allocation.service());
 }
 
@@ -237,6 +239,7 @@ void NoteFallbacks(const model::AppView& view, const model::Release& active, con
                    model::RolloutStatus* status) {
   const model::Release& good = view.releases.at(status->good.value_or(0));
   if (&active != &good) {
+    NoteAwaitedOneOffs(good, status);
     for (const AppTask* const task : table.unlisted) NoteOneOff(*task, good, status);
     for (const AppTask* const task : table.surplus) NoteOneOff(*task, good, status);
     for (const auto& [name, service] : table.services) {

@@ -9,6 +9,7 @@
 #include "cluster/schedule/adoption.h"
 #include "cluster/schedule/jobs.h"
 #include "cluster/schedule/mutants.h"
+#include "cluster/schedule/release_changes.h"
 #include "cluster/schedule/replicas.h"
 #include "cluster/schedule/rollout.h"
 
@@ -88,7 +89,8 @@ Decision RunApplication(const model::AppId& app, const model::AppView& view,
   const model::Release* const release = rollout.active_release();
   if (release == nullptr) return rollout.FailWithoutRelease();
   Admission admission(app, cluster, tasks, placement);
-  const std::optional<std::string> refusal = admission.Admit(*release);
+  std::optional<std::string> refusal = admission.Admit(*release);
+  if (!refusal) refusal = StartByOlderClient(*release, rollout.good_release(), tasks);
   const model::Release* good = rollout.good_release();
   if (good != nullptr && (good == release ? refusal : admission.Admit(*good))) good = nullptr;
   if (refusal) return RefuseRelease(app, view, rollout.status(), good != nullptr, *refusal, now);

@@ -69,6 +69,21 @@ std::optional<std::string> LaterPartOf(const model::ServiceSpec& spec) {
   return std::nullopt;
 }
 
+// Every later kvctl replaces these keys by fields of the spec.
+const char* UnreadKeyOf(const model::ServiceSpec& spec) {
+  if (spec.origin.object == nullptr) return nullptr;
+  for (const char* const key : {"x-schedule", "x-create-only"}) {
+    const JsonValue* const value = spec.origin.object->Find(key);
+    if (value != nullptr && !value->is_null() && value->text != "false") return key;
+  }
+  return nullptr;
+}
+
+std::string TooOldToKeep(const std::string& service, const std::string& part) {
+  return absl::StrCat(service, ": the release is refused, because its kvctl is too old to keep ",
+                      part, "; deploy with kvctl 0.1.1090 or later");
+}
+
 }  // namespace
 
 bool IsUnchangedByRollout(const std::string& service, const model::AppView& view,
@@ -110,7 +125,8 @@ std::optional<std::string> LossByOlderClient(const model::AppView& view,
   // `kvctl rollout undo` may restore a release of that version.
   const auto is_restored = [&](const auto& earlier) {
     return earlier.first < rollout.good && earlier.first != rollout.release &&
-           !rollout.never_ready.contains(earlier.first) && earlier.second.application == *next;
+           !rollout.never_ready.contains(earlier.first) &&
+           IsSameDocument(earlier.second.application, *next);
   };
   for (const auto& [name, spec] : next->services) {
     const auto before = good->services.find(name);
@@ -118,8 +134,25 @@ std::optional<std::string> LossByOlderClient(const model::AppView& view,
     if (!HasFirstForm(*spec) || LaterPartOf(*spec)) continue;
     const std::optional<std::string> part = LaterPartOf(*before->second);
     if (!part || absl::c_any_of(view.releases, is_restored)) continue;
-    return absl::StrCat(name, ": the release is refused, because its kvctl is too old to keep ",
-                        *part, "; deploy with kvctl 0.1.1090 or later");
+    return TooOldToKeep(name, *part);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> StartByOlderClient(const model::Release& release,
+                                              const model::Release* good,
+                                              const std::vector<AppTask>& tasks) {
+  if (&release == good) return std::nullopt;
+  for (const auto& service : release.application.services) {
+    const std::string& name = service.first;
+    const char* const key = UnreadKeyOf(*service.second);
+    if (key == nullptr) continue;
+    const bool was_deployed = good != nullptr && good->application.services.contains(name) &&
+                              UnreadKeyOf(*good->application.services.at(name)) != nullptr;
+    const auto runs = [&name](const AppTask& task) {
+      return task.allocation->service() == name && UnreadKeyOf(*task.allocation->spec) != nullptr;
+    };
+    if (!was_deployed && absl::c_none_of(tasks, runs)) return TooOldToKeep(name, key);
   }
   return std::nullopt;
 }

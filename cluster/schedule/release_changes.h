@@ -26,4 +26,10 @@ std::map<std::string, std::string> UnrelatedFailures(
 std::optional<std::string> LossByOlderClient(const model::AppView& view,
                                              const model::RolloutStatus& rollout);
 
+// Returns why `release` is refused, if that kvctl has stored it, and it would start a container
+// against the compose file. A service that already runs in that way goes on.
+std::optional<std::string> StartByOlderClient(const model::Release& release,
+                                              const model::Release* good,
+                                              const std::vector<AppTask>& tasks);
+
 }  // namespace keelson::schedule

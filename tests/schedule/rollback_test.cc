@@ -1,4 +1,5 @@
 // What fails a release, and what its rollback spares.
+#include "base/json_value.h"
 #include "tests/schedule/data_fixture.h"
 
 namespace keelson {
@@ -63,6 +64,15 @@ class RollbackTest : public testing::DataFixture {
       if (task.slot()->service.name == service) cluster_.Say(id, StatusFor(state));
     }
     Play();
+  }
+  // A scheduler of release d3e5289 keeps the fields that it does not know.
+  void WriteAsEarlierScheduler(const std::string& step, int64_t release, int64_t good) {
+    JsonValue record = ParseJson(model::ToJson(status())).value();
+    const JsonValue changes = ParseJson(absl::StrCat(R"({"step":")", step, R"(","release":)",
+                                                     release, R"(,"good":)", good, "}"))
+                                  .value();
+    for (const auto& [name, value] : changes.members) record.Set(name, value);
+    cluster_.Put(model::RolloutStatusKey(model::AppId("shop")), ToJson(record));
   }
   void BreakForGood(const std::string& service) { Become(service, states_[service] = "sick"); }
   const model::RolloutStatus& status() const { return cluster_.StatusOf("shop"); }
@@ -264,6 +274,58 @@ TEST_F(RollbackTest, AReleaseOfAnOlderKvctlThatDropsAKeyIsRefused) {
   EXPECT_THAT(status().message, HasSubstr("too old to keep x-external-links"));
   Deploy(Web("1"));  // As `rollout undo --to 1` does.
   EXPECT_THAT(starts_["web"], ElementsAre("1", "2", "1"));
+}
+
+TEST_F(RollbackTest, AnOlderKvctlDropsNoKeyThatIsTheOnlyChangeSinceItsLastRelease) {
+  Deploy(Web("1"));
+  Deploy(Web("1", R"(,"all_keys":true,"registry_links":{"a":"b"})"));
+  Deploy(Web("1", R"(,"x-external-links":["b:a"])"));
+  EXPECT_EQ(status().good, 2);
+}
+
+TEST_F(RollbackTest, AnOlderKvctlStartsNoNewJobAsAService) {
+  const std::string job = Service("purge", "", R"(,"x-schedule":"@daily")") + ",";
+  Deploy(job + Web("1"));
+  EXPECT_EQ(status().step, Step::kFailed);
+  Deploy(Web("1"));
+  Deploy(job + Web("2"));
+  EXPECT_EQ(status().step, Step::kRolledBack);
+  EXPECT_THAT(status().message, HasSubstr("too old to keep x-schedule"));
+  EXPECT_THAT(starts_["purge"], IsEmpty());
+}
+
+TEST_F(RollbackTest, AJobThatAlreadyRunsAsAServiceGoesOn) {
+  const std::string job = Service("purge", "", R"(,"x-schedule":"@daily")") + ",";
+  Deploy(job + Web("1"));
+  WriteAsEarlierScheduler("ready", 1, 1);
+  Deploy(job + Web("2"));
+  EXPECT_EQ(status().good, 2);
+}
+
+TEST_F(RollbackTest, AnImageThatAnEarlierSchedulerHasReplacedDoesNotReturn) {
+  Deploy(Db("7") + Web("1"));
+  Deploy(Db("8") + Web("slow"));
+  cluster_.Up("shop", "{" + Db("9") + Web("1") + "}");
+  WriteAsEarlierScheduler("ready", 3, 3);
+  Deploy(Db("broken") + Web("1"));
+  EXPECT_THAT(cluster_.ImagesOf("db"), ElementsAre("9"));
+}
+
+TEST_F(RollbackTest, AServiceThatAnEarlierSchedulerHasSeenReadyIsNotDowngraded) {
+  Deploy(Db("7") + Web("1"));
+  Deploy(Db("slow") + Web("broken", After("db", "started")));
+  WriteAsEarlierScheduler("undone", 2, 3);
+  Become("db", "broken");
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "slow"));
+}
+
+TEST_F(RollbackTest, AMigrationThatAnEarlierSchedulerHasReplacedDoesNotRunAgain) {
+  Deploy(Migrate("done1") + WebAfterMigration("1"));
+  Deploy(Migrate("done2") + WebAfterMigration("slow"));
+  cluster_.Put(model::RolloutStatusKey(model::AppId("shop")),
+               model::ToJson(model::RolloutStatus{.release = 2, .good = 1, .since = 1}));
+  Become("web", "broken");
+  EXPECT_THAT(starts_["migrate"], ElementsAre("done1", "done2"));
 }
 
 }  // namespace

@@ -55,7 +55,12 @@ bool IsSettled(const model::ClusterView& view, const std::vector<Move>& moves, m
       if (!entry->second.allocation || !settled) return false;
     }
   }
-  return schedule::Schedule(view, now).actions.empty();
+  // Only allocations count, because a scheduler of an earlier version keeps fewer other records.
+  const schedule::Decision decision = schedule::Schedule(view, now);
+  return absl::c_none_of(decision.actions, [](const schedule::Action& action) {
+    return std::holds_alternative<schedule::PutAllocation>(action.change) ||
+           std::holds_alternative<schedule::DeleteAllocation>(action.change);
+  });
 }
 
 }  // namespace

@@ -10,11 +10,19 @@
 #include "cluster/control/reachability.h"
 #include "cluster/control/service_wait.h"
 #include "cluster/control/task_reporter.h"
+#include "cluster/model/deleted_volume.h"
 #include "cluster/model/keys.h"
 #include "cluster/schedule/planner.h"
 
 namespace keelson::control {
 namespace {
+
+// The trash came with the first version after d3e5289.
+bool HasEarlierScheduler(const model::ClusterView& view) {
+  const auto host = view.hosts().find(view.scheduler().value_or(""));
+  return host != view.hosts().end() && host->second.info &&
+         !host->second.info->features.contains(model::kTrashFeature);
+}
 
 // Whether the scheduler still has to act on `app`, so that its stored status is out of date.
 bool HasPendingActions(const model::ClusterView& view, const AppId& app, model::Millis now) {
@@ -27,7 +35,8 @@ bool HasPendingActions(const model::ClusterView& view, const AppId& app, model::
       const auto tasks = view.tasks_by_app().find(app);
       return tasks != view.tasks_by_app().end() && tasks->second.contains(deletion->task);
     }
-    return schedule::KeyOf(action) == model::RolloutStatusKey(app);
+    // An earlier version would never write the status that this one expects.
+    return schedule::KeyOf(action) == model::RolloutStatusKey(app) && !HasEarlierScheduler(view);
   });
 }
 

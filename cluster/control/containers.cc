@@ -11,6 +11,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/image_tags.h"
 
 namespace keelson::control {
 namespace {
@@ -235,6 +236,7 @@ Future<std::vector<std::string>> RemoveImages(const Context& context, AppId app,
       }
     }
     if (!failure.ok()) co_return failure;
+    KEELSON_AWAIT_OK(RemoveImageTag(context, app, name));
   }
   co_return std::move(in_use);
 }

@@ -57,6 +57,7 @@ class ImagePinner {
     for (ServiceImage& one : services_) {
       const std::string& image = one.request.image;
       one.facts = FactsInCluster(image);
+      if (KeepsImage(one) && one.facts.in_release) PreferOwnPin(one, &*one.facts.in_release);
       if (const auto tag = tags_.find(image); tag != tags_.end() && KeepsImage(one)) {
         one.facts.in_release =
             KnownImage{.reference = tag->second.reference, .since = tag->second.at};
@@ -71,9 +72,10 @@ class ImagePinner {
   // If no agent can be asked, a container must not be replaced merely because it loses its pin.
   void KeepPins(model::ApplicationSpec* spec) const {
     for (const ServiceImage& one : services_) {
-      const auto released = FindReleasedImage(view_, app_, one.request.image);
-      if (released && one.build == nullptr && one.request.may_assume_unchanged)
-        Pin(one, released->image, spec);
+      auto released = FindReleasedImage(view_, app_, one.request.image);
+      if (!released || one.build != nullptr || !one.request.may_assume_unchanged) continue;
+      PreferOwnPin(one, &released->image);
+      Pin(one, released->image, spec);
     }
   }
 
@@ -112,6 +114,18 @@ class ImagePinner {
   static bool KeepsImage(const ServiceImage& one) {
     const PullPolicy::Kind policy = one.request.policy.kind;
     return policy == PullPolicy::Kind::kMissing || policy == PullPolicy::Kind::kNever;
+  }
+
+  // A service with data does not follow another one that has been updated under the same name.
+  void PreferOwnPin(const ServiceImage& one, KnownImage* released) const {
+    const model::ServiceSpec* const own = FindPinned(one.service);
+    if (own == nullptr || own->image != one.request.image || own->pinned == released->reference)
+      return;
+    if (engine::IsImageId(ImageOf(*own)) || engine::IsImageId(released->reference) ||
+        !HasStoredData(view_, CurrentRelease(view_, app_)->application, one.service))
+      return;
+    *released = KnownImage{.reference = ImageOf(*own), .since = released->since};
+    released->platforms = own->image_platforms;
   }
 
   static bool IsFromWorkstation(const ServiceImage& one) {

@@ -40,19 +40,31 @@ Future<ImagesByName> SurveyHost(Agents& agents, api::HostAddress host,
   co_return std::move(images);
 }
 
-std::optional<KnownImage> PinnedIn(const model::Release& release, const std::string& name) {
+int64_t FirstReleaseWith(const model::AppView& app, const std::string& reference) {
+  const auto has_it = [&reference](const auto& one) { return one.second->pinned == reference; };
+  for (const auto& [number, release] : app.releases) {
+    if (absl::c_any_of(release.application.services, has_it)) return number;
+  }
+  return 0;
+}
+
+}  // namespace
+
+std::optional<KnownImage> PinnedIn(const model::AppView& app, const model::Release& release,
+                                   const std::string& name) {
   std::optional<KnownImage> image;
   for (const auto& [service, spec] : release.application.services) {
     if (spec->image != name || !spec->pinned) continue;
-    if (!image) image = KnownImage{.reference = *spec->pinned, .since = release.at};
-    if (image->reference == *spec->pinned && image->platforms.empty()) {
+    const std::string& reference = ImageOf(*spec);
+    if (!image || (image->reference != reference &&
+                   FirstReleaseWith(app, reference) > FirstReleaseWith(app, image->reference)))
+      image = KnownImage{.reference = reference, .since = release.at};
+    if (image->reference == reference && image->platforms.empty()) {
       image->platforms = spec->image_platforms;
     }
   }
   return image;
 }
-
-}  // namespace
 
 Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hosts,
                                std::set<std::string> names) {
@@ -128,19 +140,20 @@ bool HasStoredData(const model::ClusterView& view, const model::ApplicationSpec&
 std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, const AppId& app,
                                                const std::string& name) {
   const model::Release* current = DesiredRelease(view, app);
-  auto pinned = current != nullptr ? PinnedIn(*current, name) : std::nullopt;
+  if (current == nullptr) return std::nullopt;
+  const model::AppView& records = view.apps().at(app);
+  auto pinned = PinnedIn(records, *current, name);
   const model::Release* const restored = RestoredRelease(view, app);
   const bool is_built = pinned && engine::IsImageId(pinned->reference);
-  if (restored != nullptr && !is_built && PinnedIn(*restored, name)) {
+  if (restored != nullptr && !is_built && PinnedIn(records, *restored, name)) {
     current = restored;
-    pinned = PinnedIn(*restored, name);
+    pinned = PinnedIn(records, *restored, name);
   }
   if (!pinned) return std::nullopt;
   ReleasedImage released{.image = *pinned};
-  const model::AppView& records = view.apps().at(app);
   for (auto release = records.releases.rbegin(); release != records.releases.rend(); ++release) {
     if (release->first > current->number) continue;
-    const auto earlier = PinnedIn(release->second, name);
+    const auto earlier = PinnedIn(records, release->second, name);
     if (!earlier || earlier->reference != pinned->reference) break;
     released.first_released = release->second.at;
   }

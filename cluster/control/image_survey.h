@@ -46,6 +46,11 @@ struct ReleasedImage {
 bool HasStoredData(const model::ClusterView& view, const model::ApplicationSpec& application,
                    const std::string& service);
 
+// Returns the image that `release` of `app` has pinned for `name`. After a partial deployment or
+// rollback, its services may have several; the one that was introduced last then counts.
+std::optional<KnownImage> PinnedIn(const model::AppView& app, const model::Release& release,
+                                   const std::string& name);
+
 // Returns the image that the desired release of `app` has pinned for `name`. After a rollback,
 // an image from a registry is that of the restored release.
 std::optional<ReleasedImage> FindReleasedImage(const model::ClusterView& view, const AppId& app,

@@ -2,8 +2,12 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/image_survey.h"
+#include "cluster/control/service_selection.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
@@ -21,12 +25,20 @@ namespace {
 
 std::string ImageTagPrefix(const AppId& app) { return model::AppPrefix(app) + "images/"; }
 
-std::optional<std::string> DeployedImage(const model::Release* release, const std::string& name) {
-  if (release == nullptr) return std::nullopt;
+std::set<std::string> DeployedImages(const model::Release* release, const std::string& name) {
+  std::set<std::string> images;
+  if (release == nullptr) return images;
   for (const auto& [service, spec] : release->application.services) {
-    if (spec->image == name && spec->pinned) return spec->pinned;
+    if (spec->image == name && spec->pinned) images.insert(ImageOf(*spec));
   }
-  return std::nullopt;
+  return images;
+}
+
+// The tag of a pull holds until it has reached all services of its name.
+bool TagHolds(const ImageTag& tag, std::set<std::string> deployed) {
+  if (deployed.empty()) return true;
+  deployed.erase(tag.reference);
+  return !deployed.empty() && absl::c_includes(tag.replaces, deployed);
 }
 
 ImageTags TagsOfPins(const model::ApplicationSpec& pinned, const model::Release* current,
@@ -35,7 +47,7 @@ ImageTags TagsOfPins(const model::ApplicationSpec& pinned, const model::Release*
   for (const auto& [service, spec] : pinned.services) {
     if (!spec->pinned || engine::IsImageId(*spec->pinned)) continue;
     tags.try_emplace(spec->image, ImageTag{*spec->pinned, spec->image_platforms, at,
-                                           DeployedImage(current, spec->image)});
+                                           DeployedImages(current, spec->image)});
   }
   return tags;
 }
@@ -62,8 +74,7 @@ Future<ImageTags> ReadImageTags(const Context& context, AppId app, const model::
           "can't read ", pair.key, ": ", tag.status().message(), "; `kvctl del` removes it")));
     }
     const std::string name = pair.key.substr(prefix.size());
-    const std::optional<std::string> deployed = DeployedImage(current, name);
-    if (!deployed || (deployed == tag->replaces && deployed != tag->reference)) {
+    if (TagHolds(*tag, DeployedImages(current, name))) {
       tags[name] = *tag;
     } else if (others == VoidTags::kRemove) {
       KEELSON_AWAIT_OK(context.client.kv().DeleteAsync(client::KeyRange::Key(pair.key)));
@@ -77,17 +88,37 @@ Future<Done> TagPulledImages(const Context& context, const model::ApplicationSpe
   return PutImageTags(context, pinned.name, TagsOfPins(pinned, current, context.now()));
 }
 
-Future<Done> TagDeployedImages(const Context& context, AppId app, const model::Release& current) {
-  ImageTags tags = TagsOfPins(current.application, &current, current.at);
-  if (tags.empty()) co_return Done();
-  KEELSON_AWAIT_VALUE(pulled, ReadImageTags(context, app, &current, VoidTags::kKeep));
-  for (const auto& tag : pulled) tags.erase(tag.first);
+Future<Done> TagImageOfJob(const Context& context, const model::ClusterView& view,
+                           const model::ApplicationSpec& pinned, std::string service) {
+  ImageTags tags = TagsOfPins(pinned, CurrentRelease(view, pinned.name), context.now());
+  std::erase_if(tags, [&](const auto& tag) {
+    return tag.first != pinned.services.at(service)->image || !tag.second.replaces.empty() ||
+           !HasStoredData(view, pinned, service);
+  });
+  KEELSON_AWAIT_OK(PutImageTags(context, pinned.name, std::move(tags)));
+  co_return Done();
+}
+
+Future<Done> TagDeployedImages(const Context& context, AppId app, TaggedServices which) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  const model::Release* const current = CurrentRelease(view, app);
+  if (current == nullptr) co_return Done();
+  KEELSON_AWAIT_VALUE(pulled, ReadImageTags(context, app, current, VoidTags::kRemove));
+  ImageTags tags;
+  for (const auto& [service, spec] : current->application.services) {
+    if (which == TaggedServices::kWithData && !HasStoredData(view, current->application, service))
+      continue;
+    const auto image = PinnedIn(view.apps().at(app), *current, spec->image);
+    if (image && !engine::IsImageId(image->reference) && !pulled.contains(spec->image))
+      tags[spec->image] = {image->reference, image->platforms, current->at};
+  }
   KEELSON_AWAIT_OK(PutImageTags(context, app, std::move(tags)));
   co_return Done();
 }
 
-Future<Done> RemoveImageTags(const Context& context, AppId app) {
-  KEELSON_AWAIT_OK(context.client.kv().DeleteAsync(client::KeyRange::Prefix(ImageTagPrefix(app))));
+Future<Done> RemoveImageTag(const Context& context, AppId app, std::string name) {
+  KEELSON_AWAIT_OK(
+      context.client.kv().DeleteAsync(client::KeyRange::Key(ImageTagPrefix(app) + name)));
   co_return Done();
 }
 

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <map>
-#include <optional>
+#include <set>
 #include <string>
 
 #include "cluster/control/context.h"
-#include "cluster/model/app_records.h"
+#include "cluster/model/cluster_view.h"
 
 namespace keelson::control {
 
@@ -15,8 +15,8 @@ struct ImageTag {
   std::string reference = {};
   model::StringList platforms = {};
   model::Millis at = 0;
-  // The deployed image at that time. The tag is void while another one is deployed.
-  std::optional<std::string> replaces = {};
+  // The images that were deployed at a pull. The tag is void while another one is deployed.
+  std::set<std::string> replaces = {};
   friend bool operator==(const ImageTag&, const ImageTag&) = default;
 };
 using ImageTags = std::map<std::string, ImageTag>;  // By the image's name.
@@ -33,9 +33,15 @@ Future<ImageTags> ReadImageTags(const Context& context, AppId app, const model::
 Future<Done> TagPulledImages(const Context& context, const model::ApplicationSpec& pinned,
                              const model::Release* current);
 
-// Tags the images of a release that is about to be removed, unless a pull has replaced them.
-Future<Done> TagDeployedImages(const Context& context, AppId app, const model::Release& current);
+// Tags the image of a job with data, unless a deployed service has an image of that name.
+Future<Done> TagImageOfJob(const Context& context, const model::ClusterView& view,
+                           const model::ApplicationSpec& pinned, std::string service);
 
-Future<Done> RemoveImageTags(const Context& context, AppId app);
+enum class TaggedServices { kAll, kWithData };
+
+// Tags the images of an application that is about to be removed, unless a pull has replaced them.
+Future<Done> TagDeployedImages(const Context& context, AppId app, TaggedServices which);
+
+Future<Done> RemoveImageTag(const Context& context, AppId app, std::string name);
 
 }  // namespace keelson::control

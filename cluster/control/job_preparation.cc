@@ -8,6 +8,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data_checks.h"
 #include "cluster/control/data_delivery.h"
+#include "cluster/control/image_tags.h"
 #include "cluster/control/service_changes.h"
 #include "cluster/control/shipped_files.h"
 #include "cluster/schedule/eligible.h"
@@ -105,6 +106,7 @@ Future<model::ApplicationSpec> PrepareJob(const Context& context, JobPreparation
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, application.name));
   const PinRequest pin{.options = preparation.images, .services = {service}};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
+  KEELSON_AWAIT_OK(TagImageOfJob(context, view, application, service));
   const DataOptions options{.keeps_other_services = true, .only_services = {service}};
   KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
   ReportOutputOfJob(context, view, application, data);

@@ -47,11 +47,12 @@ Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolic
     KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
     removal.volumes = {release->application, VolumesOwnedBy(view, app, release->application)};
   }
-  if (policy != VolumePolicy::kKeep) {
-    KEELSON_AWAIT_OK(RemoveImageTags(context, app));
-  } else if (release != nullptr) {
+  if (release != nullptr) {
+    // Removed data may return from the trash or a backup, and host paths are never removed.
+    const auto which =
+        policy == VolumePolicy::kKeep ? TaggedServices::kAll : TaggedServices::kWithData;
     // A full store accepts only deletions, and must still let an application go.
-    KEELSON_AWAIT_RESULT(tagged, TagDeployedImages(context, app, *stored.ActiveRelease()));
+    KEELSON_AWAIT_RESULT(tagged, TagDeployedImages(context, app, which));
     if (!tagged.ok() && !absl::IsResourceExhausted(tagged.status())) co_return tagged.status();
   }
   KEELSON_AWAIT_VALUE(deletion, context.client.kv().DeleteAsync(

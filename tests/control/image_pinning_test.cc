@@ -43,6 +43,29 @@ class ImagePinningTest : public ControlTest {
     Finish(StoreRelease(context_, shop_, package.application, no_edit));
   }
 
+  // Deploys as `kvctl compose up` does, and returns the pins of all services.
+  std::vector<std::string> PinsAfterUp(const compose::Package& package,
+                                       std::vector<std::string> services = {}) {
+    Finish(Deploy(context_, {.package = package,
+                             .services = std::move(services),
+                             .images = {.default_policy = {PullPolicy::Kind::kMissing}}}));
+    const StoredApplication stored = Value(ReadApplication(context_, shop_));
+    std::vector<std::string> pins;
+    for (const auto& [name, spec] : stored.DesiredRelease()->application.services)
+      pins.push_back(ImageOf(*spec));
+    return pins;
+  }
+
+  // Deploys two services with one image, and then moves its tag.
+  compose::Package UpBeforeTagMoves() {
+    compose::Package package =
+        Shop(R"("cron":{"image":"good:1"},)"
+             R"("db":{"image":"good:1","volumes":[{"type":"volume","target":"/d"}]})");
+    Up(package);
+    agents_.registry["good:1"] = "good@sha256:2";
+    return package;
+  }
+
   std::string StoredRelease(int number) {
     return Stored(absl::StrCat("/keelson/apps/shop/releases/", number));
   }
@@ -80,6 +103,23 @@ TEST_F(ImagePinningTest, UnderThePolicyMissingOnlyAPullFollowsAMovedTag) {
   EXPECT_THAT(deployed(), HasSubstr("good@sha256:1"));
   Value(PullImages(context_, {.package = package, .policy = PullPolicy()}));
   EXPECT_THAT(deployed(), HasSubstr("good@sha256:2"));
+}
+
+TEST_F(ImagePinningTest, ADatabaseDoesNotReturnToTheOlderImageOfAnotherService) {
+  const compose::Package package = UpBeforeTagMoves();
+  Finish(Deploy(context_, {.package = package, .services = {"db"}}));
+  Value(RemoveApplication(context_, shop_, VolumePolicy::kKeep));
+  Value(WaitForRemoval(context_, shop_));
+  EXPECT_THAT(PinsAfterUp(package), ElementsAre("good@sha256:2", "good@sha256:2"));
+}
+
+TEST_F(ImagePinningTest, ADatabaseFollowsTheUpdateOfAnotherServiceOnlyAfterAPull) {
+  const compose::Package package = UpBeforeTagMoves();
+  Finish(Deploy(context_, {.package = package, .services = {"cron"}}));
+  EXPECT_THAT(PinsAfterUp(package), ElementsAre("good@sha256:2", "good@sha256:1"));
+  Value(PullImages(context_, {.package = package, .policy = PullPolicy()}));
+  EXPECT_THAT(PinsAfterUp(package, {"cron"}), ElementsAre("good@sha256:2", "good@sha256:1"));
+  EXPECT_THAT(PinsAfterUp(package), ElementsAre("good@sha256:2", "good@sha256:2"));
 }
 
 TEST_F(ImagePinningTest, AMovedTagIsAnUpgradeOnlyForAServiceWithData) {

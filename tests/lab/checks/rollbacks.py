@@ -80,6 +80,7 @@ def moved_tag(lab: Lab, _: int) -> str:
     project = Project(lab, "floating", f"""
   db: {{<<: *base, image: "{REGISTRY}/db:alpine", volumes: ["rows:/rows"]}}
   tool: {{<<: *base, depends_on: [db], profiles: [tools]}}
+  repair: {{<<: *base, image: "{REGISTRY}/repair:1", volumes: ["rows:/rows"], profiles: [tools]}}
 volumes: {{rows: {{}}}}
 """)
 
@@ -92,10 +93,16 @@ volumes: {{rows: {{}}}}
         shelf.push("db:alpine", "first")
         require_after("first", "up -d")
         shelf.push("db:alpine", "second")
-        require_after("first", "run --rm tool true", "up -d", "down", "up -d")
+        require_after("first", "run --rm tool true", "up -d", "down", "up -d", "down --volumes", "up -d")
         require_after("second", "pull db", "up -d")
         shelf.push("db:alpine", "third")
         for answer, code, version in ((b"n", 1, "second"), (b"y", 0, "third")):
             require(up_on_terminal(project, answer) == code, f"the answer {answer!r} has no effect")
             require_after(version)
+        shelf.push("db:alpine", "fourth")
+        require_after("fourth", "down --rmi all", "up -d")
+        for version in ("first", "second"):
+            shelf.push("repair:1", version)
+            ran = project.kvctl("run", "--rm", "repair", "cat", "/etc/version").stdout.strip()
+            require(ran == "first", "a job with data follows its tag without a pull")
     return ""

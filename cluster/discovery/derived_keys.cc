@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "client/keelson/range_reader.h"
 
 namespace keelson::discovery {
@@ -17,17 +18,39 @@ client::Future<DerivedKeys::Values> ReadPrefix(client::Kv kv, std::string prefix
   co_return std::move(values);
 }
 
-client::Future<DerivedKeys::Values> ReadOwnKeys(client::Kv kv, std::string prefix,
-                                                std::optional<std::string> marks) {
-  KEELSON_AWAIT_VALUE(all, ReadPrefix(kv, prefix));
-  if (!marks) co_return std::move(all);
-  KEELSON_AWAIT_VALUE(marked, ReadPrefix(kv, *marks + prefix));
+struct StoredKeys {
   DerivedKeys::Values own;
+  DerivedKeys::Values unmarked;
+};
+
+client::Future<StoredKeys> ReadStoredKeys(client::Kv kv, std::string prefix,
+                                          std::optional<std::string> marks) {
+  KEELSON_AWAIT_VALUE(all, ReadPrefix(kv, prefix));
+  StoredKeys stored;
+  (marks ? stored.unmarked : stored.own) = std::move(all);
+  if (!marks) co_return std::move(stored);
+  KEELSON_AWAIT_VALUE(marked, ReadPrefix(kv, *marks + prefix));
   for (const auto& mark : marked) {
     const std::string key = mark.first.substr(marks->size());
-    own[key] = std::move(all[key]);
+    stored.own[key] = std::move(stored.unmarked[key]);
+    stored.unmarked.erase(key);
   }
-  co_return std::move(own);
+  co_return std::move(stored);
+}
+
+// A leader of release d3e5289 marks no key, and leaves no foreign one below the prefix. If a
+// desired pair lacks its mark, such a leader has written it, and so also the other unmarked keys.
+DerivedKeys::Values OwnKeysOf(StoredKeys stored, const DerivedKeys::Values& desired) {
+  const bool follows_earlier_version =
+      absl::c_any_of(stored.unmarked, [&desired](const auto& pair) {
+        const auto found = desired.find(pair.first);
+        return found != desired.end() && found->second == pair.second;
+      });
+  if (follows_earlier_version) {
+    // The empty value has each key deleted, or written again with its mark.
+    for (const auto& pair : stored.unmarked) stored.own[pair.first] = "";
+  }
+  return std::move(stored.own);
 }
 
 }  // namespace
@@ -113,11 +136,11 @@ agent::Background DerivedKeys::Run() {
   for (bool logged = false; must_read_ || !queue_.empty();) {
     absl::Status status;
     if (std::exchange(must_read_, false)) {
-      KEELSON_AWAIT_RESULT(stored, ReadOwnKeys(context_.client.kv(), prefix_, marks_));
+      KEELSON_AWAIT_RESULT(stored, ReadStoredKeys(context_.client.kv(), prefix_, marks_));
       status = stored.status();
       queue_.clear();
       queued_.clear();
-      if (stored.ok()) EnqueueDifferences(*stored);
+      if (stored.ok()) EnqueueDifferences(OwnKeysOf(*std::move(stored), desired_));
       differences_ = queue_.size();
     } else {
       KEELSON_AWAIT_RESULT(written, context_.Commit(TakeBatch(), fence_));

@@ -1,5 +1,6 @@
 #include "cluster/recovery/recover.h"
 
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -18,6 +19,7 @@
 #include "cluster/recovery/cluster_backup.h"
 #include "cluster/recovery/sealed_records.h"
 #include "cluster/recovery/target_admin.h"
+#include "cluster/registry/layouts.h"
 #include "cluster/schedule/admission.h"
 #include "cluster/targets/records.h"
 
@@ -194,6 +196,22 @@ class ClusterRecovery {
     return status;
   }
 
+  // Exported keys have addresses of the lost cluster, and the new one would take them for foreign.
+  absl::StatusOr<int64_t> CopyKeysExceptExported() const {
+    const std::string marks = registry::kExportMarks;
+    std::set<std::string> exported;
+    if (saved().records().Find<model::RegistrySetting>({}) != nullptr) {
+      const auto listed = store_.CopyKeys(kv_, [&](const std::string& key) {
+        if (key.starts_with(marks)) exported.insert(key.substr(marks.size()));
+        return false;
+      });
+      if (!listed.ok()) return listed.status();
+    }
+    return store_.CopyKeys(kv_, [&exported](const std::string& key) {
+      return IsCopied(key) && !exported.contains(key);
+    });
+  }
+
   absl::Status InstallTargets() const {
     // Afterwards, the credentials in the cluster may be newer than those in the file.
     if (state_.has_store && plans_.empty()) return absl::OkStatus();
@@ -220,7 +238,7 @@ class ClusterRecovery {
     if (status.ok()) status = RestoreSealedRecords();
     if (status.ok()) status = RestoreOwners();
     if (status.ok()) status = store_.CopyAccess(context_.client, request_.report);
-    const auto count = status.ok() ? store_.CopyKeys(kv_, IsCopied) : status;
+    const auto count = status.ok() ? CopyKeysExceptExported() : status;
     if (!count.ok()) return count.status();
     Report("store: restored the keys and settings (", *count, ")");
     state_.has_store = true;

@@ -135,6 +135,11 @@ def export_spares_foreign_keys(lab: Lab, _: int) -> str:
     for name in ("a", "b"):
         lab.kvctl("put", f"/keelson/settings/_/services/mail/{name}", json.dumps({"address": lab.user.address, "port": 25}))
     lab.kvctl("service", "config", "--registrator", "on")
+    # The previous release leaves no marks, and an instance may end while the leader changes.
+    lab.kvctl("put", "/services/mail/ended", "192.0.2.1:25")
+    lab.kvctl("del", "/keelson/places/_derived/written/", "--prefix")
+    lab.kvctl("service", "config", "--registrator", "on")
+    wait_until("the key of the previous release is gone", lambda: "/services/mail/ended" not in exported(), 30)
     lab.kvctl("put", "/services/mail/foreign", "x")
     lab.kvctl("service", "config", "--registrator", "on")  # The leader compares all keys again.
     lab.kvctl("del", "/keelson/settings/_/services/mail/a")

@@ -41,6 +41,11 @@ def settings(programs: Path) -> str:
         gone.kvctl("down")
         lab.kvctl("webhook", "add", "ops", stdin=f"http://{lab.user.address}:8000/record")
         lab.user.write("/root/ca.crt", lab.kvctl("cert", "ca").stdout)
+        lab.kvctl("service", "config", "--registrator", "on")
+        lease = lab.kvctl("lease", "grant", "3600").stdout.split()[1]
+        lab.kvctl("put", "--lease", lease, "/keelson/settings/_/services/mail/lost", '{"address":"192.0.2.1","port":25}')
+        wait_until("the instance is exported", lambda: lab.kvctl("get", "/services/mail/lost", check=False).stdout, 60)
+        lab.kvctl("put", "/services/mail/foreign", "x")
         make_default(backup_targets.directory(lab))
         saved = lab.kvctl("cluster", "backup", timeout=600)
         lab.wipe()
@@ -53,6 +58,8 @@ def settings(programs: Path) -> str:
         require(site.kvctl("exec", "reader", "cat", "/maps/file").stdout == "map\n", "the reader lacks its files")
         wait_until("both names have a certificate that was trusted before",
                    lambda: serves(lab, "own.test", "/root/own.crt") and serves(lab, "private.test", "/root/ca.crt"), 90)
+        exported = lab.kvctl("get", "/services/mail/", "--prefix", "--keys-only").stdout.split()
+        require(exported == ["/services/mail/foreign"], f"the export has {exported}")
     return ""
 
 

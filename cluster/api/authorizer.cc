@@ -76,6 +76,11 @@ grpc::Status Authorizer::ForVolume(const grpc::ServerContext& context, const std
   if (const size_t slash = volume.find('/'); slash != std::string::npos)
     return ForApplication(context, volume.substr(0, slash), permission);
   const std::optional<model::Volume> record = find_owner_(volume);
+  // The label names the application that has created this copy, which may be a guest.
+  if (record && !record->removed) {
+    grpc::Status status = ForApplication(context, record->owner.app().str(), permission);
+    if (!status.ok()) return status;
+  }
   const bool is_directory = record && record->kind == model::DataKind::kProjectDirectory;
   if (!is_directory && IsEngineName(volume)) {
     grpc::Status status = ForObject(context, engine::InspectVolume(volume), permission);

@@ -23,7 +23,8 @@ Future<Done> CheckScale(const Context& context, const StoredApplication& stored,
   const model::ApplicationSpec& application = release->second.application;
   if (!ExceededLimit(application, desired.scale, {})) co_return Done();
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, stored.app));
-  if (const auto exceeded = ExceededLimit(application, desired.scale, AppLimitsOf(view)))
+  if (const auto exceeded =
+          ExceededLimit(application, desired.scale, AppLimitsOf(view, stored.app)))
     co_return Refused(absl::FailedPreconditionError(*exceeded));
   co_return Done();
 }

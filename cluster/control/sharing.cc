@@ -69,7 +69,8 @@ std::map<model::RecordName, SharedResource> AllShares(const model::ClusterView& 
 absl::Status CheckAdmissible(const model::ClusterView& view,
                              const model::ApplicationSpec& application,
                              const std::map<std::string, int64_t>& scale) {
-  std::optional<std::string> refusal = ExceededLimit(application, scale, AppLimitsOf(view));
+  std::optional<std::string> refusal =
+      ExceededLimit(application, scale, AppLimitsOf(view, application.name));
   if (!refusal) refusal = BreachOf(view.records(), application.name, application);
   return refusal ? Refused(absl::FailedPreconditionError(*refusal)) : absl::OkStatus();
 }

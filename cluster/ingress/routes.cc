@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/model/app_limits.h"
 #include "cluster/model/ownership.h"
 
 namespace keelson::ingress {
@@ -15,14 +16,17 @@ using WantedRoutes = std::map<std::string, WantedRoute>;
 // The owner keeps a route for as long as it wants it.
 void AddWanted(const model::ClusterView& view, const model::AppId& app,
                const model::Release& release, WantedRoutes* wanted) {
+  std::optional<bool> fits;
+  const auto may_add = [&](const model::RouteSpec& route) {
+    if (!fits.has_value()) fits = !ExceededLimit(view, app, release.application);
+    return *fits && IsGranted(view.records(), app, {model::ResourceId::Kind::kDomain, route.host});
+  };
   for (const auto& [service, spec] : release.application.services) {
     for (const model::RouteSpec& route : spec->routes) {
       if (model::FaultOf(route)) continue;
       const Route* const stored = view.records().Find<Route>({route.name()});
       const bool is_held = stored != nullptr && stored->app == app;
-      if (!is_held &&
-          !IsGranted(view.records(), app, {model::ResourceId::Kind::kDomain, route.host}))
-        continue;
+      if (!is_held && !may_add(route)) continue;
       const WantedRoute own{model::RouteRecordOf({app, service}, route), route.users};
       WantedRoute& chosen = wanted->try_emplace(route.name(), own).first->second;
       if (chosen.record.app != app && is_held) chosen = own;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/model/app_limits.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/cron.h"
 
@@ -199,7 +200,7 @@ std::vector<Change> DecideSchedules(const model::ClusterView& view, Millis now,
     services.insert({model::AppId(key.scope), key.name});
   for (const auto& [id, app] : view.apps()) {
     const model::ApplicationSpec* const good = GoodApplication(app);
-    if (good == nullptr) continue;
+    if (good == nullptr || std::ssize(good->services) > AppLimitsOf(view, id).services) continue;
     for (const auto& [name, spec] : good->services) {
       if (spec->schedule) services.insert({id, name});
     }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/utf8.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/endpoint.h"
 #include "cluster/model/ownership.h"
@@ -75,14 +76,46 @@ std::optional<std::string> FaultOfNames(const std::string& name, const ServiceSp
   return std::nullopt;
 }
 
-}  // namespace
-
-AppLimits AppLimitsOf(const ClusterView& view) {
+AppLimits UsualLimitsOf(const ClusterView& view) {
   constexpr int64_t kAddressesOfHost = 256;
   AppLimits limits;
   limits.containers = std::max(limits.containers, kAddressesOfHost * std::ssize(view.hosts()));
   limits.containers_with_data = limits.containers / 10;
   return limits;
+}
+
+AppLimits Tenfold(AppLimits limits) {
+  for (int64_t* const limit : {&limits.containers, &limits.containers_with_data, &limits.services,
+                               &limits.mounts, &limits.mounts_of_service})
+    *limit *= 10;
+  return limits;
+}
+
+// Half a character would be stored as another one, and the status would be written for ever.
+void ShortenText(std::string& text) {
+  constexpr size_t kMaxText = 4000;
+  text.resize(std::min(text.size(), kMaxText));
+  while (!IsUtf8(text)) text.pop_back();
+}
+
+}  // namespace
+
+bool IsLarge(const ClusterView& view, const AppId& app) {
+  if (const auto* const state = view.records().Find<OwnershipState>({}))
+    return state->large.contains(app);
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end()) return false;
+  const AppView& records = found->second;
+  if (!records.desired || !records.status) return false;
+  const auto good = records.releases.find(records.status->good.value_or(0));
+  if (good == records.releases.end()) return false;
+  const AppLimits usual = UsualLimitsOf(view);
+  return ExceededLimit(good->second.application, records.desired->scale, usual) &&
+         !ExceededLimit(good->second.application, records.desired->scale, Tenfold(usual));
+}
+
+AppLimits AppLimitsOf(const ClusterView& view, const AppId& app) {
+  return IsLarge(view, app) ? Tenfold(UsualLimitsOf(view)) : UsualLimitsOf(view);
 }
 
 std::optional<std::string> ExceededLimit(const std::string& name, const Job& job,
@@ -146,12 +179,11 @@ std::optional<std::string> ExceededLimit(const ClusterView& view, const AppId& a
                                          const ApplicationSpec& application) {
   const auto found = view.apps().find(app);
   if (found == view.apps().end() || !found->second.desired)
-    return ExceededLimit(application, {}, AppLimitsOf(view));
-  return ExceededLimit(application, found->second.desired->scale, AppLimitsOf(view));
+    return ExceededLimit(application, {}, AppLimitsOf(view, app));
+  return ExceededLimit(application, found->second.desired->scale, AppLimitsOf(view, app));
 }
 
 bool FitIntoRecord(RolloutStatus* status, const AppLimits& limits) {
-  constexpr size_t kMaxText = 4000;
   const auto fits = [&] { return std::ssize(ToJson(*status)) <= limits.status_bytes; };
   if (fits()) return true;
   // One entry for each service says the most.
@@ -160,8 +192,8 @@ bool FitIntoRecord(RolloutStatus* status, const AppLimits& limits) {
                 [&listed](const Waiting& one) { return !listed.insert(one.service).second; });
   if (fits()) return true;
   status->waiting.clear();
-  status->message = status->message.substr(0, kMaxText);
-  status->stuck = status->stuck.substr(0, kMaxText);
+  ShortenText(status->message);
+  ShortenText(status->stuck);
   status->origin = {};
   return fits();
 }

@@ -16,7 +16,8 @@ struct AppLimits {
   // With a named volume, a directory or a host path. The scheduler compares each with the others.
   int64_t containers_with_data = 1000;
   int64_t services = 1000;
-  int64_t mounts = 5000;  // Of all services, together with their networks and routes.
+  int64_t waiting_jobs = 1000;  // Further jobs wait until these have a host.
+  int64_t mounts = 5000;        // Of all services, together with their networks and routes.
   int64_t mounts_of_service = 500;
   int64_t name_bytes = 255;
   int64_t allocation_bytes = 1'500'000;  // With its endpoint. Both must fit into one request.
@@ -28,7 +29,9 @@ struct AppLimits {
 };
 
 // In a large cluster, an application may have as many containers as the hosts have addresses.
-AppLimits AppLimitsOf(const ClusterView& view);
+AppLimits AppLimitsOf(const ClusterView& view, const AppId& app);
+// Whether `app` has run above the limits under a version that had none. It gets ten times as much.
+bool IsLarge(const ClusterView& view, const AppId& app);
 
 // These return why no scheduler runs the spec. `scale` is that of the desired state.
 std::optional<std::string> ExceededLimit(const ApplicationSpec& application,

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/utf8.h"
 #include "cluster/model/endpoint.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/task_output.h"
@@ -263,7 +264,10 @@ absl::Status ClusterView::ApplyToApp(const std::string& key, const RecordKey& pa
   Log(parsed.app);
   AppView& app = apps_[parsed.app];
   absl::Status status;
-  if (parsed.kind == RecordKind::kDesiredState) {
+  if (value != nullptr && !(IsUtf8(key) && IsUtf8(*value))) {
+    // A record that the scheduler derives from such text would never equal the stored one.
+    status = absl::DataLossError("it is not UTF-8");
+  } else if (parsed.kind == RecordKind::kDesiredState) {
     status = Store(value, ReadDesiredState, &app.desired);
   } else if (parsed.kind == RecordKind::kRolloutStatus) {
     status = Store(value, ReadRolloutStatus, &app.status);

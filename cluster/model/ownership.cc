@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/utf8.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::model {
@@ -75,6 +76,7 @@ RecordName Share::record_name() const {
 }
 
 absl::Status Share::Validate(const RecordName& name) const {
+  if (!IsUtf8(name.name)) return absl::DataLossError("it is not UTF-8");
   return name == record_name() ? absl::OkStatus()
                                : absl::DataLossError("its fields do not match the key");
 }
@@ -86,7 +88,10 @@ void Describe(Fields<Share>& field) {
   field("existing", &Share::existing);
 }
 
-void Describe(Fields<OwnershipState>& field) { field("since", &OwnershipState::since, kAlways); }
+void Describe(Fields<OwnershipState>& field) {
+  field("since", &OwnershipState::since, kAlways);
+  field("large", &OwnershipState::large);
+}
 
 bool IsGranted(const RecordTables& records, const AppId& app, const ResourceId& resource) {
   if (records.Find<OwnershipState>({}) == nullptr) return true;

@@ -72,6 +72,8 @@ struct OwnershipState {
   static constexpr char kKeys[] = "/keelson/places/_/ownership/state";
 
   Millis since = 0;
+  // These exceeded a limit at that time, and keep higher ones (app_limits.h).
+  std::set<AppId> large = {};
 };
 void Describe(Fields<OwnershipState>& field);
 

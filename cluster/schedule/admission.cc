@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/json.h"
 #include "cluster/model/app_limits.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/confinement.h"
@@ -20,6 +21,14 @@ using model::ResourceIds;
 template <typename Record>
 Action WriteOfRecord(const model::RecordName& name, const Record& record) {
   return {Write{model::KeyFor<Record>(name), model::EncodeText(record)}, Cause::kClaimChanged};
+}
+
+Action WriteOfState(const model::ClusterView& cluster, model::Millis now) {
+  model::OwnershipState state{now};
+  for (const auto& [app, view] : cluster.apps()) {
+    if (IsLarge(cluster, app)) state.large.insert(app);
+  }
+  return WriteOfRecord({}, state);
 }
 
 // Only a scheduler writes allocations, so each one proves that its uses were permitted.
@@ -44,7 +53,7 @@ std::set<std::string> SharesThatFit(const std::set<std::string>& shares) {
   std::set<std::string> fitting;
   int64_t left = model::AppLimits().claim_bytes;
   for (const std::string& name : shares) {
-    left -= std::ssize(name);
+    left -= std::ssize(JsonString(name));
     if (left < 0) break;
     fitting.insert(name);
   }
@@ -53,7 +62,7 @@ std::set<std::string> SharesThatFit(const std::set<std::string>& shares) {
 
 int64_t BytesOfNames(const ResourceIds& ids) {
   int64_t bytes = 0;
-  for (const ResourceId& id : ids) bytes += std::ssize(id.name);
+  for (const ResourceId& id : ids) bytes += std::ssize(JsonString(id.name));
   return bytes;
 }
 
@@ -70,6 +79,11 @@ Decision ClaimResources(const model::AppId& app, const ResourceIds& needed,
     return !needed.contains(id) && !IsSharedIn(next.shares, id);
   });
   std::erase_if(next.uses, [&](const ResourceId& id) { return !needed.contains(id); });
+  // A recovery restores only the shares. Volumes have records that name their owners.
+  for (const std::string& share : next.shares) {
+    const auto id = ResourceId::Parse(share.substr(0, share.rfind('/')));
+    if (id && id->kind != ResourceId::Kind::kVolume && !index.OwnerOf(*id)) next.owns.insert(*id);
+  }
   Decision decision;
   for (const ResourceId& id : needed) {
     if (next.Has(id)) continue;
@@ -123,7 +137,7 @@ std::optional<std::string> Admission::Admit(const model::Release& release) {
 }
 
 std::optional<std::string> Admission::Admit(const std::string& name, const model::Job& job) {
-  std::optional<std::string> refusal = ExceededLimit(name, job, AppLimitsOf(cluster_));
+  std::optional<std::string> refusal = ExceededLimit(name, job, AppLimitsOf(cluster_, app_));
   if (!refusal) refusal = BreachOf(cluster_.records(), {app_, name}, job);
   if (!refusal) refusal = Reserve(ResourcesOfJob(*job.spec));
   if (refusal) placement_.CountQuestion();
@@ -180,8 +194,34 @@ Decision RecordExistingUses(const model::ClusterView& cluster, model::Millis now
   std::stable_partition(decision.actions.begin(), decision.actions.end(), [](const Action& action) {
     return !KeyOf(action).starts_with(model::Claims::kKeys);
   });
-  if (decision.actions.empty())
-    decision.actions.push_back(WriteOfRecord({}, model::OwnershipState{now}));
+  if (decision.actions.empty()) decision.actions.push_back(WriteOfState(cluster, now));
+  return decision;
+}
+
+Decision RestoreOwners(model::ClusterView saved, model::Millis now) {
+  // The backup may be older than the owners.
+  for (Action& action : RecordExistingUses(saved, now).actions)
+    ApplyAction(std::move(action), saved.revision() + 1, &saved);
+  const VolumeIndex volumes(saved);
+  ClaimIndex index(saved, volumes);
+  index.Refresh();
+  Decision decision{.actions = {WriteOfState(saved, now)}};
+  for (const auto& [name, confinement] : saved.records().Of<model::Confinement>())
+    decision.actions.push_back(WriteOfRecord(name, confinement));
+  auto shares = saved.records().Of<model::Share>();
+  // A use that has outlasted its share needs one to begin again.
+  for (const auto& [name, claims] : saved.records().Of<model::Claims>()) {
+    for (const ResourceId& id : claims.uses) {
+      const model::Share use{index.OwnerOf(id).value_or(claims.app), id, claims.app, true};
+      const model::Share general{use.owner, id, model::AppId(model::Share::kAllApps)};
+      if (use.owner != use.app && !shares.contains(general.record_name()))
+        shares.try_emplace(use.record_name(), use);
+    }
+  }
+  for (const auto& [name, share] : shares) {
+    if (index.OwnerOf(share.resource) == share.owner)
+      decision.actions.push_back(WriteOfRecord(name, share));
+  }
   return decision;
 }
 

@@ -31,6 +31,13 @@ std::optional<model::AppId> OwnerOfRegistration(const model::ClusterView& view,
   return model::AppId::Parse(name);
 }
 
+// An application must be able to return from `kvctl down`, and to come after its guests.
+std::optional<model::AppId> OwnerOfDefaultNetwork(std::string_view name) {
+  constexpr std::string_view kSuffix = "_default";
+  if (!name.ends_with(kSuffix)) return std::nullopt;
+  return model::AppId::Parse(name.substr(0, name.size() - kSuffix.size()));
+}
+
 }  // namespace
 
 void ClaimIndex::Refresh() {
@@ -99,6 +106,7 @@ std::optional<model::AppId> ClaimIndex::OwnerOf(const model::ResourceId& resourc
   using Kind = model::ResourceId::Kind;
   std::optional<model::AppId> owner;
   if (resource.kind == Kind::kVolume) owner = RecordedOwner(volumes_, resource.name);
+  if (resource.kind == Kind::kNetwork) owner = OwnerOfDefaultNetwork(resource.name);
   if (owner) return owner;
   const auto holders = holders_.find(resource);
   const auto* const first = holders != holders_.end() ? &*holders->second.begin() : nullptr;

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/model/app_limits.h"
 
 namespace keelson::schedule {
 
@@ -15,6 +16,10 @@ JobsResult ReconcileJobs(const model::AppView& view, const std::vector<AppTask>&
   for (const AppTask& task : tasks) placed.insert(task.allocation->service());
   for (const auto& [name, job] : view.jobs) {
     if (placed.contains(name)) continue;
+    if (std::ssize(result.waiting) >= model::AppLimits().waiting_jobs) {
+      result.waiting.push_back({name, 1, "too many other jobs of the application are waiting"});
+      break;
+    }
     const std::optional<std::string> refusal = release.services.contains(name)
                                                    ? "a job cannot have the name of a service"
                                                    : admission.Admit(name, job);

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "cluster/model/confinement.h"
+
 namespace keelson::schedule {
 
 bool Priorities::Refresh() {
@@ -26,8 +28,12 @@ void Priorities::Read(const model::AppId& app) {
   unusual_.erase(app);
   const auto found = view_.apps().find(app);
   if (found == view_.apps().end() || found->second.application() == nullptr) return;
+  // The desired release counts here even if admission refuses it.
+  const auto* const confinement = view_.records().Find<model::Confinement>({app.str()});
+  const bool is_capped = confinement != nullptr && !confinement->allow.contains("x-priority");
   for (const auto& [service, spec] : found->second.application()->services) {
-    const int64_t priority = std::clamp<int64_t>(spec->priority.value_or(kUsual), 0, kMax);
+    const int64_t priority =
+        std::clamp<int64_t>(spec->priority.value_or(kUsual), 0, is_capped ? kUsual : kMax);
     if (priority != kUsual) unusual_[app][service] = priority;
   }
 }

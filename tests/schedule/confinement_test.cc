@@ -1,6 +1,7 @@
 // The scheduler gives a confined application no container that reaches its host.
 #include "cluster/model/confinement.h"
 
+#include "cluster/schedule/priorities.h"
 #include "tests/schedule/data_fixture.h"
 
 namespace keelson {
@@ -90,6 +91,14 @@ TEST_F(ConfinementTest, AnUnreadableConfinementAllowsNothing) {
   cluster_.PutUnreadable(Key(), "{");
   Up(Service("web", Bind("/srv")));
   EXPECT_THAT(cluster_.HostsOf("web"), IsEmpty());
+}
+
+TEST_F(ConfinementTest, ARefusedReleaseDoesNotRaiseThePriorityOfTheRunningOne) {
+  Up(Service("web", ""));
+  Up(Service("web", "", R"(,"x-priority":100)"));
+  schedule::Priorities priorities(cluster_.view());
+  priorities.Refresh();
+  EXPECT_EQ(priorities.Of(model::AppId("shop"), "web"), 50);
 }
 
 }  // namespace

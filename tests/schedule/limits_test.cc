@@ -39,6 +39,31 @@ TEST_F(LimitsTest, AJobWithTheNameOfAServiceIsNotPlacedAndRemovedForEver) {
   EXPECT_THAT(Waiting(), HasSubstr("name of a service"));
 }
 
+TEST_F(LimitsTest, AnApplicationThatRanAboveALimitBeforeTheUpgradeStillFailsOver) {
+  std::string mounts = R"({"type":"tmpfs","target":"/t"})";
+  for (int64_t i = 0; i < model::AppLimits().mounts_of_service; ++i)
+    absl::StrAppend(&mounts, R"(,{"type":"tmpfs","target":"/t)", i, "\"}");
+  cluster_.Up("shop", "{" + Service("web", mounts) + "}");
+  const int64_t release = cluster_.last_release();
+  cluster_.Put(RolloutStatusKey(model::AppId("shop")),
+               ToJson(model::RolloutStatus{Step::kReady, release, release}));
+  for (int round = 0; round < 2; ++round)
+    cluster_.Make(schedule::RecordExistingUses(cluster_.view(), 1), SIZE_MAX);
+  cluster_.Up("blog", "{" + Service("page", mounts) + "}");
+  cluster_.Settle();
+  EXPECT_THAT(cluster_.StatusOf("blog").message, HasSubstr("the limit is 500"));
+  const std::string host = HostOf("web");
+  Lose(host);
+  EXPECT_NE(HostOf("web"), host);
+}
+
+TEST_F(LimitsTest, ARecordThatIsNotUtf8IsUnreadableInsteadOfKeepingTheSchedulerBusy) {
+  cluster_.Make(schedule::RecordExistingUses(cluster_.view(), 1), 1);
+  Up(Service("web", ""));
+  cluster_.PutUnreadable("/keelson/apps/shop/runs/a", "{\"spec\":{\"networks\":{\"\xff\":{}}}}");
+  EXPECT_EQ(cluster_.Step(), 0U);
+}
+
 // Calls `check` once for each extreme value of each number, string and name in `json`.
 void WithExtremeValues(JsonValue& json, const std::function<void()>& check) {
   const auto vary = [&check](std::string& text, std::initializer_list<const char*> values) {

@@ -154,5 +154,32 @@ TEST_F(OwnershipTest, OfTwoApplicationsThatComeTogetherOnlyOneGetsTheNetwork) {
   EXPECT_EQ(cluster_.HostsOf("guest").size(), 1U);
 }
 
+TEST_F(OwnershipTest, TheDefaultNetworkOfAnApplicationThatIsDownIsNotFree) {
+  Upgrade();
+  Down("shop");
+  UpBlog(kNetwork);
+  UpShop();
+  EXPECT_EQ(Blog().step, Step::kFailed);
+  EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
+}
+
+TEST_F(OwnershipTest, AfterARecoveryAUseWithoutAShareReturnsEvenBeforeItsOwner) {
+  Upgrade();
+  const std::string share = Share("shop", "domain/shop.test", "blog");
+  UpBlog(kDomain);
+  cluster_.Delete(share);
+  cluster_.Settle();
+  const schedule::Decision restored = schedule::RestoreOwners(cluster_.view(), 1);
+  Down("shop");
+  Down("blog");
+  ASSERT_THAT(cluster_.view().records().Of<model::Claims>(), IsEmpty());
+  cluster_.Make(restored, SIZE_MAX);
+  cluster_.Settle();
+  UpBlog(kDomain);
+  UpShop();
+  EXPECT_EQ(Blog().step, Step::kReady);
+  EXPECT_EQ(cluster_.StatusOf("shop").step, Step::kReady);
+}
+
 }  // namespace
 }  // namespace keelson

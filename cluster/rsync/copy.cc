@@ -2,7 +2,9 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <future>
@@ -38,6 +40,19 @@ bool HasSameStamp(const Listing& listing, const std::string& path, const FileSta
   const auto found = listing.files.find(path);
   return found != listing.files.end() && found->second.inode == now.inode &&
          found->second.changed == now.changed;
+}
+
+// If rsync does not write in place, it builds each changed file beside its former version.
+absl::Status CheckRoomForRewrite(const std::string& target, const Listing& before,
+                                 const Listing& now) {
+  int64_t largest = 0;
+  for (const auto& [path, stamp] : now.files) {
+    if (before.IsCurrent(path, stamp)) continue;
+    const auto file = OpenFileBelow(target, path, O_PATH);
+    if (struct stat facts{}; file.ok() && fstat(file->get(), &facts) == 0)
+      largest = std::max<int64_t>(largest, facts.st_blocks * S_BLKSIZE);
+  }
+  return largest == 0 ? absl::OkStatus() : CheckRoom(target, largest, 1);
 }
 
 }  // namespace
@@ -113,12 +128,13 @@ absl::Status Copy::Update(const TreePair& trees, const Listing& listing) const {
 
 absl::Status Copy::RunRsync(const Listing& listing, Writers writers, const OwnedFd& lock) const {
   const bool is_updated = listing.structure.has_value();
-  // rsync is much slower if it looks for holes, and then writes each changed file anew.
+  // rsync is much slower if it looks for holes.
   const bool sparse = absl::c_any_of(listing.files, [&](const auto& file) {
     if (!file.second.has_holes) return false;
     return is_updated ? !OpenFileBelow(options_.target, file.first, O_PATH).ok()
                       : !copied_.IsCurrent(file.first, file.second);
   });
+  if (sparse && !is_updated) KEELSON_TRY(CheckRoomForRewrite(options_.target, copied_, listing));
   const PassOptions options{listing.is_file, sparse, options_.bandwidth, listing.bytes, is_updated};
   KEELSON_TRY_VALUE(receiver, Process::StartReceiver(options_.target, options, lock));
   KEELSON_TRY_VALUE(sender, source_.connect(options, writers));

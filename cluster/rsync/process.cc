@@ -94,8 +94,9 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartReceiver(const std::strin
   AddSharedOptions(options, words);
   if (options.size_only) words.emplace_back("--size-only");
   // With both --sparse and --inplace, rsync before 3.3 leaves the old bytes in place of zeros at
-  // the end of a file, and exits with 0.
-  words.emplace_back(options.sparse ? "--partial" : "--inplace");
+  // the end of a file, and exits with 0. With --size-only, it overwrites only a file that has
+  // changed since the listing, and the next pass compares that file in any case.
+  words.emplace_back(options.sparse && !options.size_only ? "--partial" : "--inplace");
   if (options.is_file) {
     words.insert(words.end(), {"source:*", path});
   } else {

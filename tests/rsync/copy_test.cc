@@ -159,6 +159,22 @@ TEST_F(CopyTest, ZerosAtTheEndOfAFileArriveBesideAFileWithHoles) {
   ExpectExactAfterLastPass();
 }
 
+TEST_F(CopyTest, AFileThatShrinksToZerosDuringAPassArrivesAndNeedsNoSecondCopy) {
+  Shell("printf 'balance 511, more' > from/db");
+  FirstPass();
+  const std::string inode = Shell("truncate -s 1M from/index; stat -c %i to/db");
+  Source source = LocalSource(root_ + "/from");
+  source.connect = [this, connect = source.connect](const PassOptions& options, Writers writers) {
+    if (writers == Writers::kRunning) Shell(R"(printf 'balance 5\0\0' > from/db)");
+    return connect(options, writers);
+  };
+  Copy copy(source, {root_ + "/to", root_ + "/lock"});
+  ASSERT_EQ(copy.Pass(Writers::kRunning), absl::OkStatus());
+  ASSERT_EQ(copy.Pass(Writers::kStopped), absl::OkStatus());
+  EXPECT_EQ(Describe("to"), Describe("from"));
+  EXPECT_EQ(Shell("stat -c %i to/db"), inode);
+}
+
 TEST_F(CopyTest, ACopyThatDiffersAfterRsyncHasSucceededIsAnError) {
   Shell("seq 100000 > from/a; ln -s a from/link");
   for (const char* fault : {"printf x | dd of=to/a bs=1 seek=588894 conv=notrunc", "echo >> to/a",

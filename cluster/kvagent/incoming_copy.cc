@@ -1,5 +1,8 @@
 #include "cluster/kvagent/incoming_copy.h"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <filesystem>
 
 #include "absl/algorithm/container.h"
@@ -20,6 +23,12 @@ bool IsInsideOtherPath(const model::Move& move, const std::string& name) {
     return outer.path == inner.path ? other.first < name
                                     : model::IsAtOrBelow(inner.path, outer.path);
   });
+}
+
+std::optional<absl::Time> ChangeTimeOf(const std::string& path) {
+  struct stat facts {};
+  if (lstat(path.c_str(), &facts) != 0) return std::nullopt;
+  return absl::TimeFromTimespec(facts.st_ctim);
 }
 
 }  // namespace
@@ -61,6 +70,7 @@ void IncomingCopy::AddCopy(const api::MovedTree& tree, const std::string& path) 
   const auto progress = [this](int64_t bytes) {
     work_->bytes += bytes;
     if (bytes > 0) last_write_ = absl::Now();
+    NoteWork();
     return !work_->cancelled;
   };
   copies_.try_emplace(path, api::RemoteSource(parts_.hosts, parts_.source, tree),
@@ -130,7 +140,35 @@ absl::Status IncomingCopy::CheckInnerPaths() const {
 absl::Status IncomingCopy::Commit() {
   std::error_code ignored;
   std::filesystem::remove(parts_.lock, ignored);
+  std::filesystem::remove(parts_.note, ignored);
   return absl::OkStatus();
+}
+
+// After a failure, Undo merely leaves the files of a host path alone.
+void IncomingCopy::NoteWork() const {
+  const OwnedFd note(open(parts_.note.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  if (note.ok()) futimens(note.get(), nullptr);
+}
+
+// The path was empty when the move began. No program can set a ctime, so a later one reveals a
+// user's file, and an earlier one a disk that was mounted there.
+bool IncomingCopy::HasWrittenAllOf(const std::string& name, const model::Volume& record) const {
+  const auto found = parts_.disk.Find(name, record);
+  struct stat note {};
+  if (!found.ok() || !found->is_users || stat(parts_.note.c_str(), &note) != 0) return false;
+  // rsync outlives its agent by a moment.
+  const absl::Time end = absl::TimeFromTimespec(note.st_mtim) + absl::Seconds(1);
+  const auto is_own = [&](const std::string& path) {
+    const auto changed = ChangeTimeOf(path);
+    return changed && *changed >= absl::FromUnixMillis(work_->move.requested) && *changed <= end;
+  };
+  std::error_code error;
+  if (!std::filesystem::is_directory(found->path, error)) return is_own(found->path);
+  for (std::filesystem::recursive_directory_iterator at(found->path, error), last;
+       !error && at != last; at.increment(error)) {
+    if (!is_own(at->path())) return false;
+  }
+  return !error;
 }
 
 absl::Status IncomingCopy::Undo() {
@@ -139,8 +177,9 @@ absl::Status IncomingCopy::Undo() {
   // After a longer absence of the agent, a host path may hold files that a user has put there.
   const bool owns_paths = absl::Now() - last_write_ < absl::Minutes(1);
   for (const auto& [name, moved] : work_->move.volumes) {
-    absl::Status status = owns_paths ? parts_.disk.RemoveIncomplete(name, moved.next)
-                                     : parts_.disk.Remove(name, moved.next);
+    absl::Status status = owns_paths || HasWrittenAllOf(name, moved.next)
+                              ? parts_.disk.RemoveIncomplete(name, moved.next)
+                              : parts_.disk.Remove(name, moved.next);
     if (!status.ok()) return status;
   }
   return Commit();

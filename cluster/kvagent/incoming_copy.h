@@ -20,6 +20,7 @@ class IncomingCopy {
     api::HostClient& hosts;
     api::HostAddress source;
     std::string lock;  // as in rsync::Copy
+    std::string note;  // An empty file, whose time is that of the last work on the copies.
   };
 
   IncomingCopy(Parts parts, SharedMoveWork work)
@@ -43,6 +44,8 @@ class IncomingCopy {
   void AddCopy(const api::MovedTree& tree, const std::string& path);
   absl::Status Pass(rsync::Writers writers);
   absl::Status CheckInnerPaths() const;
+  void NoteWork() const;
+  bool HasWrittenAllOf(const std::string& name, const model::Volume& record) const;
 
   const Parts parts_;
   const SharedMoveWork work_;

@@ -10,7 +10,10 @@ namespace keelson::agent {
 
 MoveAgent::MoveAgent(const Parts& parts, const std::string& data_directory,
                      std::string run_directory)
-    : parts_(parts), disk_(parts.docker, data_directory), run_directory_(std::move(run_directory)) {
+    : parts_(parts),
+      disk_(parts.docker, data_directory),
+      data_directory_(data_directory),
+      run_directory_(std::move(run_directory)) {
   parts_.host.moves().SetSender(this);
   parts_.host.moves().SetReceiver(model::Move::Kind::kCopy, this);
 }
@@ -58,9 +61,11 @@ client::Future<Done> MoveAgent::Run(SharedMoveWork work, absl::Status (IncomingC
   if (copy == nullptr) {
     api::HostAddress source{work->move.from.value_or("")};
     source.address = model::PeerAgentAddress(parts_.host.cache().view(), source.name).value_or("");
-    const std::string lock = absl::StrCat(run_directory_, "/move-", absl::WebSafeBase64Escape(id));
+    const std::string file = absl::StrCat("/move-", absl::WebSafeBase64Escape(id));
     copy = incoming_[id] = std::make_shared<IncomingCopy>(
-        IncomingCopy::Parts{disk_, parts_.hosts, source, lock}, std::move(work));
+        IncomingCopy::Parts{disk_, parts_.hosts, source, run_directory_ + file,
+                            data_directory_ + file},
+        std::move(work));
   }
   if (then == Then::kForget) incoming_.erase(id);
   return parts_.workers.Run([copy, step] { return (*copy.*step)(); });

@@ -44,6 +44,7 @@ class MoveAgent final : public MoveSender, public MoveReceiver {
 
   const Parts parts_;
   const VolumeDisk disk_;
+  const std::string data_directory_;
   const std::string run_directory_;
   std::map<std::string, std::shared_ptr<IncomingCopy>> incoming_;  // By move.
   Scope scope_;

@@ -22,6 +22,8 @@ control::Force ForceOf(const Invocation& invocation) {
 std::vector<std::string> ValidCopiesOn(const model::ClusterView& view, const std::string& host) {
   std::vector<std::string> names;
   for (const model::VolumeCopy& copy : model::VolumesIn(view)) {
+    // Each host has its own volume of a global service, and no command moves it.
+    if (copy.record && copy.record->owner.is_global()) continue;
     if (copy.host == host && copy.state == model::VolumeCopy::State::kValid)
       names.push_back(copy.name);
   }
@@ -80,7 +82,7 @@ ExitCode RunNodeRm(Invocation& invocation) {
   const Session session(invocation);
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());
-  // A drained host looks empty, and is erased next. A lost one has to be removable in any case.
+  // A drained host looks empty, and is erased next. A host that was lost gets a warning.
   if (const auto left = ValidCopiesOn(*view, host); !left.empty() && view->hosts().contains(host) &&
                                                     view->hosts().at(host).drained() &&
                                                     ForceOf(invocation) == control::Force::kNo) {

@@ -3,12 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "cluster/engine/container_api.h"
 
 namespace keelson::agent {
 namespace {
 
 using engine::Container;
+
+// The engine does not know that a backup has frozen the container, and counts the checks that the
+// runtime refuses to start.
+bool FailsOnlyForAPause(const Container& before, const Container& now) {
+  return before.health == Container::Health::kHealthy && before.started_at == now.started_at &&
+         now.health == Container::Health::kUnhealthy && now.run == Container::Run::kRunning &&
+         absl::StrContains(now.last_check, "OCI runtime exec failed") &&
+         absl::StrContains(now.last_check, "paused");
+}
 
 // The ports that the engine forwards from the gateway address: see ContainerOptions.
 std::map<model::PortId, int64_t> ForwardedPorts(const Container& container,
@@ -115,6 +125,7 @@ void TaskTable::Record(const Id& id, const Container& container) {
   Observed& observed = task.observed;
   const std::optional<Container> before = std::exchange(observed.container, container);
   observed.ended_unseen = false;
+  if (before && FailsOnlyForAPause(*before, container)) observed.container->health = before->health;
   // A short run can begin and end between two inspections.
   const bool has_exited = before && container.run == Container::Run::kExited;
   const bool ran_unseen = has_exited && before->started_at != container.started_at;

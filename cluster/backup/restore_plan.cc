@@ -37,6 +37,14 @@ std::optional<CoveredVolume> DestinationOf(const RestoreScope& scope,
   const auto& volumes = scope.coverage.volumes;
   const std::string renamed = RenamedVolume(scope, backup);
   if (volumes.contains(renamed)) return volumes.at(renamed);
+  // A volume that only jobs mount has no target, and may have no record yet.
+  if (backup.mount.empty()) {
+    const auto spec = BackupSpecOf(*scope.application);
+    if (!spec.ok() || !spec->unmounted.contains(renamed) || record.kind != DataKind::kNamedVolume)
+      return std::nullopt;
+    other.data.name = renamed;
+    return other;
+  }
   // A mount may show only a part of a project's directory.
   if (record.kind == DataKind::kProjectDirectory) return std::nullopt;
   for (const auto& [name, volume] : volumes) {
@@ -225,6 +233,7 @@ absl::Status CheckEligible(const RestoreScope& scope, const std::set<model::Slot
   if (!scope.application) return absl::OkStatus();
   for (const model::SlotId& slot : slots) {
     const std::string& name = slot.service.name;
+    if (!scope.application->services.contains(name)) continue;
     const std::string cause = schedule::IneligibleBecause(
         host, scope.view.hosts().at(host),
         schedule::ServiceOf(name, scope.application->services.at(name)));

@@ -52,6 +52,7 @@ class BackupReader {
       if (const JsonValue* const value = volume.Find(kBackupKey))
         ReadVolume(absl::StrCat("volumes.", name, ".", kBackupKey), name, *value);
     }
+    if (spec_.application && spec_.application->enabled) CoverUnmounted();
     for (const auto& [name, service] : project_.model.MembersOf("services")) {
       if (service.Find(kBackupKey) == nullptr) continue;
       Remark(absl::StrCat("services.", name, ".", kBackupKey),
@@ -210,12 +211,37 @@ class BackupReader {
     return stored;
   }
 
+  // A release lacks the volumes that only `kvctl run` mounts.
+  void CoverUnmounted() {
+    for (const auto& [name, volume] : project_.model.MembersOf("volumes")) {
+      std::set<std::string> users;
+      const std::optional<std::string> stored = Resolve(name, &users);
+      if (stored && users.empty() && IsPlainVolume(name) && !volume.BoolOf("x-ephemeral"))
+        spec_.unmounted.try_emplace(*stored);
+    }
+  }
+
+  bool IsPlainVolume(const std::string& name) const {
+    return absl::c_any_of(project_.model.MembersOf("volumes"), [&name](const auto& entry) {
+      const JsonValue& volume = entry.second;
+      return entry.first == name && !volume.BoolOf("external") &&
+             volume.TextOf("driver", "local") == "local" && volume.MembersOf("driver_opts").empty();
+    });
+  }
+
   void ReadVolume(const std::string& path, const std::string& name, const JsonValue& value) {
     BackupRule rule = ReadRule(path, value, Level::kVolume);
     std::set<std::string> users;
     const std::optional<std::string> stored = Resolve(name, &users);
     if (!stored && project_.disabled.empty())
       return Wrong(path, "is not a named volume, a writable path or SERVICE:TARGET");
+    if (users.empty() && stored && IsPlainVolume(name)) {
+      // Commands run only in a deployed service.
+      const bool has_commands = rule.method == BackupMethod::kDump || !rule.dump.empty() ||
+                                !rule.load.empty() || !rule.check.empty() || rule.service;
+      spec_.unmounted[*stored] = has_commands ? BackupRule{.enabled = false} : rule;
+      if (!has_commands) return;
+    }
     if (users.empty()) return Remark(path, "no service mounts it");
     if (!rule.dump.empty() && !rule.method) rule.method = BackupMethod::kDump;
     const bool dumps = rule.method == BackupMethod::kDump;

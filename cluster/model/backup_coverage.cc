@@ -102,6 +102,24 @@ void CoverServices(const ClusterView& view, const ApplicationSpec& application,
   }
 }
 
+// Such a volume exists once a job has used it. Its owner stands for the slots that mount it.
+void CoverJobVolumes(const ClusterView& view, const AppId& app, const BackupSpec& spec,
+                     BackupCoverage* coverage) {
+  for (const auto& [name, rule] : spec.unmounted) {
+    const auto record = EntryIfAny(view.resources().volumes(), name);
+    if (!rule.enabled || !record || record->owner.app() != app || record->owner.is_global() ||
+        record->kind != DataKind::kNamedVolume)
+      continue;
+    // Users write releases, and a command needs a service that the release has.
+    BackupRule plain = rule;
+    plain.service.reset();
+    plain.load = plain.check = {};
+    coverage->volumes.try_emplace(
+        name,
+        CoveredVolume{.data = {name}, .mounts = {{record->owner, ""}}, .rule = std::move(plain)});
+  }
+}
+
 // Looks only at the names that begin with the application's, so that it need not read all records.
 void FindUnmounted(const ClusterView& view, const AppId& app, BackupCoverage* coverage) {
   const auto& records = view.resources().volumes();
@@ -161,6 +179,7 @@ BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& applic
   if (status != nullptr && status->target != coverage.target.value_or(status->target))
     status = nullptr;
   CoverServices(view, application, *spec, &coverage);
+  CoverJobVolumes(view, application.name, *spec, &coverage);
   FindUnmounted(view, application.name, &coverage);
   bool has_rules = false;
   for (auto& [name, volume] : coverage.volumes) {

@@ -26,6 +26,7 @@ void Describe(Fields<BackupSpec>& field) {
   field("drill", &BackupSpec::drill);
   field("application", &BackupSpec::application);
   field("volumes", &BackupSpec::volumes);
+  field("unmounted", &BackupSpec::unmounted);
 }
 
 void Describe(Fields<BackupSetting>& field) {

@@ -37,6 +37,8 @@ struct BackupSpec {
   std::optional<BackupSchedule> drill = {};
   std::optional<BackupRule> application = {};
   std::map<std::string, BackupRule> volumes = {};  // By the real name, or by "SERVICE:TARGET".
+  // The named volumes of the file that no deployed service mounts, such as those of `kvctl run`.
+  std::map<std::string, BackupRule> unmounted = {};
   friend bool operator==(const BackupSpec&, const BackupSpec&) = default;
 };
 void Describe(Fields<BackupSpec>& field);

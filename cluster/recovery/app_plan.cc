@@ -52,7 +52,7 @@ VolumePlan PlanVolumes(model::ClusterView saved, const model::ApplicationSpec& a
     } else if (volumes.contains(name)) {
       plan.restored[name] = volumes.at(name);
       plan.lost[name] = volumes.at(name).backup.record;
-    } else {
+    } else if (!volume.mounts.begin()->second.empty()) {  // No service waits for a job's volume.
       plan.lacking.insert(name);
       const model::SlotId& slot = volume.mounts.begin()->first;
       if (!slot.is_global())

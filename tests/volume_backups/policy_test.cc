@@ -69,6 +69,22 @@ TEST_F(ShopTest, AVolumeThatOnlyAJobUsesIsKnownToHaveNoBackup) {
               HasSubstr(R"(configured{application="shop",volume="shop_exports"} 0)"));
 }
 
+TEST_F(ShopTest, TheDeclaredVolumeOfAJobIsBackedUpAndRestored) {
+  Deploy(
+      "services: {db: {image: db}, tool: {image: db, profiles: [x], volumes: ['out:/out']}}\n"
+      "volumes: {out: {}, cache: {x-backup: false}}\nx-backup: {target: t, keep: 5}");
+  model::VolumeBackup saved = Saved("out", kDay);
+  saved.record.owner.service.name = "tool";
+  saved.mount.clear();
+  model::BackupRequest request;
+  EXPECT_EQ(PlanRestore({view_, shop_, application_, Coverage()}, {saved}, kDay, &request).status(),
+            absl::OkStatus());
+  for (const char* name : {"shop_out", "shop_cache"})
+    Put(model::VolumeKey(name), ToJson(saved.record));
+  ASSERT_THAT(Coverage().unmounted, ElementsAre("shop_cache"));
+  EXPECT_EQ(Coverage().volumes.at("shop_out").rule->keep->last, 5);
+}
+
 TEST_F(ShopTest, NoBackupIsPromisedForTheHostPathOfAServiceWithoutReplicas) {
   Deploy(
       "services: {tool: {image: db, volumes: ['/srv/out:/out'], deploy: {replicas: 0}}}\n"

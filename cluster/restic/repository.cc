@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/json_value.h"
+#include "base/try.h"
 #include "cluster/restic/command.h"
 #include "cluster/restic/errors.h"
 
@@ -66,18 +67,29 @@ Sink BackupReader(const Control& control, std::optional<Saved>* saved) {
   });
 }
 
-void DropDiscarded(std::vector<Snapshot>& snapshots) {
+struct Discarded {
+  std::vector<std::string> hidden;
+  std::vector<std::string> marks;
+};
+
+Discarded TakeDiscarded(std::vector<Snapshot>& snapshots) {
   constexpr size_t kShortId = 8;
-  std::set<std::string> ids;
-  for (const Snapshot& mark : snapshots) {
-    const auto kind = mark.tags.find("kind");
-    if (kind == mark.tags.end() || kind->second != kDiscardKind || !mark.tags.contains("snapshot"))
-      continue;
-    ids.insert({mark.id, mark.tags.at("snapshot")});
-  }
-  std::erase_if(snapshots, [&ids](const Snapshot& one) {
-    return ids.contains(one.id) || ids.contains(one.id.substr(0, kShortId));
+  Discarded taken;
+  std::set<std::string> marked;
+  std::erase_if(snapshots, [&](const Snapshot& one) {
+    const auto kind = one.tags.find("kind");
+    if (kind == one.tags.end() || kind->second != kDiscardKind || !one.tags.contains("snapshot"))
+      return false;
+    marked.insert(one.tags.at("snapshot"));
+    taken.marks.push_back(one.id);
+    return true;
   });
+  std::erase_if(snapshots, [&](const Snapshot& one) {
+    if (!marked.contains(one.id) && !marked.contains(one.id.substr(0, kShortId))) return false;
+    taken.hidden.push_back(one.id);
+    return true;
+  });
+  return taken;
 }
 
 absl::StatusOr<Saved> Save(const Access& access, const Options& options, Command command,
@@ -148,9 +160,8 @@ absl::StatusOr<Saved> Repository::BackupStream(const std::string& name, const So
               snapshot, control);
 }
 
-absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
-                                                            const Control& control,
-                                                            absl::Status* skipped) const {
+absl::StatusOr<std::vector<Snapshot>> Repository::ListAll(const Tags& tags, const Control& control,
+                                                          absl::Status* skipped) const {
   std::string text;
   std::string messages;
   Command command{.words = {"snapshots", "--no-lock", "--json"},
@@ -168,8 +179,25 @@ absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
     if (!snapshot) return UnknownOutput(location());
     snapshots.push_back(*std::move(snapshot));
   }
-  DropDiscarded(snapshots);
-  std::sort(snapshots.begin(), snapshots.end(), [](const Snapshot& a, const Snapshot& b) {
+  return snapshots;
+}
+
+absl::Status Repository::RemoveDiscarded(const Control& control) const {
+  absl::Status skipped;
+  KEELSON_TRY_VALUE(snapshots, ListAll({}, control, &skipped));
+  const Discarded discarded = TakeDiscarded(snapshots);
+  KEELSON_TRY(Remove(discarded.hidden, control));
+  // A mark may be that of a snapshot which cannot be read just now.
+  return skipped.ok() ? Remove(discarded.marks, control) : absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<Snapshot>> Repository::Snapshots(const Tags& tags,
+                                                            const Control& control,
+                                                            absl::Status* skipped) const {
+  auto snapshots = ListAll(tags, control, skipped);
+  if (!snapshots.ok()) return snapshots;
+  TakeDiscarded(*snapshots);
+  std::sort(snapshots->begin(), snapshots->end(), [](const Snapshot& a, const Snapshot& b) {
     return a.time != b.time ? a.time < b.time : a.id < b.id;
   });
   return snapshots;

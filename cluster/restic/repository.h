@@ -132,6 +132,8 @@ class Repository {
   // Removes snapshots that are not valid. If that is impossible, it saves a mark for each one, and
   // Snapshots leaves both out.
   absl::Status Discard(const std::vector<std::string>& ids, const Control& control = {}) const;
+  // Forgets the snapshots that have such a mark, and then the marks.
+  absl::Status RemoveDiscarded(const Control& control = {}) const;
   // Forgets snapshots. Their data stays until Prune.
   absl::Status Remove(const std::vector<std::string>& ids, const Control& control = {}) const;
   absl::Status Prune(const Control& control = {}) const;
@@ -149,6 +151,10 @@ class Repository {
   bool is_append_only() const { return access_.append_only; }
 
  private:
+  // Includes the marks and the snapshots that they hide, in no order.
+  absl::StatusOr<std::vector<Snapshot>> ListAll(const Tags& tags, const Control& control,
+                                                absl::Status* skipped) const;
+
   Access access_;
   Options options_;
 };

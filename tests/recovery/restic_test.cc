@@ -192,6 +192,16 @@ TEST_F(ResticTest, AnAppendOnlyTargetHidesADiscardedSnapshotAndNoticesALostFile)
   EXPECT_EQ(loss.code(), Code::kDataLoss);
 }
 
+TEST_F(ResticTest, ADiscardedSnapshotGoesWithItsMarkOnceTheTargetDeletes) {
+  const Repository keeping({repository_.location(), "word", {}, /*append_only=*/true});
+  const std::string good = SaveFile(keeping);
+  ASSERT_EQ(keeping.Discard({SaveFile(keeping)}), absl::OkStatus());
+  ASSERT_EQ(repository_.RemoveDiscarded(), absl::OkStatus());
+  const std::vector<fs::path> left(fs::directory_iterator(At("repository/snapshots")), {});
+  ASSERT_EQ(left.size(), 1U);
+  EXPECT_TRUE(left[0].filename().string().starts_with(good));
+}
+
 TEST_F(ResticTest, ARestServerThatRefusesToDeleteTakesFurtherBackups) {
   // tests/versions.py starts one.
   const char* const server = secure_getenv("KEELSON_TEST_REST_SERVER");

@@ -17,6 +17,7 @@
 #include "base/files.h"
 #include "base/try.h"
 #include "cluster/backup/container_command.h"
+#include "cluster/backup/holes.h"
 #include "cluster/backup/place_file.h"
 #include "cluster/backup/save.h"
 #include "cluster/engine/container_api.h"
@@ -55,12 +56,13 @@ absl::Status FetchVolume(const restic::Repository& repository, const model::Volu
   const restic::Control quiet{.cancelled = control.cancelled};
   KEELSON_TRY_VALUE(size, repository.RestoredSize(backup.snapshot, quiet));
   // restic does not know which zeros were holes. A volume without holes keeps its reserved space.
-  const bool sparse = backup.method != model::BackupMethod::kDump && backup.bytes < size.bytes &&
-                      repository.RestoresHoles();
+  const bool had_holes = backup.method != model::BackupMethod::kDump && backup.bytes < size.bytes;
+  const bool sparse = had_holes && repository.RestoresHoles();
   RemoveTree(directory);
   KEELSON_TRY(rsync::CheckRoom(directory, sparse ? backup.bytes : size.bytes, size.files));
   KEELSON_TRY(RestoreWithinRoom(repository, backup.snapshot, directory, std::nullopt, control,
                                 sparse ? Zeros::kHoles : Zeros::kWritten));
+  if (had_holes && !sparse) KEELSON_TRY(DigHoles(directory, control.cancelled));
   return repository.CheckRestored(backup.snapshot, directory, quiet);
 }
 
@@ -220,12 +222,16 @@ Future<Done> HostWork::Remove(std::string target, model::AppId app,
   const Locked remove = [snapshots](const restic::Repository& repository,
                                     const restic::Control& control) {
     if (repository.is_append_only()) return repository.Discard(snapshots, control);
-    const auto work = [&] {
-      const absl::Status removed =
-          snapshots.empty() ? absl::OkStatus() : repository.Remove(snapshots, control);
-      return removed.ok() ? repository.Prune(control) : removed;
+    absl::Status removed =
+        repository.DespiteOwnLocks([&] { return repository.Remove(snapshots, control); }, control);
+    // A snapshot that is not valid must not count while a user's lock keeps it in the repository.
+    if (absl::IsAborted(removed)) repository.Discard(snapshots, control).IgnoreError();
+    if (!removed.ok()) return removed;
+    const auto prune = [&] {
+      const absl::Status cleaned = repository.RemoveDiscarded(control);
+      return cleaned.ok() ? repository.Prune(control) : cleaned;
     };
-    return repository.DespiteOwnLocks(work, control);
+    return repository.DespiteOwnLocks(prune, control);
   };
   return workers_.Run(
       [=, this] { return WithLock(target, app, site_.Scratch("cache"), {}, remove); });

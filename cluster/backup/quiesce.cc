@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "base/check.h"
 #include "base/files.h"
 #include "base/owned_fd.h"
 #include "base/spawn.h"
@@ -45,6 +46,8 @@ class Guard {
     while (process_ && waitpid(*process_, nullptr, 0) < 0 && errno == EINTR) {
     }
   }
+
+  bool has_started() const { return process_.has_value(); }
 
   absl::Status Start(const char* script, std::vector<std::string> words) {
     int ends[2];
@@ -205,7 +208,9 @@ absl::Status WhilePaused(const Site& site, const Users& users, absl::Duration li
   const absl::Time deadline = own.empty() ? absl::InfiniteFuture() : absl::Now() + limit;
   const Cancelled has_ended = [deadline] { return absl::Now() > deadline; };
   for (const auto& [note, freezer] : own) {
-    if (result.ok()) result = Freeze(freezer, has_ended);
+    if (!result.ok()) break;
+    KEELSON_CHECK(guard.has_started(), "no container pauses before its guard runs");
+    result = Freeze(freezer, has_ended);
   }
   if (result.ok()) result = work(has_ended);
   if (has_ended()) {

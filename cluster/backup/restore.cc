@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/check.h"
 #include "cluster/backup/procedures.h"
 #include "cluster/backup/trial.h"
 #include "cluster/schedule/move_plan.h"
@@ -88,6 +89,8 @@ Future<Done> Switch(Run& run, std::vector<RestoreGroup> groups) {
   std::vector<model::RecordName> names;
   std::set<std::string> existing;
   for (RestoreGroup& group : groups) {
+    KEELSON_CHECK(group.move.parameters.size() >= group.volumes.size(),
+                  "a restore switches only after all of its volumes are fetched");
     absl::Status valid = CheckHost(run.view(), group.move.to);
     valid.Update(CheckUnchanged(run.view(), group.move));
     if (!valid.ok()) co_return valid;

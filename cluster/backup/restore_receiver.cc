@@ -4,7 +4,10 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "base/try.h"
 #include "cluster/agent/mutants.h"
+#include "cluster/backup/mount_point.h"
 #include "cluster/backup/restore_plan.h"
 #include "cluster/backup/site.h"
 #include "cluster/content/store.h"
@@ -20,12 +23,14 @@ struct RestoreNote {
   int64_t inode = 0;
   bool had_volume = false;
   std::optional<std::string> deliveries = {};
+  bool is_mount_point = false;
 };
 
 void Describe(model::Fields<RestoreNote>& field) {
   field("inode", &RestoreNote::inode, model::kRequired);
   field("had_volume", &RestoreNote::had_volume);
   field("deliveries", &RestoreNote::deliveries);
+  field("is_mount_point", &RestoreNote::is_mount_point);
 }
 
 }  // namespace
@@ -52,11 +57,11 @@ class RestoreReceiver::Placement {
     if (is_in_engine()) return CheckEngineVolume();
     const auto path = PathOf(name_);
     if (!path.ok()) return path.status();
-    if (IsMountPoint(*path))
+    if (next_.kind != model::DataKind::kHostPath && IsMountPoint(*path))
       return absl::FailedPreconditionError(
           *path + " is a mount point, and cannot be set aside; restore it with restic");
     if (next_.kind != model::DataKind::kHostPath || is_recorded_here() || !disk_.Exists(*path) ||
-        trees_.IsEmpty(*path))
+        IsVacant(disk_, trees_, *path))
       return absl::OkStatus();
     return absl::AlreadyExistsError(*path +
                                     " has other data; move that away, or choose another host");
@@ -67,6 +72,11 @@ class RestoreReceiver::Placement {
     const auto fetched = work_.move.parameters.find(name_);
     if (fetched == work_.move.parameters.end() || !IsWhole(fetched->second))
       return absl::AbortedError("the restore was interrupted; run it again");
+    if (const auto mount = AsMountPoint(); mount && mount->IsMounted()) {
+      const RestoreNote note{.had_volume = is_recorded_here(), .is_mount_point = true};
+      KEELSON_TRY(mount->Prepare(fetched->second));
+      return WriteNote(note_, model::EncodeText(note));
+    }
     RestoreNote note{.had_volume = disk_.Exists(PathOf(name_).value_or(""))};
     const auto deliveries =
         disk_.Read(agent::DirectoryOf(fetched->second) + "/" + kDeliveriesEntry);
@@ -82,6 +92,8 @@ class RestoreReceiver::Placement {
 
   absl::Status Finish() const {
     const auto note = ReadNote();
+    if (const auto mount = AsMountPoint(); mount && note.ok() && note->is_mount_point)
+      return mount->Finish();
     const auto aside = note.ok() ? AsidePath() : note.status();
     if (!aside.ok() || trees_.InodeOf(*aside) == note->inode) return aside.status();
     return absl::DataLossError(*aside + " was removed during the restore");
@@ -89,7 +101,13 @@ class RestoreReceiver::Placement {
 
   absl::Status Commit() const {
     const auto note = ReadNote();
-    if (!note.ok()) return absl::IsNotFound(note.status()) ? absl::OkStatus() : note.status();
+    if (!note.ok()) return absl::IsNotFound(note.status()) ? RemoveStage() : note.status();
+    if (const auto mount = AsMountPoint(); mount && note->is_mount_point) {
+      KEELSON_TRY(mount->Commit());
+      if (!note->had_volume && IsVacant(disk_, trees_, mount->aside)) return RemoveAside();
+      disk_.RemoveAll(note_);
+      return RemoveStage();
+    }
     if (absl::Status status = CreateInEngine(name_); !status.ok()) return status;
     const auto path = PathOf(name_);
     if (!path.ok()) return path.status();
@@ -114,6 +132,7 @@ class RestoreReceiver::Placement {
 
   absl::Status RemoveAside() const {
     disk_.RemoveAll(note_);
+    KEELSON_TRY(RemoveStage());
     if (is_in_engine()) {
       const absl::Status removed = parts_.docker.Run(engine::RemoveVolume(aside_)).status();
       return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
@@ -129,6 +148,31 @@ class RestoreReceiver::Placement {
   }
   bool is_recorded_here() const {
     return work_.move.from == next_.host && work_.move.volumes.at(name_).replaces != 0;
+  }
+
+  // Absent unless the volume is a host path, whether or not a disk is mounted there now.
+  std::optional<MountPointRestore> AsMountPoint() const {
+    if (next_.kind != model::DataKind::kHostPath || !next_.path.starts_with('/'))
+      return std::nullopt;
+    const std::string path = trees_.Resolve(next_.path);
+    return MountPointRestore{disk_,
+                             trees_,
+                             path,
+                             SetAsideName(path, next_),
+                             absl::StrCat(parts_.data_directory, "/backup/restoring/",
+                                          next_.generation, "-", FileNameOf(name_)),
+                             [this](int64_t) { return !work_.cancelled; }};
+  }
+
+  // With its note, a repeated Commit would copy a stage that is half deleted.
+  absl::Status RemoveStage() const {
+    const auto mount = AsMountPoint();
+    if (!mount || !disk_.Exists(mount->stage)) return absl::OkStatus();
+    if (disk_.Exists(note_)) return absl::FailedPreconditionError("can't remove " + note_);
+    if (const std::string notes = agent::DirectoryOf(note_); disk_.Exists(notes))
+      KEELSON_TRY(trees_.SyncDirectory(notes));
+    mount->RemoveStage();
+    return absl::OkStatus();
   }
 
   bool IsWhole(const std::string& fetched) const {
@@ -240,6 +284,7 @@ RestoreReceiver::RestoreReceiver(Parts parts)
 client::Future<client::Done> RestoreReceiver::ForEachVolume(agent::SharedMoveWork work,
                                                             absl::Status (Placement::*step)()
                                                                 const) {
+  KEELSON_CHECK(work->move.kind == model::Move::Kind::kRestore, "only a restore has fetched data");
   return parts_.workers.Run([this, shared = std::move(work), step] {
     for (const auto& [name, volume] : shared->move.volumes) {
       if (IsPartOfAnother(shared->move, name)) continue;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/backup/procedures.h"
@@ -145,6 +146,12 @@ absl::Status NoteResults(Run& run, const HostBackups& hosts, const absl::Status&
                         : absl::FailedPreconditionError(absl::StrJoin(errors, "\n"));
 }
 
+// Only the text of a host's error reaches the leader. The phrases are those of restic/errors.cc.
+bool SuggestsFullTarget(const absl::Status& result) {
+  return absl::StrContains(result.message(), "keep fewer backups") ||
+         absl::StrContains(result.message(), "whether its disk is full");
+}
+
 // Returns the snapshots that may go after the backup of `time`, which has ended with `result`.
 std::vector<std::string> ExpiredAfter(const Run& run, Listing listing, model::Millis time,
                                       const absl::Status& result) {
@@ -155,6 +162,7 @@ std::vector<std::string> ExpiredAfter(const Run& run, Listing listing, model::Mi
   // A user may be about to restore an earlier backup, so one by hand pushes none out. It removes
   // those that had expired before only if no schedule does, or if the target may be full.
   if (run.name()) {
+    if (!result.ok() && !SuggestsFullTarget(result)) return {};
     std::erase_if(listing.all, [time](const auto& backup) { return backup.time == time; });
     for (auto& [name, volume] : coverage.volumes) {
       if (result.ok() && volume.rule && volume.rule->schedule->NextAfter(time)) volume.rule.reset();
@@ -218,7 +226,7 @@ absl::Status CheckCovered(const Run& run, const std::string& volume) {
   if (run.coverage().unmounted.contains(volume))
     return absl::FailedPreconditionError(
         absl::StrCat(volume, " is not backed up: ", model::BackupCoverage::kUnmounted,
-                     "; deploy a service that does, which may have `replicas: 0`"));
+                     "; give it `x-backup: true` under `volumes`, and run `kvctl up`"));
   const auto found = run.coverage().volumes.find(volume);
   if (found == run.coverage().volumes.end())
     return absl::NotFoundError(absl::StrCat(run.app().str(), " has no volume ", volume,

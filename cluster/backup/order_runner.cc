@@ -64,9 +64,13 @@ void OrderRunner::Begin(const model::ClusterView& view, const model::RecordName&
 agent::Background OrderRunner::Execute(model::RecordName name) {
   Entry& entry = entries_.at(name);
   KEELSON_AWAIT_RESULT(done, work_.Execute(entry.step));
-  while (trash_ != nullptr && ShortageOf(done.status()) && !entry.step->cancelled) {
-    KEELSON_AWAIT_RESULT(has_room, trash_->MakeRoomFor(done.status()));
-    if (!has_room.value_or(false)) break;
+  while (ShortageOf(done.status()) && entry.step->may_get_room && !entry.step->cancelled) {
+    entry.step->may_get_room = false;
+    if (trash_ != nullptr) {
+      KEELSON_AWAIT_RESULT(has_room, trash_->MakeRoomFor(done.status()));
+      entry.step->may_get_room = has_room.value_or(false);
+    }
+    if (!entry.step->may_get_room && entry.step->order.kind != BackupOrder::Kind::kSave) break;
     KEELSON_AWAIT_RESULT(repeated, work_.Execute(entry.step));
     done = repeated;
   }

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <filesystem>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/disk_shortage.h"
 #include "base/files.h"
@@ -59,11 +61,33 @@ absl::Status Measure(const Site& site, SavedVolume& volume) {
   return absl::OkStatus();
 }
 
+// Names each cause once.
+absl::Status FailureOf(const Step& step) {
+  std::set<std::string> causes;
+  for (const auto& [name, result] : step.ended) {
+    if (!result.ok()) causes.emplace(result.message());
+  }
+  return causes.empty() ? absl::OkStatus()
+                        : absl::FailedPreconditionError(absl::StrJoin(causes, "; "));
+}
+
 class Saver {
  public:
   Saver(const Site& site, const restic::Repository& repository, const restic::Control& control,
         Step& step)
       : site_(site), repository_(repository), control_(control), step_(step) {}
+
+  // Records the result of one volume, so that the others go on. Returns an error if those would
+  // fail as well, so that no service stops in vain, or if the trash should make room first.
+  absl::Status End(const SavedVolume& volume, const absl::Status& result) const {
+    if (absl::IsCancelled(result) || absl::IsUnavailable(result) ||
+        absl::IsPermissionDenied(result) || (step_.may_get_room && ShortageOf(result)))
+      return result;
+    step_.ended[volume.backup.volume].Update(result);
+    // The next volume may need the space, but a pause must not wait for the deletion.
+    if (!has_ended_) RemoveTree(volume.stage);
+    return absl::OkStatus();
+  }
 
   absl::Status Dump(SavedVolume& volume) {
     const auto users = UsersOf(site_, {{volume.backup.volume, volume.path}});
@@ -78,9 +102,12 @@ class Saver {
       return absl::FailedPreconditionError(
           absl::StrCat(name, " needs a running container of ", service.name));
     const restic::Source command = [&](const restic::Sink& sink) {
-      return RunInContainer(
+      std::string output;
+      absl::Status status = RunInContainer(
           site_.docker, {name, user->id, volume.rule.dump, std::nullopt, sink, control_.cancelled},
-          &step_.output);
+          &output);
+      if (!status.ok() && step_.output.empty()) step_.output = std::move(output);
+      return status;
     };
     const restic::Source source = std::bind_front(Spool, command, volume.stage);
     volume.backup.entry = kDumpEntry;
@@ -98,15 +125,16 @@ class Saver {
 
   // The volumes are prepared, have one method, and are saved as of one moment.
   absl::Status SaveFiles(SavedVolumes& volumes, BackupMethod method) {
+    // A second pass leaves less for the pause.
+    KEELSON_TRY(CopyAll(volumes, rsync::Writers::kRunning));
     paths_.clear();
     absl::Duration limit = absl::InfiniteDuration();
     for (const SavedVolume& volume : volumes) {
+      if (!IsPending(volume)) continue;
       paths_[volume.backup.volume] = volume.path;
       limit = std::min(limit, volume.rule.max_pause.value_or(limit));
     }
-    // A second pass leaves less for the pause.
-    if (absl::Status status = CopyAll(volumes, rsync::Writers::kRunning); !status.ok())
-      return status;
+    if (paths_.empty()) return absl::OkStatus();
     const auto users = UsersOf(site_, paths_);
     if (!users.ok()) return users.status();
     const QuietWork work = [&](const Cancelled& has_ended) {
@@ -122,12 +150,16 @@ class Saver {
       step_.paused = step_.paused.value_or(0) + absl::ToInt64Milliseconds(absl::Now() - began);
     if (result.ok() && method == BackupMethod::kSnapshot) result = CheckUsers(*users);
     for (SavedVolume& volume : volumes) {
-      if (result.ok() && volume.copy) result = Upload(volume, volume.stage + "/data").status();
+      if (result.ok() && volume.copy && IsPending(volume))
+        result = End(volume, Upload(volume, volume.stage + "/data").status());
     }
     return result;
   }
 
  private:
+  bool IsPending(const SavedVolume& volume) const {
+    return !step_.ended.contains(volume.backup.volume);
+  }
   bool IsCancelled() const { return control_.cancelled() || (has_ended_ && has_ended_()); }
 
   absl::Status CheckUsers(const Users& before) const {
@@ -156,8 +188,11 @@ class Saver {
 
   absl::Status CopyAll(SavedVolumes& volumes, rsync::Writers writers) const {
     for (SavedVolume& volume : volumes) {
-      if (!volume.copy) continue;
-      if (absl::Status status = volume.copy->Pass(writers); !status.ok()) return status;
+      if (!volume.copy || !IsPending(volume)) continue;
+      if (const absl::Status status = volume.copy->Pass(writers); !status.ok()) {
+        KEELSON_TRY(End(volume, status));
+        continue;
+      }
       const std::string deliveries = site_.DeliveriesOf(volume.backup.volume);
       if (writers == rsync::Writers::kRunning || !PathExists(deliveries)) continue;
       std::error_code error;
@@ -172,8 +207,13 @@ class Saver {
     if (absl::Status status = CopyAll(volumes, rsync::Writers::kStopped); !status.ok())
       return status;
     for (SavedVolume& volume : volumes) {
-      if (volume.copy) continue;
+      if (volume.copy || !IsPending(volume)) continue;
       const auto saved = Upload(volume, volume.path);
+      // Any other failure is the target's, for which the services must not stay stopped.
+      if (absl::IsDataLoss(saved.status())) {
+        KEELSON_TRY(End(volume, saved.status()));
+        continue;
+      }
       if (!saved.ok()) return saved.status();
       if (absl::Status quiet = CheckUsers(users); !quiet.ok()) {
         KEELSON_TRY(repository_.Discard({saved->id}));
@@ -203,33 +243,6 @@ class Saver {
   Cancelled has_ended_;                       // Set during a pause or a stop.
 };
 
-// Keeps the first failure of a volume, with the output of its command, while the others are saved.
-class Failures {
- public:
-  explicit Failures(Step& step) : step_(step) {}
-
-  // Returns an error if the other volumes would fail as well, so that none stops in vain.
-  absl::Status Note(const absl::Status& result) {
-    if (absl::IsCancelled(result) || absl::IsUnavailable(result) ||
-        absl::IsPermissionDenied(result))
-      return result;
-    if (first_.ok() && !result.ok()) output_ = step_.output;
-    step_.output.clear();
-    first_.Update(result);
-    return absl::OkStatus();
-  }
-
-  absl::Status Report() {
-    step_.output = output_;
-    return first_;
-  }
-
- private:
-  Step& step_;
-  absl::Status first_;
-  std::string output_;
-};
-
 }  // namespace
 
 absl::Status SaveVolumes(const Site& site, const restic::Repository& repository,
@@ -238,33 +251,31 @@ absl::Status SaveVolumes(const Site& site, const restic::Repository& repository,
   RemoveTree(stage);
   const absl::Cleanup remove = [&stage] { RemoveTree(stage); };
   Saver saver(site, repository, control, step);
-  Failures failures(step);
   std::map<BackupMethod, SavedVolumes> by_method;
   for (const model::OrderedVolume& ordered : step.order.volumes) {
+    if (step.ended.contains(ordered.backup.volume)) continue;
     SavedVolume volume{.backup = ordered.backup,
                        .rule = ordered.rule,
                        .stage = stage + "/" + FileNameOf(ordered.backup.volume)};
     const BackupMethod method = volume.backup.method;
     absl::Status status = Measure(site, volume);
     if (status.ok() && method == BackupMethod::kDump) status = saver.Dump(volume);
-    KEELSON_TRY(failures.Note(status));
-    if (status.ok() && method != BackupMethod::kDump)
+    if (status.ok() && method != BackupMethod::kDump) {
       by_method[method].push_back(std::move(volume));
+    } else {
+      KEELSON_TRY(saver.End(volume, status));
+    }
   }
   for (auto& [method, volumes] : by_method) {
-    SavedVolumes prepared;
     for (SavedVolume& volume : volumes) {
-      const absl::Status status = saver.Prepare(volume);
-      KEELSON_TRY(failures.Note(status));
-      if (status.ok()) {
-        prepared.push_back(std::move(volume));
-      } else {
-        RemoveTree(volume.stage);
-      }
+      if (const absl::Status status = saver.Prepare(volume); !status.ok())
+        KEELSON_TRY(saver.End(volume, status));
     }
-    if (!prepared.empty()) KEELSON_TRY(failures.Note(saver.SaveFiles(prepared, method)));
+    const absl::Status status = saver.SaveFiles(volumes, method);
+    // The services of saved volumes may have failed to start again.
+    for (SavedVolume& volume : volumes) KEELSON_TRY(saver.End(volume, status));
   }
-  return failures.Report();
+  return FailureOf(step);
 }
 
 }  // namespace keelson::backup

@@ -27,6 +27,10 @@ struct Step {
   std::optional<model::Millis> paused = {};
   std::optional<std::string> loss = {};
   std::map<std::string, std::string> paths = {};
+  // A save that lacks disk space returns at once, and is repeated after the trash has made room.
+  // If the trash cannot, the last attempt saves the volumes that fit.
+  bool may_get_room = true;
+  std::map<std::string, absl::Status> ended = {};  // By volume. A repetition leaves these out.
 };
 
 struct Listing {

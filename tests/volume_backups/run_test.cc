@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/disk_shortage.h"
 #include "cluster/backup/coordinator.h"
 #include "cluster/backup/order_runner.h"
 #include "cluster/model/backup_target.h"
+#include "cluster/restic/errors.h"
 #include "tests/cluster/played_store.h"
 #include "tests/volume_backups/shop.h"
 
@@ -102,6 +104,23 @@ TEST_F(BackupRunTest, ABackupByHandBecomesTheNewestAndRemovesOnlyThoseThatHadExp
   EXPECT_EQ(Rows().newest->snapshot, "rows2");
   EXPECT_THAT(removed_, ElementsAre("rows0"));
   EXPECT_FALSE(Coverage().loss);
+}
+
+TEST_F(BackupRunTest, ABackupByHandOfABrokenDatabaseRemovesNothing) {
+  catalog_ = {Saved("rows", kHour), Saved("rows", kDay)};
+  End(absl::FailedPreconditionError("the dump exited with code 1"));
+  EXPECT_THAT(removed_, IsEmpty());
+}
+
+TEST_F(BackupRunTest, ABackupByHandFreesAFullTarget) {
+  catalog_ = {Saved("rows", kHour), Saved("rows", kDay)};
+  End(restic::Diagnose({}, 1, "write: no space left on device"));
+  EXPECT_THAT(removed_, ElementsAre("rows0"));
+}
+
+TEST_F(BackupRunTest, ASaveGoesOnWithoutTheVolumeForWhichNoRoomCanBeMade) {
+  EXPECT_THAT(End(ShortageError({"/var", 1}, "no room")), HasSubstr("no room"));
+  EXPECT_FALSE(step_->may_get_room);
 }
 
 TEST_F(BackupRunTest, NothingExpiresOnAnAppendOnlyTarget) {

@@ -245,21 +245,14 @@ class ClusterRecovery {
     return SaveState();
   }
 
-  // The applications return in any order. Shares come first, since an absent owner keeps only the
-  // claims that it shares.
+  // It precedes the users, so that no deployer returns without the confinement.
   absl::Status RestoreOwners() const {
-    model::ClusterView view = saved();
-    // The backup may be older than the owners.
-    for (schedule::Action& action : schedule::RecordExistingUses(view, context_.now()).actions)
-      ApplyAction(std::move(action), view.revision() + 1, &view);
-    absl::Status status;
-    for (const auto& [key, share] : view.records().Of<model::Share>()) {
-      if (status.ok()) status = targets::PutRecord(kv_, key, share);
+    for (const auto& action : schedule::RestoreOwners(saved(), context_.now()).actions) {
+      const auto& write = std::get<schedule::Write>(action.change);
+      if (const auto put = kv_.Put(write.key, write.value.value_or("")); !put.ok())
+        return put.status();
     }
-    for (const auto& [key, claims] : view.records().Of<model::Claims>()) {
-      if (status.ok()) status = targets::PutRecord(kv_, key, claims);
-    }
-    return status;
+    return absl::OkStatus();
   }
 
   absl::Status RestoreHostSettings() const {

@@ -50,8 +50,8 @@ std::string RefusalFor(const model::Share& missing);
 // OwnershipState. Once none is left to write, it returns that record.
 Decision RecordExistingUses(const model::ClusterView& cluster, model::Millis now);
 
-// Returns the writes after which a new cluster admits the applications of `saved` in any order, with
-// their confinements. They include no claims, which that cluster's scheduler would overwrite.
+// Returns the writes after which a new cluster admits the applications of `saved` in any order,
+// with their confinements. They include no claims, which its scheduler would overwrite.
 Decision RestoreOwners(model::ClusterView saved, model::Millis now);
 
 }  // namespace keelson::schedule

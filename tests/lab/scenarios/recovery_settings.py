@@ -63,6 +63,28 @@ def settings(programs: Path) -> str:
     return ""
 
 
+@scenario("recovery-owners", "shares and confinements come back, and a confined application loads its dump")
+def owners(programs: Path) -> str:
+    with Lab(programs) as lab:
+        demo.make_images(lab)
+        make_default(backup_targets.directory(lab))
+        lab.kvctl("role", "add", "ci")
+        lab.kvctl("role", "grant-app", "ci", "shop", "deploy", "--confined")
+        network = "networks: {default: {name: common}}\n"
+        shop = Project(lab, "shop", DUMPED + network, CODE="0")
+        shop.up()
+        Project(lab, "guest", "  c: {<<: *base}\n" + network).up()
+        lab.kvctl("share", "rm", "network", "common", "guest")
+        lab.kvctl("cluster", "backup", timeout=600)
+        lab.wipe()
+        recover(lab)
+        require(shop.kvctl("exec", "db", "cat", "/rows/file").stdout == "row\n", "the dump is not loaded")
+        shares = lab.json("share", "ls")["shares"]
+        require([(one["owner"], one["in_use"]) for one in shares] == [("shop", True)], f"the shares are {shares}")
+        refused(Project(lab, "shop", "  db: {<<: *base, privileged: true}\n").up(check=False), "is confined")
+    return ""
+
+
 @scenario("recovery-load", "the manual's steps recover a dump whose `load` command fails")
 def failing_load(programs: Path) -> str:
     with Lab(programs) as lab:

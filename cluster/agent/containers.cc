@@ -22,6 +22,15 @@ bool HasTimedOut(const Task& task) {
   return task.desired && task.observed.failure && task.observed.failure->timed_out;
 }
 
+// `kvctl cp` and `volumes_from` need the mounts of a stopped container too. The gate of a running
+// one has no link after a downgrade.
+void OpenGateUnlessStarting(const Task& task, const StartGates& gates) {
+  const model::Allocation& allocation = *task.desired;
+  if (Decide(task.desired, task.observed) != Action::kStart &&
+      NeedsGate(allocation, DataOf(allocation, *task.observed.container)))
+    gates.Open(allocation.id);
+}
+
 // A start that timed out has skipped its hooks.
 client::Future<Done> ConcludeAction(engine::Link& link, TaskTable& tasks,
                                     model::Allocation allocation) {
@@ -156,6 +165,7 @@ void Containers::Reconcile(const Id& id) {
   if (task->desired && task->observed.container && !task->adopted_volumes) {
     task->adopted_volumes = true;
     parts_.volumes.Adopt(*task->desired, *task->observed.container);
+    OpenGateUnlessStarting(*task, parts_.files.gates());
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
   task->observed.held = held_.contains(id);
@@ -256,7 +266,7 @@ Background Containers::ProbeOnce(Id id, Task& task) {
   Reconcile(id);
 }
 
-// After a reboot the engine starts an older agent's containers, even without their disk. Once
+// After a reboot the engine starts a container without a gate, even without its disk. Once
 // stopped, such a container goes through the start steps, which report the cause.
 Background Containers::StopIfDataIsGone(model::Allocation allocation, engine::Container container) {
   const Volumes::Data data = DataOf(allocation, container);

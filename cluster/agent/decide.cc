@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/agent/probed_ports.h"
+#include "cluster/agent/start_gates.h"
 
 namespace keelson::agent {
 namespace {
@@ -22,7 +23,7 @@ constexpr int64_t kFailingAfterRefusals = 5;
 
 // Whether the engine or the agent starts an exited container again.
 bool Restarts(const Container& container, const Observed& observed) {
-  if (observed.interrupted) return true;
+  if (observed.interrupted || NamesGate(container.error)) return true;
   const bool by_agent = !container.Label(engine::kRestartLabel).empty();
   if (observed.out_of_attempts) return false;
   if (by_agent && container.policy == "on-failure") return container.exit_code != 0;

@@ -235,6 +235,7 @@ client::Future<std::string> Files::WriteResolvConf(const model::Allocation& allo
 }
 
 void Files::Sweep(const Allocations& allocations) {
+  gates().RetainOnly(allocations);
   std::set<std::string> needed;
   for (const auto& [id, allocation] : allocations) {
     needed.insert(DirectoryOf(id));

@@ -19,6 +19,7 @@
 #include "cluster/agent/disk.h"
 #include "cluster/agent/host_subnet.h"
 #include "cluster/agent/local_state.h"
+#include "cluster/agent/start_gates.h"
 #include "cluster/engine/workers.h"
 
 namespace keelson::agent {
@@ -48,6 +49,8 @@ class Files {
   // Removes the files that none of `allocations` needs.
   // REQUIRES: the host has no container of any other allocation.
   void Sweep(const Allocations& allocations);
+
+  StartGates gates() const { return {disk_, options_.directory, options_.secrets}; }
 
   std::vector<std::string> DataDirectories() const;
   std::string DataDirectoryOf(const std::string& name) const;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/view.h"
+#include "cluster/agent/start_gates.h"
 
 namespace keelson::agent {
 namespace {
@@ -38,7 +39,7 @@ absl::Status LogArchive::Add(model::KeptLog log, const std::deque<engine::LogRec
 
 void LogArchive::Prune(model::Millis now) {
   const std::lock_guard lock(mutex_);
-  std::set<std::string> retained;
+  std::set<std::string> retained = {kGatesFolder};
   std::map<model::SlotId, int> by_slot;
   int count = 0;
   int64_t bytes = 0;

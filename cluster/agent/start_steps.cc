@@ -25,13 +25,6 @@ bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
 }
 
-// After a reboot, the engine would start the container on an unmounted disk or an outdated copy.
-bool HasCheckedData(const model::Allocation& allocation, const Volumes::Data& data) {
-  const auto is_durable = [](const model::DataMount& mount) { return !mount.ephemeral; };
-  return !allocation.slot.is_global() && !allocation.is_job() &&
-         std::any_of(data.begin(), data.end(), is_durable);
-}
-
 }  // namespace
 
 StartSteps::StartSteps(const Parts& parts, Services services)
@@ -70,6 +63,7 @@ client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
 client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
   static constexpr Step kSteps[] = {
       &StartSteps::CheckVolumes,        //
+      &StartSteps::OpenGate,            //
       &StartSteps::FetchFiles,          // again, because secrets do not survive a reboot
       &StartSteps::RenderTemplates,     //
       &StartSteps::WriteResolvConf,     // again, because the host's may have changed
@@ -197,7 +191,8 @@ StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
   if (auto hostname = parts_.volumes.HostnameOf(attempt.allocation, attempt.data))
     attempt.spec.hostname = *std::move(hostname);
-  attempt.options.has_checked_data = HasCheckedData(attempt.allocation, attempt.data);
+  if (NeedsGate(attempt.allocation, attempt.data))
+    attempt.spec.mounts.push_back(parts_.files.gates().MountOf(attempt.allocation.id));
   auto volumes_from = VolumesFromOf(attempt.allocation, parts_.tasks);
   if (!volumes_from.ok()) co_return volumes_from.status();
   attempt.options.volumes_from = *std::move(volumes_from);
@@ -267,6 +262,11 @@ StartSteps::Result StartSteps::CreateContainer(Attempt& attempt) {
   co_return Next::kContinue;
 }
 
+StartSteps::Result StartSteps::OpenGate(Attempt& attempt) {
+  if (NeedsGate(attempt.allocation, attempt.data)) parts_.files.gates().Open(attempt.allocation.id);
+  co_return Next::kContinue;
+}
+
 StartSteps::Result StartSteps::ConnectNetworks(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.networks.Connect(attempt.allocation, *attempt.container));
   co_return Next::kContinue;
@@ -321,6 +321,12 @@ StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
       engine::HasOwnNetworkStack(*attempt.allocation.spec)) {
     KEELSON_AWAIT_OK(CreateNetworks(attempt));
     KEELSON_AWAIT_OK(parts_.networks.Reconnect(attempt.allocation, *attempt.container));
+    KEELSON_AWAIT_RESULT(again, parts_.link.Run(engine::StartContainer(attempt.container->id)));
+    started = again;
+  }
+  if (NamesGate(started.status().ToString())) {
+    // The data has become ephemeral, or the engine cannot see the agent's --run-dir.
+    parts_.files.gates().Remove(attempt.allocation.id);
     KEELSON_AWAIT_RESULT(again, parts_.link.Run(engine::StartContainer(attempt.container->id)));
     started = again;
   }

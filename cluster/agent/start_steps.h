@@ -94,6 +94,7 @@ class StartSteps {
   Result AcquireLock(Attempt& attempt);
   Result CreateContainer(Attempt& attempt);
 
+  Result OpenGate(Attempt& attempt);
   Result ConnectNetworks(Attempt& attempt);
   Result AwaitFormerWriters(Attempt& attempt);
   Result RunPreStart(Attempt& attempt);

@@ -23,7 +23,7 @@ model::StringList EnvironmentOf(const model::ServiceSpec& spec, const ContainerO
 // Keelson's labels override those of the service.
 Labels AllLabelsOf(const model::ServiceSpec& spec, const ContainerOptions& options) {
   Labels labels = options.labels;
-  if (IsRestartedByAgent(spec, options)) {
+  if (options.fencing_token || HasTimedRestarts(spec)) {
     labels[kRestartLabel] = model::RestartOf(spec).mode_name();
   }
   if (options.fencing_token) labels[kFenceLabel] = absl::StrCat(*options.fencing_token);
@@ -69,11 +69,6 @@ void AddProcess(const model::ProcessSpec& process, BodyWriter& body) {
 }
 
 }  // namespace
-
-bool IsRestartedByAgent(const model::ServiceSpec& spec, const ContainerOptions& options) {
-  const bool restarts = model::RestartOf(spec).mode != model::Restart().mode;
-  return options.fencing_token || HasTimedRestarts(spec) || (options.has_checked_data && restarts);
-}
 
 bool HasOwnNetworkStack(const model::ServiceSpec& spec) {
   using Kind = model::NamespaceMode::Kind;

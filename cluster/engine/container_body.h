@@ -33,12 +33,7 @@ struct ContainerOptions {
   // Set for an exclusive container, which the engine must not restart. The program receives the
   // token in KEELSON_FENCING_TOKEN.
   std::optional<int64_t> fencing_token = {};
-  // The engine must not start the container by itself, because the agent checks its data first.
-  bool has_checked_data = false;
 };
-
-// Whether the agent applies the restart policy in place of the engine.
-bool IsRestartedByAgent(const model::ServiceSpec& spec, const ContainerOptions& options);
 
 // Whether the container gets a network stack of its own, in ContainerOptions::endpoint. Otherwise
 // `network_mode` gives it the host's, another container's, or none.

@@ -225,7 +225,7 @@ void AddNetwork(const ServiceSpec& spec, const ContainerOptions& options, BodyWr
 
 // The engine restarts a container that exits; the scheduler replaces one whose host is lost.
 BodyWriter RestartPolicyOf(const ServiceSpec& spec, const ContainerOptions& options) {
-  const bool by_agent = IsRestartedByAgent(spec, options);
+  const bool by_agent = options.fencing_token || HasTimedRestarts(spec);
   const model::Restart restart = by_agent ? model::Restart() : model::RestartOf(spec);
   BodyWriter policy;
   policy.Set("Name", std::string(restart.mode_name()));

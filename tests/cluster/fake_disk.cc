@@ -89,6 +89,12 @@ void FakeDisk::RemoveAll(const std::string& path) {
   std::erase_if(entries_, [&path](const auto& entry) { return IsAtOrBelow(entry.first, path); });
 }
 
+bool FakeDisk::Dangles(const std::string& path) const {
+  const auto found = entries_.find(path);
+  return found != entries_.end() && found->second.kind == Entry::Kind::kLink &&
+         !Exists(found->second.content);
+}
+
 void FakeDisk::Flush() {
   for (auto& [path, entry] : entries_) {
     if (entry.kind == Entry::Kind::kUnsyncedFile) entry.kind = Entry::Kind::kFile;

@@ -38,6 +38,9 @@ class FakeDisk final : public agent::Disk {
   // Drops everything in kMemory, and the files that were not synced.
   void LosePower();
 
+  // Whether `path` is a link to an absolute path that does not exist.
+  bool Dangles(const std::string& path) const;
+
   // Syncs all files.
   void Flush();
   // Works even on a full disk.

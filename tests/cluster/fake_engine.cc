@@ -24,6 +24,16 @@ JsonValue MountsOf(const FakeEngine::Container& container) {
   return mounts;
 }
 
+// The engine creates the missing source of such a mount, but not the target of a link.
+std::optional<std::string> DanglingBindOf(const FakeEngine::Container& container,
+                                          const FakeDisk* disk) {
+  for (const std::string& bind : engine::Field(container.body, "HostConfig").TextsOf("Binds")) {
+    std::string source = bind.substr(0, bind.find(':'));
+    if (disk != nullptr && disk->Dangles(source)) return source;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 client::Future<Reply> FakeEngine::Send(Request request) {
@@ -59,8 +69,8 @@ void FakeEngine::Exit(const std::string& name, int64_t code) {
   const std::string policy = host->Find("RestartPolicy")->TextOf("Name");
   const bool again =
       policy == "always" || policy == "unless-stopped" || (policy == "on-failure" && code != 0);
-  container.status = again ? "running" : "exited";
-  if (!again) return;
+  container.status = again && !DanglingBindOf(container, disk_) ? "running" : "exited";
+  if (!Runs(container)) return;
   ++container.starts;
   container.exit_code = 0;
 }
@@ -268,6 +278,8 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
       if (disk_ != nullptr && !disk_->Exists(PathOf(volume)))
         return ErrorReply(500, PathOf(volume) + ": no such file or directory");
     }
+    if (const auto source = DanglingBindOf(container, disk_))
+      return ErrorReply(500, "mkdir " + *source + ": file exists");
     container.status = std::exchange(exits_at_start_, false) ? "exited" : "running";
     ++container.starts;
   } else if (verb == "exec") {

@@ -8,6 +8,12 @@ namespace {
 
 class FindingDataTest : public testing::ContainersFixture {
  protected:
+  FindingDataTest() { engine_.SetDisk(&host_.disk); }
+
+  void Reboot() {
+    host_.disk.LosePower();
+    engine_.Reboot();
+  }
   static model::Allocation Queue(const std::string& id, const std::string& keys = "") {
     return Web(id, R"({"image":"nginx","restart":"always",)" + keys +
                        R"("volumes":[{"type":"volume","source":"rows","target":"/d"}]})");
@@ -69,7 +75,9 @@ TEST_F(FindingDataTest, AnyServiceNameGivesAValidHostName) {
 
 TEST_F(FindingDataTest, AfterARebootTheAgentStartsAContainerWithData) {
   Want({Queue("a")});
-  engine_.Reboot();
+  logs_.Start();
+  Run();
+  Reboot();
   EXPECT_EQ(engine_.Find(kWeb)->status, "exited");
   StartNextAgent(Queue("a"));
   EXPECT_EQ(engine_.Find(kWeb)->status, "running");
@@ -79,19 +87,52 @@ TEST_F(FindingDataTest, AfterARebootNoContainerStartsOnAnOutdatedCopy) {
   Want({Queue("a")});
   const model::Volume newer{.host = "h2", .owner = Recorded().owner, .generation = 9};
   volumes_.Put(model::VolumeKey("rows"), model::ToJson(newer));
-  engine_.Reboot();
+  Reboot();
   StartNextAgent(Queue("a"));
   EXPECT_EQ(engine_.Find(kWeb)->starts, 1);
   EXPECT_EQ(next_states_["a"].message, "the data of rows is on h2");
+  EXPECT_TRUE(host_.disk.Dangles("/data/logs/gates/a"));
 }
 
-TEST_F(FindingDataTest, AContainerWithDataIsRestartedAfterACrash) {
+TEST_F(FindingDataTest, TheEngineRestartsACrashedContainerWithDataWithoutTheAgent) {
   Want({Queue("a")});
   engine_.Exit(kWeb, 1);
-  SendEvent(kWeb, 1);
-  Run(absl::Seconds(1));
-  EXPECT_TRUE(states_["a"].running);
-  EXPECT_EQ(states_["a"].restarts, 1);
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+}
+
+TEST_F(FindingDataTest, AFullDiskKeepsNoGateClosed) {
+  Want({Queue("a")});
+  host_.disk.SetFull(true);
+  Reboot();
+  StartNextAgent(Queue("a"));
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+}
+
+TEST_F(FindingDataTest, AContainerThatNoLongerNeedsItsGateStartsAfterAReboot) {
+  model::Allocation queue = Queue("a");
+  Want({queue});
+  Reboot();
+  queue.volumes["rows"].ephemeral = true;
+  StartNextAgent(queue);
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+}
+
+TEST_F(FindingDataTest, AfterARebootTheMountsOfAStoppedContainerAreUsable) {
+  model::Allocation queue = Queue("a");
+  Want({queue});
+  Reboot();
+  queue.stopped = true;
+  StartNextAgent(queue);
+  EXPECT_FALSE(host_.disk.Dangles("/data/logs/gates/a"));
+}
+
+TEST_F(FindingDataTest, AGateIsRemovedWithItsAllocation) {
+  Want({Queue("a")});
+  files_.Sweep(ById({Queue("a")}));
+  EXPECT_TRUE(host_.disk.Exists("/data/logs/gates/a"));
+  files_.Sweep({});
+  EXPECT_FALSE(host_.disk.Exists("/data/logs/gates/a"));
+  EXPECT_FALSE(host_.disk.Exists("/run/secrets/gates/a"));
 }
 
 }  // namespace

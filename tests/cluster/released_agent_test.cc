@@ -136,8 +136,7 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
     return body;
   }
 
-  // Applies two intended changes for a slot with data: it has a lasting host name, and the agent
-  // restarts its container.
+  // Applies two intended changes for a slot with data: it has a lasting host name, and a gate.
   JsonValue WithTodaysData(JsonValue body) const {
     const model::AllocationId id(body.Find("Labels")->TextOf(engine::kAllocationLabel));
     const model::Allocation& allocation = with_container_.at(id);
@@ -146,10 +145,11 @@ class ReleasedAgentTest : public ::testing::TestWithParam<std::string> {
     if (!has_data || allocation.slot.is_global()) return body;
     if (KeepsHostname(allocation))
       body.Set("Hostname", JsonValue::Text(DefaultHostname(allocation.slot)));
-    JsonValue& policy = *body.Find("HostConfig")->Find("RestartPolicy");
-    if (policy.TextOf("Name") == "no") return body;
-    body.Find("Labels")->Set(engine::kRestartLabel, *policy.Find("Name"));
-    policy = JsonValue::Object({{"Name", JsonValue::Text("no")}});
+    JsonValue& host = *body.Find("HostConfig");
+    if (host.Find("RestartPolicy")->TextOf("Name") == "no") return body;
+    std::vector<std::string> binds = host.TextsOf("Binds");
+    binds.push_back(files_.gates().MountOf(id).source + ":/.keelson-gate:ro,z");
+    host.Set("Binds", JsonValue::Texts(binds));
     return body;
   }
 

@@ -72,6 +72,7 @@ BY_DESIGN = {
     r"Config\.(Hostname|Image)": "made up for each, or the same by another name",
     r"Config\.Labels\.(com\.docker\.compose|keelson)\..*": "each tool has its own",
     r"HostConfig\.LogConfig\.Config\..*": "logs have an end",
+    r"Mounts\./\.keelson-gate": "after a reboot, data is checked before the start",
     r"HostConfig\.NetworkMode": "one network for the cluster",
 }
 
@@ -89,9 +90,6 @@ def facts(inspected: dict[str, Any], project: str) -> dict[str, Any]:
     mounts = {one["Destination"]: (one["Type"], one["RW"],
                                    one.get("Name", one["Source"]).removeprefix(project))
               for one in inspected["Mounts"]}
-    # The agent applies the restart policy of a container with data.
-    if policy := inspected["Config"]["Labels"].get("keelson.restart"):
-        inspected["HostConfig"]["RestartPolicy"]["Name"] = policy
     return dict([*flat(inspected["Config"], "Config"), *flat(inspected["HostConfig"], "HostConfig"),
                  *flat(mounts, "Mounts")])
 

@@ -21,9 +21,8 @@ OptionsState CompareOptions(const std::string& name, const model::VolumeSpec& wa
   if (is_edited && (actual == host.volume_options.end() || has_same_digest))
     return OptionsState::kChanged;
   if (actual == host.volume_options.end() || actual->second == digest) return OptionsState::kSame;
-  // A user may have created the volume by hand, with options that the file has never had.
-  const bool asks_for_options = deployed == nullptr && digest != model::OptionsDigestOf({});
-  return is_edited || asks_for_options ? OptionsState::kChanged : OptionsState::kDifferAsBefore;
+  // After `kvctl down`, the file may be the one with which the application has run for years.
+  return is_edited ? OptionsState::kChanged : OptionsState::kDifferAsBefore;
 }
 
 // Shared storage has no record, so the volume of any host may be used.
@@ -37,9 +36,8 @@ absl::Status ChangedOptionsError(const std::string& name, const std::string& hos
   return Refused(absl::FailedPreconditionError(absl::StrCat(
       "the volume ", name, " exists on ", host,
       " with another `driver` or other `driver_opts`, and Docker cannot change them. Use those "
-      "that `docker volume inspect` shows "
-      "there, or give the volume a new `name` in the compose file. No data is copied to the new "
-      "volume; `kvctl volume cp` does that")));
+      "that `docker volume inspect` shows there, or give the volume a new `name` in the compose "
+      "file. No data is copied to the new volume; `kvctl volume cp` does that")));
 }
 
 }  // namespace

@@ -61,7 +61,8 @@ std::string DataNoticeText(const control::DataNotice& notice) {
                           "single file or see later edits of a directory: ", detail);
     case Notice::kKeepsOptions:
       return absl::StrCat("Warning: ", path, " on ", detail, " keeps the `driver` and ",
-                          "`driver_opts` that it was created with, which differ from the file's");
+                          "`driver_opts` that it was created with, which differ from the file's; ",
+                          "to apply those, give the volume a new `name`");
     case Notice::kStartsEmpty:
       return absl::StrCat("Warning: ", path, " starts empty. If you have renamed the project, its ",
                           "data is in ", detail, "; pass the former name with -p");

@@ -35,9 +35,8 @@ class VolumeOptionsTest : public ProjectDataTest {
   }
 };
 
-TEST_F(VolumeOptionsTest, AChangeIsRefusedAlsoAfterDownAndWithAnOlderAgent) {
+TEST_F(VolumeOptionsTest, AChangeIsRefusedAlsoWithAnOlderAgent) {
   EXPECT_FALSE(Accepts(Share("new"), Share("old"), Share("old")));
-  EXPECT_FALSE(Accepts(Share("new"), std::nullopt, Share("old")));
   EXPECT_FALSE(Accepts(Share("new"), Share("old"), std::nullopt));
   EXPECT_FALSE(Accepts({}, Share("old"), Share("old")));
 }
@@ -51,6 +50,11 @@ TEST_F(VolumeOptionsTest, AChangeToTheActualOptionsIsAccepted) {
   EXPECT_TRUE(Accepts(Share("old"), Share("new"), Share("old")));
   EXPECT_TRUE(Accepts({.driver = "local"}, model::VolumeSpec(), model::VolumeSpec()));
   EXPECT_THAT(Reported<DataNotice>(), IsEmpty());
+}
+
+TEST_F(VolumeOptionsTest, AnApplicationWhoseOptionsDifferStartsAgainAfterDownWithAWarning) {
+  EXPECT_TRUE(Accepts(Share("new"), std::nullopt, Share("old")));
+  EXPECT_THAT(NoticesOf(DataNotice::Kind::kKeepsOptions), ElementsAre("rows h1"));
 }
 
 TEST_F(VolumeOptionsTest, OptionsThatHaveDifferedBeforeGetAWarning) {

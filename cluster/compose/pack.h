@@ -68,6 +68,8 @@ struct Package {
   std::vector<Mount> mounts = {};
   std::vector<std::string> remarks = {};  // what its user should know, a line each
   std::string name_of_directory = {};     // the name that the project has without -p and `name`
+  // The application that has had the data of the project's directory, if the caller knows it.
+  std::optional<std::string> former_name = {};
   // As in model::DesiredState, from x-copies and x-size.
   std::optional<int64_t> copies = {};
   std::optional<int64_t> mirror_bytes = {};

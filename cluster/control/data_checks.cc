@@ -59,15 +59,19 @@ std::string HowToStartEmpty(const compose::Package& package, const compose::Moun
                       " --new-volume ", absl::StrJoin(fresh, " --new-volume "), "` once");
 }
 
-// Returns the application among `others` that this project probably was under its former name.
+// Returns the application among `others` that this project was under its former name.
 std::optional<std::string> FormerNameOf(const model::ClusterView& view,
                                         const compose::Package& package,
                                         const std::map<std::string, std::string>& others) {
   if (others.contains(package.name_of_directory)) return package.name_of_directory;
-  // Several applications with the path, or one that still has containers, are deliberate copies.
-  if (others.size() != 1 || !view.TasksOf(AppId(others.begin()->first)).empty())
+  if (!package.former_name || !others.contains(*package.former_name) ||
+      DesiredRelease(view, package.application.name) != nullptr)
     return std::nullopt;
-  return others.begin()->first;
+  // A pipeline that gives each run a new name leaves the data of many applications behind.
+  const bool is_series = absl::c_any_of(others, [&](const auto& other) {
+    return other.first != *package.former_name && view.TasksOf(AppId(other.first)).empty();
+  });
+  return is_series ? std::nullopt : package.former_name;
 }
 
 // Docker Compose shows a directory to every project that is started in it, whatever its name is.
@@ -84,7 +88,7 @@ absl::Status CheckRenamedProject(const Context& context, const model::ClusterVie
     // Unrelated projects have a ./data too.
     std::erase_if(others, [&](const auto& other) {
       const std::string& service = view.resources().volumes().at(other.second).owner.service.name;
-      return other.first != package.name_of_directory &&
+      return other.first != package.name_of_directory && other.first != package.former_name &&
              !package.application.services.contains(service);
     });
     const std::optional<std::string> former = FormerNameOf(view, package, others);

@@ -20,6 +20,7 @@ keelson_library(kvctl_apps
     events_command.cc
     exec_command.cc
     foreground.cc
+    former_name.cc
     host_findings.cc
     image_commands.cc
     ingress_commands.cc

@@ -8,6 +8,7 @@
 #include "cluster/control/removal.h"
 #include "cluster/engine/tool.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/former_name.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"
@@ -48,6 +49,13 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
   return kOk;
 }
 
+// A user who keeps the volumes may be about to rename the project.
+void NoteRemoval(const Target& target, bool volumes) {
+  if (!target.project) return;
+  if (volumes) return ForgetName(target.project->directory, target.app.str());
+  RememberName(target.project->directory, target.app.str());
+}
+
 absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bool volumes) {
   constexpr char kVolumesStay[] = "No volume is removed; repeat the command for that.\n";
   const Invocation& invocation = session.invocation();
@@ -68,6 +76,7 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
       return waited->status();
     }
   }
+  if (removal->was_known) NoteRemoval(target, volumes);
   if (volumes) return RemoveVolumes(session, target, *removal);
   if (!removal->was_known) return WarnOfUnknownApplication(invocation, app);
   ResultStream(invocation) << app.str() << " is gone; its volumes are kept\n";

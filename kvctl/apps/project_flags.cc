@@ -6,6 +6,7 @@
 #include <ostream>
 #include <utility>
 
+#include "kvctl/apps/former_name.h"
 #include "kvctl/compose/verb_rows.h"
 
 namespace keelson::kvctl {
@@ -98,6 +99,7 @@ absl::StatusOr<compose::Package> PackProject(const Invocation& invocation,
   }
   auto package = compose::Pack(project, *compose::DiskFiles(invocation.in()));
   if (!package.ok()) return package.status();
+  package->former_name = ReadFormerName(project.directory);
   for (const std::string& remark : package->remarks) invocation.err() << remark << "\n";
   return package;
 }

@@ -7,6 +7,7 @@
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
+#include "kvctl/apps/former_name.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
@@ -123,6 +124,13 @@ absl::StatusOr<int> DeployInBackground(Session& session, control::DeployRequest 
   return FollowStart(session, *rollout, services);
 }
 
+// A rename of the directory also renames an application that is named after it. While any other
+// application is deployed, a second name means a second application.
+void NoteDeployment(const compose::Project& project, const std::string& name_of_directory) {
+  if (project.name != name_of_directory) return ForgetName(project.directory, project.name);
+  RememberName(project.directory, project.name);
+}
+
 std::vector<FlagSpec> OwnUpFlags() {
   return WithProjectFlags(WithComposeFlags(
       "up",
@@ -162,8 +170,12 @@ absl::StatusOr<int> Up(Session& session) {
   control::DeployRequest& deploy = request->deploy;
   deploy.start = !flags.Bool("no-start");
   if (!AgreesToUpgrades(session, deploy)) return kFailed;
-  if (!RunsInForeground(invocation) || flags.Bool("dry-run")) {
-    return DeployInBackground(session, std::move(deploy));
+  if (flags.Bool("dry-run")) return ShowDryRun(session, std::move(deploy));
+  if (!RunsInForeground(invocation)) {
+    const std::string name_of_directory = deploy.package.name_of_directory;
+    auto code = DeployInBackground(session, std::move(deploy));
+    if (code.ok()) NoteDeployment(request->project, name_of_directory);
+    return code;
   }
   // A rollback would replace the container whose exit code is wanted by an earlier one.
   deploy.roll_back = false;

@@ -151,20 +151,40 @@ TEST_F(VolumeChoiceTest, ARenamedDirectoryIsNoticedAfterDown) {
   Store({{"db", "./rows:/x, ./tables:/y"}});
 }
 
-TEST_F(VolumeChoiceTest, ARemovedApplicationCountsAsTheFormerNameOnlyIfItIsTheOnlyOne) {
-  const Mounts project = {{"db", "./rows:/x"}};
-  const auto leave_data = [&](const std::string& name) {
-    name_ = name;
+class RenamedProjectTest : public ProjectDataTest {
+ protected:
+  void LeaveData(const std::string& app) {
+    name_ = app;
     const model::Volume record{
-        "h1", {{AppId(name), "db"}, 1}, model::DataKind::kProjectDirectory, "", 1};
-    const std::string volume = Packed(project).mounts[0].places[0].volume;
+        "h1", {{AppId(app), "db"}, 1}, model::DataKind::kProjectDirectory, "", 1};
+    const std::string volume = Packed(project_).mounts[0].places[0].volume;
     Value(client_.kv().PutAsync(model::VolumeKey(volume), model::ToJson(record)));
     name_.clear();
-  };
-  leave_data("first");
-  EXPECT_THAT(RefusalOf(project), HasSubstr("pass `-p first`"));
-  leave_data("second");
-  Store(project);
+  }
+  absl::Status DeployAfter(const std::optional<std::string>& former_name) {
+    compose::Package package = Packed(project_);
+    package.former_name = former_name;
+    return Await(Deploy(context_, {.package = std::move(package)})).status();
+  }
+
+  const Mounts project_ = {{"db", "./rows:/x"}};
+};
+
+TEST_F(RenamedProjectTest, ItDoesNotStartWithoutTheDataOfItsFormerName) {
+  LeaveData("first");
+  EXPECT_THAT(DeployAfter("first").ToString(), HasSubstr("pass `-p first`"));
+}
+
+TEST_F(RenamedProjectTest, AnotherProjectWithTheSameFileStartsWithANotice) {
+  LeaveData("first");
+  EXPECT_EQ(DeployAfter(std::nullopt), absl::OkStatus());
+  EXPECT_EQ(NoticesOf(DataNotice::Kind::kOfOtherApplication).size(), 1);
+}
+
+TEST_F(RenamedProjectTest, APipelineThatNamesEachRunGoesOn) {
+  LeaveData("first");
+  LeaveData("second");
+  EXPECT_EQ(DeployAfter("second"), absl::OkStatus());
 }
 
 TEST_F(VolumeChoiceTest, TheNameOfAVolumeLeadsBackToItsPath) {

@@ -250,5 +250,4 @@ def same_as_compose(lab: Lab, count: int) -> str:
         except Failure as failure:
             raise Failure("\n".join([*trial.history, str(failure), f"seed {seed} fails: sudo "
                                      f"KEELSON_LAB_SEED={seed} ./dev containers --checks differential"])) from None
-        lab.clean()  # The next project would count as a renamed one.
     return f"{len(seeds)} seeds"

@@ -1,5 +1,7 @@
 """A service finds its data after a rename, a change of options, a move and a reboot."""
 
+import signal
+
 from lab.check import check
 from lab.checks.volume_backups import fails, other_than, sh
 from lab.cluster import Lab
@@ -14,6 +16,11 @@ def renames_are_noticed(lab: Lab, _: int) -> str:
     app.up()
     sh(app, "echo kept > /db/row")
     app.kvctl("down")
+    moved = app.directory.rename(app.directory.with_name("notes"))
+    fails(lab.kvctl("up", "--file", moved / "compose.yaml", check=False), "pass `-p minutes`")
+    moved.rename(app.directory)
+    lab.user.run("cp", "-a", app.directory, moved)
+    lab.kvctl("up", "--dry-run", "--file", moved / "compose.yaml")  # A copy is a second project.
     app.set(DIRECTORY="records")
     refusal = app.up(check=False)
     fails(refusal, "./records would be empty", "volume cp --archive")
@@ -38,8 +45,7 @@ volumes: {rows: {name: "options_${NAME}", driver_opts: {type: none, o: bind, dev
     app.set(DISK="new")
     fails(app.up(check=False), "options_first", "driver_opts")
     app.kvctl("down")
-    wait_until("the host reports the options", lambda: app.up("--dry-run", check=False).returncode, 30)
-    fails(app.up(check=False), "options_first", "driver_opts")
+    wait_until("`up` warns of the options", lambda: "options_first on h1 keeps" in app.up("--dry-run").stderr, 30)
     app.set(NAME="second")
     app.up()
     require(sh(app, "cat /db/name") == "new", "the advice does not lead to the new disk")
@@ -84,4 +90,29 @@ volumes: {{rows: {{driver_opts: {{type: none, o: bind, device: /srv/late/bound}}
     require(not written(), f"containers have written {written()} without their disks")
     host.sh(mount)
     wait_until("both start on their disks", lambda: len(written()) == 2, 120)
+    return ""
+
+
+@check("data-restarts", "a service with data restarts without its agent, and after a reboot without a quorum")
+def data_needs_no_cluster(lab: Lab, _: int) -> str:
+    host = lab["h1"]
+    app = Project(lab, "alone", f"""\
+  db: {{<<: *base, restart: on-failure, read_only: true, volumes: ["rows:/db"], {on("h1")}}}
+  reader: {{<<: *base, restart: always, volumes_from: [db]}}
+volumes: {{rows: {{}}}}
+""")
+    app.up()
+
+    def runs(restarts: int) -> bool:
+        return host.docker("inspect", "--format", "{{.State.Status}} {{.RestartCount}}", "alone-db-1",
+                           "alone-reader-1").split() == ["running", str(restarts), "running", "0"]
+
+    lab.power_off()
+    host.power_on()
+    wait_until("both run without a quorum", lambda: runs(0), 90)
+    host.kill("kvagent", signal.SIGKILL)
+    host.run("kill", "-KILL", host.docker("inspect", "--format", "{{.State.Pid}}", "alone-db-1").strip())
+    wait_until("the engine restarts the database", lambda: runs(1), 30)
+    host.start_agent()
+    lab.power_on()
     return ""

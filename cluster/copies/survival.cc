@@ -158,11 +158,11 @@ std::map<model::ServiceId, absl::StatusOr<std::string>> ForecastLoss(const model
   return services;
 }
 
-std::map<model::ServiceId, std::string> FindBlockedFailovers(const model::ClusterView& view,
-                                                             model::Millis now) {
+std::map<model::ServiceId, std::string> FindBlockedFailovers(
+    const model::ClusterView& view, model::Millis now, const std::optional<std::string>& primary) {
   std::map<std::string, std::set<model::ServiceId>> by_primary;
   for (const auto& [name, record] : view.resources().volumes()) {
-    if (record.mirror && !record.removed &&
+    if (record.mirror && !record.removed && (!primary || record.host == *primary) &&
         StatusOf(view, *record.mirror).state == MirrorStatus::State::kCurrent)
       by_primary[record.host].insert(record.owner.service);
   }

@@ -38,8 +38,9 @@ std::map<model::ServiceId, absl::StatusOr<std::string>> ForecastLoss(const model
                                                                      model::Millis now);
 
 // The services with a current second copy that could not start on its host, each with the reason.
-// It runs the scheduler once for each host that is a primary.
-std::map<model::ServiceId, std::string> FindBlockedFailovers(const model::ClusterView& view,
-                                                             model::Millis now);
+// It runs the scheduler once for each host that is a primary, or only for `primary`.
+std::map<model::ServiceId, std::string> FindBlockedFailovers(
+    const model::ClusterView& view, model::Millis now,
+    const std::optional<std::string>& primary = {});
 
 }  // namespace keelson::copies

@@ -1,2 +1,3 @@
 keelson_compile_quickly()
-keelson_library(keelson_events SRCS alerter.cc alerts.cc recorder.cc webhooks.cc DEPS keelson_agent)
+keelson_library(keelson_events SRCS alerter.cc alerts.cc failover_watch.cc recorder.cc webhooks.cc
+  DEPS keelson_agent keelson_copies)

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/events/alerts.h"
+#include "cluster/events/failover_watch.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::events {
@@ -14,10 +15,12 @@ struct OpenAlert {
 };
 using OpenAlerts = std::map<std::string, OpenAlert>;
 
-Alerts ChangedAlerts(const model::ClusterView& view, model::Millis now, OpenAlerts& open) {
+Alerts ChangedAlerts(const model::ClusterView& view, model::Millis now, FailoverWatch& failovers,
+                     OpenAlerts& open) {
   constexpr model::Millis kQuietBeforeEnd = 60'000;  // A crash loop has calm moments.
   constexpr model::Millis kRepeatAfter = 3'600'000;
   Alerts changes = AlertsOf(view, now);
+  changes.merge(failovers.Update(view, now));
   for (auto& [id, known] : open) {
     if (const auto found = changes.find(id); found != changes.end()) {
       known.last_seen = now;
@@ -63,6 +66,7 @@ OpenAlerts OpenAlertsIn(const client::GetResult& stored, model::Millis now) {
 
 agent::Background RunAlerter(agent::LeaderContext context) {
   OpenAlerts open;
+  FailoverWatch failovers;
   std::optional<int64_t> read_in;  // The leadership for which `open` is that of the store.
   while (true) {
     KEELSON_AWAIT(context.Sleep(absl::Seconds(1)));
@@ -75,7 +79,7 @@ agent::Background RunAlerter(agent::LeaderContext context) {
       open = OpenAlertsIn(*stored, context.now());
       read_in = fence;
     }
-    const Alerts changes = ChangedAlerts(context.view(), context.now(), open);
+    const Alerts changes = ChangedAlerts(context.view(), context.now(), failovers, open);
     for (const auto& [id, event] : changes) {
       KEELSON_AWAIT_RESULT(
           result, context.Commit(AlertTxn(context.view(), id, event, open[id].revision), *fence));

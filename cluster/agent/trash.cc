@@ -203,6 +203,12 @@ client::Future<Done> Trash::Discard(std::string name, Cause cause, std::string s
   co_return removed;
 }
 
+client::Future<Done> Trash::DiscardFromMirrors(std::string name, Cause cause) {
+  const Taker take = [this, cause](Source source) { return Take(std::move(source), cause); };
+  if (remove_mirrored_) KEELSON_AWAIT_OK(remove_mirrored_(name, take));
+  co_return Done();
+}
+
 client::Future<Done> Trash::Undelete(std::string id) {
   KEELSON_AWAIT_VALUE(entry, bins_.Find(std::move(id)));
   if (absl::Status usable = CheckUsable(entry.name); !usable.ok()) co_return usable;

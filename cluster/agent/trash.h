@@ -43,6 +43,8 @@ class Trash {
   // Removes a copy that another one has replaced, and the cluster's exited containers that have it.
   // `stored_as` is its present name. It is safe to repeat.
   client::Future<Done> Discard(std::string name, Cause cause, std::string stored_as);
+  // The same for the copies in this host's mirrors, once a plain volume has replaced them.
+  client::Future<Done> DiscardFromMirrors(std::string name, Cause cause);
   // A Taker for files that no longer have the name of their volume.
   client::Future<Done> Take(Source source, Cause cause);
 

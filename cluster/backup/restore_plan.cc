@@ -261,7 +261,7 @@ void NoteDifferentMoments(const RestoreGroup& group, std::vector<std::string>* n
                                 "` selects the volumes of one moment"));
 }
 
-// The former data of a mirrored volume stays in its image, so the new copy begins on another host.
+// A mirrored volume is restored outside its image, so a host other than the primary is preferred.
 absl::StatusOr<std::string> HostOfGroup(const RestoreScope& scope, const RestoreGroup& group,
                                         const std::string& home,
                                         const std::optional<std::string>& required) {
@@ -280,9 +280,11 @@ absl::StatusOr<std::string> HostOfGroup(const RestoreScope& scope, const Restore
                       {.required = required, .preferred = home, .avoided = occupied});
   auto host = ChooseHost(scope, group.move.slots, {.required = required, .avoided = home});
   if (!host.ok() || *host != home) return host;
+  const std::optional<model::HostInfo>& info = scope.view.hosts().at(home).info;
+  if (info && info->features.contains(model::kTrashFeature)) return host;
   return absl::FailedPreconditionError(
-      absl::StrCat("a mirrored volume cannot be restored on its own host ", home,
-                   "; choose another one, or run `kvctl up --copies 1` first"));
+      absl::StrCat("the agent of ", home, " is too old to restore its own mirrored volumes; ",
+                   "upgrade it, or choose another host"));
 }
 
 }  // namespace

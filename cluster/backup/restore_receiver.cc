@@ -11,6 +11,7 @@
 #include "cluster/backup/restore_plan.h"
 #include "cluster/backup/site.h"
 #include "cluster/content/store.h"
+#include "cluster/engine/container_api.h"
 #include "cluster/engine/volume_api.h"
 #include "cluster/model/codec.h"
 
@@ -78,6 +79,9 @@ class RestoreReceiver::Placement {
       return WriteNote(note_, model::EncodeText(note));
     }
     RestoreNote note{.had_volume = disk_.Exists(PathOf(name_).value_or(""))};
+    const auto is_alias = IsAlias();
+    if (!is_alias.ok()) return is_alias.status();
+    if (*is_alias) note.had_volume = false;
     const auto deliveries =
         disk_.Read(agent::DirectoryOf(fetched->second) + "/" + kDeliveriesEntry);
     if (deliveries.ok()) note.deliveries = *deliveries;
@@ -91,6 +95,7 @@ class RestoreReceiver::Placement {
   }
 
   absl::Status Finish() const {
+    if (absl::Status status = ReleaseAlias().status(); !status.ok()) return status;
     const auto note = ReadNote();
     if (const auto mount = AsMountPoint(); mount && note.ok() && note->is_mount_point)
       return mount->Finish();
@@ -108,6 +113,7 @@ class RestoreReceiver::Placement {
       disk_.RemoveAll(note_);
       return RemoveStage();
     }
+    if (absl::Status status = RemoveAlias(); !status.ok()) return status;
     if (absl::Status status = CreateInEngine(name_); !status.ok()) return status;
     const auto path = PathOf(name_);
     if (!path.ok()) return path.status();
@@ -229,7 +235,42 @@ class RestoreReceiver::Placement {
     return SetAsideName(*path, next_);
   }
 
+  // Whether the engine's volume only points into a mirror, which keeps the former data.
+  absl::StatusOr<bool> IsAlias() const {
+    if (!is_in_engine() || !is_recorded_here()) return false;
+    auto volume = parts_.docker.Run(engine::InspectVolume(name_));
+    if (!volume.ok() && !absl::IsNotFound(volume.status())) return volume.status();
+    return volume.ok() && model::IsAtOrBelow(volume->driver_options["device"],
+                                             parts_.data_directory + "/mirrored");
+  }
+
+  // The engine removes no volume that a container refers to. Returns whether there is an alias.
+  absl::StatusOr<bool> ReleaseAlias() const {
+    if (auto is_alias = IsAlias(); !is_alias.value_or(false)) return is_alias;
+    const auto containers = parts_.docker.Run(engine::ListAllMounts());
+    if (!containers.ok()) return containers.status();
+    for (const engine::ContainerMounts& container : *containers) {
+      if (absl::c_none_of(container.mounts,
+                          [this](const auto& one) { return one.volume == name_; }))
+        continue;
+      if (!container.labels.contains(engine::kAllocationLabel))
+        return absl::FailedPreconditionError(
+            absl::StrCat("remove the container ", container.name, ", which uses ", name_));
+      const auto removed =
+          parts_.docker.Run(engine::RemoveContainer(container.id, engine::IfRunning::kFail));
+      if (!removed.ok()) return absl::UnavailableError(removed.status().message());
+    }
+    return true;
+  }
+
+  absl::Status RemoveAlias() const {
+    const auto released = ReleaseAlias();
+    return released.value_or(false) ? parts_.docker.Run(engine::RemoveVolume(name_)).status()
+                                    : released.status();
+  }
+
   absl::Status CheckEngineVolume() const {
+    if (IsAlias().value_or(false)) return absl::OkStatus();
     auto volume = parts_.docker.Run(engine::InspectVolume(name_));
     if (!volume.ok()) return absl::IsNotFound(volume.status()) ? absl::OkStatus() : volume.status();
     if (volume->driver != "local" || !volume->driver_options.empty() || IsMountPoint(volume->path))
@@ -317,6 +358,8 @@ client::Future<client::Done> RestoreReceiver::Undo(agent::SharedMoveWork work) {
 }
 
 client::Future<client::Done> RestoreReceiver::RemoveReplaced(agent::SharedMoveWork work) {
+  for (const auto& entry : work->move.volumes)
+    KEELSON_AWAIT_OK(parts_.trash.DiscardFromMirrors(entry.first, agent::Trash::Cause::kRestored));
   for (const auto& [name, volume] : work->move.volumes)
     KEELSON_AWAIT_OK(parts_.trash.Discard(name, agent::Trash::Cause::kRestored,
                                           SetAsideName(name, volume.next)));

@@ -27,16 +27,39 @@ std::optional<std::string> DataDirectoryOf(const Volumes& volumes, const std::st
   return path;
 }
 
+// Returns the path of the volume in a kept image of a mirror, which cluster/mirror has mounted.
+std::optional<std::string> KeptDirectoryOf(const Volumes& volumes, const std::string& name) {
+  if (!content::IsVolumeName(name)) return std::nullopt;
+  const std::string root = std::filesystem::path(volumes.data_directory).replace_filename("kept");
+  std::error_code ignored;
+  for (std::filesystem::directory_iterator mirror(root, ignored), end; mirror != end;
+       mirror.increment(ignored)) {
+    std::string path = mirror->path() / name / "data";
+    if (std::filesystem::exists(path, ignored)) return path;
+  }
+  return std::nullopt;
+}
+
+// The alias of a mirrored volume can outlast its mount.
+bool HasNoFiles(const absl::StatusOr<engine::Volume>& volume) {
+  if (!volume.ok()) return absl::IsNotFound(volume.status());
+  const auto device = volume->driver_options.find("device");
+  std::error_code ignored;
+  return device != volume->driver_options.end() && device->second.starts_with('/') &&
+         !std::filesystem::exists(device->second, ignored);
+}
+
 absl::StatusOr<std::string> CreateHelperFor(const Volumes& volumes, const std::string& volume) {
   using Type = engine::HelperMount::Type;
   const bool is_host_path = absl::StrContains(volume, "/") && volumes.data.find_host_path;
-  const auto directory =
+  auto directory =
       is_host_path ? volumes.data.find_host_path(volume) : DataDirectoryOf(volumes, volume);
   if (!directory && is_host_path) return absl::NotFoundError("the host has no copy of " + volume);
   if (!directory) {
     // The engine would create a missing volume.
     const auto known = volumes.docker.Run(engine::InspectVolume(volume));
-    if (!known.ok()) return known.status();
+    if (HasNoFiles(known)) directory = KeptDirectoryOf(volumes, volume);
+    if (!directory && !known.ok()) return known.status();
   }
   // Any image will do, because the container never starts.
   const auto list = engine::ListImageIds(engine::ImageSet::kTopLevel);

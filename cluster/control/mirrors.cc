@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_poller.h"
+#include "cluster/control/tasks.h"
+#include "cluster/control/trash_seam.h"
 #include "cluster/copies/controller.h"
 #include "cluster/copies/placement.h"
 #include "cluster/copies/status.h"
@@ -99,6 +101,52 @@ std::string LostWritesText(const model::Mirror& mirror, const copies::MirrorStat
       "the copy on ", host, " lacks all writes since ",
       absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", absl::FromUnixMillis(*since), absl::UTCTimeZone()),
       ", ", absl::FormatDuration(absl::Seconds(std::max<int64_t>(now - *since, 0) / 1000)), " ago");
+}
+
+// Whether only a disk error has broken the image. An unfinished resync leaves nothing to repair.
+bool IsRepairable(const model::Mirror& mirror, const std::string& host,
+                  const model::MirrorReport& report) {
+  return report.image == model::MirrorReport::Image::kBroken &&
+         (report.saved.WasPrimaryLast() ||
+          (host == mirror.primary && report.saved.started_term == mirror.term));
+}
+
+// The hosts whose images have data that DiscardMirrorCopy would delete from its last place.
+std::set<std::string> HostsWithOwnData(const model::ClusterView& view, const std::string& name,
+                                       const std::optional<std::string>& only) {
+  const model::Mirror* const mirror = FindMirror(view, name);
+  if (mirror == nullptr || mirror->removed || (!only && !VolumesOfMirror(view, name).empty()))
+    return {};
+  std::set<std::string> hosts = mirror->kept;
+  if (!only && mirror->formatted) hosts.insert(mirror->primary);
+  std::erase_if(hosts, [&](const std::string& host) {
+    const model::MirrorReport* const report = FindMirrorReport(view, name, host);
+    return host != only.value_or(host) || report == nullptr || report->image_bytes == 0 ||
+           report->saved.retired_term == mirror->term || !view.hosts().contains(host) ||
+           !view.hosts().at(host).info;
+  });
+  return hosts;
+}
+
+Future<Done> TrashImages(const Context& context, std::string mirror,
+                         std::optional<std::string> only) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  const std::set<std::string> hosts = HostsWithOwnData(view, mirror, only);
+  for (const std::string& host : hosts) {
+    if (!view.hosts().at(host).info->features.contains(model::kTrashFeature)) continue;
+    absl::Status status = absl::UnavailableError("that host is lost");
+    if (view.IsLive(host)) {
+      const api::HostAddress agent = AgentAddress(host, *view.hosts().at(host).info);
+      KEELSON_AWAIT_RESULT(copied, context.trash->Remove(agent, mirror, Disposal::kTrash));
+      status = copied.status();
+    }
+    if (status.ok()) continue;
+    // The agent's advice is for a volume, and would purge the valid copy.
+    co_return MirrorRefusal("the image on ", host, " stays: ",
+                            status.message().substr(0, status.message().find("; try again")),
+                            "; add --purge to delete it without the trash");
+  }
+  co_return Done();
 }
 
 }  // namespace
@@ -199,13 +247,18 @@ Future<std::optional<std::string>> UseMirrorCopy(const Context& context, std::st
       return AimMirror(view, mirror, host, next);
     const model::MirrorReport* const report = FindMirrorReport(view, mirror, host);
     if (!view.IsLive(host)) return MirrorRefusal(host, " is lost");
-    if (report == nullptr || report->image < Image::kOutdated || !next.hosts().contains(host) ||
+    if (report == nullptr ||
+        (report->image < Image::kOutdated && !IsRepairable(next, host, *report)) ||
+        !next.hosts().contains(host) ||
         (host == next.copy && report->saved.pairing != next.pairing)) {
       return MirrorRefusal(
           host,
           " has no complete copy; restore a backup, or start empty with `kvctl up --new-volume`");
     }
     loss = LostWritesText(next, status, host, context.now());
+    if (report->image == Image::kBroken)
+      loss = absl::StrCat(host == next.primary ? "" : *loss + "; ", "the disk of ", host,
+                          " has failed a read or a write, so files may be damaged");
     if (lost == LostWrites::kRefuse) return MirrorRefusal(*loss, "; pass --force to use it anyway");
     next = copies::ForcePrimary(next, host, context.now());
     next.store = FindMirrorHost(view, host)->store;
@@ -216,7 +269,9 @@ Future<std::optional<std::string>> UseMirrorCopy(const Context& context, std::st
 }
 
 Future<Done> DiscardMirrorCopy(const Context& context, std::string mirror,
-                               std::optional<std::string> host) {
+                               std::optional<std::string> host, Disposal disposal) {
+  if (disposal != Disposal::kPurge && context.trash != nullptr)
+    KEELSON_AWAIT_OK(TrashImages(context, mirror, host));
   const MirrorEdit discard = [&](const model::ClusterView& view, model::Mirror& next) {
     if (!host) {
       const auto volumes = VolumesOfMirror(view, mirror);
@@ -237,6 +292,15 @@ Future<Done> DiscardMirrorCopy(const Context& context, std::string mirror,
   };
   KEELSON_AWAIT_OK(EditMirror(context, mirror, discard));
   co_return Done();
+}
+
+std::optional<api::HostAddress> AgentWithKeptImage(const model::ClusterView& view,
+                                                   const std::string& host) {
+  const auto keeps = [&host](const auto& mirror) { return mirror.second.kept.contains(host); };
+  if (!view.IsLive(host) || !view.hosts().at(host).info ||
+      absl::c_none_of(view.records().Of<model::Mirror>(), keeps))
+    return std::nullopt;
+  return AgentAddress(host, *view.hosts().at(host).info);
 }
 
 Future<model::Verification> VerifyMirror(const Context& context, std::string mirror) {

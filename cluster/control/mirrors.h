@@ -33,8 +33,14 @@ Future<std::optional<std::string>> UseMirrorCopy(const Context& context, std::st
                                                  std::string host, LostWrites lost);
 
 // Gives up a kept or a stale image. Without `host`, deletes a mirror that has no valid volume.
+// `disposal` applies to the volumes in all images but a stale one, which has nothing of its own.
 Future<Done> DiscardMirrorCopy(const Context& context, std::string mirror,
-                               std::optional<std::string> host);
+                               std::optional<std::string> host,
+                               Disposal disposal = Disposal::kTrash);
+
+// Returns the agent of `host` if that host keeps a former image, in which it may find any volume.
+std::optional<api::HostAddress> AgentWithKeptImage(const model::ClusterView& view,
+                                                   const std::string& host);
 
 // Compares the two copies, and waits for the result.
 Future<model::Verification> VerifyMirror(const Context& context, std::string mirror);

@@ -22,6 +22,10 @@ bool IsAllocatedOn(const model::ClusterView& view, const model::SlotId& slot,
   });
 }
 
+bool IsLasting(const std::optional<model::Condition>& condition) {
+  return condition && condition->lasting;
+}
+
 }  // namespace
 
 std::vector<model::Allocation> DesiredSlotsOf(const model::ClusterView& view,
@@ -119,7 +123,8 @@ std::optional<std::string> MirrorPlacement::ServiceObjection(const std::string& 
 
 bool MirrorPlacement::AreServicesStranded() const {
   const auto host = view_.hosts().find(mirror_.primary);
-  if (users_.empty() || host == view_.hosts().end() || !schedule::HasLostEngine(host->second))
+  if (users_.empty() || host == view_.hosts().end() || !host->second.info) return false;
+  if (!schedule::HasLostEngine(host->second) && !IsLasting(host->second.info->conditions.disk))
     return false;
   return absl::c_none_of(view_.TasksOn(mirror_.primary), [this](const auto* entry) {
     const std::optional<model::TaskStatus>& status = entry->second.status;
@@ -131,7 +136,8 @@ bool MirrorPlacement::AreServicesStranded() const {
 
 bool MirrorPlacement::AreServicesIsolated() const {
   const auto host = view_.hosts().find(mirror_.primary);
-  if (host == view_.hosts().end() || !host->second.isolation || !host->second.isolation->lasting)
+  if (host == view_.hosts().end() || !host->second.info) return false;
+  if (!IsLasting(host->second.isolation) && !IsLasting(host->second.info->conditions.network))
     return false;
   for (const model::Allocation& slot : DesiredSlotsOf(view_, mirror_.app)) {
     if (!IsAllocatedOn(view_, slot.slot, mirror_.primary)) continue;

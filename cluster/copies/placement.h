@@ -34,7 +34,8 @@ class MirrorPlacement {
   // Why the services could not start there now.
   std::optional<std::string> ServiceObjection(const std::string& host) const;
 
-  // Whether the primary's engine has been down for long, and no user of the volumes still runs.
+  // Whether the primary's engine has been down or its disk full for long, and no user of the
+  // volumes still runs.
   bool AreServicesStranded() const;
   // Whether other hosts have long been unable to reach the users of the volumes, and no other data
   // keeps a part of their application on the primary.

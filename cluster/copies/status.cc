@@ -80,7 +80,7 @@ class MirrorWarnings {
         return Add(Kind::kNotice,
                    "this mirror holds no valid volume, but a former copy is kept on " +
                        absl::StrJoin(mirror_.kept, ", "),
-                   absl::StrCat("Delete it with `kvctl volume rm ", name_, "`."));
+                   absl::StrCat("Move its data to the trash with `kvctl volume rm ", name_, "`."));
       }
       return Add(Kind::kNotice,
                  absl::StrCat("this mirror on ", mirror_.primary, " holds no valid volume"),
@@ -161,7 +161,9 @@ class MirrorWarnings {
     for (const std::string& host : mirror_.kept) {
       Add(Kind::kNotice,
           host + " keeps a former copy, which may have writes that the valid one lacks",
-          absl::StrCat("Discard it with `kvctl volume rm ", volumes_[0], " --host ", host, "`."));
+          absl::StrCat("Read it with `kvctl volume cp --host ", host,
+                       "`, and discard it with `kvctl volume rm ", volumes_[0], " --host ", host,
+                       "`."));
     }
     if (mirror_.move_error) {
       Add(Kind::kNotice, "the last move has failed: " + *mirror_.move_error,

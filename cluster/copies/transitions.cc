@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "base/check.h"
 #include "cluster/copies/mutants.h"
 #include "cluster/copies/placement.h"
 #include "cluster/model/move.h"
@@ -12,6 +13,8 @@ namespace keelson::copies {
 namespace {
 
 using Image = model::MirrorReport::Image;
+
+constexpr model::Millis kReleaseTimeout = 30'000;
 
 class Transitions {
  public:
@@ -31,9 +34,10 @@ class Transitions {
     if (mirror_.removed) return Delete();
     if (!mirror_.formatted) return Create();
     for (const auto rule :
-         {&Transitions::FailOver, &Transitions::EndHandOver, &Transitions::Tidy,
-          &Transitions::Retire, &Transitions::LeaveFailedEngine, &Transitions::LeaveFailedNetwork,
-          &Transitions::Move, &Transitions::ReplaceCopy, &Transitions::Grow}) {
+         {&Transitions::DistrustCopy, &Transitions::FailOver, &Transitions::EndHandOver,
+          &Transitions::Tidy, &Transitions::Retire, &Transitions::KeepOrphan,
+          &Transitions::LeaveFailedEngine, &Transitions::LeaveFailedNetwork, &Transitions::Move,
+          &Transitions::ReplaceCopy, &Transitions::Grow}) {
       if (Result change = (this->*rule)()) return change;
     }
     return std::nullopt;
@@ -47,7 +51,7 @@ class Transitions {
     return Change(std::move(cause));
   }
 
-  Result Pair(const std::string& host, std::string cause) {
+  Result Pair(const std::optional<std::string>& host, std::string cause) {
     next_.copy = host;
     next_.epoch = next_.pairing = next_.version;
     next_.reversible = false;
@@ -135,6 +139,17 @@ class Transitions {
     return fails ? Remove("its creation has failed") : Result();
   }
 
+  // The primary's agent may be down, and a failing disk may lose DRBD's own mark in a reboot.
+  Result DistrustCopy() {
+    const model::CopyState* const state = FindCopyState(view_, name_, mirror_);
+    if (state == nullptr || !state->current || copy_ == nullptr ||
+        copy_->failed_after != state->since)
+      return std::nullopt;
+    next_.epoch = next_.version;
+    next_.reversible = false;
+    return Change("the disk of the copy has failed");
+  }
+
   Result FailOver() {
     if (!CopyCanTakeOver()) return std::nullopt;
     if (IsUnfit(primary_, mirror_)) return Swap("the primary's image is unusable");
@@ -151,7 +166,6 @@ class Transitions {
         !primary_->primary)
       return Swap("the primary has handed over");
     // Only containers that stop slowly need the long timeout, and the unmount waits for them.
-    constexpr model::Millis kReleaseTimeout = 30'000;
     const bool is_held = primary_ != nullptr && primary_->error && !primary_->mounted;
     if (situation_.now < *mirror_.handing_over + (is_held ? kReleaseTimeout : kHandOverTimeout))
       return std::nullopt;
@@ -177,6 +191,17 @@ class Transitions {
     return Remove("it has no volumes");
   }
 
+  // A restore of the store can bring back a removed mirror of which only a stale image is left. The
+  // same state follows from a lost disk, so a user decides, who can read a kept image first.
+  Result KeepOrphan() {
+    if (situation_.awaits_hosts || primary_ == nullptr || primary_->image != Image::kMissing ||
+        copy_ == nullptr || copy_->image < Image::kOutdated ||
+        IsCopyCurrent(view_, name_, mirror_) || !VolumesOfMirror(view_, name_).empty())
+      return std::nullopt;
+    next_.kept.insert(*mirror_.copy);
+    return Pair(std::nullopt, "only a stale image is left");
+  }
+
   // After a failure it waits for a user, because each attempt may stop the services.
   Result BeginMove() {
     const auto reason = placement_.LastingObjection(mirror_.primary);
@@ -192,7 +217,7 @@ class Transitions {
       return std::nullopt;
     next_.move_to = mirror_.copy;
     next_.move_error.reset();
-    return Change("the primary's container engine is down");
+    return Change("the primary cannot start containers");
   }
 
   // The services still run, and each attempt stops them, so this waits for a user after a failure.
@@ -205,6 +230,33 @@ class Transitions {
     return Change("other hosts cannot reach the primary's containers");
   }
 
+  // The services still run meanwhile.
+  Result AwaitRelease() {
+    if (situation_.now < mirror_.version + kReleaseTimeout) return std::nullopt;
+    return GiveUpMove(absl::StrCat("on ", mirror_.primary, ", ", *primary_->move_obstacle));
+  }
+
+  // A live host that still has an image, because its successor is not current yet.
+  std::optional<std::string> FormerCopy() const {
+    for (const auto& [key, host] : view_.records().Of<model::MirrorHost>()) {
+      const model::MirrorReport* const report = FindMirrorReport(view_, name_, key.scope);
+      if (report != nullptr && report->image_bytes > 0 && view_.IsLive(key.scope) &&
+          !mirror_.hosts().contains(key.scope))
+        return key.scope;
+    }
+    return std::nullopt;
+  }
+
+  // The host that this move has replaced becomes the copy again.
+  Result LeaveTarget() {
+    Result failed = GiveUpMove(absl::StrCat(*mirror_.copy, " has not connected to ",
+                                            mirror_.primary, " on TCP port ", mirror_.port()));
+    const std::optional<std::string> former = FormerCopy();
+    if (!former || mirror_.pairing != mirror_.version || placement_.ImageObjection(*former))
+      return failed;
+    return Pair(former, failed->cause);
+  }
+
   Result Move() {
     if (!IsServing()) return std::nullopt;
     if (!mirror_.move_to) return BeginMove();
@@ -213,8 +265,13 @@ class Transitions {
     if (!objection && (target != mirror_.copy || !view_.IsLive(target)))
       objection = placement_.ImageObjection(target);
     if (objection) return GiveUpMove(absl::StrCat(target, " ", *objection));
+    if (target == mirror_.copy && situation_.long_apart.contains(name_)) return LeaveTarget();
+    if (target == mirror_.copy && (!CopyCanTakeOver() || IsBusy())) return std::nullopt;
+    if (!placement_.AreServicesStranded()) {
+      if (primary_->saved.record.version != mirror_.version) return std::nullopt;
+      if (primary_->move_obstacle) return AwaitRelease();
+    }
     if (target != mirror_.copy) return Pair(target, "the volumes move there");
-    if (!CopyCanTakeOver() || IsBusy()) return std::nullopt;
     next_.handing_over = situation_.now;
     return Change("the services stop for the move");
   }
@@ -222,12 +279,7 @@ class Transitions {
   // The fault may be the primary's, so only one other host is tried. The former copy keeps its
   // image until the new one is current, and would lose it if it were chosen again.
   bool ShouldLeaveBrokenLink() const {
-    if (!situation_.long_apart.contains(name_) || !placement_.ChooseCopy().ok()) return false;
-    return absl::c_none_of(view_.records().Of<model::MirrorHost>(), [this](const auto& host) {
-      const model::MirrorReport* const report = FindMirrorReport(view_, name_, host.first.scope);
-      return report != nullptr && report->image_bytes > 0 && view_.IsLive(host.first.scope) &&
-             !mirror_.hosts().contains(host.first.scope);
-    });
+    return situation_.long_apart.contains(name_) && placement_.ChooseCopy().ok() && !FormerCopy();
   }
 
   Result ReplaceCopy() {
@@ -262,6 +314,20 @@ class Transitions {
   model::Mirror next_;
 };
 
+void CheckTransition(const Situation& situation, const std::string& name, const model::Mirror& from,
+                     const model::Mirror& to) {
+  KEELSON_CHECK(to.version > from.version, "each change of a mirror has a new version");
+  KEELSON_CHECK(to.primary == from.primary || (to.primary == from.copy && to.term == to.version &&
+                                               to.epoch == to.version && !situation.awaits_hosts),
+                "only the copy takes over, in a new term, and after all hosts have reported");
+  KEELSON_CHECK(to.hosts() == from.hosts() || to.pairing == to.version,
+                "another host begins with a new image");
+  KEELSON_CHECK(absl::c_includes(to.kept, from.kept), "only a user discards a kept image");
+  KEELSON_CHECK(!to.removed || !from.formatted || VolumesOfMirror(situation.view, name).empty(),
+                "a mirror with volumes is not removed");
+  KEELSON_CHECK(to.bytes >= from.bytes, "a mirror never shrinks");
+}
+
 }  // namespace
 
 bool IsUnfit(const model::MirrorReport* report, const model::Mirror& mirror) {
@@ -272,7 +338,9 @@ bool IsUnfit(const model::MirrorReport* report, const model::Mirror& mirror) {
 
 std::optional<MirrorChange> Advance(const Situation& situation, const std::string& name,
                                     const model::Mirror& mirror) {
-  return Transitions(situation, name, mirror).Decide();
+  std::optional<MirrorChange> change = Transitions(situation, name, mirror).Decide();
+  if (change && change->next) CheckTransition(situation, name, mirror, *change->next);
+  return change;
 }
 
 }  // namespace keelson::copies

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/check.h"
 #include "base/files.h"
 #include "base/try.h"
 #include "cluster/drbd/connect.h"
@@ -75,6 +76,8 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Destroy(const Device& device) override {
+    KEELSON_CHECK(!device.mount_point.starts_with(device.directory + "/"),
+                  "the directory of an image holds no volumes");
     const auto state = KernelState(device);
     if (!state.ok()) return state.status();
     if (state->up) return absl::FailedPreconditionError(device.name + " is still up");
@@ -103,6 +106,7 @@ class KernelDriver final : public mirror::Driver {
   absl::Status Down(const Device& device) override {
     const auto state = KernelState(device);
     absl::Status status = state.status();
+    if (status.ok()) status = UnmountKeptImage(device);
     if (status.ok() && state->primary) status = Demote(device);
     if (status.ok()) status = Disconnect(device);
     if (status.ok() && IsLoaded()) status = RunProgram({"drbdsetup", "down", device.name});
@@ -138,7 +142,12 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Promote(const Device& device, Force force) override {
-    return force == Force::kYes ? Setup(device, "primary", {"--force"}) : Setup(device, "primary");
+    KEELSON_TRY(UnmountKeptImage(device));
+    if (force == Force::kNo) return Setup(device, "primary");
+    const auto state = KernelState(device);
+    if (!state.ok()) return state.status();
+    if (state->disk == mirror::DiskState::kInconsistent) KEELSON_TRY(DemandCheck(device));
+    return Setup(device, "primary", {"--force"});
   }
 
   absl::Status Demote(const Device& device) override { return Setup(device, "secondary"); }
@@ -167,6 +176,22 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Unmount(const Device& device) override { return UnmountFileSystem(device); }
+
+  absl::Status CheckNoOpenFiles(const Device& device) override {
+    const std::optional<std::string> process = FindHostProcessUsing(device.minor);
+    if (!process) return absl::OkStatus();
+    return absl::FailedPreconditionError("the process " + *process + " uses the volumes; end it");
+  }
+
+  absl::Status MountKept(const Device& device) override {
+    KEELSON_CHECK(device.kept_mount_point != device.mount_point,
+                  "no container finds a kept image in place of the valid one");
+    const auto state = KernelState(device);
+    if (!state.ok()) return state.status();
+    if (state->primary || state->connection != mirror::Connection::kStandAlone)
+      return absl::FailedPreconditionError(device.name + " is still in use");
+    return MountKeptImage(device);
+  }
 
   absl::Status Extend(const Device& device, int64_t bytes) override {
     return Image(device).Extend(bytes);

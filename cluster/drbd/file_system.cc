@@ -10,8 +10,11 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "base/atomic_file.h"
 #include "base/files.h"
 #include "base/owned_fd.h"
+#include "base/try.h"
+#include "cluster/drbd/image.h"
 #include "cluster/drbd/mounts.h"
 #include "cluster/drbd/system.h"
 
@@ -53,9 +56,15 @@ bool HasRecordedErrors(const mirror::Device& device) {
 
 // Makes only the safe repairs, as a boot does. e2fsck exits with 1 after a repair.
 absl::Status RepairIfDamaged(const mirror::Device& device) {
-  if (!HasRecordedErrors(device)) return absl::OkStatus();
-  const absl::Status checked = RunProgram({"e2fsck", "-f", "-p", DevicePath(device)});
-  if (!HasRecordedErrors(device)) return absl::OkStatus();
+  const std::string mark = device.directory + kUncheckedMark;
+  const bool is_marked = ::access(mark.c_str(), F_OK) == 0;
+  if (!is_marked && !HasRecordedErrors(device)) return absl::OkStatus();
+  const std::vector<std::string> check = {"e2fsck", "-f", "-p", DevicePath(device)};
+  absl::Status checked = RunProgram(check);
+  // A failing disk may record no error, so only a run without findings clears the mark.
+  if (is_marked && !checked.ok()) checked = RunProgram(check);
+  if (checked.ok()) ::unlink(mark.c_str());
+  if ((checked.ok() || !is_marked) && !HasRecordedErrors(device)) return absl::OkStatus();
   return absl::DataLossError(
       absl::StrCat("the file system is damaged; run `e2fsck -f ", DevicePath(device),
                    "` on this host, or restore a backup (", checked.message(), ")"));
@@ -125,6 +134,29 @@ absl::Status RemoveMountPoint(const mirror::Device& device) {
     status = SystemError("remove", device.mount_point);
   }
   return status;
+}
+
+absl::Status DemandCheck(const mirror::Device& device) {
+  return WriteFileAtomically(device.directory + kUncheckedMark, "");
+}
+
+absl::Status MountKeptImage(const mirror::Device& device) {
+  KEELSON_TRY(UnmountKeptImage(device));
+  // With the mode of the image's root, the mount point itself keeps no user out.
+  KEELSON_TRY(CreatePrivateDirectory(std::filesystem::path(device.kept_mount_point).parent_path()));
+  KEELSON_TRY(CreatePrivateDirectory(device.kept_mount_point));
+  const auto loop = Image(device).OpenData();
+  if (!loop.ok()) return loop.status();
+  return RunProgram({"mount", "-t", "ext4", "-o", "ro", loop->path, device.kept_mount_point});
+}
+
+absl::Status UnmountKeptImage(const mirror::Device& device) {
+  const std::string& path = device.kept_mount_point;
+  if (::rmdir(path.c_str()) == 0 || errno != EBUSY) return absl::OkStatus();
+  // A reader must not hold up the services.
+  KEELSON_TRY(RunProgram({"umount", "--lazy", path}));
+  ::rmdir(path.c_str());
+  return absl::OkStatus();
 }
 
 }  // namespace keelson::drbd

@@ -13,5 +13,10 @@ absl::Status MountFileSystem(const mirror::Device& device);
 absl::Status UnmountFileSystem(const mirror::Device& device);
 absl::Status GrowFileSystem(const mirror::Device& device);
 absl::Status RemoveMountPoint(const mirror::Device& device);
+// Makes the next mount check the file system, also after a reboot.
+absl::Status DemandCheck(const mirror::Device& device);
+
+absl::Status MountKeptImage(const mirror::Device& device);
+absl::Status UnmountKeptImage(const mirror::Device& device);
 
 }  // namespace keelson::drbd

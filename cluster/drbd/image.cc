@@ -171,7 +171,7 @@ absl::Status Image::Extend(int64_t bytes) const {
 
 absl::Status Image::Destroy() const {
   // The image goes first, so that it never exists without its metadata.
-  for (const std::string& path : {data_, data_ + ".new", metadata_}) {
+  for (const std::string& path : {data_, data_ + ".new", metadata_, directory_ + kUncheckedMark}) {
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) return SystemError("remove", path);
   }
   ::rmdir(directory_.c_str());

@@ -15,6 +15,9 @@ struct LoopDevice {
   OwnedFd handle = OwnedFd();
 };
 
+// While this file is beside an image, its file system is checked before a mount.
+inline constexpr char kUncheckedMark[] = "/unchecked";
+
 // Fails on an older kernel, whose loop devices ignore that a file is synchronous.
 absl::Status CheckDurableLoops();
 // Fails if the file system of `directory` cannot make a file synchronous, as with ZFS.

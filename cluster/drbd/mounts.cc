@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
@@ -87,6 +88,25 @@ bool HasVolume(const std::vector<MountEntry>& mounts) {
     return mount.root != "/" && !(mount.mount_point.ends_with("/_data") &&
                                   absl::StrContains(mount.mount_point, "/volumes/"));
   });
+}
+
+std::optional<std::string> FindHostProcessUsing(int64_t minor_number) {
+  const auto is_on_device = [minor_number](const std::string& path) {
+    const auto id = IdOf(path);
+    return id && id->first == makedev(kDrbdMajor, static_cast<unsigned>(minor_number));
+  };
+  const auto host_root = IdOf("/");
+  for (const std::string& name : ListNames("/proc")) {
+    const std::string process = "/proc/" + name;
+    pid_t pid = 0;
+    if (!absl::SimpleAtoi(name, &pid) || pid == ::getpid() || IdOf(process + "/root") != host_root)
+      continue;
+    bool uses = is_on_device(process + "/cwd");
+    for (const std::string& fd : ListNames(process + "/fd"))
+      uses = uses || is_on_device(absl::StrCat(process, "/fd/", fd));
+    if (uses) return absl::StrCat(pid, " (", FirstLine(process + "/comm"), ")");
+  }
+  return std::nullopt;
 }
 
 absl::Status KillContainers(int64_t minor_number) {

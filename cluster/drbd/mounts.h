@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,10 @@ std::vector<MountEntry> ParseMounts(const std::string& mountinfo, int64_t minor_
 // Tells a container that has a volume of the device from one that only sees the host's mounts, as a
 // monitoring tool with /:/host does.
 bool HasVolume(const std::vector<MountEntry>& mounts);
+
+// Returns "PID (NAME)" of another process outside containers that has a file of the device open,
+// or its working directory there.
+std::optional<std::string> FindHostProcessUsing(int64_t minor_number);
 
 // Sends SIGKILL to all processes of the containers that have a volume of the device. A process that
 // waits for a write stays until the write ends, but it never sees the result.

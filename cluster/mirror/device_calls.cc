@@ -30,6 +30,7 @@ absl::Status CallDriver(Driver& driver, Step step, const Device& device,
       {Step::kResume, &Driver::Resume},
       {Step::kDemote, &Driver::Demote},
       {Step::kStartVerify, &Driver::StartVerify},
+      {Step::kMountKept, &Driver::MountKept},
       {Step::kFormat, &Driver::Format},
       {Step::kMount, &Driver::Mount},
       {Step::kUnmount, &Driver::Unmount},
@@ -59,7 +60,8 @@ Device DeviceOf(const std::string& data_directory, const std::string& name,
   return {.name = kResourcePrefix + name,
           .minor = kFirstMinor + record.number,
           .directory = data_directory + "/mirrors/" + name,
-          .mount_point = MountPointIn(data_directory, name)};
+          .mount_point = MountPointIn(data_directory, name),
+          .kept_mount_point = data_directory + "/kept/" + name};
 }
 
 Peering PeeringOf(const Context& context, const model::Mirror& record) {

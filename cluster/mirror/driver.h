@@ -15,6 +15,7 @@ struct Device {
   int64_t minor = 0;
   std::string directory = {};    // For the image and DRBD's metadata. It belongs to the driver.
   std::string mount_point = {};  // Not below `directory`.
+  std::string kept_mount_point = {};
 };
 
 struct Peering {
@@ -93,7 +94,8 @@ class Driver {
   // Declares two new, connected images equal and kUpToDate.
   virtual absl::Status SkipFirstSync(const Device& device) = 0;
 
-  // Without force it fails unless the disk is kConsistent or kUpToDate.
+  // Without force it fails unless the disk is kConsistent or kUpToDate. If the disk was
+  // kInconsistent, the next Mount checks the file system.
   virtual absl::Status Promote(const Device& device, Force force) = 0;
   // Fails while anything holds the device open, such as a container's mount.
   virtual absl::Status Demote(const Device& device) = 0;
@@ -110,6 +112,11 @@ class Driver {
   // system is repaired first. DataLoss means that the repair needs an operator.
   virtual absl::Status Mount(const Device& device) = 0;
   virtual absl::Status Unmount(const Device& device) = 0;
+  // Fails with the name of another process of the host that has a file of the device open.
+  virtual absl::Status CheckNoOpenFiles(const Device& device) = 0;
+  // Mounts the image read-only at `kept_mount_point`, until Promote or Down. This replays the
+  // journal past DRBD. REQUIRES: the device is secondary, and its pairing has ended for good.
+  virtual absl::Status MountKept(const Device& device) = 0;
 
   // Enlarges this host's image while it is up.
   virtual absl::Status Extend(const Device& device, int64_t bytes) = 0;

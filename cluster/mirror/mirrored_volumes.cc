@@ -28,6 +28,17 @@ bool IsFilledFromStore(const model::Allocation& allocation, const std::string& v
   });
 }
 
+agent::Trash::Source TrashSourceOf(const std::string& mount_point, const std::string& volume,
+                                   const Content& content) {
+  agent::Trash::Source source{.transfer = agent::TrashFiles::Transfer::kCopy};
+  source.volume.name = volume;
+  source.volume.is_directory = content.kind == model::DataKind::kProjectDirectory;
+  source.volume.labels = content.labels;
+  source.files.data = DataPath(mount_point, volume);
+  source.files.deliveries = agent::DirectoryOf(source.files.data) + "/delivered";
+  return source;
+}
+
 }  // namespace
 
 MirroredVolumes::MirroredVolumes(const Context& context, const Replicas& replicas)
@@ -135,12 +146,7 @@ Future<Done> MirroredVolumes::RemoveFrom(std::string mirror, std::string volume,
                                          agent::Trash::Taker take) {
   if (Holds(mirror, volume)) {
     const Content& content = Mounted(mirror)->contents()->at(volume);
-    agent::Trash::Source source{.transfer = agent::TrashFiles::Transfer::kCopy};
-    source.volume.name = volume;
-    source.volume.is_directory = content.kind == model::DataKind::kProjectDirectory;
-    source.volume.labels = content.labels;
-    source.files.data = DataPath(context_.MountPointOf(mirror), volume);
-    source.files.deliveries = agent::DirectoryOf(source.files.data) + "/delivered";
+    agent::Trash::Source source = TrashSourceOf(context_.MountPointOf(mirror), volume, content);
     KEELSON_AWAIT_OK(take(std::move(source)));
   }
   if (Mounted(mirror) == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
@@ -148,7 +154,24 @@ Future<Done> MirroredVolumes::RemoveFrom(std::string mirror, std::string volume,
   co_return removed;
 }
 
+Future<Done> MirroredVolumes::CopyToTrash(std::string mirror) {
+  const Replica& replica = *replicas_.at(mirror);
+  const bool is_kept = replica.kept_contents().has_value();
+  if (!is_kept && replica.contents() == nullptr)
+    co_return absl::InvalidArgumentError("the image is not mounted");
+  const Contents contents = is_kept ? *replica.kept_contents() : *replica.contents();
+  const std::string root =
+      is_kept ? replica.device().kept_mount_point : replica.device().mount_point;
+  for (const auto& entry : contents) {
+    const agent::Trash::Source source = TrashSourceOf(root, entry.first, entry.second);
+    KEELSON_AWAIT_OK(context_.host.volumes().trash()->Take(source, agent::Trash::Cause::kOutdated));
+  }
+  co_return Done();
+}
+
 Future<Done> MirroredVolumes::Remove(std::string volume, agent::Trash::Taker take) {
+  // The name of a mirror stands for this host's image, which goes once the record says so.
+  if (replicas_.contains(volume)) KEELSON_AWAIT_OK(CopyToTrash(volume));
   const std::optional<model::Volume> known = context_.host.ledger().Known(volume);
   if (known && known->mirror && !known->removed && known->host == context_.name() &&
       Mounted(*known->mirror) == nullptr &&

@@ -36,6 +36,8 @@ class MirroredVolumes {
   // Waits for `mirror`, or else for one that takes the application's new volumes.
   Future<std::string> AwaitMount(const model::Allocation& allocation, std::string volume,
                                  std::optional<std::string> mirror);
+  // Copies all volumes of an image that a user is about to discard.
+  Future<Done> CopyToTrash(std::string mirror);
   Future<Done> Remove(std::string volume, agent::Trash::Taker take);
 
   Background KeepAliases();

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/trash.h"
 #include "cluster/mirror/device_calls.h"
+#include "cluster/mirror/outsiders.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/move.h"
 
@@ -44,6 +45,9 @@ Future<bool> Replica::Reconcile() {
     saved_.record = *record;
     file_.MarkChanged();
   }
+  if (!saved_.record.kept.contains(context_.name())) kept_contents_.reset();
+  if (saved_.record.move_to && contents() != nullptr && !searching_)
+    scope_.Spawn(SearchOutsiders());
   KEELSON_AWAIT_RESULT(durable, file_.Flush());
   const bool was_hanging = hanging_;
   KEELSON_AWAIT_OK(Observe());
@@ -73,12 +77,20 @@ Future<bool> Replica::Reconcile() {
 }
 
 Future<Done> Replica::Observe() {
+  // The mark is read first, so that a state from before a resync cannot refute it.
+  const model::CopyState* const copy = FindCopyState(context_.view(), name_, saved_.record);
+  std::optional<model::Millis> mark;
+  if (copy != nullptr && copy->current && saved_.record.copy == context_.name()) mark = copy->since;
   KEELSON_AWAIT_RESULT(state, ObserveDevice(context_, device_));
   if (!state.ok()) {
     NoteResult(Step::kNone, state.status());
     co_return state.status();
   }
   state_ = *state;
+  if (mark && state->up && state->disk <= DiskState::kInconsistent &&
+      state->connection != Connection::kSyncing)
+    failed_after_ = mark;
+  if (!state->up) kept_contents_.reset();
   if (!state->mounted) contents_.reset();
   if (state->connection >= Connection::kConnected) connects_ = 0;
   co_return Done();
@@ -116,6 +128,7 @@ Facts Replica::CurrentFacts() const {
                             peering_->peer_address != peering.peer_address;
   facts.tunnel_changed = facts.is_valid && context_.host.cache().is_complete() &&
                          saved_.tunneled != context_.is_tunneled();
+  facts.is_kept_mounted = kept_contents_.has_value();
   return facts;
 }
 
@@ -130,7 +143,7 @@ void Replica::NoteResult(Step step, const absl::Status& result) {
     return;
   }
   const bool is_costly = step == Step::kCreate || step == Step::kExtend || step == Step::kGrow ||
-                         absl::IsDataLoss(result);
+                         step == Step::kMountKept || absl::IsDataLoss(result);
   if (step != Step::kResume)
     retry_at_[step] = context_.loop().Now() + absl::Seconds(is_costly ? 10 : 1);
   const std::string error = absl::StrCat("can't ", what, ": ", result.message());
@@ -175,6 +188,7 @@ Future<Done> Replica::Perform(Step step) {
   if (step == Step::kAbandon || step == Step::kUnmount) contents_.reset();
   const int64_t image_bytes = state_->image_bytes;
   KEELSON_AWAIT_OK(Drive(step));
+  if (step == Step::kMountKept) KEELSON_AWAIT_OK(LoadKeptContents());
   const model::SavedMirror before = saved_;
   if (step == Step::kStartTerm) saved_.started_term = saved_.record.term;
   if (step == Step::kStartTerm || step == Step::kCreate) saved_.pairing = saved_.record.pairing;
@@ -207,6 +221,7 @@ Future<Done> Replica::Connect() {
   Peering peering = peering_.emplace(CurrentPeering());
   const model::SavedMirror before = saved_;
   saved_.connected_epoch = secret->epoch;
+  if (!peering.discard_own_data) saved_.primary_epoch = secret->epoch;
   saved_.tunneled = context_.is_tunneled();
   if (saved_ != before) KEELSON_AWAIT_OK(Save());
   peering.secret = secret->secret;
@@ -254,6 +269,27 @@ Background Replica::LoadContents() {
     KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(2)));
   }
   hanging_ = false;
+}
+
+Future<Done> Replica::LoadKeptContents() {
+  const auto read = [this] { return ReadContents(context_.disk, device_.kept_mount_point); };
+  KEELSON_AWAIT_VALUE(loaded, context_.workers.Run(read));
+  kept_contents_ = loaded;
+  co_return Done();
+}
+
+// It runs beside the steps, which must not wait for the engine.
+Background Replica::SearchOutsiders() {
+  searching_ = true;
+  move_obstacle_ = "the search for other users of the volumes has not ended";
+  while (saved_.record.move_to && contents() != nullptr) {
+    KEELSON_AWAIT_RESULT(checked, CheckNoOutsider(context_, device_, *contents_));
+    move_obstacle_.reset();
+    if (!checked.ok()) move_obstacle_ = std::string(checked.status().message());
+    KEELSON_AWAIT(context_.loop().Sleep(absl::Seconds(2)));
+  }
+  move_obstacle_.reset();
+  searching_ = false;
 }
 
 const Contents* Replica::contents() const {
@@ -319,6 +355,8 @@ std::optional<model::MirrorReport> Replica::Report() const {
   model::MirrorReport report = state_ ? ReportOf(*state_) : model::MirrorReport();
   report.saved = saved_;
   report.error = error_;
+  report.move_obstacle = move_obstacle_;
+  report.failed_after = failed_after_;
   if (!error_ && connects_ >= kRefusedAfter)
     report.error = "DRBD refuses the connection; `dmesg` has the reason";
   return report;

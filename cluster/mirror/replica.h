@@ -26,10 +26,13 @@ class Replica {
   // Absent until the device has been observed.
   std::optional<model::MirrorReport> Report() const;
   // The mirror is removed, and nothing refers to this object any longer.
-  bool is_finished() const { return forgotten_ && !hanging_ && changing_ == 0; }
+  bool is_finished() const { return forgotten_ && !hanging_ && !searching_ && changing_ == 0; }
 
   // Null unless containers may use the file system.
   const Contents* contents() const;
+  // Absent unless the image is a kept one, and is mounted at `kept_mount_point`.
+  const std::optional<Contents>& kept_contents() const { return kept_contents_; }
+  const Device& device() const { return device_; }
   Future<Done> AddVolume(std::string volume, Content content);
   Future<Done> RemoveVolume(std::string volume);
   // Renames the volume to NAME-former-TIME, if the mirror has it.
@@ -56,6 +59,8 @@ class Replica {
   Future<Done> Perform(Step step);
   Background PerformAside(Step step);
   Background LoadContents();
+  Future<Done> LoadKeptContents();
+  Background SearchOutsiders();
   Future<Done> Drive(Step step);
   Future<Done> MakeRoomForImage();
   Future<Done> Connect();
@@ -69,7 +74,10 @@ class Replica {
   model::SavedMirror saved_;
   std::optional<DeviceState> state_;
   std::optional<Contents> contents_;
+  std::optional<Contents> kept_contents_;
   std::optional<std::string> error_;
+  std::optional<std::string> move_obstacle_;
+  std::optional<model::Millis> failed_after_;
   std::map<Step, Instant> retry_at_;
   std::optional<Peering> peering_;  // Of the last connect, without its secret.
   Instant next_connect_;
@@ -77,6 +85,7 @@ class Replica {
   std::optional<Instant> empty_since_;
   bool hanging_ = false;  // A step that may hang is running.
   int changing_ = 0;      // Volumes that are being added or removed.
+  bool searching_ = false;
   bool forgotten_ = false;
   agent::Scope scope_;
 };

@@ -63,8 +63,13 @@ Step AsPrimary(const Facts& facts) {
     if (facts.copy_is_current) return Step::kNone;
     return device.primary ? Step::kAbandon : Step::kDown;
   }
-  if (device.disk < (record.forced ? DiskState::kOutdated : DiskState::kConsistent))
+  if (device.disk == DiskState::kInconsistent && record.forced && !record.copy) {
+    // A user has chosen this image despite a disk error. Its check needs a new mount.
+    if (device.primary)
+      return facts.saved.started_term != record.term ? Step::kAbandon : Step::kNone;
+  } else if (device.disk < (record.forced ? DiskState::kOutdated : DiskState::kConsistent)) {
     return Step::kNone;
+  }
   if (facts.saved.started_term != record.term || facts.saved.pairing != record.pairing)
     return Step::kStartTerm;
   if (device.suspended) return Step::kResume;
@@ -125,6 +130,10 @@ Step NextStep(const Facts& facts) {
   if (!facts.is_valid) return Step::kNone;
   if (is_primary) return record.formatted ? AsPrimary(facts) : AsNewPrimary(facts);
   if (HasOldConnection(facts)) return Step::kDisconnect;
+  const bool is_readable =
+      device.disk >= DiskState::kOutdated ||
+      (device.disk == DiskState::kInconsistent && facts.saved.WasPrimaryLast());
+  if (is_member && device.up && is_readable && !facts.is_kept_mounted) return Step::kMountKept;
   // A former copy keeps its image until its successor is complete.
   return !is_member && facts.copy_is_current ? Discard(device) : Step::kNone;
 }
@@ -149,6 +158,7 @@ std::string_view NameOf(Step step) {
                                                 "extend the image",
                                                 "start the verification",
                                                 "end the verification",
+                                                "read the kept image",
                                                 "format the image",
                                                 "mount the image",
                                                 "unmount the image",

@@ -31,6 +31,7 @@ enum class Step {
   kExtend,
   kStartVerify,
   kEndVerify,
+  kMountKept,
   // These use the file system, and hang while writes are suspended.
   kFormat,
   kMount,
@@ -55,6 +56,7 @@ struct Facts {
   bool addresses_changed = false;  // Since that attempt.
   // The cluster has switched the tunnel on or off since that attempt.
   bool tunnel_changed = false;
+  bool is_kept_mounted = false;
   model::Millis now = 0;
 };
 

@@ -59,6 +59,7 @@ void Describe(Fields<SavedMirror>& field) {
   field("pairing", &SavedMirror::pairing);
   field("connected_epoch", &SavedMirror::connected_epoch);
   field("tunneled", &SavedMirror::tunneled);
+  field("primary_epoch", &SavedMirror::primary_epoch);
   field("retired_term", &SavedMirror::retired_term);
   field("filesystem_bytes", &SavedMirror::filesystem_bytes);
   field("verifying", &SavedMirror::verifying);
@@ -78,6 +79,8 @@ void Describe(Fields<MirrorReport>& field) {
   field("damaged", &MirrorReport::damaged);
   field("volumes", &MirrorReport::volumes);
   field("error", &MirrorReport::error);
+  field("move_obstacle", &MirrorReport::move_obstacle);
+  field("failed_after", &MirrorReport::failed_after);
 }
 
 void Describe(Fields<MirrorHost>& field) {

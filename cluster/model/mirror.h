@@ -2,6 +2,7 @@
 // cluster/mirror/README.md describes the protocol.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -103,7 +104,14 @@ struct SavedMirror {
   int64_t filesystem_bytes = 0;  // The size to which this host has formatted or grown it.
   std::optional<Verification> verifying = {};
   std::optional<Verification> verified = {};
-  bool tunneled = false;  // DRBD has the addresses inside the tunnel.
+  bool tunneled = false;      // DRBD has the addresses inside the tunnel.
+  int64_t primary_epoch = 0;  // The last epoch in which it has connected as the primary.
+
+  // Whether no resync can have overwritten a part of the image since this host was the primary.
+  bool WasPrimaryLast() const {
+    const int64_t last = std::max(started_term, primary_epoch);
+    return started_term > 0 && connected_epoch <= last && pairing <= last;
+  }
   friend bool operator==(const SavedMirror&, const SavedMirror&) = default;
 };
 void Describe(Fields<SavedMirror>& field);
@@ -128,6 +136,10 @@ struct MirrorReport {
   bool damaged = false;     // The mounted file system has errors.
   std::set<std::string> volumes = {};  // Those that containers of this host can mount from it.
   std::optional<std::string> error = {};
+  // Why the primary could not release the device, while `saved.record` asks for a move.
+  std::optional<std::string> move_obstacle = {};
+  // The CopyState::since of a mark as current, after which the copy has seen its disk fail.
+  std::optional<Millis> failed_after = {};
   friend bool operator==(const MirrorReport&, const MirrorReport&) = default;
 };
 void Describe(Fields<MirrorReport>& field);

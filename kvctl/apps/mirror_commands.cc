@@ -7,6 +7,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/mirrors.h"
 #include "kvctl/apps/commands.h"
+#include "kvctl/apps/trash_commands.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -88,7 +89,13 @@ std::optional<ExitCode> MoveIfMirrored(Session& session) {
       return invocation.Misused(absl::StrCat("--", flag, " does not apply to a mirrored volume"));
   }
   const auto asked = control::MoveMirror(session.context(), *mirror, words[1]).Get();
-  return asked.ok() ? FollowMirror(session, *mirror) : invocation.Report(asked.status());
+  if (!asked.ok()) return invocation.Report(asked.status());
+  const model::Mirror* const record = FindMirror(*view, *mirror);
+  if (record != nullptr && record->copy && !record->hosts().contains(words[1])) {
+    invocation.err() << words[1] << " first replaces the copy on " << *record->copy
+                     << "; the services cannot fail over until it is current\n";
+  }
+  return FollowMirror(session, *mirror);
 }
 
 std::optional<ExitCode> CancelIfMirrorMoves(const Session& session) {
@@ -136,7 +143,8 @@ std::optional<ExitCode> RemoveIfMirrorCopy(const Session& session,
     if (!names_copy && name != mirror) continue;
     if (invocation.arguments().size() > 1)
       return invocation.Misused("name only " + name + ": a copy has all volumes of its mirror");
-    const auto discarded = control::DiscardMirrorCopy(session.context(), *mirror, host).Get();
+    const auto discarded =
+        control::DiscardMirrorCopy(session.context(), *mirror, host, DisposalOf(invocation)).Get();
     if (!discarded.ok()) return invocation.Report(discarded.status());
     invocation.out() << (host ? *host + " deletes its image once another copy is current\n"
                               : "the hosts delete their images\n");

@@ -5,6 +5,8 @@
 #include "absl/strings/str_join.h"
 #include "base/json.h"
 #include "base/json_value.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/mirrors.h"
 #include "cluster/control/volume_creation.h"
 #include "cluster/control/volumes.h"
 #include "kvctl/apps/commands.h"
@@ -141,6 +143,21 @@ CopyEnd ParseVolumeEnd(const std::string& word) {
   return {.owner = word.substr(0, name_end), .path = word.substr(name_end + 1)};
 }
 
+absl::StatusOr<control::VolumeCopy> FindCopyForCp(const Session& session, const std::string& name) {
+  const std::optional<std::string> host = SelectedHost(session.invocation());
+  auto listed = control::FindVolume(session.context(), name, host).Get();
+  if (!host || !absl::IsNotFound(listed.status())) return listed;
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return view.status();
+  control::VolumeCopy kept;
+  kept.agent = control::AgentWithKeptImage(*view, *host);
+  if (!kept.agent) return listed;
+  kept.name = name;
+  kept.changeable = control::Refused(
+      absl::FailedPreconditionError("the image that " + *host + " keeps can only be read"));
+  return kept;
+}
+
 ExitCode RunVolumeCp(Invocation& invocation) {
   const CopyEnd from = ParseVolumeEnd(invocation.arguments()[0]);
   const CopyEnd to = ParseVolumeEnd(invocation.arguments()[1]);
@@ -150,8 +167,7 @@ ExitCode RunVolumeCp(Invocation& invocation) {
   const bool to_host = !to.owner.empty();
   const CopyEnd& remote = to_host ? to : from;
   Session session(invocation);
-  const auto volume =
-      control::FindVolume(session.context(), remote.owner, SelectedHost(invocation)).Get();
+  const auto volume = FindCopyForCp(session, remote.owner);
   if (!volume.ok()) return invocation.Report(volume.status());
   if (volume->state == model::VolumeCopy::State::kMissing) {
     return invocation.Report(control::Refused(

@@ -3,7 +3,7 @@
 
 #include "cluster/control/mirrors.h"
 #include "cluster/copies/survival.h"
-#include "cluster/events/alerts.h"
+#include "cluster/events/failover_watch.h"
 #include "tests/copies/copies_fixture.h"
 
 namespace keelson::sim {
@@ -30,13 +30,25 @@ TEST_F(CopiesTest, ServicesThatOutliveTheEngineOfThePrimaryStay) {
   EXPECT_EQ(record(), before);
 }
 
-TEST_F(CopiesTest, TheServicesMoveToTheCopyIfNoHostReachesThem) {
+control::DeployRequest ShopWithNetwork() {
   control::DeployRequest request = MirroredCluster::Request("shop");
   model::ServiceSpec db = *request.package.application.services.at("db");
   db.networks["shop_default"] = {};
   request.package.application.networks["shop_default"] = {};
   request.package.application.services["db"] = db;
-  ASSERT_EQ(Up(request), absl::OkStatus());
+  return request;
+}
+
+TEST_F(CopiesTest, TheServicesMoveToTheCopyIfThePrimaryHasNoContainerNetwork) {
+  ASSERT_EQ(Up(ShopWithNetwork()), absl::OkStatus());
+  const model::Mirror before = record();
+  SimHost& primary = sim_.Host(before.primary);
+  primary.PostToAgent([&] { primary.agent()->SetHostNetworkProblems({"forwarding is off"}); });
+  EXPECT_TRUE(Eventually([&] { return record().primary == before.copy && Writes(); }));
+}
+
+TEST_F(CopiesTest, TheServicesMoveToTheCopyIfNoHostReachesThem) {
+  ASSERT_EQ(Up(ShopWithNetwork()), absl::OkStatus());
   const model::Mirror before = record();
   for (const auto& host : sim_.hosts) {
     host->SetOverlayCut(before.primary, true);
@@ -83,6 +95,9 @@ TEST_F(CopiesTest, AFailoverIsKnownToBeBlockedOnceTheHostOfTheCopyIsFull) {
   other.services["large"] = db;
   ASSERT_EQ(Up({.package = {.application = other}}), absl::OkStatus());
   EXPECT_EQ(copies::FindBlockedFailovers(view(), sim_.context.now()).size(), 1U);
+  EXPECT_TRUE(events::FailoverWatch()
+                  .Update(view(), sim_.context.now())
+                  .contains("failover-blocked/shop/db"));
 }
 
 TEST_F(CopiesTest, ADamagedFileSystemIsReportedUntilItIsMountedAgain) {

@@ -147,9 +147,20 @@ absl::Status ModelHost::Mount(const Device& device) {
 
 absl::Status ModelHost::Unmount(const Device& device) {
   ModelDevice& own = devices_[device.name];
-  if (!own.waiting.empty()) return WrongState();
+  if (!own.waiting.empty() || own.has_open_files) return WrongState();
   own.state.mounted = own.state.damaged = false;
   return absl::OkStatus();
+}
+
+absl::Status ModelHost::CheckNoOpenFiles(const Device& device) {
+  if (!devices_[device.name].has_open_files) return absl::OkStatus();
+  return absl::FailedPreconditionError("the process 7 (sh) uses the volumes");
+}
+
+absl::Status ModelHost::MountKept(const Device& device) {
+  const mirror::DeviceState& state = devices_[device.name].state;
+  return state.primary || state.connection != Connection::kStandAlone ? WrongState()
+                                                                      : absl::OkStatus();
 }
 
 absl::Status ModelHost::Extend(const Device& device, int64_t bytes) {

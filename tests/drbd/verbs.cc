@@ -11,7 +11,8 @@ mirror::Device ContractDevice() {
   return {.name = "keelson-test",
           .minor = 1000,
           .directory = "/srv/copy",
-          .mount_point = "/srv/mounted"};
+          .mount_point = "/srv/mounted",
+          .kept_mount_point = "/srv/kept/test"};
 }
 
 absl::Status RunVerb(mirror::Driver& driver, const std::vector<std::string>& words) {
@@ -42,6 +43,8 @@ absl::Status RunVerb(mirror::Driver& driver, const std::vector<std::string>& wor
       {"format", &Driver::Format},
       {"mount", &Driver::Mount},
       {"unmount", &Driver::Unmount},
+      {"check-no-open-files", &Driver::CheckNoOpenFiles},
+      {"mount-kept", &Driver::MountKept},
       {"grow", &Driver::Grow},
       {"verify", &Driver::StartVerify}};
   return (driver.*plain.at(verb))(device);

@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/match.h"
+#include "cluster/control/mirrors.h"
 #include "cluster/control/volumes.h"
+#include "cluster/mirror/contents.h"
 #include "tests/hosts/fake_trees.h"
 #include "tests/trash/data_cluster.h"
 
@@ -148,6 +150,42 @@ TEST_F(TrashTest, ARestoreDoesNotUseFilesThatWereFetchedBeforeAPowerLoss) {
   host.Boot();
   Pass(30);
   EXPECT_TRUE(StartsWith(later));
+}
+
+TEST_F(TrashTest, AMirroredVolumeIsRestoredOnItsOwnHost) {
+  Do(sim_.Up(2));
+  Do(sim_.BackUp());
+  const int64_t later = Newest();
+  Do(sim_.Restore(Holder().name()));
+  Do(sim_.Up(2));
+  EXPECT_FALSE(sim_.data().Contains(kRows, later));
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kRestored, Cause::kConverted));
+}
+
+TEST_F(TrashTest, TheVolumesOfADiscardedImageGoToTheTrash) {
+  Do(sim_.Up(2));
+  Do(sim_.Down({}));
+  const std::string name = control::MirrorNamedBy(sim_.rules.truth(), kRows).value();
+  SimHost& first = Holder();
+  SimHost& second = sim_.Host(*FindMirror(sim_.rules.truth(), name)->copy);
+  // The model of DRBD mounts no files.
+  const std::string kept = "/var/lib/kvagent/kept/" + name;
+  agent::Disk& disk = *first.DiskOf(kept);
+  ASSERT_TRUE(mirror::AddContent(disk, kept, kRows, {}).ok());
+  ASSERT_TRUE(
+      disk.Write(mirror::DataPath(kept, kRows) + "/rows", std::to_string(Newest()), {}).ok());
+  second.LosePower();
+  Pass(15);
+  first.LosePower();
+  second.Boot();
+  Pass(30);
+  Do(control::UseMirrorCopy(sim_.admin(), name, second.name(), control::LostWrites::kAccept));
+  EXPECT_THAT(Try(control::DiscardMirrorCopy(sim_.admin(), name, first.name())),
+              HasSubstr("--purge"));
+  first.Boot();
+  Pass(15);
+  Do(control::DiscardMirrorCopy(sim_.admin(), name, first.name()));
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kOutdated));
 }
 
 TEST_F(TrashTest, BothConversionsLeaveTheFormerDataInTheTrash) {

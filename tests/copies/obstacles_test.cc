@@ -1,0 +1,82 @@
+// Disks that fail a write, and moves that cannot succeed.
+#include <gmock/gmock.h>
+
+#include "cluster/control/mirrors.h"
+#include "tests/copies/copies_fixture.h"
+
+namespace keelson::sim {
+namespace {
+
+using ::testing::HasSubstr;
+
+class DiskErrorTest : public CopiesTest {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(Up(), absl::OkStatus());
+    before_ = record();
+  }
+  void FailWrite(const std::string& host) {
+    DeviceOn(host).state.disk = DeviceOn(host).image.disk = mirror::DiskState::kInconsistent;
+  }
+  std::string Use(const std::string& host, control::LostWrites lost) {
+    return Await(control::UseMirrorCopy(sim_.context, name(), host, lost)).status().ToString();
+  }
+
+  model::Mirror before_;
+};
+
+TEST_F(DiskErrorTest, ForceMountsTheNewestImageAfterAnErrorBesideAStaleCopy) {
+  sim_.Host(*before_.copy).LosePower();
+  Pass(15);
+  FailWrite(before_.primary);
+  Pass(5);
+  EXPECT_THAT(Use(before_.primary, control::LostWrites::kRefuse), HasSubstr("may be damaged"));
+  ASSERT_EQ(Use(before_.primary, control::LostWrites::kAccept), "OK");
+  EXPECT_TRUE(Eventually([&] { return IsCopyCurrent(view(), name(), record()) && Writes(); }));
+  EXPECT_EQ(record().primary, before_.primary);
+}
+
+TEST_F(DiskErrorTest, ForceRefusesTheTargetOfAnUnfinishedResync) {
+  LosePrimaryWithStaleCopy();
+  FailWrite(*before_.copy);
+  Pass(5);
+  EXPECT_THAT(Use(*before_.copy, control::LostWrites::kAccept), HasSubstr("no complete copy"));
+}
+
+TEST_F(DiskErrorTest, ACopyThatHasFailedWithoutThePrimarysAgentNeverTakesOver) {
+  sim_.Host(before_.primary).KillAgent();
+  Pass(20);
+  // The disk keeps no mark of its failure.
+  DeviceOn(*before_.copy).state.disk = mirror::DiskState::kFailed;
+  Pass(5);
+  EXPECT_FALSE(IsCopyCurrent(view(), name(), record()));
+  sim_.Host(before_.primary).LosePower();
+  sim_.Host(*before_.copy).LosePower();
+  sim_.Host(*before_.copy).Boot();
+  Pass(40);
+  EXPECT_EQ(record().primary, before_.primary);
+}
+
+TEST_F(CopiesTest, AMoveIsRefusedWithoutAStopIfAProcessUsesTheVolumes) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  DeviceOn(record().primary).has_open_files = true;
+  ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), *record().copy)).ok());
+  ASSERT_TRUE(Eventually([&] { return record().handing_over || record().move_error; }));
+  EXPECT_THAT(record().move_error.value_or(""), HasSubstr("the process 7 (sh)"));
+}
+
+TEST_F(CopiesTest, AMoveToAHostThatCannotConnectBringsTheFormerCopyBack) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  for (const auto& host : sim_.hosts) {
+    if (before.hosts().contains(host->name())) continue;
+    sim_.mirrors.drbd().Cut(host->address());
+    ASSERT_TRUE(Await(control::MoveMirror(sim_.context, name(), host->name())).ok());
+  }
+  ASSERT_TRUE(Eventually([&] { return record().move_error.has_value(); }));
+  EXPECT_TRUE(Heals());
+  EXPECT_EQ(record().hosts(), before.hosts());
+}
+
+}  // namespace
+}  // namespace keelson::sim

@@ -13,11 +13,13 @@ from lab.commands import Failure, say
 from lab.runner import Outcome, attempt
 from machines import (  # noqa: F401 (They declare scenarios.)
     copy_scenarios,
+    data_scenarios,
     driver_scenarios,
     host_scenarios,
     volume_scenarios,
 )
 from machines.cluster import Cluster, Product, open_cluster
+from machines.image import SUITE, system_image
 from machines.pair import Pair, open_pair
 from machines.scenario import SCENARIOS, Scenario
 from machines.showcase import show
@@ -29,6 +31,8 @@ def parse_options() -> argparse.Namespace:
                         help="the directory of kvd, kvagent, kvctl and drbd_probe")
     parser.add_argument("--packages", type=Path, metavar="DIRECTORY",
                         help="install the agent from its Debian package in this directory")
+    parser.add_argument("--kernel", choices=(SUITE, "trixie"), default=SUITE,
+                        help="boot the kernel of this release of Debian")
     parser.add_argument("--smoke", action="store_true", help="the same as --checks smoke")
     parser.add_argument("--checks", nargs="?", const="*", default="", metavar="NAME,...",
                         help="run these scenarios, or all; a name may contain *")
@@ -50,9 +54,10 @@ def parse_options() -> argparse.Namespace:
 class Guests:
     """Starts the guests that a scenario needs, and keeps them for the next one unless it fails."""
 
-    def __init__(self, product: Product) -> None:
+    def __init__(self, product: Product, image: Path) -> None:
         self._stack = contextlib.ExitStack()
         self._product = product
+        self._image = image
         self._running: Pair | Cluster | None = None
 
     def close(self) -> None:
@@ -65,22 +70,22 @@ class Guests:
         with self._stack as stack:
             if scenario.on_pair:
                 if not isinstance(running, Pair):
-                    running = stack.enter_context(open_pair(self._product.programs))
+                    running = stack.enter_context(open_pair(self._product.programs, self._image))
                 figures = scenario.on_pair(running, rounds)
                 running.reset()
             else:
                 assert scenario.on_cluster
                 if not isinstance(running, Cluster):
-                    running = stack.enter_context(open_cluster(self._product))
+                    running = stack.enter_context(open_cluster(self._product, self._image))
                 figures = scenario.on_cluster(running, rounds)
             self._stack = stack.pop_all()
         self._running = running
         return figures
 
 
-def run_all(scenarios: list[Scenario], product: Product, rounds: int | None) -> bool:
+def run_all(scenarios: list[Scenario], product: Product, image: Path, rounds: int | None) -> bool:
     results = []
-    with contextlib.closing(Guests(product)) as guests:
+    with contextlib.closing(Guests(product, image)) as guests:
         for one in scenarios:
             say(f"{one.name}: {one.what}")
             result = attempt(Check(one.name, one.what),
@@ -101,9 +106,10 @@ def main() -> int:
         signal.signal(how, signal.default_int_handler)
     product = Product(options.bin.resolve(), options.packages)
     try:
+        image = system_image(options.kernel)
         if options.scenarios:
-            return 0 if run_all(options.scenarios, product, options.rounds) else 1
-        with open_cluster(product) as cluster:
+            return 0 if run_all(options.scenarios, product, image, options.rounds) else 1
+        with open_cluster(product, image) as cluster:
             show(cluster)
         return 0
     except KeyboardInterrupt:

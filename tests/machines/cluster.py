@@ -146,8 +146,8 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def open_cluster(product: Product) -> Iterator[Cluster]:
-    with open_site(product.files()) as site:
+def open_cluster(product: Product, image: Path | None = None) -> Iterator[Cluster]:
+    with open_site(product.files(), image) as site:
         cluster = Cluster(site, product)
         say("starting three guests")
         try:

@@ -115,6 +115,46 @@ def sync_in_flight(pair: Pair, rounds: int) -> str:
     return f"{rounds} disconnects"
 
 
+@on_pair("no-flushes", "the device declares no cache after a mount, a new connection and a growth")
+def no_flushes(pair: Pair, _: int) -> str:
+    for steps in ("include pair", f"a disconnect; a expect running; a connect first; {IN_SYNC}",
+                  "a,b extend 128; a grow"):
+        pair.play(steps)
+        wait_until(f"flushes are off after '{steps}'",
+                   lambda: "through" in pair.a.sh("cat /sys/block/drbd1000/queue/write_cache"), 30)
+    return ""
+
+
+@on_pair("failing-primary", "a lone primary that has failed a write is checked and mounted by force")
+def failing_primary(pair: Pair, _: int) -> str:
+    pair.play("include pair; b down; a expect running peer=outdated; a write 2; a expect write=acknowledged")
+    pair.a.run("chattr", "+i", IMAGE)
+    pair.play("a write 3; a expect write=failed disk=inconsistent; a abandon; a unmount; a down")
+    pair.a.run("chattr", "-i", IMAGE)
+    pair.play("a up; a expect disk=inconsistent; a fails promote; a force-promote; a mount;"
+              "a expect sound disk=up-to-date; a reads 2; a write 4; a expect write=acknowledged")
+    require(re.search(r"Mount count: +1\n", pair.a.sh(f"dumpe2fs -h {IMAGE}")), "e2fsck has not run")
+    return ""
+
+
+@on_pair("kept-image", "the image of a crashed primary can be read, and becomes the primary again")
+def kept_image(pair: Pair, _: int) -> str:
+    pair.play("include pair; a fails mount-kept; a power-off; a power-on; a up; a mount-kept; a mount-kept")
+    require(int(pair.a.sh("head -c12 /srv/kept/test/volume/number")) == 1, "the kept image lacks a write")
+    pair.play("a force-promote; a mount; a expect sound; a reads 1")
+    require(not pair.a.sh("ls /srv/kept"), "the image is mounted twice")
+    return ""
+
+
+@on_pair("open-files", "a process of the host that would block an unmount is found")
+def open_files(pair: Pair, _: int) -> str:
+    pair.play("include pair; a check-no-open-files")
+    for use in (f"cd {MOUNTED}", f"exec 3<{MOUNTED}/volume/number"):
+        said = pair.a.sh(f"{use}; drbd_probe check-no-open-files 2>&1 || true")
+        require("(sh) uses" in said, f"after `{use}` the driver says: {said}")
+    return ""
+
+
 @on_pair("damaged-copy", "verify finds a changed block, and the next connect repairs it")
 def damaged_copy(pair: Pair, _: int) -> str:
     pair.play("include pair")

@@ -1,5 +1,6 @@
 """The kernel and the system disk of the guests, made once from Debian's packages in build/lab."""
 
+import functools
 import hashlib
 import shutil
 from pathlib import Path
@@ -26,31 +27,32 @@ rm -f /etc/hostname /etc/resolv.conf /var/lib/dbus/machine-id
 """
 
 
-def system_image() -> Path:
+def system_image(kernel_suite: str = SUITE) -> Path:
     """Returns a directory with `vmlinuz`, `disk.raw` and `boot`, the base of an initramfs."""
     recipe = repr((SUITE, KERNEL, PACKAGES, BOOT_MODULES, SETUP))
     version = hashlib.sha256(recipe.encode()).hexdigest()[:12]
-    return cached(f"guest-{version}", "making the system disk of the guests", _make)
+    return cached(f"guest-{kernel_suite}-{version}", "making the system disk of the guests",
+                  functools.partial(_make, kernel_suite))
 
 
-def _make(scratch: Path, target: Path) -> None:
+def _make(kernel_suite: str, scratch: Path, target: Path) -> None:
     root = scratch / "root"
     run("mmdebstrap", "--variant=essential", f"--include={','.join(PACKAGES)}",
         "--dpkgopt=force-unsafe-io", "--dpkgopt=path-exclude=/usr/share/locale/*",
         "--dpkgopt=path-exclude=/usr/share/doc/*", SUITE, root, SOURCE.format(suite=SUITE),
         timeout=1800)
     run("chroot", root, "sh", "-ec", SETUP)
-    release = _add_kernel(scratch, root, target)
+    release = _add_kernel(kernel_suite, scratch, root, target)
     _collect_boot_files(root, release, target / "boot")
     run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", root, target / "disk.raw", "16G",
         timeout=600)
 
 
-def _add_kernel(scratch: Path, root: Path, target: Path) -> str:
+def _add_kernel(suite: str, scratch: Path, root: Path, target: Path) -> str:
     """Returns the kernel's release."""
-    archive = Archive(SUITE, scratch)
+    archive = Archive(suite, scratch)
     archive.unpack(archive.dependencies([KERNEL]), scratch / "kernel")
-    (modules,) = (scratch / "kernel/lib/modules").iterdir()
+    (modules,) = (scratch / "kernel").glob("**/lib/modules/*")
     (root / "usr/lib/modules").mkdir(exist_ok=True)
     modules.rename(root / "usr/lib/modules" / modules.name)
     shutil.copy(scratch / f"kernel/boot/vmlinuz-{modules.name}", target / "vmlinuz")

@@ -90,8 +90,8 @@ class Pair:
 
 
 @contextlib.contextmanager
-def open_pair(programs: Path) -> Iterator[Pair]:
-    with open_site([programs / "drbd_probe"]) as site:
+def open_pair(programs: Path, image: Path | None = None) -> Iterator[Pair]:
+    with open_site([programs / "drbd_probe"], image) as site:
         pair = Pair(site)
         pair.play("a,b power-on; a,b check-support")
         try:

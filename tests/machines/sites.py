@@ -39,9 +39,9 @@ class Site:
 
 
 @contextlib.contextmanager
-def open_site(files: Sequence[Path] = ()) -> Iterator[Site]:
+def open_site(files: Sequence[Path] = (), image: Path | None = None) -> Iterator[Site]:
     """Every guest finds `files` in /mnt, which is on its PATH."""
-    image = system_image()
+    image = image or system_image()
     with contextlib.ExitStack() as cleanup:
         directory = Path(cleanup.enter_context(
             tempfile.TemporaryDirectory(prefix="keelson-machines-", dir="/tmp")))

@@ -1,5 +1,6 @@
 """Conversions, backups and repairs of mirrored volumes keep their files."""
 
+import functools
 import json
 from typing import cast
 
@@ -7,6 +8,7 @@ from lab import backup_targets
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from machines.cluster import Cluster
+from machines.copy_scenarios import partition
 from machines.database import IMAGE
 from machines.scenario import on_cluster
 
@@ -78,6 +80,36 @@ def broken_primary(cluster: Cluster, _: int) -> str:
     return f"the service ran again {seconds:.0f} s after the stop of Docker"
 
 
+@on_cluster("kept-volumes", "the newer data that --force has left behind can be copied, and goes to the trash")
+def kept_volumes(cluster: Cluster, _: int) -> str:
+    def succeeds(*words: str) -> bool:
+        return cluster.kvctl("volume", *words, check=False).returncode == 0
+
+    cluster.up("notes", json.dumps(PROJECT), "--copies", "2")
+    append_note(cluster, "a", "a", mirrored=True)
+    in_each_volume(cluster, "sync -f .")
+    first, second = primary_and_copy(cluster)
+    with partition(cluster[second], [cluster[first].address]):
+        in_each_volume(cluster, "printf b >>note; sync -f .")
+        cluster[first].power_off()
+    wait_until("the mirror is unavailable", lambda: "unavailable" in cluster.kvctl("volume", "ls", check=False).stdout, 120, 2)
+    cluster.kvctl("volume", "use", "notes_named", second, "--force")
+    require(not succeeds("rm", "notes_named", "--host", first), "the image of a lost host was discarded")
+    cluster[first].power_on()
+    cluster.wait_until_ready()
+    for name in ("notes_named", *(one["volume"] for one in cluster.json("volume", "ls")["volumes"]
+                                  if one["volume"].startswith("notes") and "files" in one["volume"])):
+        file = cluster.directory / f"{name}.note"
+        wait_until("the kept image is read", functools.partial(succeeds, "cp", "--host", first, f"{name}:note", str(file)), 120, 3)
+        require(file.read_text() == "ab", f"the kept {name} has {file.read_text()}")
+    cluster.kvctl("volume", "rm", "notes_named", "--host", first)
+    trashed = cluster[first].sh("cat $(ls -d /var/lib/docker/keelson-trash/notes_named@* | tail -n 1)/data/note")
+    require(trashed == "ab", f"the trash has {trashed}")
+    append_note(cluster, "c", "ac", mirrored=True)
+    remove(cluster)
+    return ""
+
+
 @on_cluster("backup", "a snapshot of mirrored volumes is taken with cgroup v2, and restored into a mirror")
 def backup(cluster: Cluster, _: int) -> str:
     cluster.user.run("mkdir", "-p", "/home/me")
@@ -90,5 +122,8 @@ def backup(cluster: Cluster, _: int) -> str:
     cluster.kvctl("volume", "restore", "--all", "-p", "notes")
     cluster.kvctl("up", "-f", cluster.directory / "notes/compose.yaml")  # waits for the second copy
     append_note(cluster, "c", "ac", mirrored=True)
+    cluster.kvctl("volume", "restore", "--all", "-p", "notes", "--host", primary_and_copy(cluster)[0])
+    cluster.kvctl("up", "-f", cluster.directory / "notes/compose.yaml")
+    append_note(cluster, "d", "ad", mirrored=True)
     remove(cluster)
     return ""

@@ -12,6 +12,7 @@
 #include "cluster/copies/placement.h"
 #include "cluster/copies/status.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/move.h"
 
 namespace keelson::control {
 namespace {
@@ -111,12 +112,22 @@ bool IsRepairable(const model::Mirror& mirror, const std::string& host,
           (host == mirror.primary && report.saved.started_term == mirror.term));
 }
 
+// Returns a valid volume of the mirror, or one that a conversion is putting into it.
+std::optional<std::string> AnyVolumeOf(const model::ClusterView& view, const std::string& mirror) {
+  if (const auto held = VolumesOfMirror(view, mirror); !held.empty()) return held.begin()->first;
+  for (const auto& [key, move] : view.records().Of<model::Move>()) {
+    for (const auto& [name, volume] : move.volumes) {
+      if (!move.is_finished() && volume.next.mirror == mirror) return name;
+    }
+  }
+  return std::nullopt;
+}
+
 // The hosts whose images have data that DiscardMirrorCopy would delete from its last place.
 std::set<std::string> HostsWithOwnData(const model::ClusterView& view, const std::string& name,
                                        const std::optional<std::string>& only) {
   const model::Mirror* const mirror = FindMirror(view, name);
-  if (mirror == nullptr || mirror->removed || (!only && !VolumesOfMirror(view, name).empty()))
-    return {};
+  if (mirror == nullptr || mirror->removed || (!only && AnyVolumeOf(view, name))) return {};
   std::set<std::string> hosts = mirror->kept;
   if (!only && mirror->formatted) hosts.insert(mirror->primary);
   std::erase_if(hosts, [&](const std::string& host) {
@@ -274,10 +285,9 @@ Future<Done> DiscardMirrorCopy(const Context& context, std::string mirror,
     KEELSON_AWAIT_OK(TrashImages(context, mirror, host));
   const MirrorEdit discard = [&](const model::ClusterView& view, model::Mirror& next) {
     if (!host) {
-      const auto volumes = VolumesOfMirror(view, mirror);
+      const auto volume = AnyVolumeOf(view, mirror);
       next.removed = true;
-      return volumes.empty() ? absl::OkStatus()
-                             : MirrorRefusal(mirror, " holds the volume ", volumes.begin()->first);
+      return !volume ? absl::OkStatus() : MirrorRefusal(mirror, " holds the volume ", *volume);
     }
     if (next.kept.erase(*host) > 0) return absl::OkStatus();
     if (host != next.copy || copies::StatusOf(view, mirror).state != MirrorState::kStale) {

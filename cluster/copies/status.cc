@@ -1,5 +1,6 @@
 #include "cluster/copies/status.h"
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/copies/conversions.h"
@@ -82,6 +83,7 @@ class MirrorWarnings {
                        absl::StrJoin(mirror_.kept, ", "),
                    absl::StrCat("Move its data to the trash with `kvctl volume rm ", name_, "`."));
       }
+      if (AwaitsVolumes()) return;
       return Add(Kind::kNotice,
                  absl::StrCat("this mirror on ", mirror_.primary, " holds no valid volume"),
                  absl::StrCat("An empty one is deleted within a minute; `kvctl volume rm ", name_,
@@ -102,6 +104,12 @@ class MirrorWarnings {
            std::optional<model::Millis> since = {}) {
     out_.push_back({kind, mirror_.app, absl::StrCat(absl::StrJoin(volumes_, ", "), ": ", text),
                     std::move(advice), since});
+  }
+
+  bool AwaitsVolumes() const {
+    return absl::c_any_of(PendingConversions(view_), [this](const Conversion& one) {
+      return one.into_mirror && !one.error && OpenMirrorOf(view_, one.app, one.host) == name_;
+    });
   }
 
   void AddState() {

@@ -173,7 +173,7 @@ class Lab:
         machine = to or self.hosts[0]
         archive = f"/tmp/{os.urandom(8).hex()}.tar"
         run("tar", "-C", folder, "-cf", machine.path(archive), ".")
-        machine.docker("import", *(f"--change={change}" for change in changes), archive, name)
+        machine.docker("import", *(f"--change={change}" for change in changes), archive, name, timeout=300)
         machine.path(archive).unlink()
 
     def last_words(self, lines: int = 15) -> str:

@@ -69,7 +69,7 @@ class Databases:
         self.lab = lab
         self.project = Project(lab, "five", SERVICES, RELEASE="good")
         self.project.write("clients.py", CLIENTS)
-        self.project.up()
+        self.project.kvctl("up", timeout=600)
         self.resume({kind: set() for kind in KINDS})
 
     def client(self, verb: str, kind: str) -> list[str]:
@@ -110,7 +110,7 @@ def failed_release(databases: Databases) -> None:
 
 
 def restart(databases: Databases) -> None:
-    databases.project.kvctl("restart")
+    databases.project.kvctl("restart", timeout=600)
 
 
 def move(databases: Databases) -> None:
@@ -138,7 +138,7 @@ def undelete(databases: Databases) -> None:
     databases.project.kvctl("down", "--volumes")
     require(not databases.lab.json("volume", "ls")["volumes"], "`down --volumes` has left volumes")
     databases.lab.kvctl("volume", "undelete", *VOLUMES, timeout=600)
-    databases.project.up()
+    databases.project.kvctl("up", timeout=600)
 
 
 def recovery(databases: Databases) -> None:

@@ -12,7 +12,7 @@ from machines.database import IMAGE, TIMEOUT
 from machines.guest import in_parallel
 from machines.scenario import on_cluster
 
-SERVICES = {
+SERVICES: dict[str, dict[str, object]] = {
     "postgres": {"image": IMAGE, "command": "postgres -c min_wal_size=32MB -c max_wal_size=48MB",
                  "environment": {"POSTGRES_PASSWORD": "lab"}, "ports": ["5432:5432"],
                  "volumes": ["postgres:/var/lib/postgresql/data"]},

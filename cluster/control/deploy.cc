@@ -40,9 +40,9 @@ absl::Status CheckNewVolumes(const model::ClusterView& view, const DeployRequest
     const auto record = view.resources().volumes().find(name);
     if (record != view.resources().volumes().end() && !record->second.removed &&
         record->second.owner.app() != application.name) {
-      return Refused(absl::FailedPreconditionError(absl::StrCat(
-          "--new-volume: ", name, " belongs to ", record->second.owner.app().str(),
-          "; give the flag to that application, or run `kvctl volume rm ", name, "`")));
+      return Refused(absl::FailedPreconditionError(
+          absl::StrCat("--new-volume: ", name, " belongs to ", record->second.owner.app().str(),
+                       "; to start empty, give the volume another name")));
     }
     if (known.contains(name)) continue;
     return Refused(absl::NotFoundError(

@@ -89,6 +89,16 @@ Future<bool> RemoveOnHost(const Context& context, VolumeCopy copy, Disposal disp
   co_return false;
 }
 
+absl::Status VolumeInUseError(const VolumeCopy& copy) {
+  for (const model::ServiceId& user : copy.users) {
+    if (!copy.record || user.app == copy.record->owner.app()) continue;
+    return Refused(absl::FailedPreconditionError(absl::StrCat(
+        user.ToString(), " uses ", copy.name, "; deploy ", user.app.str(), " without it first")));
+  }
+  return Refused(absl::FailedPreconditionError(
+      absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
+}
+
 // Yields whether the data is in the trash.
 Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal disposal) {
   if (!copy.changeable.ok()) co_return copy.changeable;
@@ -112,10 +122,7 @@ Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal 
   if (absl::IsNotFound(removed.status())) co_return false;
   if (absl::IsInvalidArgument(removed.status()))
     co_return Refused(absl::FailedPreconditionError(removed.status().message()));
-  if (absl::IsAlreadyExists(removed.status())) {
-    co_return Refused(absl::FailedPreconditionError(
-        absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
-  }
+  if (absl::IsAlreadyExists(removed.status())) co_return VolumeInUseError(copy);
   co_return removed;
 }
 

@@ -45,7 +45,9 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
   }
   if (!removal.was_known && removed->count == 0)
     return WarnOfUnknownApplication(invocation, target.app);
-  ResultStream(invocation) << target.app.str() << " is gone with its volumes\n";
+  ResultStream(invocation) << target.app.str()
+                           << (removed->count > 0 ? " is gone with its volumes\n"
+                                                  : " is gone; no volume was removed\n");
   return kOk;
 }
 

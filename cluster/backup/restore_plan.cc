@@ -40,8 +40,9 @@ std::optional<CoveredVolume> DestinationOf(const RestoreScope& scope,
   // A volume that only jobs mount has no target, and may have no record yet.
   if (backup.mount.empty()) {
     const auto spec = BackupSpecOf(*scope.application);
-    if (!spec.ok() || !spec->unmounted.contains(renamed) || record.kind != DataKind::kNamedVolume)
-      return std::nullopt;
+    const bool is_declared = scope.application->volumes.contains(renamed) ||
+                             (spec.ok() && spec->unmounted.contains(renamed));
+    if (!is_declared || record.kind != DataKind::kNamedVolume) return std::nullopt;
     other.data.name = renamed;
     return other;
   }

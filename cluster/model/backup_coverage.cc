@@ -73,6 +73,39 @@ void ExcludeUntrackedPaths(const ClusterView& view, const Allocation& allocation
   }
 }
 
+// A release from `kvctl up` has the volumes of jobs in `spec.unmounted`. One from `kvctl run` lists
+// those of its job like any others, but lacks the job's service. Removes their rules from `unused`.
+std::map<std::string, BackupRule> RulesOfJobVolumes(const ApplicationSpec& application,
+                                                    const BackupSpec& spec,
+                                                    std::map<std::string, BackupRule>* unused) {
+  std::map<std::string, BackupRule> rules = spec.unmounted;
+  for (const auto& [name, volume] : application.volumes) {
+    const bool is_local = volume.driver.empty() || volume.driver == "local";
+    if (volume.external || !is_local || !volume.driver_opts.empty()) continue;
+    if (const auto own = EntryIfAny(*unused, name)) {
+      if (!own->service) unused->erase(name);
+      rules.try_emplace(name, *own);
+    } else if (spec.application && spec.application->enabled && !volume.ephemeral) {
+      rules.try_emplace(name);
+    }
+  }
+  return rules;
+}
+
+// Such a volume exists once a job has used it. Its owner stands for the slots that mount it.
+void CoverJobVolumes(const ClusterView& view, const AppId& app,
+                     const std::map<std::string, BackupRule>& rules, BackupCoverage* coverage) {
+  for (const auto& [name, rule] : rules) {
+    // A command needs a service that the release has.
+    if (coverage->volumes.contains(name) || !rule.enabled || rule.service || !rule.load.empty())
+      continue;
+    const auto record = EntryIfAny(view.resources().volumes(), name);
+    if (record && record->owner.app() == app && !record->owner.is_global() &&
+        record->kind == DataKind::kNamedVolume)
+      coverage->volumes[name] = {.data = {name}, .mounts = {{record->owner, ""}}, .rule = rule};
+  }
+}
+
 void CoverServices(const ClusterView& view, const ApplicationSpec& application,
                    const BackupSpec& spec, BackupCoverage* coverage) {
   constexpr int64_t kMaxSlots = 10'000;
@@ -89,6 +122,7 @@ void CoverServices(const ClusterView& view, const ApplicationSpec& application,
     }
     if (replicas == 0) ExcludeUntrackedPaths(view, allocation, coverage);
   }
+  CoverJobVolumes(view, application.name, RulesOfJobVolumes(application, spec, &unused), coverage);
   // The VOLUMEs of an image are known only once its container exists.
   const bool has_containers = is_deployed && app->second.application() == &application &&
                               app->second.status &&
@@ -99,24 +133,6 @@ void CoverServices(const ClusterView& view, const ApplicationSpec& application,
     } else {
       coverage->unmatched.insert(name);
     }
-  }
-}
-
-// Such a volume exists once a job has used it. Its owner stands for the slots that mount it.
-void CoverJobVolumes(const ClusterView& view, const AppId& app, const BackupSpec& spec,
-                     BackupCoverage* coverage) {
-  for (const auto& [name, rule] : spec.unmounted) {
-    const auto record = EntryIfAny(view.resources().volumes(), name);
-    if (!rule.enabled || !record || record->owner.app() != app || record->owner.is_global() ||
-        record->kind != DataKind::kNamedVolume)
-      continue;
-    // Users write releases, and a command needs a service that the release has.
-    BackupRule plain = rule;
-    plain.service.reset();
-    plain.load = plain.check = {};
-    coverage->volumes.try_emplace(
-        name,
-        CoveredVolume{.data = {name}, .mounts = {{record->owner, ""}}, .rule = std::move(plain)});
   }
 }
 
@@ -179,7 +195,6 @@ BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& applic
   if (status != nullptr && status->target != coverage.target.value_or(status->target))
     status = nullptr;
   CoverServices(view, application, *spec, &coverage);
-  CoverJobVolumes(view, application.name, *spec, &coverage);
   FindUnmounted(view, application.name, &coverage);
   bool has_rules = false;
   for (auto& [name, volume] : coverage.volumes) {

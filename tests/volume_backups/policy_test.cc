@@ -85,6 +85,16 @@ TEST_F(ShopTest, TheDeclaredVolumeOfAJobIsBackedUpAndRestored) {
   EXPECT_EQ(Coverage().volumes.at("shop_out").rule->keep->last, 5);
 }
 
+TEST_F(ShopTest, TheReleaseThatAJobHasDeployedCoversItsVolumes) {
+  Deploy(With("{target: t, keep: 5, volumes: {logs: {keep: 2}}}"));
+  application_->services.clear();
+  const model::BackupCoverage coverage = CoverageOf(view_, *application_);
+  ASSERT_THAT(coverage.unmounted, IsEmpty());
+  EXPECT_THAT(coverage.unmatched, IsEmpty());
+  EXPECT_EQ(coverage.volumes.at("shop_rows").rule->keep->last, 5);
+  EXPECT_EQ(coverage.volumes.at("shop_logs").rule->keep->last, 2);
+}
+
 TEST_F(ShopTest, NoBackupIsPromisedForTheHostPathOfAServiceWithoutReplicas) {
   Deploy(
       "services: {tool: {image: db, volumes: ['/srv/out:/out'], deploy: {replicas: 0}}}\n"

@@ -1,13 +1,23 @@
-"""Parts of backups: one file, the volumes that a failed backup has saved, and damaged directories."""
+"""Backups in special situations: single files, failing volumes, data disks, jobs and long pauses."""
 
 import json
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.check import check
-from lab.checks.volume_backups import MANUAL, add_target, fails, leader, other_than, sh, volume
+from lab.checks.volume_backups import (
+    MANUAL,
+    add_target,
+    fails,
+    hang_when,
+    leader,
+    other_than,
+    sh,
+    volume,
+)
 from lab.cluster import Lab
 from lab.commands import require, wait_until
+from lab.host import AGENT_DATA
 from lab.project import Project, ids, on
 
 
@@ -91,3 +101,93 @@ volumes: {{rows: {{x-backup: {{load: cat, dump: "echo row; until [ -e /rows/go ]
     first.start_agent()
     lab.wait_until_ready()
     return f"{len(saved)} backup"
+
+
+@check("backup-mount-point", "a data disk is restored in place, although the agent dies after the switch")
+def mount_point(lab: Lab, _: int) -> str:
+    add_target(lab)
+    host = lab[other_than(leader(lab))]
+    host.sh("mkdir -p /srv/data-disk; mount -t tmpfs -o size=64M none /srv/data-disk")
+    project = Project(lab, "disk", f'  db: {{<<: *base, volumes: ["/srv/data-disk:/rows"], {on(host.name)}}}\n'
+                      + MANUAL)
+    project.up()
+    sh(project, "cd /rows; echo one > x; truncate -s 80M holes; chown 12:34 .; chmod 750 .")
+    volume(project, "backup")
+    sh(project, "cd /rows; echo two | tee x later; rm holes; chown 0:0 .")
+    wrapper = hang_when(lab, host.name, "rsync", 'echo "$*" | grep -q "source:./ /srv/data-disk/"')
+    with ThreadPoolExecutor() as pool:
+        restore = pool.submit(volume, project, "restore", "disk/db/1:/srv/data-disk")
+        wait_until("the files are copied in", lambda: restore.done() or host.path("/run/hangs").exists(), 180)
+        host.kill("kvagent", signal.SIGKILL)
+        wrapper.unlink()
+        host.start_agent()
+        restore.result()
+    found = sh(project, "cd /rows; ls -A; cat x; stat -c %u:%g:%a .; stat -c %b holes")
+    require(found == "holes\nx\none\n12:34:750\n0\n", f"the disk has {found!r}")
+    require(host.sh("cat /srv/data-disk.before-*/*").stdout == "two\ntwo\n", "the former files are lost")
+    require(not host.sh(f"ls {AGENT_DATA}/backup/restoring").stdout, "the fetched files have stayed")
+    return "1 disk"
+
+
+@check("backup-job-volume", "a volume that only `run` mounts is backed up and restored")
+def job_volume(lab: Lab, _: int) -> str:
+    add_target(lab)
+    project = Project(lab, "tools", """\
+  db: {<<: *base}
+  tool: {<<: *base, profiles: [tools], volumes: ["out:/out"]}
+volumes: {out: {}}
+""" + MANUAL)
+    project.up()
+    project.kvctl("run", "--rm", "-T", "tool", "sh", "-c", "echo one > /out/x")
+    volume(project, "backup")
+    project.kvctl("run", "--rm", "-T", "tool", "rm", "/out/x")
+    volume(project, "restore", "tools_out")
+    require(project.kvctl("run", "--rm", "-T", "tool", "cat", "/out/x").stdout == "one\n", "the file is lost")
+    return "1 volume"
+
+
+@check("backup-long-pause", "health checks that fall into a pause do not count, and later ones do")
+def long_pause(lab: Lab, _: int) -> str:
+    add_target(lab)
+    project = Project(lab, "frozen", """\
+  db: {<<: *base, volumes: ["rows:/rows"], healthcheck: {test: "! test -e /ill", interval: 1s, timeout: 8s, retries: 3}}
+volumes: {rows: {x-backup: {max_pause: 2m}}}
+""" + MANUAL)
+    project.up()
+    before = project.the("db")
+    host = lab[before["host"]]
+    wrapper = hang_when(lab, host.name, "rsync", f"ls {AGENT_DATA}/backup-notes/paused/* > /dev/null 2>&1")
+    with ThreadPoolExecutor() as pool:
+        backup = pool.submit(volume, project, "backup")
+        try:
+            wait_until("the engine counts failures",
+                       lambda: project.inspect(before)["State"]["Health"]["FailingStreak"] > 4, 120, 1)
+            during = project.the("db")["status"]
+        finally:
+            wrapper.unlink()
+        backup.result()
+    require(during.startswith("ready"), f"during the pause, ps says: {during}")
+    sh(project, "touch /ill")
+    wait_until("a real failure counts", lambda: "health check fails" in project.kvctl("ps").stdout, 60, 1)
+    return "5 checks"
+
+
+@check("backup-small-disk", "the volumes that fit into the local copy are saved, each of them once")
+def small_disk(lab: Lab, _: int) -> str:
+    add_target(lab)
+    project = Project(lab, "tight", """\
+  db: {<<: *base, volumes: ["dumped:/dumped", "large:/large", "odd:/odd", "small:/small"]}
+volumes: {dumped: {x-backup: {dump: echo row, load: cat}}, large: {}, odd: {}, small: {}}
+""" + MANUAL)
+    project.up()
+    sh(project, "dd if=/dev/zero of=/large/x bs=1M count=70")
+    host = lab[project.the("db")["host"]]
+    host.sh(f"mkdir -p {AGENT_DATA}/backup/stage; mount -t tmpfs -o size=64M none {AGENT_DATA}/backup/stage")
+    host.write("/usr/local/sbin/restic", '#!/bin/sh\ncase "$*" in *volume=tight_odd*) echo unreadable >&2; exit 3; esac\n'
+               'exec /usr/bin/restic "$@"\n', 0o755)
+    done = project.kvctl("volume backup", check=False, timeout=400)
+    host.sh(f"rm /usr/local/sbin/restic; umount {AGENT_DATA}/backup/stage")
+    saved = sorted(one["volume"] for one in volume(project, "backups"))
+    require(saved == ["tight_dumped", "tight_small"], f"the target has {saved}")
+    fails(done, "tight_large needs a local copy", "unreadable")
+    return "2 of 4 volumes"

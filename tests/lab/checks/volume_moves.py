@@ -1,12 +1,14 @@
 """Volumes move between hosts with their services, and a move that fails changes nothing."""
 
 import os
+import signal
 from typing import Any
 
 from lab.check import check
 from lab.checks.data import DATABASE, ready_host, row_of, states_of, write_row
 from lab.cluster import Lab
 from lab.commands import require, wait_until
+from lab.host import AGENT_DATA
 from lab.project import Project, ids
 
 EVERY_KIND = """
@@ -196,3 +198,28 @@ def refusals(lab: Lab, _: int) -> str:
     require("has left the valid copy" in removed.stderr, f"node rm says: {removed.stderr}")
     lab.kvctl("node", "uncordon", "h3")
     return "3 refusals"
+
+
+@check("move-leftovers", "an agent that returns empties the host path of an undone move, unless a user has filled it")
+def leftovers(lab: Lab, _: int) -> str:
+    target = lab[others_than(lab, lab.kvctl("get", "/keelson/scheduler", "--print-value-only").stdout.strip())[0]]
+    volumes = {name: f"{name}/db/1:/srv/{name}" for name in ("untouched", "touched")}
+    lab.kvctl("node", "cordon", target.name)
+    for name in volumes:
+        project = Project(lab, name, f'  db: {{<<: *base, volumes: ["/srv/{name}:/rows"]}}\n')
+        project.up()
+        project.kvctl("exec", "db", "dd", "if=/dev/urandom", "of=/rows/large", "bs=1M", "count=32")
+    lab.kvctl("node", "uncordon", target.name)
+    for name, volume in volumes.items():
+        start_slow_move(lab, volume, target.name, "200K")
+        wait_until("a file arrives", target.path(f"/srv/{name}/large").exists, 60)
+    target.kill("kvagent", signal.SIGKILL)
+    wait_until("the moves are undone",
+               lambda: all(last_move_of(lab, one)["state"] == "undone" for one in volumes.values()), 60, 1)
+    target.write("/srv/touched/mine", "a user's file")
+    target.start_agent()
+    lab.wait_until_ready()
+    wait_until("the target has cleaned up", lambda: not any(target.path(AGENT_DATA).glob("move-*")), 60)
+    require(not target.sh("ls /srv/untouched").stdout, "the incomplete files have stayed")
+    require(target.path("/srv/touched/mine").exists(), "a user's file was deleted")
+    return ""

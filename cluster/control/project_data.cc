@@ -177,7 +177,7 @@ Future<std::vector<DataPath>> ResolveProjectData(const Context& context,
     co_return safe;
   if (absl::Status same = CheckVolumeOptions(context, view, application); !same.ok())
     co_return same;
-  ReportVolumesOfFormerName(context, view, application);
+  ReportVolumesOfFormerName(context, view, *package);
   ReportUnusedData(context, view, choice, *package);
   std::vector<DataPath> paths = ApplyChoice(view, choice, package);
   std::erase_if(paths, [&options](const DataPath& path) {

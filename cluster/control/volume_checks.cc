@@ -62,17 +62,14 @@ absl::Status CheckVolumeOptions(const Context& context, const model::ClusterView
 }
 
 void ReportVolumesOfFormerName(const Context& context, const model::ClusterView& view,
-                               const model::ApplicationSpec& application) {
-  if (DesiredRelease(view, application.name) != nullptr) return;
-  std::set<std::string> reported;
-  for (const auto& [former, record] : view.resources().volumes()) {
-    const AppId& owner = record.owner.app();
-    if (record.removed || !former.starts_with(owner.str() + "_") ||
-        !application.services.contains(record.owner.service.name) || !view.TasksOf(owner).empty())
-      continue;
-    const std::string name = application.name.str() + former.substr(owner.str().size());
-    if (application.volumes.contains(name) && !application.volumes.at(name).external &&
-        !ValidRecordOf(view, name) && reported.insert(name).second)
+                               const compose::Package& package) {
+  const model::ApplicationSpec& application = package.application;
+  if (!package.former_name || DesiredRelease(view, application.name) != nullptr) return;
+  const std::string& app = application.name.str();
+  for (const auto& [name, volume] : application.volumes) {
+    if (volume.external || !name.starts_with(app + "_") || ValidRecordOf(view, name)) continue;
+    const std::string former = *package.former_name + name.substr(app.size());
+    if (ValidRecordOf(view, former))
       context.Report(DataNotice{DataNotice::Kind::kStartsEmpty, name, former});
   }
 }

@@ -10,9 +10,9 @@ namespace keelson::control {
 absl::Status CheckVolumeOptions(const Context& context, const model::ClusterView& view,
                                 const model::ApplicationSpec& application);
 
-// Reports DataNotice for each volume of a new application that a removed one has left under its
-// own name. As in Docker Compose, a renamed project gets new volumes.
+// Reports DataNotice for each new volume that the project has had under its former name. As in
+// Docker Compose, a renamed project gets new volumes.
 void ReportVolumesOfFormerName(const Context& context, const model::ClusterView& view,
-                               const model::ApplicationSpec& application);
+                               const compose::Package& package);
 
 }  // namespace keelson::control

@@ -20,7 +20,8 @@ def renames_are_noticed(lab: Lab, _: int) -> str:
     fails(lab.kvctl("up", "--file", moved / "compose.yaml", check=False), "pass `-p minutes`")
     moved.rename(app.directory)
     lab.user.run("cp", "-a", app.directory, moved)
-    lab.kvctl("up", "--dry-run", "--file", moved / "compose.yaml")  # A copy is a second project.
+    said = lab.kvctl("up", "--dry-run", "--file", moved / "compose.yaml").stderr
+    require("renamed" not in said, f"a second project from the same file is told: {said}")
     app.set(DIRECTORY="records")
     refusal = app.up(check=False)
     fails(refusal, "./records would be empty", "volume cp --archive")

@@ -5,9 +5,18 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "cluster/schedule/rollback.h"
 
 namespace keelson::control {
 namespace {
+
+// Whether a change such as `scale` has made the result of a rollback the desired release.
+bool DesiresRestoredRelease(const StoredApplication& stored) {
+  const model::Release* const desired = stored.DesiredRelease();
+  if (desired == nullptr) return false;
+  const model::Release& newest = stored.releases.rbegin()->second;
+  return newest.by == schedule::kAuthorOfMixtures ? desired == &newest : desired != &newest;
+}
 
 absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::optional<int64_t> to) {
   if (to) {
@@ -18,6 +27,7 @@ absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::opt
   const int64_t desired = stored.desired ? stored.desired->release : 0;
   // An earlier release would take back what the automatic rollback has spared.
   if (stored.ActiveRelease() != stored.DesiredRelease()) return stored.ActiveRelease()->number;
+  if (DesiresRestoredRelease(stored)) return desired;
   for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
     if (entry->first < desired && !WasNeverReady(stored.status, entry->first)) return entry->first;
   }

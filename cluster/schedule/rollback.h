@@ -20,6 +20,8 @@
 
 namespace keelson::schedule {
 
+inline constexpr char kAuthorOfMixtures[] = "(rollback)";  // In Release::by.
+
 // Updates `fallback` and `one_offs`, since the containers that show them may be gone at a failure.
 // REQUIRES: `view` has the release `status->good`.
 void NoteFallbacks(const model::AppView& view, const model::Release& active, const SlotTable& table,

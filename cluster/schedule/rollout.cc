@@ -213,7 +213,7 @@ void Rollout::RollBack(const SlotTable& table, const std::map<std::string, std::
     if (!IsRollback(status_))
       absl::StrAppend(&message, "; the other services return to release ", good.number);
     // With a later time, the restored images would count as newer than the user's last build.
-    mixture_ = {newest + 1, good.at, "(rollback)", *std::move(plan.mixture)};
+    mixture_ = {newest + 1, good.at, kAuthorOfMixtures, *std::move(plan.mixture)};
     if (IsRollback(status_)) status_.never_ready.insert(good.number);
     MarkGood(newest + 1);
   }

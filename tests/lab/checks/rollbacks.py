@@ -38,6 +38,7 @@ volumes: {rows: {}}
     require(failed.returncode == 1 and "db stays on release 2" in failed.stderr, failed.stderr)
     require("wrong password" in project.kvctl("logs", "web").stdout, "the log of the failed container is missing")
     project.kvctl("scale", "web=2")
+    project.kvctl("rollout undo")
     runs = project.kvctl("exec", "db", "cat", "/rows/migrations").stdout.split()
     require(runs == ["1", "2"] and version_of(project, "db") == "2", f"the migrations were {runs}")
     return ""

@@ -37,6 +37,7 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
   const auto removed =
       control::RemoveVolumesOf(session.context(), removal, DisposalOf(invocation)).Get();
   if (!removed.ok()) return removed.status();
+  NoteUnpurgedEntries(session, target.app.str());
   if (!knows_volumes && !removed->unlisted.empty()) {
     invocation.err() << "Warning: " << absl::StrJoin(removed->unlisted, ", ")
                      << " may be external and stayed; name the compose file with --file, or use "

@@ -153,8 +153,8 @@ struct ProgressVisitor {
     if (event.status.ok()) {
       ResultStream(invocation) << event.volume << " on " << event.host << " is removed\n";
       if (event.is_in_trash)
-        err << "  its data is in the trash; `kvctl volume undelete " << event.volume
-            << "` brings it back\n";
+        err << "  its data is in the trash; see `kvctl volume ls --deleted` and `kvctl volume "
+               "undelete`\n";
     } else {
       const bool refused = client::OutcomeOf(event.status) == client::Outcome::kFailed;
       err << event.volume << " on " << event.host

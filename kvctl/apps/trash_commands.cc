@@ -1,7 +1,9 @@
 #include "kvctl/apps/trash_commands.h"
 
 #include <ostream>
+#include <set>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
@@ -62,6 +64,11 @@ ExitCode ListDeletedVolumes(const Session& session) {
 
 ExitCode UndeleteVolumes(const Session& session, const std::optional<std::string>& host) {
   const Invocation& invocation = session.invocation();
+  std::set<std::string> names;
+  for (const std::string& word : invocation.arguments()) {
+    const auto [name, is_new] = names.insert(word.substr(0, word.find('@')));
+    if (!is_new) return invocation.Misused("name only one entry of " + *name);
+  }
   for (const std::string& word : invocation.arguments()) {
     const auto undeleted = control::UndeleteVolume(session.context(), word, host).Get();
     if (!undeleted.ok()) return invocation.Report(undeleted.status());
@@ -75,6 +82,19 @@ ExitCode UndeleteVolumes(const Session& session, const std::optional<std::string
                        << "; see `kvctl volume ls --deleted`\n";
   }
   return kOk;
+}
+
+void NoteUnpurgedEntries(const Session& session, const std::optional<std::string>& app) {
+  const Invocation& invocation = session.invocation();
+  if (DisposalOf(invocation) != control::Disposal::kPurge) return;
+  const auto listing = control::ListTrash(session.context(), std::nullopt).Get();
+  if (!listing.ok()) return;
+  for (const control::TrashedCopy& entry : listing->entries) {
+    if (app ? entry.app != *app : !absl::c_linear_search(invocation.arguments(), entry.name))
+      continue;
+    invocation.err() << "the trash still has older data; `kvctl volume rm --purge " << entry.id()
+                     << "` deletes it\n";
+  }
 }
 
 absl::StatusOr<RemovalTargets> FindRemovalTargets(const Session& session,

@@ -16,6 +16,10 @@ control::Disposal DisposalOf(const Invocation& invocation);
 ExitCode ListDeletedVolumes(const Session& session);
 ExitCode UndeleteVolumes(const Session& session, const std::optional<std::string>& host);
 
+// After --purge, names the entries that the trash still has of `app` or, without one, of the
+// volumes in the arguments.
+void NoteUnpurgedEntries(const Session& session, const std::optional<std::string>& app);
+
 // The arguments of `volume rm`. With --purge, one that names no volume means the trash.
 struct RemovalTargets {
   std::vector<std::string> volumes = {};

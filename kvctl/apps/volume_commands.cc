@@ -91,6 +91,7 @@ ExitCode RunVolumeRm(Invocation& invocation) {
   if (!result.ok()) return invocation.Report(result.status());
   if (!result->in_use) {
     const auto purged = control::PurgeFromTrash(session.context(), targets->deleted).Get();
+    if (purged.ok()) NoteUnpurgedEntries(session, std::nullopt);
     return purged.ok() ? kOk : invocation.Report(purged.status());
   }
   return invocation.Misused(absl::StrCat(result->in_use->name, " is used by ",

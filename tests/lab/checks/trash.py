@@ -1,5 +1,6 @@
 """Removed volumes go to the trash of their host, and come back whole."""
 
+from pathlib import Path
 from typing import Any
 
 from lab.check import check
@@ -9,6 +10,7 @@ from lab.checks.volume_backups import expect, fails, fill, with_all_kinds
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.project import Project, on
+from lab.released import PREVIOUS, released_programs
 
 
 def deleted(lab: Lab, app: str) -> list[dict[str, Any]]:
@@ -24,9 +26,10 @@ def undeletes(lab: Lab, _: int) -> str:
     names = [one["volume"] for one in lab.json("volume", "ls")["volumes"] if one["volume"].startswith("oops_")]
     directory = next(name for name in names if name.startswith("oops_files"))
     fails(project.kvctl("down", "--purge", check=False), "--purge needs --volumes")
-    require("volume undelete oops_rows" in project.kvctl("down", "--volumes").stderr, "down does not name the way back")
+    require("volume undelete" in project.kvctl("down", "--volumes").stderr, "down does not name the way back")
     lab.kvctl("volume", "rm", directory)
     require(sorted(one["volume"] for one in deleted(lab, "oops")) == names, f"the trash has {deleted(lab, 'oops')}")
+    fails(lab.kvctl("volume", "undelete", *names, "oops_rows", check=False), "only one entry of oops_rows")
     lab.kvctl("volume", "undelete", *names)
     project.write("files/settings", "second\n")
     project.up()
@@ -75,6 +78,7 @@ def gives_way(lab: Lab, _: int) -> str:
     lab.kvctl("volume", "move", "second_rows", "h1")
     require(row_of(second) == "second" and not deleted(lab, "first"), "the trash has not made room")
     require([one["cause"] for one in deleted(lab, "second")] == ["moved"], "the old copy is not in the trash")
+    require("second_rows@" in second.kvctl("down", "--volumes", "--purge").stderr, "a purge hides the old copy")
     return ""
 
 
@@ -92,4 +96,44 @@ def interrupted(lab: Lab, _: int) -> str:
     fails(project.up(check=False), "half_rows")
     project.kvctl("down", "--volumes")
     project.up()
+    return ""
+
+
+@check("trash-full", "scripts and an older kvctl remove a volume from a full disk, and a terminal refuses", spoils=True)
+def full_disk(lab: Lab, _: int) -> str:
+    lab["h1"].sh("mount -t tmpfs -o size=20m small /var/lib/docker/volumes")
+    for name in ("new", "old"):
+        project = Project(lab, name, DATABASE.replace("restart: always", on("h1")))
+        project.up()
+        project.kvctl("down")
+    lab["h1"].sh("cat /dev/zero >/var/lib/docker/volumes/filler", check=False)
+    attended = lab.user.sh("script -qec 'kvctl volume rm new_rows' /dev/null", check=False)
+    require(attended.returncode == 1 and "--purge" in attended.stdout, f"a terminal shows {attended.stdout}")
+    require("does not go to the trash" in lab.kvctl("volume", "rm", "new_rows").stderr, "a script gets no warning")
+    lab.kvctl("volume", "rm", "old_rows", programs=released_programs(PREVIOUS))
+    left = lab["h1"].sh("ls /var/lib/docker/volumes").stdout.split()
+    require("new_rows" not in left and "old_rows" not in left, f"the host still has {left}")
+    return ""
+
+
+@check("trash-downgrade", "an older kvctl fills the trash, and an older agent leaves it alone", spoils=True)
+def downgrade(lab: Lab, _: int) -> str:
+    def run_agent_of(programs: Path) -> None:
+        lab["h1"].programs = programs
+        lab["h1"].restart_agent()
+        lab.wait_until_ready()
+
+    project = Project(lab, "back", DATABASE.replace("restart: always", on("h1")))
+    project.up()
+    write_row(project, "kept")
+    lab.kvctl("down", "-p", "back", "--volumes", programs=released_programs(PREVIOUS))
+    run_agent_of(released_programs(PREVIOUS))
+    project.up()
+    require(not deleted(lab, "back"), "the older agent lists a trash")
+    require("too old" in project.kvctl("down", "--volumes").stderr, "down does not say that the data is gone")
+    run_agent_of(lab.programs)
+    wait_until("the trash is back", lambda: deleted(lab, "back"), 30)
+    lab.kvctl("volume", "undelete", "back_rows")
+    project.up()
+    require(row_of(project) == "kept", "the data has not survived the downgrade")
     return ""

@@ -99,7 +99,9 @@ absl::StatusOr<Placed> PlaceFile(const std::string& from, const std::string& to,
   static constexpr char kIncomplete[] = ".keelson-restoring";
   const auto source = rsync::OpenFileBelow(from, path, O_RDONLY);
   if (!source.ok() || path.starts_with('/'))
-    return absl::NotFoundError("the backup has no regular file at that path");
+    return absl::NotFoundError(
+        "the backup has no regular file at that path; for a directory, restore the whole volume, "
+        "or use restic");
   KEELSON_TRY(rsync::CheckRoom(to, lseek(source->get(), 0, SEEK_END), 1));
   KEELSON_TRY_VALUE(directory,
                     MakeDirectories(from, to, std::filesystem::path(path).parent_path()));

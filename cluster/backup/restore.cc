@@ -65,9 +65,10 @@ void NoteRestored(Run& run, const RestoreGroup& group, const model::Move& move,
     const model::Volume& next = move.volumes.at(name).next;
     const bool is_in_trash = IsFormerDataInTrash(run.view(), move, name);
     if (is_in_trash && (move.from != move.to || existing.contains(name))) {
-      run.request().notes.push_back(absl::StrCat("the former data of ", name,
-                                                 " goes to the trash of ", *move.from,
-                                                 "; see `kvctl volume ls --deleted`"));
+      run.request().notes.push_back(
+          absl::StrCat("the former data of ", name, " goes to the trash of ", *move.from,
+                       "; to return to it, run `kvctl down`, `kvctl volume undelete` with its id "
+                       "from `kvctl volume ls --deleted`, and `kvctl up`"));
     }
     if (is_in_trash && move.from == move.to) continue;
     if (existing.contains(name) && !IsPartOfAnother(move, name)) {

@@ -144,6 +144,13 @@ client::Future<Done> Trash::RemoveFromEngine(Removal* removal) {
     KEELSON_AWAIT_OK(Keep(removal, source));
   KEELSON_AWAIT_RESULT(removed, context_.link.Run(engine::RemoveVolume(removal->stored_as)));
   if (absl::IsNotFound(removed.status())) co_return Done();
+  // Before version 26, Docker miscounts the mounts of a volume with `driver_opts` if the first
+  // start after a power loss fails, as it does at a closed gate.
+  if (!removal->entry && absl::StrContains(removed.status().message(), "has active mounts")) {
+    co_return absl::FailedPreconditionError(
+        absl::StrCat("Docker still counts a mount of ", removal->stored_as,
+                     "; if no container uses it, restart Docker on that host"));
+  }
   // After any other error the engine may still delete the volume, so the files must not return.
   if (absl::IsAlreadyExists(removed.status()) && removal->entry && bins_.Pin(*removal->entry)) {
     const auto undo = [this, at = *removal->entry, to = source.files] {

@@ -107,7 +107,7 @@ def write(kind, address):
                 number = str(time.time_ns())
                 client.write(number)
                 print(number, flush=True)
-                time.sleep(0.05)
+                time.sleep(0.2)
         time.sleep(0.5)
 
 

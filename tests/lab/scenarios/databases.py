@@ -44,6 +44,8 @@ SERVICES = f"""\
     environment:
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -rabbit loopback_users []"
     ports: ["5672:5672"]
+    # On a busy machine, it starts too slowly for the probe of its port, which is 0x1628.
+    healthcheck: {{test: [CMD, grep, -q, ":1628 ", /proc/net/tcp, /proc/net/tcp6], interval: 5s, start_period: 10m}}
     volumes: ["rabbitmq:/var/lib/rabbitmq"]
   sqlite:
     <<: *database

@@ -34,7 +34,8 @@ def keeps_hostname(app: Project) -> None:
 
     app.lab.kvctl("volume", "move", "broker_queues", other_than(app.the("db")["host"]))
     verify("a move")
-    app.up("--force-recreate")
+    app.lab.kvctl("up", "--force-recreate", "--file", app.directory / "compose.yaml",
+                  programs=released_programs(PREVIOUS))
     verify("an update")
     make_default(backup_targets.directory(app.lab))
     volume(app, "backup")

@@ -142,13 +142,19 @@ TEST_F(ServicesTest, AfterAFailedUpdateEachContainerHasItsOwnName) {
 }
 
 TEST_F(ServicesTest, ARestartIsRefusedWhileAnEarlierReleaseServes) {
-  for (const bool roll_back : {false, true}) {
-    Up(Web("good:1"));
-    Finish(Deploy(context_, {.package = Web("broken:1"), .roll_back = roll_back}));
-    ServiceSelection web{shop_, {"web"}};
-    EXPECT_TRUE(absl::IsFailedPrecondition(Await(RestartInOrder(context_, &web)).status()));
-    EXPECT_THAT(Running(), ::testing::Contains("web good:1"));
-  }
+  Up(Web("good:1"));
+  Finish(Deploy(context_, {.package = Web("broken:1"), .roll_back = false}));
+  ServiceSelection web{shop_, {"web"}};
+  EXPECT_TRUE(absl::IsFailedPrecondition(Await(RestartInOrder(context_, &web)).status()));
+  EXPECT_THAT(Running(), ::testing::Contains("web good:1"));
+}
+
+TEST_F(ServicesTest, ARestartAfterARollbackStartsTheRestoredRelease) {
+  Up(Web("good:1"));
+  Finish(Deploy(context_, {.package = Web("broken:1")}));
+  ServiceSelection web{shop_, {"web"}};
+  EXPECT_EQ(Finish(Value(RestartInOrder(context_, &web)).value()), RolloutOutcome::kSucceeded);
+  EXPECT_THAT(Running(), ElementsAre("web good:1"));
 }
 
 TEST_F(ServicesTest, ARestartKeepsAContainerThatWasRecreatedByForce) {

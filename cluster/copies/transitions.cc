@@ -15,6 +15,7 @@ namespace {
 using Image = model::MirrorReport::Image;
 
 constexpr model::Millis kReleaseTimeout = 30'000;
+constexpr model::Millis kReportTimeout = 45'000;
 
 class Transitions {
  public:
@@ -262,8 +263,12 @@ class Transitions {
     if (!mirror_.move_to) return BeginMove();
     const std::string& target = *mirror_.move_to;
     auto objection = placement_.ServiceObjection(target);
-    if (!objection && (target != mirror_.copy || !view_.IsLive(target)))
+    if (!objection && (target != mirror_.copy || !view_.IsLive(target))) {
       objection = placement_.ImageObjection(target);
+      // A host that has just deleted a former image reports its volumes and its space later.
+      if (objection && view_.IsLive(target) && situation_.now < mirror_.version + kReportTimeout)
+        return std::nullopt;
+    }
     if (objection) return GiveUpMove(absl::StrCat(target, " ", *objection));
     if (target == mirror_.copy && situation_.long_apart.contains(name_)) return LeaveTarget();
     if (target == mirror_.copy && (!CopyCanTakeOver() || IsBusy())) return std::nullopt;

@@ -28,7 +28,8 @@ struct KeptMirror : KeptRecords {
     return {.view = view, .store = record.store.value(), .now = kAfterTheSimulation};
   }
 
-  // The device is as a healthy one of the host's role. A kept image has no connection.
+  // The device is as a healthy one of the host's role. A kept image has no connection, and is
+  // mounted for reading.
   mirror::Facts FactsOf(const std::string& host) const {
     const bool primary = host == record.primary;
     return {.host = host,
@@ -44,6 +45,7 @@ struct KeptMirror : KeptRecords {
             .is_valid = true,
             .copy_is_current = IsCopyCurrent(view, name, record),
             .peer = FindMirrorReport(view, name, primary ? record.copy : record.primary),
+            .is_kept_mounted = record.kept.contains(host),
             .now = kAfterTheSimulation};
   }
 

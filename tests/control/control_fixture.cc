@@ -4,24 +4,13 @@
 
 #include "base/json_value.h"
 #include "client/keelson/internal/core.h"
-#include "client/keelson/internal/random_id.h"
 #include "tests/hosts/member_link.h"
+#include "tests/hosts/seed_clients.h"
 
 namespace keelson::control {
-namespace {
-
-// Seeds the ids of all clients that are created afterwards. Returns the simulation's seed.
-uint64_t SeedClients() {
-  constexpr uint64_t kSeed = 1;
-  client::internal::UseRandomSource(
-      [dice = std::make_shared<sim::Dice>(~kSeed)] { return dice->Next(); });
-  return kSeed;
-}
-
-}  // namespace
 
 ControlTest::ControlTest()
-    : cluster_(SeedClients(), 3, sim::SimCluster::Stores::kCalm),
+    : cluster_(sim::SeedClients(), 3, sim::SimCluster::Stores::kCalm),
       rules_(cluster_),
       loop_(std::make_shared<sim::AgentLoop>(cluster_.world(), 0)),
       client_(std::make_shared<client::internal::Core>(

@@ -2,8 +2,10 @@
 #include <gmock/gmock.h>
 
 #include "cluster/control/mirrors.h"
+#include "cluster/copies/controller.h"
 #include "cluster/copies/survival.h"
 #include "cluster/events/failover_watch.h"
+#include "cluster/model/keys.h"
 #include "tests/copies/copies_fixture.h"
 
 namespace keelson::sim {
@@ -28,6 +30,27 @@ TEST_F(CopiesTest, ServicesThatOutliveTheEngineOfThePrimaryStay) {
   sim_.Host(before.primary).StopEngine(SimHost::LiveRestore::kYes);
   Pass(90);
   EXPECT_EQ(record(), before);
+}
+
+TEST_F(CopiesTest, AMoveWaitsForATargetThatStillReportsTheVolumesOfADeletedImage) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  model::ClusterView late = view();
+  model::Mirror moving = record();
+  for (const auto& [host, state] : late.hosts()) {
+    if (!moving.hosts().contains(host)) moving.move_to = host;
+  }
+  model::HostInfo info = late.hosts().at(moving.move_to.value()).info.value();
+  info.volumes = {"shop_rows"};
+  const auto store = [&late](const std::string& key, const std::string& text) {
+    EXPECT_EQ(late.Apply(key, &text, late.revision() + 1), absl::OkStatus());
+  };
+  store(model::InfoKey(*moving.move_to), ToJson(info));
+  store(model::KeyFor<model::Mirror>({name()}), ToJson(moving));
+
+  copies::Situation situation{late, moving.store.value(), moving.version + 1000};
+  EXPECT_FALSE(DecideMirrors(situation).contains(name()));
+  situation.now += 60'000;
+  EXPECT_THAT(DecideMirrors(situation)[name()].cause, HasSubstr("has an outdated copy"));
 }
 
 control::DeployRequest ShopWithNetwork() {

@@ -9,12 +9,13 @@
 #include "cluster/copies/status.h"
 #include "cluster/mirror/saved_mirrors.h"
 #include "tests/copies/mirrored_cluster.h"
+#include "tests/hosts/seed_clients.h"
 
 namespace keelson::sim {
 
 class CopiesTest : public ::testing::Test {
  protected:
-  CopiesTest() : sim_(1, 3) {}
+  CopiesTest() : sim_(SeedClients(), 3) {}
   // Open calls release their callbacks once they notice that their process has ended.
   ~CopiesTest() override {
     sim_.loop->End();

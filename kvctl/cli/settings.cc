@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "client/keelson/identity.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/discovery.h"
@@ -94,6 +95,26 @@ void DropOtherCluster(const Settings& profile, Environment* environment) {
   for (const char* name : {"KVCTL_ENDPOINTS", "KVCTL_DISCOVERY_SRV", "KVCTL_DISCOVERY_SRV_NAME"})
     environment->variables.erase(name);
   if (profile.contains("identity")) environment->variables.erase("KVCTL_IDENTITY");
+}
+
+// The environment wins over --profile, but may only choose among the members of that cluster.
+absl::Status CheckNotRedirected(const std::string& name, const Settings& profile,
+                                const Environment& environment) {
+  std::vector<std::string> known;
+  for (const char* setting : {"endpoints", "discovery-srv"}) {
+    if (!profile.contains(setting)) continue;
+    for (const auto one : absl::StrSplit(profile.at(setting), ',')) known.emplace_back(one);
+  }
+  for (const char* rival : {"KVCTL_ENDPOINTS", "KVCTL_DISCOVERY_SRV"}) {
+    const auto found = environment.variables.find(rival);
+    if (known.empty() || found == environment.variables.end() || found->second.empty()) continue;
+    const std::vector<std::string> named = absl::StrSplit(found->second, ',');
+    if (std::ranges::find_first_of(named, known) != named.end()) continue;
+    return absl::InvalidArgumentError(absl::StrCat("--profile ", name, " and ", rival,
+                                                   " name different members; use --context ", name,
+                                                   ", or pass --endpoints"));
+  }
+  return absl::OkStatus();
 }
 
 FlagSpec ContextFlag() {
@@ -272,6 +293,11 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
   if (profile.ok()) {
     KeepPasswordForItsUser(first->String(NameOfGlobal(command, kUser)), &*profile);
     if (first->Given(kContext)) DropOtherCluster(*profile, &resolved);
+    if (command.asks_members && command.name != "login" &&
+        first->Given(NameOfGlobal(command, kProfile)) && !first->Given("endpoints") &&
+        !first->Given("discovery-srv")) {
+      if (auto same = CheckNotRedirected(*asked, *profile, resolved); !same.ok()) return same;
+    }
   }
   globals = GlobalFlagsWith(makes_it ? Settings{} : *profile, resolved);
   if (!globals.ok()) return globals.status();

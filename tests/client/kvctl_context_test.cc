@@ -117,5 +117,13 @@ TEST_F(ContextTest, ShortFlagsWithTwoMeaningsAreRefused) {
   EXPECT_THAT(Said("run FILE -p 8080 db"), HasSubstr("--publish or --project-name"));
 }
 
+TEST_F(ContextTest, TheEnvironmentDoesNotSendAProfileToAnotherCluster) {
+  for (const char* line : {"--profile staging down FILE -v", "del a --profile staging"})
+    EXPECT_THAT(Said(line, {{"KVCTL_ENDPOINTS", Socket("default")}}),
+                HasSubstr("different members"));
+  EXPECT_THAT(Said("del a --profile staging", {{"KVCTL_ENDPOINTS", Socket("staging")}}),
+              StartsWith("Cluster: " + Socket("staging")));
+}
+
 }  // namespace
 }  // namespace keelson::kvctl

@@ -21,6 +21,15 @@ bool IsHopeless(const model::ClusterView& view, const std::string& name, const s
   return record->primary == host && copies::IsUnfit(FindMirrorReport(view, name, host), *record);
 }
 
+// Whether the host has found the mirror empty, and has closed it. After an interrupted removal, the
+// record of a volume still names such a mirror.
+bool HasRetiredMirror(const model::ClusterView& view, const std::string& name,
+                      const std::string& host) {
+  const model::Mirror* const record = FindMirror(view, name);
+  const model::MirrorReport* const report = FindMirrorReport(view, name, host);
+  return record != nullptr && report != nullptr && report->saved.retired_term == record->term;
+}
+
 // Release 8a4b631 fills such a directory when it creates it. It is converted afterwards.
 bool IsFilledFromStore(const model::Allocation& allocation, const std::string& volume) {
   return absl::c_any_of(allocation.spec->mounts, [&volume](const model::MountSpec& mount) {
@@ -80,10 +89,13 @@ Future<Done> MirroredVolumes::Prepare(const model::Allocation& allocation,
 
 Future<Done> MirroredVolumes::PrepareExisting(const model::Allocation& allocation,
                                               const model::DataMount& mount, std::string mirror) {
-  while (Mounted(mirror) == nullptr) KEELSON_AWAIT_OK(AwaitMount(allocation, mount.name, mirror));
+  while (Mounted(mirror) == nullptr && !HasRetiredMirror(context_.view(), mirror, context_.name()))
+    KEELSON_AWAIT_OK(AwaitMount(allocation, mount.name, mirror));
   if (!Holds(mirror, mount.name)) {
     co_return absl::FailedPreconditionError(
-        absl::StrCat("the mirror of ", mount.name, " no longer has its data; start empty with ",
+        absl::StrCat("the mirror of ", mount.name,
+                     " no longer has its data; look for it with `kvctl volume ls --deleted`, or "
+                     "start empty with ",
                      "`kvctl up --new-volume ", mount.name, "`"));
   }
   const Content content = Mounted(mirror)->contents()->at(mount.name);
@@ -176,6 +188,7 @@ Future<Done> MirroredVolumes::Remove(std::string volume, agent::Trash::Taker tak
   if (known && known->mirror && !known->removed && known->host == context_.name() &&
       Mounted(*known->mirror) == nullptr &&
       FindMirror(context_.view(), *known->mirror) != nullptr &&
+      !HasRetiredMirror(context_.view(), *known->mirror, context_.name()) &&
       !IsHopeless(context_.view(), *known->mirror, context_.name())) {
     co_return absl::FailedPreconditionError(
         absl::StrCat("the mirror of ", volume, " is not mounted yet; try again"));

@@ -271,6 +271,21 @@ TEST_F(TrashTest, AShortageThatTheTrashCannotMakeUpForErasesNothing) {
   EXPECT_THAT(Causes(), ElementsAre(Cause::kRemoved));
 }
 
+TEST_F(TrashTest, AnInterruptedRemovalCanBeRepeatedAfterItsEmptyMirrorHasClosed) {
+  Do(sim_.Up(2));
+  SimHost& host = Holder();
+  // The first change of this path comes before the rename, and the second one after it.
+  host.before_change.emplace_back([&host, seen = 0](const std::string& path) mutable {
+    if (path.ends_with("/.removed-shop_rows") && ++seen == 2) host.LosePower();
+  });
+  EXPECT_NE(Try(sim_.Down(Disposal::kTrash)), "OK");
+  host.Boot();
+  Pass(60);
+  Do(sim_.Down(Disposal::kTrash));
+  Do(Undelete(kRows));
+  EXPECT_TRUE(StartsWith(Newest()));
+}
+
 TEST_F(TrashTest, TheNextAgentFinishesAnUndeletion) {
   const int64_t last = RunAndRemove();
   CutPowerAt(*first_host_, "/keelson-trash/");

@@ -7,6 +7,7 @@
 #include "cluster/control/volumes.h"
 #include "cluster/mirror/contents.h"
 #include "tests/hosts/fake_trees.h"
+#include "tests/hosts/seed_clients.h"
 #include "tests/trash/data_cluster.h"
 
 namespace keelson::sim {
@@ -74,7 +75,7 @@ class TrashTest : public ::testing::Test {
   SimHost& Holder() { return sim_.Host(sim_.rules.truth().resources().volumes().at(kRows).host); }
   std::string OtherHost() { return Holder().name() == "h1" ? "h2" : "h1"; }
 
-  DataCluster sim_{1, {.retention = absl::Seconds(150), .grace = absl::Seconds(40)}};
+  DataCluster sim_{SeedClients(), {.retention = absl::Seconds(150), .grace = absl::Seconds(40)}};
   SimHost* first_host_ = nullptr;
 };
 

@@ -8,6 +8,9 @@
 set -uo pipefail
 sim=$1
 seeds=${2:-1000}
+# Only the runs of tests/hosts/run_data.cc can meet these, so their search begins in its range.
+data_mutants=(TRASH_ENTRY_NOT_SYNCED TRASH_EXPIRES_AT_ONCE MIRROR_SKIPS_TRASH RESTORE_SKIPS_TRASH
+  UNDELETION_NOT_RESUMED CONVERSION_SKIPS_LAST_PASS RESTORE_EXCHANGES_TWICE UNSYNCED_FETCH_TRUSTED)
 if [[ $sim == *hosts* ]]; then
   mutants=(LOCK_NOT_TAKEN GUARD_TOO_LATE STOPPED_RUNS_ON OLD_STATES_STAY UNKNOWN_IS_UNWANTED
     FORGOTTEN_IS_UNWANTED LEFTOVERS_STAY EVENTS_ALONE OLD_RELEASE_COUNTS SECOND_OF_SLOT_STAYS
@@ -16,9 +19,7 @@ if [[ $sim == *hosts* ]]; then
     STALE_COPY_PROMOTED ACKNOWLEDGED_BEFORE_FENCE RESTORED_MIRROR_TRUSTED
     ADDRESSES_ARE_SHARED ADDRESS_ENDS_WITH_RELEASE
     ENGINE_DOWN_STAYS_READY LIVE_RESTORE_IGNORED BROKEN_HOST_KEEPS_TASKS FULL_DISK_GETS_WORK
-    FAILED_PROBES_IGNORED ONE_PROBE_BLAMES SWITCH_BEFORE_LAST_PASS
-    TRASH_ENTRY_NOT_SYNCED TRASH_EXPIRES_AT_ONCE MIRROR_SKIPS_TRASH RESTORE_SKIPS_TRASH
-    UNDELETION_NOT_RESUMED CONVERSION_SKIPS_LAST_PASS RESTORE_EXCHANGES_TWICE)
+    FAILED_PROBES_IGNORED ONE_PROBE_BLAMES SWITCH_BEFORE_LAST_PASS "${data_mutants[@]}")
 else
   mutants=(NO_FSYNC ACK_BEFORE_QUORUM COMMIT_OLD_TERM STALE_READ_NONCE APPLIED_APART
     DROP_BEFORE_FLUSH WATCH_SKIPS_REVISION LEASE_ENDS_EARLY MARKER_BEFORE_FILES VOTE_FORGOTTEN
@@ -45,6 +46,7 @@ declare -A own_rules=(
   [UNDELETION_NOT_RESUMED]='in the middle of its undeletion'
   [CONVERSION_SKIPS_LAST_PASS]='finds .* of the .* writes'
   [RESTORE_EXCHANGES_TWICE]='does not find the restored data'
+  [UNSYNCED_FETCH_TRUSTED]='does not find the restored data'
   [NEW_VOLUME_STICKS]='starts on an empty'
   [ENGINE_DOWN_STAYS_READY]='counts as ready, but does not run'
   [LIVE_RESTORE_IGNORED]='runs on .* and on|is replaced, although'
@@ -58,11 +60,13 @@ trap 'rm -rf "$dir"' EXIT
 # try MUTANT: writes its row of the table.
 try() {
   local mutant=$1 log=$dir/$1.log begin=$SECONDS code seed=0 rule
+  [[ " ${data_mutants[*]} " != *" $mutant "* ]] || seed=3000000
+  local last=$((seed + seeds))
   # If another rule breaks first, the search continues with the next seed.
   while true; do
     code=0
     # One job runs the seeds in order and ends at the first that fails, naming it.
-    KEELSON_MUTANT=$mutant "$sim" --first $((seed + 1)) --seeds $((seeds - seed)) --jobs 1 \
+    KEELSON_MUTANT=$mutant "$sim" --first $((seed + 1)) --seeds $((last - seed)) --jobs 1 \
       >"$log" 2>&1 || code=$?
     rule=$(grep -a -m1 -E '^(violation at |[^ ]+:[0-9]+: check failed: )' "$log" |
       tr -cd '[:print:]\n' | grep -v -E '^([^ ]*/)?tests/' | sed -E 's|^[^ ]*/(\w+/[^ /]+: check failed)|\1|')
@@ -73,9 +77,9 @@ try() {
     seed=$(sed -n 's/^seed \([0-9]*\) failed;.*/\1/p' "$log" | head -1)
     [[ ! $rule =~ ${own_rules[$mutant]:-.} ]] || break
     rule="NOT CAUGHT by its own rule, but by: $rule"
-    [ "${seed:-$seeds}" -lt "$seeds" ] || break
+    [ "${seed:-$last}" -lt "$last" ] || break
   done
-  printf '%-24s %6s %8d  %.140s\n' "$mutant" "$seed" $((SECONDS - begin)) "$rule" >"$dir/$mutant.row"
+  printf '%-26s %7s %8d  %.140s\n' "$mutant" "$seed" $((SECONDS - begin)) "$rule" >"$dir/$mutant.row"
 }
 
 running=0
@@ -84,6 +88,6 @@ for mutant in "${mutants[@]}"; do
   try "$mutant" &
 done
 wait
-printf '%-24s %6s %8s  %s\n' mutant seed seconds 'caught by'
+printf '%-26s %7s %8s  %s\n' mutant seed seconds 'caught by'
 for mutant in "${mutants[@]}"; do cat "$dir/$mutant.row"; done
 if grep -q 'NOT CAUGHT' "$dir"/*.row; then exit 1; fi

@@ -38,8 +38,9 @@ class BackupRunTest : public ShopTest, public Work {
     return Ready(Done());
   }
   Future<Done> Execute(std::shared_ptr<Step> step) override {
+    const bool is_repeated = step == step_;
     step_ = std::move(step);
-    return done_.GetFuture();
+    return is_repeated ? Ready(Done()) : done_.GetFuture();
   }
   void KeepOnly(const std::set<int64_t>&) override {}
   std::string RandomBytes(size_t count) override { return std::string(count, '\x55'); }
@@ -118,8 +119,9 @@ TEST_F(BackupRunTest, ABackupByHandFreesAFullTarget) {
   EXPECT_THAT(removed_, ElementsAre("rows0"));
 }
 
-TEST_F(BackupRunTest, ASaveGoesOnWithoutTheVolumeForWhichNoRoomCanBeMade) {
-  EXPECT_THAT(End(ShortageError({"/var", 1}, "no room")), HasSubstr("no room"));
+TEST_F(BackupRunTest, ASaveForWhichNoRoomCanBeMadeGetsALastAttempt) {
+  catalog_.push_back(Saved("rows", 2 * kDay));
+  EXPECT_EQ(End(ShortageError({"/var", 1}, "no room")), "");
   EXPECT_FALSE(step_->may_get_room);
 }
 

@@ -13,80 +13,82 @@ import sys
 import time
 import xmlrpc.client
 import xmlrpc.server
+from collections.abc import Callable
+from typing import Any
 
 TIMEOUT = 20
 TABLE = "create table if not exists ledger (n bigint primary key)"
 
 
 class Sql:
-    def __init__(self, connection):
+    def __init__(self, connection: Any) -> None:
         self.connection = connection
         self.query(TABLE)
 
-    def query(self, text):
+    def query(self, text: str) -> list[str]:
         cursor = self.connection.cursor()
         cursor.execute(text)
         rows = [str(row[-1]) for row in cursor.fetchall()] if cursor.description else []
         self.connection.commit()
         return rows
 
-    def write(self, number):
+    def write(self, number: str) -> None:
         self.query(f"insert into ledger values ({int(number)})")
 
-    def read(self):
+    def read(self) -> list[str]:
         self.check()
         return self.query("select n from ledger")
 
-    def check(self):
+    def check(self) -> None:
         raise NotImplementedError
 
 
 class Postgres(Sql):
-    def __init__(self, address):
+    def __init__(self, address: str) -> None:
         super().__init__(importlib.import_module("psycopg2").connect(
             host=address, user="postgres", password="lab", connect_timeout=TIMEOUT))
 
-    def check(self):
+    def check(self) -> None:
         self.query("create extension if not exists amcheck; select bt_index_check('ledger_pkey', true)")
 
 
 class MariaDb(Sql):
-    def __init__(self, address):
+    def __init__(self, address: str) -> None:
         super().__init__(importlib.import_module("pymysql").connect(
             host=address, user="root", database="test", read_timeout=TIMEOUT))
 
-    def check(self):
+    def check(self) -> None:
         assert self.query("check table ledger") == ["OK"]
 
 
 class SqliteFile(Sql):
-    def check(self):
+    def check(self) -> None:
         assert self.query("pragma integrity_check") == ["ok"]
 
 
 class Redis:
-    def __init__(self, address):
+    def __init__(self, address: str) -> None:
         self.client = importlib.import_module("redis").Redis(address, socket_timeout=TIMEOUT)
 
-    def write(self, number):
+    def write(self, number: str) -> None:
         self.client.rpush("ledger", number)
 
-    def read(self):
+    def read(self) -> list[str]:
         return [number.decode() for number in self.client.lrange("ledger", 0, -1)]
 
 
 class RabbitMq:
-    def __init__(self, address):
+    def __init__(self, address: str) -> None:
         pika = importlib.import_module("pika")
         self.persistent = pika.BasicProperties(delivery_mode=2)
         self.channel = pika.BlockingConnection(pika.ConnectionParameters(address, heartbeat=TIMEOUT)).channel()
         self.channel.confirm_delivery()
         self.length = self.channel.queue_declare("ledger", durable=True).method.message_count
 
-    def write(self, number):
+    def write(self, number: str) -> None:
         self.channel.basic_publish("", "ledger", number, self.persistent, mandatory=True)
 
-    def read(self):
+    def read(self) -> list[str]:
         """The messages are not acknowledged, so they return to the queue."""
         messages = self.channel.consume("ledger")
         numbers = [next(messages)[2].decode() for _ in range(self.length)]
@@ -94,11 +96,12 @@ class RabbitMq:
         return numbers
 
 
-CLIENTS = {"postgres": Postgres, "mariadb": MariaDb, "redis": Redis, "rabbitmq": RabbitMq,
-           "sqlite": lambda address: xmlrpc.client.ServerProxy(f"http://{address}:8000")}
+CLIENTS: dict[str, Callable[[str], Any]] = {
+    "postgres": Postgres, "mariadb": MariaDb, "redis": Redis, "rabbitmq": RabbitMq,
+    "sqlite": lambda address: xmlrpc.client.ServerProxy(f"http://{address}:8000")}
 
 
-def write(kind, address):
+def write(kind: str, address: str) -> None:
     while True:
         # After any failure the outcome of the write is unknown, and the ledger does not get it.
         with contextlib.suppress(Exception):
@@ -111,11 +114,11 @@ def write(kind, address):
         time.sleep(0.5)
 
 
-def read(kind, address):
+def read(kind: str, address: str) -> None:
     print(*CLIENTS[kind](address).read())
 
 
-def serve():
+def serve() -> None:
     server = xmlrpc.server.SimpleXMLRPCServer(("", 8000), allow_none=True, logRequests=False)
     server.register_instance(SqliteFile(sqlite3.connect("/data/ledger.db")))
     server.serve_forever()
@@ -123,4 +126,5 @@ def serve():
 
 if __name__ == "__main__":
     socket.setdefaulttimeout(TIMEOUT)
-    {"write": write, "read": read, "serve": serve}[sys.argv[1]](*sys.argv[2:])
+    verbs: dict[str, Callable[..., None]] = {"write": write, "read": read, "serve": serve}
+    verbs[sys.argv[1]](*sys.argv[2:])

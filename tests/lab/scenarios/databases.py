@@ -92,7 +92,7 @@ class Databases:
         before = self.acknowledged()
         for kind in KINDS:
             wait_until(f"{kind} accepts writes after {step}",
-                       lambda kind=kind: len(self.acknowledged()[kind]) >= len(before[kind]) + 10, 180)
+                       lambda: len(self.acknowledged()[kind]) >= len(before[kind]) + 10, 180)
         ledgers = self.acknowledged()
         lost = {kind: len(ledgers[kind] - set(self.lab.user.run(*self.client("read", kind)).stdout.split()))
                 for kind in KINDS}

@@ -39,7 +39,7 @@ def owners(lab: Lab, count: int) -> str:
         require(any(one["owner"] == "landlord" and one["in_use"] for one in listed), f"the share is not listed: {listed}")
         require("keeps using" in lab.kvctl("share", "rm", *share).stderr, "no warning that the use goes on")
         failing = "  c: {<<: *base, healthcheck: {test: 'echo private; false', interval: 1s, retries: 1}}\n"
-        since = lab.json("get", "none")["header"]["revision"]
+        since = lab.json("get", "/keelson/hosts/", "--prefix", "--keys-only")["header"]["revision"]
         deploys(dan, Project(lab, "lodger", failing), "the health check fails: private")
         public = lab.user.sh(f"timeout 2 kvctl watch --prefix --rev {since} /keelson/hosts/", check=False).stdout
         require("check fails: ..." in public and "private" not in public, f"all users can read the output: {public}")

@@ -45,9 +45,7 @@ bool DataRules::IsLeftOverOnLostHost(const SimHost& host,
   const model::AllocationId id(container.body.Find("Labels")->TextOf(engine::kAllocationLabel));
   const auto task = rules_.truth().tasks().find({host.name(), id});
   const bool is_allocated = task != rules_.truth().tasks().end() && task->second.allocation;
-  // A store without a majority ends no lease, so the host still counts as live.
-  const bool lacks_store = host.has_agent() && !host.agent()->cache().is_complete();
-  return !is_allocated && (lacks_store || !rules_.truth().IsLive(host.name()));
+  return !is_allocated && !rules_.truth().IsLive(host.name());
 }
 
 void DataRules::CheckFirstRun(const std::string& volume, const std::string& copy) {

@@ -18,6 +18,15 @@ bool HasFailed(const Task& task) {
          (task.reported->restarts > 0 && !(task.observed.stable && task.reported->running));
 }
 
+// Whether the action would do harm if the local state is out of date. The agent itself may have
+// removed a missing container without being able to save that, and its data may be elsewhere now.
+bool NeedsStore(const Task& task, Action action) {
+  if (action == Action::kStop || !task.desired) return true;
+  if (action != Action::kCreate || task.desired->slot.is_global()) return false;
+  const std::vector<model::DataMount> data = model::DataOf(*task.desired);
+  return std::any_of(data.begin(), data.end(), [](const auto& mount) { return !mount.ephemeral; });
+}
+
 bool HasTimedOut(const Task& task) {
   return task.desired && task.observed.failure && task.observed.failure->timed_out;
 }
@@ -184,8 +193,7 @@ void Containers::Reconcile(const Id& id) {
     if (NeedsProbe(*task) && !task->probing) task->timers.Spawn(ProbeOnce(id, *task));
     return;
   }
-  const bool destructive = action == Action::kStop || !task->desired;
-  if (!destructive || source_ != Source::kLocalState) scope_.Spawn(Act(id, action));
+  if (source_ != Source::kLocalState || !NeedsStore(*task, action)) scope_.Spawn(Act(id, action));
 }
 
 Background Containers::Act(Id id, Action action) {

@@ -60,6 +60,17 @@ TEST_F(AgentRestartTest, TheLocalStateStartsMissingContainersAndStopsNone) {
   EXPECT_EQ(engine_.Find(unknown), nullptr);
 }
 
+TEST_F(AgentRestartTest, AMissingContainerWithDataWaitsForTheStore) {
+  model::Allocation db =
+      Web("a", R"({"image":"nginx","volumes":[{"type":"volume","source":"rows","target":"/d"}]})");
+  db.new_volumes["rows"] = {.generation = 7};
+  ResyncNext();
+  WantOfNext({db}, Source::kLocalState);
+  EXPECT_EQ(engine_.size(), 0u);
+  WantOfNext({db}, Source::kStore);
+  EXPECT_EQ(engine_.size(), 1u);
+}
+
 TEST_F(AgentRestartTest, AReadyContainerStaysReady) {
   Want({web_});
   next_->MarkReady({Id("a")});

@@ -201,8 +201,26 @@ class RollbackPlanner {
   std::optional<std::string> Obstacle() const {
     if (mixture_.services == active_.application.services) return "no other service has changed";
     for (const auto& [name, number] : plan_.kept) {
-      if (FitsAmongRestored(name)) continue;
-      return absl::StrCat(name, " has another name, network or port in release ", good_.number);
+      if (!FitsAmongRestored(name))
+        return absl::StrCat(name, " has another network or port in release ", good_.number);
+      if (const auto other = SecondWriterBeside(name, view_.releases.at(number)))
+        return absl::StrCat(name, " and ", *other, " would write to the same data");
+    }
+    return std::nullopt;
+  }
+
+  // Two services may write to the same data only if a user has deployed them that way.
+  std::optional<std::string> SecondWriterBeside(const std::string& name,
+                                                const model::Release& origin) const {
+    for (const auto& service : mixture_.services) {
+      const std::string& other = service.first;
+      if (other == name || !WriteToSameData(*mixture_.services.at(name), *service.second)) continue;
+      const auto has_both = [&](const model::Release& release) {
+        const model::ServiceSpec* const a = SpecIn(release, name);
+        const model::ServiceSpec* const b = SpecIn(release, other);
+        return a != nullptr && b != nullptr && WriteToSameData(*a, *b);
+      };
+      if (!has_both(origin) && !has_both(active_) && !has_both(good_)) return other;
     }
     return std::nullopt;
   }
@@ -216,10 +234,7 @@ class RollbackPlanner {
       if (!mixture_.services.contains(owner)) return false;
     }
     return absl::c_none_of(mixture_.services, [&](const auto& other) {
-      if (plan_.kept.contains(other.first)) return false;
-      const bool was_replaced = before == nullptr && SpecIn(active_, other.first) == nullptr;
-      return PublishSamePort(spec, *other.second) ||
-             (was_replaced && WriteToSameData(spec, *other.second));
+      return !plan_.kept.contains(other.first) && PublishSamePort(spec, *other.second);
     });
   }
 

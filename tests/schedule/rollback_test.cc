@@ -169,6 +169,14 @@ TEST_F(RollbackTest, TheDataOfARenamedServiceDoesNotGetTheOldImage) {
   EXPECT_THAT(status().message, HasSubstr("nothing is rolled back"));
 }
 
+TEST_F(RollbackTest, ADatabaseDoesNotRunUnderItsNamesOfTwoReleases) {
+  Deploy(Db("7") + Web("1"));
+  Deploy(Service("redis", kRows, "", "8") + "," + Web("slow"));
+  Deploy(Db("8") + Web("broken", After("db")));
+  EXPECT_THAT(starts_["redis"], ElementsAre("8"));
+  EXPECT_THAT(status().message, HasSubstr("nothing is rolled back"));
+}
+
 TEST_F(RollbackTest, ASlowMigrationOutlastsTheDefaultTimeoutAndANewAttempt) {
   Deploy(Db("7") + Web("1"));
   Deploy(Db("sick") + Web("1"));

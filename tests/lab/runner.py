@@ -16,6 +16,7 @@ from lab.demo import make_images
 from lab.engines import Engine
 
 CALM_CHECKS_AT_ONCE = 4
+LINES_OF_A_CAUSE = 25
 
 
 class Outcome(enum.Enum):
@@ -75,8 +76,11 @@ class Runner:
                 self._run_group([check for check in shared if self._engines_of(check) == engines])
         finally:
             self._drop_lab()
-        print("", *self._results, sep="\n", flush=True)
-        return all(result.outcome != Outcome.FAILED for result in self._results)
+        failed = [result for result in self._results if result.outcome == Outcome.FAILED]
+        print("", *(result for result in self._results if result not in failed), sep="\n", flush=True)
+        for result in failed:  # Failures come last, because often only the end of a log is kept.
+            print("", *result.detail.splitlines()[:LINES_OF_A_CAUSE], result, sep="\n", flush=True)
+        return not failed
 
     def _engines_of(self, check: Check) -> tuple[Engine, ...]:
         return check.engines or tuple(self._engines)

@@ -42,6 +42,10 @@ class RunnerTest(unittest.TestCase):
         self.assertFalse(succeeds)
         self.assertIn("42 requests", output)
 
+    def test_the_output_ends_with_the_cause_of_a_failure(self) -> None:
+        _, output = verdict(failing("up exited with 1:\nno host is ready"), lambda _: "42 requests")
+        self.assertRegex(output.rpartition("42 requests")[2], "up exited with 1:(?s:.*)sample +FAILED")
+
     def test_a_known_fault_is_printed_and_does_not_fail_the_run(self) -> None:
         succeeds, output = verdict(failing("no event came"), fault=FAULT)
         self.assertTrue(succeeds)

@@ -1,0 +1,171 @@
+// The trash with expiry, full disks, lost hosts and repeated commands.
+#include "cluster/control/mirrors.h"
+#include "tests/trash/trash_fixture.h"
+
+namespace keelson::sim {
+namespace {
+
+using control::Disposal;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+TEST_F(TrashTest, AnUndeletedVolumeHasEveryWrite) {
+  const int64_t last = RunAndRemove();
+  Do(Undelete(kRows));
+  EXPECT_TRUE(StartsWith(last));
+  EXPECT_THAT(Causes(), IsEmpty());
+}
+
+TEST_F(TrashTest, AMirroredVolumeOutlivesItsMirrorAndGetsANewOne) {
+  const int64_t last = RunAndRemove(2);
+  Pass(45);
+  EXPECT_THAT(sim_.rules.truth().records().Of<model::Mirror>(), IsEmpty());
+  Do(Undelete(kRows));
+  EXPECT_TRUE(StartsWith(last, 2));
+  EXPECT_TRUE(sim_.rules.truth().resources().volumes().at(kRows).mirror);
+}
+
+TEST_F(TrashTest, OnlyAnIdReplacesAVolumeThatHasStartedEmptyMeanwhile) {
+  const int64_t last = RunAndRemove();
+  const std::string id = Entries().at(0).id();
+  EXPECT_FALSE(StartsWith(last));
+  EXPECT_THAT(Try(Undelete(kRows)), HasSubstr("kvctl volume undelete " + id));
+  EXPECT_THAT(Try(Undelete(id)), HasSubstr("run `kvctl down` first"));
+  Do(sim_.Down({}));
+  Do(Undelete(id));
+  EXPECT_THAT(Try(Undelete(id)), HasSubstr("the trash has no"));
+  EXPECT_TRUE(StartsWith(last));
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kRemoved));
+}
+
+TEST_F(TrashTest, ANameDoesNotSelectOlderDataWhileTheHostOfTheNewestIsAway) {
+  Do(sim_.Up(1));
+  Do(sim_.Move(kRows, OtherHost()));
+  const int64_t last = RunAndRemove();
+  first_host_->KillAgent();
+  EXPECT_THAT(Try(Undelete(kRows)), HasSubstr("bring that host back"));
+  first_host_->StartAgent();
+  Pass(3);
+  Do(Undelete(kRows));
+  EXPECT_TRUE(StartsWith(last));
+}
+
+TEST_F(TrashTest, ARestoreDoesNotUseFilesThatWereFetchedBeforeAPowerLoss) {
+  Do(sim_.Up(1));
+  Do(sim_.BackUp());
+  const int64_t later = Newest();
+  SimHost& host = Holder();
+  CutPowerAt(host, "moves.json");
+  agent::Detach(sim_.Restore({}));
+  for (int second = 0; second < 30 && host.has_power(); ++second) Pass(1);
+  host.Boot();
+  Pass(30);
+  EXPECT_TRUE(StartsWith(later));
+}
+
+TEST_F(TrashTest, AMirroredVolumeIsRestoredOnItsOwnHost) {
+  Do(sim_.Up(2));
+  Do(sim_.BackUp());
+  const int64_t later = Newest();
+  Do(sim_.Restore(Holder().name()));
+  Do(sim_.Up(2));
+  EXPECT_FALSE(sim_.data().Contains(kRows, later));
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kRestored, Cause::kConverted));
+}
+
+TEST_F(TrashTest, AMirrorIsNotRemovedWhileAConversionFillsIt) {
+  Do(sim_.Up(1));
+  agent::Detach(sim_.Up(2));
+  const model::ClusterView& view = sim_.rules.truth();
+  sim_.cluster.world().RunUntil(sim_.cluster.world().now() + std::chrono::seconds(60),
+                                [&] { return FindMoveOf(view, kRows).has_value(); });
+  ASSERT_TRUE(FindMoveOf(view, kRows));
+  const std::string name = view.records().Of<model::Mirror>().begin()->first.name;
+  EXPECT_THAT(Try(control::DiscardMirrorCopy(sim_.admin(), name, {}, Disposal::kPurge)),
+              HasSubstr("holds the volume"));
+  Pass(30);
+}
+
+TEST_F(TrashTest, AnEntryEndsWithItsTimeAlsoAfterAReboot) {
+  RunAndRemove();
+  first_host_->LosePower();
+  first_host_->Boot();
+  Pass(135);
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kRemoved));
+  Pass(20);
+  EXPECT_THAT(first_host_->disk().List("/var/lib/docker/keelson-trash"), IsEmpty());
+}
+
+TEST_F(TrashTest, ADiskThatIsShortOfSpaceKeepsAnEntryOnlyForTheGracePeriod) {
+  RunAndRemove();
+  first_host_->SetFreeBytes(2000 * kMiB);
+  Pass(20);
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kRemoved));
+  Pass(25);
+  EXPECT_THAT(Causes(), IsEmpty());
+}
+
+TEST_F(TrashTest, OnATerminalAFullDiskRemovesAVolumeOnlyWithPurge) {
+  Do(sim_.Up(1));
+  SimHost& host = Holder();
+  host.SetFreeBytes(100 * kMiB);
+  EXPECT_THAT(Try(sim_.Down(Disposal::kTrashOrRefuse)), HasSubstr("--purge"));
+  EXPECT_EQ(WrittenData::ContentOf(host, kRows), Newest());
+  Do(sim_.Down(Disposal::kPurge));
+  EXPECT_THAT(host.engine().volumes(), IsEmpty());
+}
+
+TEST_F(TrashTest, AScriptStillRemovesAVolumeFromAFullDisk) {
+  Do(sim_.Up(1));
+  SimHost& host = Holder();
+  host.SetFreeBytes(100 * kMiB);
+  Do(sim_.Down(Disposal::kTrash));
+  EXPECT_THAT(host.engine().volumes(), IsEmpty());
+}
+
+TEST_F(TrashTest, AMirroredVolumeThatDoesNotFitIntoTheTrashStaysUsable) {
+  Do(sim_.Up(2));
+  Holder().SetFreeBytes(900 * kMiB);
+  EXPECT_THAT(Try(sim_.Down(Disposal::kTrashOrRefuse)), HasSubstr("--purge"));
+  Pass(15);
+  EXPECT_TRUE(StartsWith(Newest(), 2));
+}
+
+TEST_F(TrashTest, TheTrashMakesRoomForARestore) {
+  Do(sim_.Up(1));
+  Do(sim_.BackUp());
+  Do(sim_.Restore(Holder().name()));
+  Do(sim_.Restore(Holder().name()));
+  const std::string oldest = Entries().at(0).id();
+  Holder().SetFreeBytes(800 * kMiB);
+  Do(sim_.Restore(Holder().name()));
+  EXPECT_NE(Entries().at(0).id(), oldest);
+}
+
+TEST_F(TrashTest, AShortageThatTheTrashCannotMakeUpForErasesNothing) {
+  RunAndRemove();
+  const absl::Status shortage = ShortageError({"/var", 9000 * kMiB}, "");
+  first_host_->PostToAgent(
+      [&] { agent::Detach(first_host_->agent()->volumes().trash()->MakeRoomFor(shortage)); });
+  Pass(2);
+  EXPECT_THAT(Causes(), ElementsAre(Cause::kRemoved));
+}
+
+TEST_F(TrashTest, AnInterruptedRemovalCanBeRepeatedAfterItsEmptyMirrorHasClosed) {
+  Do(sim_.Up(2));
+  SimHost& host = Holder();
+  // The first change of this path comes before the rename, and the second one after it.
+  host.before_change.emplace_back([&host, seen = 0](const std::string& path) mutable {
+    if (path.ends_with("/.removed-shop_rows") && ++seen == 2) host.LosePower();
+  });
+  EXPECT_NE(Try(sim_.Down(Disposal::kTrash)), "OK");
+  host.Boot();
+  Pass(60);
+  Do(sim_.Down(Disposal::kTrash));
+  Do(Undelete(kRows));
+  EXPECT_TRUE(StartsWith(Newest()));
+}
+
+}  // namespace
+}  // namespace keelson::sim

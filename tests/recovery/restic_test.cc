@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 
 #include <filesystem>
 #include <fstream>
@@ -239,6 +240,44 @@ TEST_F(ResticTest, ARestoreIsComparedWithItsSnapshot) {
   EXPECT_EQ(repository_.CheckRestored(id, At("out")), absl::OkStatus());
   fs::permissions(At("out/data/file"), fs::perms::all);
   EXPECT_EQ(repository_.CheckRestored(id, At("out")).code(), Code::kDataLoss);
+}
+
+TEST_F(ResticTest, ARestoreThatLosesAnExtendedAttributeFails) {
+  const std::string name = "data/z&\"" + std::string(120, 'z');
+  fs::create_directories(At("in/data"));
+  std::ofstream(At("in/data/before")) << std::string(700'001, 'x');
+  std::ofstream(At("in/" + name)) << "text";
+  ASSERT_EQ(setxattr(At("in/" + name).c_str(), "user.note", "a\n=", 4, 0), 0);
+  const std::string id = SaveFile(repository_);
+  ASSERT_EQ(repository_.Restore(id, At("out")), absl::OkStatus());
+  // Another number of attributes alone is no loss.
+  ASSERT_EQ(setxattr(At("out").c_str(), "user.other", "x", 1, 0), 0);
+  EXPECT_EQ(repository_.CheckRestored(id, At("out")), absl::OkStatus());
+  ASSERT_EQ(removexattr(At("out").c_str(), "user.other"), 0);
+
+  ASSERT_EQ(removexattr(At("out/" + name).c_str(), "user.note"), 0);
+  EXPECT_EQ(repository_.CheckRestored(id, At("out")).code(), Code::kDataLoss);
+  const Repository dropping = Scripted(R"([ "$2" = restore ] || exec restic "$@")");
+  EXPECT_EQ(dropping.Restore(id, At("out"), name).code(), Code::kDataLoss);
+}
+
+TEST_F(ResticTest, AReaderThatKnowsNoMarksDoesNotRestoreADiscardedSnapshot) {
+  const Repository keeping({repository_.location(), "word", {}, /*append_only=*/true});
+  ASSERT_EQ(keeping.Discard({SaveFile(keeping, {{"kind", "named"}})}), absl::OkStatus());
+  const Repository newest =
+      Scripted("restic --no-cache restore latest --tag kind=named --target " + At("out"));
+  ASSERT_EQ(newest.Prune(), absl::OkStatus());
+  EXPECT_FALSE(fs::exists(At("out/data")));
+}
+
+TEST_F(ResticTest, TheKnownFaultsOfOlderVersionsNameTheirRemedies) {
+  const auto advises = [this](const std::string& message, const std::string& remedy) {
+    const absl::Status failed = Scripted("echo '" + message + "' >&2; exit 1").Prune();
+    EXPECT_NE(failed.ToString().find(remedy), std::string::npos) << failed;
+  };
+  advises("Fatal: client.BucketExists: Access Denied.", "s3:ListBucket");
+  advises("ignoring error for /a: StreamPack: ReadFull: unexpected EOF", "0.16.3");
+  advises("ignoring error for /a: StreamPack: ReadFull: read: connection reset by peer", "0.16.3");
 }
 
 TEST_F(ResticTest, ASnapshotThatStaysIsAnErrorWhateverTheExitCode) {

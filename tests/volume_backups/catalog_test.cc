@@ -14,6 +14,15 @@ TEST_F(ShopTest, TagsDescribeABackupAndOtherSnapshotsAreLeftAlone) {
               ElementsAre(backup));
 }
 
+TEST_F(ShopTest, APartialBackupIsReadWithoutTheTagThatThePreviousReleaseNeeds) {
+  model::VolumeBackup backup = Saved("rows", kDay);
+  backup.parts = 2;
+  restic::Tags tags = TagsOf(backup);
+  tags.erase("parts");
+  tags["partial"] = "2";
+  EXPECT_THAT(ReadSnapshots({{.id = "rows1", .tags = tags}}), ElementsAre(backup));
+}
+
 TEST(BackupRetention, EachPeriodKeepsItsNewestAndGapsDoNotCount) {
   EXPECT_THAT(model::Retained({0, kHour, 40 * kDay, 41 * kDay, 41 * kDay + 1, 50 * kDay},
                               {.daily = 2, .monthly = 2}),

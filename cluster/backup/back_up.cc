@@ -189,6 +189,23 @@ Future<Done> RemoveSnapshots(Run& run, std::vector<std::string> snapshots, absl:
   co_return Done();
 }
 
+// Includes earlier backups, because their runs may have ended before this step.
+Future<Done> ProtectPartial(Run& run, Listing listing, std::vector<std::string> removed) {
+  std::set<std::string> others(removed.begin(), removed.end());
+  for (const model::VolumeBackup& backup : CompleteIn(listing.all)) others.insert(backup.snapshot);
+  std::erase_if(listing.all, [&others](const auto& one) { return others.contains(one.snapshot); });
+  if (listing.all.empty() || !listing.skipped.ok()) co_return Done();
+  KEELSON_AWAIT_OK(run.Poll());
+  KEELSON_AWAIT_RESULT(tagged,
+                       run.leader().work.TagAsPartial(run.target(), run.app(), listing.all));
+  if (!tagged.ok()) {
+    run.request().notes.push_back(
+        absl::StrCat("an agent of the previous release may remove the partial backups: ",
+                     tagged.status().message()));
+  }
+  co_return Done();
+}
+
 }  // namespace
 
 void NoteAttempt(const absl::Status& result, model::Millis now, model::BackupAttempt* attempt) {
@@ -270,6 +287,7 @@ Future<Done> BackUp(Run& run) {
   if (listing.ok()) {
     for (const std::string& id : ExpiredAfter(run, *listing, time, result)) doomed.push_back(id);
     KEELSON_AWAIT(RemoveSnapshots(run, doomed, listing->skipped));
+    KEELSON_AWAIT(ProtectPartial(run, *listing, doomed));
   }
   if (!result.ok()) co_return result;
   co_return Done();

@@ -31,7 +31,7 @@ void ForEachTag(Backup& backup, Visit visit) {
   visit("mount", backup.mount);
   visit("method", backup.method);
   visit("release", backup.release);
-  visit("parts", backup.parts);
+  visit(kPartsTag, backup.parts);
   visit("bytes", backup.bytes);
   visit("entry", backup.entry);
   visit("mode", backup.mode);
@@ -99,6 +99,7 @@ Catalog ReadSnapshots(const std::vector<restic::Snapshot>& snapshots) {
     VolumeBackup backup{.snapshot = snapshot.id};
     bool valid = true;
     ForEachTag(backup, [&](const char* name, auto& value) {
+      if (name == std::string_view(kPartsTag) && !snapshot.tags.contains(name)) name = kPartialTag;
       valid = valid && snapshot.tags.contains(name) && ReadTag(snapshot.tags.at(name), &value);
     });
     for (const auto& [tag, value] : snapshot.tags) {

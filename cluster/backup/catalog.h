@@ -11,6 +11,11 @@ namespace keelson::backup {
 
 using Catalog = std::vector<model::VolumeBackup>;  // The oldest first.
 
+// Release d3e5289 removes partial backups, but no snapshot that lacks a tag. So the first of these
+// tags gets the second name once a backup is known to be partial.
+inline constexpr char kPartsTag[] = "parts";
+inline constexpr char kPartialTag[] = "partial";
+
 restic::Tags TagsOf(const model::VolumeBackup& backup);
 
 // Leaves out the snapshots that Keelson has not made, or that this version cannot read.

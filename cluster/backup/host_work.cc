@@ -237,6 +237,27 @@ Future<Done> HostWork::Remove(std::string target, model::AppId app,
       [=, this] { return WithLock(target, app, site_.Scratch("cache"), {}, remove); });
 }
 
+Future<Done> HostWork::TagAsPartial(std::string target, model::AppId app, Catalog backups) {
+  std::map<int64_t, std::vector<std::string>> by_parts;
+  for (const model::VolumeBackup& backup : backups)
+    by_parts[backup.parts].push_back(backup.snapshot);
+  const Locked tag = [by_parts](const restic::Repository& repository,
+                                const restic::Control& control) {
+    const auto retag = [&] {
+      absl::Status status;
+      for (const auto& [parts, ids] : by_parts) {
+        status.Update(repository.Retag(ids, absl::StrCat(kPartsTag, "=", parts),
+                                       absl::StrCat(kPartialTag, "=", parts), control));
+      }
+      return status;
+    };
+    // No release can remove a snapshot from an append-only target.
+    return repository.is_append_only() ? absl::OkStatus()
+                                       : repository.DespiteOwnLocks(retag, control);
+  };
+  return workers_.Run([=, this] { return WithLock(target, app, site_.Scratch("cache"), {}, tag); });
+}
+
 Future<Done> HostWork::Execute(std::shared_ptr<Step> step) {
   using Kind = model::BackupOrder::Kind;
   const Locked transfer = [this, step](const restic::Repository& repository,

@@ -26,6 +26,7 @@ class HostWork final : public Work {
   Future<Listing> List(std::string target, model::AppId app) override;
   Future<Done> Remove(std::string target, model::AppId app,
                       std::vector<std::string> snapshots) override;
+  Future<Done> TagAsPartial(std::string target, model::AppId app, Catalog backups) override;
   Future<Done> Execute(std::shared_ptr<Step> step) override;
   void KeepOnly(const std::set<int64_t>& runs) override;
   std::string RandomBytes(size_t count) override;

@@ -47,6 +47,8 @@ class Work {
   // An append-only target only marks the snapshots as invalid.
   virtual Future<Done> Remove(std::string target, model::AppId app,
                               std::vector<std::string> snapshots) = 0;
+  // Gives the snapshots kPartialTag, which changes their ids.
+  virtual Future<Done> TagAsPartial(std::string target, model::AppId app, Catalog backups) = 0;
   virtual Future<Done> Execute(std::shared_ptr<Step> step) = 0;
   // Deletes the files that all other runs have left so far.
   virtual void KeepOnly(const std::set<int64_t>& runs) = 0;

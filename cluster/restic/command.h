@@ -26,8 +26,8 @@ Sink JsonLines(std::function<absl::Status(const JsonValue& line)> take);
 // Keeps an id from being taken for a flag.
 absl::Status CheckId(const std::string& id);
 
-// The tags of a snapshot that marks another one as discarded: kind=discard, snapshot=ID.
-inline constexpr char kDiscardKind[] = "discard";
+// The tags of a snapshot that marks another one as discarded: mark=discard, snapshot=ID.
+inline constexpr char kDiscardMark[] = "discard";
 
 absl::Status RunCommand(const Access& access, const Options& options, const Command& command,
                         const Control& control);

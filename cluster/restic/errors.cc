@@ -38,6 +38,10 @@ constexpr Cause kCauses[] = {
     {"permission denied (|access denied|access key id|signature we calculated|403 forbidden|401 "
      "unauthorized",
      Code::kPermissionDenied, "the server refuses the target's credentials; check them"},
+    // Older versions leave a download idle while they write all repetitions of a chunk.
+    {"streampack: readfull:", Code::kDataLoss,
+     "a download broke off; check the network, run `restic check`, and use restic 0.16.3 or later "
+     "for very large files"},
     {"connection refused|no route to host|network is unreachable|no such host|could not resolve|"
      "timed out|i/o timeout|connection reset|connection lost|connection closed|dial tcp|"
      "not responding|ssh command exited",
@@ -48,9 +52,6 @@ constexpr Cause kCauses[] = {
     {"config: no such file|config file: lstat: file does not exist|repository does not exist|"
      "config file: stat: the specified key|bucket does not exist|<config/> does not exist",
      Code::kNotFound, "no repository is there"},
-    {"streampack: readfull: unexpected eof", Code::kDataLoss,
-     "a download broke off; run `restic check`, and use restic 0.16.3 or later for very large "
-     "files"},
     {"ciphertext verification failed|invalid data returned|not found in repository|"
      "not found in index|data seems to be missing|ignoring error for|load(<data/",
      Code::kDataLoss, "data could not be read or restored; run `restic check` on it"},

@@ -43,12 +43,36 @@ absl::Status Repository::CheckIndex(absl::Status* loss, const Control& control) 
 absl::Status Repository::Discard(const std::vector<std::string>& ids,
                                  const Control& control) const {
   if (!is_append_only() && Remove(ids, control).ok()) return absl::OkStatus();
+  const auto all = ListAll({}, control, nullptr).value_or(std::vector<Snapshot>());
   for (const std::string& id : ids) {
+    // Release d3e5289 and `restic restore latest` know no marks. They choose the newest snapshot
+    // with the right tags, so they get the mark, and find no data instead of invalid data.
+    NewSnapshot mark;
+    for (const Snapshot& one : all) {
+      if (one.id.starts_with(id)) mark = {one.host, one.tags, one.time + absl::Seconds(1)};
+    }
+    mark.tags["mark"] = kDiscardMark;
+    mark.tags["snapshot"] = id;
     const Source content = [&id](const Sink& sink) { return sink(id); };
-    const NewSnapshot mark{.tags = {{"kind", kDiscardKind}, {"snapshot", id}}};
-    KEELSON_TRY(BackupStream(kDiscardKind, content, mark, control).status());
+    KEELSON_TRY(BackupStream("discarded-by-keelson", content, mark, control).status());
   }
   return absl::OkStatus();
+}
+
+absl::Status Repository::Retag(const std::vector<std::string>& ids, const std::string& from,
+                               const std::string& to, const Control& control) const {
+  // Without ids, restic would change all snapshots.
+  if (ids.empty()) return absl::OkStatus();
+  std::string messages;
+  Command command{.words = {"tag", "--remove=" + from, "--add=" + to}, .messages = &messages};
+  for (const std::string& id : ids) {
+    KEELSON_TRY(CheckId(id));
+    command.words.push_back(id);
+  }
+  KEELSON_TRY(RunCommand(access_, options_, command, control));
+  // restic exits with 0 even if a snapshot keeps its tags.
+  return absl::StrContains(messages, "unable to modify") ? Diagnose(location(), 1, messages)
+                                                         : absl::OkStatus();
 }
 
 absl::Status Repository::Remove(const std::vector<std::string>& ids, const Control& control) const {

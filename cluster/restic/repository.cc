@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/json_value.h"
 #include "base/try.h"
+#include "cluster/restic/attributes.h"
 #include "cluster/restic/command.h"
 #include "cluster/restic/errors.h"
 
@@ -77,8 +78,8 @@ Discarded TakeDiscarded(std::vector<Snapshot>& snapshots) {
   Discarded taken;
   std::set<std::string> marked;
   std::erase_if(snapshots, [&](const Snapshot& one) {
-    const auto kind = one.tags.find("kind");
-    if (kind == one.tags.end() || kind->second != kDiscardKind || !one.tags.contains("snapshot"))
+    const auto mark = one.tags.find("mark");
+    if (mark == one.tags.end() || mark->second != kDiscardMark || !one.tags.contains("snapshot"))
       return false;
     marked.insert(one.tags.at("snapshot"));
     taken.marks.push_back(one.id);
@@ -129,18 +130,22 @@ absl::StatusOr<Saved> Repository::Backup(const std::string& directory,
                                          const NewSnapshot& snapshot,
                                          const Control& control) const {
   Command command{.words = {"--"}, .directory = directory};
+  int64_t attributes = 0;
   for (const std::string& name : names) {
     // restic would skip it, and exit with 0.
     if (!HasEntry(directory, name)) {
       return absl::DataLossError(absl::StrCat(directory, "/", name, " does not exist"));
     }
     command.words.push_back(name);
+    attributes += CountAttributes(absl::StrCat(directory, "/", name));
   }
-  auto saved = Save(access_, options_, command, snapshot, control);
+  NewSnapshot counted = snapshot;
+  if (attributes > 0) counted.tags[kAttributesTag] = absl::StrCat(attributes);
+  auto saved = Save(access_, options_, command, counted, control);
   if (!absl::IsDataLoss(saved.status())) return saved;
   // restic also fails if it compares the files with a snapshot that has lost some of its data.
   command.words.insert(command.words.begin(), "--force");
-  return Save(access_, options_, std::move(command), snapshot, control);
+  return Save(access_, options_, std::move(command), counted, control);
 }
 
 absl::StatusOr<Saved> Repository::BackupStream(const std::string& name, const Source& source,
@@ -168,7 +173,7 @@ absl::StatusOr<std::vector<Snapshot>> Repository::ListAll(const Tags& tags, cons
                   .output = AppendTo(&text),
                   .messages = &messages};
   AddTagFlag(tags, &command.words);
-  if (!tags.empty()) AddTagFlag({{"kind", kDiscardKind}}, &command.words);
+  if (!tags.empty()) AddTagFlag({{"mark", kDiscardMark}}, &command.words);
   if (absl::Status ran = RunCommand(access_, options_, command, control); !ran.ok()) return ran;
   if (skipped != nullptr) *skipped = FindSkippedSnapshot(location(), messages);
   const auto json = ParseJson(text);
@@ -239,8 +244,9 @@ absl::Status Repository::Restore(const std::string& id, const std::string& direc
         "--include=/" +
         absl::StrReplaceAll(*only, {{"\\", "\\\\"}, {"*", "\\*"}, {"?", "\\?"}, {"[", "\\["}}));
   }
-  absl::Status status = RunCommand(access_, options_, command, control);
-  if (!status.ok() || !only || HasEntry(directory, *only)) return status;
+  const auto run = [&](const Command& one) { return RunCommand(access_, options_, one, control); };
+  if (absl::Status status = run(command); !status.ok() || !only) return status;
+  if (HasEntry(directory, *only)) return CheckAttributesAlong({run, id, directory}, *only);
   return absl::NotFoundError(
       absl::StrCat(location().ToString(), ": the snapshot ", id, " does not contain ", *only));
 }

@@ -115,7 +115,8 @@ class Repository {
                        Zeros zeros = Zeros::kWritten) const;
   // Whether this restic supports Zeros::kHoles. It does from 0.15 on.
   bool RestoresHoles() const;
-  // Compares the sizes, modes, owners and times in `directory` with those of the whole snapshot.
+  // Compares the sizes, modes, owners, times and names of extended attributes in `directory` with
+  // those of the whole snapshot.
   absl::Status CheckRestored(const std::string& id, const std::string& directory,
                              const Control& control = {}) const;
   // Streams the file /`name`. A directory arrives as a tar archive.
@@ -134,6 +135,9 @@ class Repository {
   absl::Status Discard(const std::vector<std::string>& ids, const Control& control = {}) const;
   // Forgets the snapshots that have such a mark, and then the marks.
   absl::Status RemoveDiscarded(const Control& control = {}) const;
+  // Replaces the tag `from` by `to`, both as "NAME=VALUE". A snapshot that changes gets a new id.
+  absl::Status Retag(const std::vector<std::string>& ids, const std::string& from,
+                     const std::string& to, const Control& control = {}) const;
   // Forgets snapshots. Their data stays until Prune.
   absl::Status Remove(const std::vector<std::string>& ids, const Control& control = {}) const;
   absl::Status Prune(const Control& control = {}) const;

@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
+#include "cluster/restic/attributes.h"
 #include "cluster/restic/command.h"
 #include "cluster/restic/repository.h"
 
@@ -34,12 +36,25 @@ std::optional<std::string> FindDeviation(const JsonValue& node, const std::strin
   return std::nullopt;
 }
 
+int64_t AttributeCountOf(const JsonValue& snapshot) {
+  const std::string prefix = absl::StrCat(kAttributesTag, "=");
+  for (const std::string& tag : snapshot.TextsOf("tags")) {
+    int64_t count = 0;
+    if (tag.starts_with(prefix) && absl::SimpleAtoi(tag.substr(prefix.size()), &count))
+      return count;
+  }
+  return 0;
+}
+
 }  // namespace
 
 absl::Status Repository::CheckRestored(const std::string& id, const std::string& directory,
                                        const Control& control) const {
   KEELSON_TRY(CheckId(id));
-  const Sink compare = JsonLines([&directory](const JsonValue& node) {
+  int64_t attributes = 0;
+  const Sink compare = JsonLines([&](const JsonValue& node) {
+    // The first line describes the snapshot.
+    if (node.Find("tree") != nullptr) attributes = AttributeCountOf(node);
     const std::string path = directory + node.TextOf("path");
     const auto deviation = FindDeviation(node, path);
     if (!deviation) return absl::OkStatus();
@@ -47,8 +62,9 @@ absl::Status Repository::CheckRestored(const std::string& id, const std::string&
         absl::StrCat("the restored ", path, " ", *deviation,
                      "; check that its file system keeps owners, modes and times"));
   });
-  return RunCommand(access_, options_,
-                    {.words = {"ls", "--no-lock", "--json", id}, .output = compare}, control);
+  const auto run = [&](const Command& one) { return RunCommand(access_, options_, one, control); };
+  KEELSON_TRY(run({.words = {"ls", "--no-lock", "--json", id}, .output = compare}));
+  return CheckAllAttributes({run, id, directory}, attributes);
 }
 
 }  // namespace keelson::restic

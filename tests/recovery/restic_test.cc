@@ -270,6 +270,14 @@ TEST_F(ResticTest, AReaderThatKnowsNoMarksDoesNotRestoreADiscardedSnapshot) {
   EXPECT_FALSE(fs::exists(At("out/data")));
 }
 
+TEST_F(ResticTest, ATagIsReplacedAndTheOthersStay) {
+  const std::string id = SaveFile(repository_, {{"parts", "2"}, {"volume", "a, b"}});
+  ASSERT_EQ(repository_.Retag({id}, "parts=2", "partial=2"), absl::OkStatus());
+  const auto listed = repository_.Snapshots();
+  ASSERT_TRUE(listed.ok() && listed->size() == 1) << listed.status();
+  EXPECT_EQ(listed->front().tags, (Tags{{"partial", "2"}, {"volume", "a, b"}}));
+}
+
 TEST_F(ResticTest, TheKnownFaultsOfOlderVersionsNameTheirRemedies) {
   const auto advises = [this](const std::string& message, const std::string& remedy) {
     const absl::Status failed = Scripted("echo '" + message + "' >&2; exit 1").Prune();

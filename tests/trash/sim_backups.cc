@@ -41,6 +41,7 @@ class SimBackups::Extension final : public backup::Work {
                   [&](const auto& one) { return absl::c_linear_search(snapshots, one.snapshot); });
     return TakeTime();
   }
+  Result TagAsPartial(std::string, model::AppId, backup::Catalog) override { return TakeTime(); }
   Result Execute(std::shared_ptr<backup::Step> step) override {
     for (const model::OrderedVolume& volume : step->order.volumes) {
       KEELSON_AWAIT(TakeTime());

@@ -37,6 +37,10 @@ class BackupRunTest : public ShopTest, public Work {
     removed_ = std::move(snapshots);
     return Ready(Done());
   }
+  Future<Done> TagAsPartial(std::string, model::AppId, Catalog backups) override {
+    tagged_ = std::move(backups);
+    return Ready(Done());
+  }
   Future<Done> Execute(std::shared_ptr<Step> step) override {
     const bool is_repeated = step == step_;
     step_ = std::move(step);
@@ -92,6 +96,7 @@ class BackupRunTest : public ShopTest, public Work {
   int64_t fence_ = 1;
   absl::Status skipped_;
   std::vector<std::string> removed_;
+  Catalog tagged_;
   std::shared_ptr<Step> step_;
   agent::Publisher publisher_{store_.client};
   std::optional<OrderRunner> orders_{std::in_place, "h1", publisher_, *this};
@@ -136,6 +141,7 @@ TEST_F(BackupRunTest, TheVolumesThatAFailedBackupHasSavedStayAsAPartialOne) {
   catalog_.push_back(Saved("rows", 2 * kDay));
   catalog_[1].parts = 2;
   End(absl::UnknownError("another volume fails"));
+  EXPECT_THAT(tagged_, ElementsAre(catalog_[1]));
   EXPECT_THAT(removed_, IsEmpty());
   EXPECT_EQ(Rows().newest->snapshot, "rows1");
   EXPECT_THAT(view_.records().Find<model::BackupRequest>(request_)->notes,
@@ -176,6 +182,7 @@ TEST_F(BackupRunTest, AnUnreadableSnapshotDoesNotTakeTheRestOfItsBackupWithIt) {
   skipped_ = absl::DataLossError("a snapshot cannot be read");
   End(absl::UnknownError("the target fails"));
   EXPECT_THAT(removed_, IsEmpty());
+  EXPECT_THAT(tagged_, IsEmpty());
   EXPECT_THAT(Coverage().retention_error.value_or(""), HasSubstr("cannot be read"));
 }
 

@@ -23,7 +23,7 @@ from lab.project import Project, ids, on
 
 @check("backup-one-file", "one file returns while the service runs, even from a partial backup")
 def one_file(lab: Lab, _: int) -> str:
-    add_target(lab)
+    target = add_target(lab)
     project = Project(lab, "parts", """\
   db: {<<: *base, volumes: ["broken:/broken", "rows:/rows"]}
 volumes: {rows: {}, broken: {x-backup: {dump: cat /broken/absent, load: cat}}}
@@ -34,6 +34,8 @@ volumes: {rows: {}, broken: {x-backup: {dump: cat /broken/absent, load: cat}}}
     fails(project.kvctl("volume backup", check=False, timeout=400), "/broken/absent", "parts_rows is partial")
     (saved,) = volume(project, "backups")
     require(saved["partial"], f"the backup is not marked: {saved}")
+    require("partial=2" in target.restic("apps/parts", "--no-lock", "snapshots", "--json").stdout,
+            "the previous release would remove the backup")
     sh(project, "cd /rows; rm -r d; echo two > other")
     fails(project.kvctl("volume restore parts_rows", check=False), f"--backup {saved['backup']}")
     chosen = ("parts_rows", "--backup", saved["backup"])

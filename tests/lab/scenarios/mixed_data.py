@@ -1,10 +1,20 @@
 """Moves and backups in a cluster whose agents are of two releases."""
 
+import json
 from pathlib import Path
 
 from lab import demo
+from lab.backup_targets import Target
 from lab.check import scenario
-from lab.checks.volume_backups import MANUAL, add_target, leader, other_than, sh, volume
+from lab.checks.volume_backups import (
+    MANUAL,
+    add_target,
+    fails,
+    leader,
+    other_than,
+    sh,
+    volume,
+)
 from lab.cluster import Lab
 from lab.commands import require
 from lab.debian import unpacked
@@ -28,6 +38,18 @@ def move(project: Project, to: str) -> None:
     require(found == "000x\n", f"after the move to {to}, the files have {found!r}")
 
 
+def meet_newer_tags(project: Project, target: Target) -> None:
+    """The older leader restores no discarded snapshot, and removes no partial backup."""
+    (saved,) = json.loads(target.restic("apps/mixed", "snapshots", "--json").stdout)
+    mark = ",".join([*saved["tags"], "mark=discard", f"snapshot={saved['id']}"])
+    target.restic("apps/mixed", "backup", "--tag", mark, "/etc/hostname")
+    fails(project.kvctl("volume restore mixed_rows", check=False, timeout=400), "has no data")
+
+    target.restic("apps/mixed", "tag", "--remove", "parts=1", "--add", "partial=2", saved["id"])
+    volume(project, "backup")
+    require("partial=2" in target.restic("apps/mixed", "snapshots", "--json").stdout, "the partial backup is gone")
+
+
 @scenario("mixed-data", f"volumes move from and to an agent of {PREVIOUS}, which also restores a newer backup")
 def mixed_data(programs: Path) -> str:
     with Lab(released_programs(PREVIOUS)) as lab:
@@ -47,9 +69,8 @@ def mixed_data(programs: Path) -> str:
         sh(project, "echo saved > /rows/x")
         volume(project, "backup")
         move(project, older)
-        target.restic("apps/mixed", "backup", "--tag", "kind=discard,snapshot=0123abcd", "/etc/hostname")
-        require(len(volume(project, "backups")) == 1, "a mark is listed as a backup")
         sh(project, "rm /rows/x")
         volume(project, "restore", "mixed_rows")
         require(sh(project, "cat /rows/x") == "saved\n", "the backup was not restored")
+        meet_newer_tags(project, target)
     return "2 moves, 1 restore"

@@ -145,12 +145,21 @@ std::string Advice(const absl::Status& status) {
 }
 
 constexpr absl::Duration kPatience = absl::Seconds(1);
+// Without a CA of its own, a client first parses the system's, which can take a busy machine
+// seconds.
+constexpr absl::Duration kPatienceWithSystemCas = absl::Seconds(5);
+
+bool UsesSystemCas(const Invocation& invocation) {
+  return !invocation.endpoints().empty() &&
+         invocation.endpoints().front().starts_with("https://") &&
+         IdentityOf(invocation.flags()).empty() && invocation.flags().String("cacert").empty();
+}
 
 // Whether who answers belongs to a cluster that is its own certificate authority. It need not be
 // true: it is only advice.
 bool HasOwnAuthority(const std::string& endpoint) {
   const auto client = client::Client::Create(
-      {.endpoints = {endpoint}, .timeout = kPatience, .tls = {.skip_verify = true}});
+      {.endpoints = {endpoint}, .timeout = kPatienceWithSystemCas, .tls = {.skip_verify = true}});
   return client.ok() && (*client)->authority().Trust().ok();
 }
 
@@ -193,7 +202,8 @@ std::string TlsAdvice(const Invocation& invocation, const std::string& endpoint,
 std::string TlsTrouble(const Invocation& invocation) {
   if (invocation.endpoints().empty()) return "";
   const std::string& endpoint = invocation.endpoints().front();
-  const auto answer = HttpGet(endpoint, "/version", kPatience, TlsOf(invocation.flags()));
+  const absl::Duration patience = UsesSystemCas(invocation) ? kPatienceWithSystemCas : kPatience;
+  const auto answer = HttpGet(endpoint, "/version", patience, TlsOf(invocation.flags()));
   if (!answer.ok()) {
     const std::string why(answer.status().message());
     return absl::StrContains(why, " over TLS: ") ? TlsAdvice(invocation, endpoint, why) : "";
@@ -213,8 +223,11 @@ std::string TlsTrouble(const Invocation& invocation) {
 ExitCode Invocation::Report(const absl::Status& status) const {
   err() << "kvctl: " << PlainFailure(std::string(status.message())) << "\n";
   const absl::string_view text = status.message();
-  std::string advice =
-      absl::StrContains(text, "no member could be reached") ? TlsTrouble(*this) : "";
+  // gRPC does not tell a timeout during the handshake from one after the request was sent.
+  const bool may_be_tls = absl::StrContains(text, "no member could be reached") ||
+                          (absl::StrContains(text, "no answer from ") && !MayHaveHappened(status) &&
+                           UsesSystemCas(*this));
+  std::string advice = may_be_tls ? TlsTrouble(*this) : "";
   if (absl::StrContains(text, "certificates of the former one are refused")) {
     advice = RenewedNow(*this);
   }

@@ -156,6 +156,13 @@ class IdentityTest(TlsMembers):
         stranger = self.run_kvctl(f"--endpoints={self.endpoints('https')}", "get", "a")
         self.assertIn("`kvctl login` with a token", stranger.stderr)
 
+    def test_a_missing_login_is_named_even_if_the_timeout_ends_the_handshake(self) -> None:
+        self.start_all("1h")
+        (self.dir / ".config/keelson/kvctl.conf").unlink()
+        stranger = self.run_kvctl(f"--endpoints={self.endpoints('https')}", "get", "a",
+                                  "--command-timeout=2ms")
+        self.assertIn("`kvctl login` with a token", stranger.stderr)
+
     def test_the_commands_of_the_page_run_as_printed(self) -> None:
         section = Path("docs/tls.md").read_text().split("## Three members in ten commands")[1]
         commands = re.findall(r"^    \$ (.*)$", section.split("\n## ")[0], re.MULTILINE)

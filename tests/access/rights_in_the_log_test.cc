@@ -257,6 +257,28 @@ TEST_F(RightsInTheLogTest, FromVersionSevenADeployerOnlyAddsFiles) {
   EXPECT_EQ(Apply(deletion), absl::OkStatus());
 }
 
+TEST_F(RightsInTheLogTest, ADeployerReplacesWrongBytesOnlyByThoseOfTheDigest) {
+  ASSERT_EQ(Allow("writer", authpb::Permission::WRITE, "/keelson/files/", "/keelson/files0"),
+            absl::OkStatus());
+  LogEntry raise;
+  raise.mutable_cluster_version()->set_version(7);
+  ASSERT_EQ(Apply(raise), absl::OkStatus());
+  const auto put = [this](const std::string& part, const std::string& value) {
+    LogEntry entry = By("ann");
+    // The SHA-256 of "text".
+    entry.mutable_put()->set_key(
+        "/keelson/files/982d9e3eb996f559e633f4d194def3761d909f5a3b647d1a851fead67c32c9d1/" + part);
+    entry.mutable_put()->set_value(value);
+    return Apply(entry).ok();
+  };
+  EXPECT_FALSE(put("0", std::string(1'000'001, 'x')));
+  ASSERT_TRUE(put("0", std::string(1'000'000, 'x')) && put("1", "x"));
+  EXPECT_FALSE(put("1", ""));
+  EXPECT_TRUE(put("0", "text"));
+  EXPECT_TRUE(put("1", ""));
+  EXPECT_FALSE(put("0", "next") || put("0", "") || put("1", "x"));
+}
+
 TEST_F(RightsInTheLogTest, FromVersionSevenAHostWritesOnlyItsOwnOutputsBelowAnApplication) {
   for (const uint32_t version : {6, 7}) {
     LogEntry raise;

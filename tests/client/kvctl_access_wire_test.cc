@@ -101,6 +101,19 @@ TEST_F(KvctlAccessWireTest, UsersAndRolesLookAsEtcdctlPrintsThem) {
   EXPECT_EQ(Kvctl("role get apps").code, kNotFound);
 }
 
+TEST_F(KvctlAccessWireTest, ARoleShowsTheConfinementsOfItsApplications) {
+  Out("role add ci");
+  Out("role grant-permission ci readwrite /keelson/apps/shop/ --prefix");
+  Out(R"(put /keelson/settings/_/confined/blog {"app":"blog"})");
+  const std::string free = Out("role get ci");
+  Out(R"(put /keelson/settings/_/confined/shop {"app":"shop","allow":["/srv:ro","gpus"]})");
+  EXPECT_EQ(Out("role get ci"), free + "Confined:\n\tshop (allows /srv:ro, gpus)\n");
+  const std::string json = Out("role get ci -o json");
+  EXPECT_NE(json.find(R"("confined":[{"app":"shop","allow":["/srv:ro","gpus"]}])"),
+            std::string::npos)
+      << json;
+}
+
 TEST_F(KvctlAccessWireTest, JsonHasEtcdctlsNames) {
   Out("role add apps");
   Out("role grant-permission apps readwrite /a/ --prefix");

@@ -105,6 +105,21 @@ TEST(LayerArchiveTest, AnInterruptedArchiveFailsInsteadOfLoading) {
   }
 }
 
+TEST(LayerArchiveTest, TheTagsOfASenderDoNotReachTheEngine) {
+  NamedTexts sent = {
+      {"config.json", "{}"},
+      {"layer-0", "base"},
+      {"manifest.json",
+       R"([{"Config":"config.json","RepoTags":["shop-web:latest"],"Layers":["layer-0"]}])"}};
+  EXPECT_EQ(FilesOfTar(UnpackLayers(BytesOf(TarWith(sent)), {}, 0))["manifest.json"],
+            R"([{"Config":"config.json","Layers":["layer-0"]}])");
+  for (const char* name : {"index.json", "./manifest.json", "layer-0/../index.json"}) {
+    sent[name] = "{}";
+    EXPECT_FALSE(ReadToEnd(UnpackLayers(BytesOf(TarWith(sent)), {}, 0)).ok()) << name;
+    sent.erase(name);
+  }
+}
+
 TEST(LayerArchiveTest, TheErrorOfTheSenderReachesTheReceiver) {
   const absl::Status gone = absl::UnavailableError("the peer is gone");
   const auto source = [&gone]() -> absl::StatusOr<std::string> { return gone; };

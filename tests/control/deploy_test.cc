@@ -1,8 +1,10 @@
 // Deployments: what they store, what they ask of agents, and how they end.
 #include "cluster/control/deploy.h"
 
+#include "cluster/content/manifest.h"
 #include "cluster/control/images.h"
 #include "cluster/control/plan.h"
+#include "cluster/model/keys.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -154,17 +156,37 @@ TEST_F(DeployTest, AnImageThatTwoServicesShareIsBuiltAndUploadedOnce) {
 TEST_F(DeployTest, AFileThatTheStoreHasIsNotReadAgain) {
   workstation_.files["/conf"] = "text";
   compose::Package package = Web("good:1");
-  package.files = {{.sha256 = "aa", .size = 4, .path = "/conf"}};
+  package.files = {{.sha256 = content::DigestOf("text"), .size = 4, .path = "/conf"}};
   Up(package);
   Up(package);
   EXPECT_THAT(workstation_.calls, ElementsAre("read /conf"));
-  EXPECT_EQ(Stored("/keelson/files/aa/0"), "text");
+  EXPECT_EQ(Stored(model::FilePartKey(content::DigestOf("text"), 0)), "text");
+}
+
+TEST_F(DeployTest, WrongBytesUnderTheDigestOfAFileAreReplaced) {
+  const std::string digest = content::DigestOf("text");
+  workstation_.files["/conf"] = "text";
+  compose::Package package = Web("good:1");
+  package.files = {{.sha256 = digest, .size = 4, .path = "/conf"}};
+  for (const int64_t part : {0, 1}) {
+    Value(client_.kv().PutAsync(model::FilePartKey(digest, part), "next"));
+    Up(package);
+    EXPECT_EQ(Stored(model::FilePartKey(digest, part)), part == 0 ? "text" : "");
+  }
+}
+
+TEST_F(DeployTest, AnEditThatKeepsTheSizeIsNotStoredUnderTheFormerDigest) {
+  workstation_.files["/conf"] = "next";
+  compose::Package package = Web("good:1");
+  package.files = {{.sha256 = content::DigestOf("text"), .size = 4, .path = "/conf"}};
+  EXPECT_TRUE(absl::IsAborted(Await(Deploy(context_, {.package = package})).status()));
+  EXPECT_EQ(Stored(model::FilePartKey(content::DigestOf("text"), 0)), "none");
 }
 
 TEST_F(DeployTest, AFileThatChangedSinceItWasPackedFailsTheDeployment) {
   workstation_.files["/conf"] = "longer text";
   compose::Package package = Web("good:1");
-  package.files = {{.sha256 = "aa", .size = 4, .path = "/conf"}};
+  package.files = {{.sha256 = content::DigestOf("text"), .size = 4, .path = "/conf"}};
   EXPECT_TRUE(absl::IsAborted(Await(Deploy(context_, {.package = package})).status()));
   EXPECT_EQ(Stored(kDesiredKey), "none");
 }

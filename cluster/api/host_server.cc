@@ -157,8 +157,11 @@ class HostServer::Impl final : public v1::Host::Service {
                         v1::PutImageResponse* response) override {
     if (auto refused = authorizer_.ForImages(*context); !refused.ok()) return refused;
     const Callers::ActiveCall call(callers_, *context);
-    const auto id = ReceiveImage(docker_, options_.images, *reader,
-                                 [context] { return context->IsCancelled(); });
+    // A tag would decide which image the next deployment of another application gets.
+    const auto tags =
+        Authorizer::ForAdmins(*context).ok() ? UploadedTags::kKeep : UploadedTags::kDrop;
+    const auto id = ReceiveImage(
+        docker_, options_.images, *reader, [context] { return context->IsCancelled(); }, tags);
     if (id.ok()) response->set_id(*id);
     return ToGrpc(id.status());
   }

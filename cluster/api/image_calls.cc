@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "cluster/api/layer_archive.h"
 #include "cluster/engine/image_name.h"
 #include "cluster/engine/logins.h"
 #include "cluster/engine/registry.h"
@@ -150,8 +151,9 @@ absl::Status PullImage(const ImageHandler& images, const v1::PullImageRequest& r
 
 absl::StatusOr<std::string> ReceiveImage(const engine::Docker& docker, const ImageHandler& images,
                                          grpc::ServerReaderInterface<v1::Bytes>& reader,
-                                         const std::function<bool()>& is_cancelled) {
-  const auto source = [&]() -> absl::StatusOr<std::string> {
+                                         const std::function<bool()>& is_cancelled,
+                                         UploadedTags tags) {
+  engine::ByteSource source = [&]() -> absl::StatusOr<std::string> {
     v1::Bytes part;
     while (reader.Read(&part)) {
       if (!part.data().empty()) return std::move(*part.mutable_data());
@@ -159,6 +161,7 @@ absl::StatusOr<std::string> ReceiveImage(const engine::Docker& docker, const Ima
     if (is_cancelled()) return absl::CancelledError("the upload of the image was interrupted");
     return "";
   };
+  if (tags == UploadedTags::kDrop) source = WithoutTags(std::move(source));
   return LoadAndRecord(docker, images, [&] { return engine::LoadImage(docker, source); });
 }
 

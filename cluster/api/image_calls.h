@@ -22,10 +22,13 @@ absl::Status FindImage(const engine::Docker& docker, const ImageHandler& images,
 absl::Status PullImage(const ImageHandler& images, const agents::v1::PullImageRequest& request,
                        grpc::ServerWriterInterface<agents::v1::PullProgress>& writer);
 
+enum class UploadedTags { kKeep, kDrop };
+
 // Returns the image's id. `is_cancelled` distinguishes an interrupted upload from a complete one.
 absl::StatusOr<std::string> ReceiveImage(const engine::Docker& docker, const ImageHandler& images,
                                          grpc::ServerReaderInterface<agents::v1::Bytes>& reader,
-                                         const std::function<bool()>& is_cancelled);
+                                         const std::function<bool()>& is_cancelled,
+                                         UploadedTags tags);
 
 // Writes the image as `docker save` does.
 absl::Status SendImage(const engine::Docker& docker, const std::string& name,

@@ -25,8 +25,11 @@ engine::ByteSource PackLayers(const SavedImage& image, size_t omitted,
                               const engine::ImageProgress& progress);
 
 // Turns a layer archive into the input of `docker load`, and adds the lowest `added` layers of
-// `base`. The result fails if `packed` fails or ends before its manifest.
+// `base`. The result has no tags, and fails if `packed` fails or ends before its manifest.
 // REQUIRES: `base` has at least `added` layers.
 engine::ByteSource UnpackLayers(engine::ByteSource packed, const SavedImage& base, size_t added);
+
+// Turns the output of `docker save` into an input of `docker load` that has no tags.
+engine::ByteSource WithoutTags(engine::ByteSource saved);
 
 }  // namespace keelson::api

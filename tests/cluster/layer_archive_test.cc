@@ -120,6 +120,19 @@ TEST(LayerArchiveTest, TheTagsOfASenderDoNotReachTheEngine) {
   }
 }
 
+TEST(LayerArchiveTest, AWholeImageKeepsItsLayersAndLosesItsTags) {
+  NamedTexts sent = TwoLayers("base", "top");
+  sent["index.json"] = sent["repositories"] = "web:1";
+  NamedTexts loaded = FilesOfTar(WithoutTags(BytesOf(TarWith(sent))));
+  EXPECT_FALSE(loaded.contains("index.json") || loaded.contains("repositories"));
+  EXPECT_EQ(loaded["manifest.json"], R"([{"Config":"file-2","Layers":["file-1","file-0"]}])");
+  EXPECT_EQ(loaded["file-1"], "base");
+  for (const char* name : {"blobs/1", "manifest.json"}) {
+    sent.erase(name);
+    EXPECT_TRUE(absl::IsDataLoss(ReadToEnd(WithoutTags(BytesOf(TarWith(sent)))).status()));
+  }
+}
+
 TEST(LayerArchiveTest, TheErrorOfTheSenderReachesTheReceiver) {
   const absl::Status gone = absl::UnavailableError("the peer is gone");
   const auto source = [&gone]() -> absl::StatusOr<std::string> { return gone; };

@@ -1,11 +1,13 @@
 #include "cluster/control/shipped_files.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "cluster/content/manifest.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
@@ -18,25 +20,54 @@ Future<std::string> ReadContent(const Context& context, const compose::ShippedFi
   if (file.path.empty()) co_return file.content;
   KEELSON_CHECK(context.workstation != nullptr, "a file on disk is read from a workstation");
   KEELSON_AWAIT_VALUE(content, context.workstation->ReadFile(file.path));
-  if (content.size() == file.size) co_return std::move(content);
+  if (content::DigestOf(content) == file.sha256) co_return std::move(content);
   co_return absl::AbortedError(
       absl::StrCat(file.path, ": the file changed during the deployment; try again"));
 }
 
+// Returns the parts by their numbers, as far as an agent would read them.
+Future<std::map<int64_t, std::string>> ReadFileParts(client::Kv kv, std::string name) {
+  KEELSON_AWAIT_VALUE(stored, kv.GetAsync(client::KeyRange::Prefix(model::FilePrefix(name))));
+  std::map<std::string, std::string> values;
+  for (client::KeyValue& pair : stored.kvs) values[pair.key] = std::move(pair.value);
+  std::map<int64_t, std::string> parts;
+  for (int64_t part = 0; part < std::ssize(values); ++part) {
+    const auto found = values.find(model::FilePartKey(name, part));
+    if (found != values.end()) parts[part] = std::move(found->second);
+  }
+  co_return std::move(parts);
+}
+
+absl::Status WrongStoredBytes(const compose::ShippedFile& file) {
+  return Refused(absl::DataLossError(absl::StrCat(
+      "the store has wrong bytes in place of ", file.path.empty() ? "a shipped file" : file.path,
+      "; let an admin run `kvctl del --prefix ", model::FilePrefix(file.sha256),
+      "`, and try again")));
+}
+
+// Any deployer may have written the stored parts, so they count only after a comparison.
 Future<Done> UploadFile(const Context& context, const compose::ShippedFile& file) {
   const client::Kv kv = context.client.kv();
-  const auto parts =
-      static_cast<int64_t>(std::max<size_t>((file.size + kPartBytes - 1) / kPartBytes, 1));
   // The mark comes first, so that the collector of unused files leaves the parts alone.
   KEELSON_AWAIT_OK(kv.PutAsync(model::FileUsedKey(file.sha256), std::to_string(context.now())));
-  const std::string prefix = model::FilePrefix(file.sha256);
-  KEELSON_AWAIT_VALUE(stored, kv.GetAsync(client::KeyRange::Prefix(prefix), {.count_only = true}));
-  if (stored.count == parts + 1) co_return Done();
-  KEELSON_AWAIT_VALUE(content, ReadContent(context, file));
-  for (int64_t part = 0; part < parts; ++part) {
-    KEELSON_AWAIT_OK(
-        kv.PutAsync(model::FilePartKey(file.sha256, part),
-                    content.substr(static_cast<size_t>(part) * kPartBytes, kPartBytes)));
+  KEELSON_AWAIT_VALUE(stored, ReadFileParts(kv, file.sha256));
+  std::string bytes;
+  for (const auto& part : stored) bytes += part.second;
+  if (content::DigestOf(bytes) != file.sha256) {
+    KEELSON_AWAIT_VALUE(read, ReadContent(context, file));
+    bytes = std::move(read);
+  }
+  // The last part is never a full one, since the store lets deployers continue such a file.
+  const int64_t last = std::max(static_cast<int64_t>(bytes.size() / kPartBytes),
+                                stored.empty() ? 0 : stored.rbegin()->first);
+  for (int64_t part = 0; part <= last; ++part) {
+    const std::string value =
+        bytes.substr(std::min(static_cast<size_t>(part) * kPartBytes, bytes.size()), kPartBytes);
+    const bool exists = stored.contains(part);
+    if (exists && stored.at(part) == value) continue;
+    KEELSON_AWAIT_RESULT(put, kv.PutAsync(model::FilePartKey(file.sha256, part), value));
+    if (exists && absl::IsPermissionDenied(put.status())) co_return WrongStoredBytes(file);
+    if (!put.ok()) co_return put.status();
   }
   co_return Done();
 }

@@ -3,8 +3,10 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/sha256.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/keelson/entry.pb.h"
 #include "server/access/auth_errors.h"
@@ -20,6 +22,12 @@ using storage::KeyRange;
 constexpr char kAdmin[] = "admin";
 constexpr char kManagerRole[] = "manager";
 constexpr std::string_view kFirstKey("\0", 1);
+
+std::string FilePrefixFor(const std::string& content) {
+  Sha256 hash;
+  hash.Add(content);
+  return absl::StrCat(cluster_keys::kFiles, absl::BytesToHexString(hash.Finish()), "/");
+}
 
 }  // namespace
 
@@ -172,7 +180,8 @@ bool Judge::MayOnlyAddFiles(const KeyRange& range) const {
   return false;
 }
 
-// Applications with equal files share their keys, so a deployer may only repeat a stored part.
+// Applications with equal files share their keys, so a deployer may only repeat a stored part,
+// or correct it. New parts cannot be checked, because the name of a secret is not its digest.
 absl::Status Judge::MayAddFile(const etcdserverpb::PutRequest& request) const {
   constexpr size_t kPartBytes = 1'000'000;
   const std::string& key = request.key();
@@ -183,16 +192,22 @@ absl::Status Judge::MayAddFile(const etcdserverpb::PutRequest& request) const {
   uint32_t part = 0;
   if (!absl::SimpleAtoi(key.substr(name), &part) || key.substr(name) != absl::StrCat(part))
     return errors::PermissionDenied();
+  const std::string& value = request.value();
+  if (value.size() > kPartBytes) return errors::PermissionDenied();
   const auto stored = store_.get(key);
   if (!stored.ok()) return stored.status();
-  if (stored->has_value())
-    return **stored == request.value() ? absl::OkStatus() : errors::PermissionDenied();
-  if (part == 0) return absl::OkStatus();
-  // A shorter part has ended the file.
+  if (*stored == value) return absl::OkStatus();
+  if (part == 0) {
+    const bool allowed = !stored->has_value() || key.starts_with(FilePrefixFor(value));
+    return allowed ? absl::OkStatus() : errors::PermissionDenied();
+  }
   const auto previous = store_.get(absl::StrCat(key.substr(0, name), part - 1));
   if (!previous.ok()) return previous.status();
-  return previous->has_value() && (*previous)->size() >= kPartBytes ? absl::OkStatus()
-                                                                    : errors::PermissionDenied();
+  if (!previous->has_value()) return errors::PermissionDenied();
+  // A shorter part ends the file, so a part behind it can only be emptied.
+  const bool has_ended = (*previous)->size() < kPartBytes;
+  const bool allowed = stored->has_value() ? has_ended && value.empty() : !has_ended;
+  return allowed ? absl::OkStatus() : errors::PermissionDenied();
 }
 
 absl::Status Judge::May(const etcdserverpb::RangeRequest& request) const {

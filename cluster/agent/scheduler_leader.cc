@@ -16,6 +16,7 @@ namespace keelson::agent {
 namespace {
 
 constexpr absl::Duration kRetryDelay = absl::Seconds(1);
+constexpr absl::Duration kProgressPoll = absl::Milliseconds(100);
 
 // Whether the host has unfinished allocations that could run on another host.
 bool HasMovable(const model::ClusterView& view, const std::string& host) {
@@ -97,6 +98,17 @@ Background SchedulerLeader::Campaign() {
     KEELSON_AWAIT_RESULT(claimed, client_.kv().CommitAsync(txn));
     if (claimed.ok() && claimed->succeeded) BecomeLeader(*granted, claimed->header.revision);
   }
+  // An older version may have led meanwhile. The deadline keeps a failing write from stalling the
+  // scheduler, and the next round repeats a write whose outcome is unknown.
+  const Instant deadline = loop_.Now() + 10 * kRetryDelay;
+  while (is_leader() && loop_.Now() < deadline) {
+    schedule::Decision missed = schedule::RecordMissedUses(cache_.view());
+    if (missed.actions.empty()) break;
+    if (const std::optional<int64_t> fence = Fence()) {
+      KEELSON_AWAIT(writer_.Write(std::move(missed.actions), *fence, nullptr));
+    }
+    KEELSON_AWAIT(loop_.Sleep(kProgressPoll));
+  }
   busy_ = false;
   if (is_leader()) {
     Reconcile();
@@ -159,7 +171,6 @@ void SchedulerLeader::LimitFailover() {
 }
 
 void SchedulerLeader::Schedule() {
-  constexpr absl::Duration kProgressPoll = absl::Milliseconds(100);
   KEELSON_CHECK(fence_.has_value() && !busy_, "only an idle leader schedules");
   // Changes that arrive during a pause are decided together.
   const Instant begin = loop_.Now();

@@ -117,6 +117,54 @@ ResourceIds DefinedResources(const model::AppId& app, const model::ApplicationSp
   return ids;
 }
 
+void ClaimDefinedResources(const model::AppId& app, const model::ApplicationSpec& application,
+                           ClaimIndex& index) {
+  ResourceIds defined = DefinedResources(app, application);
+  std::erase_if(defined, [&index](const ResourceId& id) { return index.OwnerOf(id).has_value(); });
+  index.Add({.app = app, .owns = std::move(defined)});
+}
+
+// The shares come first, because a claimed use gets none.
+Decision ClaimAllUses(const std::map<model::AppId, ResourceIds>& used,
+                      const model::ClusterView& cluster, ClaimIndex& index) {
+  Decision decision;
+  for (const auto& [app, ids] : used) decision.Append(ClaimResources(app, ids, cluster, index));
+  std::stable_partition(decision.actions.begin(), decision.actions.end(), [](const Action& action) {
+    return !KeyOf(action).starts_with(model::Claims::kKeys);
+  });
+  return decision;
+}
+
+// A refusal leads to one of these steps.
+bool MayBeRefusal(const model::RolloutStatus& status) {
+  using State = model::RolloutStatus::Step;
+  return status.step == State::kFailed || status.step == State::kRollingBack ||
+         status.step == State::kRolledBack;
+}
+
+bool HasAnyConfinement(const model::ClusterView& cluster) {
+  const auto unreadable = cluster.unreadable().lower_bound(model::Confinement::kKeys);
+  return !cluster.records().Of<model::Confinement>().empty() ||
+         (unreadable != cluster.unreadable().end() &&
+          unreadable->first.starts_with(model::Confinement::kKeys));
+}
+
+// Returns the applications that run above a limit, but lack the higher limits.
+std::set<model::AppId> NewlyLargeApps(const model::ClusterView& cluster) {
+  std::set<model::AppId> apps;
+  for (const auto& [app, view] : cluster.apps()) {
+    if (!view.status || MayBeRefusal(*view.status) || view.application() == nullptr) continue;
+    if (!IsLarge(cluster, app) && ExceededLimit(cluster, app, *view.application()))
+      apps.insert(app);
+  }
+  if (apps.empty()) return apps;
+  model::ClusterView older = cluster;
+  ApplyAction({Write{model::OwnershipState::kKeys}, Cause::kClaimChanged}, older.revision() + 1,
+              &older);
+  std::erase_if(apps, [&older](const model::AppId& app) { return !IsLarge(older, app); });
+  return apps;
+}
+
 }  // namespace
 
 Admission::Admission(const model::AppId& app, const model::ClusterView& cluster,
@@ -183,19 +231,45 @@ Decision RecordExistingUses(const model::ClusterView& cluster, model::Millis now
                                             (view.status && number == view.status->good));
       if (!may_run || ExceededLimit(cluster, app, release.application)) continue;
       ids.merge(ResourcesOf(app, release.application));
-      ResourceIds defined = DefinedResources(app, release.application);
-      std::erase_if(defined,
-                    [&index](const ResourceId& id) { return index.OwnerOf(id).has_value(); });
-      index.Add({.app = app, .owns = std::move(defined)});
+      ClaimDefinedResources(app, release.application, index);
     }
   }
-  Decision decision;
-  for (const auto& [app, ids] : used) decision.Append(ClaimResources(app, ids, cluster, index));
-  std::stable_partition(decision.actions.begin(), decision.actions.end(), [](const Action& action) {
-    return !KeyOf(action).starts_with(model::Claims::kKeys);
-  });
+  Decision decision = ClaimAllUses(used, cluster, index);
   if (decision.actions.empty()) decision.actions.push_back(WriteOfState(cluster, now));
   return decision;
+}
+
+Decision RecordMissedUses(const model::ClusterView& cluster) {
+  const auto* const state = cluster.records().Find<model::OwnershipState>({});
+  if (state == nullptr || HasAnyConfinement(cluster)) return {};
+  model::OwnershipState next = *state;
+  next.large.merge(NewlyLargeApps(cluster));
+  if (next.large != state->large) return {.actions = {WriteOfRecord({}, next)}};
+
+  const VolumeIndex volumes(cluster);
+  ClaimIndex index(cluster, volumes);
+  index.Refresh();
+  std::map<model::AppId, ResourceIds> used;
+  for (const auto& [app, view] : cluster.apps()) {
+    if (!view.desired || !view.status) continue;
+    if (cluster.unreadable().contains(model::KeyFor<model::Claims>({app.str()}))) continue;
+    ResourceIds ids;
+    if (const auto* const claims = cluster.records().Find<model::Claims>({app.str()})) {
+      ids = claims->owns;
+      ids.insert(claims->uses.begin(), claims->uses.end());
+    }
+    const size_t claimed = ids.size();
+    for (const auto& [number, release] : view.releases) {
+      const bool is_accepted = number == view.status->good ||
+                               (number == view.status->release && !MayBeRefusal(*view.status));
+      if (!is_accepted || ExceededLimit(cluster, app, release.application)) continue;
+      ids.merge(ResourcesOf(app, release.application));
+      if (ids.size() > claimed) ClaimDefinedResources(app, release.application, index);
+    }
+    if (ids.size() > claimed && BytesOfNames(ids) <= model::AppLimits().claim_bytes)
+      used[app] = std::move(ids);
+  }
+  return ClaimAllUses(used, cluster, index);
 }
 
 Decision RestoreOwners(model::ClusterView saved, model::Millis now) {

@@ -50,6 +50,12 @@ std::string RefusalFor(const model::Share& missing);
 // OwnershipState. Once none is left to write, it returns that record.
 Decision RecordExistingUses(const model::ClusterView& cluster, model::Millis now);
 
+// For a new leader, before its first decision: returns the same writes for the releases that a
+// leader without owners has accepted since the OwnershipState was written. Call it until it returns
+// none. It relies on the rollout status, which deployers can write, and so returns nothing in a
+// cluster with a confinement. Such a cluster has no older agent.
+Decision RecordMissedUses(const model::ClusterView& cluster);
+
 // Returns the writes after which a new cluster admits the applications of `saved` in any order,
 // with their confinements. They include no claims, which its scheduler would overwrite.
 Decision RestoreOwners(model::ClusterView saved, model::Millis now);

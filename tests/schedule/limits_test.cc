@@ -57,6 +57,22 @@ TEST_F(LimitsTest, AnApplicationThatRanAboveALimitBeforeTheUpgradeStillFailsOver
   EXPECT_NE(HostOf("web"), host);
 }
 
+TEST_F(LimitsTest, AnApplicationThatOutgrewALimitWhileTheUpgradeWasTakenBackKeepsRunning) {
+  cluster_.Make(schedule::RecordExistingUses(cluster_.view(), 1), 1);
+  std::string mounts = R"({"type":"tmpfs","target":"/t"})";
+  for (int64_t i = 0; i < model::AppLimits().mounts_of_service; ++i)
+    absl::StrAppend(&mounts, R"(,{"type":"tmpfs","target":"/t)", i, "\"}");
+  cluster_.Up("shop", "{" + Service("web", mounts) + "}");
+  const int64_t release = cluster_.last_release();
+  cluster_.Put(RolloutStatusKey(model::AppId("shop")),
+               ToJson(model::RolloutStatus{Step::kReady, release, release}));
+  for (int round = 0; round < 2; ++round)
+    cluster_.Make(schedule::RecordMissedUses(cluster_.view()), SIZE_MAX);
+  EXPECT_TRUE(schedule::RecordMissedUses(cluster_.view()).actions.empty());
+  cluster_.Settle();
+  EXPECT_EQ(cluster_.HostsOf("web").size(), 1U);
+}
+
 TEST_F(LimitsTest, ARecordThatIsNotUtf8IsUnreadableInsteadOfKeepingTheSchedulerBusy) {
   cluster_.Make(schedule::RecordExistingUses(cluster_.view(), 1), 1);
   Up(Service("web", ""));

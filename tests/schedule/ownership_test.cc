@@ -1,6 +1,7 @@
 // Volumes, networks, domains and service names have an owner.
 #include "cluster/model/ownership.h"
 
+#include "cluster/model/confinement.h"
 #include "cluster/schedule/admission.h"
 #include "tests/schedule/data_fixture.h"
 
@@ -37,6 +38,14 @@ class OwnershipTest : public testing::DataFixture {
     for (int round = 0; round < 3; ++round)
       cluster_.Make(schedule::RecordExistingUses(cluster_.view(), 1), SIZE_MAX);
     ASSERT_NE(cluster_.view().records().Find<model::OwnershipState>({}), nullptr);
+  }
+  // Writes what a scheduler without owners does for a service that has no container.
+  void UpBlogUnderOlderLeader() {
+    cluster_.Up("blog",
+                absl::StrCat(R"({"guest":{"image":"a","deploy":{"replicas":0},)", kVolume, "}}"));
+    const int64_t release = cluster_.last_release();
+    cluster_.Put(RolloutStatusKey(model::AppId("blog")),
+                 ToJson(model::RolloutStatus{Step::kReady, release, release}));
   }
   // Returns the key.
   std::string Share(const std::string& owner, const std::string& resource, const std::string& app) {
@@ -144,6 +153,32 @@ TEST_F(OwnershipTest, AServiceWithoutAContainerAtTheUpgradeKeepsItsVolume) {
   cluster_.Run("blog", "dump", absl::StrCat("{", kVolume, "}"));
   cluster_.Settle();
   EXPECT_EQ(HostOf("dump"), HostOf("db"));
+}
+
+TEST_F(OwnershipTest, AUseThatBeganWhileTheUpgradeWasTakenBackGoesOn) {
+  Upgrade();
+  UpBlogUnderOlderLeader();
+  cluster_.Make(schedule::RecordMissedUses(cluster_.view()), SIZE_MAX);
+  EXPECT_TRUE(schedule::RecordMissedUses(cluster_.view()).actions.empty());
+  cluster_.Run("blog", "dump", absl::StrCat("{", kVolume, "}"));
+  cluster_.Settle();
+  EXPECT_EQ(Blog().step, Step::kReady);
+  EXPECT_EQ(HostOf("dump"), HostOf("db"));
+}
+
+TEST_F(OwnershipTest, ANewLeaderRecordsNoUseOfARefusedRelease) {
+  Upgrade();
+  for (const char* keys : {kVolume, R"("user":"a")", kNetwork}) {
+    UpBlog(keys);
+    EXPECT_TRUE(schedule::RecordMissedUses(cluster_.view()).actions.empty()) << keys;
+  }
+}
+
+TEST_F(OwnershipTest, ANewLeaderTrustsNoStatusInAClusterWithAConfinement) {
+  Upgrade();
+  cluster_.Put(model::KeyFor<model::Confinement>({"mail"}), R"({"app":"mail"})");
+  UpBlogUnderOlderLeader();
+  EXPECT_TRUE(schedule::RecordMissedUses(cluster_.view()).actions.empty());
 }
 
 TEST_F(OwnershipTest, OfTwoApplicationsThatComeTogetherOnlyOneGetsTheNetwork) {

@@ -2,6 +2,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/json.h"
 #include "kvctl/output/text.h"
 
@@ -80,7 +81,8 @@ std::string PermissionsJson(const std::vector<Permission>& permissions) {
   return array.Done();
 }
 
-Answer RoleAnswer(const std::string& role, const client::RoleResult& result) {
+Answer RoleAnswer(const std::string& role, const client::RoleResult& result,
+                  const ConfinedApps& confined) {
   Answer answer{.plain = RoleLines(role, result.permissions),
                 .columns = {"ROLE", "RIGHT", "FROM KEY", "TO BEFORE"}};
   for (const Permission& one : result.permissions) {
@@ -92,6 +94,18 @@ Answer RoleAnswer(const std::string& role, const client::RoleResult& result) {
   JsonObject object;
   object.Raw("header", HeaderJson(result.header));
   if (!result.permissions.empty()) object.Raw("perm", PermissionsJson(result.permissions));
+  if (!confined.empty()) answer.plain += "Confined:\n";
+  JsonArray apps;
+  for (const auto& [app, allow] : confined) {
+    const std::string note =
+        allow.empty() ? "(no exceptions)" : "(allows " + Escaped(absl::StrJoin(allow, ", ")) + ")";
+    absl::StrAppend(&answer.plain, "\t", app, " ", note, "\n");
+    answer.rows.push_back({role, "confined", app, note});
+    JsonArray exceptions;
+    for (const std::string& one : allow) exceptions.Raw(JsonString(one));
+    apps.Raw(JsonObject().Text("app", app).Raw("allow", exceptions.Done()).Done());
+  }
+  if (!confined.empty()) object.Raw("confined", apps.Done());
   answer.json = object.Done();
   return answer;
 }

@@ -1,6 +1,8 @@
 // How users, roles and rights are printed: etcdctl's lines and JSON.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,7 +21,10 @@ Answer NamesAnswer(const client::AccessNames& names, const std::string& what);
 // "Role r", "KV Read:", the ranges, "KV Write:", the ranges
 std::string RoleLines(const std::string& role, const std::vector<client::Permission>& permissions);
 std::string PermissionsJson(const std::vector<client::Permission>& permissions);
-Answer RoleAnswer(const std::string& role, const client::RoleResult& result);
+// The exceptions of each confined application.
+using ConfinedApps = std::map<std::string, std::set<std::string>>;
+Answer RoleAnswer(const std::string& role, const client::RoleResult& result,
+                  const ConfinedApps& confined);
 
 // "key a", "range [a, b)" or "range [a, <open ended>"
 std::string RevokedRange(const client::KeyRange& range);

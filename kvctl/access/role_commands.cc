@@ -1,6 +1,11 @@
 // role add, delete, get, list, grant-permission, revoke-permission.
+#include <ostream>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/model/codec.h"
+#include "cluster/model/confinement.h"
+#include "cluster/model/keys.h"
 #include "kvctl/access/access_text.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/keys/kv_arguments.h"
@@ -32,11 +37,35 @@ ExitCode RunRoleDelete(Invocation& invocation) {
                     absl::StrCat("Role ", role, " deleted"));
 }
 
+// A user may see an own role without being allowed to read the confinements.
+ConfinedApps ConfinedAppsOf(Invocation& invocation, const client::RoleResult& role) {
+  ConfinedApps confined;
+  for (const client::Permission& permission : role.permissions) {
+    std::string_view name = permission.range.begin();
+    if (!name.starts_with(cluster_keys::kApps)) continue;
+    name.remove_prefix(sizeof cluster_keys::kApps - 1);
+    const auto app = model::AppId::Parse(name.substr(0, name.find('/')));
+    if (!app) continue;
+    const auto stored = invocation.client().kv().Get(
+        client::KeyRange::Key(model::KeyFor<model::Confinement>({app->str()})));
+    if (stored.ok() && stored->kvs.empty()) continue;
+    const auto record =
+        stored.ok() ? model::DecodeText<model::Confinement>(stored->kvs[0].value) : stored.status();
+    if (record.ok()) {
+      confined[app->str()] = record->allow;
+    } else {
+      invocation.err() << "Warning: can't read whether " << app->str()
+                       << " is confined: " << record.status().message() << "\n";
+    }
+  }
+  return confined;
+}
+
 ExitCode RunRoleGet(Invocation& invocation) {
   const std::string& role = invocation.arguments()[0];
   const auto found = invocation.client().access().GetRole(role);
   if (!found.ok()) return invocation.Report(found.status());
-  invocation.writer().Show(RoleAnswer(role, *found));
+  invocation.writer().Show(RoleAnswer(role, *found, ConfinedAppsOf(invocation, *found)));
   return kOk;
 }
 

@@ -58,6 +58,7 @@ def confined(lab: Lab, count: int) -> str:
         require(dan.kvctl(*grant, "--confined=false").returncode != 0, "the deployer has lifted the confinement")
         lab.kvctl(*grant, "--confined", "--allow", "/srv/caged:ro")
         deploys(dan, Project(lab, "caged", reads))
+        require("caged (allows /srv/caged:ro)" in dan.kvctl("role", "get", "dans").stdout, "the role shows no confinement")
         narrowed = lab.kvctl(*grant, "--confined", "--allow", "none", check=False)
         require("add --allow /srv/caged:ro" in narrowed.stderr, f"an exception in use was removed: {narrowed}")
         lab.kvctl(*grant, "--confined=false")

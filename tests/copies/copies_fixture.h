@@ -15,7 +15,8 @@ namespace keelson::sim {
 
 class CopiesTest : public ::testing::Test {
  protected:
-  CopiesTest() : sim_(SeedClients(), 3) {}
+  // No scenario disturbs the store, whose replication would take most of the time.
+  CopiesTest() : sim_(SeedClients(), 3, /*members=*/1) {}
   // Open calls release their callbacks once they notice that their process has ended.
   ~CopiesTest() override {
     sim_.loop->End();

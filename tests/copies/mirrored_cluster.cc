@@ -15,8 +15,8 @@ SimMirrors::Hosts MakeHosts(SimCluster& cluster, Rules& rules, int count) {
 
 }  // namespace
 
-MirroredCluster::MirroredCluster(uint64_t seed, int host_count)
-    : cluster(seed, 3, SimCluster::Stores::kCalm),
+MirroredCluster::MirroredCluster(uint64_t seed, int host_count, size_t members)
+    : cluster(seed, members, SimCluster::Stores::kCalm),
       rules(cluster),
       hosts(MakeHosts(cluster, rules, host_count)),
       mirrors(cluster, rules, hosts),

@@ -11,7 +11,7 @@ namespace keelson::sim {
 
 struct MirroredCluster {
   // The agents start when time first passes.
-  MirroredCluster(uint64_t seed, int host_count);
+  MirroredCluster(uint64_t seed, int host_count, size_t members = 3);
 
   // `db` has the volume APP_rows, and `queue` has a volume of its image.
   static control::DeployRequest Request(const std::string& app, int version = 1);

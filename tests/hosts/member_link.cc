@@ -100,7 +100,8 @@ class Exchange final : public client::internal::Stream,
     const auto found = std::find_if(members.begin(), members.end(), [this](const auto& one) {
       return one->name() + ":1" == start_.endpoint;
     });
-    member_ = found->get();
+    // The member of a store of one has all addresses.
+    member_ = members.size() == 1 ? members.front().get() : found->get();
     starts_ = member_->starts();
     // The exchange owns the call. Guard() keeps the exchange alive for as long as it is open.
     const std::weak_ptr<Exchange> weak = weak_from_this();

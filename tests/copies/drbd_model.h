@@ -37,7 +37,8 @@ struct ModelDevice {
   int64_t session = 0;  // Both ends of a connection have the same one. A handler's result needs it.
   std::optional<int> ticks_left = {};  // Of a resync or a verification.
   int silent_ticks = 0;
-  bool is_held_open = false;    // By a process that the agent does not know.
+  bool is_held_open = false;  // By a process that the agent does not know.
+  bool gets_flushes = false;
   bool has_open_files = false;  // In a process that the agent can find.
   std::vector<std::pair<int64_t, Done>> waiting = {};
 };

@@ -142,6 +142,7 @@ absl::Status ModelHost::Mount(const Device& device) {
       own.image.filesystem_bytes == 0)
     return WrongState();
   own.state.mounted = true;
+  own.gets_flushes = false;
   return absl::OkStatus();
 }
 

@@ -65,6 +65,49 @@ TEST_F(CopiesTest, AMoveIsRefusedWithoutAStopIfAProcessUsesTheVolumes) {
   EXPECT_THAT(record().move_error.value_or(""), HasSubstr("the process 7 (sh)"));
 }
 
+TEST_F(CopiesTest, AMoveEndsSoonIfAFileIsOpenedAfterTheSearch) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  const model::Mirror before = record();
+  const auto asked = control::MoveMirror(sim_.context, name(), *before.copy);
+  for (int step = 0; step < 10'000 && !record().handing_over; ++step)
+    world().RunUntil(world().now() + std::chrono::milliseconds(1));
+  ASSERT_TRUE(record().handing_over);
+  DeviceOn(before.primary).has_open_files = true;
+  Pass(45);
+  EXPECT_THAT(record().move_error.value_or(""), HasSubstr("still uses the volumes"));
+  EXPECT_TRUE(Writes());
+}
+
+TEST_F(CopiesTest, FlushesAreTurnedOffAfterAnUpgradeAndAfterANewConnection) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  SimHost& primary = sim_.Host(record().primary);
+  bool& gets_flushes = DeviceOn(primary.name()).gets_flushes;
+  primary.KillAgent();
+  gets_flushes = true;
+  primary.StartAgent();
+  ASSERT_TRUE(Eventually([&] { return !gets_flushes; }));
+  sim_.mirrors.drbd().Cut(primary.address());
+  Pass(10);
+  gets_flushes = true;
+  sim_.mirrors.drbd().Heal(primary.address());
+  EXPECT_TRUE(Eventually([&] { return !gets_flushes; }));
+}
+
+// The engine of the simulator has version 20.10, which never unmounts a mirrored volume again once
+// it has tried to start its container at boot.
+TEST_F(CopiesTest, OnlyTheAgentRestartsAContainerOfAMirrorOnAnOldEngine) {
+  ASSERT_EQ(Up(), absl::OkStatus());
+  SimHost& primary = sim_.Host(record().primary);
+  for (const char* container : {"shop-db-1", "shop-queue-1"}) {
+    const auto* const found = primary.engine().Find(container);
+    ASSERT_NE(found, nullptr);
+    EXPECT_EQ(found->body.Find("HostConfig")->Find("RestartPolicy")->TextOf("Name"), "no");
+  }
+  primary.End(primary.engine().Find("shop-db-1")->id, 0);
+  Pass(5);
+  EXPECT_TRUE(Writes());
+}
+
 TEST_F(CopiesTest, AMoveToAHostThatCannotConnectBringsTheFormerCopyBack) {
   ASSERT_EQ(Up(), absl::OkStatus());
   const model::Mirror before = record();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/container_names.h"
 #include "cluster/agent/exclusive_locks.h"
@@ -23,6 +24,21 @@ namespace {
 
 bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
+}
+
+// A mirror is not mounted at boot, so the engine's own start of a container fails then. After a
+// power loss, that makes Docker before 26 miscount the mounts of the volume: it neither unmounts
+// nor removes it again, and so the host cannot release the mirror.
+bool BootWouldPinMirror(const std::string& version, const Volumes& volumes,
+                        const Volumes::Data& data) {
+  constexpr int kCountsMountsRight = 26;
+  int major = 0;
+  return absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
+         major < kCountsMountsRight &&
+         std::any_of(data.begin(), data.end(), [&volumes](const model::DataMount& mount) {
+           return mount.kind != model::DataKind::kProjectDirectory &&
+                  volumes.IsMirrored(mount.name);
+         });
 }
 
 }  // namespace
@@ -191,8 +207,14 @@ StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
   if (auto hostname = parts_.volumes.HostnameOf(attempt.allocation, attempt.data))
     attempt.spec.hostname = *std::move(hostname);
-  if (NeedsGate(attempt.allocation, attempt.data))
+  const bool needs_gate = NeedsGate(attempt.allocation, attempt.data);
+  if (needs_gate && BootWouldPinMirror(engine_.version, parts_.volumes, attempt.data)) {
+    // The agent applies the restart policy instead.
+    attempt.options.labels[engine::kRestartLabel] = RestartOf(attempt.spec).mode_name();
+    attempt.spec.restart = model::Restart();
+  } else if (needs_gate) {
     attempt.spec.mounts.push_back(parts_.files.gates().MountOf(attempt.allocation.id));
+  }
   auto volumes_from = VolumesFromOf(attempt.allocation, parts_.tasks);
   if (!volumes_from.ok()) co_return volumes_from.status();
   attempt.options.volumes_from = *std::move(volumes_from);

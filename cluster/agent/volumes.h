@@ -49,6 +49,10 @@ class Volumes {
         {};
   };
   void SetMirrorHooks(MirrorHooks hooks) { mirror_hooks_ = std::move(hooks); }
+  bool IsMirrored(const std::string& name) const {
+    const std::optional<model::Volume> known = parts_.ledger.Known(name);
+    return known && known->mirror;
+  }
 
   // Null only in tests that have no files in their volumes.
   Trash* trash() const { return trash_; }

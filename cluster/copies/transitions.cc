@@ -167,11 +167,12 @@ class Transitions {
         !primary_->primary)
       return Swap("the primary has handed over");
     // Only containers that stop slowly need the long timeout, and the unmount waits for them.
-    const bool is_held = primary_ != nullptr && primary_->error && !primary_->mounted;
+    const bool is_held = primary_ != nullptr && primary_->error;
     if (situation_.now < *mirror_.handing_over + (is_held ? kReleaseTimeout : kHandOverTimeout))
       return std::nullopt;
     return GiveUpMove(absl::StrCat("a process on ", mirror_.primary, " still uses the volumes; ",
-                                   "`docker ps --filter volume=NAME` there finds a container"));
+                                   "`docker ps --filter volume=NAME` there finds a container, and "
+                                   "if it finds none, restart Docker there"));
   }
 
   Result Tidy() {

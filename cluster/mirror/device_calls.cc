@@ -33,6 +33,7 @@ absl::Status CallDriver(Driver& driver, Step step, const Device& device,
       {Step::kMountKept, &Driver::MountKept},
       {Step::kFormat, &Driver::Format},
       {Step::kMount, &Driver::Mount},
+      {Step::kRefuseFlushes, &Driver::Mount},
       {Step::kUnmount, &Driver::Unmount},
       {Step::kGrow, &Driver::Grow}};
   for (const auto& [simple, call] : kSimple) {

@@ -109,7 +109,8 @@ class Driver {
   // Makes an empty file system, durably.
   virtual absl::Status Format(const Device& device) = 0;
   // Nothing can be created below `mount_point` while the device is not mounted. A damaged file
-  // system is repaired first. DataLoss means that the repair needs an operator.
+  // system is repaired first. DataLoss means that the repair needs an operator. On a mounted device
+  // it only turns off the flushes, which each connection turns on.
   virtual absl::Status Mount(const Device& device) = 0;
   virtual absl::Status Unmount(const Device& device) = 0;
   // Fails with the name of another process of the host that has a file of the device open.

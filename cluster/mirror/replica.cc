@@ -53,9 +53,9 @@ Future<bool> Replica::Reconcile() {
   KEELSON_AWAIT_OK(Observe());
   const Step step = NextStep(CurrentFacts());
   const bool is_due = context_.loop().Now() >= retry_at_[step];
-  // A growth may keep failing, and containers must not wait for it.
-  const bool needs_file_system =
-      step == Step::kGrow ? is_due : MayHang(step) || step == Step::kAbandon;
+  // These may keep failing, and containers must not wait for them.
+  const bool is_optional = step == Step::kGrow || step == Step::kRefuseFlushes;
+  const bool needs_file_system = is_optional ? is_due : MayHang(step) || step == Step::kAbandon;
   if (state_->mounted && !contents_ && !was_hanging && !needs_file_system)
     scope_.Spawn(LoadContents());
   RetireIfEmpty();
@@ -86,6 +86,9 @@ Future<Done> Replica::Observe() {
     NoteResult(Step::kNone, state.status());
     co_return state.status();
   }
+  if (state_ && state->connection != state_->connection &&
+      state->connection >= Connection::kConnected)
+    may_get_flushes_ = true;
   state_ = *state;
   if (mark && state->up && state->disk <= DiskState::kInconsistent &&
       state->connection != Connection::kSyncing)
@@ -129,6 +132,7 @@ Facts Replica::CurrentFacts() const {
   facts.tunnel_changed = facts.is_valid && context_.host.cache().is_complete() &&
                          saved_.tunneled != context_.is_tunneled();
   facts.is_kept_mounted = kept_contents_.has_value();
+  facts.may_get_flushes = may_get_flushes_;
   return facts;
 }
 
@@ -202,7 +206,9 @@ Future<Done> Replica::Perform(Step step) {
 
 Background Replica::PerformAside(Step step) {
   hanging_ = true;
+  if (step == Step::kRefuseFlushes) may_get_flushes_ = false;
   KEELSON_AWAIT_RESULT(performed, Perform(step));
+  if (step == Step::kRefuseFlushes && !performed.ok()) may_get_flushes_ = true;
   hanging_ = false;
   NoteResult(step, performed.status());
 }

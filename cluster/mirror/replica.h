@@ -86,6 +86,8 @@ class Replica {
   bool hanging_ = false;  // A step that may hang is running.
   int changing_ = 0;      // Volumes that are being added or removed.
   bool searching_ = false;
+  // Observe cannot read that setting, because the read may hang while writes are suspended.
+  bool may_get_flushes_ = true;
   bool forgotten_ = false;
   agent::Scope scope_;
 };

@@ -38,6 +38,7 @@ Step AsNewPrimary(const Facts& facts) {
 Step Maintain(const Facts& facts) {
   const model::SavedMirror& saved = facts.saved;
   const DeviceState& device = facts.device;
+  if (facts.may_get_flushes) return Step::kRefuseFlushes;
   if (device.connection == Connection::kVerifying) return Step::kNone;
   if (saved.verifying) return Step::kEndVerify;
   if (device.image_bytes < saved.record.bytes) return Step::kExtend;
@@ -161,6 +162,7 @@ std::string_view NameOf(Step step) {
                                                 "read the kept image",
                                                 "format the image",
                                                 "mount the image",
+                                                "turn off flushes",
                                                 "unmount the image",
                                                 "grow the file system"};
   static_assert(std::size(kNames) == static_cast<size_t>(Step::kGrow) + 1);

@@ -35,6 +35,7 @@ enum class Step {
   // These use the file system, and hang while writes are suspended.
   kFormat,
   kMount,
+  kRefuseFlushes,
   kUnmount,
   kGrow,
 };
@@ -57,6 +58,7 @@ struct Facts {
   // The cluster has switched the tunnel on or off since that attempt.
   bool tunnel_changed = false;
   bool is_kept_mounted = false;
+  bool may_get_flushes = false;  // A connection may have turned them on again.
   model::Millis now = 0;
 };
 

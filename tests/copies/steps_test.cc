@@ -32,6 +32,19 @@ TEST(StepsTest, TheCopiesAreVerifiedOnceAWeek) {
   EXPECT_EQ(NextStep(facts), Step::kNone);
 }
 
+TEST(StepsTest, FlushesAreTurnedOffAgainWithoutHoldingUpAFence) {
+  Facts facts = HealthyFactsOf("h1");
+  facts.may_get_flushes = true;
+  EXPECT_EQ(NameOf(NextStep(facts)), "turn off flushes");
+  EXPECT_TRUE(MayHang(NextStep(facts)));
+  facts.device.connection = Connection::kSyncing;
+  EXPECT_EQ(NextStep(facts), Step::kFence);
+  facts.copy_is_current = false;
+  EXPECT_EQ(NameOf(NextStep(facts)), "turn off flushes");
+  facts.device.suspended = true;
+  EXPECT_EQ(NextStep(facts), Step::kResume);
+}
+
 TEST(StepsTest, ThePrimaryFencesACopyWhoseDiskHasFailed) {
   Facts facts = HealthyFactsOf("h1");
   facts.device.peer_disk = DiskState::kInconsistent;

@@ -15,9 +15,10 @@ from machines.scenario import on_cluster
 SERVICES: dict[str, dict[str, object]] = {
     "postgres": {"image": IMAGE, "command": "postgres -c min_wal_size=32MB -c max_wal_size=48MB",
                  "environment": {"POSTGRES_PASSWORD": "lab"}, "ports": ["5432:5432"],
-                 "volumes": ["postgres:/var/lib/postgresql/data"]},
+                 "volumes": ["postgres:/var/lib/postgresql/data"], "restart": "unless-stopped"},
     "redis": {"image": f"{REGISTRY}/library/redis:7", "ports": ["6379:6379"], "volumes": ["redis:/data"],
-              "command": "redis-server --appendonly yes --appendfsync always --protected-mode no"}}
+              "command": "redis-server --appendonly yes --appendfsync always --protected-mode no",
+              "restart": "always"}}
 COMPOSE = json.dumps({"x-size": "192m", "services": SERVICES, "volumes": dict.fromkeys(SERVICES)})
 VOLUMES = [f"two_{kind}" for kind in SERVICES]
 
@@ -90,6 +91,9 @@ def databases(cluster: Cluster, _: int) -> str:
     primary.power_on()
     cluster.wait_until_ready()
     cluster.up("two", COMPOSE)  # waits for the second copy
+    # Docker 20.10 would refuse this if it had tried to start the containers at boot.
+    wait_until("the former primary removes the aliases of the volumes",
+               lambda: not set(VOLUMES) & set(primary.sh("docker volume ls -q").split()), 180, 3)
 
     cluster.kvctl("down", "-p", "two", "--volumes")
     cluster.kvctl("volume", "undelete", *VOLUMES)

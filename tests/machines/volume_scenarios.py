@@ -13,9 +13,12 @@ from machines.database import IMAGE
 from machines.scenario import on_cluster
 
 # Any image with a shell would do, and the hosts may have this one already.
-SERVICE = {"image": IMAGE, "command": "sleep 9999", "stop_signal": "SIGKILL",
+SERVICE = {"image": IMAGE, "command": "sleep 9999", "stop_signal": "SIGKILL", "restart": "always",
            "volumes": ["named:/named", "./files:/files"]}
 PROJECT = {"x-size": "64m", "services": {"app": SERVICE}, "volumes": {"named": None}}
+# On the guests' Docker, a mirrored container has a start gate only if it has no volume of the engine.
+GATED = SERVICE | {"volumes": ["./gated:/var/lib/postgresql/data"]}
+WITH_GATE = PROJECT | {"services": {"app": SERVICE, "gated": GATED}}
 DIRECTORIES = ("/named", "/files", "/var/lib/postgresql/data")  # The last is a VOLUME of the image.
 
 
@@ -27,6 +30,11 @@ def in_each_volume(cluster: Cluster, script: str) -> list[str]:
 def append_note(cluster: Cluster, note: str, expected: str, mirrored: bool) -> None:
     found = in_each_volume(cluster, f'printf {note} >>note; echo $(cat note) $(grep -c " $d .*/dev/drbd" /proc/1/mountinfo)')
     require(found == [expected, str(int(mirrored))] * len(DIRECTORIES), f"the volumes have {found}")
+
+
+def require_gate_on_mirror(cluster: Cluster) -> None:
+    mounts = cluster.kvctl("exec", "-p", "notes", "-T", "gated", "cat", "/proc/1/mountinfo").stdout
+    require("/.keelson-gate" in mounts and "/dev/drbd" in mounts, f"the service gated has the mounts {mounts}")
 
 
 def primary_and_copy(cluster: Cluster) -> tuple[str, str]:
@@ -46,13 +54,14 @@ def remove(cluster: Cluster) -> None:
 
 @on_cluster("conversion", "three kinds of volume get a second copy, move to it, and return to one copy")
 def conversion(cluster: Cluster, _: int) -> str:
-    compose = json.dumps(PROJECT)
+    compose = json.dumps(WITH_GATE)
     cluster.up("notes", compose)
     append_note(cluster, "a", "a", mirrored=False)
     cluster.up("notes", compose, "--copies", "2")
     append_note(cluster, "b", "ab", mirrored=True)
     cluster.kvctl("volume", "move", "notes_named", primary_and_copy(cluster)[1])
     append_note(cluster, "c", "abc", mirrored=True)
+    require_gate_on_mirror(cluster)
     cluster.up("notes", compose, "--copies", "1")
     append_note(cluster, "d", "abcd", mirrored=False)
     remove(cluster)
@@ -85,7 +94,7 @@ def kept_volumes(cluster: Cluster, _: int) -> str:
     def succeeds(*words: str) -> bool:
         return cluster.kvctl("volume", *words, check=False).returncode == 0
 
-    cluster.up("notes", json.dumps(PROJECT), "--copies", "2")
+    cluster.up("notes", json.dumps(WITH_GATE), "--copies", "2")
     append_note(cluster, "a", "a", mirrored=True)
     in_each_volume(cluster, "sync -f .")
     first, second = primary_and_copy(cluster)
@@ -105,6 +114,7 @@ def kept_volumes(cluster: Cluster, _: int) -> str:
     cluster.kvctl("volume", "rm", "notes_named", "--host", first)
     trashed = cluster[first].sh("cat $(ls -d /var/lib/docker/keelson-trash/notes_named@* | tail -n 1)/data/note")
     require(trashed == "ab", f"the trash has {trashed}")
+    require_gate_on_mirror(cluster)
     append_note(cluster, "c", "ac", mirrored=True)
     remove(cluster)
     return ""

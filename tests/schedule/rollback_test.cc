@@ -127,6 +127,43 @@ TEST_F(RollbackTest, AnImageThatWasReadyInAnOvertakenReleaseIsRestored) {
   EXPECT_THAT(starts_["db"], ElementsAre("7", "8", "broken", "8"));
 }
 
+TEST_F(RollbackTest, AnImageThatBecomesReadyAfterItsReleaseWasOvertakenIsRestored) {
+  Deploy(Db("7") + Web("1"));
+  Deploy(Db("slow") + Web("1"));
+  Deploy(Db("broken", After("web")) + Web("slow"));
+  Become("db", "ready");
+  Become("web", "ready");
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "slow", "broken", "slow"));
+}
+
+TEST_F(RollbackTest, AStartingServiceOfAnOvertakenReleaseGoesOnUntilItFails) {
+  Deploy(Db("7") + Web("1"));
+  Deploy(Db("sick") + Web("1"));
+  Deploy(Db("9", After("web")) + Web("broken"));
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "sick"));
+  EXPECT_THAT(cluster_.ImagesOf("web"), ElementsAre("1"));
+  Become("db", "broken");
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "sick", "7"));
+}
+
+TEST_F(RollbackTest, DataThatAnotherServiceHasTakenOverDoesNotGetTheOldImage) {
+  Deploy(Db("7") + Web("1"));
+  Deploy(Service("db", "", "", "proxy") + "," + Service("redis", kRows, "", "8") + "," +
+         Web("broken", After("redis")));
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "proxy"));
+  EXPECT_THAT(status().message, HasSubstr("nothing is rolled back"));
+}
+
+TEST_F(RollbackTest, TheRetryOfAnOlderKvctlSparesDataAndMigrations) {
+  Deploy(Db("7") + Migrate("done1") + WebAfterMigration("1"));
+  Deploy(Db("8") + Migrate("done2", After("db")) + WebAfterMigration("broken"));
+  cluster_.Want("shop", {.release = 2, .scale = {{"web", 2}}, .attempt = 1});
+  Play();
+  EXPECT_EQ(status().step, Step::kRolledBack);
+  EXPECT_THAT(starts_["db"], ElementsAre("7", "8"));
+  EXPECT_THAT(starts_["migrate"], ElementsAre("done1", "done2"));
+}
+
 TEST_F(RollbackTest, AServiceThatFailsAfterItWasReadyIsNotDowngraded) {
   const std::string monitor = R"(,"deploy":{"update_config":{"monitor":60000000000}})";
   Deploy(Db("7") + Web("1"));

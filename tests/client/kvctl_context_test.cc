@@ -112,9 +112,25 @@ TEST_F(ContextTest, OnlyAChangeAmongSeveralClustersNamesItsCluster) {
   EXPECT_THAT(Said("del a"), Not(HasSubstr("Cluster:")));
 }
 
-TEST_F(ContextTest, ShortFlagsWithTwoMeaningsAreRefused) {
-  EXPECT_THAT(Said("-v down FILE"), HasSubstr("-v before the command"));
-  EXPECT_THAT(Said("run FILE -p 8080 db"), HasSubstr("--publish or --project-name"));
+TEST_F(ContextTest, TwoContextsMustNameTheSameCluster) {
+  for (const char* line : {"--context both del a --context staging",
+                           "--context both compose FILE exec --context=staging db ls",
+                           "compose --context both FILE exec --context staging db ls"})
+    EXPECT_THAT(Said(line), HasSubstr("different clusters")) << line;
+  EXPECT_THAT(Said("--context staging del a --context staging"), Reaches("staging"));
+  EXPECT_THAT(Said("--context staging exec FILE db ls --context both"), Reaches("staging"));
+}
+
+TEST_F(ContextTest, ATerminalRefusesAVerboseLookingRemovalOfVolumes) {
+  const Ran ran = RunAtTerminal({"-v", "down", "-p", "shop"}, "", {{"XDG_CONFIG_HOME", root_}});
+  EXPECT_THAT(ran.err, HasSubstr("-v before the command"));
+}
+
+TEST_F(ContextTest, ShortFlagsKeepTheirReleasedMeaningInScripts) {
+  for (const char* line : {"-v down FILE", "-w /srv exec FILE db ls"})
+    EXPECT_THAT(Said(line), Reaches("default")) << line;
+  EXPECT_THAT(Said("run FILE -p 8080 db"),
+              ::testing::AllOf(HasSubstr("--publish"), HasSubstr("Cluster: default")));
 }
 
 TEST_F(ContextTest, TheEnvironmentDoesNotSendAProfileToAnotherCluster) {

@@ -167,5 +167,23 @@ TEST_F(TrashTest, AnInterruptedRemovalCanBeRepeatedAfterItsEmptyMirrorHasClosed)
   EXPECT_TRUE(StartsWith(Newest()));
 }
 
+TEST_F(TrashTest, AScriptStillDiscardsTheKeptImageOfALostHost) {
+  Do(sim_.Up(2));
+  Do(sim_.Down({}));
+  const std::string name = control::MirrorNamedBy(sim_.rules.truth(), kRows).value();
+  SimHost& first = Holder();
+  SimHost& second = sim_.Host(*FindMirror(sim_.rules.truth(), name)->copy);
+  second.LosePower();
+  Pass(15);
+  first.LosePower();
+  second.Boot();
+  Pass(30);
+  const control::Context context = Noting();
+  Do(control::UseMirrorCopy(context, name, second.name(), control::LostWrites::kAccept));
+  Do(control::DiscardMirrorCopy(context, name, first.name(), Disposal::kTrash));
+  EXPECT_THAT(notices_, ElementsAre("that host is lost"));
+  EXPECT_THAT(FindMirror(sim_.rules.truth(), name)->kept, IsEmpty());
+}
+
 }  // namespace
 }  // namespace keelson::sim

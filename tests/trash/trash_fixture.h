@@ -64,12 +64,22 @@ class TrashTest : public ::testing::Test {
     for (const control::TrashedCopy& entry : Entries()) causes.push_back(entry.cause);
     return causes;
   }
+  // Returns an admin's context that adds the detail of each notice to `notices_`.
+  control::Context Noting() {
+    control::Context context = sim_.admin();
+    context.on_progress = [this](const control::Progress& progress) {
+      if (const auto* const notice = std::get_if<control::DataNotice>(&progress))
+        notices_.push_back(notice->detail);
+    };
+    return context;
+  }
   int64_t Newest() { return sim_.data().NewestOf(kRows); }
   SimHost& Holder() { return sim_.Host(sim_.rules.truth().resources().volumes().at(kRows).host); }
   std::string OtherHost() { return Holder().name() == "h1" ? "h2" : "h1"; }
 
   DataCluster sim_{SeedClients(), {.retention = absl::Seconds(150), .grace = absl::Seconds(40)}};
   SimHost* first_host_ = nullptr;
+  std::vector<std::string> notices_;
 };
 
 }  // namespace keelson::sim

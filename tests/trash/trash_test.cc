@@ -48,8 +48,9 @@ TEST_F(TrashTest, TheVolumesOfADiscardedImageGoToTheTrash) {
   second.Boot();
   Pass(30);
   Do(control::UseMirrorCopy(sim_.admin(), name, second.name(), control::LostWrites::kAccept));
-  EXPECT_THAT(Try(control::DiscardMirrorCopy(sim_.admin(), name, first.name())),
-              HasSubstr("--purge"));
+  EXPECT_THAT(
+      Try(control::DiscardMirrorCopy(sim_.admin(), name, first.name(), Disposal::kTrashOrRefuse)),
+      HasSubstr("--purge"));
   first.Boot();
   Pass(15);
   Do(control::DiscardMirrorCopy(sim_.admin(), name, first.name()));
@@ -68,6 +69,21 @@ TEST_F(TrashTest, TheNextAgentFinishesAnUndeletion) {
   first_host_->Boot();
   Pass(5);
   EXPECT_TRUE(StartsWith(last));
+}
+
+TEST_F(TrashTest, OnlyTheDeploymentThatStartsEmptyNamesTheDataInTheTrash) {
+  RunAndRemove();
+  const std::string id = Entries().at(0).id();
+  const control::Context context = Noting();
+  control::DeployRequest request = sim_.Request("shop");
+  request.package.copies = 1;
+  Do(control::Deploy(context, request));
+  EXPECT_THAT(notices_, ::testing::Contains(id));
+  Do(sim_.Up(1));
+  Do(sim_.Down({}));
+  notices_.clear();
+  Do(control::Deploy(context, request));
+  EXPECT_THAT(notices_, ElementsAre());
 }
 
 }  // namespace

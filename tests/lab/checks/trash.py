@@ -45,6 +45,17 @@ def undeletes(lab: Lab, _: int) -> str:
     return ""
 
 
+@check("trash-notices", "down names the volume that it leaves, and up the data in the trash")
+def notices(lab: Lab, _: int) -> str:
+    Project(lab, "noted", DATABASE.replace("rows", "former")).up()
+    project = Project(lab, "noted", DATABASE)
+    project.up()
+    require("noted_former stayed" in project.kvctl("down", "--volumes").stderr, "down hides the volume that it leaves")
+    require("volume undelete noted_rows@" in project.up().stderr, "up does not name the trash")
+    lab.kvctl("volume", "rm", "--purge", "noted_former")
+    return ""
+
+
 @check("trash-permissions", "users see and undelete only the volumes of their applications")
 def permissions(lab: Lab, _: int) -> str:
     for name in ("ours", "theirs"):

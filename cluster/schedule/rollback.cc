@@ -1,5 +1,6 @@
 #include "cluster/schedule/rollback.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/algorithm/container.h"
@@ -31,20 +32,45 @@ bool HaveSameImage(const model::ServiceSpec& a, const model::ServiceSpec& b) {
   return a.pinned->substr(a.pinned->find('@') + 1) == b.pinned->substr(b.pinned->find('@') + 1);
 }
 
-// Whether a return to `former` would repeat a one-off, or give the data to another image.
+// Whether a return from `release` to `former` would repeat a one-off, or give the data to another
+// image. REQUIRES: `release` has the service.
 bool IsRiskyToRestore(const ServiceSlots& service, const model::Release& former,
-                      const model::Release& active, const model::RolloutStatus& status) {
-  const model::ServiceSpec& spec = *service.service().spec;
-  const model::ServiceSpec* const before = SpecIn(former, service.service().name);
+                      const model::Release& release, const model::RolloutStatus& status) {
+  const std::string& name = service.service().name;
+  const model::ServiceSpec& spec = *release.application.services.at(name);
+  const model::ServiceSpec* const before = SpecIn(former, name);
   if (AsksForRollback(spec)) return false;
-  if (status.one_offs.contains(service.service().name)) return before != nullptr && *before != spec;
+  if (status.one_offs.contains(name)) return before != nullptr && *before != spec;
   if (!service.guards_data) return false;
-  if (before != nullptr) return !HaveSameImage(*before, spec);
-  // The service may have been renamed.
+  if (before != nullptr && !HaveSameImage(*before, spec)) return true;
+  // The service may have been renamed, or have taken over the data of another one.
   return absl::c_any_of(former.application.services, [&](const auto& other) {
-    return SpecIn(active, other.first) == nullptr && !status.one_offs.contains(other.first) &&
+    const model::ServiceSpec* const now = SpecIn(release, other.first);
+    const bool shares = (now != nullptr && WriteToSameData(*now, spec)) ||
+                        (before != nullptr && WriteToSameData(*other.second, *before));
+    return !shares && !status.one_offs.contains(other.first) &&
            WriteToSameData(*other.second, spec) && !HaveSameImage(*other.second, spec);
   });
+}
+
+// A container of an overtaken release goes on while its successor waits, as for a dependency.
+// Returns the newest release of such containers that meet `predicate` and are risky to replace.
+template <typename Predicate>
+const model::Release* OvertakenReleaseOf(const ServiceSlots& service, const model::AppView& view,
+                                         const model::RolloutStatus& status, Predicate predicate) {
+  const std::string& name = service.service().name;
+  const model::Release& former = FallbackOf(name, view, status);
+  int64_t newest = former.number;
+  for (const Slot& slot : service.slots) {
+    for (const SlotTask& task : slot.tasks) {
+      if (!task.current && predicate(task)) newest = std::max(newest, task.allocation->release);
+    }
+  }
+  const auto found = view.releases.find(newest);
+  if (newest == former.number || found == view.releases.end() ||
+      SpecIn(found->second, name) == nullptr || AsksForRollback(*service.service().spec))
+    return nullptr;
+  return IsRiskyToRestore(service, former, found->second, status) ? &found->second : nullptr;
 }
 
 // Their containers may be gone already, if an earlier version has begun the rollout.
@@ -120,10 +146,18 @@ class RollbackPlanner {
   // The container may already work on the data, even if its host has not reported it yet.
   void KeepIfStarting(const std::string& name, const ServiceSlots& service) {
     const model::Release& former = FallbackOf(name, view_, status_);
-    if (failures_.contains(name) || !IsRiskyToRestore(service, former, active_, status_)) return;
-    if (!HasTaskThat(service, [](const SlotTask& task) { return task.current; })) return;
+    if (failures_.contains(name)) return;
+    const model::Release* release = nullptr;
+    if (HasTaskThat(service, [](const SlotTask& task) { return task.current; })) {
+      if (IsRiskyToRestore(service, former, active_, status_)) release = &active_;
+    } else if (&active_ != &good_) {
+      release = OvertakenReleaseOf(service, view_, status_, [](const SlotTask& task) {
+        return !task.failed() || IsOverdue(task);
+      });
+    }
+    if (release == nullptr) return;
     plan_.fallback[name] = former.number;
-    if (&active_ != &good_) Keep(name, active_, "it may be migrating data");
+    if (&active_ != &good_) Keep(name, *release, "it may be migrating data");
   }
 
   void TakeFallback(const std::string& name) {
@@ -264,7 +298,15 @@ void NoteFallbacks(const model::AppView& view, const model::Release& active, con
     }
   }
   for (const auto& [name, service] : table.services) {
-    const bool succeeded = (status->one_offs.contains(name) ? service.complete : service.ready) > 0;
+    const bool is_one_off = status->one_offs.contains(name);
+    const auto has_succeeded = [is_one_off](const SlotTask& task) {
+      return is_one_off ? task.complete()
+                        : task.ready() && !RunsToCompletion(*task.allocation->spec);
+    };
+    const model::Release* const overtaken =
+        &active != &good ? OvertakenReleaseOf(service, view, *status, has_succeeded) : nullptr;
+    if (overtaken != nullptr) status->fallback[name] = overtaken->number;
+    const bool succeeded = (is_one_off ? service.complete : service.ready) > 0;
     if (AsksForRollback(*service.service().spec) || (succeeded && &active == &good)) {
       status->fallback.erase(name);
     } else if (succeeded &&

@@ -1,9 +1,10 @@
 #include "kvctl/habits.h"
 
+#include <ostream>
+
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/verbs.h"
 #include "kvctl/cli/settings.h"
@@ -42,11 +43,13 @@ absl::Status ReadLeadingProfile(const std::string& name, const ParsedFlags& flag
 }
 
 // `word` is the -p of `run`.
-absl::Status ReadPortOrProject(const std::string& value, std::string* word) {
+void ReadPortOrProject(const std::string& value, const Environment& environment,
+                       std::string* word) {
   if (absl::StrContains(value, ':')) RenameFlag("--publish", word);
-  if (value.empty() || !absl::c_all_of(value, absl::ascii_isdigit)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "-p ", value, " may mean a port or an application; use --publish or --project-name"));
+  if (value.empty() || !absl::c_all_of(value, absl::ascii_isdigit)) return;
+  // A pipeline may name its applications by numbers.
+  *environment.err << "Warning: -p " << value
+                   << " names the application, as --project-name does; for a port, use --publish\n";
 }
 
 }  // namespace
@@ -59,8 +62,11 @@ void SpellOutLeadingFlags(size_t position, std::vector<std::string>* words) {
         flag != word || (at + 1 < position && !(*words)[at + 1].starts_with("--"));
     if (flag == "-d") RenameFlag("--discovery-srv", &word);
     if (flag == "-f" && has_value) RenameFlag("--file", &word);
-    if (flag == "-p" && has_value) RenameFlag("--project-name", &word);
-    if (flag == "-w" && has_value) RenameFlag("--output", &word);
+    // The port of `run` and the working directory of `exec` may stand here as well.
+    const std::string value = ValueAt(*words, at);
+    if (flag == "-p" && has_value && !absl::StrContains(value, ':'))
+      RenameFlag("--project-name", &word);
+    if (flag == "-w" && has_value && !value.starts_with('/')) RenameFlag("--output", &word);
     if (flag == "--user" || flag == "-user") RenameFlag("--cluster-user", &word);
     if (flag == "--profile" || flag == "-profile") RenameFlag("--leading-profile", &word);
   }
@@ -83,8 +89,7 @@ absl::Status ReadAmbiguousFlags(const Command& command, const Environment& envir
   for (size_t at = 0; at < flag_words.size(); ++at) {
     const std::string flag = FlagPart(flag_words[at]);
     const std::string value = ValueAt(flag_words, at);
-    if (flag == "-p" && command.name == "run")
-      status.Update(ReadPortOrProject(value, &(*words)[at]));
+    if (flag == "-p" && command.name == "run") ReadPortOrProject(value, environment, &(*words)[at]);
     if (flag == "--leading-profile" && flags.ok())
       status.Update(ReadLeadingProfile(value, *flags, environment, &(*words)[at]));
   }

@@ -16,7 +16,7 @@ void SpellOutLeadingFlags(size_t position, std::vector<std::string>* words);
 
 // Renames the flags whose values show that they have Compose's meaning: `run -p 9:80`, and a
 // --profile before the command that names a profile of the project and none of a cluster.
-// InvalidArgument if a value fits both meanings.
+// InvalidArgument if a profile fits both meanings.
 absl::Status ReadAmbiguousFlags(const Command& command, const Environment& environment,
                                 std::vector<std::string>* words);
 

@@ -207,7 +207,9 @@ ExitCode RunWords(const std::vector<std::string>& words, const Environment& envi
   Chosen chosen = Choose(words);
   const auto leading_end = chosen.rest.begin() + static_cast<std::ptrdiff_t>(chosen.position);
   // Whoever types `kvctl -v down` asks for a verbose run rather than for the removal of volumes.
-  if (chosen.command != nullptr && Contains({chosen.rest.begin(), leading_end}, {"-v"})) {
+  // A script keeps the meaning that the line has always had.
+  if (environment.in_is_terminal && environment.err_is_terminal && chosen.command != nullptr &&
+      Contains({chosen.rest.begin(), leading_end}, {"-v"})) {
     return UsageError(environment,
                       "-v before the command is refused, because `down -v` removes volumes; put it "
                       "after the command if you mean that",

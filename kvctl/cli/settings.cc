@@ -176,6 +176,24 @@ absl::StatusOr<ParsedFlags> ParseWith(const Command& command, std::vector<FlagSp
   return ParseFlags(flags, separated);
 }
 
+// Of other flags the last value counts, but an alias or a wrapper may hide the first --context.
+absl::Status CheckOneContext(const Command& command, std::vector<FlagSpec> globals,
+                             const std::vector<std::string>& words) {
+  for (FlagSpec& flag : globals) {
+    if (flag.name == kContext) flag.kind = Kind::kWords;
+  }
+  const auto flags = ParseWith(command, std::move(globals), words);
+  if (!flags.ok()) return flags.status();
+  const std::vector<std::string>& names = flags->List(kContext);
+  for (const std::string& name : names) {
+    if (name == names.front()) continue;
+    return absl::InvalidArgumentError(absl::StrCat("--context ", names.front(), " and --context ",
+                                                   name,
+                                                   " name different clusters; pass only one"));
+  }
+  return absl::OkStatus();
+}
+
 FlagSpec OutputFlag() {
   return {.name = "output",
           .kind = Kind::kString,
@@ -280,6 +298,7 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
   if (!globals.ok()) return globals.status();
   auto first = ParseWith(command, *globals, words);
   if (!first.ok()) return first;
+  if (auto one = CheckOneContext(command, *globals, words); !one.ok()) return one;
   const auto asked = AskedProfile(command, *first, environment);
   if (!asked.ok()) return asked.status();
   auto profile = ChosenProfile(*asked, environment);

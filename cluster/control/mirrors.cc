@@ -140,22 +140,29 @@ std::set<std::string> HostsWithOwnData(const model::ClusterView& view, const std
 }
 
 Future<Done> TrashImages(const Context& context, std::string mirror,
-                         std::optional<std::string> only) {
+                         std::optional<std::string> only, Disposal disposal) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
   const std::set<std::string> hosts = HostsWithOwnData(view, mirror, only);
   for (const std::string& host : hosts) {
-    if (!view.hosts().at(host).info->features.contains(model::kTrashFeature)) continue;
     absl::Status status = absl::UnavailableError("that host is lost");
-    if (view.IsLive(host)) {
+    if (!view.hosts().at(host).info->features.contains(model::kTrashFeature)) {
+      status = absl::UnimplementedError("its agent is too old to have a trash");
+    } else if (context.trash == nullptr) {
+      status = absl::UnimplementedError("agents accept only users who have run `kvctl login`");
+    } else if (view.IsLive(host)) {
       const api::HostAddress agent = AgentAddress(host, *view.hosts().at(host).info);
       KEELSON_AWAIT_RESULT(copied, context.trash->Remove(agent, mirror, Disposal::kTrash));
       status = copied.status();
     }
     if (status.ok()) continue;
     // The agent's advice is for a volume, and would purge the valid copy.
-    co_return MirrorRefusal("the image on ", host, " stays: ",
-                            status.message().substr(0, status.message().find("; try again")),
-                            "; add --purge to delete it without the trash");
+    const std::string cause(status.message().substr(0, status.message().find("; try again")));
+    const bool is_still_copying = absl::IsAborted(status) || absl::IsCancelled(status);
+    if (disposal == Disposal::kTrashOrRefuse || is_still_copying) {
+      co_return MirrorRefusal("the image on ", host, " stays: ", cause,
+                              "; add --purge to delete it without the trash");
+    }
+    context.Report(DataNotice{DataNotice::Kind::kSkipsTrash, "the image on " + host, cause});
   }
   co_return Done();
 }
@@ -281,8 +288,7 @@ Future<std::optional<std::string>> UseMirrorCopy(const Context& context, std::st
 
 Future<Done> DiscardMirrorCopy(const Context& context, std::string mirror,
                                std::optional<std::string> host, Disposal disposal) {
-  if (disposal != Disposal::kPurge && context.trash != nullptr)
-    KEELSON_AWAIT_OK(TrashImages(context, mirror, host));
+  if (disposal != Disposal::kPurge) KEELSON_AWAIT_OK(TrashImages(context, mirror, host, disposal));
   const MirrorEdit discard = [&](const model::ClusterView& view, model::Mirror& next) {
     if (!host) {
       const auto volume = AnyVolumeOf(view, mirror);

@@ -10,6 +10,7 @@
 #include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"
+#include "kvctl/apps/trash_commands.h"
 #include "kvctl/apps/verbs.h"
 
 namespace keelson::kvctl {
@@ -144,7 +145,9 @@ absl::StatusOr<int> RemoveStoppedContainers(Session& session) {
   }
   const auto volumes = invocation.flags().Bool("volumes") ? control::VolumesToRemove::kAnonymous
                                                           : control::VolumesToRemove::kNone;
-  return CodeOf(Await(session, control::RemoveContainers(context, selection, volumes)).status());
+  const control::Disposal disposal = DisposalOf(session.invocation());
+  return CodeOf(Await(session, control::RemoveContainers(context, selection, volumes, {}, disposal))
+                    .status());
 }
 
 absl::StatusOr<int> WaitForContainers(Session& session) {

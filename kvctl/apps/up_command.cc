@@ -12,6 +12,7 @@
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"
+#include "kvctl/apps/trash_commands.h"
 #include "kvctl/apps/up_request.h"
 #include "kvctl/apps/verbs.h"
 #include "kvctl/members/member_names.h"
@@ -74,7 +75,8 @@ absl::Status RenewAnonymousVolumes(Session& session, control::DeployRequest requ
   const auto deployed = control::Deploy(session.context(), std::move(request)).Get();
   if (!deployed.ok()) return deployed.status();
   return Await(session, control::RemoveContainers(session.context(), selection,
-                                                  control::VolumesToRemove::kAnonymous))
+                                                  control::VolumesToRemove::kAnonymous, {},
+                                                  DisposalOf(session.invocation())))
       .status();
 }
 

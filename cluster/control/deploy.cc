@@ -20,6 +20,7 @@
 #include "cluster/control/service_changes.h"
 #include "cluster/control/sharing.h"
 #include "cluster/control/shipped_files.h"
+#include "cluster/control/trash.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/service.h"
 
@@ -140,6 +141,7 @@ Future<Rollout> Deploy(const Context& context, DeployRequest request) {
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
   const auto pending = ApplyFixes(view, recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
+  KEELSON_AWAIT_OK(ReportTrashedData(context, view, package.application));
   ReportIgnoredKeys(context, view, package.application);
   KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), request.new_volumes, &package));
   AddRestartedDependents(package.application, current, &recreated);

@@ -10,6 +10,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/tasks.h"
 #include "cluster/control/volumes.h"
+#include "cluster/model/move.h"
 
 namespace keelson::control {
 namespace {
@@ -80,21 +81,8 @@ Future<Done> ClearNameFor(const Context& context, std::vector<TrashedCopy> entri
   co_return removed;
 }
 
-}  // namespace
-
-Future<TrashListing> ListTrash(const Context& context, std::optional<std::string> host) {
+Future<TrashListing> ListTrashOf(const Context& context, std::vector<api::HostAddress> agents) {
   constexpr size_t kHostsAtOnce = 32;
-  if (!context.agents.ok()) co_return context.agents.status();
-  KEELSON_CHECK(context.trash != nullptr, "the context of this use case reaches the trash");
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
-  if (host && !view.hosts().contains(*host))
-    co_return Refused(
-        absl::NotFoundError("there is no host " + *host + "; `kvctl node ls` lists the hosts"));
-  std::vector<api::HostAddress> agents;
-  for (const auto& [name, one] : view.hosts()) {
-    if (HasTrash(view, name) && host.value_or(name) == name)
-      agents.push_back(AgentAddress(name, *one.info));
-  }
   TrashListing listing;
   std::vector<Future<std::vector<model::DeletedVolume>>> calls;
   for (size_t i = 0; i < agents.size(); ++i) {
@@ -110,6 +98,68 @@ Future<TrashListing> ListTrash(const Context& context, std::optional<std::string
   }
   absl::c_sort(listing.entries, HasOlderData);
   co_return std::move(listing);
+}
+
+// A host reports a removal only for a while, so a new application asks all hosts.
+std::vector<api::HostAddress> AgentsWithRemovals(const model::ClusterView& view, const AppId& app) {
+  const auto is_removed = [&app](const auto& one) {
+    return one.second.removed && one.second.owner.app() == app;
+  };
+  std::vector<api::HostAddress> agents = AgentsWithEngine(view);
+  std::erase_if(agents, [&](const api::HostAddress& agent) {
+    if (!HasTrash(view, agent.name)) return true;
+    return DesiredRelease(view, app) != nullptr &&
+           absl::c_none_of(view.hosts().at(agent.name).info->volume_records, is_removed);
+  });
+  return agents;
+}
+
+bool StartsWithout(const model::ClusterView& view, const model::ApplicationSpec& application,
+                   const TrashedCopy& entry) {
+  if (entry.cause != model::DeletedVolume::Cause::kRemoved || entry.app != application.name.str())
+    return false;
+  const std::optional<model::Volume> present = model::NewestVolume(view, entry.name);
+  if ((present && !present->removed) ||
+      view.hosts().at(entry.host.name).info->HasVolume(entry.name))
+    return false;
+  if (entry.record && entry.record->kind == model::DataKind::kAnonymousVolume)
+    return application.services.contains(entry.record->owner.service.name);
+  return absl::c_any_of(application.services, [&entry](const auto& service) {
+    return absl::c_any_of(service.second->mounts,
+                          [&entry](const auto& mount) { return mount.source == entry.name; });
+  });
+}
+
+}  // namespace
+
+Future<TrashListing> ListTrash(const Context& context, std::optional<std::string> host) {
+  if (!context.agents.ok()) co_return context.agents.status();
+  KEELSON_CHECK(context.trash != nullptr, "the context of this use case reaches the trash");
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  if (host && !view.hosts().contains(*host))
+    co_return Refused(
+        absl::NotFoundError("there is no host " + *host + "; `kvctl node ls` lists the hosts"));
+  std::vector<api::HostAddress> agents;
+  for (const auto& [name, one] : view.hosts()) {
+    if (HasTrash(view, name) && host.value_or(name) == name)
+      agents.push_back(AgentAddress(name, *one.info));
+  }
+  KEELSON_AWAIT_RESULT(listing, ListTrashOf(context, std::move(agents)));
+  co_return listing;
+}
+
+Future<Done> ReportTrashedData(const Context& context, const model::ClusterView& view,
+                               const model::ApplicationSpec& application) {
+  if (context.trash == nullptr) co_return Done();
+  std::vector<api::HostAddress> agents = AgentsWithRemovals(view, application.name);
+  KEELSON_AWAIT_VALUE(listing, ListTrashOf(context, std::move(agents)));
+  std::map<std::string, std::string> newest;
+  for (const TrashedCopy& entry : listing.entries) {
+    if (StartsWithout(view, application, entry)) newest[entry.name] = entry.id();
+  }
+  for (const auto& [name, id] : newest)
+    context.Report(DataNotice{DataNotice::Kind::kStartsEmpty, name, id});
+  co_return Done();
 }
 
 Future<std::vector<TrashedCopy>> FindInTrash(const Context& context, std::string word,

@@ -27,6 +27,11 @@ Future<TrashListing> ListTrash(const Context& context, std::optional<std::string
 Future<std::vector<TrashedCopy>> FindInTrash(const Context& context, std::string word,
                                              std::optional<std::string> host);
 
+// Reports DataNotice, with the id of the entry, for each volume that `application` is about to
+// create while the trash has its former data. It skips hosts that cannot be asked.
+Future<Done> ReportTrashedData(const Context& context, const model::ClusterView& view,
+                               const model::ApplicationSpec& application);
+
 struct Undeleted {
   std::vector<TrashedCopy> entries = {};  // A global service has one for each host.
   size_t others = 0;                      // Entries of that name that stay in the trash.

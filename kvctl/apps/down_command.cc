@@ -44,6 +44,11 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
                         "`kvctl volume rm`\n";
     return kOk;
   }
+  // As in Docker Compose, the file limits the removal.
+  for (const std::string& name : removed->unlisted) {
+    invocation.err() << "Warning: " << name << " stayed, because " << target.app.str()
+                     << " does not declare it now; `kvctl volume rm " << name << "` removes it\n";
+  }
   if (!removal.was_known && removed->count == 0)
     return WarnOfUnknownApplication(invocation, target.app);
   ResultStream(invocation) << target.app.str()

@@ -14,6 +14,11 @@
 namespace keelson::kvctl {
 namespace {
 
+std::string TrashedDataText(const std::string& volume, const std::string& id) {
+  return absl::StrCat(volume, " starts without its former data, which is in the trash; to return ",
+                      "to it, run `kvctl down` and `kvctl volume undelete ", id, "`");
+}
+
 std::string DataNoticeText(const control::DataNotice& notice) {
   using Notice = control::DataNotice::Kind;
   const auto& [kind, path, detail] = notice;
@@ -64,6 +69,7 @@ std::string DataNoticeText(const control::DataNotice& notice) {
                           "`driver_opts` that it was created with, which differ from the file's; ",
                           "to apply those, give the volume a new `name`");
     case Notice::kStartsEmpty:
+      if (detail.starts_with(path + "@")) return TrashedDataText(path, detail);
       return absl::StrCat("Warning: ", path, " starts empty. If you have renamed the project, its ",
                           "data is in ", detail, "; pass the former name with -p");
     case Notice::kSkipsTrash:

@@ -156,7 +156,7 @@ A volume may have its own `x-backup`, also with the commands `dump`, `load` and 
 )";
 constexpr char kVolumeRestoreHelp[] =
     R"(Fetches the backup while the services run. Then it stops them, switches to the restored data, and
-waits until they are ready. The former data stays until you remove it with `kvctl volume rm`.
+waits until they are ready. The former data then goes to the trash.
 In a project's directory, this also works before the first `kvctl up`.
 With --path, only that file returns, and no service stops. The former file stays beside it.
 )";

@@ -71,6 +71,30 @@ TEST_F(AgentRestartTest, AMissingContainerWithDataWaitsForTheStore) {
   EXPECT_EQ(engine_.size(), 1u);
 }
 
+TEST_F(AgentRestartTest, AMissingContainerWhoseImageDeclaresAVolumeWaitsForTheStore) {
+  engine_.images().Add("db", *ParseJson(R"({"Volumes":{"/rows":{}}})"));
+  const model::Allocation db = Web("a", R"({"image":"db"})");
+  ResyncNext();
+  WantOfNext({db}, Source::kLocalState);
+  Run(absl::Minutes(1));
+  EXPECT_EQ(engine_.size(), 0u);
+  EXPECT_THAT(engine_.volumes(), ::testing::IsEmpty());
+  EXPECT_FALSE(next_states_["a"].failing());
+  WantOfNext({db}, Source::kStore);
+  EXPECT_EQ(engine_.size(), 1u);
+}
+
+TEST_F(AgentRestartTest, TheEphemeralVolumeOfAnImageDoesNotWaitForTheStore) {
+  engine_.images().Add("cache", *ParseJson(R"({"Volumes":{"/pages":{}}})"));
+  model::Allocation cache = Web("a", R"({"image":"cache"})");
+  model::ServiceSpec spec = *cache.spec;
+  spec.ephemeral = true;
+  cache.spec = std::move(spec);
+  ResyncNext();
+  WantOfNext({cache}, Source::kLocalState);
+  EXPECT_EQ(engine_.size(), 1u);
+}
+
 TEST_F(AgentRestartTest, AReadyContainerStaysReady) {
   Want({web_});
   next_->MarkReady({Id("a")});

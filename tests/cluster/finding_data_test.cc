@@ -18,6 +18,14 @@ class FindingDataTest : public testing::ContainersFixture {
     return Web(id, R"({"image":"nginx","restart":"always",)" + keys +
                        R"("volumes":[{"type":"volume","source":"rows","target":"/d"}]})");
   }
+  static model::Allocation QueueOnDevice(const std::string& id) {
+    model::Allocation queue = Queue(id);
+    queue.volumes["rows"].driver_opts = {{"type", "ext4"}, {"device", "/dev/sdb"}};
+    return queue;
+  }
+  std::string PolicyOfEngine() {
+    return engine_.Find(kWeb)->body.Find("HostConfig")->Find("RestartPolicy")->TextOf("Name");
+  }
   std::string HostnameAfter(const model::Allocation& allocation) {
     Want({});
     Run(absl::Seconds(5));
@@ -98,6 +106,31 @@ TEST_F(FindingDataTest, TheEngineRestartsACrashedContainerWithDataWithoutTheAgen
   Want({Queue("a")});
   engine_.Exit(kWeb, 1);
   EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+}
+
+TEST_F(FindingDataTest, AnEngineThatMiscountsMountsLeavesTheStartOnADeviceToTheAgent) {
+  containers_->SetEngine({.version = "20.10.24"});
+  Want({QueueOnDevice("a")});
+  EXPECT_EQ(PolicyOfEngine(), "no");
+  engine_.Exit(kWeb, 1);
+  SendEvent(kWeb, 1);
+  Run(absl::Seconds(5));
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+  Reboot();
+  StartNextAgent(QueueOnDevice("a"));
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+}
+
+TEST_F(FindingDataTest, AnEngineThatMiscountsMountsRestartsAContainerOnAPlainVolume) {
+  containers_->SetEngine({.version = "20.10.24"});
+  Want({Queue("a")});
+  EXPECT_EQ(PolicyOfEngine(), "always");
+}
+
+TEST_F(FindingDataTest, ANewerEngineRestartsAContainerOnADevice) {
+  containers_->SetEngine({.version = "26.1.5"});
+  Want({QueueOnDevice("a")});
+  EXPECT_EQ(PolicyOfEngine(), "always");
 }
 
 TEST_F(FindingDataTest, AFullDiskKeepsNoGateClosed) {

@@ -92,11 +92,7 @@ volumes: {{rows: {{driver_opts: {{type: none, o: bind, device: /srv/late/bound}}
     host.sh(mount)
     wait_until("both start on their disks", lambda: len(written()) == 2, 120)
     app.kvctl("down")
-    removal = lab.kvctl("volume", "rm", "late_rows", check=False)
-    if removal.returncode:  # Docker 20.10 miscounts the mounts, depending on their random order.
-        fails(removal, "restart Docker")
-        host.power_off()
-        lab.power_on()
+    lab.kvctl("volume", "rm", "late_rows")
     return ""
 
 

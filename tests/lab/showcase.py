@@ -31,10 +31,10 @@ def show(programs: Path) -> None:
   kvctl logs worker
   kvctl rollout status
   kvctl ui --no-browser --port {port}
-Here, type `off h2` to cut the power of a host, and `on h2` to start it again.
 Ctrl-C ends and removes everything.""", flush=True)
         # A job in the background would be stopped if it read from its terminal.
         if sys.stdin.isatty() and os.tcgetpgrp(sys.stdin.fileno()) == os.getpgrp():
+            print("Here, type `off h2` to cut the power of a host, and `on h2` to start it again.", flush=True)
             for line in sys.stdin:
                 say(switch_power(platform.lab, line.split()))
         signal.pause()

@@ -1,8 +1,10 @@
 #include "kvctl/apps/up_request.h"
 
+#include <ostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/compose/hard_links.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
 #include "kvctl/apps/project_flags.h"
@@ -115,6 +117,8 @@ absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
   if (!project.ok()) return absl::InvalidArgumentError(project.status().message());
   auto package = PackProject(invocation, *project);
   if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
+  for (const std::string& warning : compose::HardLinkWarnings(package->mounts))
+    invocation.err() << warning << "\n";
   ApplyCopiesFlag(flags, &*package);
   const auto scale = ParseScales(scales);
   if (!scale.ok()) return scale.status();

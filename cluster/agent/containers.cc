@@ -22,9 +22,8 @@ bool HasFailed(const Task& task) {
 // removed a missing container without being able to save that, and its data may be elsewhere now.
 bool NeedsStore(const Task& task, Action action) {
   if (action == Action::kStop || !task.desired) return true;
-  if (action != Action::kCreate || task.desired->slot.is_global()) return false;
-  const std::vector<model::DataMount> data = model::DataOf(*task.desired);
-  return std::any_of(data.begin(), data.end(), [](const auto& mount) { return !mount.ephemeral; });
+  return action == Action::kCreate &&
+         (task.image_has_data || HasDataToLose(*task.desired, model::DataOf(*task.desired)));
 }
 
 bool HasTimedOut(const Task& task) {
@@ -217,7 +216,10 @@ Background Containers::Act(Id id, Action action) {
 
 client::Future<Done> Containers::Begin(const Id& id, Action action) {
   KEELSON_CHECK(action != Action::kNone, "there is an action to begin");
-  if (action == Action::kCreate) return start_.Create(id);
+  if (action == Action::kCreate) {
+    using IfData = StartSteps::IfImageHasData;
+    return start_.Create(id, source_ == Source::kLocalState ? IfData::kSkip : IfData::kCreate);
+  }
   if (action == Action::kStart) return start_.Start(id);
   if (action == Action::kRemove) return KeepLogAndRemove(id);
   if (action == Action::kRestoreName) return RestoreName(parts_.link, tasks_, id);

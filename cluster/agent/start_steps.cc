@@ -43,10 +43,15 @@ bool BootWouldPinMirror(const std::string& version, const Volumes& volumes,
 
 }  // namespace
 
+bool HasDataToLose(const model::Allocation& allocation, const Volumes::Data& data) {
+  return !allocation.slot.is_global() &&
+         std::any_of(data.begin(), data.end(), [](const auto& mount) { return !mount.ephemeral; });
+}
+
 StartSteps::StartSteps(const Parts& parts, Services services)
     : parts_(parts), services_(std::move(services)) {}
 
-client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
+client::Future<Done> StartSteps::Create(const model::AllocationId& id, IfImageHasData if_data) {
   static constexpr Step kSteps[] = {
       &StartSteps::SaveAllocation,    //
       &StartSteps::CheckConfinement,  //
@@ -73,7 +78,8 @@ client::Future<Done> StartSteps::Create(const model::AllocationId& id) {
              {.allocation = *task.desired,
               .spec = *task.desired->spec,
               .options = {.labels = LabelsOf(*task.desired), .log_driver = engine_.log_driver},
-              .data = DataOf(*task.desired, std::vector<std::string>())});
+              .data = DataOf(*task.desired, std::vector<std::string>()),
+              .if_data = if_data});
 }
 
 client::Future<Done> StartSteps::Start(const model::AllocationId& id) {
@@ -200,6 +206,10 @@ StartSteps::Result StartSteps::FetchImage(Attempt& attempt) {
   attempt.spec.image = name;
   attempt.spec.mounts = MountsOf(attempt.allocation, image.volumes);
   attempt.data = DataOf(attempt.allocation, image.volumes);
+  if (attempt.if_data == IfImageHasData::kSkip && HasDataToLose(attempt.allocation, attempt.data)) {
+    parts_.tasks.Acting(attempt.allocation.id).image_has_data = true;
+    co_return Next::kSkipTheRest;
+  }
   co_return Next::kContinue;
 }
 

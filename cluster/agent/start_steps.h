@@ -18,6 +18,9 @@
 
 namespace keelson::agent {
 
+// Whether one of `data` has a single valid copy that must not be lost.
+bool HasDataToLose(const model::Allocation& allocation, const Volumes::Data& data);
+
 // Loop thread only. It lives as long as the loop runs anything.
 class StartSteps {
  public:
@@ -58,8 +61,10 @@ class StartSteps {
   void SetEngine(const engine::SystemInfo& system) { engine_ = system; }
   AddressPool& addresses() { return addresses_; }
 
+  enum class IfImageHasData { kCreate, kSkip };  // A skip sets Task::image_has_data.
+
   // REQUIRES: the task is acting and desired. For Start it has a container, for Create it has none.
-  client::Future<Done> Create(const model::AllocationId& id);
+  client::Future<Done> Create(const model::AllocationId& id, IfImageHasData if_data);
   client::Future<Done> Start(const model::AllocationId& id);
 
  private:
@@ -70,6 +75,7 @@ class StartSteps {
     engine::ContainerOptions options = {};
     std::optional<engine::Container> container = {};
     Volumes::Data data = {};
+    IfImageHasData if_data = IfImageHasData::kCreate;
   };
   enum class Next { kContinue, kSkipTheRest };
   using Result = client::Future<Next>;

@@ -38,6 +38,7 @@ struct Task {
   bool name_not_restored = false;  // RestoreName has failed since the last resync
   bool rebooted = false;           // it ran when the machine went down
   bool adopted_volumes = false;    // the ledger has seen the container
+  bool image_has_data = false;     // a creation without the store has ended for that reason
   bool was_ready = false;          // when the previous agent ended; spares the first probe
   int64_t exits = 0;  // of a container that the agent restarts; the engine does not count them
   std::deque<client::EventLoop::Instant> recent_exits = {};  // those that count as attempts

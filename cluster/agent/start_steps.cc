@@ -26,19 +26,27 @@ bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
 }
 
-// A mirror is not mounted at boot, so the engine's own start of a container fails then. After a
-// power loss, that makes Docker before 26 miscount the mounts of the volume: it neither unmounts
-// nor removes it again, and so the host cannot release the mirror.
-bool BootWouldPinMirror(const std::string& version, const Volumes& volumes,
-                        const Volumes::Data& data) {
+// The engine's own start of a container fails at boot if its gate is closed, or if its mirror or
+// disk is not mounted. After a power loss, that makes Docker before 26 miscount the mounts of each
+// volume with a `device`: it neither unmounts nor removes it again, which also pins a mirror.
+client::Future<bool> BootWouldPinVolume(engine::Link& link, const Volumes& volumes,
+                                        std::string version, const model::Allocation& allocation,
+                                        const Volumes::Data& data) {
   constexpr int kCountsMountsRight = 26;
   int major = 0;
-  return absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
-         major < kCountsMountsRight &&
-         std::any_of(data.begin(), data.end(), [&volumes](const model::DataMount& mount) {
-           return mount.kind != model::DataKind::kProjectDirectory &&
-                  volumes.IsMirrored(mount.name);
-         });
+  if (!absl::SimpleAtoi(version.substr(0, version.find('.')), &major) ||
+      major >= kCountsMountsRight)
+    co_return false;
+  for (const model::DataMount& mount : data) {
+    if (mount.kind != model::DataKind::kProjectDirectory && volumes.IsMirrored(mount.name))
+      co_return true;
+  }
+  for (const auto& entry : allocation.volumes) {
+    if (entry.second.driver_opts.empty() && !entry.second.external) continue;
+    KEELSON_AWAIT_VALUE(volume, link.Run(engine::InspectVolume(entry.first)));
+    if (volume.driver == "local" && volume.driver_options.contains("device")) co_return true;
+  }
+  co_return false;
 }
 
 }  // namespace
@@ -217,13 +225,16 @@ StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
   if (auto hostname = parts_.volumes.HostnameOf(attempt.allocation, attempt.data))
     attempt.spec.hostname = *std::move(hostname);
-  const bool needs_gate = NeedsGate(attempt.allocation, attempt.data);
-  if (needs_gate && BootWouldPinMirror(engine_.version, parts_.volumes, attempt.data)) {
-    // The agent applies the restart policy instead.
-    attempt.options.labels[engine::kRestartLabel] = RestartOf(attempt.spec).mode_name();
-    attempt.spec.restart = model::Restart();
-  } else if (needs_gate) {
-    attempt.spec.mounts.push_back(parts_.files.gates().MountOf(attempt.allocation.id));
+  if (NeedsGate(attempt.allocation, attempt.data)) {
+    KEELSON_AWAIT_VALUE(would_pin, BootWouldPinVolume(parts_.link, parts_.volumes, engine_.version,
+                                                      attempt.allocation, attempt.data));
+    if (would_pin) {
+      // The agent applies the restart policy instead.
+      attempt.options.labels[engine::kRestartLabel] = RestartOf(attempt.spec).mode_name();
+      attempt.spec.restart = model::Restart();
+    } else {
+      attempt.spec.mounts.push_back(parts_.files.gates().MountOf(attempt.allocation.id));
+    }
   }
   auto volumes_from = VolumesFromOf(attempt.allocation, parts_.tasks);
   if (!volumes_from.ok()) co_return volumes_from.status();

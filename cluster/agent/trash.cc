@@ -145,7 +145,7 @@ client::Future<Done> Trash::RemoveFromEngine(Removal* removal) {
   KEELSON_AWAIT_RESULT(removed, context_.link.Run(engine::RemoveVolume(removal->stored_as)));
   if (absl::IsNotFound(removed.status())) co_return Done();
   // Before version 26, Docker miscounts the mounts of a volume with `driver_opts` if the first
-  // start after a power loss fails, as it does at a closed gate.
+  // start after a power loss fails. The container of an earlier release can still cause that.
   if (!removal->entry && absl::StrContains(removed.status().message(), "has active mounts")) {
     co_return absl::FailedPreconditionError(
         absl::StrCat("Docker still counts a mount of ", removal->stored_as,

@@ -96,9 +96,14 @@ TEST_F(CopiesTest, FlushesAreTurnedOffAfterAnUpgradeAndAfterANewConnection) {
 // The engine of the simulator has version 20.10, which never unmounts a mirrored volume again once
 // it has tried to start its container at boot.
 TEST_F(CopiesTest, OnlyTheAgentRestartsAContainerOfAMirrorOnAnOldEngine) {
-  ASSERT_EQ(Up(), absl::OkStatus());
+  control::DeployRequest request = MirroredCluster::Request("shop");
+  model::ServiceSpec reader = *request.package.application.services.at("db");
+  reader.mounts.clear();
+  reader.volumes_from = {"db:ro"};
+  request.package.application.services["reader"] = reader;
+  ASSERT_EQ(Up(request), absl::OkStatus());
   SimHost& primary = sim_.Host(record().primary);
-  for (const char* container : {"shop-db-1", "shop-queue-1"}) {
+  for (const char* container : {"shop-db-1", "shop-queue-1", "shop-reader-1"}) {
     const auto* const found = primary.engine().Find(container);
     ASSERT_NE(found, nullptr);
     EXPECT_EQ(found->body.Find("HostConfig")->Find("RestartPolicy")->TextOf("Name"), "no");

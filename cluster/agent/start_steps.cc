@@ -26,6 +26,29 @@ bool JoinsOverlay(const model::Allocation& allocation) {
   return engine::HasOwnNetworkStack(*allocation.spec) && AttachmentsOf(allocation).overlay;
 }
 
+struct SharedVolume {
+  model::Allocation owner;
+  model::DataMount mount;
+};
+
+// Returns the mirrored volumes of the services that `volumes_from` names.
+std::vector<SharedVolume> MirroredVolumesFrom(const model::Allocation& allocation,
+                                              const StartSteps::Parts& parts) {
+  std::vector<SharedVolume> shared;
+  for (const std::string& entry : allocation.spec->volumes_from) {
+    const model::ServiceId owner{allocation.app(), entry.substr(0, entry.find(':'))};
+    for (const auto& [id, task] : parts.tasks.tasks()) {
+      if (!task.desired || !task.observed.container || task.desired->slot.service != owner)
+        continue;
+      for (const model::DataMount& mount : DataOf(*task.desired, *task.observed.container)) {
+        if (!mount.ephemeral && parts.volumes.IsMirrored(mount.name))
+          shared.push_back({*task.desired, mount});
+      }
+    }
+  }
+  return shared;
+}
+
 // The engine's own start of a container fails at boot if its gate is closed, or if its mirror or
 // disk is not mounted. After a power loss, that makes Docker before 26 miscount the mounts of each
 // volume with a `device`: it neither unmounts nor removes it again, which also pins a mirror.
@@ -174,6 +197,11 @@ StartSteps::Result StartSteps::CheckCompose(Attempt& attempt) {
 StartSteps::Result StartSteps::CheckVolumes(Attempt& attempt) {
   const auto purpose = attempt.container ? Volumes::Purpose::kStart : Volumes::Purpose::kCreate;
   KEELSON_AWAIT_OK(parts_.volumes.Check(attempt.allocation, attempt.data, purpose));
+  const std::vector<SharedVolume> of_others = MirroredVolumesFrom(attempt.allocation, parts_);
+  for (const SharedVolume& shared : of_others) {
+    const Volumes::Data data = {shared.mount};
+    KEELSON_AWAIT_OK(parts_.volumes.Check(shared.owner, data, Volumes::Purpose::kStart));
+  }
   co_return Next::kContinue;
 }
 
@@ -225,14 +253,17 @@ StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   KEELSON_AWAIT_OK(parts_.volumes.Create(attempt.allocation, attempt.data));
   if (auto hostname = parts_.volumes.HostnameOf(attempt.allocation, attempt.data))
     attempt.spec.hostname = *std::move(hostname);
-  if (NeedsGate(attempt.allocation, attempt.data)) {
+  Volumes::Data mounted = attempt.data;
+  for (const SharedVolume& shared : MirroredVolumesFrom(attempt.allocation, parts_))
+    mounted.push_back(shared.mount);
+  if (NeedsGate(attempt.allocation, mounted)) {
     KEELSON_AWAIT_VALUE(would_pin, BootWouldPinVolume(parts_.link, parts_.volumes, engine_.version,
-                                                      attempt.allocation, attempt.data));
+                                                      attempt.allocation, mounted));
     if (would_pin) {
       // The agent applies the restart policy instead.
       attempt.options.labels[engine::kRestartLabel] = RestartOf(attempt.spec).mode_name();
       attempt.spec.restart = model::Restart();
-    } else {
+    } else if (NeedsGate(attempt.allocation, attempt.data)) {
       attempt.spec.mounts.push_back(parts_.files.gates().MountOf(attempt.allocation.id));
     }
   }

@@ -22,7 +22,8 @@ USAGE = """
 """
 
 
-@check("short-habits", "kvctl's own verbs accept Docker Compose's flags", calm=True)
+# Docker keeps only its last 256 events, so no other check may run meanwhile.
+@check("short-habits", "kvctl's own verbs accept Docker Compose's flags")
 def short_verbs_accept_habits(lab: Lab, count: int) -> str:
     project = Project(lab, "short", HABITS)
 

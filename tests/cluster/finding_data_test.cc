@@ -127,6 +127,16 @@ TEST_F(FindingDataTest, AnEngineThatMiscountsMountsRestartsAContainerOnAPlainVol
   EXPECT_EQ(PolicyOfEngine(), "always");
 }
 
+TEST_F(FindingDataTest, AnEngineThatMiscountsMountsStartsNoSidecarOnADevice) {
+  containers_->SetEngine({.version = "20.10.24"});
+  model::Allocation owner = QueueOnDevice("a");
+  owner.slot.service.name = "db";
+  Want({owner});
+  Want({owner, Web("b", R"({"image":"nginx","restart":"always","volumes_from":["db"]})")});
+  EXPECT_EQ(engine_.Find(kWeb)->status, "running");
+  EXPECT_EQ(PolicyOfEngine(), "no");
+}
+
 TEST_F(FindingDataTest, ANewerEngineRestartsAContainerOnADevice) {
   containers_->SetEngine({.version = "26.1.5"});
   Want({QueueOnDevice("a")});

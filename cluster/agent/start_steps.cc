@@ -29,20 +29,25 @@ bool JoinsOverlay(const model::Allocation& allocation) {
 struct SharedVolume {
   model::Allocation owner;
   model::DataMount mount;
+  bool lacks_gate = false;  // The agent restarts the owner, because of BootWouldPinVolume.
 };
 
-// Returns the mirrored volumes of the services that `volumes_from` names.
-std::vector<SharedVolume> MirroredVolumesFrom(const model::Allocation& allocation,
-                                              const StartSteps::Parts& parts) {
+// Returns the volumes of the services that `volumes_from` names, if they are mirrored or if their
+// owner has no gate to inherit.
+std::vector<SharedVolume> CheckedVolumesFrom(const model::Allocation& allocation,
+                                             const StartSteps::Parts& parts) {
   std::vector<SharedVolume> shared;
   for (const std::string& entry : allocation.spec->volumes_from) {
     const model::ServiceId owner{allocation.app(), entry.substr(0, entry.find(':'))};
     for (const auto& [id, task] : parts.tasks.tasks()) {
       if (!task.desired || !task.observed.container || task.desired->slot.service != owner)
         continue;
-      for (const model::DataMount& mount : DataOf(*task.desired, *task.observed.container)) {
-        if (!mount.ephemeral && parts.volumes.IsMirrored(mount.name))
-          shared.push_back({*task.desired, mount});
+      const Volumes::Data data = DataOf(*task.desired, *task.observed.container);
+      const bool lacks_gate = NeedsGate(*task.desired, data) &&
+                              !task.observed.container->Label(engine::kRestartLabel).empty();
+      for (const model::DataMount& mount : data) {
+        if (!mount.ephemeral && (lacks_gate || parts.volumes.IsMirrored(mount.name)))
+          shared.push_back({*task.desired, mount, lacks_gate});
       }
     }
   }
@@ -197,7 +202,7 @@ StartSteps::Result StartSteps::CheckCompose(Attempt& attempt) {
 StartSteps::Result StartSteps::CheckVolumes(Attempt& attempt) {
   const auto purpose = attempt.container ? Volumes::Purpose::kStart : Volumes::Purpose::kCreate;
   KEELSON_AWAIT_OK(parts_.volumes.Check(attempt.allocation, attempt.data, purpose));
-  const std::vector<SharedVolume> of_others = MirroredVolumesFrom(attempt.allocation, parts_);
+  const std::vector<SharedVolume> of_others = CheckedVolumesFrom(attempt.allocation, parts_);
   for (const SharedVolume& shared : of_others) {
     const Volumes::Data data = {shared.mount};
     KEELSON_AWAIT_OK(parts_.volumes.Check(shared.owner, data, Volumes::Purpose::kStart));
@@ -254,12 +259,15 @@ StartSteps::Result StartSteps::CreateVolumes(Attempt& attempt) {
   if (auto hostname = parts_.volumes.HostnameOf(attempt.allocation, attempt.data))
     attempt.spec.hostname = *std::move(hostname);
   Volumes::Data mounted = attempt.data;
-  for (const SharedVolume& shared : MirroredVolumesFrom(attempt.allocation, parts_))
+  bool owner_lacks_gate = false;
+  for (const SharedVolume& shared : CheckedVolumesFrom(attempt.allocation, parts_)) {
     mounted.push_back(shared.mount);
+    owner_lacks_gate |= shared.lacks_gate;
+  }
   if (NeedsGate(attempt.allocation, mounted)) {
     KEELSON_AWAIT_VALUE(would_pin, BootWouldPinVolume(parts_.link, parts_.volumes, engine_.version,
                                                       attempt.allocation, mounted));
-    if (would_pin) {
+    if (would_pin || owner_lacks_gate) {
       // The agent applies the restart policy instead.
       attempt.options.labels[engine::kRestartLabel] = RestartOf(attempt.spec).mode_name();
       attempt.spec.restart = model::Restart();

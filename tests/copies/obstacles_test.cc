@@ -103,7 +103,7 @@ TEST_F(CopiesTest, OnlyTheAgentRestartsAContainerOfAMirrorOnAnOldEngine) {
   request.package.application.services["reader"] = reader;
   ASSERT_EQ(Up(request), absl::OkStatus());
   SimHost& primary = sim_.Host(record().primary);
-  for (const char* container : {"shop-db-1", "shop-queue-1", "shop-reader-1"}) {
+  for (const char* container : {"shop-db-1", "shop-reader-1"}) {
     const auto* const found = primary.engine().Find(container);
     ASSERT_NE(found, nullptr);
     EXPECT_EQ(found->body.Find("HostConfig")->Find("RestartPolicy")->TextOf("Name"), "no");

@@ -31,11 +31,16 @@ def lead_with(project: Project, programs: Path) -> None:
     """Replaces the agent of each scheduler leader, until the leader runs `programs`."""
     lab, before = project.lab, ids(project.containers())
 
+    def term() -> object:
+        return lab.json("get", "/keelson/scheduler").get("kvs")
+
     def leads() -> bool:
         name = lab.json("node", "ls").get("scheduler")
         if name and lab[name].programs != programs:
             lab[name].programs = programs
+            former = term()
             lab[name].restart_agent()
+            wait_until("the lease of the former leader has ended", lambda: term() != former, 60)
             return False
         return bool(name)
 

@@ -117,6 +117,8 @@ def lose_files(project: Project, target: backup_targets.Target) -> None:
         said = project.kvctl("volume backup", timeout=600).stderr
         require(warning in said, f"the backup said: {said}")
         require(warning in project.lab.kvctl("doctor", check=False).stdout, "doctor does not mention the loss")
+        volume(project, "drill")
+        volume(project, "backup")  # A manual backup keeps the one before it, which was the damaged one.
         target.restic("apps/faults", "check", "--read-data")
 
 

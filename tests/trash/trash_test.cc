@@ -74,7 +74,8 @@ TEST_F(TrashTest, TheNextAgentFinishesAnUndeletion) {
 TEST_F(TrashTest, OnlyTheDeploymentThatStartsEmptyNamesTheDataInTheTrash) {
   RunAndRemove();
   const std::string id = Entries().at(0).id();
-  const control::Context context = Noting();
+  control::Context context = Noting();
+  context.agents = sim_.context.agents;  // The fake agents of the admin have no images.
   control::DeployRequest request = sim_.Request("shop");
   request.package.copies = 1;
   Do(control::Deploy(context, request));

@@ -19,17 +19,32 @@ class SharingTest : public ControlTest {
     package.application.volumes["rows"];
     return package;
   }
+  static compose::Package ReadingRows(const std::string& app) {
+    compose::Package package = WithRows(app);
+    model::ServiceSpec db = *package.application.services.at("db");
+    db.mounts.at(0).read_only = true;
+    package.application.services["db"] = db;
+    return package;
+  }
   std::vector<SharedResource> Shares() { return SharedResourcesIn(Value(ReadCluster(context_))); }
 };
 
 TEST_F(SharingTest, AUserWhoMayDeployBothSharesAVolumeByADeploymentButNotByAPlan) {
   Up(WithRows("shop"));
-  EXPECT_EQ(Value(PlanDeployment(context_, {.package = WithRows("blog")})).steps.size(), 1U);
+  EXPECT_EQ(Value(PlanDeployment(context_, {.package = ReadingRows("blog")})).steps.size(), 1U);
   EXPECT_TRUE(Shares().empty());
-  Up(WithRows("blog"));
+  Up(ReadingRows("blog"));
   ASSERT_EQ(Shares().size(), 1U);
   EXPECT_EQ(Shares()[0].share.owner, shop_);
   EXPECT_TRUE(Shares()[0].is_used);
+}
+
+TEST_F(SharingTest, ACopyOfTheOwnersFileIsRefusedBeforeAnythingIsStored) {
+  Up(WithRows("shop"));
+  EXPECT_THAT(Await(Deploy(context_, {.package = WithRows("blog")})).status().ToString(),
+              HasSubstr("kvctl share add volume rows blog"));
+  EXPECT_TRUE(Shares().empty());
+  EXPECT_EQ(Stored(DesiredStateKey(AppId("blog"))), "none");
 }
 
 TEST_F(SharingTest, ADeploymentSharesWithOneThatTheSchedulerHasNotSeenYet) {
@@ -46,6 +61,7 @@ TEST_F(SharingTest, ADeploymentSharesWithOneThatTheSchedulerHasNotSeenYet) {
 
 TEST_F(SharingTest, AGuestNeitherRemovesNorEmptiesTheVolume) {
   Up(WithRows("shop"));
+  Value(AddShare(context_, {model::ResourceId::Kind::kVolume, "rows"}, AppId("blog")));
   Up(WithRows("blog"));
   EXPECT_TRUE(
       VolumesOwnedBy(Value(ReadCluster(context_)), AppId("blog"), WithRows("blog").application)

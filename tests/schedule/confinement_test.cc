@@ -77,6 +77,12 @@ TEST_F(ConfinementTest, AnExceptionForAPathAllowsNeitherWritesNorOtherPaths) {
   }
 }
 
+TEST_F(ConfinementTest, TheRefusalOfAWritablePathSaysThatItMayBeRead) {
+  Confine({"/srv/a:ro"});
+  Up(Service("web", Bind("/srv/a")));
+  EXPECT_THAT(cluster_.StatusOf("shop").message, HasSubstr("it may mount /srv/a with `:ro`"));
+}
+
 TEST_F(ConfinementTest, AJobMountsAHostPathOnlyIfARestoreHasFetchedIt) {
   cluster_.Run("shop", "trial", R"({"volumes":[)" + Bind("/spool/1") + "]}");
   Up(Service("web", ""));

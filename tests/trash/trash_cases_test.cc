@@ -1,5 +1,6 @@
 // The trash with expiry, full disks, lost hosts and repeated commands.
 #include "cluster/control/mirrors.h"
+#include "cluster/control/removal.h"
 #include "tests/trash/trash_fixture.h"
 
 namespace keelson::sim {
@@ -31,12 +32,36 @@ TEST_F(TrashTest, OnlyAnIdReplacesAVolumeThatHasStartedEmptyMeanwhile) {
   const std::string id = Entries().at(0).id();
   EXPECT_FALSE(StartsWith(last));
   EXPECT_THAT(Try(Undelete(kRows)), HasSubstr("kvctl volume undelete " + id));
-  EXPECT_THAT(Try(Undelete(id)), HasSubstr("run `kvctl down` first"));
+  EXPECT_THAT(Try(Undelete(id)), HasSubstr("run `kvctl down -p shop` first"));
   Do(sim_.Down({}));
   Do(Undelete(id));
   EXPECT_THAT(Try(Undelete(id)), HasSubstr("the trash has no"));
   EXPECT_TRUE(StartsWith(last));
   EXPECT_THAT(Causes(), ElementsAre(Cause::kRemoved));
+}
+
+TEST_F(TrashTest, ADeploymentNamesItsDataInTheTrashAfterAnotherApplicationHasTakenTheName) {
+  RunAndRemove();
+  const std::string id = Entries().at(0).id();
+  control::DeployRequest own = sim_.Request("shop");
+  own.package.copies = 1;
+  own.package.application.services.erase("queue");
+  control::DeployRequest other = own;
+  other.package.application.name = model::AppId("blog");
+  Do(control::Deploy(sim_.context, other));
+  Pass(20);
+  Do(control::RemoveApplication(sim_.admin(), model::AppId("blog"), control::VolumePolicy::kKeep));
+  Do(control::WaitForRemoval(sim_.admin(), model::AppId("blog")));
+  const control::Context context = Noting();
+  Do(control::Deploy(context, own));
+  EXPECT_THAT(notices_, ::testing::Contains(id));
+}
+
+TEST_F(TrashTest, AHostRemembersTheOwnerOfARemovedVolumeAfterTheSchedulerHasForgottenIt) {
+  RunAndRemove();
+  Pass(700);
+  EXPECT_TRUE(
+      sim_.rules.truth().hosts().at(first_host_->name()).info->volume_records.contains(kRows));
 }
 
 TEST_F(TrashTest, ANameDoesNotSelectOlderDataWhileTheHostOfTheNewestIsAway) {

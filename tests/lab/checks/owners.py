@@ -24,10 +24,16 @@ def deploys(person: Person, project: Project, refusal: str = "") -> None:
 @check("owners", "a deployer uses the volume or network of another application only once it is shared")
 def owners(lab: Lab, count: int) -> str:
     Project(lab, "landlord", OWNER).up()
+    departed = Project(lab, "departed", OWNER)
+    departed.up()
+    departed.kvctl("down", "--volumes")
     with authentication(lab, "lodger") as people:
         dan = people["dan"]
         mounts = "  c: {<<: *base, volumes: [x:/x]}\nvolumes: {x: {name: landlord_rows}}\n"
         deploys(dan, Project(lab, "lodger", mounts), "the volume landlord_rows belongs to landlord")
+        deploys(dan, Project(lab, "lodger", mounts.replace("landlord", "departed")), "departed_rows belongs to departed")
+        denied = dan.kvctl("down", "--volumes", "-p", "landlord")
+        require("the application landlord" in denied.stderr, f"the refusal names no application: {denied}")
         lodger = Project(lab, "lodger", JOINS)
         deploys(dan, lodger, "kvctl share add network landlord_default lodger")
         share = ("network", "landlord_default", "lodger")

@@ -100,6 +100,7 @@ TEST_F(CopiesTest, OnlyTheAgentRestartsAContainerOfAMirrorOnAnOldEngine) {
   model::ServiceSpec reader = *request.package.application.services.at("db");
   reader.mounts.clear();
   reader.volumes_from = {"db:ro"};
+  reader.depends_on["db"] = {};  // As the loader of compose files adds it.
   request.package.application.services["reader"] = reader;
   ASSERT_EQ(Up(request), absl::OkStatus());
   SimHost& primary = sim_.Host(record().primary);

@@ -5,6 +5,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/image_choice.h"
+#include "cluster/control/image_survey.h"
+#include "cluster/control/rollback_preview.h"
 #include "cluster/schedule/rollback.h"
 
 namespace keelson::control {
@@ -36,6 +40,20 @@ absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::opt
                           "the releases, and `--to` selects one"));
 }
 
+std::optional<RollbackPreview::Downgrade> DowngradeOf(const std::string& service,
+                                                      const model::ServiceSpec& from,
+                                                      const model::ServiceSpec& to) {
+  RollbackPreview::Downgrade downgrade{service, from.image, to.image};
+  if (from.pinned && to.pinned) {
+    if (ShortDigest(*from.pinned) == ShortDigest(*to.pinned)) return std::nullopt;
+    if (from.image != to.image) return downgrade;
+    absl::StrAppend(&downgrade.from, " (", ShortDigest(*from.pinned), ")");
+    absl::StrAppend(&downgrade.to, " (", ShortDigest(*to.pinned), ")");
+  }
+  if (downgrade.from == downgrade.to) return std::nullopt;
+  return downgrade;
+}
+
 }  // namespace
 
 Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
@@ -51,6 +69,24 @@ Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
         {release.number, release.at, release.by, WasNeverReady(stored.status, release.number)});
   }
   co_return std::move(history);
+}
+
+Future<RollbackPreview> PreviewRollback(const Context& context, AppId app,
+                                        std::optional<int64_t> to) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  const auto target = RollbackTarget(stored, to);
+  if (!target.ok()) co_return target.status();
+  RollbackPreview preview{.release = *target};
+  const model::Release* const active = stored.ActiveRelease();
+  if (active == nullptr) co_return std::move(preview);
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  const model::ApplicationSpec& restored = stored.releases.at(*target).application;
+  for (const auto& [name, spec] : active->application.services) {
+    if (!restored.services.contains(name) || !HasStoredData(view, restored, name)) continue;
+    if (auto downgrade = DowngradeOf(name, *spec, *restored.services.at(name)))
+      preview.downgrades.push_back(*std::move(downgrade));
+  }
+  co_return std::move(preview);
 }
 
 Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64_t> to) {

@@ -4,10 +4,12 @@
 #include "base/json.h"
 #include "cluster/control/lifecycle.h"
 #include "cluster/control/releases.h"
+#include "cluster/control/rollback_preview.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
+#include "kvctl/members/member_names.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -51,13 +53,28 @@ ExitCode RunRolloutStatus(Invocation& invocation) {
   return invocation.flags().Bool("wait") ? FollowRollout(session, history->latest) : kOk;
 }
 
+// A script gets only the warning.
+bool AgreesToDowngrades(const Invocation& invocation, const control::RollbackPreview& preview) {
+  for (const auto& [service, from, to] : preview.downgrades) {
+    invocation.err() << "Warning: " << service << " has data, and returns from " << from << " to "
+                     << to << ". An older version may fail on that data, or damage it.\n";
+  }
+  if (preview.downgrades.empty() || Agreed(invocation, "Roll back?")) return true;
+  invocation.err() << "Nothing has changed. `kvctl up SERVICE` deploys single services.\n";
+  return false;
+}
+
 ExitCode RunUndo(Invocation& invocation) {
   const auto app = ProjectName(invocation);
   if (!app.ok()) return Misused(invocation, app.status());
   const int64_t to = invocation.flags().Int("to");
   Session session(invocation);
-  const auto rollback =
-      control::RollBack(session.context(), *app, to != 0 ? std::optional(to) : std::nullopt).Get();
+  const auto preview =
+      control::PreviewRollback(session.context(), *app, to != 0 ? std::optional(to) : std::nullopt)
+          .Get();
+  if (!preview.ok()) return session.ReportFailedChange(preview.status());
+  if (!AgreesToDowngrades(invocation, *preview)) return kFailed;
+  const auto rollback = control::RollBack(session.context(), *app, preview->release).Get();
   if (!rollback.ok()) return session.ReportFailedChange(rollback.status());
   if (rollback->never_ready) {
     invocation.err() << "Warning: release " << rollback->restored << " has never been ready\n";
@@ -99,12 +116,17 @@ std::vector<Command> RolloutCommands() {
        .summary = "Roll back to an earlier release, with all its services and files",
        .details = "The default is the newest release before the current one that has been ready.\n",
        .examples = "  kvctl rollout undo\n  kvctl rollout undo --to 3\n",
-       .flags = WithProjectFlags({{.name = "to",
-                                   .kind = Kind::kInt,
-                                   .value_name = "RELEASE",
-                                   .help = "release to restore; 0 selects the last good one",
-                                   .fallback = "0",
-                                   .aliases = {"to-revision"}}}),
+       .flags =
+           WithProjectFlags({{.name = "to",
+                              .kind = Kind::kInt,
+                              .value_name = "RELEASE",
+                              .help = "release to restore; 0 selects the last good one",
+                              .fallback = "0",
+                              .aliases = {"to-revision"}},
+                             {.name = "yes",
+                              .help = "do not ask before a service with data changes its image",
+                              .fallback = "false",
+                              .short_name = "y"}}),
        .run = RunUndo},
       {.name = "rollout pause",
        .arguments = "",

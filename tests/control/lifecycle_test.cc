@@ -6,6 +6,7 @@
 #include "cluster/control/plan.h"
 #include "cluster/control/releases.h"
 #include "cluster/control/removal.h"
+#include "cluster/control/rollback_preview.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -88,6 +89,21 @@ TEST_F(LifecycleTest, AnUnreadableDesiredStateIsReportedAndNotOverwritten) {
   Value(ListApplications(context_));
   EXPECT_EQ(Reported<UnreadableRecord>().size(), 1U);
   EXPECT_TRUE(absl::IsDataLoss(Await(WaitForRollout(context_, {shop_, 1, 0})).status()));
+}
+
+TEST_F(LifecycleTest, ThePreviewOfARollbackNamesTheServicesWithDataWhoseImageChanges) {
+  for (const char* const image : {"good:1", "good:2"}) {
+    compose::Package package = Web(image);
+    model::ServiceSpec db{.image = image};
+    db.mounts = {{.source = "shop_rows", .target = "/rows"}};
+    package.application.services["db"] = db;
+    package.application.volumes["shop_rows"];
+    Up(std::move(package));
+  }
+  const RollbackPreview preview = Value(PreviewRollback(context_, shop_, std::nullopt));
+  ASSERT_EQ(preview.downgrades.size(), 1U);
+  EXPECT_EQ(preview.downgrades[0].service, "db");
+  EXPECT_EQ(preview.downgrades[0].to, "good:1");
 }
 
 TEST_F(LifecycleTest, ARollbackDeploysThePreviousReleaseUnderANewNumber) {

@@ -214,12 +214,18 @@ class ExceptionFinder {
   Exceptions missing_;
 };
 
-std::optional<std::string> BreachText(const AppId& app, const std::string& subject,
+std::optional<std::string> BreachText(const Confinement& confinement, const std::string& subject,
                                       const Exceptions& missing) {
   if (missing.empty()) return std::nullopt;
+  std::string hint;
+  for (const std::string& path : missing) {
+    if (confinement.allow.contains(path + ":ro"))
+      absl::StrAppend(&hint, "; it may mount ", path, " with `:ro`");
+  }
   return absl::StrCat(
-      app.str(), " is confined, so ", subject, " may not use ", absl::StrJoin(missing, ", "),
-      "; remove that, or let an admin add --allow to `kvctl role grant-app --confined`");
+      confinement.app.str(), " is confined, so ", subject, " may not use ",
+      absl::StrJoin(missing, ", "),
+      "; remove that, or let an admin add --allow to `kvctl role grant-app --confined`", hint);
 }
 
 Job ContainerOfService(const Shared<ServiceSpec>& spec, const ApplicationSpec& application) {
@@ -263,7 +269,7 @@ std::optional<std::string> BreachOf(const RecordTables& records, const AppId& ap
   for (const auto& [name, spec] : application.services) {
     const Exceptions missing =
         ExceptionFinder(*confinement).Find(ContainerOfService(spec, application));
-    if (!missing.empty()) return BreachText(app, name, missing);
+    if (!missing.empty()) return BreachText(*confinement, name, missing);
   }
   return std::nullopt;
 }
@@ -276,7 +282,7 @@ std::optional<std::string> BreachOf(const RecordTables& records, const ServiceId
   for (const auto& [key, trial] : records.Of<TrialPaths>()) {
     if (key.name == service.app.str()) restored.insert(trial.paths.begin(), trial.paths.end());
   }
-  return BreachText(service.app, service.name,
+  return BreachText(*confinement, service.name,
                     ExceptionFinder(*confinement, std::move(restored)).Find(container));
 }
 

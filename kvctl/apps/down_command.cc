@@ -1,6 +1,8 @@
 // down: remove an application, or the containers of some of its services.
 #include <ostream>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/control/image_pinning.h"
 #include "cluster/control/jobs.h"
@@ -181,6 +183,16 @@ absl::StatusOr<int> RemoveTarget(Session& session, const Target& target) {
   return RemoveApplication(session, target, volumes);
 }
 
+// The store's refusal names no key.
+absl::Status NameDeniedApplication(const Invocation& invocation, const absl::Status& status) {
+  if (!absl::StrContains(status.message(), "etcdserver: permission denied")) return status;
+  const auto app = ProjectName(invocation);
+  if (!app.ok()) return status;
+  return control::Refused(absl::PermissionDeniedError(absl::StrCat(
+      "permission denied: you may not remove the application ", app->str(),
+      "; an admin allows it with `kvctl role grant-app ROLE ", app->str(), " deploy`")));
+}
+
 }  // namespace
 
 absl::StatusOr<int> RemoveWholeApplication(Session& session, const model::AppId& app) {
@@ -192,7 +204,7 @@ absl::StatusOr<int> Down(Session& session) {
   if (invocation.flags().IsOn("purge") && !invocation.flags().Bool("volumes"))
     return invocation.Misused("--purge needs --volumes");
   auto target = FindTarget(session, invocation.arguments(), /*may_be_absent=*/true);
-  if (!target.ok()) return target.status();
+  if (!target.ok()) return NameDeniedApplication(invocation, target.status());
   // With -p, kvctl's own `down` needs the file only for the names of volumes and images.
   if (!target->project && invocation.flags().Given("file")) {
     if (auto project = LoadProject(invocation); project.ok()) target->project = *std::move(project);
@@ -202,7 +214,8 @@ absl::StatusOr<int> Down(Session& session) {
     services = control::WithDependents(*target->deployed, services, control::Dependents::kAll);
   }
   auto code = RemoveTarget(session, *target);
-  if (code.value_or(1) != 0 || !invocation.flags().Given("rmi")) return code;
+  if (!code.ok()) return NameDeniedApplication(invocation, code.status());
+  if (*code != 0 || !invocation.flags().Given("rmi")) return code;
   return CodeOf(RemoveImagesOf(session, *target));
 }
 

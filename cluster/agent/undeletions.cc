@@ -58,7 +58,8 @@ absl::Status Undeletions::CheckCluster(const model::DeletedVolume& volume) const
     const bool is_of_slot = volume.record && volume.record->owner == allocation.slot &&
                             volume.record->kind == model::DataKind::kAnonymousVolume;
     if (is_of_slot || absl::c_any_of(model::DataOf(allocation), is_volume))
-      return refuse(allocation.slot.ToString() + " uses the name; run `kvctl down` first");
+      return refuse(absl::StrCat(allocation.slot.ToString(), " uses the name; run `kvctl down -p ",
+                                 allocation.app().str(), "` first"));
   }
   return absl::OkStatus();
 }

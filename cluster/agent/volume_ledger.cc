@@ -1,6 +1,7 @@
 #include "cluster/agent/volume_ledger.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,25 @@
 #include "cluster/model/slot_hostname.h"
 
 namespace keelson::agent {
+namespace {
+
+// The record of a removed volume keeps the name for its application, for as long as the trash keeps
+// data by default. Only the newest ones do, because they are part of the host's report.
+std::set<std::string> ReservedVolumeNames(const LedgerState& state, int64_t now) {
+  constexpr int64_t kReservedFor = int64_t{72} * 60 * 60 * 1000;
+  constexpr size_t kMostReserved = 100;
+  std::set<std::pair<int64_t, std::string>> newest;
+  for (const auto& [name, volume] : state.volume_records) {
+    if (volume.kind != model::DataKind::kNamedVolume || !volume.removed) continue;
+    if (now < *volume.removed + kReservedFor) newest.emplace(*volume.removed, name);
+    if (newest.size() > kMostReserved) newest.erase(newest.begin());
+  }
+  std::set<std::string> names;
+  for (const auto& [removed, name] : newest) names.insert(name);
+  return names;
+}
+
+}  // namespace
 
 using model::Volume;
 
@@ -254,11 +274,13 @@ void VolumeLedger::Prune() {
   std::erase_if(state_.mount_points, [this](const auto& entry) {
     return entry.first != WithGeneration(entry.first.substr(0, entry.first.rfind('@')));
   });
+  const std::set<std::string> reserved = ReservedVolumeNames(state_, options_.now());
   std::erase_if(state_.volume_records, [&](const auto& entry) {
     const Volume& volume = entry.second;
     if (volume.host != host() || volume.owner.is_global() || volume.proposed)
       return !IsListed(entry.first);
     if (!volume.removed || options_.now() < *volume.removed + kKeepRemoved) return false;
+    if (reserved.contains(entry.first) && !IsListed(entry.first)) return false;
     const auto record = records.find(entry.first);
     return parts_.view.hosts().contains(host()) &&
            (record == records.end() || !volume.IsNewerThan(record->second));

@@ -58,6 +58,7 @@ absl::Status CheckDeployRequest(const model::ClusterView& view, const DeployRequ
   KEELSON_TRY(CheckDiscoveryKeys(view, application));
   KEELSON_TRY(CheckAdmissible(view, application, request.scale));
   KEELSON_TRY(CheckNewVolumes(view, request));
+  KEELSON_TRY(CheckSecondWriters(view, application));
   return CheckBackups(view, application);
 }
 

@@ -143,6 +143,7 @@ Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
   if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
   if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
   if (auto fits = CheckAdmissible(view, package.application, {}); !fits.ok()) co_return fits;
+  if (auto sole = CheckSecondWriters(view, package.application); !sole.ok()) co_return sole;
   KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, package.application),
                                 ShareMode::kOnlyInView));
   // The two checks run in parallel, because each may wait for a host that has just died.

@@ -2,9 +2,11 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/engine/image_name.h"
 #include "cluster/model/app_limits.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/confinement.h"
@@ -64,7 +66,126 @@ std::map<model::RecordName, SharedResource> AllShares(const model::ClusterView& 
   return all;
 }
 
+// The application from which the volume was removed, while a host remembers that.
+std::optional<AppId> OwnerOfRemoved(const OwnerLookup& owners, const model::ResourceId& id) {
+  if (id.kind != model::ResourceId::Kind::kVolume || owners.claims.OwnerOf(id)) return std::nullopt;
+  const std::optional<model::Volume> record = owners.volumes.Reported(id.name);
+  return record && record->removed ? std::optional(record->owner.app()) : std::nullopt;
+}
+
+std::vector<model::Share> MissingSharesOfRemoved(const model::ClusterView& view, const AppId& app,
+                                                 const model::ResourceIds& resources) {
+  std::vector<model::Share> missing;
+  const OwnerLookup owners(view);
+  for (const model::ResourceId& id : resources) {
+    const std::optional<AppId> owner = OwnerOfRemoved(owners, id);
+    if (!owner || owner == app) continue;
+    const auto shares = AllShares(view);
+    const model::Share own{*owner, id, app};
+    const model::Share general{*owner, id, AppId(model::Share::kAllApps)};
+    if (!shares.contains(own.record_name()) && !shares.contains(general.record_name()))
+      missing.push_back(own);
+  }
+  return missing;
+}
+
+// A user who may deploy the former owner may give its names away.
+Future<Done> CheckRemovedNames(const Context& context, std::vector<model::Share> missing) {
+  for (const model::Share& share : missing) {
+    client::Txn txn;
+    txn.Else(client::Op::Put(KeyOfShare(share), model::EncodeText(share)));
+    KEELSON_AWAIT_RESULT(tried, context.client.kv().CommitAsync(txn));
+    if (tried.ok()) continue;
+    if (!absl::IsPermissionDenied(tried.status())) co_return tried.status();
+    co_return Refused(absl::FailedPreconditionError("while its data may return from the trash, " +
+                                                    schedule::RefusalFor(share)));
+  }
+  co_return Done();
+}
+
+// The services that write to each named volume.
+using WritersByVolume = std::map<std::string, std::set<std::string>>;
+
+WritersByVolume VolumeWritersIn(const model::ApplicationSpec& application) {
+  WritersByVolume writers;
+  for (const auto& [name, spec] : application.services) {
+    for (const model::MountSpec& mount : spec->mounts) {
+      if (mount.type == model::MountType::kVolume && !mount.read_only && !mount.source.empty())
+        writers[mount.source].insert(name);
+    }
+  }
+  return writers;
+}
+
+WritersByVolume NewVolumeWritersIn(const model::ClusterView& view,
+                                   const model::ApplicationSpec& application) {
+  WritersByVolume writers = VolumeWritersIn(application);
+  if (const model::Release* const current = DesiredRelease(view, application.name)) {
+    for (const auto& entry : VolumeWritersIn(current->application)) writers.erase(entry.first);
+  }
+  return writers;
+}
+
+void AddSecondWriters(const OwnerLookup& owners, const model::ApplicationSpec& application,
+                      const WritersByVolume& added, const model::ApplicationSpec& other,
+                      std::vector<SecondWriter>* found) {
+  const auto repository = [](const model::ApplicationSpec& in, const std::string& service) {
+    return engine::ReadImageName(in.services.at(service)->image).repository;
+  };
+  for (const auto& [volume, firsts] : VolumeWritersIn(other)) {
+    if (!added.contains(volume)) continue;
+    const auto missing =
+        owners.claims.MissingShare(application.name, {model::ResourceId::Kind::kVolume, volume});
+    const bool is_meant =
+        !missing || missing->owner != other.name ||
+        (application.volumes.contains(volume) && application.volumes.at(volume).external);
+    for (const std::string& service : added.at(volume)) {
+      const auto twin = absl::c_find_if(firsts, [&](const std::string& first) {
+        return repository(other, first) == repository(application, service);
+      });
+      const bool has_twin = twin != firsts.end();
+      const ServiceId writer{other.name, has_twin ? *twin : *firsts.begin()};
+      found->push_back({service, volume, writer.ToString(), has_twin && !is_meant});
+    }
+  }
+}
+
 }  // namespace
+
+std::vector<SecondWriter> SecondWritersOf(const model::ClusterView& view,
+                                          const model::ApplicationSpec& application) {
+  std::vector<SecondWriter> found;
+  const WritersByVolume added = NewVolumeWritersIn(view, application);
+  if (added.empty()) return found;
+  const OwnerLookup owners(view);
+  for (const auto& [other, records] : view.apps()) {
+    if (other != application.name && records.application() != nullptr)
+      AddSecondWriters(owners, application, added, *records.application(), &found);
+  }
+  // An owner that the user may not view presumably writes to its volume.
+  for (const auto& [volume, services] : added) {
+    const model::ResourceId id{model::ResourceId::Kind::kVolume, volume};
+    const AppId owner = owners.claims.OwnerOf(id).value_or(application.name);
+    if (owner == application.name || DesiredRelease(view, owner) != nullptr ||
+        view.TasksOf(owner).empty() || owners.claims.MissingShare(application.name, id))
+      continue;
+    for (const std::string& service : services) found.push_back({service, volume, owner.str()});
+  }
+  return found;
+}
+
+absl::Status CheckSecondWriters(const model::ClusterView& view,
+                                const model::ApplicationSpec& application) {
+  for (const SecondWriter& writer : SecondWritersOf(view, application)) {
+    if (!writer.is_copy) continue;
+    return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "the volume ", writer.volume, " belongs to ", writer.first, ", and ", writer.service,
+        " would write to it with the same image, which corrupts a database. Give the volume ",
+        "another `name`, or mount it with `:ro`. If both must write to it, run `kvctl share add ",
+        "volume ", writer.volume, " ", application.name.str(), "`")));
+  }
+  return absl::OkStatus();
+}
 
 absl::Status CheckAdmissible(const model::ClusterView& view,
                              const model::ApplicationSpec& application,
@@ -77,6 +198,8 @@ absl::Status CheckAdmissible(const model::ClusterView& view,
 
 Future<Done> ObtainShares(const Context& context, model::ClusterView* view, AppId app,
                           model::ResourceIds resources, ShareMode mode) {
+  std::vector<model::Share> of_removed = MissingSharesOfRemoved(*view, app, resources);
+  if (!of_removed.empty()) KEELSON_AWAIT_OK(CheckRemovedNames(context, std::move(of_removed)));
   const std::vector<model::Share> missing = MissingShares(*view, app, resources);
   for (const model::Share& share : missing) {
     const std::string key = KeyOfShare(share);
@@ -125,7 +248,8 @@ std::vector<SharedResource> SharedResourcesIn(const model::ClusterView& view) {
 
 Future<Done> AddShare(const Context& context, model::ResourceId resource, AppId app) {
   KEELSON_AWAIT_VALUE(view, ReadCluster(context));
-  const std::optional<AppId> owner = OwnerLookup(view).claims.OwnerOf(resource);
+  std::optional<AppId> owner = OwnerLookup(view).claims.OwnerOf(resource);
+  if (!owner) owner = OwnerOfRemoved(OwnerLookup(view), resource);
   if (!owner) {
     co_return Refused(absl::NotFoundError(
         absl::StrCat("no application owns a ", ResourceText(resource),

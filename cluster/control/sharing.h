@@ -17,6 +17,20 @@ absl::Status CheckAdmissible(const model::ClusterView& view,
                              const model::ApplicationSpec& application,
                              const std::map<std::string, int64_t>& scale);
 
+// A service that would begin to write to a volume that another application writes to.
+struct SecondWriter {
+  std::string service = {};
+  std::string volume = {};
+  std::string first = {};  // "shop/db", or "shop" if the user may not view that application.
+  // The owner writes with the same image and has not shared the volume, which is not `external`.
+  bool is_copy = false;
+};
+std::vector<SecondWriter> SecondWritersOf(const model::ClusterView& view,
+                                          const model::ApplicationSpec& application);
+// Refuses a second writer that comes from a copy of the owner's compose file.
+absl::Status CheckSecondWriters(const model::ClusterView& view,
+                                const model::ApplicationSpec& application);
+
 enum class ShareMode { kStore, kOnlyInView };
 
 // Lets `app` use those resources that belong to other applications, if the user may deploy their

@@ -49,13 +49,15 @@ std::vector<TrashedCopy> NewestEntries(const std::vector<TrashedCopy>& entries) 
 absl::Status CheckReplaceable(const VolumeCopy& copy, const TrashedCopy& entry,
                               const std::string& word) {
   std::string obstacle;
+  const std::string down =
+      copy.users.empty() ? "" : "`kvctl down -p " + copy.users.begin()->app.str() + "`";
   if (word != entry.id()) {
-    obstacle = absl::StrCat("; to replace it, run ", copy.users.empty() ? "" : "`kvctl down` and ",
+    obstacle = absl::StrCat("; to replace it, run ", down, down.empty() ? "" : " and ",
                             "`kvctl volume undelete ", entry.id(),
                             "`, which moves its present data to the trash");
   } else if (!copy.users.empty()) {
     obstacle =
-        absl::StrCat(", and ", copy.users.begin()->ToString(), " uses it; run `kvctl down` first");
+        absl::StrCat(", and ", copy.users.begin()->ToString(), " uses it; run ", down, " first");
   }
   if (obstacle.empty()) return copy.changeable;
   return Refused(
@@ -119,8 +121,9 @@ bool StartsWithout(const model::ClusterView& view, const model::ApplicationSpec&
   if (entry.cause != model::DeletedVolume::Cause::kRemoved || entry.app != application.name.str())
     return false;
   const std::optional<model::Volume> present = model::NewestVolume(view, entry.name);
-  if ((present && !present->removed) ||
-      view.hosts().at(entry.host.name).info->HasVolume(entry.name))
+  // Another application may have taken the name.
+  if (present && !present->removed ? present->owner.app() == application.name
+                                   : view.hosts().at(entry.host.name).info->HasVolume(entry.name))
     return false;
   if (entry.record && entry.record->kind == model::DataKind::kAnonymousVolume)
     return application.services.contains(entry.record->owner.service.name);

@@ -2,8 +2,11 @@
 #include <ostream>
 #include <utility>
 
+#include "absl/algorithm/container.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/images.h"
 #include "cluster/control/recreation.h"
+#include "cluster/control/sharing.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
@@ -63,6 +66,41 @@ bool AgreesToUpgrades(const Session& session, const control::DeployRequest& requ
   }
   if (upgrades->empty() || Agreed(invocation, "Upgrade?")) return true;
   invocation.err() << "Nothing has changed. `kvctl up --pull missing` keeps the deployed images.\n";
+  return false;
+}
+
+// Returns none if the deployment itself is going to report an error.
+std::vector<control::SecondWriter> FindSecondWriters(const Session& session,
+                                                     const control::DeployRequest& request) {
+  const model::ApplicationSpec& application = request.package.application;
+  if (application.volumes.empty()) return {};
+  control::Context quiet = session.context();
+  quiet.on_progress = nullptr;
+  const auto view = control::ReadCluster(quiet, application.name).Get();
+  if (!view.ok()) return {};
+  const control::ServiceNames selected =
+      control::SelectedServices(application, request.services, request.scope);
+  std::vector<control::SecondWriter> writers = control::SecondWritersOf(*view, application);
+  std::erase_if(writers, [&selected](const auto& one) { return !selected.contains(one.service); });
+  if (absl::c_any_of(writers, [](const auto& one) { return one.is_copy; })) return {};
+  return writers;
+}
+
+// Docker Compose lets projects share a volume, so a script gets only the warning.
+bool AgreesToSecondWriters(const Session& session, const control::DeployRequest& request) {
+  const Invocation& invocation = session.invocation();
+  const std::vector<control::SecondWriter> writers = FindSecondWriters(session, request);
+  for (const control::SecondWriter& writer : writers) {
+    invocation.err() << "Warning: " << writer.service << " would write to the volume "
+                     << writer.volume << " beside " << writer.first
+                     << ". Two writers corrupt a database. To avoid that, mount it with `:ro`, or "
+                        "give the volume another `name`.\n";
+  }
+  const ParsedFlags& flags = invocation.flags();
+  if (writers.empty() || flags.IsOn("dry-run") || invocation.is_compose() || !flags.Has("yes") ||
+      Agreed(invocation, "Deploy it?"))
+    return true;
+  invocation.err() << "Nothing has changed.\n";
   return false;
 }
 
@@ -152,7 +190,7 @@ std::vector<FlagSpec> OwnUpFlags() {
         .help = "replace the containers that Docker Compose runs for this project on the hosts",
         .fallback = "false"},
        {.name = "yes",
-        .help = "do not ask before a moved tag upgrades a service with data",
+        .help = "do not ask before a moved tag upgrades data, or a volume gets a second writer",
         .fallback = "false",
         .short_name = "y",
         .aliases = {"y"}},
@@ -171,7 +209,7 @@ absl::StatusOr<int> Up(Session& session) {
   if (!request.ok()) return request.status();
   control::DeployRequest& deploy = request->deploy;
   deploy.start = !flags.Bool("no-start");
-  if (!AgreesToUpgrades(session, deploy)) return kFailed;
+  if (!AgreesToSecondWriters(session, deploy) || !AgreesToUpgrades(session, deploy)) return kFailed;
   if (flags.Bool("dry-run")) return ShowDryRun(session, std::move(deploy));
   if (!RunsInForeground(invocation)) {
     const std::string name_of_directory = deploy.package.name_of_directory;
@@ -191,6 +229,7 @@ absl::StatusOr<int> Create(Session& session) {
   auto request = UpRequestOf(session, invocation.arguments(), invocation.flags().List("scale"));
   if (!request.ok()) return request.status();
   request->deploy.start = false;
+  if (!AgreesToSecondWriters(session, request->deploy)) return kFailed;
   return DeployInBackground(session, std::move(request->deploy));
 }
 
@@ -201,6 +240,7 @@ absl::StatusOr<int> ScaleFromFile(Session& session) {
   for (const std::string& word : scales) services.push_back(word.substr(0, word.find('=')));
   auto request = UpRequestOf(session, services, scales);
   if (!request.ok()) return request.status();
+  if (!AgreesToSecondWriters(session, request->deploy)) return kFailed;
   return DeployInBackground(session, std::move(request->deploy));
 }
 

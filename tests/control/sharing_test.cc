@@ -47,6 +47,23 @@ TEST_F(SharingTest, ACopyOfTheOwnersFileIsRefusedBeforeAnythingIsStored) {
   EXPECT_EQ(Stored(DesiredStateKey(AppId("blog"))), "none");
 }
 
+TEST_F(SharingTest, OnlyANewWritableMountCountsAsASecondWriter) {
+  const auto writers = [this](const compose::Package& package) {
+    return SecondWritersOf(Value(ReadCluster(context_)), package.application);
+  };
+  Up(WithRows("shop"));
+  EXPECT_TRUE(writers(ReadingRows("blog")).empty());
+  compose::Package external = WithRows("blog");
+  external.application.volumes["rows"].external = true;
+  const std::vector<SecondWriter> found = writers(external);
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(found[0].first, "shop/db");
+  EXPECT_FALSE(found[0].is_copy);
+  Value(Deploy(context_, {.package = external}));
+  EXPECT_TRUE(writers(external).empty());
+  EXPECT_TRUE(writers(WithRows("shop")).empty());
+}
+
 TEST_F(SharingTest, ADeploymentSharesWithOneThatTheSchedulerHasNotSeenYet) {
   model::ClusterView view = Value(ReadCluster(context_));
   const std::string release =

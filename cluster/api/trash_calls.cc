@@ -109,10 +109,10 @@ absl::StatusOr<bool> DeleteVolume(HostClient& hosts, const HostAddress& host,
 }
 
 absl::StatusOr<std::vector<model::DeletedVolume>> ListTrash(HostClient& hosts,
-                                                            const HostAddress& host) {
+                                                            const HostAddress& host,
+                                                            absl::Duration timeout) {
   grpc::ClientContext context;
-  // The agent may first have to measure a large entry.
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::minutes(2));
+  context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout));
   const auto stub = v1::Trash::NewStub(hosts.ChannelTo(host));
   const auto reader = stub->List(&context, {});
   std::vector<model::DeletedVolume> entries;

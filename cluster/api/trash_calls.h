@@ -39,7 +39,8 @@ std::unique_ptr<grpc::Service> MakeTrashService(const Authorizer& authorizer,
 absl::StatusOr<bool> DeleteVolume(HostClient& hosts, const HostAddress& host,
                                   const VolumeDeletion& deletion);
 absl::StatusOr<std::vector<model::DeletedVolume>> ListTrash(HostClient& hosts,
-                                                            const HostAddress& host);
+                                                            const HostAddress& host,
+                                                            absl::Duration timeout);
 absl::Status Undelete(HostClient& hosts, const HostAddress& host, const std::string& id);
 absl::Status Purge(HostClient& hosts, const HostAddress& host, const std::string& id);
 

@@ -83,13 +83,14 @@ Future<Done> ClearNameFor(const Context& context, std::vector<TrashedCopy> entri
   co_return removed;
 }
 
-Future<TrashListing> ListTrashOf(const Context& context, std::vector<api::HostAddress> agents) {
+Future<TrashListing> ListTrashOf(const Context& context, std::vector<api::HostAddress> agents,
+                                 absl::Duration timeout) {
   constexpr size_t kHostsAtOnce = 32;
   TrashListing listing;
   std::vector<Future<std::vector<model::DeletedVolume>>> calls;
   for (size_t i = 0; i < agents.size(); ++i) {
     while (calls.size() < std::min(agents.size(), i + kHostsAtOnce))
-      calls.push_back(context.trash->List(agents[calls.size()]));
+      calls.push_back(context.trash->List(agents[calls.size()], timeout));
     KEELSON_AWAIT_RESULT(entries, std::move(calls[i]));
     if (!entries.ok()) {
       listing.unreachable[agents[i].name] = entries.status();
@@ -147,7 +148,8 @@ Future<TrashListing> ListTrash(const Context& context, std::optional<std::string
     if (HasTrash(view, name) && host.value_or(name) == name)
       agents.push_back(AgentAddress(name, *one.info));
   }
-  KEELSON_AWAIT_RESULT(listing, ListTrashOf(context, std::move(agents)));
+  // An agent may first have to measure a large entry.
+  KEELSON_AWAIT_RESULT(listing, ListTrashOf(context, std::move(agents), absl::Minutes(2)));
   co_return listing;
 }
 
@@ -155,7 +157,8 @@ Future<Done> ReportTrashedData(const Context& context, const model::ClusterView&
                                const model::ApplicationSpec& application) {
   if (context.trash == nullptr) co_return Done();
   std::vector<api::HostAddress> agents = AgentsWithRemovals(view, application.name);
-  KEELSON_AWAIT_VALUE(listing, ListTrashOf(context, std::move(agents)));
+  // A host with a hung disk must not hold up the deployment.
+  KEELSON_AWAIT_VALUE(listing, ListTrashOf(context, std::move(agents), absl::Seconds(5)));
   std::map<std::string, std::string> newest;
   for (const TrashedCopy& entry : listing.entries) {
     if (StartsWithout(view, application, entry)) newest[entry.name] = entry.id();

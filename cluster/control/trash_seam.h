@@ -17,7 +17,8 @@ class TrashAccess {
   // Yields whether the trash has received data.
   virtual Future<bool> Remove(api::HostAddress host, std::string name, Disposal disposal) = 0;
   // Fails soon if the agent is unreachable.
-  virtual Future<std::vector<model::DeletedVolume>> List(api::HostAddress host) = 0;
+  virtual Future<std::vector<model::DeletedVolume>> List(api::HostAddress host,
+                                                         absl::Duration timeout) = 0;
   virtual Future<Done> Undelete(api::HostAddress host, std::string id) = 0;
   virtual Future<Done> Purge(api::HostAddress host, std::string id) = 0;
 };

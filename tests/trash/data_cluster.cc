@@ -120,7 +120,8 @@ client::Future<bool> DataCluster::Remove(api::HostAddress host, std::string name
   co_return kept;
 }
 
-client::Future<std::vector<model::DeletedVolume>> DataCluster::List(api::HostAddress host) {
+client::Future<std::vector<model::DeletedVolume>> DataCluster::List(api::HostAddress host,
+                                                                    absl::Duration /*timeout*/) {
   const auto list = [](agent::Host& own) { return own.volumes().trash()->bins().List(); };
   KEELSON_AWAIT_VALUE(entries, Call<std::vector<agent::TrashBins::Entry>>(host.name, list));
   co_return std::vector<model::DeletedVolume>(entries.begin(), entries.end());

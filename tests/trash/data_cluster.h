@@ -47,7 +47,8 @@ class DataCluster final : public MirroredCluster, private control::TrashAccess {
 
   client::Future<bool> Remove(api::HostAddress host, std::string name,
                               control::Disposal disposal) override;
-  client::Future<std::vector<model::DeletedVolume>> List(api::HostAddress host) override;
+  client::Future<std::vector<model::DeletedVolume>> List(api::HostAddress host,
+                                                         absl::Duration timeout) override;
   Result Undelete(api::HostAddress host, std::string id) override;
   Result Purge(api::HostAddress host, std::string id) override;
 

@@ -22,10 +22,11 @@ class GrpcTrash final : public TrashAccess {
       return api::DeleteVolume(agents_.hosts(), host, {name, disposal == Disposal::kPurge});
     });
   }
-  Future<std::vector<model::DeletedVolume>> List(api::HostAddress host) override {
+  Future<std::vector<model::DeletedVolume>> List(api::HostAddress host,
+                                                 absl::Duration timeout) override {
     return Offload(client_, [=, this] {
       const absl::Status reached = agents_.hosts().Reach(host, absl::Seconds(3));
-      return reached.ok() ? api::ListTrash(agents_.hosts(), host) : reached;
+      return reached.ok() ? api::ListTrash(agents_.hosts(), host, timeout) : reached;
     });
   }
   Future<Done> Undelete(api::HostAddress host, std::string id) override {

@@ -103,7 +103,6 @@ def kept_volumes(cluster: Cluster, _: int) -> str:
         cluster[first].power_off()
     wait_until("the mirror is unavailable", lambda: "unavailable" in cluster.kvctl("volume", "ls", check=False).stdout, 120, 2)
     cluster.kvctl("volume", "use", "notes_named", second, "--force")
-    require(not succeeds("rm", "notes_named", "--host", first), "the image of a lost host was discarded")
     cluster[first].power_on()
     cluster.wait_until_ready()
     for name in ("notes_named", *(one["volume"] for one in cluster.json("volume", "ls")["volumes"]

@@ -89,6 +89,22 @@ TEST_F(TrashTest, ARestoreDoesNotUseFilesThatWereFetchedBeforeAPowerLoss) {
   EXPECT_TRUE(StartsWith(later));
 }
 
+TEST_F(TrashTest, ACopyInAMirrorStaysOutdatedAfterAnInterruptedRemoval) {
+  Do(sim_.Up(2));
+  Do(sim_.BackUp());
+  SimHost& former = Holder();
+  const int64_t later = Newest();
+  CutPowerAt(former, "/keelson-trash/shop_rows");
+  agent::Detach(sim_.Restore(OtherHost()));
+  for (int second = 0; second < 60 && former.has_power(); ++second) Pass(1);
+  ASSERT_FALSE(former.has_power());
+  former.Boot();
+  Pass(30);
+  Do(sim_.Down({}));
+  Do(sim_.admin().trash->Remove({.name = Holder().name()}, kRows, Disposal::kTrash));
+  EXPECT_FALSE(StartsWith(later, 2));
+}
+
 TEST_F(TrashTest, AMirroredVolumeIsRestoredOnItsOwnHost) {
   Do(sim_.Up(2));
   Do(sim_.BackUp());

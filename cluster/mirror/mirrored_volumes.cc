@@ -48,6 +48,14 @@ agent::Trash::Source TrashSourceOf(const std::string& mount_point, const std::st
   return source;
 }
 
+// Returns the record that makes the copy of `volume` in `mirror` an outdated one.
+std::optional<model::Volume> SupersedingRecord(const Context& context, const std::string& volume,
+                                               const std::string& mirror) {
+  std::optional<model::Volume> newest = model::NewestVolume(context.view(), volume);
+  if (newest && (newest->host == context.name() || newest->mirror == mirror)) newest.reset();
+  return newest;
+}
+
 }  // namespace
 
 MirroredVolumes::MirroredVolumes(const Context& context, const Replicas& replicas)
@@ -121,6 +129,16 @@ Future<Done> MirroredVolumes::PrepareNew(const model::Allocation& allocation,
   KEELSON_AWAIT_RESULT(mirror, AwaitMount(allocation, mount.name, std::nullopt));
   wanted_.erase(wish);
   if (!mirror.ok()) co_return mirror.status();
+  if (Holds(*mirror, mount.name) && SupersedingRecord(context_, mount.name, *mirror)) {
+    // An interrupted removal has left old files without an alias. An empty directory is a new one.
+    const auto list = [disk = &context_.disk,
+                       path = DataPath(context_.MountPointOf(*mirror), mount.name)] {
+      return absl::StatusOr<bool>(!disk->List(path).empty());
+    };
+    KEELSON_AWAIT_VALUE(has_files, context_.workers.Run(list));
+    if (has_files && Holds(*mirror, mount.name) && !aliases_.MirrorOf(mount.name))
+      KEELSON_AWAIT_OK(Mounted(*mirror)->SetAside(mount.name));
+  }
   if (Mounted(*mirror) == nullptr) co_return absl::AbortedError("its mirror is no longer mounted");
   Content content{.kind = mount.kind};
   if (allocation.volumes.contains(mount.name))
@@ -255,9 +273,13 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
         self->second.info->HasVolume(volume) || !Holds(entry.second, volume) ||
         FindMoveOf(context_.view(), volume))
       continue;
+    const std::optional<model::Volume> newer = SupersedingRecord(context_, volume, entry.second);
+    if (newer && IsPreparing(Mounted(entry.second)->saved().record.app)) continue;
     sweeping_ = volume;
     const Content content = Mounted(entry.second)->contents()->at(volume);
     KEELSON_AWAIT_RESULT(made, aliases_.Make(volume, entry.second, content));
+    // Without an entry, the copy would pass for data that a user has brought here.
+    if (made.ok() && newer) context_.host.ledger().Enter(volume, *newer);
     changed |= made.ok();
   }
   sweeping_.reset();

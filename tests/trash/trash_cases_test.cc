@@ -52,7 +52,8 @@ TEST_F(TrashTest, ADeploymentNamesItsDataInTheTrashAfterAnotherApplicationHasTak
   Pass(20);
   Do(control::RemoveApplication(sim_.admin(), model::AppId("blog"), control::VolumePolicy::kKeep));
   Do(control::WaitForRemoval(sim_.admin(), model::AppId("blog")));
-  const control::Context context = Noting();
+  control::Context context = Noting();
+  context.agents = sim_.context.agents;  // The fake agents of the admin have no images.
   Do(control::Deploy(context, own));
   EXPECT_THAT(notices_, ::testing::Contains(id));
 }

@@ -232,7 +232,14 @@ class Saver {
     restic::Control control{control_.progress, [this] { return IsCancelled(); }};
     // Without a local copy, the services are stopped now.
     if (!volume.copy) control.max_outage = site_.max_outage_of_stop;
-    return repository_.Backup(path.parent_path(), names, {.tags = TagsOf(volume.backup)}, control);
+    auto saved =
+        repository_.Backup(path.parent_path(), names, {.tags = TagsOf(volume.backup)}, control);
+    if (saved.ok() && saved->altered_links > 0 && !step_.loss) {
+      step_.loss = absl::StrCat(
+          "the backup of ", volume.backup.volume, " has wrong targets for ", saved->altered_links,
+          " of its symbolic links, because they are not UTF-8; install restic 0.16 or later");
+    }
+    return saved;
   }
 
   const Site& site_;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/try.h"
+#include "base/utf8.h"
 
 namespace keelson::restic {
 namespace {
@@ -133,22 +135,25 @@ absl::StatusOr<JsonValue> FindInTree(const RestoredSnapshot& restored, const std
 
 }  // namespace
 
-int64_t CountAttributes(std::string tree) {
+TreeSurvey SurveyTree(std::string tree) {
   char* roots[] = {tree.data(), nullptr};
   const std::unique_ptr<FTS, int (*)(FTS*)> walk(
       fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, nullptr), fts_close);
-  if (walk == nullptr) return 0;
-  int64_t count = 0;
+  if (walk == nullptr) return {};
+  TreeSurvey survey;
   std::string list(XATTR_LIST_MAX, '\0');
   while (const FTSENT* const entry = fts_read(walk.get())) {
     if (entry->fts_info == FTS_DP) continue;
+    std::error_code is_no_link;
+    if (!IsUtf8(std::filesystem::read_symlink(entry->fts_path, is_no_link).native()))
+      ++survey.binary_links;
     const ssize_t size = llistxattr(entry->fts_path, list.data(), list.size());
     if (size <= 0) continue;
     const std::vector<std::string> names =
         absl::StrSplit(absl::string_view(list.data(), static_cast<size_t>(size)), '\0');
-    count += std::count_if(names.begin(), names.end(), IsOfApplication);
+    survey.attributes += std::count_if(names.begin(), names.end(), IsOfApplication);
   }
-  return count;
+  return survey;
 }
 
 absl::Status CheckAllAttributes(const RestoredSnapshot& restored, int64_t counted) {
@@ -157,7 +162,7 @@ absl::Status CheckAllAttributes(const RestoredSnapshot& restored, int64_t counte
   const bool may_lack_all =
       counted == 0 && !(SupportsAttribute(directory, "user.keelson") &&
                         SupportsAttribute(directory, "system.posix_acl_access"));
-  if (!may_lack_all && CountAttributes(directory) == counted) return absl::OkStatus();
+  if (!may_lack_all && SurveyTree(directory).attributes == counted) return absl::OkStatus();
   return restored.run(
       {.words = {"dump", "--no-lock", restored.id, "/"}, .output = ArchiveChecker(directory)});
 }

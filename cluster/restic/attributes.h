@@ -16,7 +16,11 @@ namespace keelson::restic {
 // The tag with the number of attributes in a snapshot, unless that is 0 or d3e5289 has made it.
 inline constexpr char kAttributesTag[] = "attributes";
 
-int64_t CountAttributes(std::string tree);
+struct TreeSurvey {
+  int64_t attributes = 0;
+  int64_t binary_links = 0;  // Symbolic links whose target is not UTF-8.
+};
+TreeSurvey SurveyTree(std::string tree);
 
 struct RestoredSnapshot {
   std::function<absl::Status(const Command&)> run;

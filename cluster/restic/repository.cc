@@ -113,6 +113,12 @@ absl::StatusOr<Saved> Save(const Access& access, const Options& options, Command
   return *saved;
 }
 
+bool KeepsBinaryLinks(const Access& access, const Options& options) {
+  std::string text;
+  return RunCommand(access, options, {.words = {"version"}, .output = AppendTo(&text)}, {}).ok() &&
+         !text.starts_with("restic 0.14.") && !text.starts_with("restic 0.15.");
+}
+
 }  // namespace
 
 absl::Status Repository::Open(const Control& control) const {
@@ -131,21 +137,28 @@ absl::StatusOr<Saved> Repository::Backup(const std::string& directory,
                                          const Control& control) const {
   Command command{.words = {"--"}, .directory = directory};
   int64_t attributes = 0;
+  int64_t binary_links = 0;
   for (const std::string& name : names) {
     // restic would skip it, and exit with 0.
     if (!HasEntry(directory, name)) {
       return absl::DataLossError(absl::StrCat(directory, "/", name, " does not exist"));
     }
     command.words.push_back(name);
-    attributes += CountAttributes(absl::StrCat(directory, "/", name));
+    const TreeSurvey survey = SurveyTree(absl::StrCat(directory, "/", name));
+    attributes += survey.attributes;
+    binary_links += survey.binary_links;
   }
   NewSnapshot counted = snapshot;
   if (attributes > 0) counted.tags[kAttributesTag] = absl::StrCat(attributes);
   auto saved = Save(access_, options_, command, counted, control);
-  if (!absl::IsDataLoss(saved.status())) return saved;
-  // restic also fails if it compares the files with a snapshot that has lost some of its data.
-  command.words.insert(command.words.begin(), "--force");
-  return Save(access_, options_, std::move(command), counted, control);
+  if (absl::IsDataLoss(saved.status())) {
+    // restic also fails if it compares the files with a snapshot that has lost some of its data.
+    command.words.insert(command.words.begin(), "--force");
+    saved = Save(access_, options_, std::move(command), counted, control);
+  }
+  if (saved.ok() && binary_links > 0 && !KeepsBinaryLinks(access_, options_))
+    saved->altered_links = binary_links;
+  return saved;
 }
 
 absl::StatusOr<Saved> Repository::BackupStream(const std::string& name, const Source& source,

@@ -60,9 +60,10 @@ struct NewSnapshot {
 };
 
 struct Saved {
-  std::string id = {};      // A unique prefix of Snapshot::id: 8 digits.
-  int64_t bytes = 0;        // of all files
-  int64_t added_bytes = 0;  // new to the repository, before compression
+  std::string id = {};        // A unique prefix of Snapshot::id: 8 digits.
+  int64_t bytes = 0;          // of all files
+  int64_t added_bytes = 0;    // new to the repository, before compression
+  int64_t altered_links = 0;  // Before 0.16, restic alters the targets that are not UTF-8.
 };
 
 // Receives a stream in parts. An error ends the stream.

@@ -261,6 +261,17 @@ TEST_F(ResticTest, ARestoreThatLosesAnExtendedAttributeFails) {
   EXPECT_EQ(dropping.Restore(id, At("out"), name).code(), Code::kDataLoss);
 }
 
+TEST_F(ResticTest, ALinkWhoseTargetIsNotUtf8IsKeptOrReported) {
+  fs::create_directories(At("in/data"));
+  fs::create_symlink("caf\xe9", At("in/data/latin"));
+  fs::create_symlink("café", At("in/data/unicode"));
+  ASSERT_EQ(repository_.Init(), absl::OkStatus());
+  const auto saved = repository_.Backup(At("in"), {"data"}, {});
+  ASSERT_EQ(saved.status(), absl::OkStatus());
+  ASSERT_EQ(repository_.Restore(saved->id, At("out")), absl::OkStatus());
+  EXPECT_EQ(saved->altered_links, fs::read_symlink(At("out/data/latin")) == "caf\xe9" ? 0 : 1);
+}
+
 TEST_F(ResticTest, AReaderThatKnowsNoMarksDoesNotRestoreADiscardedSnapshot) {
   const Repository keeping({repository_.location(), "word", {}, /*append_only=*/true});
   ASSERT_EQ(keeping.Discard({SaveFile(keeping, {{"kind", "named"}})}), absl::OkStatus());

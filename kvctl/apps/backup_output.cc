@@ -27,7 +27,8 @@ void AddRecentLoss(const std::optional<model::BackupAttempt>& loss, model::Milli
   findings->push_back(
       {Finding::Level::kWarning, check, subject,
        absl::StrCat("found ", AgeOf(loss->time), " ago: ", loss->error.value_or("")),
-       "Find out what removes files from the target. Later backups upload the data again."});
+       "If the target has lost files, find out what removes them. Later backups upload the data "
+       "again."});
 }
 
 }  // namespace

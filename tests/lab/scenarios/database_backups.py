@@ -133,7 +133,7 @@ def faults(programs: Path) -> str:
   db: {<<: *base, command: serve, volumes: ["rows:/rows"]}
 volumes:
   rows:
-    x-backup: {target: sftp, schedule: manual, keep: 1, load: tar -xC /rows,
+    x-backup: {target: sftp, schedule: manual, keep: 1, load: tar -xC /rows, check: test -s /rows/x,
                dump: "tar -cC /rows . && while [ -e /dev/shm/hang ]; do sleep 1; done"}
 """)
         project.up()

@@ -175,6 +175,7 @@ client::Future<Done> Trash::RemoveEverywhere(Removal* removal) {
   } else {
     KEELSON_AWAIT_OK(RemoveFromEngine(removal));
   }
+  if (removal->spares_mirrors) co_return Done();
   if (kMutantMirrorSkipsTrash) removal->mode = Mode::kPurge;
   const Taker take = std::bind_front(&Trash::Keep, this, removal);
   if (remove_mirrored_) KEELSON_AWAIT_OK(remove_mirrored_(name, take));
@@ -214,6 +215,13 @@ client::Future<Done> Trash::DiscardFromMirrors(std::string name, Cause cause) {
   const Taker take = [this, cause](Source source) { return Take(std::move(source), cause); };
   if (remove_mirrored_) KEELSON_AWAIT_OK(remove_mirrored_(name, take));
   co_return Done();
+}
+
+client::Future<Done> Trash::DiscardPlain(std::string name) {
+  Removal removal{
+      .name = name, .stored_as = name, .cause = Cause::kOutdated, .spares_mirrors = true};
+  KEELSON_AWAIT_RESULT(removed, Run(&removal));
+  co_return removed;
 }
 
 client::Future<Done> Trash::Undelete(std::string id) {

@@ -45,6 +45,8 @@ class Trash {
   client::Future<Done> Discard(std::string name, Cause cause, std::string stored_as);
   // The same for the copies in this host's mirrors, once a plain volume has replaced them.
   client::Future<Done> DiscardFromMirrors(std::string name, Cause cause);
+  // Removes the outdated plain copy of a volume whose valid copy is in a mirror of this host.
+  client::Future<Done> DiscardPlain(std::string name);
   // A Taker for files that no longer have the name of their volume.
   client::Future<Done> Take(Source source, Cause cause);
 
@@ -62,9 +64,12 @@ class Trash {
     std::string stored_as = {};
     Cause cause = Cause::kRemoved;
     Mode mode = Mode::kKeep;
+    bool spares_mirrors = false;
     std::optional<std::string> entry = {};  // The directory of the last one that it has made.
 
-    bool is_users() const { return cause == Cause::kRemoved || cause == Cause::kOutdated; }
+    bool is_users() const {
+      return !spares_mirrors && (cause == Cause::kRemoved || cause == Cause::kOutdated);
+    }
   };
 
   absl::Status CheckUsable(const std::string& name) const;

@@ -107,8 +107,34 @@ Future<Done> MirroredVolumes::PrepareExisting(const model::Allocation& allocatio
                      "`kvctl up --new-volume ", mount.name, "`"));
   }
   const Content content = Mounted(mirror)->contents()->at(mount.name);
+  KEELSON_AWAIT_OK(Uncover(mount.name, content.kind));
   KEELSON_AWAIT_RESULT(made, aliases_.Make(mount.name, mirror, content));
   co_return made;
+}
+
+bool MirroredVolumes::MayBeCovered(const std::string& volume) const {
+  if (aliases_.MirrorOf(volume) || context_.host.moves().Blocks(volume) ||
+      context_.host.ledger().AwaitedHost())
+    return false;
+  const std::optional<model::Volume> known = context_.host.ledger().Known(volume);
+  return known && !known->removed && known->host == context_.name() && known->mirror &&
+         Holds(*known->mirror, volume);
+}
+
+Future<Done> MirroredVolumes::Uncover(std::string volume, model::DataKind kind) {
+  // A second caller could remove the alias that the first one makes afterwards.
+  while (uncovering_.contains(volume)) KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(20)));
+  if (!MayBeCovered(volume)) co_return Done();
+  uncovering_.insert(volume);
+  KEELSON_AWAIT_RESULT(found, aliases_.Inspect(volume, kind));
+  absl::Status status = found.status();
+  if (found.ok() && *found == Aliases::Found::kPlainVolume && MayBeCovered(volume)) {
+    KEELSON_AWAIT_RESULT(discarded, context_.host.volumes().trash()->DiscardPlain(volume));
+    status = discarded.status();
+  }
+  uncovering_.erase(volume);
+  if (status.ok()) co_return Done();
+  co_return status;
 }
 
 Future<Done> MirroredVolumes::PrepareNew(const model::Allocation& allocation,
@@ -270,13 +296,14 @@ Future<Done> MirroredVolumes::ReconcileAliases() {
     const std::string& volume = entry.first;
     const auto self = context_.view().hosts().find(context_.name());
     if (self == context_.view().hosts().end() || !self->second.info ||
-        self->second.info->HasVolume(volume) || !Holds(entry.second, volume) ||
-        FindMoveOf(context_.view(), volume))
+        (self->second.info->HasVolume(volume) && !MayBeCovered(volume)) ||
+        !Holds(entry.second, volume) || FindMoveOf(context_.view(), volume))
       continue;
     const std::optional<model::Volume> newer = SupersedingRecord(context_, volume, entry.second);
     if (newer && IsPreparing(Mounted(entry.second)->saved().record.app)) continue;
     sweeping_ = volume;
     const Content content = Mounted(entry.second)->contents()->at(volume);
+    KEELSON_AWAIT(Uncover(volume, content.kind));
     KEELSON_AWAIT_RESULT(made, aliases_.Make(volume, entry.second, content));
     // Without an entry, the copy would pass for data that a user has brought here.
     if (made.ok() && newer) context_.host.ledger().Enter(volume, *newer);

@@ -43,6 +43,10 @@ class MirroredVolumes {
   Background KeepAliases();
   Future<Done> ReconcileAliases();
   void SetHiddenAside();
+  // Whether the valid copy is in a mounted mirror, but its name may belong to a plain copy.
+  bool MayBeCovered(const std::string& volume) const;
+  // Moves such a plain copy to the trash. A fail-over can lead to a host that has one.
+  Future<Done> Uncover(std::string volume, model::DataKind kind);
   // Whether a container of `app`, or else of any application, is being created.
   bool IsPreparing(const std::optional<model::AppId>& app) const;
   bool Holds(const std::string& mirror, const std::string& volume) const;
@@ -53,6 +57,7 @@ class MirroredVolumes {
   Aliases aliases_;
   std::multiset<model::AppId> wanted_;
   std::optional<std::string> sweeping_;  // The volume whose alias KeepAliases is changing.
+  std::set<std::string> uncovering_;
   agent::Scope scope_;
 };
 

@@ -106,6 +106,29 @@ TEST_F(TrashTest, ACopyInAMirrorStaysOutdatedAfterAnInterruptedRemoval) {
   EXPECT_FALSE(StartsWith(later, 2));
 }
 
+TEST_F(TrashTest, AFailOverMovesAnOutdatedPlainCopyToTheTrash) {
+  Do(sim_.Up(1));
+  Do(sim_.BackUp());
+  SimHost& former = Holder();
+  former.LosePower();
+  Pass(20);
+  Do(sim_.Restore(OtherHost()));
+  former.Boot();
+  Pass(20);
+  Do(sim_.Up(2));
+  Pass(10);
+  const int64_t last = Newest();
+  SimHost& primary = Holder();
+  primary.LosePower();
+  Pass(40);
+  primary.Boot();  // A search of the trash needs all hosts.
+  Pass(5);
+  ASSERT_EQ(Holder().name(), former.name());
+  EXPECT_GT(Newest(), last);
+  EXPECT_TRUE(sim_.data().Contains(kRows, last));
+  EXPECT_THAT(Causes(), ::testing::Contains(Cause::kOutdated));
+}
+
 TEST_F(TrashTest, AMirroredVolumeIsRestoredOnItsOwnHost) {
   Do(sim_.Up(2));
   Do(sim_.BackUp());

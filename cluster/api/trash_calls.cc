@@ -1,5 +1,7 @@
 #include "cluster/api/trash_calls.h"
 
+#include <grpcpp/channel.h>
+
 #include <chrono>
 #include <map>
 

@@ -147,7 +147,7 @@ std::string Advice(const absl::Status& status) {
 constexpr absl::Duration kPatience = absl::Seconds(1);
 // Without a CA of its own, a client first parses the system's, which can take a busy machine
 // seconds.
-constexpr absl::Duration kPatienceWithSystemCas = absl::Seconds(5);
+constexpr absl::Duration kTimeoutWithSystemCas = absl::Seconds(5);
 
 bool UsesSystemCas(const Invocation& invocation) {
   return !invocation.endpoints().empty() &&
@@ -159,7 +159,7 @@ bool UsesSystemCas(const Invocation& invocation) {
 // true: it is only advice.
 bool HasOwnAuthority(const std::string& endpoint) {
   const auto client = client::Client::Create(
-      {.endpoints = {endpoint}, .timeout = kPatienceWithSystemCas, .tls = {.skip_verify = true}});
+      {.endpoints = {endpoint}, .timeout = kTimeoutWithSystemCas, .tls = {.skip_verify = true}});
   return client.ok() && (*client)->authority().Trust().ok();
 }
 
@@ -202,8 +202,8 @@ std::string TlsAdvice(const Invocation& invocation, const std::string& endpoint,
 std::string TlsTrouble(const Invocation& invocation) {
   if (invocation.endpoints().empty()) return "";
   const std::string& endpoint = invocation.endpoints().front();
-  const absl::Duration patience = UsesSystemCas(invocation) ? kPatienceWithSystemCas : kPatience;
-  const auto answer = HttpGet(endpoint, "/version", patience, TlsOf(invocation.flags()));
+  const absl::Duration timeout = UsesSystemCas(invocation) ? kTimeoutWithSystemCas : kPatience;
+  const auto answer = HttpGet(endpoint, "/version", timeout, TlsOf(invocation.flags()));
   if (!answer.ok()) {
     const std::string why(answer.status().message());
     return absl::StrContains(why, " over TLS: ") ? TlsAdvice(invocation, endpoint, why) : "";

@@ -8,10 +8,10 @@
 
 #include "client/keelson/client.h"
 #include "client/keelson/internal/timer_thread.h"
-#include "cluster/agent/heartbeat.h"
-#include "cluster/agent/publisher.h"
-#include "cluster/agent/scheduler_leader.h"
-#include "cluster/agent/view_cache.h"
+#include "cluster/agent/leader/scheduler_leader.h"
+#include "cluster/agent/store/heartbeat.h"
+#include "cluster/agent/store/publisher.h"
+#include "cluster/agent/store/view_cache.h"
 
 namespace keelson::bench {
 

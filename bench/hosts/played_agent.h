@@ -9,8 +9,8 @@
 
 #include "client/keelson/client.h"
 #include "client/keelson/internal/scheduler.h"
-#include "cluster/agent/heartbeat.h"
-#include "cluster/agent/publisher.h"
+#include "cluster/agent/store/heartbeat.h"
+#include "cluster/agent/store/publisher.h"
 #include "cluster/model/host_records.h"
 #include "cluster/model/task_status.h"
 

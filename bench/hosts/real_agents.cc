@@ -7,7 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
 #include "bench/hosts/connection.h"
-#include "cluster/agent/network_planner.h"
+#include "cluster/agent/network/network_planner.h"
 #include "cluster/discovery/dns_state.h"
 #include "cluster/discovery/index_keeper.h"
 #include "tests/cluster/fake_disk.h"

@@ -7,7 +7,7 @@
 
 #include "cluster/agent/background.h"
 #include "cluster/agent/disk.h"
-#include "cluster/engine/workers.h"
+#include "cluster/drivers/engine/workers.h"
 
 namespace keelson::agent {
 

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/keelson/host_credentials.h"
 #include "cluster/api/call_status.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::api {
 namespace {

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "cluster/engine/container.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/container.h"
+#include "cluster/drivers/engine/docker.h"
 #include "cluster/model/volume.h"
 
 namespace keelson::api {

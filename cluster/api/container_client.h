@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cluster/api/host_client.h"
-#include "cluster/engine/container_reports.h"
+#include "cluster/drivers/engine/container_reports.h"
 
 namespace keelson::api {
 

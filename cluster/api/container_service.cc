@@ -2,11 +2,11 @@
 
 #include "cluster/api/call_status.h"
 #include "cluster/api/usage_recorder.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/exec_api.h"
-#include "cluster/engine/image_api.h"
-#include "cluster/engine/image_name.h"
-#include "cluster/engine/operator_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/exec_api.h"
+#include "cluster/drivers/engine/image_api.h"
+#include "cluster/drivers/engine/image_name.h"
+#include "cluster/drivers/engine/operator_api.h"
 #include "proto/agents/containers.grpc.pb.h"
 
 namespace keelson::api {

@@ -7,7 +7,7 @@
 
 #include "cluster/api/authorizer.h"
 #include "cluster/api/callers.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 namespace keelson::api {
 

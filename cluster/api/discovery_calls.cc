@@ -12,8 +12,8 @@
 #include "cluster/api/call_status.h"
 #include "cluster/api/callers.h"
 #include "cluster/api/relay_stream.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/net/tcp_connect.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/net/ports/tcp_connect.h"
 #include "proto/agents/discovery.grpc.pb.h"
 #include "proto/keelson/registration.h"
 

@@ -9,9 +9,9 @@
 #include <thread>
 #include <utility>
 
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/exec_api.h"
-#include "cluster/engine/frames.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/exec_api.h"
+#include "cluster/drivers/engine/frames.h"
 
 namespace keelson::api {
 namespace {

@@ -4,7 +4,7 @@
 #include <grpcpp/support/sync_stream.h>
 
 #include "absl/status/status.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "proto/agents/host.pb.h"
 
 namespace keelson::api {

@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cluster/api/data_client.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/image_api.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/image_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::api {
 namespace {

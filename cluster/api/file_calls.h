@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "cluster/api/data_handler.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "proto/agents/host.pb.h"
 
 namespace keelson::api {

@@ -18,7 +18,7 @@
 #include "cluster/api/move_calls.h"
 #include "cluster/api/relay_service.h"
 #include "cluster/api/trash_calls.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "cluster/model/port_claim.h"
 
 namespace keelson::api {

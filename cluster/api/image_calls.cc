@@ -11,9 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "cluster/api/layer_archive.h"
-#include "cluster/engine/image_name.h"
-#include "cluster/engine/logins.h"
-#include "cluster/engine/registry.h"
+#include "cluster/drivers/engine/image_name.h"
+#include "cluster/drivers/engine/logins.h"
+#include "cluster/drivers/engine/registry.h"
 
 namespace keelson::api {
 namespace {

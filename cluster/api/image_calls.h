@@ -10,7 +10,7 @@
 #include "cluster/api/image_handler.h"
 #include "cluster/api/layer_store.h"
 #include "cluster/api/outgoing_layers.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "proto/agents/host.pb.h"
 
 namespace keelson::api {

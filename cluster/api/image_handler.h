@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/keelson/future.h"
-#include "cluster/engine/image_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::api {
 

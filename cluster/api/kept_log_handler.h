@@ -4,7 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "cluster/engine/container_api.h"
+#include "cluster/drivers/engine/container_api.h"
 #include "cluster/model/kept_log.h"
 
 namespace keelson::api {

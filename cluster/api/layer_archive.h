@@ -14,7 +14,7 @@
 #include <cstddef>
 
 #include "cluster/api/saved_image.h"
-#include "cluster/engine/image_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::api {
 

@@ -8,7 +8,7 @@
 #include "cluster/api/host_client.h"
 #include "cluster/api/layer_store.h"
 #include "cluster/api/saved_image.h"
-#include "cluster/engine/image_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::api {
 

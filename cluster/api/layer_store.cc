@@ -6,7 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/api/layer_archive.h"
-#include "cluster/engine/image_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::api {
 namespace {

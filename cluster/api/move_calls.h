@@ -7,8 +7,8 @@
 
 #include "cluster/api/callers.h"
 #include "cluster/api/host_client.h"
-#include "cluster/engine/volume_api.h"
-#include "cluster/rsync/copy.h"
+#include "cluster/drivers/engine/volume_api.h"
+#include "cluster/drivers/rsync/copy.h"
 
 namespace grpc {
 class Service;

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/api/layer_archive.h"
-#include "cluster/engine/image_name.h"
+#include "cluster/drivers/engine/image_name.h"
 
 namespace keelson::api {
 namespace {

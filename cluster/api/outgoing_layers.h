@@ -20,7 +20,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/api/saved_image.h"
 #include "cluster/api/spool_file.h"
-#include "cluster/engine/image_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 namespace keelson::api {
 

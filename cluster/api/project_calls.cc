@@ -1,7 +1,7 @@
 #include "cluster/api/project_calls.h"
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/container_api.h"
+#include "cluster/drivers/engine/container_api.h"
 
 namespace keelson::api {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 namespace keelson::api {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "cluster/api/relay_stream.h"
-#include "cluster/net/tcp_connect.h"
+#include "cluster/net/ports/tcp_connect.h"
 
 namespace keelson::api {
 namespace {

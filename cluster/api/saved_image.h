@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/api/spool_file.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 namespace keelson::api {
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/owned_fd.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 namespace keelson::api {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 struct archive;  // libarchive's
 

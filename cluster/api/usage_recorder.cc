@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "base/worker_pool.h"
-#include "cluster/engine/operator_api.h"
+#include "cluster/drivers/engine/operator_api.h"
 
 namespace keelson::api {
 

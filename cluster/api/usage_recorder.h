@@ -5,8 +5,8 @@
 #include <thread>
 
 #include "absl/synchronization/notification.h"
-#include "cluster/engine/docker.h"
-#include "cluster/engine/usage_history.h"
+#include "cluster/drivers/engine/docker.h"
+#include "cluster/drivers/engine/usage_history.h"
 
 namespace keelson::api {
 

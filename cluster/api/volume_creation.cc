@@ -4,9 +4,9 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/tool.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/tool.h"
+#include "cluster/drivers/engine/volume_api.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::api {

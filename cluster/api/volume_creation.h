@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cluster/api/data_handler.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "proto/agents/data.pb.h"
 
 namespace keelson::api {

@@ -1,15 +1,15 @@
 #include "cluster/backup/backup_agent.h"
 
 #include "cluster/agent/local_disk.h"
-#include "cluster/agent/local_trees.h"
+#include "cluster/agent/volumes/local_trees.h"
 #include "cluster/backup/coordinator.h"
 #include "cluster/backup/host_work.h"
 #include "cluster/backup/metrics.h"
 #include "cluster/backup/order_runner.h"
 #include "cluster/backup/quiesce.h"
 #include "cluster/backup/restore_receiver.h"
-#include "cluster/restic/child.h"
-#include "cluster/rsync/process.h"
+#include "cluster/drivers/restic/child.h"
+#include "cluster/drivers/rsync/process.h"
 
 namespace keelson::backup {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "cluster/drivers/restic/repository.h"
 #include "cluster/model/backup_coverage.h"
-#include "cluster/restic/repository.h"
 
 namespace keelson::backup {
 

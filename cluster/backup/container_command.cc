@@ -13,9 +13,9 @@
 #include "absl/time/clock.h"
 #include "base/files.h"
 #include "base/owned_fd.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/exec_api.h"
-#include "cluster/engine/frames.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/exec_api.h"
+#include "cluster/drivers/engine/frames.h"
 
 namespace keelson::backup {
 namespace {

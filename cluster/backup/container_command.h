@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cluster/backup/site.h"
-#include "cluster/restic/repository.h"
+#include "cluster/drivers/restic/repository.h"
 
 namespace keelson::backup {
 

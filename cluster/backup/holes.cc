@@ -5,8 +5,8 @@
 #include <sys/xattr.h>
 
 #include "base/try.h"
-#include "cluster/rsync/listing.h"
-#include "cluster/rsync/ranges.h"
+#include "cluster/drivers/rsync/listing.h"
+#include "cluster/drivers/rsync/ranges.h"
 
 namespace keelson::backup {
 namespace {

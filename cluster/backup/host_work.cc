@@ -20,8 +20,8 @@
 #include "cluster/backup/holes.h"
 #include "cluster/backup/place_file.h"
 #include "cluster/backup/save.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/rsync/listing.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/rsync/listing.h"
 #include "cluster/targets/open.h"
 
 namespace keelson::backup {

@@ -11,7 +11,7 @@
 #include "client/keelson/client.h"
 #include "cluster/backup/site.h"
 #include "cluster/backup/work.h"
-#include "cluster/engine/workers.h"
+#include "cluster/drivers/engine/workers.h"
 
 namespace keelson::backup {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "cluster/agent/disk.h"
-#include "cluster/agent/trees.h"
+#include "cluster/agent/volumes/trees.h"
 
 namespace keelson::backup {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
-#include "cluster/agent/publisher.h"
-#include "cluster/agent/trash.h"
+#include "cluster/agent/store/publisher.h"
+#include "cluster/agent/volumes/trash.h"
 #include "cluster/backup/work.h"
 
 namespace keelson::backup {

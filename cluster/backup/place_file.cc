@@ -14,8 +14,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/try.h"
-#include "cluster/rsync/listing.h"
-#include "cluster/rsync/ranges.h"
+#include "cluster/drivers/rsync/listing.h"
+#include "cluster/drivers/rsync/ranges.h"
 
 namespace keelson::backup {
 namespace {

@@ -18,8 +18,8 @@
 #include "base/files.h"
 #include "base/owned_fd.h"
 #include "base/spawn.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::backup {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cluster/backup/site.h"
-#include "cluster/engine/container.h"
+#include "cluster/drivers/engine/container.h"
 
 namespace keelson::backup {
 

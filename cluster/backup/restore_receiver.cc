@@ -11,8 +11,8 @@
 #include "cluster/backup/restore_plan.h"
 #include "cluster/backup/site.h"
 #include "cluster/content/store.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::backup {

@@ -5,10 +5,10 @@
 // the inode of the new data tells a repeated Commit whether the exchange has happened.
 #pragma once
 
-#include "cluster/agent/move_seams.h"
-#include "cluster/agent/trash.h"
-#include "cluster/engine/blocking_link.h"
-#include "cluster/engine/workers.h"
+#include "cluster/agent/volumes/move_seams.h"
+#include "cluster/agent/volumes/trash.h"
+#include "cluster/drivers/engine/blocking_link.h"
+#include "cluster/drivers/engine/workers.h"
 
 namespace keelson::backup {
 

@@ -19,7 +19,7 @@
 #include "cluster/backup/container_command.h"
 #include "cluster/backup/quiesce.h"
 #include "cluster/backup/spool.h"
-#include "cluster/rsync/copy.h"
+#include "cluster/drivers/rsync/copy.h"
 
 namespace keelson::backup {
 namespace {

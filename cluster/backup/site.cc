@@ -7,7 +7,7 @@
 #include "base/atomic_file.h"
 #include "base/files.h"
 #include "base/sha256.h"
-#include "cluster/agent/volume_disk.h"
+#include "cluster/agent/volumes/volume_disk.h"
 #include "cluster/content/store.h"
 
 namespace keelson::backup {

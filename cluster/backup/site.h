@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "cluster/model/volume.h"
 
 namespace keelson::backup {

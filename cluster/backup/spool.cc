@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/files.h"
 #include "base/owned_fd.h"
-#include "cluster/rsync/listing.h"
+#include "cluster/drivers/rsync/listing.h"
 
 namespace keelson::backup {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "cluster/restic/repository.h"
+#include "cluster/drivers/restic/repository.h"
 
 namespace keelson::backup {
 

@@ -12,9 +12,9 @@
 #include "base/signal_names.h"
 #include "base/ssl_handles.h"
 #include "base/try.h"
-#include "cluster/agent/hooks.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/exec_api.h"
+#include "cluster/agent/tasks/hooks.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/exec_api.h"
 #include "cluster/registry/live_file.h"
 #include "proto/keelson/registration.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "cluster/model/discovery_spec.h"
 
 namespace keelson::discovery {

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/leader_context.h"
+#include "cluster/agent/leader/leader_context.h"
 
 namespace keelson::discovery {
 

@@ -9,7 +9,7 @@
 
 #include "cluster/agent/host.h"
 #include "cluster/discovery/health_checks.h"
-#include "cluster/engine/foreign_api.h"
+#include "cluster/drivers/engine/foreign_api.h"
 
 namespace keelson::discovery {
 

@@ -6,8 +6,8 @@
 #include "absl/strings/str_split.h"
 #include "base/files.h"
 #include "base/try.h"
-#include "cluster/agent/host_subnet.h"
-#include "cluster/engine/network_api.h"
+#include "cluster/agent/network/host_subnet.h"
+#include "cluster/drivers/engine/network_api.h"
 
 namespace keelson::discovery {
 namespace {

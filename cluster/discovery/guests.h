@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/engine/foreign_api.h"
+#include "cluster/drivers/engine/foreign_api.h"
 #include "cluster/model/registry_records.h"
 #include "cluster/net/network_state.h"
 

@@ -2,8 +2,8 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/agent/images.h"
-#include "cluster/engine/image_name.h"
+#include "cluster/agent/files/images.h"
+#include "cluster/drivers/engine/image_name.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/registry_records.h"
 

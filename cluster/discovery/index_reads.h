@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/view_cache.h"
+#include "cluster/agent/store/view_cache.h"
 
 namespace keelson::discovery {
 

@@ -7,9 +7,9 @@
 #include "absl/strings/strip.h"
 #include "base/json.h"
 #include "base/try.h"
-#include "cluster/engine/network_api.h"
-#include "cluster/net/interfaces.h"
+#include "cluster/drivers/engine/network_api.h"
 #include "cluster/net/ipv4.h"
+#include "cluster/net/links/interfaces.h"
 #include "proto/keelson/registration.h"
 
 namespace keelson::discovery {

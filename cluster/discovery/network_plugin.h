@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 #include "cluster/net/commands.h"
 
 namespace keelson::discovery {

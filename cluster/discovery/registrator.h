@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/engine/foreign_api.h"
+#include "cluster/drivers/engine/foreign_api.h"
 #include "cluster/model/registry_records.h"
 
 namespace keelson::discovery {

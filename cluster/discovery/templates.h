@@ -7,7 +7,7 @@
 #include <string>
 
 #include "cluster/agent/host.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 namespace keelson::discovery {
 

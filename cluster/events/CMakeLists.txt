@@ -1,3 +1,3 @@
 keelson_compile_quickly()
 keelson_library(keelson_events SRCS alerter.cc alerts.cc failover_watch.cc recorder.cc webhooks.cc
-  DEPS keelson_agent keelson_copies)
+  DEPS keelson_agent keelson_mirror_controllers)

@@ -2,7 +2,7 @@
 // transaction stores a change, its event, and its entry for each webhook.
 #pragma once
 
-#include "cluster/agent/leader_context.h"
+#include "cluster/agent/leader/leader_context.h"
 
 namespace keelson::events {
 

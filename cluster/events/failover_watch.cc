@@ -5,7 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/copies/survival.h"
+#include "cluster/mirror/controllers/survival.h"
 
 namespace keelson::events {
 
@@ -21,7 +21,7 @@ Alerts FailoverWatch::Update(const model::ClusterView& view, model::Millis now) 
   });
   if (due != by_primary_.end()) {
     due->second = {.at = now};
-    for (const auto& [service, reason] : copies::FindBlockedFailovers(view, now, due->first)) {
+    for (const auto& [service, reason] : mirror::FindBlockedFailovers(view, now, due->first)) {
       model::StoredEvent event{now, service.app, service.ToString(),
                                "could not start after a fail-over", reason};
       event.alert = "failover-blocked";

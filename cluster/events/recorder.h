@@ -1,7 +1,7 @@
 // Stores the events while this agent is the scheduler leader, and deletes the old ones.
 #pragma once
 
-#include "cluster/agent/leader_context.h"
+#include "cluster/agent/leader/leader_context.h"
 
 namespace keelson::events {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "cluster/agent/leader_context.h"
+#include "cluster/agent/leader/leader_context.h"
 #include "cluster/model/event_records.h"
 
 namespace keelson::events {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/haproxy/proxy.h"
+#include "cluster/drivers/haproxy/proxy.h"
 #include "cluster/model/route_health.h"
 
 namespace keelson::ingress {

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/leader_context.h"
+#include "cluster/agent/leader/leader_context.h"
 #include "cluster/ingress/order.h"
 
 namespace keelson::ingress {

@@ -1,7 +1,7 @@
 // Writes the decisions of schedules.h while this agent is the scheduler leader.
 #pragma once
 
-#include "cluster/agent/leader_context.h"
+#include "cluster/agent/leader/leader_context.h"
 #include "cluster/jobs/schedules.h"
 
 namespace keelson::jobs {

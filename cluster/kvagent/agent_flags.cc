@@ -9,7 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "base/flag_reader.h"
-#include "cluster/net/resolv_conf.h"
+#include "cluster/net/dns/resolv_conf.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::agent {

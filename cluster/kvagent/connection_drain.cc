@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "cluster/net/conntrack.h"
+#include "cluster/net/firewall/conntrack.h"
 
 namespace keelson::agent {
 namespace {

@@ -8,9 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/version.h"
-#include "cluster/agent/host_links.h"
+#include "cluster/agent/network/host_links.h"
 #include "cluster/discovery/index_reads.h"
-#include "cluster/engine/logins.h"
+#include "cluster/drivers/engine/logins.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/kvagent/permissions.h"
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/agent/net_link.h"
+#include "cluster/agent/network/net_link.h"
 #include "cluster/api/discovery_calls.h"
 #include "cluster/discovery/foreign_containers.h"
 #include "cluster/discovery/index_keeper.h"

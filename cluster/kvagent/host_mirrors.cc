@@ -9,8 +9,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "cluster/agent/local_disk.h"
-#include "cluster/drbd/driver.h"
-#include "cluster/drbd/file_system.h"
+#include "cluster/drivers/drbd/driver.h"
+#include "cluster/drivers/drbd/file_system.h"
 #include "cluster/mirror/device_calls.h"
 #include "cluster/mirror/saved_mirrors.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "client/keelson/identity.h"
-#include "cluster/agent/local_trees.h"
+#include "cluster/agent/volumes/local_trees.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/mirror/conversion.h"
 #include "cluster/mirror/mirror_agent.h"

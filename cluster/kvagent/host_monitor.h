@@ -1,9 +1,9 @@
 // Reads from the kernel which ports other programs hold, and what the containers use.
 #pragma once
 
-#include "cluster/agent/foreign_ports.h"
 #include "cluster/agent/host.h"
-#include "cluster/agent/usage_meter.h"
+#include "cluster/agent/monitors/foreign_ports.h"
+#include "cluster/agent/monitors/usage_meter.h"
 
 namespace keelson::agent {
 

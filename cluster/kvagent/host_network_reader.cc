@@ -12,7 +12,7 @@
 
 #include "absl/strings/strip.h"
 #include "base/owned_fd.h"
-#include "cluster/net/resolv_conf.h"
+#include "cluster/net/dns/resolv_conf.h"
 
 namespace keelson::agent {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/agent/host_network.h"
+#include "cluster/agent/network/host_network.h"
 #include "cluster/kvagent/agent_flags.h"
 
 namespace keelson::agent {

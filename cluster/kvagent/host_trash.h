@@ -4,8 +4,8 @@
 #include <string>
 
 #include "cluster/agent/host.h"
-#include "cluster/agent/local_trees.h"
-#include "cluster/agent/trash.h"
+#include "cluster/agent/volumes/local_trees.h"
+#include "cluster/agent/volumes/trash.h"
 #include "cluster/api/trash_calls.h"
 
 namespace keelson::agent {

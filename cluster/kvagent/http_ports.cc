@@ -17,7 +17,7 @@
 #include "absl/time/clock.h"
 #include "base/owned_fd.h"
 #include "base/try.h"
-#include "cluster/net/line_server.h"
+#include "cluster/net/process/line_server.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::agent {

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/agent/move_seams.h"
-#include "cluster/agent/volume_disk.h"
+#include "cluster/agent/volumes/move_seams.h"
+#include "cluster/agent/volumes/volume_disk.h"
 #include "cluster/api/move_calls.h"
 
 namespace keelson::agent {

@@ -6,7 +6,7 @@
 #include "cluster/api/image_client.h"
 #include "cluster/api/layer_client.h"
 #include "cluster/discovery/index_reads.h"
-#include "cluster/engine/image_name.h"
+#include "cluster/drivers/engine/image_name.h"
 #include "cluster/kvagent/connection_drain.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/model/platform.h"

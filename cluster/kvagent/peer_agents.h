@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "client/keelson/client.h"
-#include "cluster/agent/images.h"
-#include "cluster/agent/net_link.h"
+#include "cluster/agent/files/images.h"
+#include "cluster/agent/network/net_link.h"
 #include "cluster/api/host_client.h"
 #include "cluster/api/layer_store.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 namespace keelson::agent {
 

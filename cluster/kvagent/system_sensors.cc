@@ -5,9 +5,9 @@
 #include <cerrno>
 
 #include "cluster/net/commands.h"
-#include "cluster/net/container_end.h"
-#include "cluster/net/ping.h"
-#include "cluster/net/probe_target.h"
+#include "cluster/net/links/container_end.h"
+#include "cluster/net/links/ping.h"
+#include "cluster/net/links/probe_target.h"
 
 namespace keelson::agent {
 

@@ -1,7 +1,7 @@
 // The sensors of a real host.
 #pragma once
 
-#include "cluster/agent/sensors.h"
+#include "cluster/agent/monitors/sensors.h"
 
 namespace keelson::agent {
 

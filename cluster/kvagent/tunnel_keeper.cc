@@ -9,7 +9,7 @@
 #include "base/atomic_file.h"
 #include "base/files.h"
 #include "base/try.h"
-#include "cluster/agent/host_subnet.h"
+#include "cluster/agent/network/host_subnet.h"
 #include "cluster/model/codec.h"
 #include "cluster/net/commands.h"
 

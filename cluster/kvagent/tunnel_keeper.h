@@ -7,8 +7,8 @@
 #include <string>
 
 #include "cluster/agent/host.h"
-#include "cluster/agent/net_link.h"
-#include "cluster/agent/tunnel_state.h"
+#include "cluster/agent/network/net_link.h"
+#include "cluster/agent/network/tunnel_state.h"
 #include "cluster/kvagent/agent_flags.h"
 
 namespace keelson::agent {

@@ -1,7 +1,7 @@
 #include "cluster/mirror/aliases.h"
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::mirror {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
-#include "cluster/copies/mutants.h"
+#include "cluster/mirror/controllers/mutants.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::mirror {
@@ -67,7 +67,7 @@ client::Future<Snapshot> ReadSnapshot(client::Kv kv, Claim claim) {
 
 client::Future<client::Done> Fence(client::Kv kv, Claim claim, model::Millis now) {
   KEELSON_AWAIT_RESULT(before, ReadSnapshot(kv, claim));
-  if (copies::kMutantAcknowledgedBeforeFence && !before.ok() &&
+  if (mirror::kMutantAcknowledgedBeforeFence && !before.ok() &&
       !absl::IsFailedPrecondition(before.status()))
     co_return client::Done();
   if (!before.ok()) co_return before.status();

@@ -5,10 +5,10 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/mutants.h"
-#include "cluster/copies/conversions.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/system_api.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/system_api.h"
+#include "cluster/drivers/engine/volume_api.h"
+#include "cluster/mirror/controllers/conversions.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::mirror {
@@ -20,7 +20,7 @@ bool EntersMirror(const agent::MoveWork& work) {
 }
 
 std::string MirrorOfMove(const agent::MoveWork& work) {
-  const auto found = work.move.parameters.find(copies::kMirrorParameter);
+  const auto found = work.move.parameters.find(mirror::kMirrorParameter);
   return found != work.move.parameters.end() ? found->second : std::string();
 }
 

@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "cluster/agent/move_seams.h"
-#include "cluster/engine/blocking_link.h"
+#include "cluster/agent/volumes/move_seams.h"
+#include "cluster/drivers/engine/blocking_link.h"
 #include "cluster/mirror/mirror_agent.h"
 
 namespace keelson::mirror {

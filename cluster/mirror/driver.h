@@ -1,5 +1,5 @@
 // The seam between the mirrors of a host and its kernel: DRBD, the image files and the file system
-// inside. cluster/drbd has the real driver, and tests/hosts a model of it.
+// inside. cluster/drivers/drbd has the real driver, and tests/hosts a model of it.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cluster/copies/conversions.h"
+#include "cluster/mirror/controllers/conversions.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::mirror {
@@ -45,8 +45,8 @@ Background Leader::Run() {
   }
 }
 
-copies::Situation Leader::CurrentSituation() {
-  copies::Situation situation{context_.view(), context_.store(), context_.now()};
+mirror::Situation Leader::CurrentSituation() {
+  mirror::Situation situation{context_.view(), context_.store(), context_.now()};
   situation.awaits_hosts = context_.host.ledger().AwaitedHost().has_value();
   const client::EventLoop::Instant now = context_.loop().Now();
   std::erase_if(lost_since_,
@@ -56,13 +56,13 @@ copies::Situation Leader::CurrentSituation() {
     if (IsApart(context_.view(), key.name, mirror)) {
       const std::pair epoch(key.name, mirror.epoch);
       apart_since_[epoch] = earlier.contains(epoch) ? earlier.at(epoch) : now;
-      if (now - apart_since_[epoch] >= absl::Milliseconds(copies::kLossGrace))
+      if (now - apart_since_[epoch] >= absl::Milliseconds(mirror::kLossGrace))
         situation.long_apart.insert(key.name);
     }
     for (const std::string& host : mirror.hosts()) {
       if (context_.view().IsLive(host)) continue;
       const client::EventLoop::Instant since = lost_since_.try_emplace(host, now).first->second;
-      if (now - since >= absl::Milliseconds(copies::kLossGrace)) situation.long_lost.insert(host);
+      if (now - since >= absl::Milliseconds(mirror::kLossGrace)) situation.long_lost.insert(host);
     }
   }
   return situation;
@@ -95,7 +95,7 @@ client::Txn Leader::TxnOf(const std::string& name, const std::optional<model::Mi
 }
 
 std::vector<Leader::Write> Leader::Decide() {
-  const copies::Situation situation = CurrentSituation();
+  const mirror::Situation situation = CurrentSituation();
   const model::ClusterView& view = situation.view;
   std::vector<Write> writes;
   for (const auto& [name, change] : DecideMirrors(situation)) {

@@ -1,5 +1,5 @@
-// Writes the decisions of cluster/copies while this agent is the scheduler leader. Unlike the
-// scheduler's other writes, each one compares the records from which it was decided.
+// Writes the decisions of cluster/mirror/controllers while this agent is the scheduler leader.
+// Unlike the scheduler's other writes, each one compares the records from which it was decided.
 #pragma once
 
 #include <map>
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/copies/controller.h"
 #include "cluster/mirror/context.h"
+#include "cluster/mirror/controllers/controller.h"
 
 namespace keelson::mirror {
 
@@ -26,7 +26,7 @@ class Leader {
   };
 
   Background Run();
-  copies::Situation CurrentSituation();
+  mirror::Situation CurrentSituation();
   std::vector<Write> Decide();
   client::Txn TxnOf(const std::string& name, const std::optional<model::Mirror>& next) const;
 

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/agent/publisher.h"
+#include "cluster/agent/store/publisher.h"
 #include "cluster/mirror/leader.h"
 #include "cluster/mirror/mirrored_volumes.h"
 

@@ -4,9 +4,9 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/copies/controller.h"
-#include "cluster/copies/status.h"
-#include "cluster/copies/transitions.h"
+#include "cluster/mirror/controllers/controller.h"
+#include "cluster/mirror/controllers/status.h"
+#include "cluster/mirror/controllers/transitions.h"
 #include "cluster/model/inventory.h"
 #include "cluster/model/move.h"
 
@@ -18,7 +18,7 @@ bool IsHopeless(const model::ClusterView& view, const std::string& name, const s
   const model::Mirror* const record = FindMirror(view, name);
   if (record == nullptr) return false;
   if (!record->formatted) return !record->copy;
-  return record->primary == host && copies::IsUnfit(FindMirrorReport(view, name, host), *record);
+  return record->primary == host && mirror::IsUnfit(FindMirrorReport(view, name, host), *record);
 }
 
 // Whether the host has found the mirror empty, and has closed it. After an interrupted removal, the
@@ -182,12 +182,12 @@ Future<std::string> MirroredVolumes::AwaitMount(const model::Allocation& allocat
   const client::EventLoop::Instant deadline = context_.loop().Now() + absl::Minutes(1);
   while (true) {
     const std::optional<std::string> name =
-        mirror ? mirror : copies::OpenMirrorOf(view, allocation.app(), context_.name());
+        mirror ? mirror : mirror::OpenMirrorOf(view, allocation.app(), context_.name());
     if (name && Mounted(*name) != nullptr) co_return *name;
     const bool is_hopeless = name && IsHopeless(view, *name, context_.name());
     if (is_hopeless || context_.loop().Now() >= deadline) {
       const std::string cause =
-          name ? copies::StatusOf(view, *name).detail : "the scheduler has not created one";
+          name ? mirror::StatusOf(view, *name).detail : "the scheduler has not created one";
       co_return absl::Status(
           is_hopeless ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kAborted,
           absl::StrCat("the mirror of ", volume, " is not mounted: ", cause));

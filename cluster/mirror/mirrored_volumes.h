@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/trash.h"
+#include "cluster/agent/volumes/trash.h"
 #include "cluster/mirror/aliases.h"
 #include "cluster/mirror/replica.h"
 

@@ -1,8 +1,8 @@
 #include "cluster/mirror/outsiders.h"
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::mirror {
 

@@ -5,7 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/agent/trash.h"
+#include "cluster/agent/volumes/trash.h"
 #include "cluster/mirror/device_calls.h"
 #include "cluster/mirror/outsiders.h"
 #include "cluster/model/codec.h"

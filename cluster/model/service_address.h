@@ -14,7 +14,7 @@
 namespace keelson::model {
 
 // The store numbers the addresses. Each host derives the IP address from the number and from the
-// cluster's range (cluster/net/service_addresses.h).
+// cluster's range (cluster/net/firewall/service_addresses.h).
 using AddressNumber = int64_t;
 
 // places/_/addresses/NUMBER, written by the scheduler.

@@ -28,7 +28,8 @@ std::optional<TaskId> TaskOfOutputKey(const std::string& key) {
   return TaskId{parts[2], AllocationId(parts[3])};
 }
 
-// The texts are those of agent/decide.cc and agent/hooks.cc. A hook's command is private too.
+// The texts are those of agent/tasks/decide.cc and agent/tasks/hooks.cc. A hook's command is
+// private too.
 std::string WithoutOutput(const std::string& message) {
   size_t end = std::string::npos;
   const auto end_after = [&](std::string_view text, size_t from) {

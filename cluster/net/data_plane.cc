@@ -5,10 +5,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/view.h"
-#include "cluster/net/bridge_ports.h"
 #include "cluster/net/commands.h"
-#include "cluster/net/overlay.h"
-#include "cluster/net/tunnel.h"
+#include "cluster/net/links/bridge_ports.h"
+#include "cluster/net/links/overlay.h"
+#include "cluster/net/links/tunnel.h"
 
 namespace keelson::net {
 namespace {

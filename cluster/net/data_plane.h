@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cluster/net/engine_firewall.h"
-#include "cluster/net/firewall_keeper.h"
-#include "cluster/net/flows.h"
-#include "cluster/net/interfaces.h"
+#include "cluster/net/firewall/engine_firewall.h"
+#include "cluster/net/firewall/firewall_keeper.h"
+#include "cluster/net/firewall/flows.h"
+#include "cluster/net/links/interfaces.h"
 
 namespace keelson::net {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "cluster/net/interfaces.h"
+#include "cluster/net/links/interfaces.h"
 
 namespace keelson::net {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/json_value.h"
 #include "base/view.h"
-#include "cluster/net/resolv_conf.h"
+#include "cluster/net/dns/resolv_conf.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::net {

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "cluster/drivers/restic/repository.h"
 #include "cluster/model/backup_schedule.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/cluster_view.h"
-#include "cluster/restic/repository.h"
 
 namespace keelson::recovery {
 

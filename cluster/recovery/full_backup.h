@@ -1,7 +1,7 @@
 // Makes all backups of a cluster at once.
 #pragma once
 
-#include "cluster/control/backups.h"
+#include "cluster/control/volumes/backups.h"
 #include "cluster/recovery/recover.h"
 
 namespace keelson::recovery {

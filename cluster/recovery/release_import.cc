@@ -7,8 +7,8 @@
 #include "base/files.h"
 #include "client/keelson/recovery.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/shipped_files.h"
-#include "cluster/control/tasks.h"
+#include "cluster/control/containers/tasks.h"
+#include "cluster/control/deploy/shipped_files.h"
 #include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/release_export.h"
 

@@ -47,7 +47,8 @@ std::map<std::string, std::string> BlockedBy(const std::string& failed, const Sl
   return blocked;
 }
 
-// Every later kvctl sets one of the two in a service that it changes (control/pending_fixes.cc).
+// Every later kvctl sets one of the two in a service that it changes
+// (control/deploy/pending_fixes.cc).
 bool HasFirstForm(const model::ServiceSpec& spec) {
   return !spec.all_keys && spec.image_platforms.empty();
 }

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/try.h"
+#include "cluster/control/apps/health.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/health.h"
 #include "cluster/setup/inventory.h"
 
 namespace keelson::setup {

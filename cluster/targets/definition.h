@@ -4,8 +4,8 @@
 #include <string>
 
 #include "client/keelson/kv.h"
+#include "cluster/drivers/restic/access.h"
 #include "cluster/model/backup_target.h"
-#include "cluster/restic/access.h"
 
 namespace keelson::targets {
 

@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/keelson/kv.h"
-#include "cluster/restic/access.h"
+#include "cluster/drivers/restic/access.h"
 
 namespace keelson::targets {
 

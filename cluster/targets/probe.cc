@@ -12,7 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "base/atomic_file.h"
 #include "base/try.h"
-#include "cluster/restic/repository.h"
+#include "cluster/drivers/restic/repository.h"
 #include "cluster/targets/definition.h"
 
 namespace keelson::targets {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/listing.h"
+#include "cluster/control/apps/listing.h"
 #include "kvctl/members/doctor.h"
 
 namespace keelson::kvctl {

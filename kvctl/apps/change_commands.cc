@@ -1,5 +1,5 @@
 // stop, start, restart, scale: change a deployed application without its compose file.
-#include "cluster/control/lifecycle.h"
+#include "cluster/control/apps/lifecycle.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/project_flags.h"

@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "cluster/compose/applied.h"
 #include "cluster/compose/written.h"
-#include "cluster/control/service_changes.h"
+#include "cluster/control/apps/service_changes.h"
 #include "cluster/model/spec_hash.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/verbs.h"

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cluster/control/jobs.h"
+#include "cluster/control/apps/jobs.h"
 #include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/apps/target.h"

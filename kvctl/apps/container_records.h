@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "cluster/control/stats.h"
-#include "cluster/control/volumes.h"
+#include "cluster/control/containers/stats.h"
+#include "cluster/control/volumes/volumes.h"
 #include "kvctl/compose/records.h"
 #include "kvctl/output/writer.h"
 

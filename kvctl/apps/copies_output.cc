@@ -7,14 +7,14 @@
 #include "absl/time/clock.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/copies/placement.h"
-#include "cluster/copies/status.h"
+#include "cluster/mirror/controllers/placement.h"
+#include "cluster/mirror/controllers/status.h"
 #include "kvctl/apps/display.h"
 
 namespace keelson::kvctl {
 namespace {
 
-std::string CopyWarningText(const copies::Warning& warning) {
+std::string CopyWarningText(const mirror::Warning& warning) {
   if (!warning.since) return warning.text;
   return absl::StrCat(warning.text, " (no current copy for ", AgeOf(*warning.since), ")");
 }
@@ -64,12 +64,12 @@ std::string CopiesListing::Text(const std::string& volume, const std::string& ho
   const std::optional<std::string> name = MirrorOn(volume, host);
   if (!name) return "-";
   const model::Mirror& mirror = *FindMirror(view_, *name);
-  const copies::MirrorStatus status = copies::StatusOf(view_, *name);
+  const mirror::MirrorStatus status = mirror::StatusOf(view_, *name);
   std::string text = absl::StrCat(mirror.copy ? *mirror.copy + " " : "", NameOf(status.state));
   if (status.synced_percent) absl::StrAppend(&text, " ", *status.synced_percent, "%");
   const model::MirrorReport* const report = FindMirrorReport(view_, *name, mirror.primary);
   if (report == nullptr || !report->used_percent) return text;
-  return absl::StrCat(text, ", ", *report->used_percent, "% of ", copies::SizeText(mirror.bytes),
+  return absl::StrCat(text, ", ", *report->used_percent, "% of ", mirror::SizeText(mirror.bytes),
                       " used");
 }
 
@@ -77,7 +77,7 @@ std::string CopiesListing::Json(const std::string& volume, const std::string& ho
   const std::optional<std::string> name = MirrorOn(volume, host);
   if (!name) return "null";
   const model::Mirror& mirror = *FindMirror(view_, *name);
-  const copies::MirrorStatus status = copies::StatusOf(view_, *name);
+  const mirror::MirrorStatus status = mirror::StatusOf(view_, *name);
   JsonObject object;
   object.Text("name", *name)
       .Text("primary", mirror.primary)
@@ -91,13 +91,13 @@ std::string CopiesListing::Json(const std::string& volume, const std::string& ho
   if (status.synced_percent) object.Int("synced_percent", *status.synced_percent);
   const model::MirrorReport* const report = FindMirrorReport(view_, *name, mirror.primary);
   if (report != nullptr && report->used_percent) object.Int("used_percent", *report->used_percent);
-  if (const auto verified = copies::LastVerification(view_, *name))
+  if (const auto verified = mirror::LastVerification(view_, *name))
     object.Int("verified_at", verified->at).Int("differing_bytes", verified->differing_bytes);
   return object.Done();
 }
 
 void CopiesListing::PrintWarnings(std::ostream& out) const {
-  for (const copies::Warning& warning : copies::WarningsIn(view_)) {
+  for (const mirror::Warning& warning : mirror::WarningsIn(view_)) {
     if (!app_ || warning.app == app_)
       out << CopyWarningText(warning) << ". " << warning.advice << "\n";
   }
@@ -105,15 +105,15 @@ void CopiesListing::PrintWarnings(std::ostream& out) const {
 
 std::vector<Finding> CopiesListing::Findings() const {
   std::vector<Finding> findings;
-  for (const copies::Warning& warning : copies::WarningsIn(view_)) {
-    const bool is_blocked = warning.kind == copies::Warning::Kind::kBlocked;
+  for (const mirror::Warning& warning : mirror::WarningsIn(view_)) {
+    const bool is_blocked = warning.kind == mirror::Warning::Kind::kBlocked;
     findings.push_back({.level = is_blocked ? Finding::Level::kFailure : Finding::Level::kWarning,
                         .check = "copies",
                         .evidence = CopyWarningText(warning),
                         .advice = warning.advice});
   }
   for (const auto& [service, reason] :
-       copies::FindBlockedFailovers(view_, absl::ToUnixMillis(absl::Now()))) {
+       mirror::FindBlockedFailovers(view_, absl::ToUnixMillis(absl::Now()))) {
     findings.push_back(
         {.level = Finding::Level::kWarning,
          .check = "copies",
@@ -125,9 +125,9 @@ std::vector<Finding> CopiesListing::Findings() const {
   return findings;
 }
 
-void PrintSurvival(const copies::Survival& survival, std::ostream& out) {
-  for (const copies::PlannedMirror& mirror : survival.mirrors) {
-    out << absl::StrJoin(mirror.volumes, ", ") << ": " << copies::SizeText(mirror.bytes) << " on "
+void PrintSurvival(const mirror::Survival& survival, std::ostream& out) {
+  for (const mirror::PlannedMirror& mirror : survival.mirrors) {
+    out << absl::StrJoin(mirror.volumes, ", ") << ": " << mirror::SizeText(mirror.bytes) << " on "
         << mirror.primary
         << (mirror.copy ? ", with a second copy on " + *mirror.copy
                         : ", without a second copy: " + mirror.problem.value_or("its host is lost"))
@@ -140,9 +140,9 @@ void PrintSurvival(const copies::Survival& survival, std::ostream& out) {
   }
 }
 
-std::string SurvivalJson(const copies::Survival& survival) {
+std::string SurvivalJson(const mirror::Survival& survival) {
   JsonArray mirrors;
-  for (const copies::PlannedMirror& mirror : survival.mirrors) {
+  for (const mirror::PlannedMirror& mirror : survival.mirrors) {
     mirrors.Raw(JsonObject()
                     .Raw("volumes", NameListJson(mirror.volumes))
                     .Text("primary", mirror.primary)

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cluster/compose/pack.h"
-#include "cluster/copies/survival.h"
+#include "cluster/mirror/controllers/survival.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/members/doctor.h"
 
@@ -36,7 +36,7 @@ class CopiesListing {
   model::ClusterView view_;
 };
 
-void PrintSurvival(const copies::Survival& survival, std::ostream& out);
-std::string SurvivalJson(const copies::Survival& survival);
+void PrintSurvival(const mirror::Survival& survival, std::ostream& out);
+std::string SurvivalJson(const mirror::Survival& survival);
 
 }  // namespace keelson::kvctl

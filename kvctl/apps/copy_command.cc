@@ -1,6 +1,6 @@
 // cp: copy files from and to a container, on any host.
 #include "absl/strings/str_cat.h"
-#include "cluster/control/containers.h"
+#include "cluster/control/containers/containers.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copy_files.h"
 #include "kvctl/apps/project_flags.h"

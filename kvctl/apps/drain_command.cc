@@ -1,7 +1,7 @@
 // node drain: move the containers and the volumes of a host to other hosts.
 #include "absl/strings/str_cat.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/drain.h"
+#include "cluster/control/hosts/drain.h"
 #include "cluster/schedule/data_balance.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/mirror_commands.h"

@@ -2,7 +2,7 @@
 
 #include <ostream>
 
-#include "cluster/control/undelivered_edits.h"
+#include "cluster/control/data/undelivered_edits.h"
 
 namespace keelson::kvctl {
 

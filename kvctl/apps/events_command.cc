@@ -4,7 +4,7 @@
 #include "absl/time/clock.h"
 #include "base/escape.h"
 #include "base/json.h"
-#include "cluster/control/events.h"
+#include "cluster/control/alerts/events.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/compose/records.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/control/attachment.h"
-#include "cluster/control/recreation.h"
+#include "cluster/control/containers/attachment.h"
+#include "cluster/control/deploy/recreation.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/remote_terminal.h"
 #include "kvctl/apps/target.h"

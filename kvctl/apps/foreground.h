@@ -1,7 +1,7 @@
 // Runs `up` in the foreground: deploys, prints the logs, and stops the services at the end.
 #pragma once
 
-#include "cluster/control/deploy.h"
+#include "cluster/control/deploy/deploy.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

@@ -3,9 +3,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/hosts.h"
-#include "cluster/control/tunnel.h"
-#include "cluster/control/volumes.h"
+#include "cluster/control/hosts/hosts.h"
+#include "cluster/control/hosts/tunnel.h"
+#include "cluster/control/volumes/volumes.h"
 #include "cluster/registry/catalog.h"
 #include "cluster/registry/layouts.h"
 #include "kvctl/apps/backup_output.h"

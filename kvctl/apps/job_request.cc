@@ -10,7 +10,7 @@
 #include "cluster/compose/overrides.h"
 #include "cluster/compose/text.h"
 #include "cluster/compose/words.h"
-#include "cluster/control/job_preparation.h"
+#include "cluster/control/apps/job_preparation.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/remote_terminal.h"
 #include "kvctl/apps/second_writers.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/jobs.h"
+#include "cluster/control/apps/jobs.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

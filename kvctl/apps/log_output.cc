@@ -5,7 +5,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/control/logs.h"
+#include "cluster/control/containers/logs.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/remote_terminal.h"
 

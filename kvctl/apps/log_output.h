@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/tasks.h"
+#include "cluster/control/containers/tasks.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

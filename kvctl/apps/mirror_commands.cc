@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/mirrors.h"
+#include "cluster/control/volumes/mirrors.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/trash_commands.h"
 

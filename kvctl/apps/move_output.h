@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/moves.h"
+#include "cluster/control/volumes/moves.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/hosts.h"
+#include "cluster/control/hosts/hosts.h"
 #include "cluster/model/inventory.h"
 #include "cluster/setup/inventory.h"
 #include "kvctl/apps/commands.h"

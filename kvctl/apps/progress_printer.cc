@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/keelson/outcome.h"
-#include "cluster/control/image_choice.h"
-#include "cluster/control/take_over.h"
+#include "cluster/control/deploy/take_over.h"
+#include "cluster/control/images/image_choice.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"
 

@@ -2,7 +2,7 @@
 #include <ostream>
 
 #include "base/json.h"
-#include "cluster/control/rebalance.h"
+#include "cluster/control/hosts/rebalance.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/move_output.h"
 

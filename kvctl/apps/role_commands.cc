@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/keelson/upgrade.h"
-#include "cluster/control/app_permissions.h"
-#include "cluster/control/confine.h"
+#include "cluster/control/access/app_permissions.h"
+#include "cluster/control/access/confine.h"
 #include "kvctl/access/access_text.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/session.h"

@@ -2,9 +2,9 @@
 #include <ostream>
 
 #include "base/json.h"
-#include "cluster/control/lifecycle.h"
-#include "cluster/control/releases.h"
-#include "cluster/control/rollback_preview.h"
+#include "cluster/control/apps/lifecycle.h"
+#include "cluster/control/deploy/releases.h"
+#include "cluster/control/deploy/rollback_preview.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"

@@ -3,10 +3,10 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/control/copies.h"
-#include "cluster/control/rollout_wait.h"
-#include "cluster/control/routes.h"
-#include "cluster/control/service_wait.h"
+#include "cluster/control/routes/routes.h"
+#include "cluster/control/volumes/copies.h"
+#include "cluster/control/waits/rollout_wait.h"
+#include "cluster/control/waits/service_wait.h"
 #include "kvctl/apps/edge_output.h"
 #include "kvctl/apps/project_flags.h"
 

@@ -4,8 +4,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/control/apps/lifecycle.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/lifecycle.h"
 
 namespace keelson::kvctl {
 

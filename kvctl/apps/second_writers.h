@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/sharing.h"
+#include "cluster/control/access/sharing.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

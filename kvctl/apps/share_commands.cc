@@ -3,8 +3,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/sharing.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edge_output.h"
 

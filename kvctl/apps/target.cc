@@ -7,9 +7,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
+#include "cluster/control/apps/known_services.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/known_services.h"
-#include "cluster/control/service_selection.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "kvctl/apps/project_flags.h"
 
 namespace keelson::kvctl {

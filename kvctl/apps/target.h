@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cluster/compose/project.h"
-#include "cluster/control/service_changes.h"
+#include "cluster/control/apps/service_changes.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
-#include "cluster/control/volumes.h"
+#include "cluster/control/volumes/volumes.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {

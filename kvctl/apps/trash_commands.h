@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/trash.h"
+#include "cluster/control/volumes/trash.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

@@ -6,7 +6,7 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/tunnel.h"
+#include "cluster/control/hosts/tunnel.h"
 #include "cluster/model/codec.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edge_output.h"

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "cluster/control/images.h"
-#include "cluster/control/recreation.h"
+#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/images/images.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"

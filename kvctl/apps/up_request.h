@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/deploy.h"
+#include "cluster/control/deploy/deploy.h"
 #include "kvctl/apps/session.h"
 
 namespace keelson::kvctl {

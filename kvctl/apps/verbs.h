@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cluster/control/plan.h"
+#include "cluster/control/deploy/plan.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/compose/verbs.h"
 

@@ -1,7 +1,7 @@
 // why: explain the placement of a service.
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
-#include "cluster/control/explain.h"
+#include "cluster/control/apps/explain.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"

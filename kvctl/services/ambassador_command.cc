@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "base/escape.h"
 #include "base/try.h"
-#include "cluster/control/tasks.h"
+#include "cluster/control/containers/tasks.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/session.h"
 #include "kvctl/services/ambassador.h"

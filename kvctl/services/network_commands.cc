@@ -7,7 +7,7 @@
 #include "base/try.h"
 #include "cluster/api/discovery_calls.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/tasks.h"
+#include "cluster/control/containers/tasks.h"
 #include "cluster/model/codec.h"
 #include "kvctl/apps/edge_output.h"
 #include "kvctl/services/commands.h"

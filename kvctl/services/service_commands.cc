@@ -6,7 +6,7 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/registry.h"
+#include "cluster/control/routes/registry.h"
 #include "cluster/model/codec.h"
 #include "cluster/registry/layouts.h"
 #include "kvctl/apps/project_flags.h"

@@ -2,9 +2,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "cluster/control/application_store.h"
-#include "cluster/control/health.h"
-#include "cluster/control/releases.h"
-#include "cluster/copies/survival.h"
+#include "cluster/control/apps/health.h"
+#include "cluster/control/deploy/releases.h"
+#include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/host_health.h"
 #include "kvctl/ui/call.h"
@@ -168,7 +168,7 @@ Result HostLossCall(Call& call) {
         "only a user who may read all applications can see where services would restart");
   JsonObject services;
   for (const auto& [service, successor] :
-       copies::ForecastLoss(snapshot.view, host, context.now())) {
+       mirror::ForecastLoss(snapshot.view, host, context.now())) {
     JsonObject object;
     successor.ok() ? object.Text("host", *successor)
                    : object.Text("obstacle", std::string(successor.status().message()));

@@ -6,7 +6,7 @@
 
 #include "base/try.h"
 #include "cluster/api/container_client.h"
-#include "cluster/control/tasks.h"
+#include "cluster/control/containers/tasks.h"
 #include "kvctl/ui/call.h"
 #include "kvctl/ui/screen.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/agent/agent_metrics.h"
+#include "cluster/agent/monitors/agent_metrics.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

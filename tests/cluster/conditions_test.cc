@@ -1,7 +1,7 @@
 // What an agent concludes from its probes.
-#include "cluster/agent/disk_monitor.h"
-#include "cluster/agent/peer_probes.h"
-#include "cluster/agent/probed_ports.h"
+#include "cluster/agent/monitors/disk_monitor.h"
+#include "cluster/agent/monitors/peer_probes.h"
+#include "cluster/agent/tasks/probed_ports.h"
 #include "gmock/gmock.h"
 #include "tests/cluster/cluster_maker.h"
 #include "tests/cluster/containers_fixture.h"

@@ -1,4 +1,4 @@
-#include "cluster/engine/container_body.h"
+#include "cluster/drivers/engine/container_body.h"
 
 #include "gtest/gtest.h"
 #include "tests/model/specs.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/agent/containers.h"
-#include "cluster/agent/images.h"
+#include "cluster/agent/files/images.h"
+#include "cluster/agent/tasks/containers.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/fake_host.h"
 #include "tests/cluster/fake_volumes.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/desired_allocations.h"
+#include "cluster/agent/tasks/desired_allocations.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

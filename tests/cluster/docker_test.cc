@@ -1,5 +1,5 @@
 // The typed client over a real socket, against a server that plays fixed responses.
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/docker.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -11,9 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/owned_fd.h"
-#include "cluster/engine/container_api.h"
-#include "cluster/engine/image_api.h"
-#include "cluster/engine/system_api.h"
+#include "cluster/drivers/engine/container_api.h"
+#include "cluster/drivers/engine/image_api.h"
+#include "cluster/drivers/engine/system_api.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/harness/temp_dir.h"

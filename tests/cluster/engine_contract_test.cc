@@ -3,8 +3,8 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/container.h"
-#include "cluster/engine/docker.h"
+#include "cluster/drivers/engine/container.h"
+#include "cluster/drivers/engine/docker.h"
 #include "gtest/gtest.h"
 #include "tests/client/fake_scheduler.h"
 #include "tests/cluster/fake_engine.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/failover_limiter.h"
+#include "cluster/agent/leader/failover_limiter.h"
 
 #include "absl/strings/str_format.h"
 #include "gtest/gtest.h"

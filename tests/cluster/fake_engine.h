@@ -12,7 +12,7 @@
 
 #include "base/json_value.h"
 #include "client/keelson/event_loop.h"
-#include "cluster/engine/link.h"
+#include "cluster/drivers/engine/link.h"
 #include "tests/cluster/fake_disk.h"
 #include "tests/cluster/fake_images.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/keelson/client.h"
-#include "cluster/engine/workers.h"
+#include "cluster/drivers/engine/workers.h"
 #include "tests/client/fake_core.h"
 #include "tests/cluster/fake_disk.h"
 #include "tests/cluster/fake_engine.h"

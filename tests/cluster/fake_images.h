@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "cluster/engine/operation.h"
+#include "cluster/drivers/engine/operation.h"
 
 namespace keelson::testing {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cluster/engine/operation.h"
+#include "cluster/drivers/engine/operation.h"
 
 namespace keelson::testing {
 

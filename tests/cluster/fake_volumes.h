@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cluster/agent/volumes.h"
+#include "cluster/agent/volumes/volumes.h"
 #include "cluster/schedule/volumes.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/fake_host.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/fenced_writer.h"
+#include "cluster/agent/leader/fenced_writer.h"
 
 #include <optional>
 

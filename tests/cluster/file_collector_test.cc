@@ -1,4 +1,4 @@
-#include "cluster/agent/file_collector.h"
+#include "cluster/agent/leader/file_collector.h"
 
 #include "absl/strings/escaping.h"
 #include "base/sha256.h"

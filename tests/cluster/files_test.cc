@@ -1,4 +1,4 @@
-#include "cluster/agent/files.h"
+#include "cluster/agent/files/files.h"
 
 #include "absl/strings/escaping.h"
 #include "base/sealed_text.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/foreign_ports.h"
+#include "cluster/agent/monitors/foreign_ports.h"
 
 #include <filesystem>
 #include <fstream>

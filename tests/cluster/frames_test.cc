@@ -1,4 +1,4 @@
-#include "cluster/engine/frames.h"
+#include "cluster/drivers/engine/frames.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "cluster/agent/heartbeat.h"
+#include "cluster/agent/store/heartbeat.h"
 
 #include "gtest/gtest.h"
 #include "tests/cluster/played_store.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/host_network.h"
+#include "cluster/agent/network/host_network.h"
 
 #include "absl/strings/str_cat.h"
 #include "cluster/model/keys.h"

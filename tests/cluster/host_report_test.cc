@@ -1,6 +1,6 @@
-#include "cluster/agent/host_report.h"
+#include "cluster/agent/store/host_report.h"
 
-#include "cluster/agent/hooks.h"
+#include "cluster/agent/tasks/hooks.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/played_store.h"
 

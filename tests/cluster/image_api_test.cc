@@ -1,8 +1,8 @@
 // How the responses of different engines and registries about images are read.
-#include "cluster/engine/image_api.h"
+#include "cluster/drivers/engine/image_api.h"
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/registry.h"
+#include "cluster/drivers/engine/registry.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

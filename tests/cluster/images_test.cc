@@ -1,5 +1,5 @@
 // How images come to a host, and go again.
-#include "cluster/agent/images.h"
+#include "cluster/agent/files/images.h"
 
 #include <fstream>
 

@@ -1,9 +1,9 @@
-#include "cluster/agent/local_networks.h"
+#include "cluster/agent/network/local_networks.h"
 
 #include <algorithm>
 
-#include "cluster/agent/external_networks.h"
-#include "cluster/agent/host_links.h"
+#include "cluster/agent/network/external_networks.h"
+#include "cluster/agent/network/host_links.h"
 #include "cluster/model/keys.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

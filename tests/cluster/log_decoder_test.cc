@@ -1,11 +1,11 @@
 // How the engine's messages become the lines of a log.
-#include "cluster/engine/log_decoder.h"
+#include "cluster/drivers/engine/log_decoder.h"
 
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/log_tail.h"
+#include "cluster/drivers/engine/log_tail.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

@@ -1,5 +1,5 @@
 // Names of images, and the logins to their registries.
-#include "cluster/engine/logins.h"
+#include "cluster/drivers/engine/logins.h"
 
 #include <sys/stat.h>
 
@@ -9,7 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
 #include "base/json_value.h"
-#include "cluster/engine/image_name.h"
+#include "cluster/drivers/engine/image_name.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/harness/temp_dir.h"

@@ -1,4 +1,4 @@
-#include "cluster/agent/net_state.h"
+#include "cluster/agent/network/net_state.h"
 
 #include "gtest/gtest.h"
 #include "tests/cluster/cluster_maker.h"

@@ -1,6 +1,6 @@
 // What the agent does after `docker system prune`.
 #include "absl/strings/str_cat.h"
-#include "cluster/agent/desired_allocations.h"
+#include "cluster/agent/tasks/desired_allocations.h"
 #include "gmock/gmock.h"
 #include "tests/cluster/containers_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/agent/publisher.h"
+#include "cluster/agent/store/publisher.h"
 
 #include "gtest/gtest.h"
 #include "tests/cluster/played_store.h"

@@ -1,5 +1,5 @@
 // Which hosts an agent waits for after a restore of the store, before a volume may start empty.
-#include "cluster/agent/restore_guard.h"
+#include "cluster/agent/volumes/restore_guard.h"
 
 #include "cluster/model/keys.h"
 #include "gmock/gmock.h"

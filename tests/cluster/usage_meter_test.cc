@@ -1,4 +1,4 @@
-#include "cluster/agent/usage_meter.h"
+#include "cluster/agent/monitors/usage_meter.h"
 
 #include <filesystem>
 #include <fstream>

@@ -1,8 +1,8 @@
 // What an agent does with the data of its containers.
 #include <filesystem>
 
-#include "cluster/agent/moves.h"
-#include "cluster/agent/volume_disk.h"
+#include "cluster/agent/volumes/moves.h"
+#include "cluster/agent/volumes/volume_disk.h"
 #include "gmock/gmock.h"
 #include "tests/cluster/containers_fixture.h"
 

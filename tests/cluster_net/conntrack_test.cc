@@ -1,5 +1,5 @@
 // The kernel's table of connections, in a network namespace of the test's own. Needs root.
-#include "cluster/net/conntrack.h"
+#include "cluster/net/firewall/conntrack.h"
 
 #include <sched.h>
 #include <sys/socket.h>

@@ -1,8 +1,8 @@
-#include "cluster/net/control_core.h"
+#include "cluster/net/process/control_core.h"
 
 #include <gmock/gmock.h>
 
-#include "cluster/net/hand_over.h"
+#include "cluster/net/process/hand_over.h"
 
 namespace keelson::net {
 namespace {

@@ -5,8 +5,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "cluster/net/commands.h"
-#include "cluster/net/firewall.h"
-#include "cluster/net/overlay.h"
+#include "cluster/net/firewall/firewall.h"
+#include "cluster/net/links/overlay.h"
 #include "tests/client/golden.h"
 #include "tests/cluster_net/states.h"
 

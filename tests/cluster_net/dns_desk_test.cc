@@ -1,4 +1,4 @@
-#include "cluster/net/dns_desk.h"
+#include "cluster/net/dns/dns_desk.h"
 
 #include <gmock/gmock.h>
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "cluster/net/dns_desk.h"
+#include "cluster/net/dns/dns_desk.h"
 #include "tests/cluster_net/dns_packets.h"
 
 namespace keelson::net {

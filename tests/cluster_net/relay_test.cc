@@ -6,7 +6,7 @@
 #include <string>
 #include <thread>
 
-#include "cluster/net/relay_pool.h"
+#include "cluster/net/ports/relay_pool.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::net {

@@ -1,4 +1,4 @@
-#include "cluster/net/resolv_conf.h"
+#include "cluster/net/dns/resolv_conf.h"
 
 #include <gmock/gmock.h>
 

@@ -1,4 +1,4 @@
-#include "cluster/net/state_saver.h"
+#include "cluster/net/process/state_saver.h"
 
 #include <string>
 #include <vector>

@@ -1,10 +1,10 @@
-#include "cluster/net/targets.h"
+#include "cluster/net/ports/targets.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "cluster/net/proxy_header.h"
+#include "cluster/net/ports/proxy_header.h"
 
 namespace keelson::net {
 namespace {

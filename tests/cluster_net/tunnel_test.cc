@@ -1,4 +1,4 @@
-#include "cluster/net/tunnel.h"
+#include "cluster/net/links/tunnel.h"
 
 #include <gmock/gmock.h>
 
@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
-#include "cluster/net/firewall.h"
-#include "cluster/net/overlay.h"
+#include "cluster/net/firewall/firewall.h"
+#include "cluster/net/links/overlay.h"
 #include "tests/cluster_net/states.h"
 
 namespace keelson::net {

@@ -1,4 +1,4 @@
-#include "cluster/engine/usage_history.h"
+#include "cluster/drivers/engine/usage_history.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Access to one application as permissions of a role.
-#include "cluster/control/app_permissions.h"
+#include "cluster/control/access/app_permissions.h"
 
 #include <gtest/gtest.h>
 

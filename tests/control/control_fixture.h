@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "cluster/control/deploy.h"
-#include "cluster/control/rollout_wait.h"
+#include "cluster/control/deploy/deploy.h"
+#include "cluster/control/waits/rollout_wait.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/control/fakes.h"

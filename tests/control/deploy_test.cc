@@ -1,9 +1,9 @@
 // Deployments: what they store, what they ask of agents, and how they end.
-#include "cluster/control/deploy.h"
+#include "cluster/control/deploy/deploy.h"
 
 #include "cluster/content/manifest.h"
-#include "cluster/control/images.h"
-#include "cluster/control/plan.h"
+#include "cluster/control/deploy/plan.h"
+#include "cluster/control/images/images.h"
 #include "cluster/model/keys.h"
 #include "tests/control/control_fixture.h"
 

@@ -1,5 +1,5 @@
 // The services for which `plan` advises `endpoint_mode: dnsrr`.
-#include "cluster/control/discovery_advice.h"
+#include "cluster/control/deploy/discovery_advice.h"
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"

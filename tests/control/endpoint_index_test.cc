@@ -1,5 +1,5 @@
 // Hosts of a large cluster, which read the endpoint index.
-#include "cluster/agent/network_planner.h"
+#include "cluster/agent/network/network_planner.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

@@ -1,9 +1,9 @@
 // What remains of a release that has failed: its logs, and its place in the history.
+#include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/failure_output.h"
-#include "cluster/control/logs.h"
-#include "cluster/control/releases.h"
-#include "cluster/control/service_changes.h"
+#include "cluster/control/containers/logs.h"
+#include "cluster/control/deploy/releases.h"
+#include "cluster/control/waits/failure_output.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

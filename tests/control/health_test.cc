@@ -1,13 +1,13 @@
 // Whole agents whose engine, disk or network fails, and what users see of it.
-#include "cluster/control/health.h"
+#include "cluster/control/apps/health.h"
 
+#include "cluster/control/apps/listing.h"
+#include "cluster/control/apps/removal.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/compose_data.h"
-#include "cluster/control/drain.h"
-#include "cluster/control/hosts.h"
-#include "cluster/control/listing.h"
-#include "cluster/control/removal.h"
-#include "cluster/control/service_wait.h"
+#include "cluster/control/data/compose_data.h"
+#include "cluster/control/hosts/drain.h"
+#include "cluster/control/hosts/hosts.h"
+#include "cluster/control/waits/service_wait.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

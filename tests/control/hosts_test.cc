@@ -1,13 +1,13 @@
 // Operations on hosts, and the use cases that only read.
-#include "cluster/control/hosts.h"
+#include "cluster/control/hosts/hosts.h"
 
-#include "cluster/control/drain.h"
-#include "cluster/control/events.h"
-#include "cluster/control/explain.h"
-#include "cluster/control/jobs.h"
-#include "cluster/control/listing.h"
-#include "cluster/control/logs.h"
-#include "cluster/control/rebalance.h"
+#include "cluster/control/alerts/events.h"
+#include "cluster/control/apps/explain.h"
+#include "cluster/control/apps/jobs.h"
+#include "cluster/control/apps/listing.h"
+#include "cluster/control/containers/logs.h"
+#include "cluster/control/hosts/drain.h"
+#include "cluster/control/hosts/rebalance.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

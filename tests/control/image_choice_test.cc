@@ -1,5 +1,5 @@
 // Which image a service gets.
-#include "cluster/control/image_choice.h"
+#include "cluster/control/images/image_choice.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -1,7 +1,7 @@
 // Which image, and which of its platforms, a deployment stores.
-#include "cluster/control/images.h"
-#include "cluster/control/plan.h"
-#include "cluster/control/removal.h"
+#include "cluster/control/apps/removal.h"
+#include "cluster/control/deploy/plan.h"
+#include "cluster/control/images/images.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

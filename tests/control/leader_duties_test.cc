@@ -1,7 +1,7 @@
 // Jobs, stored events and alerts on simulated hosts whose clocks differ by seconds.
-#include "cluster/control/events.h"
-#include "cluster/control/schedules.h"
-#include "cluster/control/webhooks.h"
+#include "cluster/control/alerts/events.h"
+#include "cluster/control/alerts/webhooks.h"
+#include "cluster/control/apps/schedules.h"
 #include "cluster/events/alerter.h"
 #include "cluster/events/recorder.h"
 #include "cluster/events/webhooks.h"

@@ -1,12 +1,12 @@
 // Changes of a deployed application, its jobs, and its removal.
-#include "cluster/control/lifecycle.h"
+#include "cluster/control/apps/lifecycle.h"
 
-#include "cluster/control/jobs.h"
-#include "cluster/control/listing.h"
-#include "cluster/control/plan.h"
-#include "cluster/control/releases.h"
-#include "cluster/control/removal.h"
-#include "cluster/control/rollback_preview.h"
+#include "cluster/control/apps/jobs.h"
+#include "cluster/control/apps/listing.h"
+#include "cluster/control/apps/removal.h"
+#include "cluster/control/deploy/plan.h"
+#include "cluster/control/deploy/releases.h"
+#include "cluster/control/deploy/rollback_preview.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

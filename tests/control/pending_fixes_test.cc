@@ -1,8 +1,8 @@
 // Corrections that need a new container, and containers that are replaced without a change.
-#include "cluster/control/pending_fixes.h"
+#include "cluster/control/deploy/pending_fixes.h"
 
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/plan.h"
+#include "cluster/control/deploy/plan.h"
 #include "cluster/model/spec_hash.h"
 #include "tests/control/control_fixture.h"
 

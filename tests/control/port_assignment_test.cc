@@ -1,5 +1,5 @@
 // Ports whose outer number the compose file leaves open.
-#include "cluster/control/plan.h"
+#include "cluster/control/deploy/plan.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

@@ -1,8 +1,8 @@
 // A project in memory whose data goes to fake agents.
 #pragma once
 
-#include "cluster/control/project_data.h"
-#include "cluster/control/released_files.h"
+#include "cluster/control/data/project_data.h"
+#include "cluster/control/deploy/released_files.h"
 #include "cluster/model/keys.h"
 #include "tests/compose/memory_files.h"
 #include "tests/control/control_fixture.h"

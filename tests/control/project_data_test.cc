@@ -1,8 +1,8 @@
 // Which paths of a project become data, and where their files are sent.
-#include "cluster/control/project_data.h"
+#include "cluster/control/data/project_data.h"
 
-#include "cluster/control/released_files.h"
-#include "cluster/control/undelivered_edits.h"
+#include "cluster/control/data/undelivered_edits.h"
+#include "cluster/control/deploy/released_files.h"
 #include "tests/control/project_data_fixture.h"
 
 namespace keelson::control {

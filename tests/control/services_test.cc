@@ -1,11 +1,11 @@
 // Starts, stops, follows and measures single services, as `kvctl compose` does.
-#include "cluster/control/attachment.h"
+#include "cluster/control/apps/job_preparation.h"
+#include "cluster/control/apps/jobs.h"
+#include "cluster/control/apps/listing.h"
+#include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/job_preparation.h"
-#include "cluster/control/jobs.h"
-#include "cluster/control/listing.h"
-#include "cluster/control/service_changes.h"
-#include "cluster/control/stats.h"
+#include "cluster/control/containers/attachment.h"
+#include "cluster/control/containers/stats.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

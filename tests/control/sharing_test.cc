@@ -1,11 +1,11 @@
 // Deployments that share resources, or that come near the limits.
-#include "cluster/control/sharing.h"
+#include "cluster/control/access/sharing.h"
 
+#include "cluster/control/apps/lifecycle.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/lifecycle.h"
-#include "cluster/control/plan.h"
-#include "cluster/control/releases.h"
-#include "cluster/control/volumes.h"
+#include "cluster/control/deploy/plan.h"
+#include "cluster/control/deploy/releases.h"
+#include "cluster/control/volumes/volumes.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

@@ -1,5 +1,5 @@
 // No change of a named volume is accepted and then ignored.
-#include "cluster/control/volume_checks.h"
+#include "cluster/control/volumes/volume_checks.h"
 
 #include "cluster/model/volume_options.h"
 #include "tests/control/project_data_fixture.h"

@@ -1,7 +1,7 @@
 // A wait succeeds only if what it was asked for holds, and ends if that cannot happen any more.
-#include "cluster/control/lifecycle.h"
-#include "cluster/control/logs.h"
-#include "cluster/control/removal.h"
+#include "cluster/control/apps/lifecycle.h"
+#include "cluster/control/apps/removal.h"
+#include "cluster/control/containers/logs.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

@@ -1,10 +1,10 @@
 // A primary that is live, but on which the services cannot work.
 #include <gmock/gmock.h>
 
-#include "cluster/control/mirrors.h"
-#include "cluster/copies/controller.h"
-#include "cluster/copies/survival.h"
+#include "cluster/control/volumes/mirrors.h"
 #include "cluster/events/failover_watch.h"
+#include "cluster/mirror/controllers/controller.h"
+#include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/keys.h"
 #include "tests/copies/copies_fixture.h"
 
@@ -47,7 +47,7 @@ TEST_F(CopiesTest, AMoveWaitsForATargetThatStillReportsTheVolumesOfADeletedImage
   store(model::InfoKey(*moving.move_to), ToJson(info));
   store(model::KeyFor<model::Mirror>({name()}), ToJson(moving));
 
-  copies::Situation situation{late, moving.store.value(), moving.version + 1000};
+  mirror::Situation situation{late, moving.store.value(), moving.version + 1000};
   EXPECT_FALSE(DecideMirrors(situation).contains(name()));
   situation.now += 60'000;
   EXPECT_THAT(DecideMirrors(situation)[name()].cause, HasSubstr("has an outdated copy"));
@@ -111,13 +111,13 @@ TEST_F(CopiesTest, AFailoverIsKnownToBeBlockedOnceTheHostOfTheCopyIsFull) {
   db.deploy.resources.reservations.memory = view().hosts().at("h1").info->memory / 10 * 6;
   request.package.application.services["db"] = db;
   ASSERT_EQ(Up(request), absl::OkStatus());
-  EXPECT_TRUE(copies::FindBlockedFailovers(view(), sim_.context.now()).empty());
+  EXPECT_TRUE(mirror::FindBlockedFailovers(view(), sim_.context.now()).empty());
   model::ApplicationSpec other{.name = model::AppId("other")};
   db.mounts.clear();
   db.deploy.placement.constraints = {"node.hostname == " + *record().copy};
   other.services["large"] = db;
   ASSERT_EQ(Up({.package = {.application = other}}), absl::OkStatus());
-  EXPECT_EQ(copies::FindBlockedFailovers(view(), sim_.context.now()).size(), 1U);
+  EXPECT_EQ(mirror::FindBlockedFailovers(view(), sim_.context.now()).size(), 1U);
   EXPECT_TRUE(events::FailoverWatch()
                   .Update(view(), sim_.context.now())
                   .contains("failover-blocked/shop/db"));

@@ -4,9 +4,9 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/control/copies.h"
-#include "cluster/control/rollout_wait.h"
-#include "cluster/copies/status.h"
+#include "cluster/control/volumes/copies.h"
+#include "cluster/control/waits/rollout_wait.h"
+#include "cluster/mirror/controllers/status.h"
 #include "cluster/mirror/saved_mirrors.h"
 #include "tests/copies/mirrored_cluster.h"
 #include "tests/hosts/seed_clients.h"
@@ -59,7 +59,7 @@ class CopiesTest : public ::testing::Test {
   }
   std::string Warnings() {
     std::string text;
-    for (const copies::Warning& warning : copies::WarningsIn(view())) text += warning.text + "\n";
+    for (const mirror::Warning& warning : mirror::WarningsIn(view())) text += warning.text + "\n";
     return text;
   }
   // Leaves the primary without power, after it has written alone. Returns the record before that.

@@ -1,14 +1,14 @@
 // Scenarios of mirrored volumes.
-#include "cluster/control/copies.h"
+#include "cluster/control/volumes/copies.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cluster/control/drain.h"
-#include "cluster/control/mirrors.h"
-#include "cluster/control/plan.h"
-#include "cluster/control/rollout_wait.h"
-#include "cluster/copies/status.h"
+#include "cluster/control/deploy/plan.h"
+#include "cluster/control/hosts/drain.h"
+#include "cluster/control/volumes/mirrors.h"
+#include "cluster/control/waits/rollout_wait.h"
+#include "cluster/mirror/controllers/status.h"
 #include "cluster/mirror/saved_mirrors.h"
 #include "tests/copies/copies_fixture.h"
 

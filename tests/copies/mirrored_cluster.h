@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "cluster/control/deploy.h"
+#include "cluster/control/deploy/deploy.h"
 #include "tests/copies/sim_mirrors.h"
 
 namespace keelson::sim {

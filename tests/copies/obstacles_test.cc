@@ -1,7 +1,7 @@
 // Disks that fail a write, and moves that cannot succeed.
 #include <gmock/gmock.h>
 
-#include "cluster/control/mirrors.h"
+#include "cluster/control/volumes/mirrors.h"
 #include "tests/copies/copies_fixture.h"
 
 namespace keelson::sim {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/core.h"
-#include "cluster/copies/status.h"
+#include "cluster/mirror/controllers/status.h"
 #include "cluster/mirror/conversion.h"
 #include "cluster/mirror/mirror_agent.h"
 #include "cluster/mirror/saved_mirrors.h"
@@ -203,8 +203,8 @@ std::string SimMirrors::Trouble() {
       return volume + " has lost its record";
   }
   for (const auto& [key, record] : view.records().Of<model::Mirror>()) {
-    const copies::MirrorStatus status = copies::StatusOf(view, key.name);
-    if (status.state != copies::MirrorStatus::State::kCurrent || record.move_to || record.removed)
+    const mirror::MirrorStatus status = mirror::StatusOf(view, key.name);
+    if (status.state != mirror::MirrorStatus::State::kCurrent || record.move_to || record.removed)
       return absl::StrCat(key.name, ": ", status.detail, "; ", ToJson(record));
     for (const auto& host : hosts_) {
       const testing::ModelDevice& device = DeviceOf(*host, key.name);

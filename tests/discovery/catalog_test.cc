@@ -1,7 +1,7 @@
 // The registry, its names in DNS, and the ranges of large clusters.
-#include "cluster/agent/host_subnet.h"
+#include "cluster/agent/network/host_subnet.h"
 #include "cluster/discovery/dns_state.h"
-#include "cluster/net/dns_registry.h"
+#include "cluster/net/dns/dns_registry.h"
 #include "cluster/registry/layouts.h"
 #include "tests/edge/view.h"
 

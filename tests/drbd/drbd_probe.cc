@@ -2,7 +2,7 @@
 #include <iostream>
 
 #include "absl/strings/str_join.h"
-#include "cluster/drbd/driver.h"
+#include "cluster/drivers/drbd/driver.h"
 #include "tests/drbd/verbs.h"
 
 int main(int argc, char** argv) {

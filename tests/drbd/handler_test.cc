@@ -1,11 +1,11 @@
-#include "cluster/drbd/handler.h"
+#include "cluster/drivers/drbd/handler.h"
 
 #include <cstdlib>
 #include <filesystem>
 
 #include "base/atomic_file.h"
-#include "cluster/drbd/image.h"
-#include "cluster/drbd/system.h"
+#include "cluster/drivers/drbd/image.h"
+#include "cluster/drivers/drbd/system.h"
 #include "gtest/gtest.h"
 #include "tests/drbd/verbs.h"
 

@@ -4,7 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/files.h"
-#include "cluster/drbd/system.h"
+#include "cluster/drivers/drbd/system.h"
 #include "gtest/gtest.h"
 #include "tests/copies/drbd_model.h"
 #include "tests/drbd/verbs.h"

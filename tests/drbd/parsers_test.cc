@@ -1,5 +1,5 @@
-#include "cluster/drbd/mounts.h"
-#include "cluster/drbd/status.h"
+#include "cluster/drivers/drbd/mounts.h"
+#include "cluster/drivers/drbd/status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/drbd/verbs.h"

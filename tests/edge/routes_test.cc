@@ -1,6 +1,6 @@
 #include "cluster/ingress/routes.h"
 
-#include "cluster/haproxy/config.h"
+#include "cluster/drivers/haproxy/config.h"
 #include "cluster/ingress/renewals.h"
 #include "cluster/model/ownership.h"
 #include "cluster/web/x509.h"

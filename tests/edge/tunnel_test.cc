@@ -2,8 +2,8 @@
 #include "cluster/model/tunnel.h"
 
 #include "absl/strings/escaping.h"
-#include "cluster/agent/net_state.h"
-#include "cluster/agent/tunnel_state.h"
+#include "cluster/agent/network/net_state.h"
+#include "cluster/agent/network/tunnel_state.h"
 #include "cluster/model/mirror.h"
 #include "tests/edge/view.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/disk_shortage.h"
-#include "cluster/agent/trees.h"
+#include "cluster/agent/volumes/trees.h"
 #include "tests/hosts/mounted_disk.h"
 
 namespace keelson::testing {

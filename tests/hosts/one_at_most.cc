@@ -1,7 +1,7 @@
 #include "tests/hosts/one_at_most.h"
 
 #include "absl/strings/str_cat.h"
-#include "cluster/engine/container.h"
+#include "cluster/drivers/engine/container.h"
 
 namespace keelson::sim {
 

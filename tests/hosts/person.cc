@@ -7,9 +7,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/core.h"
-#include "cluster/control/deploy.h"
-#include "cluster/control/releases.h"
-#include "cluster/control/removal.h"
+#include "cluster/control/apps/removal.h"
+#include "cluster/control/deploy/deploy.h"
+#include "cluster/control/deploy/releases.h"
 #include "tests/hosts/member_link.h"
 
 namespace keelson::sim {

@@ -2,7 +2,7 @@
 
 #include <iterator>
 
-#include "cluster/control/mirrors.h"
+#include "cluster/control/volumes/mirrors.h"
 #include "tests/copies/mirrored_cluster.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/hosts/quiet.h"

@@ -2,7 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "cluster/control/volumes.h"
+#include "cluster/control/volumes/volumes.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/trash/data_cluster.h"
 

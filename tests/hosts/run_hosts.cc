@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/random_id.h"
-#include "cluster/agent/net_state.h"
+#include "cluster/agent/network/net_state.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/hosts/lasting_fault.h"
 #include "tests/hosts/one_at_most.h"

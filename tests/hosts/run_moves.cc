@@ -1,8 +1,8 @@
 #include "tests/hosts/run_moves.h"
 
 #include "client/keelson/internal/core.h"
-#include "cluster/control/deploy.h"
-#include "cluster/control/moves.h"
+#include "cluster/control/deploy/deploy.h"
+#include "cluster/control/volumes/moves.h"
 #include "cluster/schedule/move_plan.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/hosts/person.h"

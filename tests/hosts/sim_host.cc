@@ -9,7 +9,7 @@
 #include "client/keelson/internal/core.h"
 #include "cluster/discovery/index_keeper.h"
 #include "cluster/model/registry_records.h"
-#include "cluster/net/watchdog.h"
+#include "cluster/net/process/watchdog.h"
 #include "tests/hosts/fake_trees.h"
 
 namespace keelson::sim {

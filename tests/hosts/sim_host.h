@@ -9,8 +9,8 @@
 #include <string>
 
 #include "cluster/agent/host.h"
-#include "cluster/agent/trash.h"
-#include "cluster/engine/blocking_link.h"
+#include "cluster/agent/volumes/trash.h"
+#include "cluster/drivers/engine/blocking_link.h"
 #include "tests/cluster/fake_disk.h"
 #include "tests/cluster/fake_engine.h"
 #include "tests/hosts/agent_loop.h"

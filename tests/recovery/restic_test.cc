@@ -13,7 +13,7 @@
 
 #include "base/files.h"
 #include "base/owned_fd.h"
-#include "cluster/restic/repository.h"
+#include "cluster/drivers/restic/repository.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::restic {

@@ -3,7 +3,7 @@
 #include <fstream>
 
 #include "absl/strings/match.h"
-#include "cluster/restic/repository.h"
+#include "cluster/drivers/restic/repository.h"
 #include "cluster/targets/probe.h"
 #include "cluster/targets/recovery_file.h"
 #include "tests/harness/temp_dir.h"

@@ -1,5 +1,5 @@
 // Today's scheduler and agents on a mirror of d3e5289: README.md.
-#include "cluster/copies/controller.h"
+#include "cluster/mirror/controllers/controller.h"
 #include "cluster/mirror/saved_mirrors.h"
 #include "cluster/mirror/steps.h"
 #include "cluster/schedule/planner.h"
@@ -24,7 +24,7 @@ struct KeptMirror : KeptRecords {
     return mirror::LoadMirrors(disk, "").value();
   }
 
-  copies::Situation situation() const {
+  mirror::Situation situation() const {
     return {.view = view, .store = record.store.value(), .now = kAfterTheSimulation};
   }
 
@@ -102,7 +102,7 @@ TEST(ReleasedMirrorTest, OnlyACurrentCopyTakesOverFromALostPrimary) {
     KeptMirror kept(state);
     const std::string& lost = kept.record.primary;
     ASSERT_TRUE(kept.view.Apply(model::LiveKey(lost), nullptr, kept.view.revision() + 1).ok());
-    copies::Situation situation = kept.situation();
+    mirror::Situation situation = kept.situation();
     situation.long_lost = {lost};
     const model::Mirror next = DecideMirrors(situation)[kept.name].next.value_or(kept.record);
     EXPECT_EQ(next.primary, state == "current" ? kept.record.copy : lost);

@@ -1,7 +1,7 @@
 // Today's scheduler and agent on the application `site` of d3e5289: README.md.
-#include "cluster/agent/desired_allocations.h"
-#include "cluster/agent/net_state.h"
-#include "cluster/agent/volume_ledger.h"
+#include "cluster/agent/network/net_state.h"
+#include "cluster/agent/tasks/desired_allocations.h"
+#include "cluster/agent/volumes/volume_ledger.h"
 #include "cluster/discovery/dns_state.h"
 #include "cluster/ingress/host_plan.h"
 #include "cluster/ingress/renewals.h"

@@ -1,4 +1,4 @@
-#include "cluster/rsync/copy.h"
+#include "cluster/drivers/rsync/copy.h"
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

@@ -18,10 +18,10 @@ OURS = {
     "server": ["base/", "raft/", "storage/", "proto/"],
     "client": ["base/", "proto/"],
     "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
-              "cluster/schedule/", "cluster/control/", "cluster/copies/", "cluster/api/",
-              "cluster/recovery/", "cluster/registry/", "cluster/restic/", "cluster/setup/", "cluster/targets/",
+              "cluster/schedule/", "cluster/control/", "cluster/mirror/controllers/", "cluster/api/",
+              "cluster/recovery/", "cluster/registry/", "cluster/drivers/restic/", "cluster/setup/", "cluster/targets/",
               # Names of images, logins to registries, Docker's own programs: as hosts have them.
-              "cluster/engine/image_name.h", "cluster/engine/logins.h", "cluster/engine/tool.h"],
+              "cluster/drivers/engine/image_name.h", "cluster/drivers/engine/logins.h", "cluster/drivers/engine/tool.h"],
     "cluster": ["base/", "client/keelson/", "proto/"],
     "bench": ["base/", "raft/", "storage/", "server/", "client/", "cluster/", "proto/", "tests/"],
     "tests": ["base/", "raft/", "storage/", "server/", "client/", "cluster/", "kvctl/", "proto/",
@@ -36,19 +36,20 @@ LAYERS = {
                ["v2", "v3", "zookeeper"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
               ["access", "setup", "transfer"], ["apps"], ["convert", "services", "tune"], ["ui"], ["."]],
-    "cluster": [["model", "net", "restic", "rsync", "web"],
-                ["compose", "content", "engine", "haproxy", "registry", "schedule", "targets"],
-                ["agent", "api", "copies"], ["backup", "discovery", "events", "ingress", "jobs", "mirror"],
-                ["control", "drbd"], ["recovery", "setup"], ["kvagent"]],
+    "cluster": [["model", "net", "drivers/restic", "drivers/rsync", "web"],
+                ["compose", "content", "drivers/engine", "drivers/haproxy", "registry", "schedule", "targets"],
+                ["agent", "api", "mirror/controllers"],
+                ["backup", "discovery", "events", "ingress", "jobs", "mirror"],
+                ["control", "drivers/drbd"], ["recovery", "setup"], ["kvagent"]],
 }
 
 TESTING = ["bench", "tests"]
 
 # The parts of cluster/ that may reach the operating system. The model, the controllers and the use cases may not.
 CLUSTER_EDGES = ["cluster/agent", "cluster/api", "cluster/compose", "cluster/content",
-                 "cluster/control/adapters", "cluster/engine", "cluster/kvagent", "cluster/net",
-                 "cluster/backup", "cluster/drbd", "cluster/recovery", "cluster/restic", "cluster/targets", "cluster/rsync",
-                 "cluster/haproxy", "cluster/ingress", "cluster/setup", "cluster/web", "cluster/discovery", "cluster/registry"]
+                 "cluster/control/adapters", "cluster/drivers/engine", "cluster/kvagent", "cluster/net",
+                 "cluster/backup", "cluster/drivers/drbd", "cluster/recovery", "cluster/drivers/restic", "cluster/targets", "cluster/drivers/rsync",
+                 "cluster/drivers/haproxy", "cluster/ingress", "cluster/setup", "cluster/web", "cluster/discovery", "cluster/registry"]
 
 # Scripts that a program finds by looking into their folder.
 FOUND_BY_THEMSELVES = ["tests/lab/checks", "tests/lab/scenarios"]
@@ -62,13 +63,13 @@ LIBRARIES = {
     "openssl/": ["base", "server/tls", "client/keelson/internal", "cluster/web", "kvctl", *TESTING],
     "grpcpp/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
     "grpc/": ["client/keelson/internal", "kvctl", "cluster/api", *TESTING],
-    "curl/": ["cluster/engine", "cluster/web", "kvctl/cli"],
+    "curl/": ["cluster/drivers/engine", "cluster/web", "kvctl/cli"],
     "yaml.h": ["base"],
     "microhttpd.h": ["kvctl/ui"],
     "libtsm.h": ["kvctl/ui"],
     "zlib.h": ["server/zookeeper", "tests"],
     "snappy.h": ["server/zookeeper"],
-    "xxhash.h": ["cluster/rsync", "storage/mvcc"],
+    "xxhash.h": ["cluster/drivers/rsync", "storage/mvcc"],
     "crypt.h": ["server/access"],
     "archive": ["kvctl", "cluster/api", "cluster/discovery"],
     "kainjow/": ["cluster/registry"],
@@ -117,7 +118,8 @@ DRAWERS = {"util", "utils", "common", "misc", "helpers", "lib", "shared"}
 # Where nothing may reach the outside world but through a seam.
 PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", "server/node",
         "server/budget", "server/v2", "server/v2store", "server/znodes", "server/zookeeper",
-        "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule"]
+        "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule",
+        "cluster/mirror/controllers"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
 IMPURE_HEADERS = ["base/atomic_file.h", "base/bounded_read.h", "base/files.h", "base/owned_fd.h",
                   "base/spawn.h", "base/subprocess.h", "base/worker_pool.h"]
@@ -144,7 +146,7 @@ BANNED_IN_CLUSTER = {r"\bco_await (?!std::move\()": "await a future that has a n
 BANNED_IN_FOLDERS = {
     ("cluster", "kvctl"): {r"\bclient::internal\b": "use the public headers of libkeelson"},
     ("cluster/agent", "cluster/api", "cluster/kvagent", "cluster/control", "kvctl"): {
-        r"\bengine::(Request|Reply|Query|Command)\b": "add an operation to cluster/engine"},
+        r"\bengine::(Request|Reply|Query|Command)\b": "add an operation to cluster/drivers/engine"},
     ("cluster/agent", "cluster/kvagent"): {r"\.Then\(\s*(\[|$)": "await the future"},
 }
 BANNED_IN_TESTS = {

@@ -60,6 +60,8 @@ def check_matrix(tree):
 def subfolder_of(name: str, folder: str) -> str:
     """The subfolder of `folder` that holds the file `name`, or "." for a file of the folder itself."""
     parts = Path(name).relative_to(folder).parts
+    if any("/".join(parts[:2]) in layer for layer in rules.LAYERS[folder]):
+        return "/".join(parts[:2])
     return parts[0] if len(parts) > 1 else "."
 
 

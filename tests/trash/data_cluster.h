@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/control/trash.h"
+#include "cluster/control/volumes/trash.h"
 #include "tests/control/fakes.h"
 #include "tests/copies/mirrored_cluster.h"
 #include "tests/trash/sim_backups.h"

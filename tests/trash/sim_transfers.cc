@@ -1,7 +1,7 @@
 #include "tests/trash/sim_transfers.h"
 
 #include "absl/algorithm/container.h"
-#include "cluster/engine/volume_api.h"
+#include "cluster/drivers/engine/volume_api.h"
 #include "tests/hosts/fake_trees.h"
 
 namespace keelson::sim {

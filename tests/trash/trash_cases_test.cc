@@ -1,6 +1,6 @@
 // The trash with expiry, full disks, lost hosts and repeated commands.
-#include "cluster/control/mirrors.h"
-#include "cluster/control/removal.h"
+#include "cluster/control/apps/removal.h"
+#include "cluster/control/volumes/mirrors.h"
 #include "tests/trash/trash_fixture.h"
 
 namespace keelson::sim {

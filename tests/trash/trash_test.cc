@@ -1,5 +1,5 @@
 // One scenario for each way into and out of the trash. CI also runs these under ASan.
-#include "cluster/control/mirrors.h"
+#include "cluster/control/volumes/mirrors.h"
 #include "cluster/mirror/contents.h"
 #include "tests/trash/trash_fixture.h"
 

@@ -6,7 +6,7 @@
 #include <fstream>
 
 #include "base/files.h"
-#include "cluster/rsync/listing.h"
+#include "cluster/drivers/rsync/listing.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::backup {

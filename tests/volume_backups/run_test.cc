@@ -5,8 +5,8 @@
 #include "base/disk_shortage.h"
 #include "cluster/backup/coordinator.h"
 #include "cluster/backup/order_runner.h"
+#include "cluster/drivers/restic/errors.h"
 #include "cluster/model/backup_target.h"
-#include "cluster/restic/errors.h"
 #include "tests/cluster/played_store.h"
 #include "tests/volume_backups/shop.h"
 

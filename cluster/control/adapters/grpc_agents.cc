@@ -6,10 +6,10 @@
 #include "cluster/api/log_client.h"
 #include "cluster/api/port_client.h"
 #include "cluster/control/adapters/offload.h"
-#include "cluster/control/tasks.h"
-#include "cluster/engine/image_name.h"
-#include "cluster/engine/logins.h"
-#include "cluster/engine/tool.h"
+#include "cluster/control/containers/tasks.h"
+#include "cluster/drivers/engine/image_name.h"
+#include "cluster/drivers/engine/logins.h"
+#include "cluster/drivers/engine/tool.h"
 #include "proto/keelson/cluster_keys.h"
 
 namespace keelson::control {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cluster/control/adapters/grpc_agents.h"
-#include "cluster/control/container_agents.h"
+#include "cluster/control/containers/container_agents.h"
 
 namespace keelson::control {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "cluster/control/adapters/grpc_agents.h"
-#include "cluster/control/data_seam.h"
+#include "cluster/control/data/data_seam.h"
 
 namespace keelson::control {
 

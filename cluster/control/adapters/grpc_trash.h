@@ -7,7 +7,7 @@
 #include "cluster/api/trash_calls.h"
 #include "cluster/control/adapters/grpc_agents.h"
 #include "cluster/control/adapters/offload.h"
-#include "cluster/control/trash_seam.h"
+#include "cluster/control/volumes/trash_seam.h"
 
 namespace keelson::control {
 

@@ -9,8 +9,8 @@
 #include "base/json_value.h"
 #include "cluster/control/adapters/build_command.h"
 #include "cluster/control/adapters/offload.h"
-#include "cluster/engine/image_api.h"
-#include "cluster/engine/tool.h"
+#include "cluster/drivers/engine/image_api.h"
+#include "cluster/drivers/engine/tool.h"
 
 namespace keelson::control {
 namespace {

@@ -1,0 +1,210 @@
+#include "cluster/agent/files/images.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/drivers/engine/image_name.h"
+#include "cluster/drivers/engine/logins.h"
+
+namespace keelson::agent {
+
+std::optional<std::set<std::string>> NeededImages(const model::ClusterView& view) {
+  if (!view.unreadable().empty()) return std::nullopt;
+  std::set<std::string> names;
+  for (const auto& [id, app] : view.apps()) {
+    for (const auto& [number, release] : app.releases) {
+      for (const auto& [name, spec] : release.application.services) names.insert(ImageOf(*spec));
+    }
+    for (const auto& [name, job] : app.jobs) names.insert(ImageOf(*job.spec));
+  }
+  for (const auto& [id, task] : view.tasks()) {
+    if (task.allocation) names.insert(ImageOf(*task.allocation->spec));
+  }
+  return names;
+}
+
+Images::Images(const Parts& parts, Options options)
+    : parts_(parts),
+      options_(std::move(options)),
+      file_(parts.loop, parts.workers, parts.disk,
+            {.path = options_.path,
+             .encode = [this] { return ToJson(records_); },
+             .failed =
+                 [this](const absl::Status& error) {
+                   options_.log.Warn("can't save the image records; unused images may stay", error);
+                 }}) {
+  const auto text = file_.Read();
+  auto records = text.ok() ? ReadImageRecords(*text) : text.status();
+  if (records.ok()) {
+    records_ = *std::move(records);
+  } else if (!absl::IsNotFound(records.status())) {
+    options_.log.Warn("can't read the image records; unused images may stay", records.status());
+  }
+}
+
+client::Future<std::string> Images::Fetch(ImageRequest request) {
+  auto& waiting = waiting_[{request.name, request.pull.login}];
+  auto result = waiting.emplace_back(parts_.loop).GetFuture();
+  if (waiting.size() == 1) scope_.Spawn(RunTransfer(std::move(request)));
+  return result;
+}
+
+Background Images::RunTransfer(ImageRequest request) {
+  KEELSON_AWAIT_RESULT(result, FindOrDownload(request));
+  const auto waiting = waiting_.extract({request.name, request.pull.login});
+  KEELSON_CHECK(!waiting.empty(), "a transfer has at least one request");
+  for (const client::Promise<std::string>& promise : waiting.mapped()) promise.Set(result);
+}
+
+client::Future<std::optional<std::string>> Images::FindHere(ImageRequest request) {
+  KEELSON_AWAIT_RESULT(named, parts_.link.Run(engine::InspectImage(request.name)));
+  if (named.ok()) {
+    // An image without a record belongs to the operator.
+    if (records_.contains(request.name)) Record(request, named->id, records_[request.name].owned);
+    co_return std::optional(request.name);
+  }
+  if (!absl::IsNotFound(named.status())) co_return named.status();
+  const std::optional<std::string> id = IdOf(request.name);
+  if (!id) co_return id;
+  const bool owned = records_[request.name].owned;
+  KEELSON_AWAIT_RESULT(copy, parts_.link.Run(engine::InspectImage(*id)));
+  if (absl::IsNotFound(copy.status())) co_return std::optional<std::string>();
+  if (!copy.ok()) co_return copy.status();
+  Record(request, *id, owned);
+  co_return id;
+}
+
+client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
+  KEELSON_AWAIT_VALUE(here, FindHere(request));
+  if (here) co_return *here;
+  // Recorded first, so that the next agent owns the image if this one ends during the pull.
+  Record(request, "", /*owned=*/true);
+  KEELSON_AWAIT_RESULT(pulled, Pull(request));
+  if (pulled.ok()) {
+    KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(request.name)));
+    Record(request, image.id, /*owned=*/true);
+    co_return request.name;
+  }
+  if (absl::IsUnavailable(pulled.status())) co_return pulled.status();
+  KEELSON_AWAIT_RESULT(copied, CopyFromPeer(request));
+  if (copied.ok()) co_return copied;
+  Forget(request.name);
+  co_return absl::UnknownError(absl::StrCat("can't get the image ", request.name, ": ",
+                                            pulled.status().message(), "; ",
+                                            copied.status().message()));
+}
+
+client::Future<Done> Images::Pull(ImageRequest request) {
+  if (engine::IsImageId(request.name)) co_return absl::NotFoundError("it is in no registry");
+  if (request.pull.login.empty()) {
+    const auto read = [directory = options_.logins, name = request.name] {
+      return engine::LoginFor(directory, name);
+    };
+    KEELSON_AWAIT_RESULT(login, parts_.workers.Run(read));
+    // Most images need no login, so an unreadable one does not prevent the attempt.
+    request.pull.login = login.value_or("");
+  }
+  KEELSON_AWAIT_RESULT(
+      pulled, parts_.link.Run(engine::PullImage(request.name, request.pull, request.progress)));
+  co_return pulled;
+}
+
+client::Future<std::string> Images::CopyFromPeer(ImageRequest request) {
+  KEELSON_AWAIT_VALUE(copies, options_.find_copies(request.name));
+  // The engine may have the same image under another name.
+  for (const ImageCopy& copy : copies) {
+    KEELSON_AWAIT_RESULT(here, parts_.link.Run(engine::InspectImage(copy.id)));
+    if (!here.ok()) continue;
+    const bool owned = std::any_of(records_.begin(), records_.end(), [&copy](const auto& entry) {
+      return entry.second.id == copy.id && entry.second.owned;
+    });
+    Record(request, copy.id, owned);
+    co_return copy.id;
+  }
+  absl::Status error = absl::NotFoundError("no other host has it");
+  for (const ImageCopy& copy : copies) {
+    KEELSON_AWAIT_RESULT(loaded, options_.load_copy(copy, request.progress));
+    if (loaded.ok()) {
+      Record(request, *loaded, /*owned=*/true);
+      co_return loaded;
+    }
+    error = loaded.status();
+  }
+  co_return error;
+}
+
+void Images::RecordUpload(const std::string& id, bool owned, absl::Duration keep) {
+  Record({.name = id, .keep = keep}, id, records_.contains(id) ? records_[id].owned : owned);
+}
+
+std::optional<std::string> Images::IdOf(const std::string& name) const {
+  const auto found = records_.find(name);
+  if (found == records_.end() || found->second.id.empty()) return std::nullopt;
+  return found->second.id;
+}
+
+client::Future<Done> Images::Sweep(std::set<std::string> needed) {
+  std::vector<std::string> expired;
+  for (auto& [name, record] : records_) {
+    if (needed.contains(name)) {
+      // From now on the image goes as soon as no application refers to it.
+      record.kept_until = 0;
+    } else if (record.kept_until <= options_.now()) {
+      expired.push_back(name);
+    }
+  }
+  for (const std::string& name : expired) KEELSON_AWAIT_OK(Remove(name));
+  co_return Done();
+}
+
+// Yields the name or id that the engine is to remove, or nothing if the image must stay.
+client::Future<std::optional<std::string>> Images::RemovalTarget(std::string name,
+                                                                 ImageRecord record) {
+  std::optional<std::string> target;
+  KEELSON_AWAIT_RESULT(named, parts_.link.Run(engine::InspectImage(name)));
+  if (!named.ok() && !absl::IsNotFound(named.status())) co_return named.status();
+  if (named.ok() && !engine::IsImageId(name)) {
+    // If the name now means another image, the operator has tagged that one.
+    if (record.owned && (record.id.empty() || record.id == named->id)) target = name;
+  } else if (record.owned && !record.id.empty()) {
+    const bool shared = std::any_of(records_.begin(), records_.end(), [&](const auto& other) {
+      return other.first != name && other.second.id == record.id;
+    });
+    KEELSON_AWAIT_RESULT(image, parts_.link.Run(engine::InspectImage(record.id)));
+    if (image.ok() && !shared && image->tags.empty() && image->digests.empty()) target = record.id;
+  }
+  co_return target;
+}
+
+client::Future<Done> Images::Remove(std::string name) {
+  // A failed transfer may have dropped the record since the sweep began.
+  if (!records_.contains(name)) co_return Done();
+  const ImageRecord record = records_.at(name);
+  KEELSON_AWAIT_VALUE(target, RemovalTarget(name, record));
+  const bool requested_since =
+      !records_.contains(name) || records_.at(name).kept_until != record.kept_until;
+  if (requested_since) co_return Done();
+  if (target) {
+    KEELSON_AWAIT_RESULT(removed, parts_.link.Run(engine::RemoveImage(*target)));
+    // A container uses the image. The next sweep tries again.
+    if (absl::IsAlreadyExists(removed.status())) co_return Done();
+    if (!removed.ok() && !engine::IsEngineError(removed.status())) co_return removed;
+  }
+  Forget(name);
+  co_return Done();
+}
+
+void Images::Record(const ImageRequest& request, const std::string& id, bool owned) {
+  ImageRecord& record = records_[request.name];
+  record.id = id;
+  record.owned = owned;
+  record.kept_until = options_.now() + absl::ToInt64Milliseconds(request.keep);
+  file_.MarkChanged();
+}
+
+void Images::Forget(const std::string& name) {
+  records_.erase(name);
+  file_.MarkChanged();
+}
+
+}  // namespace keelson::agent

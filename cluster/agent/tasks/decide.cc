@@ -1,0 +1,256 @@
+#include "cluster/agent/tasks/decide.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "cluster/agent/mutants.h"
+#include "cluster/agent/tasks/probed_ports.h"
+#include "cluster/agent/tasks/start_gates.h"
+
+namespace keelson::agent {
+namespace {
+
+using engine::Container;
+using model::Health;
+using model::Phase;
+
+constexpr char kNotResponding[] = "not responding yet";
+
+// A container is failing after this many restarts or failed actions.
+constexpr int64_t kFailingAfter = 3;
+// A refusal may be brief: the previous owner of a host port may be about to exit.
+constexpr int64_t kFailingAfterRefusals = 5;
+
+// Whether the engine or the agent starts an exited container again.
+bool Restarts(const Container& container, const Observed& observed) {
+  if (observed.interrupted || NamesGate(container.error)) return true;
+  const bool by_agent = !container.Label(engine::kRestartLabel).empty();
+  if (observed.out_of_attempts) return false;
+  if (by_agent && container.policy == "on-failure") return container.exit_code != 0;
+  return container.policy == "always" || container.policy == "unless-stopped";
+}
+
+bool IsCreateOnly(const std::optional<model::Allocation>& desired) {
+  return desired && desired->spec->create_only;
+}
+
+bool IsGoneOrGoing(const std::optional<Container>& container) {
+  return !container || container->run == Container::Run::kRemoving ||
+         container->run == Container::Run::kDead;
+}
+
+std::string ExitReason(const Container& container) {
+  constexpr int64_t kMebibyte = 1 << 20;
+  if (!container.error.empty()) return container.error;
+  if (container.exit_code == kUnknownExitCode) {
+    return "the container was removed before its exit was seen, so its outcome is unknown";
+  }
+  if (!container.out_of_memory) return absl::StrCat("exited with code ", container.exit_code);
+  if (container.memory_limit <= 0) return "out of memory: the host has none left";
+  return absl::StrCat("out of memory at ", container.memory_limit / kMebibyte, "M");
+}
+
+std::string CrashLoopReason(const Container& container, const Observed& observed) {
+  std::string exits = absl::StrCat("exited ", container.restarts, " times");
+  if (container.out_of_memory) return absl::StrCat(exits, ", last ", ExitReason(container));
+  if (!observed.last_exit_code) return exits;
+  return absl::StrCat(exits, ", last with code ", *observed.last_exit_code);
+}
+
+void DescribeFailure(const Failure& failure, int failures, model::TaskStatus& status) {
+  status.message = failure.message;
+  if (failure.kind == Failure::Kind::kRefused) {
+    status.phase = Phase::kFailed;
+    status.health =
+        failures >= kFailingAfterRefusals ? Health::kRefusedRepeatedly : Health::kRefused;
+  } else {
+    status.phase = Phase::kPreparing;
+    if (failures >= kFailingAfter) status.health = Health::kFailing;
+  }
+}
+
+void DescribeRunning(const Container& container, const Observed& observed,
+                     model::TaskStatus& status) {
+  const bool checked = container.health != Container::Health::kNone;
+  const bool crash_loop = container.restarts >= kFailingAfter && !observed.stable;
+  status.phase = crash_loop || observed.activity ? Phase::kStarting : Phase::kRunning;
+  if (container.run == Container::Run::kPaused) {
+    // The engine also reports such a container as unhealthy, which is no failure of its program.
+    status.message = "the container is paused";
+  } else if (container.health == Container::Health::kUnhealthy) {
+    status.health = Health::kFailing;
+    status.message = absl::StrCat("the health check fails: ", container.last_check);
+  } else if (crash_loop) {
+    status.health = Health::kFailing;
+    status.message = CrashLoopReason(container, observed);
+  } else if (observed.activity) {
+    status.message = *observed.activity;
+  } else if (observed.draining) {
+    status.health = Health::kNotReady;
+  } else if (checked ? container.health == Container::Health::kHealthy : observed.probe_passed) {
+    status.health = Health::kReady;
+  } else {
+    status.message = checked ? "waiting for the health check to pass" : kNotResponding;
+  }
+}
+
+void DescribeProbe(const model::ServiceSpec& spec, const Observed& observed,
+                   model::TaskStatus& status) {
+  const ProbedPorts ports = PortsToProbe(spec);
+  if (ports.numbers.empty()) return;
+  if (!observed.probe_timed_out || !ports.required) {
+    status.message = absl::StrCat("waiting for port ", ports.ToString(), " to accept connections");
+    return;
+  }
+  status.health = Health::kFailing;
+  status.message = absl::StrCat(
+      "port ", ports.ToString(), " has accepted no connection for ",
+      absl::FormatDuration(kProbeTimeout),
+      "; make the program listen on 0.0.0.0, or add a `healthcheck` if it needs more time");
+}
+
+void DescribeExited(const Container& container, const Observed& observed,
+                    model::TaskStatus& status) {
+  if (Restarts(container, observed)) {
+    status.phase = Phase::kStarting;
+    if (!observed.awaits_restart) return;
+    if (container.restarts > kFailingAfter) status.health = Health::kFailing;
+    status.message = absl::StrCat(ExitReason(container), ", restarting");
+  } else if (container.exit_code == 0) {
+    status.phase = Phase::kComplete;
+  } else {
+    status.phase = Phase::kFailed;
+    status.message = ExitReason(container);
+  }
+}
+
+void DescribeContainer(const Container& container, const Observed& observed, bool should_run,
+                       model::TaskStatus& status) {
+  switch (container.run) {
+    case Container::Run::kRunning:
+    case Container::Run::kPaused:
+      DescribeRunning(container, observed, status);
+      if (!should_run) status.phase = Phase::kStopping;
+      break;
+    case Container::Run::kRestarting:
+      status.phase = Phase::kStarting;
+      if (container.restarts >= kFailingAfter) status.health = Health::kFailing;
+      status.message = absl::StrCat(ExitReason(container), ", restarting");
+      break;
+    case Container::Run::kExited:
+    case Container::Run::kDead:
+      status.phase = Phase::kStopped;
+      if (should_run) DescribeExited(container, observed, status);
+      break;
+    case Container::Run::kCreated:
+      status.phase = should_run ? Phase::kStarting : Phase::kStopped;
+      status.message = observed.activity.value_or("");
+      break;
+    case Container::Run::kRemoving:
+      status.phase = Phase::kStarting;
+  }
+}
+
+std::optional<int64_t> FinalExitCodeOf(const Observed& observed) {
+  if (observed.interrupted) return std::nullopt;
+  if (IsGoneOrGoing(observed.container)) return observed.final_exit_code;
+  const Container& container = *observed.container;
+  if (container.run != Container::Run::kExited || Restarts(container, observed))
+    return std::nullopt;
+  return container.exit_code;
+}
+
+}  // namespace
+
+bool MayRunOnlyOnce(const model::ServiceSpec& spec) {
+  const model::Restart::Mode mode = RestartOf(spec).mode;
+  return mode != model::Restart::Mode::kAlways && mode != model::Restart::Mode::kUnlessStopped;
+}
+
+void UpdateFinalExit(const std::optional<model::Allocation>& desired, Observed& observed) {
+  const bool is_job = desired && desired->is_job();
+  if (is_job) observed.interrupted = false;
+  if (!IsGoneOrGoing(observed.container)) {
+    observed.may_have_run = is_job && observed.container->run != Container::Run::kCreated;
+  } else if (std::exchange(observed.may_have_run, false) && !observed.final_exit_code) {
+    observed.final_exit_code = observed.last_exit_code.value_or(kUnknownExitCode);
+  }
+  // Other services need such a container, so it is created again if it is pruned.
+  observed.final_exit_code = IsCreateOnly(desired) ? std::nullopt : FinalExitCodeOf(observed);
+}
+
+Action Decide(const std::optional<model::Allocation>& desired, const Observed& observed) {
+  if (!observed.container) {
+    const bool should_run = desired && !desired->stopped && !FinalExitCodeOf(observed);
+    return should_run ? Action::kCreate : Action::kNone;
+  }
+  const Container& container = *observed.container;
+  if (container.run == Container::Run::kRemoving) return Action::kNone;
+  if (!desired && kMutantLeftoversStay && !container.is_active()) return Action::kNone;
+  if (!desired) return container.is_active() ? Action::kStop : Action::kRemove;
+  if (desired->stopped && kMutantStoppedRunsOn) return Action::kNone;
+  if (desired->stopped) return container.is_active() ? Action::kStop : Action::kNone;
+  switch (container.run) {
+    case Container::Run::kCreated:
+      return IsCreateOnly(desired) ? Action::kNone : Action::kStart;
+    case Container::Run::kExited:
+      return Restarts(container, observed) && !observed.awaits_restart ? Action::kStart
+                                                                       : Action::kNone;
+    case Container::Run::kDead:
+      return Action::kRemove;
+    default:
+      return Action::kNone;
+  }
+}
+
+void DescribeEndedUnseen(model::TaskStatus& status) {
+  status.phase = Phase::kStarting;
+  status.running = false;
+  status.health = Health::kNotReady;
+  status.message = "the container has stopped";
+}
+
+model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
+                           const Observed& observed) {
+  const std::optional<Container>& container = observed.container;
+  model::TaskStatus status;
+  if (desired) status.slot = desired->slot;
+  if (container) {
+    if (!desired) status.slot = model::SlotId::Parse(container->Label(engine::kSlotLabel));
+    status.running = container->run == Container::Run::kRunning;
+    status.container = container->id;
+    status.image = container->image;
+    status.address = container->address;
+    const bool restarted = status.running && container->restarts > 0;
+    status.exit_code = restarted ? observed.last_exit_code.value_or(0) : container->exit_code;
+    status.restarts = container->restarts;
+    status.memory = observed.usage.memory;
+    status.cpus = observed.usage.cpus;
+  }
+  const std::optional<int64_t> final_exit_code = FinalExitCodeOf(observed);
+  if (desired && !desired->stopped && final_exit_code && IsGoneOrGoing(container)) {
+    status.exit_code = *final_exit_code;
+    DescribeExited({.exit_code = *final_exit_code}, observed, status);
+  } else if (observed.failure) {
+    DescribeFailure(*observed.failure, observed.failures, status);
+  } else if (container) {
+    DescribeContainer(*container, observed, desired && !desired->stopped, status);
+    if (desired && status.message == kNotResponding)
+      DescribeProbe(*desired->spec, observed, status);
+  } else {
+    status.phase = desired && desired->stopped ? Phase::kStopped : Phase::kPreparing;
+    status.message = observed.activity.value_or("");
+  }
+  if (IsCreateOnly(desired) && container && container->run == Container::Run::kCreated &&
+      !desired->stopped) {
+    status.phase = Phase::kComplete;
+    status.message = "created, and never started";
+  }
+  status.warning = observed.warning;
+  if (observed.held && status.message.empty()) status.message = "a backup is in progress";
+  if (!desired && observed.removed_as_failed) status.health = Health::kFailing;
+  if (container && observed.ended_unseen) DescribeEndedUnseen(status);
+  return status;
+}
+
+}  // namespace keelson::agent

@@ -1,0 +1,26 @@
+// Runs a service's `post_start` and `pre_stop` commands in its container.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cluster/agent/tasks/task_table.h"
+#include "cluster/drivers/engine/link.h"
+#include "cluster/model/container_spec.h"
+
+namespace keelson::agent {
+
+// Runs the hooks in order, and stops at the first that fails. The error has `kind`, the command and
+// the end of its output. `link` outlives the future.
+client::Future<client::Done> RunHooks(engine::Link& link, std::string container, std::string kind,
+                                      std::vector<model::Hook> hooks);
+
+// Runs the `post_start` hooks. If one fails, the start has failed: the container is stopped, and
+// later started again. REQUIRES: the task is acting, and the references outlive the future.
+client::Future<client::Done> RunPostStart(engine::Link& link, TaskTable& tasks,
+                                          const model::Allocation& allocation);
+
+// The error for a hook that has failed, with the end of its output.
+absl::Status HookFailure(const std::string& hook, int64_t exit_code, std::string output);
+
+}  // namespace keelson::agent

@@ -1,0 +1,108 @@
+// The desired and the observed state of each container of this host. The table reads the observed
+// state from the engine and reports status changes; it never changes a container.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/agent/background.h"
+#include "cluster/agent/network/host_subnet.h"
+#include "cluster/agent/tasks/decide.h"
+#include "cluster/drivers/engine/link.h"
+
+namespace keelson::agent {
+
+// A container counts as stable once it has run this long.
+inline constexpr absl::Duration kStableAfter = absl::Seconds(10);
+
+struct Task {
+  enum class Progress {
+    kIdle,
+    kActing,      // an action is in progress, and the task must not be erased
+    kBackingOff,  // no action may begin until a timer ends
+  };
+
+  std::optional<model::Allocation> desired = {};
+  Observed observed = {};
+  std::optional<model::TaskStatus> reported = {};
+  Progress progress = Progress::kIdle;
+  bool probing = false;
+  bool starting = false;           // the present action is about to start the container
+  bool removing = false;           // the engine is removing the container
+  bool renaming = false;           // another task is renaming the container
+  bool name_not_restored = false;  // RestoreName has failed since the last resync
+  bool rebooted = false;           // it ran when the machine went down
+  bool adopted_volumes = false;    // the ledger has seen the container
+  bool image_has_data = false;     // a creation without the store has ended for that reason
+  bool was_ready = false;          // when the previous agent ended; spares the first probe
+  int64_t exits = 0;  // of a container that the agent restarts; the engine does not count them
+  std::deque<client::EventLoop::Instant> recent_exits = {};  // those that count as attempts
+  client::EventLoop::Instant started_at = {};                // when the agent saw its last start
+  Scope timers;
+};
+
+// Loop thread only. It lives as long as the loop runs anything.
+class TaskTable {
+ public:
+  using Id = model::AllocationId;
+
+  struct Events {
+    // The task has changed, or one of its timers has ended. The task may no longer exist.
+    std::function<void(const Id& id)> changed = {};
+    // The status to publish has changed. There is no status once the task is erased.
+    std::function<void(const Id& id, const std::optional<model::TaskStatus>& status)> report = {};
+    std::function<int64_t()> now = {};  // milliseconds since 1970
+  };
+
+  // `link` outlives it.
+  TaskTable(client::EventLoop loop, engine::Link& link, Events events);
+
+  Task& FindOrAdd(const Id& id) { return tasks_[id]; }
+  Task* Find(const Id& id);
+  // REQUIRES: the task is acting.
+  Task& Acting(const Id& id);
+  void Erase(const Id& id);
+  const std::map<Id, Task>& tasks() const { return tasks_; }
+  std::vector<Id> Ids() const;
+
+  void SetSubnet(const HostSubnet& subnet) { subnet_ = subnet; }
+  // REQUIRES: SetSubnet has been called.
+  const HostSubnet& subnet() const;
+  std::set<std::string> UsedAddresses() const;
+
+  // Inspects one container, or all of Keelson's. Fails only if the engine gives no response or, for
+  // RefreshAll, no list.
+  client::Future<Done> Refresh(std::string container);
+  client::Future<Done> RefreshAll();
+
+  // Records the code with which a container has exited. The engine may have restarted it since.
+  void NoteExit(const std::string& container, int64_t exit_code);
+
+  // Reports the task's status if it differs from the last report.
+  void Report(const Id& id);
+  // REQUIRES: the task is acting.
+  void SetActivity(const Id& id, std::string activity);
+  // Blocks actions for `delay`. REQUIRES: the task is idle.
+  void BackOff(const Id& id, absl::Duration delay);
+
+ private:
+  void Record(const Id& id, const engine::Container& container);
+  void CountExit(const Id& id, Task& task);
+  Background EndRestartDelay(Id id, absl::Duration delay);
+  void Forget(const std::string& container);
+  Background EndBackOff(Id id, absl::Duration delay);
+  Background MarkStable(Id id);
+
+  const client::EventLoop loop_;
+  engine::Link& link_;
+  const Events events_;
+  std::optional<HostSubnet> subnet_;
+  std::map<Id, Task> tasks_;
+};
+
+}  // namespace keelson::agent

@@ -1,0 +1,160 @@
+#include "cluster/control/deploy/pending_fixes.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/control/deploy/port_assignment.h"
+#include "cluster/control/deploy/released_files.h"
+#include "cluster/control/deploy/service_selection.h"
+#include "cluster/model/spec_hash.h"
+
+namespace keelson::control {
+namespace {
+
+using model::ServiceSpec;
+
+// A part of a service that the loader of release 8a4b631 did not produce.
+struct LoaderFix {
+  const char* text;
+  // Turns the spec into the one that release 8a4b631 stores for the same project.
+  void (*undo)(ServiceSpec* spec);
+};
+
+constexpr LoaderFix kLoaderFixes[] = {
+    {"it runs only on hosts with the architecture of its image",
+     [](ServiceSpec* spec) { spec->image_platforms.clear(); }},
+    {"files of the project are writable unless they are `:ro`, and edits of its data are delivered",
+     UndoDataContent},
+    {"files of the project keep their owners and modes", UndoFileOwners},
+    {"`:z` takes effect for files of the project", UndoRelabelling},
+    {"`gpus` takes effect", [](ServiceSpec* spec) { spec->gpus.clear(); }},
+};
+
+// A service in both of its forms.
+struct Forms {
+  ServiceSpec released = {};
+  ServiceSpec fixed = {};
+  std::vector<std::string> differences = {};
+};
+
+void UndoLoaderFixes(Forms* forms) {
+  for (const LoaderFix& fix : kLoaderFixes) {
+    const ServiceSpec before = forms->released;
+    fix.undo(&forms->released);
+    if (forms->released != before) forms->differences.emplace_back(fix.text);
+  }
+}
+
+void EnableAllKeys(Forms* forms) {
+  ServiceSpec& spec = forms->fixed;
+  if (std::exchange(spec.all_keys, true)) return;
+  const std::pair<bool, const char*> keys[] = {
+      {!spec.annotations.empty(), "`annotations` take effect"},
+      {!spec.deploy.resources.reservations.devices.empty(), "reserved `devices` take effect"},
+      {RunsToCompletion(spec), "the service runs as a job"},
+      {HasTimedRestarts(spec), "all of `restart_policy` takes effect"}};
+  // Without platforms, the next deployment could mistake the service for one that release 8a4b631
+  // has stored, and would then hold back a key that the user adds, such as `gpus`.
+  spec.all_keys = spec.image_platforms.empty();
+  for (const auto& [used, text] : keys) {
+    spec.all_keys |= used;
+    if (used) forms->differences.emplace_back(text);
+  }
+}
+
+// Release 8a4b631 could not open port 53 on all addresses of a host.
+void PublishDnsPort(Forms* forms) {
+  bool publishes = false;
+  for (model::PortSpec& port : forms->fixed.ports) {
+    const std::optional<model::ClusterPort> outer = ClusterPortOf(port);
+    port.beside_dns =
+        outer && outer->id.number == 53 && outer->address == model::ClusterPort::kAnyAddress;
+    publishes |= port.beside_dns;
+  }
+  if (publishes) forms->differences.emplace_back("port 53 is published");
+}
+
+// As in Compose, `deploy.restart_policy` overrides `restart`. The result is stored as `restart`,
+// because the hash of older containers does not cover the policy.
+void ResolveRestart(const ServiceSpec* stored, Forms* forms) {
+  using Mode = model::Restart::Mode;
+  ServiceSpec& spec = forms->fixed;
+  if (spec.deploy.restart_policy) spec.restart.reset();
+  model::Restart restart = RestartOf(spec);
+  if (RunsToCompletion(spec) && restart.mode != Mode::kNo) restart.mode = Mode::kOnFailure;
+  const bool loses_policy = stored != nullptr && !stored->restart && RestartOf(*stored) != restart;
+  if (spec.deploy.restart_policy || spec.restart || loses_policy) spec.restart = restart;
+  if (restart != RestartOf(forms->released) && !RunsToCompletion(spec)) {
+    forms->differences.emplace_back("`restart_policy` overrides `restart`");
+  }
+}
+
+bool IsUnchanged(const ServiceSpec& released, const model::ApplicationSpec& application,
+                 const model::Shared<ServiceSpec>& stored, const model::Release& current) {
+  return released.deploy.mode == stored->deploy.mode &&
+         released.deploy.restart_policy == stored->deploy.restart_policy &&
+         DocumentHash(released, application) == DocumentHash(stored, current.application);
+}
+
+const model::Shared<ServiceSpec>* FindStored(const model::Release* current,
+                                             const std::string& service) {
+  if (current == nullptr) return nullptr;
+  const auto found = current->application.services.find(service);
+  return found != current->application.services.end() ? &found->second : nullptr;
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
+                                                   const std::set<std::string>& recreated,
+                                                   model::ApplicationSpec* application) {
+  const model::Release* const current = CurrentRelease(view, application->name);
+  PortAssignment ports(view, *application);
+  std::vector<PendingFix> pending;
+  for (auto& [name, spec] : application->services) {
+    const model::Shared<ServiceSpec>* const stored = FindStored(current, name);
+    const ServiceSpec* const before = stored != nullptr ? &**stored : nullptr;
+    Forms forms{.released = *spec, .fixed = *spec};
+    UndoLoaderFixes(&forms);
+    EnableAllKeys(&forms);
+    PublishDnsPort(&forms);
+    ResolveRestart(before, &forms);
+    const bool keeps = stored != nullptr && !recreated.contains(name) &&
+                       IsUnchanged(forms.released, *application, *stored, *current);
+    if (keeps) {
+      if (absl::c_any_of(spec->ports, NeedsNumber)) {
+        forms.differences.emplace_back("each port without a fixed number is published");
+      }
+      for (std::string& text : forms.differences) pending.push_back({name, std::move(text)});
+    } else if (absl::Status assigned = ports.Assign(name, before, &forms.fixed); !assigned.ok()) {
+      return assigned;
+    }
+    ServiceSpec& result = keeps ? forms.released : forms.fixed;
+    if (result != *spec) spec = std::move(result);
+  }
+  return pending;
+}
+
+void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,
+                       const model::ApplicationSpec& application) {
+  constexpr int kHasAnnotations = 24;
+  const auto old = absl::c_find_if(view.hosts(), [](const auto& entry) {
+    const std::optional<model::HostInfo>& info = entry.second.info;
+    const std::string version = info && info->engine ? info->engine->version : "";
+    int major = 0;
+    return absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
+           major < kHasAnnotations;
+  });
+  if (old == view.hosts().end()) return;
+  for (const auto& [name, spec] : application.services) {
+    if (spec->annotations.empty()) continue;
+    context.Report(
+        KeyIgnored{name, absl::StrCat("`annotations` need Docker ", kHasAnnotations,
+                                      " or later, and have no effect on ", old->first,
+                                      " with Docker ", old->second.info->engine->version)});
+  }
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,179 @@
+#include "cluster/control/deploy/plan.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "base/await.h"
+#include "cluster/control/access/sharing.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/data/compose_data.h"
+#include "cluster/control/data/data_preview.h"
+#include "cluster/control/data/project_data.h"
+#include "cluster/control/deploy/forecast.h"
+#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
+#include "cluster/control/deploy/shipped_files.h"
+#include "cluster/control/deploy/take_over.h"
+#include "cluster/control/images/image_pinning.h"
+#include "cluster/control/routes/registry.h"
+#include "cluster/control/routes/routes.h"
+#include "cluster/control/volumes/backups.h"
+#include "cluster/control/volumes/copies.h"
+#include "cluster/model/mirror.h"
+
+namespace keelson::control {
+namespace {
+
+std::vector<const model::Allocation*> AllocationsOf(const model::ClusterView& view,
+                                                    const AppId& app) {
+  std::vector<const model::Allocation*> allocations;
+  for (const auto* const entry : view.TasksOf(app)) {
+    if (entry->second.allocation) allocations.push_back(&*entry->second.allocation);
+  }
+  return allocations;
+}
+
+std::vector<PlanStep> StepsBetween(const model::ClusterView& before,
+                                   const model::ClusterView& after, const AppId& app) {
+  using Step = PlanStep::Action;
+  const std::vector<const model::Allocation*> current = AllocationsOf(before, app);
+  std::set<SlotId> slots_before;
+  for (const auto* const allocation : current) slots_before.insert(allocation->slot);
+  std::set<SlotId> slots_after;
+  std::vector<PlanStep> steps;
+  for (const auto* const allocation : AllocationsOf(after, app)) {
+    const SlotId& slot = allocation->slot;
+    slots_after.insert(slot);
+    const auto same = before.tasks().find(allocation->task());
+    Step action = slots_before.contains(slot) ? Step::kReplace : Step::kCreate;
+    if (same != before.tasks().end() && same->second.allocation) action = Step::kKeep;
+    steps.push_back({action, *allocation});
+  }
+  for (const auto* const allocation : current) {
+    if (!slots_after.contains(allocation->slot)) {
+      steps.push_back({Step::kRemove, *allocation});
+    }
+  }
+  return steps;
+}
+
+std::set<std::string> ApartFromAnchor(const schedule::Affinity& affinity,
+                                      const std::vector<const model::Allocation*>& allocations) {
+  std::set<std::string> apart;
+  const auto anchor = absl::c_find_if(allocations, [&affinity](const model::Allocation* one) {
+    return !affinity.anchors.empty() && one->service() == affinity.anchors.front();
+  });
+  if (anchor == allocations.end()) return apart;
+  for (const auto* const one : allocations) {
+    if (one->host == (*anchor)->host || one->slot.is_global() || one->is_job()) continue;
+    if (one->spec->single_host && affinity.Binds(one->service())) apart.insert(one->service());
+  }
+  return apart;
+}
+
+// The agent reports this fix, because it is a property of the container and not of its spec.
+void AddPendingResolvers(const model::ClusterView& view, Plan* plan) {
+  std::set<std::string> services;
+  for (const auto& [action, allocation] : plan->steps) {
+    if (action != PlanStep::Action::kKeep) continue;
+    const std::optional<model::TaskStatus>& status = view.tasks().at(allocation.task()).status;
+    if (!status || !status->outdated_resolver || !services.insert(allocation.service()).second)
+      continue;
+    plan->pending.push_back(
+        {allocation.service(),
+         "/etc/resolv.conf becomes writable and gets the host's search domains"});
+  }
+}
+
+void AddSurvival(const model::ClusterView& after, const compose::Package& package,
+                 model::Millis now, Plan* plan) {
+  plan->survival =
+      mirror::ForecastSurvival(after, package.application.name,
+                               package.mirror_bytes.value_or(model::kDefaultMirrorBytes), now);
+  for (const mirror::PlannedMirror& mirror : plan->survival->mirrors) {
+    std::erase_if(plan->volumes, [&mirror](const PlannedVolume& volume) {
+      return mirror.copy && mirror.volumes.contains(volume.mount.name);
+    });
+  }
+}
+
+Plan MakePlan(const model::ClusterView& view, const compose::Package& package,
+              std::set<std::string> recreated, model::Millis now) {
+  const model::ApplicationSpec& spec = package.application;
+  const AppId& app = spec.name;
+  AddRestartedDependents(spec, CurrentRelease(view, app), &recreated);
+  const model::ClusterView after = ForecastDeployment(view, app, spec, now, recreated);
+  Plan plan{.steps = StepsBetween(view, after, app), .ports = model::PortsOf(spec)};
+  if (const auto* const status = FindRolloutStatus(after, app)) plan.unplaceable = status->waiting;
+  plan.discovery = DiscoveryAdviceFor(spec);
+  plan.affinity = schedule::AffinityOf(spec);
+  plan.apart = ApartFromAnchor(plan.affinity, AllocationsOf(after, app));
+  plan.single_host_network = schedule::SingleHostNetworkOf(spec);
+  for (const auto* const allocation : AllocationsOf(after, app)) {
+    if (allocation->slot.is_global() || allocation->is_job()) continue;
+    for (const model::DataMount& mount : model::AllDataOf(after, *allocation)) {
+      if (!mount.ephemeral)
+        plan.volumes.push_back({allocation->service(), allocation->host, mount});
+    }
+  }
+  if (package.copies == 2) AddSurvival(after, package, now, &plan);
+  plan.second_copies = CheckCopies(view, package);
+  return plan;
+}
+
+}  // namespace
+
+Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
+  compose::Package& package = request.package;
+  const AppId app = package.application.name;
+  ClusterReader reader(context, app);
+  KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
+  KEELSON_AWAIT_RESULT(sealed, SealSecrets(context, &package));
+  DataOptions options{.keeps_other_services = !request.services.empty()};
+  if (!view.apps().contains(app) && !package.mounts.empty()) {
+    KEELSON_AWAIT_RESULT(found, FindComposeData(context, view, app));
+    if (found.ok()) options.compose_mounts = AllMountsOf(*found);
+  }
+  KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
+  const std::set<std::string> recreated = ServicesToRecreate(package.application, request.services,
+                                                             request.force_recreate, request.scope);
+  package.application = SelectServices(package.application, request.services,
+                                       CurrentRelease(view, app), request.scope);
+  if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
+  if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
+  if (auto fits = CheckAdmissible(view, package.application, {}); !fits.ok()) co_return fits;
+  if (auto sole = CheckSecondWriters(view, package.application); !sole.ok()) co_return sole;
+  KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, package.application),
+                                ShareMode::kOnlyInView));
+  // The two checks run in parallel, because each may wait for a host that has just died.
+  auto pinning = PinImages(context, view, {.options = request.images, .dry_run = true}, &package);
+  absl::Status compose_containers;
+  if (!view.apps().contains(app)) {
+    KEELSON_AWAIT_RESULT(checked,
+                         CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
+    compose_containers = checked.status();
+  }
+  const auto pinned = co_await std::move(pinning);
+  const auto pending = ApplyFixes(view, recreated, &package.application);
+  if (!pending.ok()) co_return pending.status();
+  ReportIgnoredKeys(context, view, package.application);
+  KEELSON_AWAIT_OK(PreviewProjectData(context, view, data, &package));
+  KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
+  Plan plan = MakePlan(view, package, recreated, context.now());
+  for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
+  plan.pending = *pending;
+  for (const auto& [name, spec] : package.application.services) {
+    for (const auto& route : spec->routes)
+      plan.routes.push_back({model::RouteRecordOf({app, name}, route)});
+  }
+  plan.backups = CoverageOf(view, package.application);
+  plan.backup_settings = CheckBackups(view, package.application);
+  AddPendingResolvers(view, &plan);
+  plan.secrets = sealed.status();
+  plan.images = pinned.status();
+  plan.compose_containers = compose_containers;
+  co_return std::move(plan);
+}
+
+}  // namespace keelson::control

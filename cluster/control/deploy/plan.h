@@ -1,0 +1,80 @@
+// Shows what a deployment would do, and changes nothing.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "cluster/compose/pack.h"
+#include "cluster/control/context.h"
+#include "cluster/control/deploy/discovery_advice.h"
+#include "cluster/control/deploy/pending_fixes.h"
+#include "cluster/control/deploy/service_selection.h"
+#include "cluster/control/images/image_pinning.h"
+#include "cluster/mirror/controllers/survival.h"
+#include "cluster/model/allocation.h"
+#include "cluster/model/app_records.h"
+#include "cluster/model/backup_coverage.h"
+#include "cluster/model/inventory.h"
+#include "cluster/model/route_health.h"
+#include "cluster/schedule/together.h"
+
+namespace keelson::control {
+
+struct PlanRequest {
+  compose::Package package = {};
+  std::vector<std::string> services = {};  // as in DeployRequest
+  bool force_recreate = false;
+  DeployScope scope = {};
+  ImageOptions images = {};
+};
+
+struct PlanStep {
+  enum class Action { kKeep, kCreate, kReplace, kRemove };
+  Action action = Action::kKeep;
+  // For kRemove, the current allocation; otherwise the future one.
+  model::Allocation allocation = {};
+};
+
+// A volume that keeps a container on its host.
+struct PlannedVolume {
+  std::string service = {};
+  std::string host = {};
+  model::DataMount mount = {};
+};
+
+struct Plan {
+  std::vector<PlanStep> steps = {};
+  std::vector<model::Waiting> unplaceable = {};
+  std::vector<model::Port> ports = {};
+  // A network with a subnet of its own, which keeps the whole application on one host.
+  std::optional<std::string> single_host_network = {};
+  schedule::Affinity affinity = {};
+  std::set<std::string> apart = {};  // The services that it binds, and that run on another host.
+  std::vector<PlannedVolume> volumes = {};
+  std::set<std::string> data_paths = {};  // The paths of the project that are data.
+  std::vector<PendingFix> pending = {};
+  std::vector<DiscoveryAdvice> discovery = {};
+  model::BackupCoverage backups = {};
+  std::vector<model::RouteState> routes = {};
+  std::optional<mirror::Survival> survival = {};  // With two copies. `volumes` lacks those.
+  // The failures that a deployment would meet.
+  absl::Status secrets = {};
+  absl::Status images = {};
+  absl::Status backup_settings = {};
+  absl::Status second_copies = {};
+  absl::Status compose_containers = {};  // ComposePolicy::kTakeOver would resolve it
+
+  bool CanRun() const {
+    return unplaceable.empty() && secrets.ok() && images.ok() && backup_settings.ok() &&
+           second_copies.ok();
+  }
+};
+
+// Reports ImageNotice, ImageChanged and ImagesNotPinned. Fails if the store cannot be read, or if
+// no port is free.
+Future<Plan> PlanDeployment(const Context& context, PlanRequest request);
+
+}  // namespace keelson::control

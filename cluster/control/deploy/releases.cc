@@ -1,0 +1,111 @@
+#include "cluster/control/deploy/releases.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/access/sharing.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/rollback_preview.h"
+#include "cluster/control/images/image_choice.h"
+#include "cluster/control/images/image_survey.h"
+#include "cluster/schedule/rollback.h"
+
+namespace keelson::control {
+namespace {
+
+// Whether a change such as `scale` has made the result of a rollback the desired release.
+bool DesiresRestoredRelease(const StoredApplication& stored) {
+  const model::Release* const desired = stored.DesiredRelease();
+  if (desired == nullptr) return false;
+  const model::Release& newest = stored.releases.rbegin()->second;
+  return newest.by == schedule::kAuthorOfMixtures ? desired == &newest : desired != &newest;
+}
+
+absl::StatusOr<int64_t> RollbackTarget(const StoredApplication& stored, std::optional<int64_t> to) {
+  if (to) {
+    if (stored.releases.contains(*to)) return *to;
+    return Refused(absl::NotFoundError(absl::StrCat(
+        "release ", *to, " is not kept; `kvctl rollout status` lists the releases that are")));
+  }
+  const int64_t desired = stored.desired ? stored.desired->release : 0;
+  // An earlier release would take back what the automatic rollback has spared.
+  if (stored.ActiveRelease() != stored.DesiredRelease()) return stored.ActiveRelease()->number;
+  if (DesiresRestoredRelease(stored)) return desired;
+  for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
+    if (entry->first < desired && !WasNeverReady(stored.status, entry->first)) return entry->first;
+  }
+  return Refused(
+      absl::NotFoundError("no release before this one has been ready; `kvctl rollout status` lists "
+                          "the releases, and `--to` selects one"));
+}
+
+std::optional<RollbackPreview::Downgrade> DowngradeOf(const std::string& service,
+                                                      const model::ServiceSpec& from,
+                                                      const model::ServiceSpec& to) {
+  RollbackPreview::Downgrade downgrade{service, from.image, to.image};
+  if (from.pinned && to.pinned) {
+    if (ShortDigest(*from.pinned) == ShortDigest(*to.pinned)) return std::nullopt;
+    if (from.image != to.image) return downgrade;
+    absl::StrAppend(&downgrade.from, " (", ShortDigest(*from.pinned), ")");
+    absl::StrAppend(&downgrade.to, " (", ShortDigest(*to.pinned), ")");
+  }
+  if (downgrade.from == downgrade.to) return std::nullopt;
+  return downgrade;
+}
+
+}  // namespace
+
+Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  if (stored.releases.empty()) co_return NoSuchApplication(app);
+  const model::DesiredState desired = stored.desired.value_or(model::DesiredState());
+  ReleaseHistory history{
+      .status = stored.status,
+      .latest = {app, desired.release, desired.attempt, stored.desired_revision}};
+  for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
+    const model::Release& release = entry->second;
+    history.releases.push_back(
+        {release.number, release.at, release.by, WasNeverReady(stored.status, release.number)});
+  }
+  co_return std::move(history);
+}
+
+Future<RollbackPreview> PreviewRollback(const Context& context, AppId app,
+                                        std::optional<int64_t> to) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  const auto target = RollbackTarget(stored, to);
+  if (!target.ok()) co_return target.status();
+  RollbackPreview preview{.release = *target};
+  const model::Release* const active = stored.ActiveRelease();
+  if (active == nullptr) co_return std::move(preview);
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  const model::ApplicationSpec& restored = stored.releases.at(*target).application;
+  for (const auto& [name, spec] : active->application.services) {
+    if (!restored.services.contains(name) || !HasStoredData(view, restored, name)) continue;
+    if (auto downgrade = DowngradeOf(name, *spec, *restored.services.at(name)))
+      preview.downgrades.push_back(*std::move(downgrade));
+  }
+  co_return std::move(preview);
+}
+
+Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64_t> to) {
+  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
+  const auto target = RollbackTarget(stored, to);
+  if (!target.ok()) co_return target.status();
+  const auto release = stored.releases.find(*target);
+  KEELSON_CHECK(release != stored.releases.end(), "a rollback restores a stored release");
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  if (absl::Status sole = CheckSecondWriters(view, release->second.application); !sole.ok())
+    co_return sole;
+  const auto resume = [](model::DesiredState& desired, const StoredApplication&) {
+    desired.paused = false;
+  };
+  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, app, release->second.application, resume));
+  co_return Rollback{.restored = *target,
+                     .rollout = std::move(rollout),
+                     .never_ready = WasNeverReady(stored.status, *target)};
+}
+
+}  // namespace keelson::control

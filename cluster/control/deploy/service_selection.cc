@@ -1,0 +1,90 @@
+#include "cluster/control/deploy/service_selection.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "cluster/control/apps/service_changes.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/recreation.h"
+#include "cluster/model/merge.h"
+
+namespace keelson::control {
+namespace {
+
+// The scheduler would wait for ever for a dependency that is not deployed.
+void DropAbsentDependencies(model::ApplicationSpec* application) {
+  const auto is_absent = [application](const auto& dependency) {
+    return !application->services.contains(dependency.first);
+  };
+  for (auto& [name, service] : application->services) {
+    if (absl::c_none_of(service->depends_on, is_absent)) continue;
+    model::ServiceSpec changed = *service;
+    std::erase_if(changed.depends_on, is_absent);
+    service = std::move(changed);
+  }
+}
+
+}  // namespace
+
+std::set<std::string> SelectedServices(const model::ApplicationSpec& spec,
+                                       const std::vector<std::string>& services,
+                                       const DeployScope& scope) {
+  using Reach = DeployScope::Reach;
+  const ServiceNames named = NamedOrAll(spec, services);
+  ServiceNames selected = WithDependencies(spec, named);
+  std::erase_if(selected, [&](const std::string& name) {
+    return scope.reach ==
+           (named.contains(name) ? Reach::kOnlyDependencies : Reach::kWithoutDependencies);
+  });
+  return selected;
+}
+
+const model::Release* RestoredRelease(const model::ClusterView& view, const model::AppId& app) {
+  using Step = model::RolloutStatus::Step;
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired || !found->second.status) return nullptr;
+  const model::AppView& records = found->second;
+  const model::RolloutStatus& status = *records.status;
+  const bool is_back = status.step == Step::kRollingBack || status.step == Step::kRolledBack;
+  if (!is_back || status.release != records.desired->release) return nullptr;
+  const auto good = records.releases.find(status.good.value_or(0));
+  return good != records.releases.end() ? &good->second : nullptr;
+}
+
+const model::Release* CurrentRelease(const model::ClusterView& view, const model::AppId& app) {
+  const model::Release* const restored = RestoredRelease(view, app);
+  return restored != nullptr ? restored : DesiredRelease(view, app);
+}
+
+model::ApplicationSpec SelectServices(model::ApplicationSpec spec,
+                                      const std::vector<std::string>& services,
+                                      const model::Release* current, const DeployScope& scope) {
+  if (services.empty() && !scope.keep_deployed) return spec;
+  const ServiceNames selected = SelectedServices(spec, services, scope);
+  model::ApplicationSpec deployed;
+  if (current != nullptr) deployed = current->application;
+  std::erase_if(deployed.services, [&](const auto& entry) {
+    const bool is_removed = services.empty() || scope.removed.contains(entry.first);
+    return is_removed && !selected.contains(entry.first);
+  });
+  std::erase_if(spec.services, [&](const auto& entry) {
+    return !selected.contains(entry.first) ||
+           (scope.keep_deployed && deployed.services.contains(entry.first));
+  });
+  if (current != nullptr) spec = model::AppendMissing(spec, deployed);
+  DropAbsentDependencies(&spec);
+  return spec;
+}
+
+std::set<std::string> ServicesToRecreate(const model::ApplicationSpec& spec,
+                                         const std::vector<std::string>& services,
+                                         bool force_recreate, const DeployScope& scope) {
+  const ServiceNames named = NamedOrAll(spec, services);
+  ServiceNames recreated = SelectedServices(spec, services, scope);
+  std::erase_if(recreated, [&](const std::string& name) {
+    return named.contains(name) ? !force_recreate : !scope.recreate_dependencies;
+  });
+  return recreated;
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,146 @@
+#include "cluster/control/hosts/hosts.h"
+
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/model/keys.h"
+
+namespace keelson::control {
+namespace {
+
+absl::Status NoSuchHost(const std::string& host) {
+  return Refused(absl::NotFoundError(
+      absl::StrCat("there is no host ", host, "; `kvctl node ls` lists the hosts")));
+}
+
+absl::Status UnreadableSettings(const std::string& host, const absl::Status& cause) {
+  return Refused(absl::DataLossError(absl::StrCat(
+      "the settings of ", host, " cannot be read: ", cause.message(),
+      "; upgrade kvctl, or reset them with `kvctl del ", model::SettingsKey(host), "`")));
+}
+
+client::Txn DeleteHostRecords(const model::ClusterView& view, const std::string& host) {
+  using client::KeyRange;
+  client::Txn txn;
+  txn.Then(client::Op::Delete(KeyRange::Prefix(model::HostPrefix(host))))
+      .Then(client::Op::Delete(KeyRange::Prefix(model::AllocationsPrefix(host))))
+      .Then(client::Op::Delete(KeyRange::Key(model::SettingsKey(host))));
+  for (const auto& [number, owner] : view.subnets()) {
+    if (owner == host) txn.Then(client::Op::Delete(KeyRange::Key(model::SubnetKey(number))));
+  }
+  return txn;
+}
+
+// A job that has lost its allocation would be placed again, although it may have run.
+Future<Done> DeleteJobsOn(const Context& context, const model::ClusterView& view,
+                          std::string host) {
+  for (const auto* const entry : view.TasksOn(host)) {
+    const std::optional<model::Allocation>& allocation = entry->second.allocation;
+    if (!allocation || !allocation->is_job()) continue;
+    const auto key = client::KeyRange::Key(model::JobKey(allocation->slot.service));
+    KEELSON_AWAIT_OK(context.client.kv().DeleteAsync(key));
+  }
+  co_return Done();
+}
+
+}  // namespace
+
+Future<HostList> ListHosts(const Context& context) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  std::map<std::string, int64_t> counts;
+  for (const auto& [id, task] : view.tasks()) {
+    if (task.allocation) ++counts[id.host];
+  }
+  HostList list{.scheduler_leader = view.scheduler()};
+  for (const auto& [name, host] : view.hosts()) {
+    list.hosts.push_back({name, host, counts[name], model::ProblemsOf(view, name)});
+  }
+  co_return std::move(list);
+}
+
+Future<HostSummary> InspectHost(const Context& context, std::string host) {
+  KEELSON_AWAIT_VALUE(list, ListHosts(context));
+  for (const HostSummary& summary : list.hosts) {
+    if (summary.name == host) co_return summary;
+  }
+  co_return NoSuchHost(host);
+}
+
+Future<Done> EditHostSettings(const Context& context, std::string host,
+                              std::function<void(model::HostSettings&)> edit) {
+  const client::Kv kv = context.client.kv();
+  KEELSON_AWAIT_VALUE(
+      info, kv.GetAsync(client::KeyRange::Key(model::InfoKey(host)), {.count_only = true}));
+  if (info.count == 0) co_return NoSuchHost(host);
+  const std::string key = model::SettingsKey(host);
+  while (true) {
+    KEELSON_AWAIT_VALUE(stored, kv.GetAsync(client::KeyRange::Key(key)));
+    model::HostSettings settings;
+    int64_t revision = 0;
+    if (!stored.kvs.empty()) {
+      auto read = model::ReadHostSettings(stored.kvs[0].value);
+      if (!read.ok()) co_return UnreadableSettings(host, read.status());
+      settings = *std::move(read);
+      revision = stored.kvs[0].mod_revision;
+    }
+    edit(settings);
+    client::Txn txn;
+    txn.If(client::Compare::ModRevision(key).Equals(revision))
+        .Then(client::Op::Put(key, model::ToJson(settings)));
+    KEELSON_AWAIT_VALUE(committed, kv.CommitAsync(txn));
+    if (committed.succeeded) co_return Done();
+  }
+}
+
+Future<Done> LabelHost(const Context& context, std::string host, std::vector<KeyChange> changes) {
+  auto edit = [changes = std::move(changes)](model::HostSettings& settings) {
+    for (const KeyChange& change : changes) {
+      settings.labels.erase(change.key);
+      if (change.value) settings.labels[change.key] = *change.value;
+    }
+  };
+  return EditHostSettings(context, std::move(host), std::move(edit));
+}
+
+Future<Done> TaintHost(const Context& context, std::string host, std::vector<KeyChange> changes) {
+  auto edit = [changes = std::move(changes)](model::HostSettings& settings) {
+    for (const KeyChange& change : changes) {
+      std::erase_if(settings.taints,
+                    [&](const model::Taint& old) { return old.key == change.key; });
+      if (change.value) settings.taints.push_back({change.key, *change.value});
+    }
+  };
+  return EditHostSettings(context, std::move(host), std::move(edit));
+}
+
+Future<Done> CordonHost(const Context& context, std::string host) {
+  return EditHostSettings(context, std::move(host), [](model::HostSettings& settings) {
+    if (settings.availability == model::Availability::kDrained) return;
+    settings.availability = model::Availability::kCordoned;
+  });
+}
+
+Future<Done> UncordonHost(const Context& context, std::string host) {
+  return EditHostSettings(context, std::move(host), [](model::HostSettings& settings) {
+    settings.availability = model::Availability::kActive;
+  });
+}
+
+Future<HostRemoval> RemoveHost(const Context& context, std::string host, Force force) {
+  KEELSON_CHECK(context.authority != nullptr, "a removed host must lose its certificate");
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  if (!view.hosts().contains(host)) co_return NoSuchHost(host);
+  if (view.IsLive(host) && force == Force::kNo) co_return HostRemoval::kRefusedLive;
+  KEELSON_AWAIT_OK(DeleteJobsOn(context, view, host));
+  // In the other order, a live agent could write its records again and remain a peer of the others.
+  KEELSON_AWAIT_RESULT(revoked, context.authority->RevokeCertificate(host));
+  if (!revoked.ok() && !absl::IsNotFound(revoked.status())) co_return revoked.status();
+  KEELSON_AWAIT_OK(context.client.kv().CommitAsync(DeleteHostRecords(view, host)));
+  co_return HostRemoval::kRemoved;
+}
+
+}  // namespace keelson::control

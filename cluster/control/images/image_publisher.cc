@@ -1,0 +1,34 @@
+#include "cluster/control/images/image_publisher.h"
+
+#include "base/await.h"
+#include "cluster/control/images/image_choice.h"
+#include "cluster/control/images/image_delivery.h"
+
+namespace keelson::control {
+
+Future<KnownImage> ImagePublisher::Publish(PublishRequest request) {
+  if (!results_.contains(request.name)) {
+    KEELSON_AWAIT_RESULT(result, BuildAndUpload(request));
+    results_.emplace(request.name, std::move(result));
+  }
+  co_return results_.at(request.name);
+}
+
+Future<KnownImage> ImagePublisher::BuildAndUpload(const PublishRequest& request) {
+  KnownImage image = request.built.value_or(KnownImage());
+  if (!request.built) {
+    const BuildOptions options;
+    KEELSON_AWAIT_OK(builder_.Build(*request.build, options));
+    KEELSON_AWAIT_VALUE(built, context_.workstation->InspectImage(request.name));
+    if (HasSameContent(built, request.deployed)) co_return *request.deployed;
+    image = built;
+  }
+  if (!ids_on_hosts_.contains(image.reference)) {
+    KEELSON_AWAIT_VALUE(id, UploadImage(context_, request.hosts, image.reference));
+    ids_on_hosts_[image.reference] = id;
+  }
+  image.reference = ids_on_hosts_.at(image.reference);
+  co_return image;
+}
+
+}  // namespace keelson::control

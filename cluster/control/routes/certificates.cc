@@ -1,0 +1,94 @@
+#include "cluster/control/routes/certificates.h"
+
+#include "absl/strings/escaping.h"
+#include "base/await.h"
+#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/model/codec.h"
+#include "cluster/web/x509.h"
+
+namespace keelson::control {
+namespace {
+
+template <typename Record>
+client::Txn PutIfUnchanged(const model::ClusterView& view, const std::string& name,
+                           const Record& record) {
+  const std::string key = model::KeyFor<Record>({name});
+  client::Txn txn;
+  txn.If(client::Compare::ModRevision(key).Equals(view.RevisionOf(key)))
+      .Then(client::Op::Put(key, model::EncodeText(record)));
+  return txn;
+}
+
+}  // namespace
+
+Future<std::vector<std::string>> AddCertificate(const Context& context, std::string pem) {
+  const auto bundle = web::ReadBundle(pem);
+  if (!bundle.ok()) co_return Refused(bundle.status());
+  model::Certificate record{.source = model::Certificate::Source::kUser,
+                            .issuer = bundle->issuer,
+                            .begins = absl::ToUnixMillis(bundle->begins),
+                            .expires = absl::ToUnixMillis(bundle->expires)};
+  if (context.now() < record.begins || context.now() > record.expires) {
+    co_return Refused(
+        absl::InvalidArgumentError("the certificate has expired, or is not valid yet"));
+  }
+  std::vector<std::string> names = bundle->names;
+  std::erase_if(names, [](const std::string& name) {
+    return !model::IsDomainName(name.starts_with("*.") ? name.substr(2) : name);
+  });
+  if (names.empty())
+    co_return Refused(
+        absl::InvalidArgumentError("the certificate has no name that a route can have"));
+  KEELSON_AWAIT_VALUE(sealed, context.authority->SealSecret(bundle->pem));
+  record.for_hosts = {sealed.name, absl::Base64Escape(sealed.content)};
+  for (const std::string& name : names) {
+    KEELSON_AWAIT_OK(context.client.kv().PutAsync(model::KeyFor<model::Certificate>({name}),
+                                                  model::EncodeText(record)));
+  }
+  co_return std::move(names);
+}
+
+Future<Done> RemoveCertificate(const Context& context, std::string name) {
+  KEELSON_AWAIT_VALUE(result, context.client.kv().DeleteAsync(client::KeyRange::Key(
+                                  model::KeyFor<model::Certificate>({name}))));
+  if (result.deleted > 0) co_return Done();
+  co_return Refused(
+      absl::NotFoundError("there is no certificate for " + name + "; `kvctl cert ls` lists them"));
+}
+
+Future<model::Certificate> RenewCertificate(const Context& context, std::string name) {
+  ClusterPoller poller(context, std::nullopt);
+  for (int64_t asked_at = 0;;) {
+    KEELSON_AWAIT_VALUE(view, poller.Next());
+    const auto* const stored =
+        view.records().Find<model::Certificate>({CertificateNameFor(view, name)});
+    if (!TlsNamesOf(view).contains(name) ||
+        (stored != nullptr && stored->source == model::Certificate::Source::kUser)) {
+      co_return Refused(absl::NotFoundError("no route has an automatic certificate for " + name));
+    }
+    if (stored == nullptr || poller.revision() < asked_at) continue;
+    if (asked_at != 0 && stored->error) co_return absl::FailedPreconditionError(*stored->error);
+    if (asked_at != 0 && !stored->renew) co_return *stored;
+    if (asked_at != 0) continue;
+    model::Certificate record = *stored;
+    record.renew = true;
+    record.retry_at = 0;
+    record.error.reset();
+    KEELSON_AWAIT_VALUE(result,
+                        context.client.kv().CommitAsync(PutIfUnchanged(view, name, record)));
+    if (result.succeeded) asked_at = result.header.revision;
+  }
+}
+
+Future<model::IngressSetting> EditIngressSetting(const Context& context,
+                                                 std::function<void(model::IngressSetting&)> edit) {
+  while (true) {
+    KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+    model::IngressSetting setting = IngressSettingOf(view);
+    edit(setting);
+    KEELSON_AWAIT_VALUE(result, context.client.kv().CommitAsync(PutIfUnchanged(view, "", setting)));
+    if (result.succeeded) co_return setting;
+  }
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,130 @@
+#include "cluster/control/volumes/backups.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/await.h"
+#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/model/backup_target.h"
+#include "cluster/model/codec.h"
+#include "cluster/model/inventory.h"
+
+namespace keelson::control {
+namespace {
+
+absl::Status CheckBackupLeader(const model::ClusterView& view) {
+  const auto host = view.hosts().find(view.scheduler().value_or(""));
+  if (host == view.hosts().end() || !host->second.info ||
+      host->second.info->features.contains(model::kBackupsFeature))
+    return absl::OkStatus();
+  return Refused(absl::FailedPreconditionError(absl::StrCat(
+      "the scheduler leader ", host->first, " is too old for backups; upgrade the managers")));
+}
+
+// An older agent could not read such a request.
+Future<Done> CheckFileRestores(const Context& context, AppId app) {
+  ClusterPoller poller(context, app);
+  KEELSON_AWAIT_VALUE(view, poller.Next());
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live || !host.info || host.info->features.contains(model::kFileRestoreFeature))
+      continue;
+    co_return Refused(absl::FailedPreconditionError(
+        absl::StrCat("the agent of ", name, " is too old to restore a single file; upgrade it")));
+  }
+  co_return Done();
+}
+
+Future<model::BackupRequest> AwaitBackupRequest(const Context& context, AppId app, std::string key,
+                                                BackupProgress progress) {
+  constexpr int kReadsPerView = 10;
+  ClusterPoller poller(context, app);
+  for (int reads = 1;; ++reads) {
+    KEELSON_AWAIT_OK(context.Sleep(absl::Milliseconds(200)));
+    KEELSON_AWAIT_RESULT(found, context.client.kv().GetAsync(client::KeyRange::Key(key)));
+    if (!found.ok() || found->kvs.empty()) {
+      const absl::Status cause =
+          found.ok() ? absl::UnavailableError("the request has expired") : found.status();
+      co_return client::WithOutcome(cause, client::Outcome::kUnknown);
+    }
+    auto request = model::DecodeText<model::BackupRequest>(found->kvs[0].value);
+    if (!request.ok() || request->state > model::BackupRequest::State::kRunning) co_return request;
+    if (reads % kReadsPerView == 0) {
+      KEELSON_AWAIT_VALUE(view, poller.Next());
+      if (absl::Status current = CheckBackupLeader(view); !current.ok()) co_return current;
+      if (request->state == model::BackupRequest::State::kWaiting)
+        request->message = view.scheduler() ? "waiting for another backup, restore or drill"
+                                            : "waiting for a scheduler";
+    }
+    if (progress && !request->message.empty()) progress(request->message, request->bytes);
+  }
+}
+
+}  // namespace
+
+Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
+                                              model::BackupRequest request,
+                                              BackupProgress progress) {
+  constexpr int64_t kLeaseSeconds = 20;
+  if (request.from == app) request.from.reset();
+  if (request.path) KEELSON_AWAIT_OK(CheckFileRestores(context, app));
+  const client::Leases leases = context.client.leases();
+  KEELSON_AWAIT_VALUE(lease, leases.GrantAsync(kLeaseSeconds));
+  const auto keeper = leases.KeepAlive(lease);
+  const std::string name = absl::StrCat(context.now(), "-", absl::Hex(context.random()));
+  const std::string key = model::KeyFor<model::BackupRequest>({name, app.str()});
+  client::Txn txn;
+  txn.Then(client::Op::Put(key, model::EncodeText(request), {.lease = lease.id}));
+  if (request.from) {
+    txn.Then(client::Op::Put(
+        model::KeyFor(model::BackupRequest::kConsentKeys, {name, request.from->str()}), app.str(),
+        {.lease = lease.id}));
+  }
+  KEELSON_AWAIT_RESULT(written, context.client.kv().CommitAsync(txn));
+  if (absl::IsPermissionDenied(written.status())) {
+    co_return Refused(absl::PermissionDeniedError(
+        absl::StrCat("permission denied: this needs `kvctl role grant-app ROLE APP deploy` for ",
+                     app.str(), request.from ? " and " + request.from->str() : "")));
+  }
+  if (!written.ok()) co_return written.status();
+  KEELSON_AWAIT_RESULT(finished, AwaitBackupRequest(context, app, key, std::move(progress)));
+  // A cancelled coroutine cancels what it awaits, but not a promise.
+  const client::Promise<Done> revoked{client::EventLoop(context.client)};
+  leases.RevokeAsync(lease.id).Then([revoked](const auto&) { revoked.Set(Done()); });
+  KEELSON_AWAIT(revoked.GetFuture());
+  co_return finished;
+}
+
+absl::Status BackupOutcomeOf(const model::BackupRequest& finished) {
+  if (finished.state == model::BackupRequest::State::kDone) return absl::OkStatus();
+  if (finished.state == model::BackupRequest::State::kFailed)
+    return Refused(absl::FailedPreconditionError(finished.message));
+  return client::WithOutcome(absl::UnknownError(finished.message), client::Outcome::kUnknown);
+}
+
+absl::Status CheckBackups(const model::ClusterView& view,
+                          const model::ApplicationSpec& application) {
+  if (BackupSpecOf(application).value_or(model::BackupSpec()) == model::BackupSpec())
+    return absl::OkStatus();
+  model::BackupCoverage coverage = CoverageOf(view, application);
+  if (coverage.target && view.records().Find<model::BackupTarget>({*coverage.target}) == nullptr) {
+    coverage.errors.push_back(absl::StrCat("there is no backup target ", *coverage.target,
+                                           "; an admin creates it with `kvctl backup-target add`"));
+  }
+  if (coverage.errors.empty()) return absl::OkStatus();
+  return Refused(absl::FailedPreconditionError(absl::StrJoin(coverage.errors, "\n")));
+}
+
+std::map<std::string, std::optional<model::VolumeBackup>> BackupsOfLostData(
+    const model::ClusterView& view, const AppId& app) {
+  std::map<std::string, std::optional<model::VolumeBackup>> lost;
+  const model::BackupCoverage coverage = CoverageOf(view, app);
+  for (const auto& [name, volume] : coverage.volumes) {
+    if (!volume.record || !(volume.rule || volume.newest)) continue;
+    if (!view.IsLive(volume.record->host) || IsMissing(view, name, *volume.record))
+      lost[name] = volume.newest;
+  }
+  return lost;
+}
+
+}  // namespace keelson::control

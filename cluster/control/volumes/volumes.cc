@@ -1,0 +1,232 @@
+#include "cluster/control/volumes/volumes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/await.h"
+#include "base/check.h"
+#include "cluster/control/cluster_reader.h"
+#include "cluster/control/containers/tasks.h"
+#include "cluster/control/volumes/moves.h"
+#include "cluster/control/volumes/trash_seam.h"
+#include "cluster/model/keys.h"
+#include "cluster/model/mirror.h"
+
+namespace keelson::control {
+namespace {
+
+std::optional<std::string> MirrorWithCopy(const model::ClusterView& view, const std::string& name,
+                                          const std::string& host) {
+  for (const auto& [key, mirror] : view.records().Of<model::Mirror>()) {
+    const model::MirrorReport* const report = FindMirrorReport(view, key.name, host);
+    if (report != nullptr && report->volumes.contains(name)) return key.name;
+  }
+  return std::nullopt;
+}
+
+std::vector<VolumeCopy> AllVolumes(const model::ClusterView& view) {
+  std::vector<VolumeCopy> copies;
+  for (model::VolumeCopy& volume : model::VolumesIn(view)) {
+    // A former primary lists the name of a mirrored volume until it has noticed the fail-over.
+    if (volume.record && volume.record->mirror && volume.record->host != volume.host &&
+        MirrorWithCopy(view, volume.name, volume.host) == volume.record->mirror)
+      continue;
+    VolumeCopy& copy = copies.emplace_back(VolumeCopy{std::move(volume)});
+    copy.host_is_lost = !view.IsLive(copy.host);
+    copy.incoming = model::IsIncoming(view, copy.name, copy.host);
+    copy.changeable = CheckNotMoving(view, copy.name);
+    const auto host = view.hosts().find(copy.host);
+    if (host != view.hosts().end() && host->second.info)
+      copy.agent = AgentAddress(copy.host, *host->second.info);
+  }
+  return copies;
+}
+
+bool IsAnonymous(const VolumeCopy& copy) {
+  return copy.record && copy.record->kind == model::DataKind::kAnonymousVolume;
+}
+
+Future<Done> ReplaceRecord(const Context& context, std::string name, model::Volume from,
+                           model::Volume to) {
+  const std::string key = model::VolumeKey(name);
+  client::Txn txn;
+  txn.If(client::Compare::Value(key).Equals(model::ToJson(from)))
+      .Then(client::Op::Put(key, model::ToJson(to)));
+  KEELSON_AWAIT_VALUE(committed, context.client.kv().CommitAsync(txn));
+  if (committed.succeeded) co_return Done();
+  co_return Refused(
+      absl::AbortedError(absl::StrCat("the record of ", name, " has changed; try again")));
+}
+
+Future<Done> PurgeOnHost(const Context& context, VolumeCopy copy) {
+  if (context.trash != nullptr) {
+    KEELSON_AWAIT_RESULT(purged, context.trash->Remove(*copy.agent, copy.name, Disposal::kPurge));
+    if (purged.ok()) co_return Done();
+    if (!absl::IsUnimplemented(purged.status())) co_return purged.status();
+  }
+  // An older agent has only this call, and deletes at once.
+  KEELSON_AWAIT_RESULT(removed, (*context.agents)->RemoveVolume(*copy.agent, copy.name));
+  co_return removed;
+}
+
+Future<bool> RemoveOnHost(const Context& context, VolumeCopy copy, Disposal disposal) {
+  const bool is_only_forgotten = copy.record && copy.record->kind == model::DataKind::kHostPath;
+  if (context.trash != nullptr && disposal != Disposal::kPurge && !is_only_forgotten) {
+    KEELSON_AWAIT_RESULT(kept, context.trash->Remove(*copy.agent, copy.name, disposal));
+    if (!absl::IsUnimplemented(kept.status())) co_return kept;
+    std::string cause(kept.status().message());
+    if (cause.empty()) cause = absl::StrCat("the agent of ", copy.host, " is too old to have one");
+    if (disposal == Disposal::kTrashOrRefuse) {
+      co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+          "the trash cannot keep ", copy.name, ": ", cause, "; `kvctl volume rm --purge ",
+          copy.name, " --host ", copy.host, "` deletes it for good")));
+    }
+    context.Report(DataNotice{DataNotice::Kind::kSkipsTrash, copy.name, cause});
+  }
+  KEELSON_AWAIT_OK(PurgeOnHost(context, copy));
+  co_return false;
+}
+
+absl::Status VolumeInUseError(const VolumeCopy& copy) {
+  for (const model::ServiceId& user : copy.users) {
+    if (!copy.record || user.app == copy.record->owner.app()) continue;
+    return Refused(absl::FailedPreconditionError(absl::StrCat(
+        user.ToString(), " uses ", copy.name, "; deploy ", user.app.str(), " without it first")));
+  }
+  return Refused(absl::FailedPreconditionError(
+      absl::StrCat("a container uses ", copy.name, "; run `kvctl down` first")));
+}
+
+// Yields whether the data is in the trash.
+Future<bool> RemoveVolumeCopy(const Context& context, VolumeCopy copy, Disposal disposal) {
+  if (!copy.changeable.ok()) co_return copy.changeable;
+  if (!copy.agent) {
+    // No agent can report the removal of a volume whose host has left the cluster.
+    KEELSON_CHECK(copy.record.has_value(), "only a record names such a host");
+    model::Volume removed = *copy.record;
+    removed.removed = context.now();
+    KEELSON_AWAIT_OK(ReplaceRecord(context, copy.name, *copy.record, removed));
+    co_return false;
+  }
+  Agents& agents = **context.agents;
+  KEELSON_AWAIT_RESULT(reached, agents.Ping(*copy.agent, absl::Seconds(3)));
+  if (!reached.ok() && copy.host_is_lost) {
+    co_return Refused(absl::UnavailableError(
+        absl::StrCat("the agent of ", copy.host, " is lost; start it or, if the host is gone for ",
+                     "good, run `kvctl node rm ", copy.host, "`, and then try again")));
+  }
+  if (!reached.ok()) co_return Refused(reached.status());
+  KEELSON_AWAIT_RESULT(removed, RemoveOnHost(context, copy, disposal));
+  if (absl::IsNotFound(removed.status())) co_return false;
+  if (absl::IsInvalidArgument(removed.status()))
+    co_return Refused(absl::FailedPreconditionError(removed.status().message()));
+  if (absl::IsAlreadyExists(removed.status())) co_return VolumeInUseError(copy);
+  co_return removed;
+}
+
+}  // namespace
+
+Future<std::vector<VolumeCopy>> ListVolumes(const Context& context) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  co_return AllVolumes(view);
+}
+
+Future<VolumeCopy> FindVolume(const Context& context, std::string name,
+                              std::optional<std::string> host) {
+  KEELSON_AWAIT_VALUE(copies, ListVolumes(context));
+  std::erase_if(copies, [&](const VolumeCopy& copy) {
+    return copy.name != name || (host ? copy.host != *host : copy.incoming);
+  });
+  if (copies.size() == 1) co_return copies.front();
+  if (copies.empty()) {
+    co_return Refused(
+        absl::NotFoundError(absl::StrCat("there is no volume ", name, host ? " on " + *host : "",
+                                         "; `kvctl volume ls` lists the volumes")));
+  }
+  std::vector<std::string> hosts;
+  hosts.reserve(copies.size());
+  for (const VolumeCopy& copy : copies) hosts.push_back(copy.host);
+  co_return Refused(absl::FailedPreconditionError(
+      absl::StrCat(name, " is on ", absl::StrJoin(hosts, ", "), "; choose one with --host")));
+}
+
+Future<Done> UseVolumeCopy(const Context& context, std::string name, std::string host) {
+  KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  const auto record = view.resources().volumes().find(name);
+  if (record == view.resources().volumes().end()) {
+    co_return Refused(absl::NotFoundError(absl::StrCat("no container has used a volume ", name,
+                                                       "; `kvctl volume ls` lists the volumes")));
+  }
+  if (absl::Status status = CheckNotMoving(view, name); !status.ok()) co_return status;
+  if (model::IsIncoming(view, name, host)) {
+    co_return Refused(absl::FailedPreconditionError(
+        absl::StrCat("the copy of ", name, " on ", host, " is the incomplete one of a move")));
+  }
+  const auto target = view.hosts().find(host);
+  const bool is_host = target != view.hosts().end() && target->second.info;
+  // A host looks for a path only once a record names it.
+  if (!is_host || (record->second.kind != model::DataKind::kHostPath &&
+                   !target->second.info->HasVolume(name))) {
+    co_return Refused(
+        absl::NotFoundError(absl::StrCat(host, " has not reported a copy of ", name,
+                                         "; hosts list their volumes every 10 seconds")));
+  }
+  model::Volume next = record->second;
+  if (next.host == host && !next.removed && !model::IsMissing(view, name, next)) co_return Done();
+  next.host = host;
+  next.generation = std::max(context.now(), next.generation + 1);
+  next.adopted = false;
+  next.copied = false;
+  next.removed.reset();
+  next.mirror = MirrorWithCopy(view, name, host);
+  if (next.mirror && FindMirror(view, *next.mirror)->primary != host) {
+    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "that copy of ", name, " has moved to ", FindMirror(view, *next.mirror)->primary)));
+  }
+  KEELSON_AWAIT_RESULT(replaced, ReplaceRecord(context, name, record->second, next));
+  co_return replaced;
+}
+
+Future<RemoveVolumesResult> RemoveVolumes(const Context& context, std::vector<std::string> names,
+                                          std::optional<std::string> host, Disposal disposal) {
+  std::vector<VolumeCopy> copies;
+  for (const std::string& name : names) {
+    KEELSON_AWAIT_VALUE(copy, FindVolume(context, name, host));
+    // The image may no longer declare an anonymous volume. The engine refuses one that is in use.
+    if (!copy.users.empty() && !IsAnonymous(copy))
+      co_return RemoveVolumesResult{.in_use = std::move(copy)};
+    copies.push_back(std::move(copy));
+  }
+  KEELSON_AWAIT_OK(RemoveVolumeCopies(context, std::move(copies), disposal));
+  co_return RemoveVolumesResult();
+}
+
+std::vector<VolumeCopy> VolumesOwnedBy(const model::ClusterView& view, const AppId& app,
+                                       const model::ApplicationSpec& spec) {
+  std::vector<VolumeCopy> owned = AllVolumes(view);
+  std::erase_if(owned, [&](const VolumeCopy& copy) {
+    if (copy.record && copy.record->owner.app() != app) return true;
+    const auto named = spec.volumes.find(copy.name);
+    if (named != spec.volumes.end()) return named->second.external;
+    return !IsAnonymous(copy);
+  });
+  return owned;
+}
+
+Future<Done> RemoveVolumeCopies(const Context& context, std::vector<VolumeCopy> copies,
+                                Disposal disposal) {
+  if (!context.agents.ok()) co_return context.agents.status();
+  absl::StatusOr<Done> result = Done();
+  for (const VolumeCopy& copy : copies) {
+    KEELSON_AWAIT_RESULT(removed, RemoveVolumeCopy(context, copy, disposal));
+    context.Report(VolumeRemoval{copy.name, copy.host, removed.status(), removed.value_or(false)});
+    // An unknown outcome matters more than a refusal.
+    const bool is_unknown = client::OutcomeOf(result.status()) == client::Outcome::kUnknown;
+    if (!removed.ok() && !is_unknown) result = removed.status();
+  }
+  co_return result;
+}
+
+}  // namespace keelson::control

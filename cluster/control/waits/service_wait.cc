@@ -1,0 +1,286 @@
+#include "cluster/control/waits/service_wait.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/await.h"
+#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/reachability.h"
+#include "cluster/control/waits/task_reporter.h"
+
+namespace keelson::control {
+namespace {
+
+using Goal = model::Dependency::Condition;
+using model::Phase;
+
+// Returns the tasks of the service that have an allocation on a live host.
+std::vector<const model::Task*> LiveTasksOf(const model::ClusterView& view, const AppId& app,
+                                            const std::string& service) {
+  std::vector<const model::Task*> tasks;
+  for (const auto* const entry : view.TasksOf(app)) {
+    const auto& allocation = entry->second.allocation;
+    if (allocation && allocation->service() == service && view.IsLive(entry->first.host)) {
+      tasks.push_back(&entry->second);
+    }
+  }
+  return tasks;
+}
+
+bool IsSuperseded(const model::Task& task, const std::vector<const model::Task*>& tasks) {
+  const model::Allocation& own = *task.allocation;
+  return absl::c_any_of(tasks, [&own](const model::Task* other) {
+    const model::Allocation& next = *other->allocation;
+    return next.slot == own.slot && (!own.slot.is_global() || next.host == own.host) &&
+           next.id.revision() > own.id.revision();
+  });
+}
+
+// A refusal is no failure yet: another host may run the container.
+bool HasFailed(const model::Task& task) {
+  if (!task.status || task.allocation->stopped) return false;
+  return task.status->failing() ||
+         (task.status->phase == Phase::kFailed && !task.status->refused());
+}
+
+bool MeetsGoal(const model::Task& task, Goal goal) {
+  if (!task.status || task.allocation->stopped) return false;
+  const model::TaskStatus& status = *task.status;
+  if (status.phase == Phase::kComplete) return true;
+  if (status.container.empty()) return false;
+  if (goal != Goal::kStarted) return goal == Goal::kHealthy && status.ready();
+  return status.phase == Phase::kRunning || (HasExited(status) && status.phase == Phase::kFailed) ||
+         (status.phase == Phase::kStarting && status.restarts > 0);
+}
+
+absl::Status TaskFailure(const model::Task& task) {
+  return Refused(absl::FailedPreconditionError(absl::StrCat(
+      task.allocation->service(), " on ", task.allocation->host, ": ", task.status->message)));
+}
+
+// Returns the reason why a service for which the scheduler waits will not start, or OK.
+absl::Status ObstacleOf(const model::ClusterView& view, const AppId& app,
+                        const model::ServiceSpec& spec, const model::Waiting& waiting) {
+  const model::RolloutStatus& status = *FindRolloutStatus(view, app);
+  if (const auto unrelated = status.failing.find(waiting.service);
+      unrelated != status.failing.end())
+    return Refused(absl::FailedPreconditionError(unrelated->second));
+  if (status.step != model::RolloutStatus::Step::kFailed) return absl::OkStatus();
+  // The scheduler's message begins with the service that it concerns.
+  if (status.message.starts_with(waiting.service + ": ")) {
+    return Refused(absl::FailedPreconditionError(status.message));
+  }
+  for (const auto& [name, dependency] : spec.depends_on) {
+    if (!dependency.required) continue;
+    for (const model::Task* const task : LiveTasksOf(view, app, name)) {
+      const bool satisfies = task->status && task->status->phase == Phase::kRunning &&
+                             dependency.condition == Goal::kStarted;
+      if (!HasFailed(*task) || satisfies) continue;
+      return Refused(absl::FailedPreconditionError(
+          absl::StrCat("a dependency of ", waiting.service,
+                       " failed to start: ", TaskFailure(*task).message())));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Returns the service as the rollout wants it, unless a later change has withdrawn that.
+absl::StatusOr<model::Shared<model::ServiceSpec>> SpecIfStillDesired(const model::ClusterView& view,
+                                                                     const Rollout& rollout,
+                                                                     const std::string& service) {
+  using Step = model::RolloutStatus::Step;
+  const model::Release* const desired = DesiredRelease(view, rollout.app);
+  if (desired != nullptr) {
+    const model::AppView& app = view.apps().at(rollout.app);
+    if (app.status->step == Step::kRollingBack || app.status->step == Step::kRolledBack) {
+      return Refused(absl::FailedPreconditionError(
+          absl::StrCat(rollout.app.str(), " failed and is rolled back: ", app.status->message)));
+    }
+    const auto own = app.releases.find(rollout.release);
+    const auto& services = desired->application.services;
+    const auto now = services.find(service);
+    if (own != app.releases.end() && now != services.end() && !app.desired->IsStopped(service)) {
+      const auto before = own->second.application.services.find(service);
+      if (before != own->second.application.services.end() && before->second == now->second) {
+        return now->second;
+      }
+    }
+  }
+  return Refused(absl::AbortedError(absl::StrCat("another command has changed, stopped or removed ",
+                                                 service, " before it started; `kvctl ps -p ",
+                                                 rollout.app.str(), "` shows its state")));
+}
+
+// The agent must have seen the request, or it would not restart a container that exited by itself.
+bool HasStoppedOnRequest(const model::Task& task) {
+  if (!task.allocation || !task.allocation->stopped || !task.status) return false;
+  const model::TaskStatus& status = *task.status;
+  return !status.running &&
+         (status.phase == Phase::kStopped || status.phase == Phase::kPreparing || status.refused());
+}
+
+Future<Done> WaitForEachTask(const Context& context, AppId app, ServiceNames services,
+                             bool (*is_done)(const model::Task&)) {
+  ClusterPoller poller(context, app);
+  while (true) {
+    KEELSON_AWAIT_VALUE(view, poller.Next());
+    const bool all = absl::c_all_of(view.TasksOf(app), [&](const auto* entry) {
+      return !services.contains(entry->second.slot()->service.name) ||
+             !view.IsLive(entry->first.host) || is_done(entry->second);
+    });
+    if (all) co_return Done();
+  }
+}
+
+// Whether the scheduler or an agent is still working towards the start of the service.
+bool IsBeingStarted(const model::ClusterView& view, const ServiceId& service) {
+  const model::Release* const release = DesiredRelease(view, service.app);
+  if (release == nullptr || !release->application.services.contains(service.name)) return false;
+  const Rollout rollout{service.app, release->number, view.apps().at(service.app).desired->attempt};
+  if (!HasBegun(view, rollout)) return true;
+  return !HasReached(view, rollout, service.name, Goal::kStarted).value_or(true);
+}
+
+}  // namespace
+
+bool HasExited(const model::TaskStatus& status) {
+  if (status.phase == Phase::kComplete) return true;  // The container may have been removed since.
+  return !status.container.empty() && !status.running && !status.refused() &&
+         (status.phase == Phase::kComplete || status.phase == Phase::kFailed ||
+          status.phase == Phase::kStopped);
+}
+
+bool HasBegun(const model::ClusterView& view, const Rollout& rollout) {
+  const model::RolloutStatus* const status = FindRolloutStatus(view, rollout.app);
+  return status != nullptr && status->release >= rollout.release &&
+         status->attempt >= rollout.attempt;
+}
+
+absl::StatusOr<bool> HasReached(const model::ClusterView& view, const Rollout& rollout,
+                                const std::string& service, Goal goal) {
+  const auto spec = SpecIfStillDesired(view, rollout, service);
+  if (!spec.ok()) return spec.status();
+  bool reached = true;
+  const std::vector<const model::Task*> tasks = LiveTasksOf(view, rollout.app, service);
+  for (const model::Task* const task : tasks) {
+    if (IsSuperseded(*task, tasks)) {
+      reached = false;
+      continue;
+    }
+    // The predecessor of a failed container keeps running, so the service has not changed.
+    const bool has_predecessor = absl::c_any_of(tasks, [&](const model::Task* other) {
+      return other->allocation->slot == task->allocation->slot && IsSuperseded(*other, tasks);
+    });
+    const bool meets = MeetsGoal(*task, goal);
+    const bool is_final =
+        FindRolloutStatus(view, rollout.app)->step != model::RolloutStatus::Step::kRolling;
+    if (is_final && HasFailed(*task) && (!meets || has_predecessor)) return TaskFailure(*task);
+    reached &= meets;
+  }
+  for (const model::Waiting& waiting : FindRolloutStatus(view, rollout.app)->waiting) {
+    if (waiting.service != service) continue;
+    const absl::Status obstacle = ObstacleOf(view, rollout.app, **spec, waiting);
+    if (!obstacle.ok()) return obstacle;
+    reached = false;
+  }
+  return reached;
+}
+
+Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoals goals) {
+  ClusterPoller poller(context, rollout.app);
+  TaskReporter reporter(context, rollout.app);
+  ServiceNames services;
+  for (const auto& [service, goal] : goals) services.insert(service);
+  ReachabilityWait reachability(context, rollout.app, services);
+  while (!goals.empty()) {
+    KEELSON_AWAIT_VALUE(view, poller.Next());
+    if (poller.revision() < rollout.revision) continue;  // Without a quorum, a view may be old.
+    if (DesiredRelease(view, rollout.app) == nullptr) co_return NoSuchApplication(rollout.app);
+    reporter.Report(view);
+    bool all = HasBegun(view, rollout);
+    for (const auto& [service, goal] : all ? goals : ServiceGoals()) {
+      const auto reached = HasReached(view, rollout, service, goal);
+      if (!reached.ok()) co_return reached.status();
+      all &= *reached;
+    }
+    if (!all) continue;
+    KEELSON_AWAIT_VALUE(state, reachability.Check(view));
+    if (state == ReachabilityWait::State::kReachable) break;
+    if (state == ReachabilityWait::State::kUndecided) continue;
+    co_return Refused(absl::FailedPreconditionError(absl::StrCat(
+        "the containers run, but not all clients can reach them: ", reachability.problem())));
+  }
+  co_return Done();
+}
+
+Future<Done> WaitUntilStopped(const Context& context, AppId app, ServiceNames services) {
+  return WaitForEachTask(context, std::move(app), std::move(services), HasStoppedOnRequest);
+}
+
+Future<Done> WaitUntilRemoved(const Context& context, AppId app, ServiceNames services) {
+  return WaitForEachTask(context, std::move(app), std::move(services),
+                         [](const model::Task&) { return false; });
+}
+
+Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
+                                            std::vector<std::string> services) {
+  ClusterPoller poller(context, app);
+  KEELSON_AWAIT_VALUE(first, poller.Next());
+  std::vector<Container> pending = ContainersIn(first, app, services);
+  // After a failed update, the earlier container keeps running.
+  std::erase_if(pending, [](const Container& one) { return one.has_successor; });
+  // Jobs of the past must not decide the exit code.
+  if (absl::c_any_of(pending, [](const Container& one) { return !HasExited(one.status); })) {
+    std::erase_if(pending, [](const Container& one) {
+      return one.allocation.is_job() && HasExited(one.status);
+    });
+  }
+  if (pending.empty()) {
+    co_return Refused(absl::NotFoundError(
+        absl::StrCat(app.str(), " has no containers of ", absl::StrJoin(services, ", "))));
+  }
+  std::vector<Container> exited;
+  while (true) {
+    KEELSON_AWAIT_VALUE(view, poller.Next());
+    std::vector<Container> running;
+    for (Container& container : pending) {
+      const auto task = view.tasks().find(container.allocation.task());
+      if (task == view.tasks().end() || !task->second.status || !view.IsLive(task->first.host)) {
+        co_return Refused(absl::UnavailableError(absl::StrCat(
+            container.name, " was removed, or its host was lost, so its exit code is unknown")));
+      }
+      const bool restarted = task->second.status->restarts > container.status.restarts;
+      container.status = *task->second.status;
+      const bool has_ended =
+          HasExited(container.status) ||
+          (container.status.container.empty() && container.status.phase == Phase::kFailed);
+      (restarted || has_ended ? exited : running).push_back(std::move(container));
+    }
+    if (running.empty()) co_return std::move(exited);
+    pending = std::move(running);
+  }
+}
+
+Future<Container> FindRunningContainer(const Context& context, ServiceId service,
+                                       std::optional<int64_t> slot) {
+  constexpr absl::Duration kMaxWait = absl::Minutes(1);
+  constexpr absl::Duration kInterval = absl::Milliseconds(100);
+  ClusterReader reader(context, service.app);
+  for (absl::Duration waited;; waited += kInterval) {
+    KEELSON_AWAIT_VALUE(view, reader.Read());
+    for (Container& container : ContainersIn(view, service.app)) {
+      const SlotId& own = container.task.slot;
+      if (own.service != service || (slot && own.number != *slot)) continue;
+      if (container.status.running && !container.task.host_is_lost) co_return std::move(container);
+    }
+    if (waited >= kMaxWait || !IsBeingStarted(view, service)) break;
+    KEELSON_AWAIT_OK(context.Sleep(kInterval));
+  }
+  co_return Refused(absl::NotFoundError(absl::StrCat("no container of ", service.ToString(),
+                                                     " is running; `kvctl ps -p ",
+                                                     service.app.str(), "` lists the containers")));
+}
+
+}  // namespace keelson::control

@@ -1,5 +1,0 @@
-keelson_sanitize_quickly()
-keelson_compile_quickly()
-keelson_library(keelson_copies
-  SRCS controller.cc conversions.cc placement.cc status.cc survival.cc transitions.cc
-  DEPS keelson_model keelson_schedule)

@@ -1,0 +1,56 @@
+// Keeps our tables of nftables as the state wants them.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "cluster/net/firewall/firewall.h"
+
+namespace keelson::net {
+
+class Commands;
+
+// Tells whether our tables have changed. A listing tells that too, but grows with the cluster.
+class TableEvents {
+ public:
+  virtual ~TableEvents() = default;
+
+  // Returns how many transactions have changed our tables since the previous call, if it is known.
+  virtual std::optional<int> TakeTransactionCount() = 0;
+};
+
+// One thread at a time; every call blocks.
+class FirewallKeeper {
+ public:
+  enum class Found { kIntact, kDamaged };
+
+  FirewallKeeper(Commands& commands, TableEvents& events, Interfaces interfaces);
+
+  // Returns how the tables were found. Damaged or unknown tables are replaced as a whole.
+  absl::StatusOr<Found> Reconcile(const NetworkState& state,
+                                  const std::optional<std::string>& bridge_mac);
+  // Lists the tables. Until they change, a transaction that leaves them as they are is no damage.
+  void RecordListing();
+  absl::Status Remove();
+
+ private:
+  struct Inputs {
+    NetworkState state;
+    std::optional<std::string> bridge_mac;
+  };
+
+  absl::StatusOr<Found> Write(const NetworkState& state,
+                              const std::optional<std::string>& bridge_mac);
+  bool IsIntact();
+  std::string ChangeBetween(Inputs from, Inputs to) const;
+  absl::StatusOr<std::string> List();
+
+  Commands& commands_;
+  TableEvents& events_;
+  const Interfaces interfaces_;
+  std::optional<Inputs> applied_;       // what the tables were made from, if that went well
+  std::optional<std::string> listing_;  // what nft showed of them
+};
+
+}  // namespace keelson::net

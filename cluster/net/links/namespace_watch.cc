@@ -1,0 +1,40 @@
+#include "cluster/net/links/namespace_watch.h"
+
+#include <utility>
+
+namespace keelson::net {
+
+NamespaceWatch::NamespaceWatch(Commands& commands, std::string bridge, Found found)
+    : bridge_(std::move(bridge)), found_(std::move(found)), redirect_(commands) {}
+
+void NamespaceWatch::Use(std::shared_ptr<const DnsNames> names) {
+  {
+    const std::lock_guard lock(mutex_);
+    names_ = std::move(names);
+  }
+  Resync();
+}
+
+void NamespaceWatch::Resync() {
+  if (!queued_.exchange(true)) thread_.Add([this] { RunResync(); });
+}
+
+std::optional<std::string> NamespaceWatch::problem() {
+  const std::lock_guard lock(mutex_);
+  return problem_;
+}
+
+void NamespaceWatch::RunResync() {
+  queued_ = false;
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<const DnsNames> names = names_;
+  lock.unlock();
+  if (names == nullptr) return;
+  absl::Status status = UpdateContainerNamespaces(bridge_, names->state().subnet, namespaces_);
+  found_(namespaces_);
+  status.Update(redirect_.Reconcile(names->state(), namespaces_));
+  lock.lock();
+  problem_ = status.ok() ? std::nullopt : std::optional<std::string>(status.message());
+}
+
+}  // namespace keelson::net

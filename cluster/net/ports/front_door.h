@@ -1,0 +1,50 @@
+// The published ports of the cluster, on this host.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cluster/net/events.h"
+#include "cluster/net/network_state.h"
+#include "cluster/net/ports/port_problem.h"
+#include "cluster/net/ports/relay_pool.h"
+#include "cluster/net/process/socket_stock.h"
+
+namespace keelson::net {
+
+// Owned by the loop's thread.
+class FrontDoor {
+ public:
+  // As RelayPool: 0 threads mean one a core.
+  FrontDoor(asio::io_context& loop, SocketStock& stock, int relay_threads);
+  ~FrontDoor();
+
+  // Opens and closes what differs. Open connections go on, whatever becomes of port and target.
+  void Use(const std::vector<PublishedPort>& ports);
+
+  // Ports that could not be opened. They are tried again every few seconds.
+  std::vector<PortProblem> problems() const;
+  void AddSockets(std::vector<NamedSocket>& sockets) const;
+
+  // Another process answers from now on.
+  void StopListening();
+  size_t open() const;
+
+ private:
+  struct Port;
+
+  void Open(Port& port);
+  void OpenMissing();
+  void Accept(Port& port);
+
+  asio::io_context& loop_;
+  SocketStock& stock_;
+  RelayPool relays_;
+  std::map<std::string, std::unique_ptr<Port>> ports_;  // by SocketName
+  Alarm retry_;
+  OwnedFd spare_;  // given up for a moment when no file can be opened any more
+};
+
+}  // namespace keelson::net

@@ -21,6 +21,8 @@ RELEASED = "8b4a02b"
 RECORD = Path("tests/tidy/linted.txt")
 # The analyzer follows all paths of a program, which takes minutes for each file.
 CHECKS = "-clang-analyzer-*"
+# No check reports such a line, and the move of a header changes hundreds of them.
+OUR_HEADER = r'^#include ".*\.h"$'
 WHOLE_FILE = [[1, 1_000_000]]
 Lines = dict[str, list[list[int]]]  # For each file, the first and the last line of each part.
 
@@ -40,7 +42,8 @@ def added_since(commit: str, *patterns: str) -> list[str]:
 def changed_lines(commit: str) -> Lines:
     lines: Lines = defaultdict(list)
     name = ""
-    for line in git("diff", "-M", "-U0", "--diff-filter=d", commit, "--", "*.cc", "*.h").splitlines():
+    diff = git("diff", "-M", "-l0", "-U0", f"-I{OUR_HEADER}", "--diff-filter=d", commit, "--", "*.cc", "*.h")
+    for line in diff.splitlines():
         if line.startswith("+++ b/"):
             name = line.removeprefix("+++ b/")
         elif found := re.match(r"@@ -\S+ \+(\d+)(?:,(\d+))? @@", line):

@@ -73,6 +73,12 @@ class NewCodeTest(unittest.TestCase):
         self.commit()
         self.expect(1, "src/old.cc:4")
 
+    def test_an_include_selects_a_file_only_together_with_code(self):
+        self.append({"src/newer.cc": '#include "src/old.h"'})
+        self.expect(0, "clang-tidy: 0 files")
+        self.append({"src/newer.cc": "FAULT"})
+        self.expect(1, "src/newer.cc:4")
+
     def test_a_header_is_checked_through_a_source_that_includes_it(self):
         self.append({"src/old.h": "FAULT"})
         self.expect(1, "src/old.h:2")

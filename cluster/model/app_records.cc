@@ -61,6 +61,7 @@ void Describe(Fields<Release>& field) {
   field("number", &Release::number, kRequired);
   field("at", &Release::at, kAlways);
   field("by", &Release::by);
+  field("commit", &Release::commit);
   field("application", &Release::application, kRequired);
 }
 

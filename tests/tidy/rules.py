@@ -17,7 +17,7 @@ OURS = {
                 "raft/types.h", "raft/entry.h", "raft/ready.h", "raft/log_reader.h"],
     "server": ["base/", "raft/", "storage/", "proto/"],
     "client": ["base/", "proto/"],
-    "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/",
+    "kvctl": ["base/", "proto/", "client/keelson/", "cluster/compose/", "cluster/model/", "cluster/status/",
               "cluster/schedule/", "cluster/control/", "cluster/mirror/controllers/", "cluster/api/",
               "cluster/recovery/", "cluster/registry/", "cluster/drivers/restic/", "cluster/setup/", "cluster/targets/",
               # Names of images, logins to registries, Docker's own programs: as hosts have them.
@@ -38,7 +38,7 @@ LAYERS = {
               ["access", "setup", "transfer"], ["apps"], ["convert", "services", "tune"], ["ui"], ["."]],
     "cluster": [["model", "net", "drivers/restic", "drivers/rsync", "web"],
                 ["compose", "content", "drivers/engine", "drivers/haproxy", "registry", "schedule", "targets"],
-                ["agent", "api", "mirror/controllers"],
+                ["mirror/controllers"], ["status"], ["agent", "api"],
                 ["backup", "discovery", "events", "ingress", "jobs", "mirror"],
                 ["control", "drivers/drbd"], ["recovery", "setup"], ["kvagent"]],
 }
@@ -119,7 +119,7 @@ DRAWERS = {"util", "utils", "common", "misc", "helpers", "lib", "shared"}
 PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", "server/node",
         "server/budget", "server/v2", "server/v2store", "server/znodes", "server/zookeeper",
         "storage/mvcc", "storage/wal", "storage/snapshot", "cluster/model", "cluster/schedule",
-        "cluster/mirror/controllers"]
+        "cluster/mirror/controllers", "cluster/status"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
 IMPURE_HEADERS = ["base/atomic_file.h", "base/bounded_read.h", "base/files.h", "base/owned_fd.h",
                   "base/spawn.h", "base/subprocess.h", "base/worker_pool.h"]

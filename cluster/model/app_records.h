@@ -64,9 +64,9 @@ struct Release {
   int64_t number = 0;
   Millis at = 0;
   std::string by = {};
+  ApplicationSpec application = {};
   // The git commit of the project, with "-dirty" appended if tracked files differed from it.
   std::optional<std::string> commit = {};
-  ApplicationSpec application = {};
   Origin origin = {};
 };
 

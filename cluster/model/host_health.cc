@@ -45,8 +45,8 @@ Condition CombineProbes(const std::vector<const Condition*>& probes) {
 }  // namespace
 
 const char* ProblemName(HostProblem::Kind kind) {
-  constexpr const char* kNames[] = {"engine down", "network down", "unreachable",
-                                    "disk full",   "port blocked", "peer unreachable"};
+  constexpr const char* kNames[] = {"engine down", "network down", "unreachable",     "disk full",
+                                    "DNS blocked", "port blocked", "peer unreachable"};
   static_assert(std::size(kNames) == static_cast<size_t>(HostProblem::Kind::kPeer) + 1);
   return kNames[static_cast<size_t>(kind)];
 }
@@ -65,6 +65,7 @@ std::vector<HostProblem> OwnProblemsOf(const HostView& host) {
   add(Kind::kNetwork, conditions.network, "has no working container network");
   add(Kind::kIsolated, host.isolation, "has containers that other hosts cannot reach");
   add(Kind::kDisk, conditions.disk, "has a full disk");
+  add(Kind::kDns, conditions.dns, "has containers that cannot resolve names");
   add(Kind::kPorts, conditions.ports, "cannot open a published port");
   return problems;
 }

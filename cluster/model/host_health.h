@@ -17,6 +17,7 @@ struct HostProblem {
     kNetwork,   // The host could not set up the containers' network.
     kIsolated,  // The other hosts cannot reach its containers, although they reach each other.
     kDisk,      // A disk is full.
+    kDns,       // Its containers get no response from its name server.
     kPorts,     // A published port could not be opened.
     kPeer,  // It cannot reach the containers of a host, and neither host is known to be at fault.
   };

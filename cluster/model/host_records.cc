@@ -61,6 +61,8 @@ void Describe(Fields<HostConditions>& field) {
   field("network", &HostConditions::network);
   field("ports", &HostConditions::ports);
   field("disk", &HostConditions::disk);
+  field("disk_reserve", &HostConditions::disk_reserve);
+  field("dns", &HostConditions::dns);
   field("failed_ports", &HostConditions::failed_ports);
   field("peers", &HostConditions::peers);
   field("isolation", &HostConditions::isolation);

@@ -64,6 +64,9 @@ struct HostConditions {
   std::optional<Condition> network = {};  // The overlay network and the firewall are set up.
   std::optional<Condition> ports = {};    // All published ports are open.
   std::optional<Condition> disk = {};     // The disks of the engine and the agent have free space.
+  // No such disk is nearly full. A failure is only a warning, and precedes that of `disk`.
+  std::optional<Condition> disk_reserve = {};
+  std::optional<Condition> dns = {};  // Containers reach the host's name server.
   std::vector<FailedPort> failed_ports = {};
   // By host: whether its `probe_address` responds. In a large cluster a host probes only a few.
   std::map<std::string, Condition> peers = {};

@@ -75,6 +75,9 @@ void Describe(Fields<IngressReport>& field) {
   field("error", &IngressReport::error);
   field("canaries", &IngressReport::canaries);
   field("refused", &IngressReport::refused);
+  field("error_since", &IngressReport::error_since);
+  field("outdated", &IngressReport::outdated);
+  field("outdated_since", &IngressReport::outdated_since);
 }
 
 }  // namespace keelson::model

@@ -115,6 +115,10 @@ struct IngressReport {
   std::optional<std::string> error = {};
   std::map<std::string, CanaryCounts> canaries = {};
   std::set<std::string> refused = {};  // Routes whose port a container of this host has not opened.
+  std::optional<Millis> error_since = {};  // An older agent reports none.
+  // Why the installed program cannot take over from the replaced one, which keeps serving.
+  std::optional<std::string> outdated = {};
+  std::optional<Millis> outdated_since = {};
 };
 void Describe(Fields<IngressReport>& field);
 

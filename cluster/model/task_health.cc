@@ -69,9 +69,10 @@ std::optional<TaskProblem> ProblemOf(const ClusterView& view, const Allocation& 
   std::optional<TaskProblem> minor;
   for (const HostProblem& own : OwnProblemsOf(view.hosts().at(allocation.host))) {
     TaskProblem problem{absl::StrCat(allocation.host, " ", own.message), own.since};
-    if (own.kind == Kind::kNetwork || own.kind == Kind::kIsolated) {
+    if (own.kind == Kind::kNetwork || own.kind == Kind::kIsolated || own.kind == Kind::kDns) {
       if (allocation.spec->networks.empty()) continue;
-      if (minor) problem = *minor;  // An engine that is down is the more likely cause.
+      // An engine that is down is the more likely cause.
+      if (minor && own.kind != Kind::kDns) problem = *minor;
       problem.unreachable = true;
       return problem;
     }

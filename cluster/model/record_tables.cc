@@ -56,7 +56,8 @@ absl::Status RecordTables::ApplyTo(std::string_view key, const std::string* valu
   const std::optional<RecordName> name = RecordNameIn(key, T::kKeys);
   if (!name) return absl::OkStatus();
   auto record = value != nullptr ? DecodeText<T>(*value, KeepOrigin::kIfUnknown) : T();
-  if (!record.ok()) return record.status();
+  // A TaskOutput only explains, so an unreadable one must not block its application.
+  if (!record.ok()) return std::is_same_v<T, TaskOutput> ? absl::OkStatus() : record.status();
   if constexpr (requires { record->Validate(*name); }) {
     if (value != nullptr) KEELSON_TRY(record->Validate(*name));
   }
@@ -68,49 +69,17 @@ absl::Status RecordTables::ApplyTo(std::string_view key, const std::string* valu
   return absl::OkStatus();
 }
 
+template <typename... Records>
+absl::Status RecordTables::ApplyToEach(RecordList<Records...>, std::string_view key,
+                                       const std::string* value, const Concerns& concerns) {
+  absl::Status status;
+  (status.Update(ApplyTo<Records>(key, value, concerns)), ...);
+  return status;
+}
+
 absl::Status RecordTables::Apply(std::string_view key, const std::string* value,
                                  const Concerns& concerns) {
-  absl::Status status;
-  status.Update(ApplyTo<CopyState>(key, value, concerns));
-  status.Update(ApplyTo<Mirror>(key, value, concerns));
-  status.Update(ApplyTo<MirrorHost>(key, value, concerns));
-  status.Update(ApplyTo<Move>(key, value, concerns));
-  status.Update(ApplyTo<MoveReport>(key, value, concerns));
-  status.Update(ApplyTo<BackupSetting>(key, value, concerns));
-  status.Update(ApplyTo<BackupStatus>(key, value, concerns));
-  status.Update(ApplyTo<BackupRequest>(key, value, concerns));
-  status.Update(ApplyTo<BackupOrder>(key, value, concerns));
-  status.Update(ApplyTo<BackupReport>(key, value, concerns));
-  status.Update(ApplyTo<BackupTarget>(key, value, concerns));
-  status.Update(ApplyTo<TargetTest>(key, value, concerns));
-  status.Update(ApplyTo<TargetTestResult>(key, value, concerns));
-  status.Update(ApplyTo<StoreBackupRequest>(key, value, concerns));
-  status.Update(ApplyTo<StoreBackupStatus>(key, value, concerns));
-  status.Update(ApplyTo<RecoveryState>(key, value, concerns));
-  status.Update(ApplyTo<ScheduleStatus>(key, value, concerns));
-  status.Update(ApplyTo<Webhook>(key, value, concerns));
-  status.Update(ApplyTo<WebhookStatus>(key, value, concerns));
-  status.Update(ApplyTo<IngressSetting>(key, value, concerns));
-  status.Update(ApplyTo<Route>(key, value, concerns));
-  status.Update(ApplyTo<Certificate>(key, value, concerns));
-  status.Update(ApplyTo<Issuer>(key, value, concerns));
-  status.Update(ApplyTo<Canary>(key, value, concerns));
-  status.Update(ApplyTo<IngressReport>(key, value, concerns));
-  status.Update(ApplyTo<TunnelSetting>(key, value, concerns));
-  status.Update(ApplyTo<TunnelReport>(key, value, concerns));
-  status.Update(ApplyTo<Registration>(key, value, concerns));
-  status.Update(ApplyTo<CheckResult>(key, value, concerns));
-  status.Update(ApplyTo<ForeignReport>(key, value, concerns));
-  status.Update(ApplyTo<RegistrySetting>(key, value, concerns));
-  status.Update(ApplyTo<IndexState>(key, value, concerns));
-  status.Update(ApplyTo<Claims>(key, value, concerns));
-  status.Update(ApplyTo<Share>(key, value, concerns));
-  status.Update(ApplyTo<OwnershipState>(key, value, concerns));
-  status.Update(ApplyTo<Confinement>(key, value, concerns));
-  status.Update(ApplyTo<TrialPaths>(key, value, concerns));
-  // It only explains, so an unreadable one must not block its application.
-  ApplyTo<TaskOutput>(key, value, concerns).IgnoreError();
-  return status;
+  return ApplyToEach(TabledRecords(), key, value, concerns);
 }
 
 }  // namespace keelson::model

@@ -24,6 +24,7 @@
 #include "cluster/agent/volumes/moves.h"
 #include "cluster/drivers/engine/system_api.h"
 #include "cluster/model/tunnel.h"
+#include "cluster/status/problem.h"
 
 namespace keelson::agent {
 
@@ -88,6 +89,10 @@ class Host {
   void SetHasTunnelKey(bool has_key) { has_tunnel_key_ = has_key; }
   bool has_tunnel_key() const { return has_tunnel_key_; }
 
+  // The health of the store, as this host has last seen it. Most hosts of a large cluster have none.
+  const status::Observations& observations() const { return observations_; }
+  void SetObservations(status::Observations observed) { observations_ = std::move(observed); }
+
   Volumes& volumes() { return volumes_; }
   Moves& moves() { return moves_; }
   VolumeLedger& ledger() { return ledger_; }
@@ -149,6 +154,7 @@ class Host {
   PeerProbes probes_;
   SchedulerLeader leader_;
   Heartbeat heartbeat_;
+  status::Observations observations_;
   bool has_desired_state_ = false;  // the containers have received one from the store
   bool desired_changed_ = false;    // since they last did
   bool has_tunnel_key_ = false;

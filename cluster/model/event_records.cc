@@ -27,6 +27,22 @@ StoredEvent TextOfEvent(const RolloutEvent& event) {
           .why = event.progress->message};
 }
 
+// The members open a sealed value for all hosts if a field of this name has it.
+struct WebhookGrant {
+  std::optional<SealedValue> for_hosts = {};
+};
+
+void Describe(Fields<WebhookGrant>& field) { field("for_hosts", &WebhookGrant::for_hosts); }
+
+WebhookGrant GrantOfWebhook(const Webhook& webhook) {
+  return webhook.is_for_hosts ? WebhookGrant{webhook.for_managers} : WebhookGrant();
+}
+
+void SetWebhookGrant(WebhookGrant grant, Webhook* webhook) {
+  webhook->is_for_hosts = grant.for_hosts.has_value();
+  if (grant.for_hosts) webhook->for_managers = *std::move(grant.for_hosts);
+}
+
 }  // namespace
 
 void Describe(Fields<StoredEvent>& field) {
@@ -38,6 +54,7 @@ void Describe(Fields<StoredEvent>& field) {
   field("alert", &StoredEvent::alert);
   field("resolved", &StoredEvent::resolved);
   field("occurrence", &StoredEvent::occurrence);
+  field("advice", &StoredEvent::advice);
 }
 
 StoredEvent TextOf(const Event& event) {
@@ -56,9 +73,19 @@ std::string OutboxPrefix(const std::string& webhook) {
   return absl::StrCat(cluster_keys::kOutbox, webhook, "/");
 }
 
+void Describe(Fields<OutageReport>& field) { field("events", &OutageReport::events); }
+
+std::span<const std::string_view> NamesOf(Webhook::Type) {
+  static constexpr std::string_view kNames[] = {"generic",     "slack", "discord",  "teams",
+                                                "google-chat", "ntfy",  "heartbeat"};
+  return kNames;
+}
+
 void Describe(Fields<Webhook>& field) {
   field("host", &Webhook::host);
   field("for_managers", &Webhook::for_managers, kRequired);
+  field("type", &Webhook::type);
+  field.Inline(GrantOfWebhook, SetWebhookGrant);
 }
 
 void Describe(Fields<WebhookStatus>& field) {

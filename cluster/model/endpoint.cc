@@ -4,20 +4,9 @@ namespace keelson::model {
 namespace {
 
 ServiceSpec PublicSpec(const ServiceSpec& spec) {
-  std::vector<RouteSpec> routes = spec.routes;
-  for (RouteSpec& route : routes) route.users.clear();
-  return {.image = spec.image,
-          .pinned = spec.pinned,
-          .container_name = spec.container_name,
-          .hostname = spec.hostname,
-          .network_mode = spec.network_mode,
-          .networks = spec.networks,
-          .ports = spec.ports,
-          .expose = spec.expose,
-          .proxy_protocol = spec.proxy_protocol,
-          .routes = std::move(routes),
-          .canary = spec.canary,
-          .listing = spec.listing};
+  ServiceSpec part = PartOfSpec(spec, kInEndpoint);
+  for (RouteSpec& route : part.routes) route.users.clear();
+  return part;
 }
 
 // Unknown fields of the allocation are dropped, since they may be private.

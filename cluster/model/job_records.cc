@@ -55,24 +55,11 @@ const JobRun* ScheduleStatus::LastFailure() const {
   return nullptr;
 }
 
-ServiceSpec WithoutServiceSettings(ServiceSpec spec) {
-  spec.container_name.clear();
-  spec.hostname.clear();
-  spec.ports.clear();
-  spec.expose.clear();
-  for (auto& [name, attachment] : spec.networks) attachment = {};
-  spec.depends_on.clear();
-  spec.deploy = {};
-  spec.healthcheck.reset();
-  spec.restart.reset();
-  spec.post_start.clear();
-  spec.pre_stop.clear();
-  spec.schedule.reset();
-  spec.routes.clear();
-  spec.canary.reset();
-  spec.listing = {};
-  spec.create_only = false;
-  return spec;
+ServiceSpec WithoutServiceSettings(const ServiceSpec& spec) {
+  ServiceSpec run = PartOfSpec(spec, kInRuns);
+  run.origin = spec.origin;
+  for (auto& [name, attachment] : run.networks) attachment = {};
+  return run;
 }
 
 }  // namespace keelson::model

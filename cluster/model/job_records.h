@@ -51,6 +51,6 @@ struct ScheduleStatus {
 void Describe(Fields<ScheduleStatus>& field);
 
 // Drops the settings that belong to the service as a whole: names, ports, replicas and supervision.
-ServiceSpec WithoutServiceSettings(ServiceSpec spec);
+ServiceSpec WithoutServiceSettings(const ServiceSpec& spec);
 
 }  // namespace keelson::model

@@ -5,7 +5,7 @@
 //   std::set<AppId> apps() const;  // optional: the applications that a change concerns
 //   absl::Status Validate(const RecordName&) const;  // optional: a failure makes it unreadable
 //
-// and a line in record_tables.cc.
+// and an entry in TabledRecords.
 #pragma once
 
 #include <any>
@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include "absl/status/status.h"
 #include "cluster/model/ids.h"
@@ -32,6 +33,24 @@ std::string KeyFor(const RecordName& name) {
   return KeyFor(T::kKeys, name);
 }
 
+template <typename... Records>
+struct RecordList {
+  template <typename T>
+  static constexpr bool kHas = (std::is_same_v<T, Records> || ...);
+};
+
+using TabledRecords =
+    RecordList<struct CopyState, struct Mirror, struct MirrorHost, struct Move, struct MoveReport,
+               struct BackupSetting, struct BackupStatus, struct BackupRequest, struct BackupOrder,
+               struct BackupReport, struct BackupTarget, struct TargetTest, struct TargetTestResult,
+               struct StoreBackupRequest, struct StoreBackupStatus, struct RecoveryState,
+               struct ScheduleStatus, struct Webhook, struct WebhookStatus, struct IngressSetting,
+               struct Route, struct Certificate, struct Issuer, struct Canary, struct IngressReport,
+               struct TunnelSetting, struct TunnelReport, struct Registration, struct CheckResult,
+               struct ForeignReport, struct RegistrySetting, struct IndexState, struct Claims,
+               struct Share, struct OwnershipState, struct Confinement, struct TrialPaths,
+               struct TaskOutput>;
+
 class RecordTables {
  public:
   template <typename T>
@@ -44,6 +63,8 @@ class RecordTables {
 
   template <typename T>
   const Table<T>& Of() const {
+    static_assert(TabledRecords::kHas<T>,
+                  "add the type to TabledRecords, or its table stays empty");
     static const auto* const empty = new Table<T>;
     const auto found = tables_.find(T::kKeys);
     return found != tables_.end() ? *std::any_cast<Table<T>>(&found->second) : *empty;
@@ -60,6 +81,9 @@ class RecordTables {
  private:
   template <typename T>
   absl::Status ApplyTo(std::string_view key, const std::string* value, const Concerns& concerns);
+  template <typename... Records>
+  absl::Status ApplyToEach(RecordList<Records...>, std::string_view key, const std::string* value,
+                           const Concerns& concerns);
 
   std::map<std::string_view, std::any> tables_;  // By kKeys.
 };

@@ -3,53 +3,78 @@
 #include "cluster/model/codec.h"
 
 namespace keelson::model {
+namespace {
 
-void Describe(Fields<ServiceSpec>& field) {
-  field("image", &ServiceSpec::image);
-  field("pinned", &ServiceSpec::pinned);
-  field("image_platforms", &ServiceSpec::image_platforms);
-  field("platform", &ServiceSpec::platform);
-  field("pull_policy", &ServiceSpec::pull_policy);
-  field("container_name", &ServiceSpec::container_name);
-  field("hostname", &ServiceSpec::hostname);
-  field("domainname", &ServiceSpec::domainname);
-  field("labels", &ServiceSpec::labels);
-  field("annotations", &ServiceSpec::annotations, kLenient);
-  field.Inline(&ServiceSpec::process);
-  field.Inline(&ServiceSpec::security);
-  field.Inline(&ServiceSpec::limits);
-  field("gpus", &ServiceSpec::gpus);
-  field("restart", &ServiceSpec::restart);
-  field("healthcheck", &ServiceSpec::healthcheck);
-  field("logging", &ServiceSpec::logging);
-  field("pre_start", &ServiceSpec::pre_start);
-  field("post_start", &ServiceSpec::post_start);
-  field("pre_stop", &ServiceSpec::pre_stop);
-  field("volumes", &ServiceSpec::mounts);
-  field("volumes_from", &ServiceSpec::volumes_from);
-  field("network_mode", &ServiceSpec::network_mode);
-  field("networks", &ServiceSpec::networks);
-  field("mac_address", &ServiceSpec::mac_address);
-  field.Inline(&ServiceSpec::resolver);
-  field("ports", &ServiceSpec::ports);
-  field("expose", &ServiceSpec::expose);
-  field("depends_on", &ServiceSpec::depends_on);
-  field("deploy", &ServiceSpec::deploy);
-  field("x-exclusive", &ServiceSpec::exclusive);
-  field("x-ephemeral", &ServiceSpec::ephemeral, kLenient);
-  field("x-proxy-protocol", &ServiceSpec::proxy_protocol, kLenient);
-  field("x-priority", &ServiceSpec::priority);
-  field("x-tolerations", &ServiceSpec::tolerations, kLenient);
-  field("x-single-host", &ServiceSpec::single_host, kLenient);
-  field("schedule", &ServiceSpec::schedule);
-  field("routes", &ServiceSpec::routes);
-  field("canary", &ServiceSpec::canary);
-  field("listing", &ServiceSpec::listing);
-  field("registry_links", &ServiceSpec::registry_links);
-  field("templates", &ServiceSpec::templates);
-  field("neighbours", &ServiceSpec::neighbours);
-  field("create_only", &ServiceSpec::create_only);
-  field("all_keys", &ServiceSpec::all_keys);
+// Each field must name the parts that have it. The stored name and the presence follow. A field
+// without a name is a group, whose fields are stored beside the others.
+template <typename Visitor>
+void VisitServiceFields(const Visitor& field) {
+  field(&ServiceSpec::image, kInHash | kInRuns | kInEndpoint, "image");
+  field(&ServiceSpec::pinned, kInHash | kInRuns | kInEndpoint, "pinned");
+  field(&ServiceSpec::image_platforms, kInRuns, "image_platforms");
+  field(&ServiceSpec::platform, kInHash | kInRuns, "platform");
+  field(&ServiceSpec::pull_policy, kInRuns, "pull_policy");
+  field(&ServiceSpec::container_name, kInHash | kInEndpoint, "container_name");
+  field(&ServiceSpec::hostname, kInHash | kInEndpoint, "hostname");
+  field(&ServiceSpec::domainname, kInHash | kInRuns, "domainname");
+  field(&ServiceSpec::labels, kInHash | kInRuns, "labels");
+  field(&ServiceSpec::annotations, kInHash | kInRuns, "annotations", kLenient);
+  field(&ServiceSpec::process, kInHash | kInRuns);
+  field(&ServiceSpec::security, kInHash | kInRuns);
+  field(&ServiceSpec::limits, kInHash | kInRuns);
+  field(&ServiceSpec::gpus, kInHash | kInRuns, "gpus");
+  field(&ServiceSpec::restart, kInHash, "restart");
+  field(&ServiceSpec::healthcheck, kInHash, "healthcheck");
+  field(&ServiceSpec::logging, kInHash | kInRuns, "logging");
+  field(&ServiceSpec::pre_start, kInHash | kInRuns, "pre_start");
+  field(&ServiceSpec::post_start, kInHash, "post_start");
+  field(&ServiceSpec::pre_stop, kInHash, "pre_stop");
+  field(&ServiceSpec::mounts, kInHash | kInRuns, "volumes");
+  field(&ServiceSpec::volumes_from, kInHash | kInRuns, "volumes_from");
+  field(&ServiceSpec::network_mode, kInHash | kInRuns | kInEndpoint, "network_mode");
+  field(&ServiceSpec::networks, kInHash | kInRuns | kInEndpoint, "networks");
+  field(&ServiceSpec::mac_address, kInHash | kInRuns, "mac_address");
+  field(&ServiceSpec::resolver, kInHash | kInRuns);
+  field(&ServiceSpec::ports, kInHash | kInEndpoint, "ports");
+  field(&ServiceSpec::expose, kInHash | kInEndpoint, "expose");
+  field(&ServiceSpec::depends_on, kInNoPart, "depends_on");
+  field(&ServiceSpec::deploy, kInHash, "deploy");
+  field(&ServiceSpec::exclusive, kInHash | kInRuns, "x-exclusive");
+  field(&ServiceSpec::ephemeral, kInRuns, "x-ephemeral", kLenient);
+  field(&ServiceSpec::proxy_protocol, kInRuns | kInEndpoint, "x-proxy-protocol", kLenient);
+  field(&ServiceSpec::priority, kInRuns, "x-priority");
+  field(&ServiceSpec::tolerations, kInRuns, "x-tolerations", kLenient);
+  field(&ServiceSpec::single_host, kInRuns, "x-single-host", kLenient);
+  field(&ServiceSpec::schedule, kInNoPart, "schedule");
+  field(&ServiceSpec::routes, kInEndpoint, "routes");
+  field(&ServiceSpec::canary, kInEndpoint, "canary");
+  field(&ServiceSpec::listing, kInEndpoint, "listing");
+  field(&ServiceSpec::registry_links, kInRuns, "registry_links");
+  field(&ServiceSpec::templates, kInHash | kInRuns, "templates");
+  field(&ServiceSpec::neighbours, kInHash | kInRuns, "neighbours");
+  field(&ServiceSpec::create_only, kInHash, "create_only");
+  field(&ServiceSpec::all_keys, kInHash | kInRuns, "all_keys");
+}
+
+struct ServiceDescriber {
+  void operator()(auto group, int /*parts*/) const { field.Inline(group); }
+  void operator()(auto member, int /*parts*/, std::string_view name,
+                  Presence presence = kOptional) const {
+    field(name, member, presence);
+  }
+  Fields<ServiceSpec>& field;
+};
+
+}  // namespace
+
+void Describe(Fields<ServiceSpec>& field) { VisitServiceFields(ServiceDescriber{field}); }
+
+ServiceSpec PartOfSpec(const ServiceSpec& spec, SpecPart part) {
+  ServiceSpec result;
+  VisitServiceFields([&](auto member, int parts, auto... /*stored_as*/) {
+    if ((parts & part) != 0) result.*member = spec.*member;
+  });
+  return result;
 }
 
 Restart RestartOf(const ServiceSpec& spec) {

@@ -84,6 +84,16 @@ struct ServiceSpec {
 };
 void Describe(Fields<ServiceSpec>& field);
 
+enum SpecPart {
+  kInNoPart = 0,
+  kInHash = 1,      // A change of the field replaces the container.
+  kInRuns = 2,      // The field also applies to a container that runs once.
+  kInEndpoint = 4,  // All hosts and all users may read the field.
+};
+
+// Returns the fields of that part. All others, and `origin`, have their defaults.
+ServiceSpec PartOfSpec(const ServiceSpec& spec, SpecPart part);
+
 // The reference by which a host gets the image.
 inline const std::string& ImageOf(const ServiceSpec& spec) {
   return spec.pinned ? *spec.pinned : spec.image;

@@ -34,7 +34,7 @@ void SortFields(JsonValue* json) {
 }  // namespace
 
 std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& application) {
-  ServiceSpec container = spec;
+  ServiceSpec container = PartOfSpec(spec, kInHash);
   if (spec.pinned) {
     container.image.clear();
     container.pinned = DigestOf(*spec.pinned);
@@ -48,20 +48,7 @@ std::string ContainerHash(const ServiceSpec& spec, const ApplicationSpec& applic
   }
   // The other keys that the flag enables are part of the hash themselves.
   container.all_keys = RunsToCompletion(spec);
-  container.single_host = true;
-  container.depends_on.clear();
-  container.pull_policy.clear();
-  container.image_platforms.clear();
-  container.proxy_protocol = false;
-  container.ephemeral = false;
   for (MountSpec& mount : container.mounts) mount.bind.create_host_path = false;
-  container.priority.reset();
-  container.tolerations.clear();
-  container.schedule.reset();
-  container.routes.clear();
-  container.canary.reset();
-  container.listing = {};
-  container.registry_links.clear();
   JsonValue parts = JsonValue::Array();
   parts.items.push_back(Encode(container, Style::kKnownOnly));
   JsonValue& networks = parts.items.emplace_back(JsonValue::Object());

@@ -110,6 +110,8 @@ class Scope {
     frame.resume();
   }
 
+  bool is_idle() const { return frames_->suspended.empty(); }
+
  private:
   const std::shared_ptr<Background::Frames> frames_ = std::make_shared<Background::Frames>();
 };

@@ -42,6 +42,8 @@ Host::Host(const Parts& parts, Options options, Events events)
       probes_({loop_, parts.workers, parts.sensors, cache_.view(), report_}, options_.name,
               events_.log),
       leader_(parts.client, cache_, {options_.name, options_.max_batch, events_.now, events_.log}),
+      leader_context_{parts.client, cache_, [this] { return scheduler_fence(); }, events_.now,
+                      events_.log},
       heartbeat_(parts.client, publisher_, options_.name,
                  [this](Heartbeat::Liveness liveness) { OnLiveness(liveness); }) {}
 

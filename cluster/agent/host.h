@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/keelson/client.h"
+#include "cluster/agent/leader/duty.h"
 #include "cluster/agent/leader/scheduler_leader.h"
 #include "cluster/agent/monitors/engine_monitor.h"
 #include "cluster/agent/monitors/engine_outage.h"
@@ -110,6 +111,7 @@ class Host {
   std::optional<int64_t> scheduler_fence() const {
     return is_settling() ? std::nullopt : leader_.Fence();
   }
+  const LeaderContext& leader_context() const { return leader_context_; }
   // Whether the store was restored or reset a moment ago. While the hosts report their containers
   // to it, this host keeps its previous desired state.
   bool is_settling() const { return settling_ > 0; }
@@ -153,6 +155,7 @@ class Host {
   EngineOutage outage_;
   PeerProbes probes_;
   SchedulerLeader leader_;
+  const LeaderContext leader_context_;
   Heartbeat heartbeat_;
   status::Observations observations_;
   bool has_desired_state_ = false;  // the containers have received one from the store

@@ -31,6 +31,11 @@ absl::Status FindPrograms() {
   return absl::FailedPreconditionError("restic is not installed; install the package restic");
 }
 
+agent::Background CoordinateBackups(Coordinator* coordinator, const agent::Leadership& /*leader*/) {
+  coordinator->Reconcile();
+  co_return;
+}
+
 }  // namespace
 
 struct BackupAgent::Parts {
@@ -41,7 +46,7 @@ struct BackupAgent::Parts {
         work(client, workers, site, options.host),
         receiver({workers, docker, disk, trees, *host.volumes().trash(), options.data_directory}),
         orders(options.host, host.publisher(), work, host.volumes().trash()),
-        coordinator({client, host.cache().view(), work, [&host] { return host.scheduler_fence(); },
+        coordinator({client, host.cache().view(), work, host.leader_context().current_fence,
                      options.now, options.log}) {}
 
   engine::Workers workers;  // A backup may take hours, so it gets none of the agent's threads.
@@ -81,11 +86,12 @@ agent::Background BackupAgent::Reconcile() {
     return absl::OkStatus();
   };
   KEELSON_AWAIT(parts_->workers.Run(remove_stage));
+  scope_.Spawn(RunDuty(host_.leader_context(), absl::Milliseconds(250),
+                       std::bind_front(CoordinateBackups, &parts_->coordinator)));
   while (true) {
     KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(250)));
     if (!host_.cache().is_complete() || host_.is_settling()) continue;
     parts_->orders.Reconcile(host_.cache().view());
-    parts_->coordinator.Reconcile();
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "cluster/agent/leader/fence.h"
 #include "cluster/backup/order_runner.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/confinement.h"
@@ -126,8 +127,8 @@ Future<Done> Run::Poll() {
 }
 
 Future<Done> Run::Commit(client::Txn txn) {
-  txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(fence_));
-  KEELSON_AWAIT_VALUE(result, leader_.client.kv().CommitAsync(txn));
+  KEELSON_AWAIT_VALUE(result,
+                      leader_.client.kv().CommitAsync(agent::Fenced(std::move(txn), fence_)));
   if (!result.succeeded) co_return absl::AbortedError("the cluster changed meanwhile; try again");
   written_ = result.header.revision;
   co_return Done();

@@ -55,10 +55,10 @@ DerivedKeys::Values OwnKeysOf(StoredKeys stored, const DerivedKeys::Values& desi
 
 }  // namespace
 
-DerivedKeys::DerivedKeys(const agent::LeaderContext& context, int64_t fence, std::string prefix,
+DerivedKeys::DerivedKeys(agent::Leadership leader, std::string prefix,
                          const std::optional<std::string>& guard, std::optional<std::string> marks)
-    : context_(context), fence_(fence), prefix_(std::move(prefix)), marks_(std::move(marks)) {
-  if (guard) guard_ = context.Unchanged(*guard);
+    : leader_(std::move(leader)), prefix_(std::move(prefix)), marks_(std::move(marks)) {
+  if (guard) guard_ = leader_.Unchanged(*guard);
   scope_.Spawn(Tick());
 }
 
@@ -104,7 +104,7 @@ agent::Background DerivedKeys::Tick() {
   while (true) {
     must_read_ = true;
     Wake();
-    KEELSON_AWAIT(context_.Sleep(absl::Minutes(1)));
+    KEELSON_AWAIT(leader_.Sleep(absl::Minutes(1)));
   }
 }
 
@@ -132,18 +132,18 @@ client::Txn DerivedKeys::TakeBatch() {
 }
 
 agent::Background DerivedKeys::Run() {
-  KEELSON_AWAIT(context_.Sleep(absl::ZeroDuration()));
+  KEELSON_AWAIT(leader_.Sleep(absl::ZeroDuration()));
   for (bool logged = false; must_read_ || !queue_.empty();) {
     absl::Status status;
     if (std::exchange(must_read_, false)) {
-      KEELSON_AWAIT_RESULT(stored, ReadStoredKeys(context_.client.kv(), prefix_, marks_));
+      KEELSON_AWAIT_RESULT(stored, ReadStoredKeys(leader_.client.kv(), prefix_, marks_));
       status = stored.status();
       queue_.clear();
       queued_.clear();
       if (stored.ok()) EnqueueDifferences(OwnKeysOf(*std::move(stored), desired_));
       differences_ = queue_.size();
     } else {
-      KEELSON_AWAIT_RESULT(written, context_.Commit(TakeBatch(), fence_));
+      KEELSON_AWAIT_RESULT(written, leader_.Commit(TakeBatch()));
       // If the leadership or the guard has ended, the owner is about to destroy this object.
       if (written.ok() && !written->succeeded) co_return;
       status = written.status();
@@ -151,9 +151,9 @@ agent::Background DerivedKeys::Run() {
     was_complete_ |= status.ok() && differences_ == 0;
     if (status.ok()) continue;
     if (!std::exchange(logged, true))
-      context_.log.Warn("can't update the keys below " + prefix_, status);
+      leader_.log.Warn("can't update the keys below " + prefix_, status);
     must_read_ = true;
-    KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
+    KEELSON_AWAIT(leader_.Sleep(absl::Seconds(1)));
   }
   running_ = false;
 }

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/leader/leader_context.h"
+#include "cluster/agent/leader/duty.h"
 
 namespace keelson::discovery {
 
@@ -21,7 +21,7 @@ class DerivedKeys {
   // With `guard`, a write succeeds only while that key is as it is now in the view.
   // With `marks`, others may use the prefix too: each key is written together with an empty one
   // below `marks`, and only a key that has such a mark is deleted.
-  DerivedKeys(const agent::LeaderContext& context, int64_t fence, std::string prefix,
+  DerivedKeys(agent::Leadership leader, std::string prefix,
               const std::optional<std::string>& guard = {}, std::optional<std::string> marks = {});
 
   void Set(const std::string& key, std::optional<std::string> value);
@@ -38,8 +38,7 @@ class DerivedKeys {
   void EnqueueDifferences(const Values& other);
   client::Txn TakeBatch();
 
-  const agent::LeaderContext& context_;
-  const int64_t fence_;
+  const agent::Leadership leader_;
   const std::string prefix_;
   const std::optional<std::string> marks_;
   std::optional<client::Compare> guard_;

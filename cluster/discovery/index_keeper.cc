@@ -21,16 +21,15 @@ bool IndexKeeper::IsNeeded() const {
 }
 
 void IndexKeeper::OnViewChanged() {
-  const auto fence = context_.host.is_scheduler_leader() && IsNeeded()
-                         ? context_.host.scheduler_fence()
-                         : std::nullopt;
+  std::optional<int64_t> fence = context_.current_fence();
+  if (fence && !IsNeeded()) fence.reset();
   if (std::exchange(fence_, fence) != fence) {
     keys_.reset();
     mark_ = {};
   }
   if (!fence) return;
   if (!keys_) {
-    keys_.emplace(context_, *fence, model::kIndexKeys);
+    keys_.emplace(agent::Leadership(context_, *fence), model::kIndexKeys);
     UpdateImages();
   }
   const auto update = [this](const model::ChangeLog::Entry& entry) {
@@ -104,19 +103,22 @@ void IndexKeeper::UpdateImages() {
              fits ? std::optional(model::EncodeText(*images)) : std::nullopt);
 }
 
-agent::Background IndexKeeper::Run() {
-  for (int64_t second = 0;; ++second) {
-    KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
-    OnViewChanged();
-    if (!keys_ || !keys_->was_complete()) continue;
-    if (second % 60 == 0) UpdateImages();
-    const model::IndexState complete{absl::StrCat(context_.host.cache().epoch().cluster), fence_};
-    const auto* const state = context_.view().records().Find<model::IndexState>({});
-    if (state != nullptr && *state == complete) continue;
-    client::Txn txn;
-    txn.Then(client::Op::Put(model::IndexState::kKeys, model::EncodeText(complete)));
-    KEELSON_AWAIT(context_.Commit(txn, *fence_));
-  }
+void IndexKeeper::Start() {
+  scope_.Spawn(RunDuty(context_, absl::Seconds(1),
+                       std::bind_front(&IndexKeeper::MarkComplete, this),
+                       [this] { OnViewChanged(); }));
+}
+
+agent::Background IndexKeeper::MarkComplete(const agent::Leadership& leader) {
+  OnViewChanged();
+  if (!keys_ || !keys_->was_complete()) co_return;
+  if (++rounds_ % 60 == 0) UpdateImages();
+  const model::IndexState complete{absl::StrCat(leader.cache.epoch().cluster), fence_};
+  const auto* const state = context_.view().records().Find<model::IndexState>({});
+  if (state != nullptr && *state == complete) co_return;
+  client::Txn txn;
+  txn.Then(client::Op::Put(model::IndexState::kKeys, model::EncodeText(complete)));
+  KEELSON_AWAIT(leader.Commit(txn));
 }
 
 }  // namespace keelson::discovery

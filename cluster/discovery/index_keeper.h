@@ -21,11 +21,11 @@ class IndexKeeper {
   explicit IndexKeeper(agent::LeaderContext context, size_t min_hosts = kMinHosts)
       : context_(std::move(context)), min_hosts_(min_hosts) {}
 
-  void Start() { scope_.Spawn(Run()); }
+  void Start();
   void OnViewChanged();
 
  private:
-  agent::Background Run();
+  agent::Background MarkComplete(const agent::Leadership& leader);
   bool IsNeeded() const;
   void UpdateAll();
   void Update(const model::TaskId& id);
@@ -46,6 +46,7 @@ class IndexKeeper {
   std::map<model::AppId, std::vector<model::AddressNumber>> addresses_;
   std::set<std::string> hosts_;
   model::ChangeLog::Mark mark_;
+  int64_t rounds_ = 0;
   agent::Scope scope_;
 };
 

@@ -6,8 +6,7 @@
 namespace keelson::discovery {
 
 void RegistryKeeper::Reconcile() {
-  const auto fence =
-      context_.host.cache().is_complete() ? context_.host.scheduler_fence() : std::nullopt;
+  const auto fence = context_.current_fence();
   if (std::exchange(fence_, fence) != fence) {
     checks_.Set({});
     results_.reset();
@@ -33,7 +32,7 @@ void RegistryKeeper::ReconcileChecks() {
     if (!result && stored != nullptr) result = *stored;
     if (result) values[model::KeyFor<model::CheckResult>({name})] = model::EncodeText(*result);
   }
-  if (!results_) results_.emplace(context_, *fence_, model::CheckResult::kKeys);
+  if (!results_) results_.emplace(agent::Leadership(context_, *fence_), model::CheckResult::kKeys);
   results_->SetAll(std::move(values));
 }
 
@@ -47,7 +46,7 @@ void RegistryKeeper::ReconcileExports() {
     const std::string& prefix = *(setting->*layout.prefix);
     if (!registry::IsExportPrefix(prefix)) continue;
     exports_
-        .try_emplace(layout.name, context_, *fence_, prefix + layout.root, key,
+        .try_emplace(layout.name, agent::Leadership(context_, *fence_), prefix + layout.root, key,
                      registry::kExportMarks)
         .first->second.SetAll(layout.KeysOf(registry::CatalogOf(context_.view()), prefix));
   }

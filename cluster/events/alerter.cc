@@ -62,35 +62,32 @@ OpenAlerts OpenAlertsIn(const client::GetResult& stored, model::Millis now) {
   return open;
 }
 
-}  // namespace
-
-agent::Background RunAlerter(agent::LeaderContext context) {
-  OpenAlerts open;
-  FailoverWatch failovers;
-  std::optional<int64_t> read_in;  // The leadership for which `open` is that of the store.
-  while (true) {
-    KEELSON_AWAIT(context.Sleep(absl::Seconds(1)));
-    const std::optional<int64_t> fence = context.host.scheduler_fence();
-    if (!fence) continue;
-    if (read_in != fence) {
-      KEELSON_AWAIT_RESULT(
-          stored, context.client.kv().GetAsync(client::KeyRange::Prefix(cluster_keys::kAlerts)));
-      if (!stored.ok()) continue;
-      open = OpenAlertsIn(*stored, context.now());
-      read_in = fence;
-    }
-    const Alerts changes = ChangedAlerts(context.view(), context.now(), failovers, open);
+// Reads the open alerts, and keeps them current until a write fails.
+agent::Background KeepAlerts(const agent::Leadership& leader, FailoverWatch& failovers) {
+  KEELSON_AWAIT_RESULT(
+      stored, leader.client.kv().GetAsync(client::KeyRange::Prefix(cluster_keys::kAlerts)));
+  if (!stored.ok()) co_return;
+  OpenAlerts open = OpenAlertsIn(*stored, leader.now());
+  while (leader.holds()) {
+    const Alerts changes = ChangedAlerts(leader.view(), leader.now(), failovers, open);
     for (const auto& [id, event] : changes) {
-      KEELSON_AWAIT_RESULT(
-          result, context.Commit(AlertTxn(context.view(), id, event, open[id].revision), *fence));
-      if (!result.ok() || !result->succeeded) {
-        read_in.reset();
-        break;
-      }
+      KEELSON_AWAIT_RESULT(result,
+                           leader.Commit(AlertTxn(leader.view(), id, event, open[id].revision)));
+      if (!result.ok() || !result->succeeded) co_return;
       open[id] = {event, result->header.revision, event.time};
       if (event.resolved) open.erase(id);
     }
+    KEELSON_AWAIT(leader.Sleep(absl::Seconds(1)));
   }
+}
+
+}  // namespace
+
+agent::Background RunAlerter(const agent::LeaderContext& context) {
+  return RunDuty(context, absl::Seconds(1),
+                 [failovers = FailoverWatch()](const agent::Leadership& leader) mutable {
+                   return KeepAlerts(leader, failovers);
+                 });
 }
 
 }  // namespace keelson::events

@@ -2,10 +2,10 @@
 // transaction stores a change, its event, and its entry for each webhook.
 #pragma once
 
-#include "cluster/agent/leader/leader_context.h"
+#include "cluster/agent/leader/duty.h"
 
 namespace keelson::events {
 
-agent::Background RunAlerter(agent::LeaderContext context);
+agent::Background RunAlerter(const agent::LeaderContext& context);
 
 }  // namespace keelson::events

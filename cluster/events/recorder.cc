@@ -1,7 +1,5 @@
 #include "cluster/events/recorder.h"
 
-#include <deque>
-
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -51,22 +49,19 @@ std::optional<model::StoredEvent> EventOfChange(const client::WatchEvent& change
 // Follows one prefix during one leadership.
 class Recorder {
  public:
-  Recorder(const agent::LeaderContext& context, int64_t fence, const char* prefix)
-      : context_(context),
-        fence_(fence),
-        prefix_(prefix),
-        cursor_key_(cluster_keys::kEventCursor + prefix_) {
+  Recorder(const agent::Leadership& leader, const char* prefix)
+      : leader_(leader), prefix_(prefix), cursor_key_(cluster_keys::kEventCursor + prefix_) {
     scope_.Spawn(Run());
   }
 
  private:
   agent::Background Run() {
     for (bool compacted = false;;) {
-      KEELSON_AWAIT_RESULT(stored, context_.client.kv().GetAsync(KeyRange::Key(cursor_key_)));
+      KEELSON_AWAIT_RESULT(stored, leader_.client.kv().GetAsync(KeyRange::Key(cursor_key_)));
       if (stored.ok()) Begin(*stored, std::exchange(compacted, false));
       for (bool follows = stored.ok(); follows;) {
         while (follows && (!pending_.empty() || cursor_revision_ == 0)) {
-          KEELSON_AWAIT_RESULT(result, context_.Commit(TakeBatch(), fence_));
+          KEELSON_AWAIT_RESULT(result, leader_.Commit(TakeBatch()));
           follows = result.ok() && result->succeeded;
           if (follows) cursor_revision_ = result->header.revision;
         }
@@ -76,7 +71,7 @@ class Recorder {
         compacted = watcher_->compact_revision() != 0;
         if (follows) Add(*batch);
       }
-      KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
+      KEELSON_AWAIT(leader_.Sleep(absl::Seconds(1)));
     }
   }
 
@@ -86,18 +81,18 @@ class Recorder {
     const std::pair<std::string, std::string> parts =
         absl::StrSplit(stored.kvs.empty() ? "" : stored.kvs[0].value, absl::MaxSplits(' ', 1));
     cursor_.second = parts.second;
-    if (!absl::SimpleAtoi(parts.first, &cursor_.first)) cursor_ = {fence_, ""};
+    if (!absl::SimpleAtoi(parts.first, &cursor_.first)) cursor_ = {leader_.fence, ""};
     if (compacted) cursor_ = {watcher_->compact_revision() + 1, ""};
     watcher_ =
-        context_.client.Watch({{KeyRange::Prefix(prefix_), cursor_.first}}, {.prev_kv = true});
+        leader_.client.Watch({{KeyRange::Prefix(prefix_), cursor_.first}}, {.prev_kv = true});
   }
 
   void Add(const client::WatchBatch& batch) {
-    const model::RecordTables& records = context_.host.cache().view().records();
+    const model::RecordTables& records = leader_.view().records();
     for (const client::WatchEvent& change : batch.events) {
       const Position position(change.kv.mod_revision, change.kv.key);
       auto event =
-          position > cursor_ ? EventOfChange(change, records, context_.now()) : std::nullopt;
+          position > cursor_ ? EventOfChange(change, records, leader_.now()) : std::nullopt;
       if (event) pending_[position] = *std::move(event);
     }
   }
@@ -119,8 +114,7 @@ class Recorder {
     return txn;
   }
 
-  const agent::LeaderContext& context_;
-  const int64_t fence_;
+  const agent::Leadership& leader_;
   const std::string prefix_;
   const std::string cursor_key_;
   Position cursor_;  // Of the last stored event.
@@ -130,47 +124,54 @@ class Recorder {
   agent::Scope scope_;
 };
 
+agent::Background RecordUntilDeposed(const agent::Leadership& leader) {
+  Recorder hosts(leader, cluster_keys::kHosts);
+  Recorder apps(leader, cluster_keys::kApps);
+  while (true) KEELSON_AWAIT(leader.Sleep(absl::Minutes(10)));
+}
+
 // The keys below `root` are GROUP/STAMP... Each group keeps its newest ones.
-agent::Background Prune(const agent::LeaderContext& context, std::string root, absl::Duration age,
-                        int64_t count) {
-  const client::Kv kv = context.client.kv();
-  for (std::string from = root; context.host.scheduler_fence();) {
-    KEELSON_AWAIT_RESULT(first, kv.GetAsync(KeyRange::Between(from, client::PrefixEnd(root)),
-                                            {.limit = 1, .keys_only = true}));
-    if (!first.ok() || first->kvs.empty()) break;
-    const std::string key = first->kvs[0].key;
-    const std::string group = key.substr(0, key.find('/', root.size())) + "/";
-    from = client::PrefixEnd(group);
-    KEELSON_AWAIT_RESULT(all, kv.GetAsync(KeyRange::Prefix(group), {.keys_only = true}));
-    if (!all.ok()) break;
-    std::string end = group + model::EventStamp(context.now() - absl::ToInt64Milliseconds(age));
-    if (std::ssize(all->kvs) > count) end = std::max(end, (all->kvs.end() - count)->key);
-    if (key < end) KEELSON_AWAIT(kv.DeleteAsync(KeyRange::Between(group, end)));
+struct EventRetention {
+  std::string_view root;
+  absl::Duration age;
+  int64_t count;
+};
+constexpr EventRetention kEventRetentions[] = {
+    {cluster_keys::kEvents, absl::Hours(7 * 24), 100'000},
+    {cluster_keys::kOutbox, absl::Hours(24), 1000}};
+
+agent::Background Prune(const agent::Leadership& leader) {
+  const client::Kv kv = leader.client.kv();
+  for (const EventRetention& kept : kEventRetentions) {
+    const std::string root(kept.root);
+    for (std::string from = root; leader.holds();) {
+      KEELSON_AWAIT_RESULT(first, kv.GetAsync(KeyRange::Between(from, client::PrefixEnd(root)),
+                                              {.limit = 1, .keys_only = true}));
+      if (!first.ok() || first->kvs.empty()) break;
+      const std::string key = first->kvs[0].key;
+      const std::string group = key.substr(0, key.find('/', root.size())) + "/";
+      from = client::PrefixEnd(group);
+      KEELSON_AWAIT_RESULT(all, kv.GetAsync(KeyRange::Prefix(group), {.keys_only = true}));
+      if (!all.ok()) break;
+      std::string end =
+          group + model::EventStamp(leader.now() - absl::ToInt64Milliseconds(kept.age));
+      if (std::ssize(all->kvs) > kept.count)
+        end = std::max(end, (all->kvs.end() - kept.count)->key);
+      if (key >= end) continue;
+      KEELSON_AWAIT(
+          leader.Commit(client::Txn().Then(client::Op::Delete(KeyRange::Between(group, end)))));
+    }
   }
 }
 
 }  // namespace
 
-agent::Background RunRecorder(agent::LeaderContext context) {
-  std::deque<Recorder> recorders;
-  for (std::optional<int64_t> fence;;) {
-    KEELSON_AWAIT(context.Sleep(absl::Milliseconds(500)));
-    if (std::exchange(fence, context.host.scheduler_fence()) == context.host.scheduler_fence())
-      continue;
-    recorders.clear();
-    if (!fence) continue;
-    recorders.emplace_back(context, *fence, cluster_keys::kHosts);
-    recorders.emplace_back(context, *fence, cluster_keys::kApps);
-  }
+agent::Background RunRecorder(const agent::LeaderContext& context) {
+  return RunDuty(context, absl::Milliseconds(500), RecordUntilDeposed);
 }
 
-agent::Background RunPruner(agent::LeaderContext context) {
-  agent::Scope scope;
-  while (true) {
-    KEELSON_AWAIT(context.Sleep(absl::Minutes(10)));
-    scope.Spawn(Prune(context, cluster_keys::kEvents, absl::Hours(7 * 24), 100'000));
-    scope.Spawn(Prune(context, cluster_keys::kOutbox, absl::Hours(24), 1000));
-  }
+agent::Background RunPruner(const agent::LeaderContext& context) {
+  return RunDuty(context, absl::Minutes(10), Prune);
 }
 
 }  // namespace keelson::events

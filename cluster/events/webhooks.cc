@@ -35,52 +35,62 @@ std::string BodyOf(const std::string& id, const model::StoredEvent& event) {
       .Done();
 }
 
-agent::Background DeliverOldest(const agent::LeaderContext& context, const Post& post,
-                                std::string name, int64_t fence, std::set<std::string>& busy) {
-  const model::Webhook webhook = *context.view().records().Find<model::Webhook>({name});
-  const auto* const known = context.view().records().Find<model::WebhookStatus>({name});
+// A delivery outlasts its round, so that a slow receiver delays no other.
+struct Deliveries {
+  Post post;
+  std::set<std::string> busy;
+  agent::Scope scope;
+};
+
+agent::Background DeliverOldest(agent::Leadership leader, std::string name,
+                                Deliveries& deliveries) {
+  const model::Webhook webhook = *leader.view().records().Find<model::Webhook>({name});
+  const auto* const known = leader.view().records().Find<model::WebhookStatus>({name});
   const int64_t failures = known != nullptr ? known->failures : 0;
   client::Txn txn;
-  txn.If(context.Unchanged(model::KeyFor<model::Webhook>({name})));
+  txn.If(leader.Unchanged(model::KeyFor<model::Webhook>({name})));
   const std::string outbox = model::OutboxPrefix(name);
-  KEELSON_AWAIT_RESULT(
-      waiting, context.client.kv().GetAsync(client::KeyRange::Prefix(outbox), {.limit = 1}));
+  KEELSON_AWAIT_RESULT(waiting,
+                       leader.client.kv().GetAsync(client::KeyRange::Prefix(outbox), {.limit = 1}));
   if (waiting.ok() && !waiting->kvs.empty()) {
     const client::KeyValue& entry = waiting->kvs[0];
     const auto event =
         model::DecodeText<model::StoredEvent>(entry.value).value_or(model::StoredEvent());
-    KEELSON_AWAIT_RESULT(sent, post(webhook, BodyOf(entry.key.substr(outbox.size()), event)));
-    model::WebhookStatus status{context.now()};
-    if (!sent.ok()) status = {context.now(), failures + 1, std::string(sent.status().message())};
+    KEELSON_AWAIT_RESULT(sent,
+                         deliveries.post(webhook, BodyOf(entry.key.substr(outbox.size()), event)));
+    model::WebhookStatus status{leader.now()};
+    if (!sent.ok()) status = {leader.now(), failures + 1, std::string(sent.status().message())};
     if (sent.ok() || absl::IsInvalidArgument(sent.status()))
       txn.Then(client::Op::Delete(client::KeyRange::Key(entry.key)));
     txn.Then(
         client::Op::Put(model::KeyFor<model::WebhookStatus>({name}), model::EncodeText(status)));
-    KEELSON_AWAIT_RESULT(stored, context.Commit(txn, fence));
+    KEELSON_AWAIT_RESULT(stored, leader.Commit(txn));
     // A store that accepts no write would otherwise cause a message every second.
-    if (!stored.ok()) KEELSON_AWAIT(context.Sleep(absl::Minutes(1)));
+    if (!stored.ok()) KEELSON_AWAIT(leader.Sleep(absl::Minutes(1)));
   }
-  busy.erase(name);
+  deliveries.busy.erase(name);
+}
+
+agent::Background StartDeliveries(const agent::Leadership& leader, Deliveries& deliveries) {
+  for (const auto& [key, webhook] : leader.view().records().Of<model::Webhook>()) {
+    const auto* const status = leader.view().records().Find<model::WebhookStatus>(key);
+    const bool pauses = status != nullptr && status->failures > 0 &&
+                        std::abs(leader.now() - status->attempted) <
+                            (1000 << std::min<int64_t>(status->failures, 8));
+    if (!pauses && deliveries.busy.insert(key.name).second)
+      deliveries.scope.Spawn(DeliverOldest(leader, key.name, deliveries));
+  }
+  co_return;
 }
 
 }  // namespace
 
-agent::Background RunWebhooks(agent::LeaderContext context, Post post) {
-  std::set<std::string> busy;
-  agent::Scope scope;
-  while (true) {
-    KEELSON_AWAIT(context.Sleep(absl::Seconds(1)));
-    const std::optional<int64_t> fence = context.host.scheduler_fence();
-    if (!fence) continue;
-    for (const auto& [key, webhook] : context.view().records().Of<model::Webhook>()) {
-      const auto* const status = context.view().records().Find<model::WebhookStatus>(key);
-      const bool pauses = status != nullptr && status->failures > 0 &&
-                          std::abs(context.now() - status->attempted) <
-                              (1000 << std::min<int64_t>(status->failures, 8));
-      if (!pauses && busy.insert(key.name).second)
-        scope.Spawn(DeliverOldest(context, post, key.name, *fence, busy));
-    }
-  }
+agent::Background RunWebhooks(const agent::LeaderContext& context, Post post) {
+  const auto deliveries = std::make_shared<Deliveries>();
+  deliveries->post = std::move(post);
+  return RunDuty(context, absl::Seconds(1), [deliveries](const agent::Leadership& leader) {
+    return StartDeliveries(leader, *deliveries);
+  });
 }
 
 }  // namespace keelson::events

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "cluster/agent/leader/leader_context.h"
+#include "cluster/agent/leader/duty.h"
 #include "cluster/model/event_records.h"
 
 namespace keelson::events {
@@ -13,6 +13,6 @@ namespace keelson::events {
 using Post = std::function<client::Future<client::Done>(const model::Webhook& webhook,
                                                         const std::string& body)>;
 
-agent::Background RunWebhooks(agent::LeaderContext context, Post post);
+agent::Background RunWebhooks(const agent::LeaderContext& context, Post post);
 
 }  // namespace keelson::events

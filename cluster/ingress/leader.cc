@@ -1,6 +1,7 @@
 #include "cluster/ingress/leader.h"
 
 #include <algorithm>
+#include <deque>
 
 #include "absl/strings/str_join.h"
 #include "base/try.h"
@@ -38,33 +39,28 @@ bool ProxiesHave(const model::ClusterView& view, int64_t revision) {
 
 }  // namespace
 
-agent::Background Leader::Run() {
-  while (true) {
-    KEELSON_AWAIT(context_.Sleep(absl::Milliseconds(300)));
-    const std::optional<int64_t> fence = context_.host.scheduler_fence();
-    if (!fence) continue;
-    for (const std::string& name : DueCertificates(context_.view(), context_.now())) {
-      if (attempts_.size() < kMaxAttempts && attempts_.insert(name).second)
-        scope_.Spawn(RunAttempt(name, *fence));
-    }
-    std::vector<client::Txn> writes;
-    for (const auto& [name, canary] : DecideCanaries(context_.view(), context_.now())) {
-      writes.push_back(Replacement(context_, name, canary));
-    }
-    for (const std::string& name : UselessCertificates(context_.view(), context_.now())) {
-      writes.push_back(Replacement<model::Certificate>(context_, name, std::nullopt));
-    }
-    KEELSON_AWAIT_RESULT(routes, WriteRoutes(*fence));
-    for (const client::Txn& txn : writes) KEELSON_AWAIT(context_.Commit(txn, *fence));
-    if (routes.ok()) continue;
-    context_.log.Warn("can't publish a route", routes.status());
-    KEELSON_AWAIT(context_.Sleep(absl::Seconds(5)));
+agent::Background Leader::Reconcile(const agent::Leadership& leader) {
+  for (const std::string& name : DueCertificates(context_.view(), context_.now())) {
+    if (attempts_.size() < kMaxAttempts && attempts_.insert(name).second)
+      scope_.Spawn(RunAttempt(name, leader));
   }
+  std::vector<client::Txn> writes;
+  for (const auto& [name, canary] : DecideCanaries(context_.view(), context_.now())) {
+    writes.push_back(Replacement(context_, name, canary));
+  }
+  for (const std::string& name : UselessCertificates(context_.view(), context_.now())) {
+    writes.push_back(Replacement<model::Certificate>(context_, name, std::nullopt));
+  }
+  KEELSON_AWAIT_RESULT(routes, WriteRoutes(leader));
+  for (const client::Txn& txn : writes) KEELSON_AWAIT(leader.Commit(txn));
+  if (routes.ok()) co_return;
+  context_.log.Warn("can't publish a route", routes.status());
+  KEELSON_AWAIT(context_.Sleep(absl::Seconds(5)));
 }
 
 // A longer path is written before a shorter one and deleted after it. Its requests, which may need
 // a login, thus never reach the route of the shorter one.
-client::Future<client::Done> Leader::WriteRoutes(int64_t fence) {
+client::Future<client::Done> Leader::WriteRoutes(agent::Leadership leader) {
   constexpr size_t kBatch = 50;
   auto changes = DecideRoutes(context_.view());
   std::deque<std::pair<client::Compare, std::string>> order;
@@ -85,12 +81,12 @@ client::Future<client::Done> Leader::WriteRoutes(int64_t fence) {
     txn.If(order[i].first)
         .Then(WriteOf(order[i].second, wanted ? std::optional(wanted->record) : std::nullopt));
   }
-  if (!order.empty()) KEELSON_AWAIT_OK(context_.Commit(txn, fence));
+  if (!order.empty()) KEELSON_AWAIT_OK(leader.Commit(txn));
   co_return client::Done();
 }
 
 // Aborted if it had to create the issuer. The view has the one that has won by the next attempt.
-client::Future<model::Issuer> Leader::FindIssuer(std::string name, int64_t fence) {
+client::Future<model::Issuer> Leader::FindIssuer(std::string name, agent::Leadership leader) {
   if (const auto* const known = context_.view().records().Find<model::Issuer>({name}))
     co_return *known;
   const auto create = [kv = context_.client.kv(), name, now = context_.now()] {
@@ -100,11 +96,11 @@ client::Future<model::Issuer> Leader::FindIssuer(std::string name, int64_t fence
   client::Txn txn;
   txn.If(client::Compare::CreateRevision(model::KeyFor<model::Issuer>({name})).Equals(0))
       .Then(WriteOf(name, std::optional(issuer)));
-  KEELSON_AWAIT_OK(context_.Commit(txn, fence));
+  KEELSON_AWAIT_OK(leader.Commit(txn));
   co_return absl::AbortedError("the issuer is new");
 }
 
-Attempt Leader::AttemptFor(const std::string& name, int64_t fence) const {
+Attempt Leader::AttemptFor(const std::string& name, const agent::Leadership& leader) const {
   const model::ClusterView& view = context_.view();
   Attempt attempt{.name = name, .setting = IngressSettingOf(view), .now = context_.now};
   if (const auto* const stored = view.records().Find<model::Certificate>({name}))
@@ -113,12 +109,12 @@ Attempt Leader::AttemptFor(const std::string& name, int64_t fence) const {
     if (!host.live && host.info) attempt.lost_addresses.insert(host.info->address);
   }
   const std::string key = model::KeyFor<model::Certificate>({name});
-  attempt.save = [this, key, fence,
+  attempt.save = [key, leader,
                   revision = view.RevisionOf(key)](const model::Certificate& record) mutable {
     client::Txn txn;
     txn.If(client::Compare::ModRevision(key).Equals(revision))
         .Then(client::Op::Put(key, model::EncodeText(record)));
-    KEELSON_TRY_VALUE(result, context_.Commit(txn, fence).Get());
+    KEELSON_TRY_VALUE(result, leader.Commit(txn).Get());
     if (!result.succeeded) return absl::AbortedError("the record or the scheduler has changed");
     revision = result.header.revision;
     return absl::OkStatus();
@@ -126,13 +122,13 @@ Attempt Leader::AttemptFor(const std::string& name, int64_t fence) const {
   return attempt;
 }
 
-agent::Background Leader::RunAttempt(std::string name, int64_t fence) {
+agent::Background Leader::RunAttempt(std::string name, agent::Leadership leader) {
   constexpr int kMaxPolls = 100;
   const bool is_private = model::IsPrivateName(name);
-  Attempt attempt = AttemptFor(name, fence);
+  Attempt attempt = AttemptFor(name, leader);
   const std::optional<std::string> former_error = attempt.record.error;
   KEELSON_AWAIT_RESULT(
-      issuer, FindIssuer(is_private ? model::Issuer::kCluster : model::Issuer::kAcme, fence));
+      issuer, FindIssuer(is_private ? model::Issuer::kCluster : model::Issuer::kAcme, leader));
   absl::Status status = issuer.status();
   if (issuer.ok()) {
     // Any host may get the challenge.

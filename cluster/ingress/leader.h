@@ -4,7 +4,8 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/leader/leader_context.h"
+#include "cluster/agent/leader/duty.h"
+#include "cluster/drivers/engine/workers.h"
 #include "cluster/ingress/order.h"
 
 namespace keelson::ingress {
@@ -16,16 +17,19 @@ class Leader {
       : context_(std::move(context)),
         workers_(client::EventLoop(context_.client), kMaxAttempts + 1) {}
 
-  void Start() { scope_.Spawn(Run()); }
+  void Start() {
+    scope_.Spawn(
+        RunDuty(context_, absl::Milliseconds(300), std::bind_front(&Leader::Reconcile, this)));
+  }
 
  private:
   static constexpr int kMaxAttempts = 4;
 
-  agent::Background Run();
-  client::Future<client::Done> WriteRoutes(int64_t fence);
-  agent::Background RunAttempt(std::string name, int64_t fence);
-  client::Future<model::Issuer> FindIssuer(std::string name, int64_t fence);
-  Attempt AttemptFor(const std::string& name, int64_t fence) const;
+  agent::Background Reconcile(const agent::Leadership& leader);
+  client::Future<client::Done> WriteRoutes(agent::Leadership leader);
+  agent::Background RunAttempt(std::string name, agent::Leadership leader);
+  client::Future<model::Issuer> FindIssuer(std::string name, agent::Leadership leader);
+  Attempt AttemptFor(const std::string& name, const agent::Leadership& leader) const;
 
   const agent::LeaderContext context_;
   engine::Workers workers_;  // Its own, because an order takes long.

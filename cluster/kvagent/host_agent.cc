@@ -95,11 +95,10 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       data_({loop_, workers_, host_, peers_}, flags.data_directory),
       moves_({loop_, workers_, docker_, host_, peers_.client()}, flags.data_directory,
              flags.run_directory),
-      targets_({client, host_, peers_.client()},
-               {flags.name, flags.data_directory, Now, ProcessLog()}),
+      targets_(host_.leader_context(), peers_.client(), {flags.name, flags.data_directory}),
       backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_),
-      duties_({client, host_, Now, ProcessLog()}),
+      duties_(host_.leader_context()),
       discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_,
                  network_) {}
 
@@ -215,7 +214,8 @@ absl::Status HostAgent::Start() {
     monitor_.Start();
     proxy_.Start();
     duties_.Start();
-    scope_.Spawn(CollectFiles());
+    scope_.Spawn(RunDuty(host_.leader_context(), absl::Minutes(15),
+                         std::bind_front(&HostAgent::CollectFiles, this)));
     scope_.Spawn(SweepImages());
   });
   std::thread([this] { WatchEngine(); }).detach();
@@ -274,13 +274,9 @@ Background HostAgent::SweepImages() {
   }
 }
 
-Background HostAgent::CollectFiles() {
-  while (true) {
-    KEELSON_AWAIT(loop_.Sleep(absl::Minutes(15)));
-    if (!host_.is_scheduler_leader()) continue;
-    KEELSON_AWAIT_RESULT(collected, file_collector_.Collect(host_.cache().view()));
-    if (!collected.ok()) ProcessLog().Warn("can't collect unused files", collected.status());
-  }
+Background HostAgent::CollectFiles(const Leadership& leader) {
+  KEELSON_AWAIT_RESULT(collected, file_collector_.Collect(leader.view(), leader.fence));
+  if (!collected.ok()) leader.log.Warn("can't collect unused files", collected.status());
 }
 
 AgentMetrics HostAgent::Metrics() const {

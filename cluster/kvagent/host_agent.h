@@ -64,7 +64,7 @@ class HostAgent {
   Background FollowHostNetwork();
   Background FetchForClient(ImageRequest request, client::Promise<std::string> result);
   Background SweepImages();
-  Background CollectFiles();
+  Background CollectFiles(const Leadership& leader);
   AgentMetrics Metrics() const;
 
   // On a thread of its own.

@@ -55,8 +55,8 @@ HostDiscovery::HostDiscovery(const AgentFlags& flags, const Host::Parts& parts, 
       foreign_(
           {loop_, parts.link, host, flags.name, flags.range, ProbeOnWorkers(), events.changed}),
       templates_({parts.client, docker, host, flags.data_directory, events.log}),
-      index_({parts.client, host, events.now, events.log}),
-      registry_({parts.client, host, events.now, events.log}, ProbeOnWorkers()) {}
+      index_(host.leader_context()),
+      registry_(host.leader_context(), ProbeOnWorkers()) {}
 
 template <typename T>
 absl::StatusOr<T> HostDiscovery::OnLoop(std::function<absl::StatusOr<T>()> work) {

@@ -25,28 +25,29 @@ bool IsApart(const model::ClusterView& view, const std::string& name, const mode
 
 }  // namespace
 
-Background Leader::Run() {
-  while (true) {
-    const bool is_idle = context_.view().records().Of<model::Mirror>().empty();
-    KEELSON_AWAIT(context_.loop().Sleep(absl::Milliseconds(is_idle ? 1000 : 200)));
-    const std::optional<int64_t> fence = context_.host.scheduler_fence();
-    if (!fence) {
-      lost_since_.clear();
-      apart_since_.clear();
-      continue;
-    }
-    std::vector<Write> writes = Decide();
-    for (Write& write : writes) {
-      write.txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(*fence));
-      KEELSON_AWAIT_RESULT(result, context_.client.kv().CommitAsync(write.txn));
-      if (!result.ok()) break;
-      if (result->succeeded) context_.log.Info("changed the records of a mirror", write.log);
-    }
-  }
+void Leader::Start() {
+  const auto forget = [this] {
+    lost_since_.clear();
+    apart_since_.clear();
+  };
+  scope_.Spawn(RunDuty(context_.host.leader_context(), absl::Milliseconds(200),
+                       std::bind_front(&Leader::Reconcile, this), forget));
 }
 
-mirror::Situation Leader::CurrentSituation() {
-  mirror::Situation situation{context_.view(), context_.store(), context_.now()};
+Background Leader::Reconcile(const agent::Leadership& leader) {
+  const std::vector<Write> writes = Decide();
+  for (const Write& write : writes) {
+    KEELSON_AWAIT_RESULT(result, leader.Commit(write.txn));
+    if (!result.ok()) break;
+    if (result->succeeded) context_.log.Info("changed the records of a mirror", write.log);
+  }
+  // A cluster without mirrors needs only one round a second.
+  if (leader.view().records().Of<model::Mirror>().empty())
+    KEELSON_AWAIT(leader.Sleep(absl::Milliseconds(900)));
+}
+
+Situation Leader::CurrentSituation() {
+  Situation situation{context_.view(), context_.store(), context_.now()};
   situation.awaits_hosts = context_.host.ledger().AwaitedHost().has_value();
   const client::EventLoop::Instant now = context_.loop().Now();
   std::erase_if(lost_since_,
@@ -56,13 +57,13 @@ mirror::Situation Leader::CurrentSituation() {
     if (IsApart(context_.view(), key.name, mirror)) {
       const std::pair epoch(key.name, mirror.epoch);
       apart_since_[epoch] = earlier.contains(epoch) ? earlier.at(epoch) : now;
-      if (now - apart_since_[epoch] >= absl::Milliseconds(mirror::kLossGrace))
+      if (now - apart_since_[epoch] >= absl::Milliseconds(kLossGrace))
         situation.long_apart.insert(key.name);
     }
     for (const std::string& host : mirror.hosts()) {
       if (context_.view().IsLive(host)) continue;
       const client::EventLoop::Instant since = lost_since_.try_emplace(host, now).first->second;
-      if (now - since >= absl::Milliseconds(mirror::kLossGrace)) situation.long_lost.insert(host);
+      if (now - since >= absl::Milliseconds(kLossGrace)) situation.long_lost.insert(host);
     }
   }
   return situation;
@@ -95,7 +96,7 @@ client::Txn Leader::TxnOf(const std::string& name, const std::optional<model::Mi
 }
 
 std::vector<Leader::Write> Leader::Decide() {
-  const mirror::Situation situation = CurrentSituation();
+  const Situation situation = CurrentSituation();
   const model::ClusterView& view = situation.view;
   std::vector<Write> writes;
   for (const auto& [name, change] : DecideMirrors(situation)) {

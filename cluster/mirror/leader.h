@@ -17,7 +17,7 @@ class Leader {
  public:
   explicit Leader(const Context& context) : context_(context) {}
 
-  void Start() { scope_.Spawn(Run()); }
+  void Start();
 
  private:
   struct Write {
@@ -25,7 +25,7 @@ class Leader {
     JsonObject log = {};
   };
 
-  Background Run();
+  Background Reconcile(const agent::Leadership& leader);
   mirror::Situation CurrentSituation();
   std::vector<Write> Decide();
   client::Txn TxnOf(const std::string& name, const std::optional<model::Mirror>& next) const;

@@ -7,12 +7,18 @@
 
 namespace keelson::recovery {
 
-TargetAgent::TargetAgent(const Parts& parts, Options options)
-    : parts_(parts), options_(std::move(options)), loop_(parts.client), workers_(loop_) {}
+TargetAgent::TargetAgent(const agent::LeaderContext& context, api::HostClient& peers,
+                         Options options)
+    : context_(context),
+      peers_(peers),
+      options_(std::move(options)),
+      workers_(client::EventLoop(context.client)) {}
 
 void TargetAgent::Start() {
   scope_.Spawn(WatchTests());
-  scope_.Spawn(FollowSchedule());
+  scope_.Spawn(RunDuty(context_, absl::Seconds(1),
+                       std::bind_front(&TargetAgent::StartDueBackups, this),
+                       [this] { leads_ = false; }));
 }
 
 agent::Background TargetAgent::WatchTests() {
@@ -20,8 +26,8 @@ agent::Background TargetAgent::WatchTests() {
     return view().records().Find<model::TargetTest>({id}) == nullptr;
   };
   while (true) {
-    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(1)));
-    if (!parts_.host.cache().is_complete()) continue;
+    KEELSON_AWAIT(context_.Sleep(absl::Seconds(1)));
+    if (!context_.cache.is_complete()) continue;
     std::erase_if(tests_, is_over);
     for (const auto& [key, test] : view().records().Of<model::TargetTest>()) {
       if (test.creator.value_or(options_.host) == options_.host && tests_.insert(key.name).second) {
@@ -30,7 +36,7 @@ agent::Background TargetAgent::WatchTests() {
     }
     for (const auto& [key, result] : view().records().Of<model::TargetTestResult>()) {
       if (key.scope != options_.host || !is_over(key.name)) continue;
-      agent::Detach(parts_.client.kv().DeleteAsync(
+      agent::Detach(context_.client.kv().DeleteAsync(
           client::KeyRange::Key(model::KeyFor<model::TargetTestResult>(key))));
     }
   }
@@ -38,7 +44,7 @@ agent::Background TargetAgent::WatchTests() {
 
 agent::Background TargetAgent::Test(std::string id, model::TargetTest test) {
   const auto run = [this, id, test] {
-    const client::Kv kv = parts_.client.kv();
+    const client::Kv kv = context_.client.kv();
     const model::RecordName name{id, options_.host};
     absl::Status begun = targets::PutRecord(kv, name, model::TargetTestResult());
     if (!begun.ok()) return begun;
@@ -48,41 +54,42 @@ agent::Background TargetAgent::Test(std::string id, model::TargetTest test) {
   if (!reported.ok()) tests_.erase(id);
 }
 
-agent::Background TargetAgent::FollowSchedule() {
-  while (true) {
-    KEELSON_AWAIT(loop_.Sleep(absl::Seconds(1)));
-    leads_ = parts_.host.scheduler_fence().has_value();
-    if (!leads_ || !parts_.host.cache().is_complete() || !CheckNoRecovery(view()).ok()) continue;
-    for (auto& [target, plan] : PlanBackups(view())) {
-      if (plan.IsDue(options_.now()) && saving_.insert(target).second) {
-        scope_.Spawn(BackUp(target, std::move(plan)));
-      }
+agent::Background TargetAgent::StartDueBackups(const agent::Leadership& leader) {
+  leads_ = true;
+  if (!CheckNoRecovery(view()).ok()) co_return;
+  for (auto& [target, plan] : PlanBackups(view())) {
+    if (plan.IsDue(context_.now()) && saving_.insert(target).second) {
+      scope_.Spawn(BackUp(leader, target, std::move(plan)));
     }
   }
 }
 
-agent::Background TargetAgent::BackUp(std::string target, BackupPlan plan) {
-  const model::Millis start = options_.now();
+agent::Background TargetAgent::BackUp(agent::Leadership leader, std::string target,
+                                      BackupPlan plan) {
+  const model::Millis start = context_.now();
   ClusterBackup backup{target, plan, options_.data_directory + "/cluster-backups/" + target};
   backup.control.cancelled = [this] { return !leads_; };
   const auto run = [this, backup]() -> absl::StatusOr<ClusterBackupResult> {
-    return BackUpCluster(parts_.client, parts_.peers, backup);
+    return BackUpCluster(context_.client, peers_, backup);
   };
   KEELSON_AWAIT_RESULT(result, workers_.Run(run));
   if (result.ok() && leads_) {
     const JsonObject fields = JsonObject().Text("target", target);
     if (result->status.ok()) {
-      options_.log.Info("backed up the store and the releases", fields);
+      context_.log.Info("backed up the store and the releases", fields);
     } else {
-      options_.log.Warn("can't back up the store and the releases", result->status, fields);
+      context_.log.Warn("can't back up the store and the releases", result->status, fields);
     }
     const std::string key = model::KeyFor<model::StoreBackupStatus>({target});
     const auto status =
-        plan.After(start, options_.now(), result->has_store, result->status, result->loss);
-    KEELSON_AWAIT_RESULT(put, parts_.client.kv().PutAsync(key, model::EncodeText(status)));
+        plan.After(start, context_.now(), result->has_store, result->status, result->loss);
+    KEELSON_AWAIT_RESULT(
+        put, leader.Commit(client::Txn().Then(client::Op::Put(key, model::EncodeText(status)))));
     // Until the view has the status, the backup still looks due. A full store refuses the status.
-    for (int i = 0; i < 600 && (!put.ok() || view().revision() < put->header.revision); ++i) {
-      KEELSON_AWAIT(loop_.Sleep(absl::Milliseconds(100)));
+    for (int i = 0;
+         i < 600 && leader.holds() && (!put.ok() || view().revision() < put->header.revision);
+         ++i) {
+      KEELSON_AWAIT(context_.Sleep(absl::Milliseconds(100)));
     }
   }
   saving_.erase(target);

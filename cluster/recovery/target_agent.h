@@ -6,7 +6,8 @@
 #include <set>
 #include <string>
 
-#include "cluster/agent/host.h"
+#include "cluster/agent/leader/duty.h"
+#include "cluster/drivers/engine/workers.h"
 #include "cluster/recovery/cluster_backup.h"
 
 namespace keelson::recovery {
@@ -14,32 +15,26 @@ namespace keelson::recovery {
 // Loop thread only. It lives as long as the process.
 class TargetAgent {
  public:
-  struct Parts {  // They outlive it.
-    const client::Client& client;
-    const agent::Host& host;
-    api::HostClient& peers;
-  };
   struct Options {
     std::string host = {};
     std::string data_directory = {};
-    std::function<model::Millis()> now = {};
-    agent::AgentLog log = {};
   };
 
-  TargetAgent(const Parts& parts, Options options);
+  // `peers` outlives it.
+  TargetAgent(const agent::LeaderContext& context, api::HostClient& peers, Options options);
   void Start();
 
  private:
-  const model::ClusterView& view() const { return parts_.host.cache().view(); }
+  const model::ClusterView& view() const { return context_.view(); }
 
   agent::Background WatchTests();
   agent::Background Test(std::string id, model::TargetTest test);
-  agent::Background FollowSchedule();
-  agent::Background BackUp(std::string target, BackupPlan plan);
+  agent::Background StartDueBackups(const agent::Leadership& leader);
+  agent::Background BackUp(agent::Leadership leader, std::string target, BackupPlan plan);
 
-  const Parts parts_;
+  const agent::LeaderContext context_;
+  api::HostClient& peers_;
   const Options options_;
-  const client::EventLoop loop_;
   std::atomic<bool> leads_ = false;  // The workers read it.
   engine::Workers workers_;          // Its own, so that a dead target cannot hold up containers.
   std::set<std::string> tests_;      // Those that this process has begun.

@@ -34,7 +34,7 @@ class FileCollectorTest : public ::testing::Test {
 
   void Collect(absl::StatusCode expected = absl::StatusCode::kOk) {
     bool done = false;
-    collector_.Collect(view_).Then([&](const absl::StatusOr<client::Done>& result) {
+    collector_.Collect(view_, /*fence=*/1).Then([&](const absl::StatusOr<client::Done>& result) {
       EXPECT_EQ(result.status().code(), expected) << result.status();
       done = true;
     });

@@ -33,7 +33,7 @@ class LeaderDutiesTest : public ControlTest {
   }
 
   std::shared_ptr<void> StartDuties(const sim::SimHost::AgentParts& parts) {
-    const agent::LeaderContext context{parts.parts.client, parts.host, parts.events.now, {}};
+    const agent::LeaderContext& context = parts.host.leader_context();
     const auto post = [this, loop = client::EventLoop(context.client)](const auto&,
                                                                        const std::string& body) {
       const JsonValue json = ParseJson(body).value();
@@ -48,7 +48,14 @@ class LeaderDutiesTest : public ControlTest {
     scope->Spawn(events::RunPruner(context));
     scope->Spawn(events::RunAlerter(context));
     scope->Spawn(events::RunWebhooks(context, post));
+    scope->Spawn(
+        RunDuty(context, absl::Seconds(1), std::bind_front(&LeaderDutiesTest::NoteRound, this)));
     return scope;
+  }
+
+  agent::Background NoteRound(const agent::Leadership& leader) {
+    last_round_.emplace(leader);
+    co_return;
   }
 
   void UpJob(const std::string& image, const std::string& cron, int timeout) {
@@ -74,6 +81,7 @@ class LeaderDutiesTest : public ControlTest {
 
   absl::StatusOr<Done> receiver_ = Done();
   std::vector<std::string> posted_;
+  std::optional<agent::Leadership> last_round_;
 };
 
 TEST_F(LeaderDutiesTest, EachDueTimeGetsOneRunAndOneEventWhileLeadersAreKilled) {
@@ -90,6 +98,18 @@ TEST_F(LeaderDutiesTest, EachDueTimeGetsOneRunAndOneEventWhileLeadersAreKilled) 
   EXPECT_EQ(names, "-080100-080200-080300-080400-080500");
   EXPECT_EQ(CountEvents("is gone"), 5);
   EXPECT_THAT(posted_, ElementsAre("job-failed firing"));
+}
+
+TEST_F(LeaderDutiesTest, ADeposedLeaderWritesNothing) {
+  const auto writes = [this](const agent::Leadership& leader) {
+    return Value(leader.Commit(client::Txn().Then(client::Op::Put("/probe", "x")))).succeeded;
+  };
+  RunUntil([this] { return last_round_.has_value(); });
+  const agent::Leadership first = last_round_.value();
+  EXPECT_TRUE(writes(first));
+
+  Value(client_.kv().DeleteAsync(client::KeyRange::Key(cluster_keys::kScheduler)));
+  EXPECT_FALSE(writes(first));
 }
 
 TEST_F(LeaderDutiesTest, ALongRunOverlapsNoOtherAndEndsAtItsTimeout) {

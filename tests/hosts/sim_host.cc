@@ -136,7 +136,7 @@ struct SimHost::Agent {
         trash({client::EventLoop(loop), link, workers, disk, trees, sensors, "/var/lib/kvagent",
                EventsOf(self).now, EventsOf(self).log, self.trash_limits},
               host) {
-    if (self.keeps_index) index.emplace(agent::LeaderContext{client, host, {}, {}}, 1);
+    if (self.keeps_index) index.emplace(host.leader_context(), 1);
     for (const auto& extend : self.extensions)
       extensions.push_back(
           extend({host, {client, link, workers, disk, sensors}, EventsOf(self), trees, link}));

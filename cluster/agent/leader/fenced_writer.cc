@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/agent/leader/fence.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
@@ -70,8 +71,7 @@ void FencedWriter::SendQueued() {
     more_ = nullptr;
   }
   while (!queued_.empty() && in_flight_ < kMaxInFlight) {
-    client::Txn txn;
-    txn.If(client::Compare::CreateRevision(cluster_keys::kScheduler).Equals(fence_));
+    client::Txn txn = Fenced(client::Txn(), fence_);
     std::vector<schedule::Action> actions = FillTxn(queued_, txn);
     scope_.Spawn(Commit(std::move(actions), std::move(txn)));
   }

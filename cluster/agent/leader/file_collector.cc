@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/files/manifest.h"
 #include "cluster/agent/files/stored_file.h"
+#include "cluster/agent/leader/fence.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
@@ -69,7 +70,8 @@ client::Future<std::set<std::string>> FileCollector::ReferencedFiles(
   co_return references.files;
 }
 
-client::Future<Done> FileCollector::DeleteIfExpired(std::string digest, int64_t used_revision) {
+client::Future<Done> FileCollector::DeleteIfExpired(std::string digest, int64_t used_revision,
+                                                    int64_t fence) {
   constexpr int64_t kRetentionMillis = 3'600'000;
   const std::string key = model::FileUsedKey(digest);
   KEELSON_AWAIT_VALUE(used, kv_.GetAsync(client::KeyRange::Key(key)));
@@ -82,12 +84,12 @@ client::Future<Done> FileCollector::DeleteIfExpired(std::string digest, int64_t 
   // The hour of a file without a valid date begins now.
   txn.Then(dated ? client::Op::Delete(client::KeyRange::Prefix(model::FilePrefix(digest)))
                  : client::Op::Put(key, absl::StrCat(options_.now())));
-  KEELSON_AWAIT_VALUE(result, kv_.CommitAsync(txn));
+  KEELSON_AWAIT_VALUE(result, kv_.CommitAsync(Fenced(txn, fence)));
   if (dated && result.succeeded) options_.removed(1);
   co_return Done();
 }
 
-client::Future<Done> FileCollector::Collect(const model::ClusterView& view) {
+client::Future<Done> FileCollector::Collect(const model::ClusterView& view, int64_t fence) {
   // The files are listed before the releases are read. A deployment that refers to a file after
   // that read has updated the file's `used` key after this listing, which fails the deletion.
   const std::string events = model::FilePrefix("_");  // They are many, and are no files.
@@ -108,7 +110,7 @@ client::Future<Done> FileCollector::Collect(const model::ClusterView& view) {
   if (used_revisions.empty()) co_return Done();
   KEELSON_AWAIT_VALUE(referenced, ReferencedFiles(view));
   for (const auto& [digest, revision] : used_revisions) {
-    if (!referenced.contains(digest)) KEELSON_AWAIT_OK(DeleteIfExpired(digest, revision));
+    if (!referenced.contains(digest)) KEELSON_AWAIT_OK(DeleteIfExpired(digest, revision, fence));
   }
   co_return Done();
 }

@@ -28,7 +28,7 @@ class FileCollector {
   // Deletes an unreferenced file an hour after a deployment last relied on it. Deletes nothing if
   // any record is unreadable, because that record may refer to any file. `view` outlives the
   // future; releases and jobs are read from the store itself.
-  client::Future<Done> Collect(const model::ClusterView& view);
+  client::Future<Done> Collect(const model::ClusterView& view, int64_t fence);
 
  private:
   struct References {
@@ -42,7 +42,7 @@ class FileCollector {
   client::Future<std::set<std::string>> ReferencedFiles(const model::ClusterView& view);
   client::Future<std::set<std::string>> FilesOfTree(std::string manifest);
   // `used_revision` is that of the file's `used` key when the files were listed, or 0.
-  client::Future<Done> DeleteIfExpired(std::string digest, int64_t used_revision);
+  client::Future<Done> DeleteIfExpired(std::string digest, int64_t used_revision, int64_t fence);
 
   const client::Kv kv_;
   const Options options_;

@@ -44,12 +44,12 @@ using TabledRecords =
                struct BackupSetting, struct BackupStatus, struct BackupRequest, struct BackupOrder,
                struct BackupReport, struct BackupTarget, struct TargetTest, struct TargetTestResult,
                struct StoreBackupRequest, struct StoreBackupStatus, struct RecoveryState,
-               struct ScheduleStatus, struct Webhook, struct WebhookStatus, struct IngressSetting,
-               struct Route, struct Certificate, struct Issuer, struct Canary, struct IngressReport,
-               struct TunnelSetting, struct TunnelReport, struct Registration, struct CheckResult,
-               struct ForeignReport, struct RegistrySetting, struct IndexState, struct Claims,
-               struct Share, struct OwnershipState, struct Confinement, struct TrialPaths,
-               struct TaskOutput>;
+               struct ScheduleStatus, struct Webhook, struct WebhookStatus, struct OutageReport,
+               struct IngressSetting, struct Route, struct Certificate, struct Issuer,
+               struct Canary, struct IngressReport, struct TunnelSetting, struct TunnelReport,
+               struct Registration, struct CheckResult, struct ForeignReport,
+               struct RegistrySetting, struct IndexState, struct Claims, struct Share,
+               struct OwnershipState, struct Confinement, struct TrialPaths, struct TaskOutput>;
 
 class RecordTables {
  public:

@@ -194,14 +194,13 @@ ExitCode RunPlan(Invocation& invocation) {
 
 }  // namespace
 
-ExitCode ShowPlan(const Session& session, const control::PlanRequest& request) {
+ExitCode ShowPlan(const Session& session, const control::DeployRequest& request) {
   const Invocation& invocation = session.invocation();
   const auto plan = control::PlanDeployment(session.context(), request).Get();
   if (!plan.ok()) return invocation.Report(plan.status());
-  for (const absl::Status& problem : {plan->secrets, plan->images, plan->backup_settings,
-                                      plan->compose_containers, plan->second_copies}) {
-    if (!problem.ok()) invocation.err() << problem.message() << "\n";
-  }
+  for (const absl::Status& one : plan->obstacles) invocation.err() << one.message() << "\n";
+  if (!plan->compose_containers.ok())
+    invocation.err() << plan->compose_containers.message() << "\n";
   invocation.writer().Show(PlanTable(request.package.application.name, *plan));
   PrintPlanNotes(*plan, request.package.mounts, invocation.err());
   PrintRoutes(plan->routes, invocation.err());

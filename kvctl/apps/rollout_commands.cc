@@ -50,7 +50,7 @@ ExitCode RunRolloutStatus(Invocation& invocation) {
   invocation.writer().Show(ReleasesTable(*history));
   const std::string& message = history->status.message;
   if (!message.empty()) invocation.err() << app->str() << ": " << message << "\n";
-  return invocation.flags().Bool("wait") ? FollowRollout(session, history->latest) : kOk;
+  return invocation.flags().Bool("wait") ? FollowDeployment(session, history->latest) : kOk;
 }
 
 // A script gets only the warning.
@@ -79,7 +79,7 @@ ExitCode RunUndo(Invocation& invocation) {
   if (rollback->never_ready) {
     invocation.err() << "Warning: release " << rollback->restored << " has never been ready\n";
   }
-  const ExitCode code = FollowRollout(session, rollback->rollout);
+  const ExitCode code = FollowDeployment(session, rollback->rollout);
   if (code == kOk) {
     invocation.out() << app->str() << ": release " << rollback->restored
                      << " runs again, as release " << rollback->rollout.release << "\n";

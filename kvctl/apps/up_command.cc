@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "base/try.h"
 #include "cluster/control/deploy/recreation.h"
 #include "cluster/control/images/images.h"
 #include "kvctl/apps/commands.h"
@@ -32,13 +33,8 @@ ExitCode ShowDryRun(const Session& session, control::DeployRequest request) {
     scaled.deploy.replicas = replicas;
     service->second = std::move(scaled);
   }
-  const bool recreate =
-      request.force_recreate || session.invocation().flags().IsOn("renew-anon-volumes");
-  return ShowPlan(session, {.package = std::move(request.package),
-                            .services = request.services,
-                            .force_recreate = recreate,
-                            .scope = request.scope,
-                            .images = request.images});
+  request.force_recreate |= session.invocation().flags().IsOn("renew-anon-volumes");
+  return ShowPlan(session, request);
 }
 
 // A script is not asked. The deployment names each upgrade in any case.
@@ -92,8 +88,7 @@ absl::Status RenewAnonymousVolumes(Session& session, control::DeployRequest requ
   const control::ServiceSelection selection{application.name,
                                             control::NamedOrAll(application, request.services)};
   request.start = false;
-  const auto deployed = control::Deploy(session.context(), std::move(request)).Get();
-  if (!deployed.ok()) return deployed.status();
+  KEELSON_TRY(control::Deploy(session.context(), std::move(request)).Get().status());
   return Await(session, control::RemoveContainers(session.context(), selection,
                                                   control::VolumesToRemove::kAnonymous, {},
                                                   DisposalOf(session.invocation())))
@@ -105,8 +100,7 @@ absl::Status PrepareDeployment(Session& session, const control::DeployRequest& r
                                bool reruns) {
   if (reruns) {
     const model::AppId& app = request.package.application.name;
-    const auto prepared = Await(session, control::PrepareRerun(session.context(), app));
-    if (!prepared.ok()) return prepared.status();
+    KEELSON_TRY(Await(session, control::PrepareRerun(session.context(), app)).status());
   }
   const bool renews = session.invocation().flags().IsOn("renew-anon-volumes");
   return renews ? RenewAnonymousVolumes(session, request) : absl::OkStatus();
@@ -129,21 +123,19 @@ absl::StatusOr<int> FollowOwnUp(Session& session, const control::Rollout& rollou
 absl::StatusOr<int> DeployInBackground(Session& session, control::DeployRequest request) {
   const Invocation& invocation = session.invocation();
   if (invocation.flags().IsOn("dry-run")) return ShowDryRun(session, std::move(request));
-  const absl::Status prepared = PrepareDeployment(session, request, invocation.is_compose());
-  if (!prepared.ok()) return prepared;
+  KEELSON_TRY(PrepareDeployment(session, request, invocation.is_compose()));
   const control::ServiceNames services =
       control::SelectedServices(request.package.application, request.services, request.scope);
   const bool starts = request.start;
-  const auto rollout = control::Deploy(session.context(), std::move(request)).Get();
-  if (!rollout.ok()) return rollout.status();
+  KEELSON_TRY_VALUE(rollout, control::Deploy(session.context(), std::move(request)).Get());
   if (!starts) {
-    invocation.err() << rollout->app.str() << ": release " << rollout->release
+    invocation.err() << rollout.app.str() << ": release " << rollout.release
                      << " is stored; `start` starts its services\n";
     return kOk;
   }
-  if (!invocation.is_compose()) return FollowOwnUp(session, *rollout);
-  if (invocation.flags().IsOn("wait")) return FollowDeployment(session, *rollout);
-  return FollowStart(session, *rollout, services);
+  if (!invocation.is_compose()) return FollowOwnUp(session, rollout);
+  if (invocation.flags().IsOn("wait")) return FollowDeployment(session, rollout);
+  return FollowStart(session, rollout, services);
 }
 
 // A rename of the directory also renames an application that is named after it. While any other
@@ -186,33 +178,31 @@ std::vector<FlagSpec> OwnUpFlags() {
 absl::StatusOr<int> Up(Session& session) {
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
-  if (const absl::Status status = CheckUpFlags(invocation); !status.ok()) return status;
-  auto request = UpRequestOf(session, invocation.arguments(), flags.List("scale"));
-  if (!request.ok()) return request.status();
-  control::DeployRequest& deploy = request->deploy;
+  KEELSON_TRY(CheckUpFlags(invocation));
+  KEELSON_TRY_VALUE(request, UpRequestOf(session, invocation.arguments(), flags.List("scale")));
+  control::DeployRequest& deploy = request.deploy;
   deploy.start = !flags.Bool("no-start");
   if (!AgreesToSecondWriters(session, deploy) || !AgreesToUpgrades(session, deploy)) return kFailed;
   if (flags.Bool("dry-run")) return ShowDryRun(session, std::move(deploy));
   if (!RunsInForeground(invocation)) {
     const std::string name_of_directory = deploy.package.name_of_directory;
     auto code = DeployInBackground(session, std::move(deploy));
-    if (code.ok()) NoteDeployment(request->project, name_of_directory);
+    if (code.ok()) NoteDeployment(request.project, name_of_directory);
     return code;
   }
   // A rollback would replace the container whose exit code is wanted by an earlier one.
   deploy.roll_back = false;
-  const absl::Status prepared = PrepareDeployment(session, deploy, /*reruns=*/true);
-  if (!prepared.ok()) return prepared;
-  return RunInForeground(session, request->project, std::move(deploy));
+  KEELSON_TRY(PrepareDeployment(session, deploy, /*reruns=*/true));
+  return RunInForeground(session, request.project, std::move(deploy));
 }
 
 absl::StatusOr<int> Create(Session& session) {
   const Invocation& invocation = session.invocation();
-  auto request = UpRequestOf(session, invocation.arguments(), invocation.flags().List("scale"));
-  if (!request.ok()) return request.status();
-  request->deploy.start = false;
-  if (!AgreesToSecondWriters(session, request->deploy)) return kFailed;
-  return DeployInBackground(session, std::move(request->deploy));
+  KEELSON_TRY_VALUE(request,
+                    UpRequestOf(session, invocation.arguments(), invocation.flags().List("scale")));
+  request.deploy.start = false;
+  if (!AgreesToSecondWriters(session, request.deploy)) return kFailed;
+  return DeployInBackground(session, std::move(request.deploy));
 }
 
 absl::StatusOr<int> ScaleFromFile(Session& session) {
@@ -220,10 +210,9 @@ absl::StatusOr<int> ScaleFromFile(Session& session) {
   std::vector<std::string> services;
   services.reserve(scales.size());
   for (const std::string& word : scales) services.push_back(word.substr(0, word.find('=')));
-  auto request = UpRequestOf(session, services, scales);
-  if (!request.ok()) return request.status();
-  if (!AgreesToSecondWriters(session, request->deploy)) return kFailed;
-  return DeployInBackground(session, std::move(request->deploy));
+  KEELSON_TRY_VALUE(request, UpRequestOf(session, services, scales));
+  if (!AgreesToSecondWriters(session, request.deploy)) return kFailed;
+  return DeployInBackground(session, std::move(request.deploy));
 }
 
 std::vector<Command> UpCommands() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/compose/hard_links.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
@@ -39,9 +40,8 @@ absl::Status ApplyComposeRules(const Session& session, UpRequest* request) {
   if (deploy.services.empty()) {
     return absl::InvalidArgumentError("no service is selected; name one, or enable a --profile");
   }
-  auto orphans = OrphansToRemove(session, request->project);
-  if (!orphans.ok()) return orphans.status();
-  deploy.scope.removed = *std::move(orphans);
+  KEELSON_TRY_VALUE(orphans, OrphansToRemove(session, request->project));
+  deploy.scope.removed = std::move(orphans);
   deploy.roll_back = false;
   deploy.images.default_policy = {control::PullPolicy::Kind::kMissing};
   return absl::OkStatus();
@@ -67,9 +67,8 @@ absl::StatusOr<control::ImageOptions> ImageOptionsOf(const ParsedFlags& flags) {
                                 .may_build = !flags.IsOn("no-build")};
   const std::string text = flags.Has("pull") ? flags.String("pull") : "";
   if (text.empty() || text == "policy") return options;
-  const auto policy = control::ParsePullPolicy(text);
-  if (!policy.ok()) return policy.status();
-  options.pull_policy = *policy;
+  KEELSON_TRY_VALUE(policy, control::ParsePullPolicy(text));
+  options.pull_policy = policy;
   return options;
 }
 
@@ -112,7 +111,7 @@ absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
   using Reach = control::DeployScope::Reach;
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
-  if (absl::Status status = CheckExclusions(flags); !status.ok()) return status;
+  KEELSON_TRY(CheckExclusions(flags));
   auto project = LoadProject(invocation, services);
   if (!project.ok()) return absl::InvalidArgumentError(project.status().message());
   auto package = PackProject(invocation, *project);
@@ -120,27 +119,25 @@ absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
   for (const std::string& warning : compose::HardLinkWarnings(package->mounts))
     invocation.err() << warning << "\n";
   ApplyCopiesFlag(flags, &*package);
-  const auto scale = ParseScales(scales);
-  if (!scale.ok()) return scale.status();
-  for (const auto& [name, replicas] : *scale) {
+  KEELSON_TRY_VALUE(scale, ParseScales(scales));
+  for (const auto& [name, replicas] : scale) {
     if (!invocation.is_compose() || package->application.services.contains(name)) continue;
     return absl::InvalidArgumentError(absl::StrCat("--scale: there is no service \"", name, "\""));
   }
-  const auto images = ImageOptionsOf(flags);
-  if (!images.ok()) return images.status();
+  KEELSON_TRY_VALUE(images, ImageOptionsOf(flags));
   UpRequest request{*std::move(project), {.package = *std::move(package), .services = services}};
   control::DeployRequest& deploy = request.deploy;
-  deploy.scale = *scale;
+  deploy.scale = scale;
   if (flags.Has("new-volume")) deploy.new_volumes = flags.List("new-volume");
   deploy.force_recreate = flags.IsOn("force-recreate");
-  deploy.images = *images;
+  deploy.images = images;
   if (flags.IsOn("take-over")) deploy.compose_containers = control::ComposePolicy::kTakeOver;
   if (flags.IsOn("no-deps")) deploy.scope.reach = Reach::kWithoutDependencies;
   deploy.scope.keep_deployed = flags.IsOn("no-recreate");
   deploy.scope.recreate_dependencies = flags.IsOn("always-recreate-deps");
   WarnOfMoreWriters(session, deploy);
   if (!invocation.is_compose()) return request;
-  if (absl::Status status = ApplyComposeRules(session, &request); !status.ok()) return status;
+  KEELSON_TRY(ApplyComposeRules(session, &request));
   return request;
 }
 

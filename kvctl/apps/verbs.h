@@ -47,7 +47,7 @@ absl::StatusOr<int> ExportContainer(Session& session);
 absl::StatusOr<int> PushImages(Session& session);
 
 // Prints what a deployment would do.
-ExitCode ShowPlan(const Session& session, const control::PlanRequest& request);
+ExitCode ShowPlan(const Session& session, const control::DeployRequest& request);
 
 // Removes the whole application, and waits for that. Its volumes are kept.
 absl::StatusOr<int> RemoveWholeApplication(Session& session, const model::AppId& app);

@@ -1,7 +1,6 @@
 #include "cluster/control/deploy/deploy.h"
 
 #include <map>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,7 +10,6 @@
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/data/compose_data.h"
 #include "cluster/control/data/data_delivery.h"
 #include "cluster/control/deploy/pending_fixes.h"
 #include "cluster/control/deploy/recreation.h"
@@ -21,6 +19,7 @@
 #include "cluster/control/volumes/backups.h"
 #include "cluster/control/volumes/copies.h"
 #include "cluster/control/volumes/trash.h"
+#include "cluster/ingress/routes.h"
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/service.h"
 
@@ -53,13 +52,47 @@ absl::Status CheckNewVolumes(const model::ClusterView& view, const DeployRequest
   return absl::OkStatus();
 }
 
-absl::Status CheckDeployRequest(const model::ClusterView& view, const DeployRequest& request) {
-  const model::ApplicationSpec& application = request.package.application;
-  KEELSON_TRY(CheckDiscoveryKeys(view, application));
-  KEELSON_TRY(CheckAdmissible(view, application, request.scale));
-  KEELSON_TRY(CheckNewVolumes(view, request));
-  KEELSON_TRY(CheckSecondWriters(view, application));
-  return CheckBackups(view, application);
+Future<ResolvedDeployment> ReadDeployedState(const Context& context, DeployRequest request,
+                                             ResolveFor purpose) {
+  const AppId app = request.package.application.name;
+  const bool plans = purpose == ResolveFor::kPlan;
+  // A plan also works without a quorum, but a deployment must not build on a stale release.
+  StoredApplication stored;
+  if (!plans) {
+    KEELSON_AWAIT_VALUE(latest, ReadApplication(context, app));
+    stored = std::move(latest);
+  }
+  ClusterReader reader(context, app);
+  KEELSON_AWAIT_VALUE(snapshot, reader.ReadIntact());
+  ResolvedDeployment state{.request = std::move(request), .view = std::move(snapshot)};
+  const model::ClusterView& view = state.view;
+  const model::Release* current = plans ? CurrentRelease(view, app) : RestoredRelease(view, app);
+  if (current == nullptr) current = stored.DesiredRelease();
+  if (current != nullptr) state.current = std::make_shared<model::Release>(*current);
+  state.is_first = plans ? !view.apps().contains(app) : stored.releases.empty();
+
+  // A host may join later with containers of Docker Compose, or be down during the first take-over.
+  const bool takes_over = state.request.compose_containers == ComposePolicy::kTakeOver;
+  if (takes_over || (plans && state.is_first && !state.request.package.mounts.empty())) {
+    KEELSON_AWAIT_RESULT(found, FindComposeData(context, view, app));
+    if (!found.ok() && takes_over) co_return found.status();
+    if (found.ok()) state.of_compose = *std::move(found);
+  } else if (state.is_first && !plans) {
+    KEELSON_AWAIT_OK(CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
+  }
+  co_return std::move(state);
+}
+
+absl::Status SelectAndCheck(ResolvedDeployment* resolved) {
+  const DeployRequest& request = resolved->request;
+  model::ApplicationSpec& spec = resolved->request.package.application;
+  resolved->selected = SelectedServices(spec, request.services, request.scope);
+  resolved->recreated =
+      ServicesToRecreate(spec, request.services, request.force_recreate, request.scope);
+  spec = SelectServices(spec, request.services, resolved->current.get(), request.scope);
+  KEELSON_TRY(ResolveRoutes(resolved->view, &spec));
+  KEELSON_TRY(CheckNewVolumes(resolved->view, request));
+  return CheckRelease(resolved->view, spec, request.scale);
 }
 
 // Compose has left its data in the host paths of the host on which it ran.
@@ -77,10 +110,9 @@ std::map<model::Replica, model::MoveRequest> MovesToDataOfCompose(
 }
 
 // Starts and scales the selected services. The others stay as they are.
-void SetRunState(const DeployRequest& request, const ServiceNames& selected,
-                 const ServiceNames& recreated, const model::Release* current,
-                 model::DesiredState* desired) {
-  const model::ApplicationSpec& application = request.package.application;
+void SetRunState(const DeployRequest& request, const model::ApplicationSpec& application,
+                 const ServiceNames& selected, const ServiceNames& recreated,
+                 const model::Release* current, model::DesiredState* desired) {
   ServiceNames affected = selected;
   if (!request.start && current != nullptr) {
     std::erase_if(affected, [&](const std::string& name) {
@@ -101,75 +133,107 @@ void SetRunState(const DeployRequest& request, const ServiceNames& selected,
   for (const auto& [service, replicas] : request.scale) desired->scale[service] = replicas;
 }
 
-}  // namespace
+// The result of the second phase.
+struct DeliveredRelease {
+  model::ApplicationSpec application = {};  // as it is stored
+  ServiceNames recreated = {};
+  std::map<model::Replica, model::MoveRequest> moves = {};
+};
 
-Future<Rollout> Deploy(const Context& context, DeployRequest request) {
-  compose::Package& package = request.package;
-  const AppId app = package.application.name;
-  KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
-  KEELSON_AWAIT_OK(SealSecrets(context, &package));
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
-  // A host may join later with containers of Docker Compose, or be down during the first take-over.
-  const bool takes_over = request.compose_containers == ComposePolicy::kTakeOver;
-  std::vector<ComposeData> of_compose;
-  if (takes_over) {
-    KEELSON_AWAIT_VALUE(found, FindComposeData(context, view, app));
-    of_compose = std::move(found);
-  } else if (stored.releases.empty()) {
-    KEELSON_AWAIT_OK(CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
-  }
-  const DataOptions options{!request.services.empty(), request.new_volumes,
-                            AllMountsOf(of_compose)};
-  KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
-  const ServiceNames selected =
-      SelectedServices(package.application, request.services, request.scope);
-  ServiceNames recreated = ServicesToRecreate(package.application, request.services,
-                                              request.force_recreate, request.scope);
-  const model::Release* const restored = RestoredRelease(view, app);
-  const model::Release* const current = restored != nullptr ? restored : stored.DesiredRelease();
-  package.application =
-      SelectServices(package.application, request.services, current, request.scope);
-  if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
-  if (absl::Status valid = CheckDeployRequest(view, request); !valid.ok()) co_return valid;
-  KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
-  if (absl::Status possible = CheckCopies(view, package); !possible.ok()) co_return possible;
-  KEELSON_AWAIT_OK(
-      ObtainShares(context, &view, app, ResourcesOf(app, package.application), ShareMode::kStore));
-  // If no container can be stopped for it, hosts copy a built image while other services start.
-  const bool copies_later = !takes_over && view.TasksOf(app).empty();
-  const PinRequest pin{.options = request.images,
-                       .delivery = copies_later ? Delivery::kFromRegistries : Delivery::kAll};
+Future<DeliveredRelease> DeliverRelease(const Context& context, const ResolvedDeployment& resolved,
+                                        Delivery images) {
+  const model::ClusterView& view = resolved.view;
+  const DeployRequest& request = resolved.request;
+  compose::Package package = request.package;
+  model::ApplicationSpec& spec = package.application;
+  const PinRequest pin{.options = request.images, .delivery = images};
   KEELSON_AWAIT_OK(PinImages(context, view, pin, &package));
-  const auto pending = ApplyFixes(view, recreated, &package.application);
+  const auto pending = ApplyFixes(view, resolved.recreated, &spec);
   if (!pending.ok()) co_return pending.status();
-  KEELSON_AWAIT_OK(ReportTrashedData(context, view, package.application));
-  ReportIgnoredKeys(context, view, package.application);
-  KEELSON_AWAIT_OK(SendProjectData(context, view, std::move(data), request.new_volumes, &package));
-  AddRestartedDependents(package.application, current, &recreated);
+  KEELSON_AWAIT_OK(ReportTrashedData(context, view, spec));
+  ReportIgnoredKeys(context, view, spec);
+
+  KEELSON_AWAIT_OK(SendProjectData(context, view, resolved.data, request.new_volumes, &package));
   KEELSON_AWAIT_OK(UploadFiles(context, std::move(package.files)));
-  std::map<model::Replica, model::MoveRequest> moves;
-  if (takes_over) {
-    KEELSON_AWAIT_OK(AdoptComposeData(context, view, package.application, std::move(of_compose)));
-    KEELSON_AWAIT_VALUE(taken_over,
-                        CheckComposeContainers(context, view, app, request.compose_containers));
-    if (stored.releases.empty())
-      moves = MovesToDataOfCompose(package.application, taken_over, view.revision());
+  DeliveredRelease delivered{.application = spec, .recreated = resolved.recreated};
+  AddRestartedDependents(spec, resolved.current.get(), &delivered.recreated);
+
+  // A take-over stops containers, so it follows all other steps that can fail.
+  if (request.compose_containers == ComposePolicy::kTakeOver) {
+    KEELSON_AWAIT_OK(AdoptComposeData(context, view, spec, resolved.of_compose));
+    KEELSON_AWAIT_VALUE(taken,
+                        CheckComposeContainers(context, view, spec.name, ComposePolicy::kTakeOver));
+    if (resolved.is_first) delivered.moves = MovesToDataOfCompose(spec, taken, view.revision());
   }
-  const auto reset = [&](model::DesiredState& desired, const StoredApplication& before) {
-    SetRunState(request, selected, recreated, before.DesiredRelease(), &desired);
-    for (const std::string& service : recreated) ++desired.renewed[service];
+  co_return std::move(delivered);
+}
+
+Future<Rollout> CommitRelease(const Context& context, const ResolvedDeployment& resolved,
+                              const DeliveredRelease& delivered) {
+  const DeployRequest& request = resolved.request;
+  const model::ApplicationSpec& spec = delivered.application;
+  const auto edit = [&](model::DesiredState& desired, const StoredApplication& before) {
+    SetRunState(request, spec, resolved.selected, delivered.recreated, before.DesiredRelease(),
+                &desired);
+    for (const std::string& service : delivered.recreated) ++desired.renewed[service];
     desired.new_volumes = request.new_volumes;
     desired.new_volumes_at = request.new_volumes.empty() ? 0 : context.now();
-    desired.copies = package.copies;
-    desired.mirror_bytes = package.mirror_bytes;
-    desired.moves.insert(moves.begin(), moves.end());
+    desired.copies = request.package.copies;
+    desired.mirror_bytes = request.package.mirror_bytes;
+    desired.moves.insert(delivered.moves.begin(), delivered.moves.end());
   };
-  KEELSON_AWAIT_RESULT(rollout, StoreRelease(context, app, package.application, reset));
-  if (rollout.ok() && !request.services.empty()) rollout->services = selected;
-  if (rollout.ok() && copies_later) {
-    KEELSON_AWAIT_OK(DeliverRemainingImages(context, view, package.application));
-  }
-  co_return rollout;
+  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, spec.name, spec, edit));
+  if (!request.services.empty()) rollout.services = resolved.selected;
+  co_return std::move(rollout);
+}
+
+}  // namespace
+
+absl::Status CheckRelease(const model::ClusterView& view, const model::ApplicationSpec& application,
+                          const Replicas& scale) {
+  if (auto routes = ingress::CheckRoutes(view, application); !routes.ok()) return Refused(routes);
+  KEELSON_TRY(CheckDiscoveryKeys(view, application));
+  KEELSON_TRY(CheckAdmissible(view, application, scale));
+  return CheckSecondWriters(view, application);
+}
+
+Future<ResolvedDeployment> ResolveDeployment(const Context& context, DeployRequest request,
+                                             ResolveFor purpose) {
+  const bool plans = purpose == ResolveFor::kPlan;
+  KEELSON_AWAIT_VALUE(resolved, ReadDeployedState(context, std::move(request), purpose));
+  model::ClusterView& view = resolved.view;
+  compose::Package& package = resolved.request.package;
+  const model::ApplicationSpec& spec = package.application;
+  KEELSON_AWAIT_RESULT(sealed, SealSecrets(context, &package));
+  if (!sealed.ok() && !plans) co_return sealed.status();
+  const DataOptions options{!resolved.request.services.empty(), resolved.request.new_volumes,
+                            AllMountsOf(resolved.of_compose)};
+  KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
+  resolved.data = std::move(data);
+
+  if (absl::Status valid = SelectAndCheck(&resolved); !valid.ok()) co_return valid;
+  KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
+  resolved.obstacles = {sealed.status(), CheckBackups(view, spec), CheckCopies(view, package)};
+  std::erase(resolved.obstacles, absl::OkStatus());
+  if (!resolved.obstacles.empty() && !plans) co_return resolved.obstacles.front();
+  KEELSON_AWAIT_OK(ObtainShares(context, &view, spec.name, ResourcesOf(spec.name, spec),
+                                plans ? ShareMode::kOnlyInView : ShareMode::kStore));
+  co_return std::move(resolved);
+}
+
+Future<Rollout> Deploy(const Context& context, DeployRequest request) {
+  KEELSON_AWAIT_VALUE(resolved,
+                      ResolveDeployment(context, std::move(request), ResolveFor::kDeployment));
+  // If no container can be stopped for it, hosts copy a built image while other services start.
+  const bool copies_later =
+      resolved.request.compose_containers != ComposePolicy::kTakeOver &&
+      resolved.view.TasksOf(resolved.request.package.application.name).empty();
+  const Delivery images = copies_later ? Delivery::kFromRegistries : Delivery::kAll;
+  KEELSON_AWAIT_VALUE(delivered, DeliverRelease(context, resolved, images));
+  KEELSON_AWAIT_VALUE(rollout, CommitRelease(context, resolved, delivered));
+  if (copies_later)
+    KEELSON_AWAIT_OK(DeliverRemainingImages(context, resolved.view, delivered.application));
+  co_return std::move(rollout);
 }
 
 }  // namespace keelson::control

@@ -1,11 +1,15 @@
 // Makes a compose project the desired release of an application.
 #pragma once
 
+#include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "cluster/compose/pack.h"
 #include "cluster/control/apps/lifecycle.h"
+#include "cluster/control/data/compose_data.h"
+#include "cluster/control/data/project_data.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/deploy/take_over.h"
 #include "cluster/control/images/image_pinning.h"
@@ -29,9 +33,32 @@ struct DeployRequest {
   bool roll_back = true;
 };
 
-// Seals the secrets, pins and delivers the images, uploads the files, and then stores the release.
-// The desired state does not change if an earlier step fails. Returns without waiting for the
-// containers; see WaitForRollout.
+// The result of the first phase.
+struct ResolvedDeployment {
+  DeployRequest request = {};    // Its package has the whole release, without new pins of images.
+  model::ClusterView view = {};  // The snapshot on which all checks and forecasts rely.
+  std::shared_ptr<const model::Release> current = {};  // Null if the application is not deployed.
+  bool is_first = false;
+  std::set<std::string> selected = {};
+  std::set<std::string> recreated = {};
+  std::vector<DataPath> data = {};
+  std::vector<ComposeData> of_compose = {};
+  std::vector<absl::Status> obstacles = {};  // The failures despite which a plan continues.
+};
+
+enum class ResolveFor { kDeployment, kPlan };
+
+// Computes and checks the release. For a deployment, it then stores the shares that are missing.
+Future<ResolvedDeployment> ResolveDeployment(const Context& context, DeployRequest request,
+                                             ResolveFor purpose);
+
+// The checks of the first phase that also apply to a release of a rollback or a recovery. They omit
+// backups and copies, because a missing target or host must not prolong an outage.
+absl::Status CheckRelease(const model::ClusterView& view, const model::ApplicationSpec& application,
+                          const Replicas& scale);
+
+// Resolves the release, delivers its images and files, and commits it. The desired state does not
+// change if an earlier phase fails. Returns without waiting for the containers.
 Future<Rollout> Deploy(const Context& context, DeployRequest request);
 
 }  // namespace keelson::control

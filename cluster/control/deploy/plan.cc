@@ -5,21 +5,10 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
-#include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/data/compose_data.h"
 #include "cluster/control/data/data_preview.h"
-#include "cluster/control/data/project_data.h"
 #include "cluster/control/deploy/forecast.h"
 #include "cluster/control/deploy/recreation.h"
-#include "cluster/control/deploy/service_selection.h"
-#include "cluster/control/deploy/shipped_files.h"
-#include "cluster/control/deploy/take_over.h"
-#include "cluster/control/images/image_pinning.h"
-#include "cluster/control/routes/registry.h"
-#include "cluster/control/routes/routes.h"
-#include "cluster/control/volumes/backups.h"
-#include "cluster/control/volumes/copies.h"
 #include "cluster/model/mirror.h"
 
 namespace keelson::control {
@@ -118,60 +107,43 @@ Plan MakePlan(const model::ClusterView& view, const compose::Package& package,
     }
   }
   if (package.copies == 2) AddSurvival(after, package, now, &plan);
-  plan.second_copies = CheckCopies(view, package);
   return plan;
 }
 
 }  // namespace
 
-Future<Plan> PlanDeployment(const Context& context, PlanRequest request) {
-  compose::Package& package = request.package;
+Future<Plan> PlanDeployment(const Context& context, DeployRequest request) {
+  const PinRequest pin{.options = request.images, .dry_run = true};
+  KEELSON_AWAIT_VALUE(resolved, ResolveDeployment(context, std::move(request), ResolveFor::kPlan));
+  const model::ClusterView& view = resolved.view;
+  compose::Package& package = resolved.request.package;
   const AppId app = package.application.name;
-  ClusterReader reader(context, app);
-  KEELSON_AWAIT_VALUE(view, reader.ReadIntact());
-  KEELSON_AWAIT_RESULT(sealed, SealSecrets(context, &package));
-  DataOptions options{.keeps_other_services = !request.services.empty()};
-  if (!view.apps().contains(app) && !package.mounts.empty()) {
-    KEELSON_AWAIT_RESULT(found, FindComposeData(context, view, app));
-    if (found.ok()) options.compose_mounts = AllMountsOf(*found);
-  }
-  KEELSON_AWAIT_VALUE(data, ResolveProjectData(context, view, options, &package));
-  const std::set<std::string> recreated = ServicesToRecreate(package.application, request.services,
-                                                             request.force_recreate, request.scope);
-  package.application = SelectServices(package.application, request.services,
-                                       CurrentRelease(view, app), request.scope);
-  if (auto routes = ResolveRoutes(view, &package.application); !routes.ok()) co_return routes;
-  if (auto keys = CheckDiscoveryKeys(view, package.application); !keys.ok()) co_return keys;
-  if (auto fits = CheckAdmissible(view, package.application, {}); !fits.ok()) co_return fits;
-  if (auto sole = CheckSecondWriters(view, package.application); !sole.ok()) co_return sole;
-  KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, package.application),
-                                ShareMode::kOnlyInView));
+
   // The two checks run in parallel, because each may wait for a host that has just died.
-  auto pinning = PinImages(context, view, {.options = request.images, .dry_run = true}, &package);
+  auto pinning = PinImages(context, view, pin, &package);
   absl::Status compose_containers;
-  if (!view.apps().contains(app)) {
+  if (resolved.is_first) {
     KEELSON_AWAIT_RESULT(checked,
                          CheckComposeContainers(context, view, app, ComposePolicy::kRefuse));
     compose_containers = checked.status();
   }
   const auto pinned = co_await std::move(pinning);
-  const auto pending = ApplyFixes(view, recreated, &package.application);
+  const auto pending = ApplyFixes(view, resolved.recreated, &package.application);
   if (!pending.ok()) co_return pending.status();
   ReportIgnoredKeys(context, view, package.application);
-  KEELSON_AWAIT_OK(PreviewProjectData(context, view, data, &package));
-  KEELSON_AWAIT_OK(ResolveCopies(context, view, &package));
-  Plan plan = MakePlan(view, package, recreated, context.now());
-  for (const DataPath& path : data) plan.data_paths.insert(path.mount.path);
+  KEELSON_AWAIT_OK(PreviewProjectData(context, view, resolved.data, &package));
+
+  Plan plan = MakePlan(view, package, resolved.recreated, context.now());
+  for (const DataPath& path : resolved.data) plan.data_paths.insert(path.mount.path);
   plan.pending = *pending;
   for (const auto& [name, spec] : package.application.services) {
     for (const auto& route : spec->routes)
       plan.routes.push_back({model::RouteRecordOf({app, name}, route)});
   }
   plan.backups = CoverageOf(view, package.application);
-  plan.backup_settings = CheckBackups(view, package.application);
   AddPendingResolvers(view, &plan);
-  plan.secrets = sealed.status();
-  plan.images = pinned.status();
+  plan.obstacles = resolved.obstacles;
+  if (!pinned.ok()) plan.obstacles.push_back(pinned.status());
   plan.compose_containers = compose_containers;
   co_return std::move(plan);
 }

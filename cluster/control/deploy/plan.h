@@ -7,12 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "cluster/compose/pack.h"
-#include "cluster/control/context.h"
+#include "cluster/control/deploy/deploy.h"
 #include "cluster/control/deploy/discovery_advice.h"
 #include "cluster/control/deploy/pending_fixes.h"
-#include "cluster/control/deploy/service_selection.h"
-#include "cluster/control/images/image_pinning.h"
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/allocation.h"
 #include "cluster/model/app_records.h"
@@ -22,14 +19,6 @@
 #include "cluster/schedule/together.h"
 
 namespace keelson::control {
-
-struct PlanRequest {
-  compose::Package package = {};
-  std::vector<std::string> services = {};  // as in DeployRequest
-  bool force_recreate = false;
-  DeployScope scope = {};
-  ImageOptions images = {};
-};
 
 struct PlanStep {
   enum class Action { kKeep, kCreate, kReplace, kRemove };
@@ -60,21 +49,14 @@ struct Plan {
   model::BackupCoverage backups = {};
   std::vector<model::RouteState> routes = {};
   std::optional<mirror::Survival> survival = {};  // With two copies. `volumes` lacks those.
-  // The failures that a deployment would meet.
-  absl::Status secrets = {};
-  absl::Status images = {};
-  absl::Status backup_settings = {};
-  absl::Status second_copies = {};
-  absl::Status compose_containers = {};  // ComposePolicy::kTakeOver would resolve it
+  std::vector<absl::Status> obstacles = {};       // The failures that a deployment would meet.
+  absl::Status compose_containers = {};           // ComposePolicy::kTakeOver would resolve it
 
-  bool CanRun() const {
-    return unplaceable.empty() && secrets.ok() && images.ok() && backup_settings.ok() &&
-           second_copies.ok();
-  }
+  bool CanRun() const { return unplaceable.empty() && obstacles.empty(); }
 };
 
 // Reports ImageNotice, ImageChanged and ImagesNotPinned. Fails if the store cannot be read, or if
 // no port is free.
-Future<Plan> PlanDeployment(const Context& context, PlanRequest request);
+Future<Plan> PlanDeployment(const Context& context, DeployRequest request);
 
 }  // namespace keelson::control

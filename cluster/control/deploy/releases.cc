@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
-#include "base/check.h"
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/deploy.h"
 #include "cluster/control/deploy/rollback_preview.h"
 #include "cluster/control/images/image_choice.h"
 #include "cluster/control/images/image_survey.h"
@@ -94,15 +94,15 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   const auto target = RollbackTarget(stored, to);
   if (!target.ok()) co_return target.status();
-  const auto release = stored.releases.find(*target);
-  KEELSON_CHECK(release != stored.releases.end(), "a rollback restores a stored release");
+  const model::ApplicationSpec& spec = stored.releases.at(*target).application;
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
-  if (absl::Status sole = CheckSecondWriters(view, release->second.application); !sole.ok())
-    co_return sole;
+  const Replicas scale = stored.desired ? stored.desired->scale : Replicas();
+  if (absl::Status valid = CheckRelease(view, spec, scale); !valid.ok()) co_return valid;
+  KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, spec), ShareMode::kStore));
   const auto resume = [](model::DesiredState& desired, const StoredApplication&) {
     desired.paused = false;
   };
-  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, app, release->second.application, resume));
+  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, app, spec, resume));
   co_return Rollback{.restored = *target,
                      .rollout = std::move(rollout),
                      .never_ready = WasNeverReady(stored.status, *target)};

@@ -37,7 +37,7 @@ struct Rollback {
 };
 
 // Deploys release `to` again. The default is the newest release before the desired one that has
-// been ready. NotFound if the store does not have such a release.
+// been ready. NotFound if the store does not have such a release. Refuses as CheckRelease does.
 Future<Rollback> RollBack(const Context& context, AppId app,
                           std::optional<int64_t> to = std::nullopt);
 

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy/deploy.h"
 #include "cluster/control/images/image_delivery.h"
 #include "cluster/control/waits/cluster_poller.h"
 #include "cluster/control/waits/rollout_wait.h"
@@ -128,6 +129,12 @@ absl::Status StartApplication(const control::Context& context, const AppPlan& pl
   if (!lacking.empty() || plan.desired.stopped) return CheckNoneLacks(lacking);
   const model::Release* const release = control::DesiredRelease(*view, plan.app());
   if (release == nullptr) return control::NoSuchApplication(plan.app());
+  const absl::Status valid = control::CheckRelease(*view, release->application, plan.desired.scale);
+  if (!valid.ok()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("it is restored, but stays stopped until `kvctl start -p ", plan.app().str(),
+                     "`: ", valid.message()));
+  }
   const auto delivered = control::DeliverImages(context, *view, plan.app(), release->application,
                                                 control::Delivery::kAll)
                              .Get();

@@ -4,7 +4,6 @@
 #include "base/json.h"
 #include "cluster/control/apps/lifecycle.h"
 #include "cluster/control/deploy/releases.h"
-#include "cluster/control/deploy/rollback_preview.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/project_flags.h"

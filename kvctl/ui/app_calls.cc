@@ -9,7 +9,6 @@
 #include "cluster/control/containers/logs.h"
 #include "cluster/control/containers/stats.h"
 #include "cluster/control/deploy/releases.h"
-#include "cluster/control/deploy/rollback_preview.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/ui/call.h"
 

@@ -6,7 +6,6 @@
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/deploy/releases.h"
-#include "cluster/control/deploy/rollback_preview.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {

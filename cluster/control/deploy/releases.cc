@@ -7,9 +7,9 @@
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/deploy.h"
-#include "cluster/control/deploy/rollback_preview.h"
 #include "cluster/control/images/image_choice.h"
 #include "cluster/control/images/image_survey.h"
+#include "cluster/model/ingress_records.h"
 #include "cluster/schedule/rollback.h"
 
 namespace keelson::control {
@@ -55,6 +55,15 @@ std::optional<RollbackPreview::Downgrade> DowngradeOf(const std::string& service
   return downgrade;
 }
 
+// A release that publishes port 80 itself may return, because it ends the application's routes.
+void ForgetOwnRoutes(const AppId& app, model::ClusterView* view) {
+  std::vector<std::string> keys;
+  for (const auto& [name, route] : view->records().Of<model::Route>()) {
+    if (route.app == app) keys.push_back(model::KeyFor<model::Route>(name));
+  }
+  for (const std::string& key : keys) view->Apply(key, nullptr, view->revision() + 1).IgnoreError();
+}
+
 }  // namespace
 
 Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
@@ -96,6 +105,7 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   if (!target.ok()) co_return target.status();
   const model::ApplicationSpec& spec = stored.releases.at(*target).application;
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  ForgetOwnRoutes(app, &view);
   const Replicas scale = stored.desired ? stored.desired->scale : Replicas();
   if (absl::Status valid = CheckRelease(view, spec, scale); !valid.ok()) co_return valid;
   KEELSON_AWAIT_OK(ObtainShares(context, &view, app, ResourcesOf(app, spec), ShareMode::kStore));

@@ -110,7 +110,7 @@ Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredState
 }
 
 Future<Rollout> StoreRelease(const Context& context, AppId app, model::ApplicationSpec spec,
-                             DesiredStateEdit edit) {
+                             DesiredStateEdit edit, std::optional<std::string> commit) {
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   model::DesiredState desired = stored.desired.value_or(model::DesiredState());
   client::Txn txn;
@@ -125,7 +125,8 @@ Future<Rollout> StoreRelease(const Context& context, AppId app, model::Applicati
     const model::Release release{.number = desired.release,
                                  .at = context.now(),
                                  .by = context.user,
-                                 .application = std::move(spec)};
+                                 .application = std::move(spec),
+                                 .commit = std::move(commit)};
     const std::string key = model::ReleaseKey(app, release.number);
     txn.If(client::Compare::Version(key).Equals(0))
         .Then(client::Op::Put(key, model::ToJson(release)));

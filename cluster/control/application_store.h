@@ -49,9 +49,11 @@ using DesiredStateEdit =
 Future<Rollout> EditDesiredState(const Context& context, AppId app, DesiredStateEdit edit);
 
 // Makes `spec` the desired release and applies `edit`, in one transaction. If `spec` equals the
-// desired release, no release is added and a new attempt begins. Aborted as above.
+// desired release, no release is added and a new attempt begins. A release keeps its first
+// `commit`. Aborted as above.
 Future<Rollout> StoreRelease(const Context& context, AppId app, model::ApplicationSpec spec,
-                             DesiredStateEdit edit);
+                             DesiredStateEdit edit,
+                             std::optional<std::string> commit = std::nullopt);
 
 absl::Status NoSuchApplication(const AppId& app);
 

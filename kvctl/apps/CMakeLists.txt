@@ -21,6 +21,7 @@ keelson_library(kvctl_apps
     exec_command.cc
     foreground.cc
     former_name.cc
+    git_commit.cc
     host_findings.cc
     image_commands.cc
     ingress_commands.cc

@@ -6,6 +6,7 @@
 #include "cluster/control/deploy/releases.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
+#include "kvctl/apps/git_commit.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/rollout_output.h"
 #include "kvctl/members/member_names.h"
@@ -17,19 +18,21 @@ using Kind = FlagSpec::Kind;
 
 Answer ReleasesTable(const control::ReleaseHistory& history) {
   const model::RolloutStatus& status = history.status;
-  Answer answer{.columns = {"RELEASE", "AGE", "BY", "STATUS"}};
+  Answer answer{.columns = {"RELEASE", "AGE", "BY", "STATUS", "COMMIT"}};
   JsonArray releases;
-  for (const auto& [number, created, author, never_ready] : history.releases) {
+  for (const auto& [number, created, author, never_ready, commit] : history.releases) {
     std::string text = number == status.good ? "was good" : "";
     if (never_ready && number != history.latest.release) text = "never ready";
     if (number == status.good && number > status.release) text = "partial rollback";
     if (number == status.release) text = model::StepName(status.step);
-    answer.rows.push_back({std::to_string(number), AgeOf(created), author, text});
+    answer.rows.push_back(
+        {std::to_string(number), AgeOf(created), author, text, ShortCommit(commit.value_or(""))});
     releases.Raw(JsonObject()
                      .Int("release", number)
                      .Int("at", created)
                      .SomeText("by", author)
                      .SomeText("status", text)
+                     .SomeText("commit", commit.value_or(""))
                      .Done());
   }
   answer.json = JsonObject()

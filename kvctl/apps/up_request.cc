@@ -8,6 +8,7 @@
 #include "cluster/compose/hard_links.h"
 #include "kvctl/apps/copies_output.h"
 #include "kvctl/apps/foreground.h"
+#include "kvctl/apps/git_commit.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/scales.h"
 #include "kvctl/apps/target.h"
@@ -127,6 +128,7 @@ absl::StatusOr<UpRequest> UpRequestOf(const Session& session,
   KEELSON_TRY_VALUE(images, ImageOptionsOf(flags));
   UpRequest request{*std::move(project), {.package = *std::move(package), .services = services}};
   control::DeployRequest& deploy = request.deploy;
+  deploy.commit = GitCommitOf(request.project.directory);
   deploy.scale = scale;
   if (flags.Has("new-volume")) deploy.new_volumes = flags.List("new-volume");
   deploy.force_recreate = flags.IsOn("force-recreate");

@@ -3,6 +3,7 @@
 
 #include "cluster/content/manifest.h"
 #include "cluster/control/deploy/plan.h"
+#include "cluster/control/deploy/releases.h"
 #include "cluster/control/images/images.h"
 #include "cluster/model/keys.h"
 #include "tests/control/control_fixture.h"
@@ -20,6 +21,24 @@ TEST_F(DeployTest, ADeploymentRunsItsReplicasAndReportsEachReadyOnce) {
   const auto changes = Reported<TaskChanged>();
   EXPECT_EQ(std::count_if(changes.begin(), changes.end(), [](auto& task) { return task.ready; }),
             2);
+}
+
+TEST_F(DeployTest, AnotherCommitAloneAddsNoRelease) {
+  Finish(Deploy(context_, {.package = Web("good:1"), .commit = "aaa"}));
+  Finish(Deploy(context_, {.package = Web("good:1"), .commit = "bbb"}));
+  const ReleaseHistory history = Value(ListReleases(context_, shop_));
+  ASSERT_EQ(history.releases.size(), 1U);
+  EXPECT_EQ(history.releases[0].commit, "aaa");
+}
+
+TEST_F(DeployTest, ARollbackHasTheCommitOfTheReleaseThatItRestores) {
+  Finish(Deploy(context_, {.package = Web("good:1"), .commit = "aaa"}));
+  Finish(Deploy(context_, {.package = Web("good:2"), .commit = "bbb"}));
+  Finish(Value(RollBack(context_, shop_)).rollout);
+  const ReleaseHistory history = Value(ListReleases(context_, shop_));
+  ASSERT_EQ(history.releases.size(), 3U);
+  EXPECT_EQ(history.releases[0].commit, "aaa");
+  EXPECT_EQ(history.releases[1].commit, "bbb");
 }
 
 // The hashes of running containers depend on these bytes.

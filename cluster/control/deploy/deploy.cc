@@ -182,7 +182,7 @@ Future<Rollout> CommitRelease(const Context& context, const ResolvedDeployment& 
     desired.mirror_bytes = request.package.mirror_bytes;
     desired.moves.insert(delivered.moves.begin(), delivered.moves.end());
   };
-  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, spec.name, spec, edit));
+  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, spec.name, spec, edit, request.commit));
   if (!request.services.empty()) rollout.services = resolved.selected;
   co_return std::move(rollout);
 }

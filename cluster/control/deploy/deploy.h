@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,6 +32,7 @@ struct DeployRequest {
   DeployScope scope = {};
   bool start = true;  // if false, the services that are new or change end up stopped
   bool roll_back = true;
+  std::optional<std::string> commit = {};  // as in model::Release
 };
 
 // The result of the first phase.

@@ -75,8 +75,8 @@ Future<ReleaseHistory> ListReleases(const Context& context, AppId app) {
       .latest = {app, desired.release, desired.attempt, stored.desired_revision}};
   for (auto entry = stored.releases.rbegin(); entry != stored.releases.rend(); ++entry) {
     const model::Release& release = entry->second;
-    history.releases.push_back(
-        {release.number, release.at, release.by, WasNeverReady(stored.status, release.number)});
+    history.releases.push_back({release.number, release.at, release.by,
+                                WasNeverReady(stored.status, release.number), release.commit});
   }
   co_return std::move(history);
 }
@@ -112,7 +112,8 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   const auto resume = [](model::DesiredState& desired, const StoredApplication&) {
     desired.paused = false;
   };
-  KEELSON_AWAIT_VALUE(rollout, StoreRelease(context, app, spec, resume));
+  KEELSON_AWAIT_VALUE(rollout,
+                      StoreRelease(context, app, spec, resume, stored.releases.at(*target).commit));
   co_return Rollback{.restored = *target,
                      .rollout = std::move(rollout),
                      .never_ready = WasNeverReady(stored.status, *target)};

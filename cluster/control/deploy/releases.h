@@ -19,6 +19,7 @@ struct ReleaseSummary {
   model::Millis created = 0;
   std::string author = {};
   bool never_ready = false;  // it failed, or was replaced before it became ready
+  std::optional<std::string> commit = {};
 };
 
 struct ReleaseHistory {

@@ -29,6 +29,7 @@ if(KEELSON_WITH_GRPC)
       kvctl_doctor_test.cc
       kvctl_errors_test.cc
       kvctl_flags_test.cc
+      kvctl_git_commit_test.cc
       kvctl_golden_test.cc
       kvctl_http_get_test.cc
       kvctl_images_test.cc

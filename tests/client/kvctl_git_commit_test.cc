@@ -1,11 +1,10 @@
 // The commit of a project, as the real git reports it.
-#include "kvctl/apps/git_commit.h"
-
 #include <filesystem>
 #include <fstream>
 
 #include "base/subprocess.h"
 #include "gtest/gtest.h"
+#include "kvctl/apps/git_commit.h"
 #include "tests/harness/temp_dir.h"
 
 namespace keelson::kvctl {
@@ -28,7 +27,7 @@ class GitCommitTest : public ::testing::Test {
   }
   void Commit() const { Git({"commit", "-m", "First"}); }
 
-  harness::TempDir root_;
+  keelson::testing::TempDir root_;
 };
 
 TEST_F(GitCommitTest, OnlyAnEditOfATrackedFileMakesTheCommitDirty) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
+#include "base/try.h"
 #include "cluster/mirror/controllers/mutants.h"
 #include "cluster/model/codec.h"
 
@@ -23,15 +24,13 @@ absl::StatusOr<Snapshot> SnapshotOf(const client::TxnResult& read, const Claim& 
   const auto& records = std::get<client::GetResult>(read.responses.at(0)).kvs;
   const auto& states = std::get<client::GetResult>(read.responses.at(1)).kvs;
   if (records.empty()) return absl::FailedPreconditionError("the store has no record of it");
-  auto record = model::DecodeText<model::Mirror>(records[0].value);
-  if (!record.ok()) return record.status();
-  const bool went_back =
-      record->store == claim.saved.store && record->version < claim.saved.version;
-  if (record->store != StoreName(read.header.cluster_id) || went_back)
+  KEELSON_TRY_VALUE(record, model::DecodeText<model::Mirror>(records[0].value));
+  const bool went_back = record.store == claim.saved.store && record.version < claim.saved.version;
+  if (record.store != StoreName(read.header.cluster_id) || went_back)
     return absl::FailedPreconditionError("the store was restored, and not all hosts have reported");
-  if (record->primary != claim.host || record->term != claim.term || record->removed)
+  if (record.primary != claim.host || record.term != claim.term || record.removed)
     return absl::FailedPreconditionError("this host's term as the primary has ended");
-  Snapshot snapshot{*std::move(record), records[0].value};
+  Snapshot snapshot{std::move(record), records[0].value};
   if (states.empty()) return snapshot;
   snapshot.state_revision = states[0].mod_revision;
   if (auto state = model::DecodeText<model::CopyState>(states[0].value); state.ok())

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/agent/mutants.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/system_api.h"
@@ -49,7 +50,7 @@ class ConversionReceiver::Files {
   absl::Status RemoveSpares() { return ForEach(&Files::RemoveSpare); }
   // Returns the plain copies that Switch has set aside.
   absl::StatusOr<std::vector<agent::Trash::Source>> FindReplaced() {
-    if (absl::Status status = ForEach(&Files::AddReplaced); !status.ok()) return status;
+    KEELSON_TRY(ForEach(&Files::AddReplaced));
     return replaced_;
   }
 
@@ -66,11 +67,10 @@ class ConversionReceiver::Files {
   };
 
   absl::Status ForEach(absl::Status (Files::*step)(const Place&)) {
-    const auto system = docker_.Run(engine::InspectSystem());
-    if (!system.ok()) return system.status();
+    KEELSON_TRY_VALUE(system, docker_.Run(engine::InspectSystem()));
     for (const auto& [name, volume] : work_->move.volumes) {
       const bool in_engine = volume.next.kind != model::DataKind::kProjectDirectory;
-      const std::string& root = in_engine ? system->directory : data_directory_;
+      const std::string& root = in_engine ? system.directory : data_directory_;
       const Place place{name, in_engine,
                         in_engine ? absl::StrCat(root, "/volumes/", name, "/_data")
                                   : absl::StrCat(root, "/data/", name),
@@ -89,16 +89,15 @@ class ConversionReceiver::Files {
       return absl::FailedPreconditionError(
           absl::StrCat(place.plain, " is not on the file system of ", root));
     if (enters_ && place.in_engine) {
-      const auto volume = docker_.Run(engine::InspectVolume(place.name));
-      if (!volume.ok()) return volume.status();
-      if (volume->path != place.plain || !volume->driver_options.empty())
+      KEELSON_TRY_VALUE(volume, docker_.Run(engine::InspectVolume(place.name)));
+      if (volume.path != place.plain || !volume.driver_options.empty())
         return absl::FailedPreconditionError(
             "it was created with driver options, and is not mirrored");
     }
-    const auto listing = trees_.Measure(trees_.Resolve(enters_ ? place.plain : place.mirrored));
-    if (!listing.ok()) return listing.status();
-    work_->total += listing->bytes;
-    inodes_ += listing->inodes;
+    KEELSON_TRY_VALUE(listing,
+                      trees_.Measure(trees_.Resolve(enters_ ? place.plain : place.mirrored)));
+    work_->total += listing.bytes;
+    inodes_ += listing.inodes;
     absl::Status room =
         trees_.CheckRoom(enters_ ? mount_point_ : place.spares, {work_->total, inodes_});
     if (room.ok() || !enters_) return room;
@@ -106,8 +105,7 @@ class ConversionReceiver::Files {
   }
 
   absl::Status Pass(const Place& place, rsync::Writers writers) {
-    if (absl::Status made = disk_.MakeDirectory(place.spares, {.mode = 0700}); !made.ok())
-      return made;
+    KEELSON_TRY(disk_.MakeDirectory(place.spares, {.mode = 0700}));
     const agent::Trees::CopyOptions options{.from = enters_ ? place.plain : place.mirrored,
                                             .to = enters_ ? place.mirrored : place.spare(),
                                             .lock = place.spares + "/.lock",
@@ -139,9 +137,8 @@ class ConversionReceiver::Files {
   // The engine refuses to remove a volume that any container refers to. The agent remembers the
   // exit codes of the cluster's finished containers.
   absl::Status Release(const Place& place) {
-    const auto containers = docker_.Run(engine::ListAllMounts());
-    if (!containers.ok()) return containers.status();
-    for (const engine::ContainerMounts& container : *containers) {
+    KEELSON_TRY_VALUE(containers, docker_.Run(engine::ListAllMounts()));
+    for (const engine::ContainerMounts& container : containers) {
       if (absl::c_none_of(container.mounts,
                           [&](const auto& mount) { return mount.volume == place.name; }))
         continue;
@@ -152,10 +149,9 @@ class ConversionReceiver::Files {
           docker_.Run(engine::RemoveContainer(container.id, engine::IfRunning::kFail));
       if (!removed.ok()) return absl::UnavailableError(removed.status().message());
     }
-    auto volume = docker_.Run(engine::InspectVolume(place.name));
-    if (!volume.ok()) return volume.status();
-    volume->labels.erase(kMirrorLabel);
-    return disk_.Write(place.labels(), model::EncodeText(volume->labels), {});
+    KEELSON_TRY_VALUE(volume, docker_.Run(engine::InspectVolume(place.name)));
+    volume.labels.erase(kMirrorLabel);
+    return disk_.Write(place.labels(), model::EncodeText(volume.labels), {});
   }
 
   // The alias follows when a container starts, on whichever host has the mirror then.
@@ -172,10 +168,9 @@ class ConversionReceiver::Files {
   absl::Status Install(const Place& place) {
     if (!disk_.Exists(place.spare())) return trees_.Flush(place.plain);
     if (place.in_engine) {
-      const auto labels =
-          model::DecodeText<engine::Labels>(disk_.Read(place.labels()).value_or("{}"));
-      if (!labels.ok()) return labels.status();
-      const auto made = docker_.Run(engine::CreateVolume({.name = place.name, .labels = *labels}));
+      KEELSON_TRY_VALUE(
+          labels, model::DecodeText<engine::Labels>(disk_.Read(place.labels()).value_or("{}")));
+      const auto made = docker_.Run(engine::CreateVolume({.name = place.name, .labels = labels}));
       if (!made.ok()) return made.status();
     }
     const absl::Status renamed = disk_.Rename(place.spare(), place.plain);
@@ -184,11 +179,10 @@ class ConversionReceiver::Files {
 
   absl::Status AddReplaced(const Place& place) {
     if (!disk_.Exists(place.spare())) return absl::OkStatus();
-    const auto labels =
-        model::DecodeText<engine::Labels>(disk_.Read(place.labels()).value_or("{}"));
-    if (!labels.ok()) return labels.status();
+    KEELSON_TRY_VALUE(labels,
+                      model::DecodeText<engine::Labels>(disk_.Read(place.labels()).value_or("{}")));
     replaced_.push_back(
-        {{.name = place.name, .is_directory = !place.in_engine, .labels = *labels},
+        {{.name = place.name, .is_directory = !place.in_engine, .labels = labels},
          {place.spare(), agent::FilesOfDirectory(data_directory_, place.name).deliveries}});
     return absl::OkStatus();
   }

@@ -2,6 +2,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/agent/files/manifest.h"
 #include "cluster/agent/files/stored_file.h"
 #include "cluster/agent/leader/fence.h"
@@ -21,13 +22,11 @@ void FileCollector::References::Add(const model::ServiceSpec& spec) {
 absl::Status FileCollector::References::AddRecord(const client::KeyValue& record) {
   const auto key = model::ParseKey(record.key);
   if (key && key->kind == model::RecordKind::kJob) {
-    const auto job = model::ReadJob(record.value);
-    if (!job.ok()) return job.status();
-    Add(*job->spec);
+    KEELSON_TRY_VALUE(job, model::ReadJob(record.value));
+    Add(*job.spec);
   } else if (key && key->kind == model::RecordKind::kRelease) {
-    const auto release = model::ReadRelease(record.value);
-    if (!release.ok()) return release.status();
-    for (const auto& [name, spec] : release->application.services) Add(*spec);
+    KEELSON_TRY_VALUE(release, model::ReadRelease(record.value));
+    for (const auto& [name, spec] : release.application.services) Add(*spec);
   }
   return absl::OkStatus();
 }

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/drivers/engine/system_api.h"
 
 namespace keelson::agent {
@@ -67,22 +68,20 @@ std::optional<std::string> VolumeDisk::PlainPathOf(const std::string& name,
 
 absl::StatusOr<VolumeDisk::Location> VolumeDisk::Find(const std::string& name,
                                                       const model::Volume& record) const {
-  if (absl::Status valid = CheckVolumeName(name, record); !valid.ok()) return valid;
+  KEELSON_TRY(CheckVolumeName(name, record));
   if (const auto path = PlainPathOf(name, record)) {
     std::error_code error;
     if (!fs::exists(*path, error)) return absl::NotFoundError("the host has no " + *path);
     return Location{ResolvedPath(*path),
                     record.kind == model::DataKind::kHostPath || fs::is_symlink(*path, error)};
   }
-  const auto volume = docker_.Run(engine::InspectVolume(name));
-  if (!volume.ok()) return volume.status();
-  if (const auto bound = volume->BoundDirectory())
-    return Location{ResolvedPath(*bound), true, *volume};
-  const auto type = volume->driver_options.find("type");
+  KEELSON_TRY_VALUE(volume, docker_.Run(engine::InspectVolume(name)));
+  if (const auto bound = volume.BoundDirectory())
+    return Location{ResolvedPath(*bound), true, volume};
+  const auto type = volume.driver_options.find("type");
   // The directory of a tmpfs is empty while no container runs, as the volume is.
-  if (volume->driver == "local" &&
-      (type == volume->driver_options.end() || type->second == "tmpfs"))
-    return Location{ResolvedPath(volume->path), false, *volume};
+  if (volume.driver == "local" && (type == volume.driver_options.end() || type->second == "tmpfs"))
+    return Location{ResolvedPath(volume.path), false, volume};
   return absl::FailedPreconditionError(
       absl::StrCat(name, " is a device or belongs to a volume plugin, so the agent cannot reach ",
                    "its files; copy them with `kvctl volume cp`"));
@@ -101,28 +100,25 @@ absl::StatusOr<std::string> VolumeDisk::CheckVacant(const std::string& name,
   std::optional<std::string> path = PlainPathOf(name, record);
   if (!path) path = like.BoundDirectory();
   if (!path) {
-    const auto system = docker_.Run(engine::InspectSystem());
-    if (!system.ok()) return system.status();
-    return system->directory + "/volumes";
+    KEELSON_TRY_VALUE(system, docker_.Run(engine::InspectSystem()));
+    return system.directory + "/volumes";
   }
-  const auto entries = EntriesWithData(*path);
-  if (!entries.ok()) return entries.status();
-  if (!entries->empty())
+  KEELSON_TRY_VALUE(entries, EntriesWithData(*path));
+  if (!entries.empty())
     return absl::AlreadyExistsError(*path + " is not empty; move its files away first");
-  if (absl::Status idle = CheckIdle(name, record); !idle.ok()) return idle;
+  KEELSON_TRY(CheckIdle(name, record));
   return *path;
 }
 
 absl::StatusOr<std::string> VolumeDisk::Create(const std::string& name, const model::Volume& record,
                                                const engine::Volume& like) const {
-  if (absl::Status valid = CheckVolumeName(name, record); !valid.ok()) return valid;
+  KEELSON_TRY(CheckVolumeName(name, record));
   std::optional<std::string> path = PlainPathOf(name, record);
   if (!path) {
     const auto created =
         docker_.Run(engine::CreateVolume({name, std::nullopt, like.driver_options, like.labels}));
-    const auto found = created.ok() ? Find(name, record) : created.status();
-    if (!found.ok()) return found.status();
-    path = found->path;
+    KEELSON_TRY_VALUE(found, created.ok() ? Find(name, record) : created.status());
+    path = found.path;
   }
   std::error_code error;
   fs::create_directories(fs::path(*path).parent_path(), error);
@@ -146,8 +142,7 @@ absl::Status VolumeDisk::CheckInside(const std::string& name, const model::Volum
 absl::Status VolumeDisk::CheckIdle(const std::string& name, const model::Volume& record) const {
   const auto found = Find(name, record);
   if (absl::IsNotFound(found.status())) return absl::OkStatus();
-  const auto containers = found.ok() ? docker_.Run(engine::ListAllMounts()) : found.status();
-  if (!containers.ok()) return containers.status();
+  KEELSON_TRY_VALUE(containers, found.ok() ? docker_.Run(engine::ListAllMounts()) : found.status());
   const auto writes = [&](const engine::ActualMount& mount) {
     if (!mount.writable || mount.volume) return mount.writable && mount.volume == name;
     // Tools mount the whole directory of the engine, without writing to its volumes.
@@ -155,7 +150,7 @@ absl::Status VolumeDisk::CheckIdle(const std::string& name, const model::Volume&
     return model::IsAtOrBelow(path, found->path) ||
            (found->is_users && !model::IsSystemPath(path) && model::IsAtOrBelow(found->path, path));
   };
-  for (const engine::ContainerMounts& container : *containers) {
+  for (const engine::ContainerMounts& container : containers) {
     if (container.has_exited || absl::c_none_of(container.mounts, writes)) continue;
     return absl::UnavailableError(absl::StrCat("the container ", container.name, " can write to ",
                                                name, "; stop or remove it"));
@@ -164,7 +159,7 @@ absl::Status VolumeDisk::CheckIdle(const std::string& name, const model::Volume&
 }
 
 absl::Status VolumeDisk::Remove(const std::string& name, const model::Volume& record) const {
-  if (absl::Status valid = CheckVolumeName(name, record); !valid.ok()) return valid;
+  KEELSON_TRY(CheckVolumeName(name, record));
   if (record.kind == model::DataKind::kHostPath) return absl::OkStatus();
   if (const auto path = PlainPathOf(name, record)) {
     const absl::Status removed = RemoveWholePath(*path);
@@ -180,11 +175,10 @@ absl::Status VolumeDisk::RemoveIncomplete(const std::string& name,
   if (!found.ok() && !absl::IsNotFound(found.status())) return found.status();
   if (found.ok() && found->is_users) {
     // Another service may have begun to use the path.
-    if (absl::Status idle = CheckIdle(name, record); !idle.ok()) return idle;
-    const auto entries = EntriesWithData(found->path);
-    if (!entries.ok()) return entries.status();
-    for (const fs::path& entry : *entries) {
-      if (absl::Status removed = RemoveWholePath(entry); !removed.ok()) return removed;
+    KEELSON_TRY(CheckIdle(name, record));
+    KEELSON_TRY_VALUE(entries, EntriesWithData(found->path));
+    for (const fs::path& entry : entries) {
+      KEELSON_TRY(RemoveWholePath(entry));
     }
   }
   return Remove(name, record);

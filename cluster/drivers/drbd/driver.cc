@@ -62,12 +62,9 @@ class KernelDriver final : public mirror::Driver {
   absl::StatusOr<DeviceState> Observe(const Device& device) override {
     auto state = KernelState(device);
     if (!state.ok()) return state;
-    const auto bytes = Image(device).UsableBytes();
-    if (!bytes.ok()) return bytes.status();
-    state->image_bytes = *bytes;
-    const absl::Status status =
-        state->primary ? ObserveFileSystem(device, *state) : absl::OkStatus();
-    if (!status.ok()) return status;
+    KEELSON_TRY_VALUE(bytes, Image(device).UsableBytes());
+    state->image_bytes = bytes;
+    KEELSON_TRY(state->primary ? ObserveFileSystem(device, *state) : absl::OkStatus());
     return state;
   }
 
@@ -78,9 +75,8 @@ class KernelDriver final : public mirror::Driver {
   absl::Status Destroy(const Device& device) override {
     KEELSON_CHECK(!device.mount_point.starts_with(device.directory + "/"),
                   "the directory of an image holds no volumes");
-    const auto state = KernelState(device);
-    if (!state.ok()) return state.status();
-    if (state->up) return absl::FailedPreconditionError(device.name + " is still up");
+    KEELSON_TRY_VALUE(state, KernelState(device));
+    if (state.up) return absl::FailedPreconditionError(device.name + " is still up");
     absl::Status status = Down(device);  // An Up may have failed half-way.
     if (status.ok()) status = RemoveMountPoint(device);
     return status.ok() ? Image(device).Destroy() : status;
@@ -125,8 +121,7 @@ class KernelDriver final : public mirror::Driver {
     const auto state = KernelState(device);
     if (!state.ok() || state->connection == mirror::Connection::kStandAlone) return state.status();
     std::string shown;
-    absl::Status status = RunProgram({"drbdsetup", "show", device.name}, &shown);
-    if (!status.ok()) return status;
+    KEELSON_TRY(RunProgram({"drbdsetup", "show", device.name}, &shown));
     const std::vector<std::string> ends = ParseEndpoints(shown);
     if (ends.empty()) return absl::UnavailableError("drbdsetup shows no peer of " + device.name);
     // Without force the peers would agree that the secondary is outdated, and skip the handler.
@@ -144,9 +139,8 @@ class KernelDriver final : public mirror::Driver {
   absl::Status Promote(const Device& device, Force force) override {
     KEELSON_TRY(UnmountKeptImage(device));
     if (force == Force::kNo) return Setup(device, "primary");
-    const auto state = KernelState(device);
-    if (!state.ok()) return state.status();
-    if (state->disk == mirror::DiskState::kInconsistent) KEELSON_TRY(DemandCheck(device));
+    KEELSON_TRY_VALUE(state, KernelState(device));
+    if (state.disk == mirror::DiskState::kInconsistent) KEELSON_TRY(DemandCheck(device));
     return Setup(device, "primary", {"--force"});
   }
 
@@ -186,9 +180,8 @@ class KernelDriver final : public mirror::Driver {
   absl::Status MountKept(const Device& device) override {
     KEELSON_CHECK(device.kept_mount_point != device.mount_point,
                   "no container finds a kept image in place of the valid one");
-    const auto state = KernelState(device);
-    if (!state.ok()) return state.status();
-    if (state->primary || state->connection != mirror::Connection::kStandAlone)
+    KEELSON_TRY_VALUE(state, KernelState(device));
+    if (state.primary || state.connection != mirror::Connection::kStandAlone)
       return absl::FailedPreconditionError(device.name + " is still in use");
     return MountKeptImage(device);
   }
@@ -198,15 +191,13 @@ class KernelDriver final : public mirror::Driver {
   }
 
   absl::Status Grow(const Device& device) override {
-    const auto state = Observe(device);
-    if (!state.ok()) return state.status();
+    KEELSON_TRY_VALUE(state, Observe(device));
     const auto is_smaller = [&] {
-      return BlockDeviceBytes(absl::StrCat("drbd", device.minor)) < state->image_bytes;
+      return BlockDeviceBytes(absl::StrCat("drbd", device.minor)) < state.image_bytes;
     };
     if (is_smaller()) {
-      if (state->connection != mirror::Connection::kConnected) return NotConnected(device);
-      absl::Status status = Setup(device, "resize", {"--assume-clean"});
-      if (!status.ok()) return status;
+      if (state.connection != mirror::Connection::kConnected) return NotConnected(device);
+      KEELSON_TRY(Setup(device, "resize", {"--assume-clean"}));
     }
     // The device grows when the peer has reported its own size.
     for (int poll = 0; poll < 50 && is_smaller(); ++poll) absl::SleepFor(absl::Milliseconds(40));
@@ -234,9 +225,8 @@ class KernelDriver final : public mirror::Driver {
 
   absl::StatusOr<DeviceState> KernelState(const Device& device) const {
     if (!handler_.IsRegistered(device) || !IsLoaded()) return DeviceState();
-    const auto text = ReadFileContent(kStatusFile);
-    if (!text.ok()) return text.status();
-    return ParseStatus(*text, device.minor);
+    KEELSON_TRY_VALUE(text, ReadFileContent(kStatusFile));
+    return ParseStatus(text, device.minor);
   }
 
   absl::Status Setup(const Device& device, const std::string& command,
@@ -258,13 +248,11 @@ class KernelDriver final : public mirror::Driver {
 
   absl::Status Attach(const Device& device) const {
     const Image image(device);
-    const auto data = image.OpenData();
-    if (!data.ok()) return data.status();
-    const auto metadata = image.OpenMetadata();
-    if (!metadata.ok()) return metadata.status();
+    KEELSON_TRY_VALUE(data, image.OpenData());
+    KEELSON_TRY_VALUE(metadata, image.OpenMetadata());
     // With pass_on, a copy that fails a write records in its metadata that it is inconsistent.
     return Setup(device, "attach",
-                 {data->path, metadata->path, "flexible", "--fencing=resource-and-stonith",
+                 {data.path, metadata.path, "flexible", "--fencing=resource-and-stonith",
                   "--on-io-error=pass_on", "--disk-flushes=no", "--resync-rate=50M",
                   "--c-fill-target=4M", "--c-min-rate=20M", "--c-max-rate=500M"});
   }

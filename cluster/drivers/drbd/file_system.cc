@@ -26,14 +26,13 @@ std::string DevicePath(const mirror::Device& device) {
 }
 
 absl::StatusOr<bool> IsMounted(const mirror::Device& device) {
-  const auto mountinfo = ReadFileContent("/proc/self/mountinfo");
-  if (!mountinfo.ok()) return mountinfo.status();
+  KEELSON_TRY_VALUE(mountinfo, ReadFileContent("/proc/self/mountinfo"));
   // The mount point itself is not resolved, because its file system may have failed.
   const std::filesystem::path given = device.mount_point;
   std::error_code error;
   const std::string real =
       std::filesystem::canonical(given.parent_path(), error) / given.filename();
-  const std::vector<MountEntry> mounts = ParseMounts(*mountinfo, device.minor);
+  const std::vector<MountEntry> mounts = ParseMounts(mountinfo, device.minor);
   return std::any_of(mounts.begin(), mounts.end(),
                      [&real](const MountEntry& mount) { return mount.mount_point == real; });
 }
@@ -73,9 +72,8 @@ absl::Status RepairIfDamaged(const mirror::Device& device) {
 }  // namespace
 
 absl::Status ObserveFileSystem(const mirror::Device& device, mirror::DeviceState& state) {
-  const auto mounted = IsMounted(device);
-  if (!mounted.ok()) return mounted.status();
-  state.mounted = *mounted;
+  KEELSON_TRY_VALUE(mounted, IsMounted(device));
+  state.mounted = mounted;
   struct statvfs usage = {};
   if (state.mounted && ::statvfs(device.mount_point.c_str(), &usage) == 0) {
     state.used_bytes = static_cast<int64_t>((usage.f_blocks - usage.f_bfree) * usage.f_frsize);
@@ -100,16 +98,14 @@ absl::Status FormatFileSystem(const mirror::Device& device) {
 absl::Status MountFileSystem(const mirror::Device& device) {
   const auto mounted = IsMounted(device);
   if (!mounted.ok() || *mounted) return mounted.status();
-  absl::Status status = CreatePrivateDirectory(device.mount_point);
-  if (status.ok()) status = ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kSet);
-  if (status.ok()) status = RepairIfDamaged(device);
-  if (!status.ok()) return status;
+  KEELSON_TRY(CreatePrivateDirectory(device.mount_point));
+  KEELSON_TRY(ChangeFileFlag(device.mount_point, FS_IMMUTABLE_FL, FlagChange::kSet));
+  KEELSON_TRY(RepairIfDamaged(device));
   // With _netdev, systemd unmounts the file system before it stops the network. Barriers are
   // not needed, because the device completes only durable writes.
-  status =
+  KEELSON_TRY(
       RunProgram({"mount", "-t", "ext4", "-o", "_netdev,nobarrier,noinit_itable,errors=remount-ro",
-                  DevicePath(device), device.mount_point});
-  if (!status.ok()) return status;
+                  DevicePath(device), device.mount_point}));
   return WriteSetting(absl::StrCat("/sys/fs/ext4/drbd", device.minor, "/extent_max_zeroout_kb"),
                       "0");
 }
@@ -121,8 +117,7 @@ absl::Status UnmountFileSystem(const mirror::Device& device) {
 }
 
 absl::Status GrowFileSystem(const mirror::Device& device) {
-  absl::Status status = RunProgram({"resize2fs", DevicePath(device)});
-  if (!status.ok()) return status;
+  KEELSON_TRY(RunProgram({"resize2fs", DevicePath(device)}));
   // The new size must survive a failover.
   return RunProgram({"sync", "--file-system", device.mount_point});
 }
@@ -145,9 +140,8 @@ absl::Status MountKeptImage(const mirror::Device& device) {
   // With the mode of the image's root, the mount point itself keeps no user out.
   KEELSON_TRY(CreatePrivateDirectory(std::filesystem::path(device.kept_mount_point).parent_path()));
   KEELSON_TRY(CreatePrivateDirectory(device.kept_mount_point));
-  const auto loop = Image(device).OpenData();
-  if (!loop.ok()) return loop.status();
-  return RunProgram({"mount", "-t", "ext4", "-o", "ro", loop->path, device.kept_mount_point});
+  KEELSON_TRY_VALUE(loop, Image(device).OpenData());
+  return RunProgram({"mount", "-t", "ext4", "-o", "ro", loop.path, device.kept_mount_point});
 }
 
 absl::Status UnmountKeptImage(const mirror::Device& device) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "cluster/drivers/drbd/system.h"
 
 namespace keelson::drbd {
@@ -69,9 +70,8 @@ std::string Handler::Script() const {
 absl::Status Handler::Install() {
   const std::lock_guard lock(installing_);
   const std::string script = Path("handler");
-  absl::Status status = CreatePrivateDirectory(options_.handler_directory);
-  if (status.ok()) status = WriteFileAtomically(script, Script(), {.mode = 0700, .durable = false});
-  if (!status.ok()) return status;
+  KEELSON_TRY(CreatePrivateDirectory(options_.handler_directory));
+  KEELSON_TRY(WriteFileAtomically(script, Script(), {.mode = 0700, .durable = false}));
   if (!script.starts_with('/') || script.size() > kMaxHandlerPath ||
       ::access(script.c_str(), X_OK) != 0) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -81,7 +81,7 @@ absl::Status Handler::Install() {
   }
   const std::string former = FirstLine(parameter_);
   if (former == script) return absl::OkStatus();
-  status = WriteFileAtomically(Path("former"), former + "\n", {.durable = false});
+  absl::Status status = WriteFileAtomically(Path("former"), former + "\n", {.durable = false});
   return status.ok() ? WriteSetting(parameter_, script) : status;
 }
 
@@ -94,10 +94,8 @@ absl::Status Handler::Refresh() {
 
 absl::Status Handler::Register(const mirror::Device& device) const {
   const std::string line = absl::StrCat(device.name, " ", boot_id_, "\n");
-  absl::Status status =
-      WriteFileAtomically(Path(device.name + ".device"), line, {.durable = false});
-  if (status.ok()) status = WriteFileAtomically(Path(MinorFile(device)), line, {.durable = false});
-  return status;
+  KEELSON_TRY(WriteFileAtomically(Path(device.name + ".device"), line, {.durable = false}));
+  return WriteFileAtomically(Path(MinorFile(device)), line, {.durable = false});
 }
 
 void Handler::Unregister(const mirror::Device& device) const {

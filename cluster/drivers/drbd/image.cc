@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "cluster/drivers/drbd/system.h"
 
 namespace keelson::drbd {
@@ -87,9 +88,7 @@ absl::StatusOr<LoopDevice> OpenLoop(const std::string& path) {
     // If the file system does not allow direct I/O, the device uses the page cache.
     ::ioctl(loop.handle.get(), LOOP_SET_DIRECT_IO, 1);
     // A discard would punch a hole into the file.
-    const absl::Status status =
-        WriteSetting("/sys/block/" + name + "/queue/discard_max_bytes", "0");
-    if (!status.ok()) return status;
+    KEELSON_TRY(WriteSetting("/sys/block/" + name + "/queue/discard_max_bytes", "0"));
     return loop;
   }
   return SystemError("set up a loop device for", path);
@@ -142,9 +141,8 @@ absl::StatusOr<int64_t> Image::UsableBytes() const {
 }
 
 absl::Status Image::Create(int64_t bytes) const {
-  const auto present = Bytes();
-  if (!present.ok()) return present.status();
-  if (*present != 0) return absl::AlreadyExistsError(data_ + " exists already");
+  KEELSON_TRY_VALUE(present, Bytes());
+  if (present != 0) return absl::AlreadyExistsError(data_ + " exists already");
   const std::string incomplete = data_ + ".new";
   absl::Status status = Destroy();
   if (status.ok()) status = CreatePrivateDirectory(directory_);
@@ -179,17 +177,15 @@ absl::Status Image::Destroy() const {
 }
 
 absl::StatusOr<LoopDevice> Image::OpenData() const {
-  absl::Status status = CheckDurableLoops();
-  if (status.ok()) status = ChangeFileFlag(data_, FS_SYNC_FL, FlagChange::kSet);
-  if (!status.ok()) return status;
+  KEELSON_TRY(CheckDurableLoops());
+  KEELSON_TRY(ChangeFileFlag(data_, FS_SYNC_FL, FlagChange::kSet));
   return OpenLoop(data_);
 }
 
 absl::StatusOr<LoopDevice> Image::OpenMetadata() const {
   auto loop = OpenLoop(metadata_);
   if (!loop.ok()) return loop;
-  const absl::Status status = RunDrbdmeta(loop->path, "apply-al");
-  if (!status.ok()) return status;
+  KEELSON_TRY(RunDrbdmeta(loop->path, "apply-al"));
   return loop;
 }
 

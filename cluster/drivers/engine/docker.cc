@@ -17,6 +17,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/try.h"
 
 namespace keelson::engine {
 namespace {
@@ -163,8 +164,7 @@ absl::Status Docker::Perform(const Request& request, Transfer* transfer) const {
 
 absl::StatusOr<std::string> Docker::Negotiate() const {
   Transfer transfer;
-  const absl::Status status = Perform({.path = "/_ping", .timeout = absl::Seconds(10)}, &transfer);
-  if (!status.ok()) return status;
+  KEELSON_TRY(Perform({.path = "/_ping", .timeout = absl::Seconds(10)}, &transfer));
   int minor = 0;
   absl::string_view version = transfer.api_version;
   if (!absl::ConsumePrefix(&version, "1.") || !absl::SimpleAtoi(version, &minor)) {
@@ -191,11 +191,10 @@ absl::StatusOr<std::string> Docker::Version() const {
 }
 
 absl::Status Docker::PerformVersioned(Request request, Transfer* transfer) const {
-  const auto version = Version();
-  if (!version.ok()) return version.status();
-  request.path = absl::StrCat(*version, request.path);
+  KEELSON_TRY_VALUE(version, Version());
+  request.path = absl::StrCat(version, request.path);
   int minor = 0;
-  if (absl::SimpleAtoi(absl::StripPrefix(*version, "/v1."), &minor) &&
+  if (absl::SimpleAtoi(absl::StripPrefix(version, "/v1."), &minor) &&
       minor < request.old_below_minor) {
     request.body = std::move(request.old_body);
   }
@@ -210,8 +209,7 @@ absl::StatusOr<Reply> Docker::Call(const Request& request) const {
       return true;
     };
   }
-  const absl::Status status = PerformVersioned(request, &transfer);
-  if (!status.ok()) return status;
+  KEELSON_TRY(PerformVersioned(request, &transfer));
   return std::move(transfer.reply);
 }
 
@@ -242,8 +240,7 @@ absl::StatusOr<Reply> Docker::Upload(const Request& request, const ByteSource& s
 }
 
 absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
-  const auto version = Version();
-  if (!version.ok()) return version.status();
+  KEELSON_TRY_VALUE(version, Version());
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (socket_.size() >= sizeof(address.sun_path))
@@ -258,10 +255,10 @@ absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
       0) {
     return fail(Unreachable(socket_, std::generic_category().message(errno)));
   }
-  const std::string head = absl::StrCat(
-      request.method, " ", *version, TargetOf(request), " HTTP/1.1\r\nHost: engine\r\n",
-      "Connection: Upgrade\r\nUpgrade: tcp\r\nContent-Type: ", request.type,
-      "\r\nContent-Length: ", request.body.size(), "\r\n\r\n", request.body);
+  const std::string head =
+      absl::StrCat(request.method, " ", version, TargetOf(request), " HTTP/1.1\r\nHost: engine\r\n",
+                   "Connection: Upgrade\r\nUpgrade: tcp\r\nContent-Type: ", request.type,
+                   "\r\nContent-Length: ", request.body.size(), "\r\n\r\n", request.body);
   if (send(stream.descriptor, head.data(), head.size(), MSG_NOSIGNAL) !=
       static_cast<ssize_t>(head.size())) {
     return fail(Unreachable(socket_, std::generic_category().message(errno)));

@@ -15,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "base/sha256.h"
+#include "base/try.h"
 #include "cluster/drivers/engine/image_name.h"
 
 namespace keelson::engine {
@@ -140,7 +141,7 @@ absl::StatusOr<RegistryLookup> ReadLookup(const Reply& reply) {
 
 // Returns the name or id of the image that the response to a load reports.
 absl::StatusOr<std::string> LoadedName(const Reply& reply) {
-  if (absl::Status status = StatusOf(reply); !status.ok()) return status;
+  KEELSON_TRY(StatusOf(reply));
   std::optional<std::string> name;
   for (const absl::string_view line : absl::StrSplit(reply.body, '\n', absl::SkipWhitespace())) {
     const auto json = ParseJson(std::string_view(line.data(), line.size()));
@@ -219,7 +220,7 @@ Operation<client::Done> PullImage(const std::string& image, const PullOptions& o
   const auto reader = std::make_shared<PullReader>(std::move(progress));
   request.take = [reader](std::string_view part) { reader->Add(part); };
   return {std::move(request), [reader](const Reply& reply) -> absl::StatusOr<client::Done> {
-            if (absl::Status status = StatusOf(reply); !status.ok()) return status;
+            KEELSON_TRY(StatusOf(reply));
             if (!reader->error().empty()) return absl::UnknownError(reader->error());
             return client::Done();
           }};
@@ -250,11 +251,9 @@ absl::StatusOr<std::string> LoadImage(const Docker& docker, const ByteSource& so
                         .type = "application/x-tar",
                         .timeout = kTransferTimeout};
   const auto reply = docker.Upload(request, source);
-  const auto name = reply.ok() ? LoadedName(*reply) : reply.status();
-  if (!name.ok()) return name.status();
-  const auto image = docker.Run(InspectImage(*name));
-  if (!image.ok()) return image.status();
-  return image->id;
+  KEELSON_TRY_VALUE(name, reply.ok() ? LoadedName(*reply) : reply.status());
+  KEELSON_TRY_VALUE(image, docker.Run(InspectImage(name)));
+  return image.id;
 }
 
 }  // namespace keelson::engine

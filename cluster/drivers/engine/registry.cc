@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/try.h"
 #include "cluster/drivers/engine/image_name.h"
 
 namespace keelson::engine {
@@ -93,10 +94,9 @@ class RegistryClient {
                      Path(), "/manifests/", name_.digest.empty() ? name_.tag : name_.digest);
     auto response = Send(Method::kHead, url, {kAcceptManifests});
     if (response.ok() && response->status == 401) {
-      auto headers = Authorize(response->headers["www-authenticate"]);
-      if (!headers.ok()) return headers.status();
-      headers->emplace_back(kAcceptManifests);
-      response = Send(Method::kHead, url, *headers);
+      KEELSON_TRY_VALUE(headers, Authorize(response->headers["www-authenticate"]));
+      headers.emplace_back(kAcceptManifests);
+      response = Send(Method::kHead, url, headers);
     }
     if (!response.ok()) return response.status();
     const std::string& digest = response->headers["docker-content-digest"];
@@ -121,9 +121,8 @@ class RegistryClient {
     const std::string url =
         absl::StrCat(realm, absl::StrContains(realm, "?") ? "&" : "?", "scope=repository:", Path(),
                      ":pull&service=", ChallengeParameter(challenge, "service"));
-    const auto response = Send(Method::kGet, url, basic_);
-    if (!response.ok()) return response.status();
-    const JsonValue json = ParseJson(response->body).value_or(JsonValue());
+    KEELSON_TRY_VALUE(response, Send(Method::kGet, url, basic_));
+    const JsonValue json = ParseJson(response.body).value_or(JsonValue());
     const std::string token = json.TextOf("token", json.TextOf("access_token"));
     if (token.empty() || token.find_first_of("\r\n") != std::string::npos) {
       return absl::UnknownError(absl::StrCat(name_.registry, " issued no token"));

@@ -60,9 +60,8 @@ absl::Status CheckRoomForRewrite(const std::string& target, const Listing& befor
 Source LocalSource(const std::string& path) {
   const auto connect = [path](const PassOptions& options,
                               Writers) -> absl::StatusOr<std::unique_ptr<Connection>> {
-    auto sender = Process::StartSender(path, options);
-    if (!sender.ok()) return sender.status();
-    return std::make_unique<LocalConnection>(*std::move(sender));
+    KEELSON_TRY_VALUE(sender, Process::StartSender(path, options));
+    return std::make_unique<LocalConnection>(std::move(sender));
   };
   return {[path](Writers writers) { return List(path, writers); }, connect,
           [path](Writers) { return std::bind_front(ReadRanges, path); }};

@@ -27,7 +27,7 @@ absl::StatusOr<std::map<std::string, int64_t>> ParseScales(const std::vector<std
 bool WarnOfSharedData(const Session& session, const model::AppId& app,
                       const std::map<std::string, int64_t>& replicas,
                       const model::ApplicationSpec* next) {
-  const auto view = control::ReadCluster(session.context(), app).Get();
+  const auto view = control::ReadAppView(session.context(), app).Get();
   const model::Release* const release = view.ok() ? control::DesiredRelease(*view, app) : nullptr;
   const model::ApplicationSpec none;
   const model::ApplicationSpec& deployed = release != nullptr ? release->application : none;

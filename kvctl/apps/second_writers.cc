@@ -2,7 +2,7 @@
 
 #include <ostream>
 
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/deploy_view.h"
 
 namespace keelson::kvctl {
 
@@ -12,7 +12,7 @@ std::vector<control::SecondWriter> FindSecondWriters(const Session& session,
   if (application.volumes.empty()) return {};
   control::Context quiet = session.context();
   quiet.on_progress = nullptr;
-  const auto view = control::ReadCluster(quiet, application.name).Get();
+  const auto view = control::ReadForDeployment(quiet, {.application = application}).Get();
   if (!view.ok()) return {};
   std::vector<control::SecondWriter> writers = control::SecondWritersOf(*view, application);
   std::erase_if(writers, [&services](const auto& one) { return !services.contains(one.service); });

@@ -14,6 +14,7 @@
 #include "cluster/control/deploy/pending_fixes.h"
 #include "cluster/control/deploy/recreation.h"
 #include "cluster/control/deploy/shipped_files.h"
+#include "cluster/control/deploy_view.h"
 #include "cluster/control/routes/registry.h"
 #include "cluster/control/routes/routes.h"
 #include "cluster/control/volumes/backups.h"
@@ -63,7 +64,8 @@ Future<ResolvedDeployment> ReadDeployedState(const Context& context, DeployReque
     stored = std::move(latest);
   }
   ClusterReader reader(context, app);
-  KEELSON_AWAIT_VALUE(snapshot, reader.ReadIntact());
+  KEELSON_AWAIT_VALUE(snapshot,
+                      plans ? reader.ReadIntact() : ReadForDeployment(context, request.package));
   ResolvedDeployment state{.request = std::move(request), .view = std::move(snapshot)};
   const model::ClusterView& view = state.view;
   const model::Release* current = plans ? CurrentRelease(view, app) : RestoredRelease(view, app);

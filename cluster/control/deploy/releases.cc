@@ -7,6 +7,7 @@
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/deploy.h"
+#include "cluster/control/deploy_view.h"
 #include "cluster/control/images/image_choice.h"
 #include "cluster/control/images/image_survey.h"
 #include "cluster/model/ingress_records.h"
@@ -103,8 +104,9 @@ Future<Rollback> RollBack(const Context& context, AppId app, std::optional<int64
   KEELSON_AWAIT_VALUE(stored, ReadApplication(context, app));
   const auto target = RollbackTarget(stored, to);
   if (!target.ok()) co_return target.status();
-  const model::ApplicationSpec& spec = stored.releases.at(*target).application;
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  const compose::Package package{.application = stored.releases.at(*target).application};
+  const model::ApplicationSpec& spec = package.application;
+  KEELSON_AWAIT_VALUE(view, ReadForDeployment(context, package));
   ForgetOwnRoutes(app, &view);
   const Replicas scale = stored.desired ? stored.desired->scale : Replicas();
   if (absl::Status valid = CheckRelease(view, spec, scale); !valid.ok()) co_return valid;

@@ -64,7 +64,7 @@ Future<std::vector<ImageChanged>> FindDataUpgrades(const Context& context, PullR
     const auto* const change = std::get_if<ImageChanged>(&progress);
     if (change != nullptr && change->upgrades_data) upgrades.push_back(*change);
   };
-  KEELSON_AWAIT_VALUE(view, ReadCluster(quiet, application.name));
+  KEELSON_AWAIT_VALUE(view, ReadAppView(quiet, application.name));
   PinRequest pin{.options = {.pull_policy = request.policy}, .dry_run = true};
   for (const auto& [name, spec] : application.services) {
     if (IsSelected(request.services, name) && HasStoredData(view, application, name))

@@ -111,6 +111,7 @@ class FakeWorkstation final : public Workstation, public FakeSeam {
   using FakeSeam::FakeSeam;
 
   std::map<std::string, std::string> files;
+  std::vector<std::string> inspected;              // the images that InspectImage has found
   KnownImage result{.reference = "sha256:built"};  // of every build
   std::optional<client::Promise<Done>> build_end;  // If set, the only build waits for it.
 
@@ -121,6 +122,7 @@ class FakeWorkstation final : public Workstation, public FakeSeam {
   Future<std::string> EnginePlatform() override { return Reply<std::string>("linux/amd64"); }
   Future<KnownImage> InspectImage(std::string name) override {
     if (!built_.contains(name)) return Reply<KnownImage>(absl::NotFoundError("no such image"));
+    inspected.push_back(name);
     return Reply<KnownImage>(result);
   }
   Future<Done> BuildImage(compose::Build build, BuildOptions, OutputCallback) override {

@@ -156,6 +156,7 @@ TEST_F(ImagePinningTest, ServicesWithEqualBuildSettingsShareOneBuildAndOneUpload
                     {.service = "c", .image = "shop-c"}};
   Value(Deploy(context_, {.package = package}));
   EXPECT_THAT(workstation_.calls, ElementsAre("build shop-a shop-c", "build shop-b"));
+  EXPECT_THAT(workstation_.inspected, ElementsAre("shop-a", "shop-b"));
   EXPECT_THAT(agents_.upload_hosts, ElementsAre("h1"));
 }
 

@@ -45,7 +45,10 @@ Future<Done> ImageBuilder::Build(const compose::Build& build, BuildOptions optio
     if (names.insert(other->image).second) merged.spec.tags.push_back(other->image);
   }
   KEELSON_AWAIT_OK(workstation.BuildImage(merged, options, ReportBuildOutput(context_)));
-  for (const std::string& name : names) built_[name] = platform;
+  for (const std::string& name : names) {
+    built_[name] = platform;
+    first_names_[name] = build.image;
+  }
   co_return Done();
 }
 

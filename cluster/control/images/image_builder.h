@@ -26,12 +26,16 @@ class ImageBuilder {
   // that it has built for the same platform. Chooses the platform unless `options` has one.
   Future<Done> Build(const compose::Build& build, BuildOptions options);
 
+  // Returns the first name of the build that has made `image`. REQUIRES: Build has succeeded for it.
+  const std::string& FirstNameOf(const std::string& image) const { return first_names_.at(image); }
+
  private:
   const Context& context_;
   const std::vector<compose::Build>& builds_;
   const std::optional<std::string> hosts_platform_;
   std::vector<const compose::Build*> announced_;
   std::map<std::string, std::string> built_;  // platforms by image name
+  std::map<std::string, std::string> first_names_;
 };
 
 }  // namespace keelson::control

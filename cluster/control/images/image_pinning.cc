@@ -52,6 +52,10 @@ class ImagePinner {
     Future<HostImages> survey =
         SurveyHosts(**context_.agents, AgentsWithEngine(view_), NamesToSurvey());
     KEELSON_AWAIT_RESULT(local, SurveyWorkstation(context_.workstation, BuildableNames()));
+    // The workstation keeps this result for the builds.
+    if (!dry_run_ &&
+        absl::c_any_of(services_, [](const auto& one) { return one.request.can_be_built; }))
+      KEELSON_AWAIT(context_.workstation->EnginePlatform());
     KEELSON_AWAIT_VALUE(hosts, std::move(survey));
     hosts_ = hosts;
     for (ServiceImage& one : services_) {

@@ -19,9 +19,13 @@ Future<KnownImage> ImagePublisher::BuildAndUpload(const PublishRequest& request)
   if (!request.built) {
     const BuildOptions options;
     KEELSON_AWAIT_OK(builder_.Build(*request.build, options));
-    KEELSON_AWAIT_VALUE(built, context_.workstation->InspectImage(request.name));
-    if (HasSameContent(built, request.deployed)) co_return *request.deployed;
-    image = built;
+    const std::string first = builder_.FirstNameOf(request.build->image);
+    if (!inspected_.contains(first)) {
+      KEELSON_AWAIT_VALUE(built, context_.workstation->InspectImage(request.name));
+      inspected_[first] = std::move(built);
+    }
+    image = inspected_.at(first);
+    if (HasSameContent(image, request.deployed)) co_return *request.deployed;
   }
   if (!ids_on_hosts_.contains(image.reference)) {
     KEELSON_AWAIT_VALUE(id, UploadImage(context_, request.hosts, image.reference));

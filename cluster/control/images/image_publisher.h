@@ -39,6 +39,7 @@ class ImagePublisher {
   const Context& context_;
   ImageBuilder builder_;
   std::map<std::string, absl::StatusOr<KnownImage>> results_;  // by name
+  std::map<std::string, KnownImage> inspected_;                // by the first name of a build
   std::map<std::string, std::string> ids_on_hosts_;            // by the id on the workstation
 };
 

@@ -6,6 +6,8 @@
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/deploy/releases.h"
 #include "cluster/control/volumes/volumes.h"
+#include "cluster/model/codec.h"
+#include "cluster/model/ingress_records.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -26,6 +28,17 @@ class SharingTest : public ControlTest {
     db.mounts.at(0).read_only = true;
     package.application.services["db"] = db;
     return package;
+  }
+  template <typename Record>
+  void PutRecord(const model::RecordName& name, const Record& record) {
+    Value(client_.kv().PutAsync(model::KeyFor<Record>(name), model::EncodeText(record)));
+  }
+  // Stores `first` as release 1, deploys a second one, and gives the route shop.test to `owner`.
+  void ReplaceAndRoute(const compose::Package& first, const AppId& owner) {
+    Value(Deploy(context_, {.package = first, .start = false}));
+    Up(Web("good:2"));
+    const model::Route route{owner, "web", {.host = "shop.test", .port = 80}};
+    PutRecord({route.spec.name()}, route);
   }
   std::vector<SharedResource> Shares() { return SharedResourcesIn(Value(ReadCluster(context_))); }
 };
@@ -75,6 +88,52 @@ TEST_F(SharingTest, AReleaseThatRunsAgainAfterAFailureCountsAsAWriter) {
   Finish(Deploy(context_, {.package = Web("broken:1")}));
   EXPECT_THAT(Await(Deploy(context_, {.package = WithRows("blog")})).status().ToString(),
               HasSubstr("shop/db writes to the volume rows"));
+}
+
+TEST_F(SharingTest, AGoodReleaseRefusesACopyAlthoughTheDesiredOneHasAnotherImage) {
+  Up(WithRows("shop"));
+  compose::Package failing = WithRows("shop");
+  model::ServiceSpec db = *failing.application.services.at("db");
+  db.image = "broken:1";
+  failing.application.services["db"] = db;
+  Finish(Deploy(context_, {.package = failing}));
+  const auto found = SecondWritersOf(Value(ReadCluster(context_)), WithRows("blog").application);
+  ASSERT_EQ(found.size(), 2U);
+  EXPECT_FALSE(found[0].is_copy) << "the desired release";
+  EXPECT_THAT(Await(Deploy(context_, {.package = WithRows("blog")})).status().ToString(),
+              HasSubstr("shop/db writes to the volume rows"));
+}
+
+TEST_F(SharingTest, OnlyTheCopyThatUsedTheVolumeBeforeAnUpgradeMayWriteAgain) {
+  Up(WithRows("shop"));
+  const model::Share share{.owner = shop_,
+                           .resource = {model::ResourceId::Kind::kVolume, "rows"},
+                           .app = AppId("blog"),
+                           .existing = true};
+  PutRecord(share.record_name(), share);
+  EXPECT_THAT(Await(Deploy(context_, {.package = WithRows("wiki")})).status().ToString(),
+              HasSubstr("shop/db writes to the volume rows"));
+  Up(WithRows("blog"));
+}
+
+TEST_F(SharingTest, ARollbackDoesNotReturnToARouteOfAnotherApplication) {
+  compose::Package routed = Web("good:1");
+  model::ServiceSpec web = *routed.application.services.at("web");
+  web.routes = {{.host = "shop.test", .port = 80}};
+  web.networks["shop_default"];
+  routed.application.services["web"] = web;
+  routed.application.networks["shop_default"];
+  ReplaceAndRoute(routed, AppId("blog"));
+  const std::string before = Stored(DesiredStateKey(shop_));
+  EXPECT_THAT(Await(RollBack(context_, shop_, 1)).status().ToString(),
+              HasSubstr("belongs to the application blog"));
+  EXPECT_EQ(Stored(DesiredStateKey(shop_)), before);
+}
+
+TEST_F(SharingTest, ItsOwnRouteDoesNotKeepAnApplicationFromReturningToPort80) {
+  ReplaceAndRoute(Shop(R"("web":{"image":"good:1","ports":[{"target":80,"published":80}]})"),
+                  shop_);
+  EXPECT_EQ(Value(RollBack(context_, shop_, 1)).restored, 1);
 }
 
 TEST_F(SharingTest, NoShareStartsACopyThatWasStoredWithoutACheck) {

@@ -40,6 +40,9 @@ class SoundSensors final : public agent::Sensors {
       const std::vector<agent::PingTarget>& targets) override {
     return std::vector(targets.size(), agent::PingResult::kOk);
   }
+  absl::StatusOr<agent::DnsResult> QueryDns(const agent::HostSubnet&) override {
+    return agent::DnsResult::kOk;
+  }
   absl::Status CreateProbeTarget(const agent::HostSubnet&, int64_t) override {
     return absl::OkStatus();
   }

@@ -4,7 +4,9 @@
 
 #include <cerrno>
 
+#include "base/try.h"
 #include "cluster/net/commands.h"
+#include "cluster/net/dns/dns_probe.h"
 #include "cluster/net/links/container_end.h"
 #include "cluster/net/links/ping.h"
 #include "cluster/net/links/probe_target.h"
@@ -21,10 +23,12 @@ absl::StatusOr<DiskSpace> SystemSensors::SpaceAt(const std::string& path) {
   struct statvfs system {};
   if (::statvfs(path.c_str(), &system) != 0) return absl::ErrnoToStatus(errno, path);
   // The blocks that are reserved for root do not count, since most containers cannot use them.
-  return DiskSpace{.bytes = static_cast<int64_t>(system.f_blocks * system.f_frsize),
-                   .free_bytes = static_cast<int64_t>(system.f_bavail * system.f_frsize),
-                   .inodes = static_cast<int64_t>(system.f_files),
-                   .free_inodes = static_cast<int64_t>(system.f_favail)};
+  return DiskSpace{
+      .bytes = static_cast<int64_t>(system.f_blocks * system.f_frsize),
+      .free_bytes = static_cast<int64_t>(system.f_bavail * system.f_frsize),
+      .inodes = static_cast<int64_t>(system.f_files),
+      .free_inodes = static_cast<int64_t>(system.f_favail),
+      .reserved_bytes = static_cast<int64_t>((system.f_bfree - system.f_bavail) * system.f_frsize)};
 }
 
 absl::StatusOr<std::vector<PingResult>> SystemSensors::Ping(
@@ -49,6 +53,14 @@ absl::StatusOr<std::vector<PingResult>> SystemSensors::Ping(
 absl::Status SystemSensors::CreateProbeTarget(const HostSubnet& subnet, int64_t mtu) {
   net::SystemCommands commands;
   return net::CreateProbeTarget(commands, {}, {subnet.ProbeAddress(), subnet.Gateway(), mtu});
+}
+
+absl::StatusOr<DnsResult> SystemSensors::QueryDns(const HostSubnet& subnet) {
+  const auto server = net::SocketAddress::Of(subnet.Gateway(), dns_port_);
+  if (!server) return absl::InvalidArgumentError("the host's subnet has no gateway");
+  KEELSON_TRY_VALUE(responses, net::ProbeNameServer(*server));
+  if (responses.to_probe_target) return DnsResult::kOk;
+  return responses.to_host ? DnsResult::kBlocked : DnsResult::kNoResponse;
 }
 
 }  // namespace keelson::agent

@@ -7,10 +7,16 @@ namespace keelson::agent {
 
 class SystemSensors final : public Sensors {
  public:
+  explicit SystemSensors(uint16_t dns_port) : dns_port_(dns_port) {}
+
   std::set<std::string> WithProcesses(const std::set<std::string>& containers) override;
   absl::StatusOr<DiskSpace> SpaceAt(const std::string& path) override;
   absl::StatusOr<std::vector<PingResult>> Ping(const std::vector<PingTarget>& targets) override;
   absl::Status CreateProbeTarget(const HostSubnet& subnet, int64_t mtu) override;
+  absl::StatusOr<DnsResult> QueryDns(const HostSubnet& subnet) override;
+
+ private:
+  const uint16_t dns_port_;
 };
 
 }  // namespace keelson::agent

@@ -12,7 +12,7 @@ keelson_library(keelson_listeners SRCS ports/listeners.cc DEPS absl::strings)
 
 keelson_library(keelson_net
   SRCS commands.cc firewall/conntrack.cc links/container_end.cc links/container_namespaces.cc
-       dns/dns_forwarder.cc dns/dns_redirect.cc dns/dns_server.cc events.cc ports/front_door.cc
+       dns/dns_forwarder.cc dns/dns_probe.cc dns/dns_redirect.cc dns/dns_server.cc events.cc ports/front_door.cc
        process/guard_watch.cc process/hand_over.cc firewall/kernel_watch.cc process/line_server.cc
        links/namespace_watch.cc links/netlink.cc network.cc process/network_control.cc links/ping.cc
        ports/port_holder.cc ports/port_sharing.cc process/program_id.cc ports/relay.cc ports/relay_pool.cc

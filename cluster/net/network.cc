@@ -57,7 +57,7 @@ class NetworkProcess {
   explicit NetworkProcess(const NetworkOptions& options)
       : options_(options),
         core_(DescribeProcess(options.dns_port)),
-        data_plane_(commands(), conntrack_, table_events_, options.interfaces),
+        data_plane_(commands(), conntrack_, table_events_, options.interfaces, options.dns_port),
         dns_(loop_, stock_, options.dns_port),
         registry_dns_(loop_, stock_, 0, DnsClients::kOtherMachines),
         front_door_(loop_, stock_, options.relay_threads),

@@ -26,6 +26,36 @@ TEST(DiskSpaceTest, ADiskWithoutFreeInodesIsFull) {
             "/d has too few free inodes");
 }
 
+TEST(DiskSpaceTest, ADiskAt97PercentWarnsButIsNotFull) {
+  EXPECT_FALSE(agent::CheckReserve("/d", {1000, 30}, false).ok());
+  EXPECT_TRUE(agent::CheckSpace("/d", {1000, 30}, false).ok());
+}
+
+TEST(DiskSpaceTest, ReservedBlocksDoNotCountAsUsed) {
+  EXPECT_TRUE(
+      agent::CheckReserve("/d", {.bytes = 2520, .free_bytes = 200, .reserved_bytes = 2200}, false)
+          .ok());
+}
+
+TEST(DiskSpaceTest, TheWarningDoesNotFlapAtItsThreshold) {
+  EXPECT_TRUE(agent::CheckReserve("/d", {1000, 110}, false).ok());
+  EXPECT_FALSE(agent::CheckReserve("/d", {1000, 110}, true).ok());
+}
+
+TEST(DnsVerdictTest, ThreeBlockedQueriesInARowBlameTheFirewall) {
+  using enum agent::DnsResult;
+  agent::DnsVerdict verdict;
+  for (const agent::DnsResult result : {kBlocked, kBlocked, kOk, kBlocked, kBlocked})
+    EXPECT_TRUE(verdict.Add(result).value_or(absl::OkStatus()).ok());
+  EXPECT_THAT(verdict.Add(kBlocked).value().ToString(), ::testing::HasSubstr("firewall drops"));
+}
+
+TEST(DnsVerdictTest, AServerThatIsSilentToTheHostTooGetsTenRounds) {
+  agent::DnsVerdict verdict;
+  for (int i = 0; i < 9; ++i) EXPECT_FALSE(verdict.Add(agent::DnsResult::kNoResponse).has_value());
+  EXPECT_FALSE(verdict.Add(agent::DnsResult::kNoResponse).value().ok());
+}
+
 TEST(EngineInfoTest, ARootlessEngineIsRecognisedByItsSecurityOptions) {
   const auto is_rootless = [](const std::string& options) {
     return engine::InspectSystem()

@@ -277,5 +277,34 @@ TEST(DataPlaneTest, AFailureDoesNotKeepTheRestFromBeingMended) {
   EXPECT_THAT(kernel.ran, Contains(HasSubstr("link add keelson-vx")));
 }
 
+std::string DnsInputRule(const std::string& action, const std::string& protocol, int port) {
+  return action + " INPUT -s 10.210.1.0/24 -d 10.210.1.1/32 -i keelson0 -p " + protocol + " -m " +
+         protocol + " --dport " + std::to_string(port) +
+         " -m comment --comment keelson -j ACCEPT\n";
+}
+
+TEST(DataPlaneTest, AHostThatDropsInputAcceptsTheQueriesOfItsContainers) {
+  FakeKernel kernel;
+  kernel.chain += "-P INPUT DROP\n";
+  DataPlane(kernel, kernel, kernel, Interfaces()).Reconcile(ExampleState());
+  EXPECT_THAT(kernel.ran,
+              Contains(HasSubstr(DnsInputRule("-I", "udp", 53) + DnsInputRule("-I", "tcp", 53))));
+}
+
+TEST(DataPlaneTest, OnlyTheRuleForAFormerDnsPortIsReplaced) {
+  FakeKernel kernel;
+  kernel.chain += DnsInputRule("-A", "udp", 53) + DnsInputRule("-A", "tcp", 5353);
+  DataPlane(kernel, kernel, kernel, Interfaces(), 5353).Reconcile(ExampleState());
+  EXPECT_THAT(kernel.ran, Contains(HasSubstr(DnsInputRule("-D", "udp", 53) +
+                                             DnsInputRule("-I", "udp", 5353) + "COMMIT")));
+}
+
+TEST(DataPlaneTest, TheRemovalDeletesTheDnsRules) {
+  FakeKernel kernel;
+  kernel.chain += DnsInputRule("-A", "udp", 53);
+  DataPlane(kernel, kernel, kernel, Interfaces()).Remove();
+  EXPECT_THAT(kernel.ran, Contains(HasSubstr(DnsInputRule("-D", "udp", 53))));
+}
+
 }  // namespace
 }  // namespace keelson::net

@@ -92,6 +92,9 @@ class SimHost::HostSensors final : public agent::Sensors {
     }
     return results;
   }
+  absl::StatusOr<agent::DnsResult> QueryDns(const agent::HostSubnet&) override {
+    return agent::DnsResult::kOk;
+  }
   absl::Status CreateProbeTarget(const agent::HostSubnet&, int64_t) override {
     return absl::OkStatus();
   }

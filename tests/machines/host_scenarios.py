@@ -64,8 +64,7 @@ def firewall(cluster: Cluster, host: GuestHost, start: str, stop: str) -> Iterat
 
 def ufw(cluster: Cluster, host: GuestHost) -> contextlib.AbstractContextManager[None]:
     rules = "".join(f"ufw allow {port.replace('-', ':')};" for port in OPEN_PORTS)
-    return firewall(cluster, host, f"{rules} ufw allow in on keelson0 to any port 53; ufw --force enable",
-                    "ufw disable")
+    return firewall(cluster, host, f"{rules} ufw --force enable", "ufw disable")
 
 
 @on_cluster("cgroup-v2", "limits apply and usage is measured with cgroup v2 under systemd")

@@ -24,28 +24,49 @@ absl::Status CheckSpace(const std::string& path, const DiskSpace& space, bool wa
   return absl::ResourceExhaustedError(absl::StrCat(path, " has too few free inodes"));
 }
 
+absl::Status CheckReserve(const std::string& path, const DiskSpace& space, bool was_low) {
+  const auto is_low = [was_low](int64_t free, int64_t total) {
+    return total > 0 && free <= total / 100 * (was_low ? 12 : 10);
+  };
+  if (is_low(space.free_bytes, space.bytes - space.reserved_bytes))
+    return absl::ResourceExhaustedError(
+        absl::StrCat(path, " has less than 12 % of its space free"));
+  if (!is_low(space.free_inodes, space.inodes)) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(path, " has less than 12 % of its inodes free"));
+}
+
 DiskMonitor::DiskMonitor(const Parts& parts, std::string data_directory)
     : parts_(parts), data_directory_(std::move(data_directory)) {}
 
 Background DiskMonitor::CheckForever() {
   constexpr absl::Duration kInterval = absl::Seconds(2);
   while (true) {
-    const bool was_full = model::HasFailed(parts_.report.info().conditions.disk);
     std::vector<std::string> paths(1, data_directory_);
     if (!engine_directory_.empty()) paths.push_back(engine_directory_);
-    const auto check = [this, paths, was_full] {
-      absl::Status status;
+    const auto measure = [this, paths]() -> absl::StatusOr<Spaces> {
+      Spaces found;
       for (const std::string& path : paths) {
         // The agent may be unable to see the engine's directory, which says nothing of its disk.
         const absl::StatusOr<DiskSpace> space = parts_.sensors.SpaceAt(path);
-        if (space.ok()) status.Update(CheckSpace(path, *space, was_full));
+        if (space.ok()) found.emplace_back(path, *space);
       }
-      return status;
+      return found;
     };
-    KEELSON_AWAIT_RESULT(checked, parts_.workers.Run(check));
-    parts_.report.SetCondition(&model::HostConditions::disk, checked.status());
+    KEELSON_AWAIT_RESULT(spaces, parts_.workers.Run(measure));
+    if (spaces.ok()) Report(*spaces);
     KEELSON_AWAIT(parts_.loop.Sleep(kInterval));
   }
+}
+
+void DiskMonitor::Report(const Spaces& spaces) {
+  const model::HostConditions& last = parts_.report.info().conditions;
+  absl::Status full, low;
+  for (const auto& [path, space] : spaces) {
+    full.Update(CheckSpace(path, space, model::HasFailed(last.disk)));
+    low.Update(CheckReserve(path, space, model::HasFailed(last.disk_reserve)));
+  }
+  parts_.report.SetCondition(&model::HostConditions::disk, full);
+  parts_.report.SetCondition(&model::HostConditions::disk_reserve, low);
 }
 
 }  // namespace keelson::agent

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "cluster/agent/monitors/sensors.h"
 #include "cluster/agent/store/host_report.h"
@@ -12,6 +14,10 @@ namespace keelson::agent {
 // A disk is full if less than 2 % of it and less than 512 MiB are free, or fewer than 1,000 inodes.
 // A disk that `was_full` needs half as much again, so that the result does not flap.
 absl::Status CheckSpace(const std::string& path, const DiskSpace& space, bool was_full);
+
+// A disk is nearly full from 90 % of its space or its inodes, as `df` counts. A disk that `was_low`
+// must fall below 88 %.
+absl::Status CheckReserve(const std::string& path, const DiskSpace& space, bool was_low);
 
 // Loop thread only. It lives as long as the loop runs anything.
 class DiskMonitor {
@@ -29,7 +35,10 @@ class DiskMonitor {
   void SetEngineDirectory(std::string directory) { engine_directory_ = std::move(directory); }
 
  private:
+  using Spaces = std::vector<std::pair<std::string, DiskSpace>>;
+
   Background CheckForever();
+  void Report(const Spaces& spaces);
 
   const Parts parts_;
   const std::string data_directory_;

@@ -42,6 +42,27 @@ std::vector<std::string> PeersToProbe(const model::ClusterView& view, const std:
   return peers;
 }
 
+std::optional<absl::Status> DnsVerdict::Add(DnsResult result) {
+  // A reload of the firewall is repaired within a round. A server that is silent to the host, too,
+  // may be starting or short of CPU.
+  constexpr int kBlockedAfter = 3;
+  constexpr int kSilentAfter = 10;
+  if (result == DnsResult::kOk) {
+    failures_ = blocked_ = 0;
+    return absl::OkStatus();
+  }
+  ++failures_;
+  if (result == DnsResult::kBlocked) ++blocked_;
+  if (blocked_ >= kBlockedAfter) {
+    return absl::UnavailableError(
+        "the host's firewall drops their DNS queries; allow the agent's --dns-port (default 53) "
+        "from keelson0, for UDP and TCP");
+  }
+  if (failures_ < kSilentAfter) return std::nullopt;
+  return absl::UnavailableError(
+      "the host's DNS server does not respond; check the agent's log and the host's firewall");
+}
+
 PeerProbes::PeerProbes(const Parts& parts, std::string host, AgentLog log)
     : parts_(parts), host_(std::move(host)), log_(std::move(log)) {}
 
@@ -60,9 +81,11 @@ Background PeerProbes::ProbeForever() {
     if (is_taken) continue;
     KEELSON_AWAIT_RESULT(own, ProbeOwnTarget(subnet));
     if (own.ok()) {
+      KEELSON_AWAIT(ProbeDns(subnet));
       KEELSON_AWAIT(ProbePeers());
     } else {
       peers_.clear();
+      ForgetDns();
     }
     // A target that has worked stays published, so that peers find out if it no longer does.
     Publish(own.ok() || parts_.report.info().probe_address == address ? address : "");
@@ -112,6 +135,26 @@ client::Future<Done> PeerProbes::ProbePeers() {
   std::erase_if(misses_, is_gone);
   for (size_t i = 0; i < names.size(); ++i) Record(names[i], targets[i], results[i]);
   co_return Done();
+}
+
+client::Future<Done> PeerProbes::ProbeDns(HostSubnet subnet) {
+  const auto query = [this, subnet] { return parts_.sensors.QueryDns(subnet); };
+  KEELSON_AWAIT_RESULT(result, parts_.workers.Run(query));
+  if (!result.ok()) {
+    ForgetDns();
+  } else if (const std::optional<absl::Status> verdict = dns_.Add(*result)) {
+    if (!verdict->ok() && !model::HasFailed(parts_.report.info().conditions.dns))
+      log_.Warn("containers can't resolve names", *verdict);
+    parts_.report.SetCondition(&model::HostConditions::dns, *verdict);
+  }
+  co_return Done();
+}
+
+// Without a working probe target, the condition is unknown.
+void PeerProbes::ForgetDns() {
+  dns_ = DnsVerdict();
+  if (parts_.report.info().conditions.dns)
+    parts_.report.AmendInfo([](model::HostInfo& info) { info.conditions.dns.reset(); });
 }
 
 // A few lost pings are no failure: a host that has just joined may not have its routes yet.

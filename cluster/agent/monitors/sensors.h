@@ -16,6 +16,7 @@ struct DiskSpace {
   int64_t free_bytes = 0;
   int64_t inodes = 0;  // 0 on a file system that has no fixed number of them
   int64_t free_inodes = 0;
+  int64_t reserved_bytes = 0;  // neither used nor counted as free
 };
 
 struct PingTarget {
@@ -24,6 +25,9 @@ struct PingTarget {
 };
 
 enum class PingResult { kNoResponse, kOnlySmallPackets, kOk };
+
+// kBlocked: the name server responds to the host, but not to the probe target.
+enum class DnsResult { kNoResponse, kBlocked, kOk };
 
 // Any thread. Every function may block.
 class Sensors {
@@ -42,6 +46,10 @@ class Sensors {
   // Attaches a network namespace with the subnet's probe address to the containers' bridge, so that
   // a ping takes the same path as a packet for a container. Replaces an earlier one.
   virtual absl::Status CreateProbeTarget(const HostSubnet& subnet, int64_t mtu) = 0;
+
+  // Sends a query from the probe target to the host's name server. An error means that the query
+  // could not be made.
+  virtual absl::StatusOr<DnsResult> QueryDns(const HostSubnet& subnet) = 0;
 };
 
 }  // namespace keelson::agent

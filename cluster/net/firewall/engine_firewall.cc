@@ -81,8 +81,8 @@ bool IsEngineBridge(const std::string& name) {
 
 }  // namespace
 
-EngineFirewall::EngineFirewall(Commands& commands, Interfaces interfaces)
-    : commands_(commands), interfaces_(std::move(interfaces)) {}
+EngineFirewall::EngineFirewall(Commands& commands, Interfaces interfaces, uint16_t dns_port)
+    : commands_(commands), interfaces_(std::move(interfaces)), dns_port_(dns_port) {}
 
 std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
   std::vector<std::string> problems;
@@ -103,6 +103,8 @@ std::vector<std::string> EngineFirewall::Reconcile(const NetworkState& state) {
   const bool flushed = backend_ == Backend::kIptables && !HasEngineRules(listed);
   collect(RestoreIptables("filter", MissingUserRules(listed)));
   collect(RestoreIptables("filter", flushed ? FallbackChanges(listed) : FallbackRemoval(listed)));
+  // The queries may pass without these rules. The agent's probe reports it if they do not.
+  RestoreIptables("filter", DnsRuleChanges(listed, state.subnet)).IgnoreError();
   const bool lost_table = backend_ == Backend::kNftables && !has_engine_table;
   if ((flushed || lost_table) && !state.engine_networks.empty()) {
     problems.push_back(absl::StrCat("Docker's firewall rules were removed, and the network ",
@@ -153,6 +155,27 @@ EngineFirewall::Lines EngineFirewall::MissingUserRules(const Lines& listed) cons
   for (const std::string& rule : UserRules(interfaces_, has_tunnel_)) {
     if (!Lists(listed, rule)) commands.push_back(WithAction("-I", rule));
   }
+  return commands;
+}
+
+// A container's query is input to the host, which ufw drops by default.
+EngineFirewall::Lines EngineFirewall::DnsRuleChanges(const Lines& listed,
+                                                     const Subnet& subnet) const {
+  Lines missing, commands;
+  const Lines input = StartingWith(listed, "-A INPUT ");
+  if (input.empty() && !Lists(listed, "-P INPUT DROP")) return commands;
+  for (const char* const protocol : {"udp", "tcp"}) {
+    missing.push_back(absl::StrCat("-A INPUT -s ", subnet.Text(), " -d ", subnet.gateway().Text(),
+                                   "/32 -i ", interfaces_.bridge, " -p ", protocol, " -m ",
+                                   protocol, " --dport ", dns_port_, kOwnAccept));
+  }
+  for (const std::string& rule : input) {
+    // The host may have had another subnet or port.
+    if (rule.ends_with(kOwnAccept) && std::erase(missing, rule) == 0 &&
+        absl::StrContains(rule, absl::StrCat("/32 -i ", interfaces_.bridge, " ")))
+      commands.push_back(WithAction("-D", rule));
+  }
+  for (const std::string& rule : missing) commands.push_back(WithAction("-I", rule));
   return commands;
 }
 

@@ -1,4 +1,4 @@
-// Lets the containers' packets through the firewall rules of the engine and of firewalld.
+// Lets the containers' packets through the firewall rules of the engine, firewalld and ufw.
 //
 // A packet must pass every table, so Keelson's own table cannot accept what another table drops.
 #pragma once
@@ -21,7 +21,7 @@ inline constexpr char kFirewalldTable[] = "firewalld";
 // One thread at a time; every call blocks.
 class EngineFirewall {
  public:
-  EngineFirewall(Commands& commands, Interfaces interfaces);
+  EngineFirewall(Commands& commands, Interfaces interfaces, uint16_t dns_port);
 
   // Adds the rules that are missing. Continues after a failure, and returns all problems.
   std::vector<std::string> Reconcile(const NetworkState& state);
@@ -40,6 +40,7 @@ class EngineFirewall {
   absl::Status RestoreIptables(const char* table, const Lines& commands);
   Lines MissingRawRules(const Subnet& subnet, const std::string& device);
   Lines MissingUserRules(const Lines& listed) const;
+  Lines DnsRuleChanges(const Lines& listed, const Subnet& subnet) const;
   bool HasEngineRules(const Lines& listed) const;
   Lines FallbackRules();
   Lines FallbackChanges(const Lines& listed);
@@ -48,6 +49,7 @@ class EngineFirewall {
 
   Commands& commands_;
   const Interfaces interfaces_;
+  const uint16_t dns_port_;
   bool changed_iptables_ = false;
   bool has_tunnel_ = false;              // in the last state
   Backend backend_ = Backend::kUnknown;  // remembered, because a flush removes the evidence

@@ -5,7 +5,6 @@
 namespace keelson::net {
 namespace {
 
-constexpr char kProbeName[] = "keelson-probe";
 // Unlike a random one, this address stays valid in the host's neighbour table.
 constexpr char kProbeMac[] = "02:4b:ff:ff:ff:fe";
 // A bridge without an address of its own takes the lowest one of its ports.

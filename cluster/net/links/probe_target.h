@@ -11,6 +11,8 @@
 
 namespace keelson::net {
 
+inline constexpr char kProbeName[] = "keelson-probe";
+
 struct ProbeTarget {
   std::string address = {};  // in a /24
   std::string gateway = {};

@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
 #include "base/sha256.h"
@@ -79,7 +80,8 @@ class OpenedValues {
 };
 
 absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& plan,
-                                       const HostProxy::Options& options) {
+                                       const HostProxy::Options& options,
+                                       std::optional<haproxy::FailedUpdate>* failed_update) {
   if (plan.routes.empty()) {
     KEELSON_TRY(RemoveProxy(options));
     return haproxy::Traffic();
@@ -106,7 +108,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
     if (!pem.empty()) desired.certificates[name] = std::move(pem);
   }
   status.Update(values.Finish());
-  auto traffic = haproxy::Apply(desired, ProxyDirectory(options));
+  auto traffic = haproxy::Apply(desired, ProxyDirectory(options), failed_update);
   // A full disk is reported elsewhere, and must not stop the proxy.
   if (const std::string text = ToJson(plan);
       ReadFileContent(PlanPath(options)).value_or("") != text) {
@@ -117,12 +119,19 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
   return traffic;
 }
 
+std::optional<model::Millis> StartOfFailure(const std::optional<std::string>& failure,
+                                            std::optional<model::Millis> known) {
+  if (!failure) return std::nullopt;
+  return known.value_or(absl::ToUnixMillis(absl::Now()));
+}
+
 }  // namespace
 
 absl::Status RemoveProxy(const HostProxy::Options& options) {
   std::error_code ignored;
   std::filesystem::remove(PlanPath(options), ignored);
-  return haproxy::Apply({}, ProxyDirectory(options)).status();
+  std::optional<haproxy::FailedUpdate> unused;
+  return haproxy::Apply({}, ProxyDirectory(options), &unused).status();
 }
 
 HostProxy::HostProxy(const client::Client& client, agent::Host& host, Options options)
@@ -157,7 +166,9 @@ agent::Background HostProxy::ApplyUntilCurrent() {
     const int64_t store_revision = host_.cache().tasks_revision();
     const int64_t revision = trusted ? IngressRevisionOf(view) : 0;
     if (std::exchange(repeats_, false) || plan != plan_ || revision != report_.revision) {
-      const auto serve = [this, kv = client_.kv(), plan] { return Serve(kv, plan, options_); };
+      const auto serve = [this, kv = client_.kv(), plan] {
+        return Serve(kv, plan, options_, &failed_update_);
+      };
       KEELSON_AWAIT_RESULT(result, worker_.Run(serve));
       const auto probe = [this, plan] {
         return absl::StatusOr<std::set<std::string>>(ports_.RefusedRoutes(plan));
@@ -179,6 +190,11 @@ void HostProxy::Report(const HostPlan& plan, int64_t revision,
       result.ok() ? std::nullopt : std::optional(std::string(result.status().message()));
   if (error && error != report_.error) options_.log.Warn("can't serve the routes", result.status());
   report_.error = error;
+  report_.error_since = StartOfFailure(error, report_.error_since);
+  if (failed_update_ && failed_update_->message != report_.outdated)
+    options_.log.Warn("can't update the proxy", absl::UnknownError(failed_update_->message));
+  report_.outdated = failed_update_ ? std::optional(failed_update_->message) : std::nullopt;
+  report_.outdated_since = StartOfFailure(report_.outdated, report_.outdated_since);
   report_.revision = revision;
   const model::ClusterView& view = host_.cache().view();
   if (result.ok())

@@ -39,7 +39,8 @@ class HostProxy {
   const client::EventLoop loop_;
   agent::Host& host_;
   const Options options_;
-  PortProbe ports_;  // The worker's.
+  PortProbe ports_;                                     // The worker's.
+  std::optional<haproxy::FailedUpdate> failed_update_;  // The worker's while it applies a plan.
   engine::Workers worker_;
   std::optional<HostPlan> plan_;  // The last one that was applied.
   bool applying_ = false;

@@ -200,7 +200,8 @@ std::string FrameId(const Layout& layout, const Site& site) {
 }
 
 std::string ConfigText(const Layout& layout, const Site& site) {
-  return Text(layout, site, FrameId(layout, site), Servers::kListed);
+  return Text(layout, site, absl::StrCat(FrameId(layout, site), " ", site.program),
+              Servers::kListed);
 }
 
 }  // namespace keelson::haproxy

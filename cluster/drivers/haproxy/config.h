@@ -50,9 +50,11 @@ Layout LayOut(const Desired& desired, const Map& assigned, size_t spares);
 struct Site {
   std::string directory = {};  // Has all files.
   bool ipv6 = false;
+  std::string program = {};  // One word that changes whenever the installed program does.
 };
 
-// Changes if and only if the layout needs a reload. The running process reports its own.
+// Changes if and only if the layout needs a reload. The running process reports its own,
+// followed by a space and Site::program, as its description.
 std::string FrameId(const Layout& layout, const Site& site);
 std::string ConfigText(const Layout& layout, const Site& site);
 

@@ -1,12 +1,17 @@
 #include "cluster/drivers/haproxy/proxy.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
@@ -16,6 +21,34 @@
 
 namespace keelson::haproxy {
 namespace {
+
+// Identifies the file that the shell in Load would run.
+std::string InstalledProgram() {
+  const char* const variable = std::getenv("PATH");
+  const char* const path =
+      variable != nullptr ? variable : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
+  for (const absl::string_view directory : absl::StrSplit(path, ':')) {
+    const std::string file = absl::StrCat(directory, "/haproxy");
+    struct stat facts {};
+    if (stat(file.c_str(), &facts) == 0 && S_ISREG(facts.st_mode) &&
+        access(file.c_str(), X_OK) == 0)
+      return absl::StrCat(facts.st_ino, "-", facts.st_size, "-", facts.st_mtime);
+  }
+  return "none";
+}
+
+// The exit code proves too little: an empty file succeeds, too. The former process may respond on
+// the shared socket for a moment.
+absl::Status AwaitNewProcess(const Site& site, std::optional<int> former) {
+  const absl::Time deadline = absl::Now() + absl::Seconds(2);
+  do {
+    auto info = Runtime(site.directory).Info();
+    if (info.ok() && info->contains("Pid") && (!former || info->at("Pid") != absl::StrCat(*former)))
+      return absl::OkStatus();
+    absl::SleepFor(absl::Milliseconds(10));
+  } while (absl::Now() < deadline);
+  return absl::FailedPreconditionError("HAProxy does not start: no new process responds");
+}
 
 absl::Status WriteFiles(const Desired& desired, const Layout& layout, const Site& site) {
   // HAProxy cannot delete the first certificate of a list, so that one serves no name.
@@ -59,7 +92,7 @@ absl::Status Load(const Desired& desired, const Layout& layout, const Site& site
                     RunSubprocess(words, {.on_output = collect, .timeout = absl::Minutes(1)}));
   std::error_code ignored;
   std::filesystem::remove_all(site.directory + "/pem", ignored);
-  if (result.end == SubprocessResult::End::kSucceeded) return absl::OkStatus();
+  if (result.end == SubprocessResult::End::kSucceeded) return AwaitNewProcess(site, former);
   const size_t alert = output.find(") : ", output.find("[ALERT]"));
   if (alert == std::string::npos)
     return absl::FailedPreconditionError("HAProxy does not start; install the package haproxy");
@@ -67,8 +100,23 @@ absl::Status Load(const Desired& desired, const Layout& layout, const Site& site
       "HAProxy does not start: " + output.substr(alert + 4, output.find('\n', alert) - alert - 4));
 }
 
-absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site, const std::string& frame,
-                               int process) {
+// Returns nothing if the installed program has taken over.
+std::optional<FailedUpdate> UpdateProgram(const Desired& desired, const Layout& layout,
+                                          const Site& site, int process) {
+  const absl::Time start = absl::Now();
+  const absl::Status loaded = Load(desired, layout, site, process);
+  if (loaded.ok()) return std::nullopt;
+  // The running process follows no change during an attempt, so a slow failure is retried seldom.
+  const absl::Duration delay = std::max(absl::Seconds(30), 100 * (absl::Now() - start));
+  return FailedUpdate{site.program, std::string(loaded.message()), start + delay};
+}
+
+absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
+                               const std::string& description, int process,
+                               std::optional<FailedUpdate>& failed) {
+  const std::pair<std::string, std::string> running = absl::StrSplit(description, ' ');
+  const auto& [frame, program] = running;
+  if (failed && (program == site.program || failed->program != site.program)) failed.reset();
   const Runtime runtime(site.directory);
   KEELSON_TRY_VALUE(assigned, runtime.ReadMap(kHttpsMap));
   KEELSON_TRY_VALUE(servers, runtime.ReadServers());
@@ -79,6 +127,9 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site, const s
   if (FrameId(layout, site) != frame) {
     status = Load(desired, layout, site, process);
     if (status.ok()) return Traffic();
+  } else if (program != site.program && (!failed || absl::Now() >= failed->retry_at)) {
+    failed = UpdateProgram(desired, layout, site, process);
+    if (!failed) return Traffic();
   }
   // After a failed reload, the running process must still follow the containers.
   Traffic traffic;
@@ -95,7 +146,8 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site, const s
 
 }  // namespace
 
-absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directory) {
+absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directory,
+                              std::optional<FailedUpdate>* failed_update) {
   auto info = Runtime(directory).Info();
   if (!info.ok() && !absl::IsNotFound(info.status())) return info.status();
   int process = 0;
@@ -108,8 +160,10 @@ absl::StatusOr<Traffic> Apply(const Desired& desired, const std::string& directo
     std::filesystem::remove_all(directory, ignored);
     return Traffic();
   }
-  const Site site{directory, std::filesystem::exists("/proc/net/if_inet6", ignored)};
-  if (info.ok()) return Change(desired, site, (*info)["description"], process);
+  const Site site{directory, std::filesystem::exists("/proc/net/if_inet6", ignored),
+                  InstalledProgram()};
+  if (info.ok()) return Change(desired, site, (*info)["description"], process, *failed_update);
+  failed_update->reset();
   KEELSON_TRY(Load(desired, LayOut(desired, {}, 0), site, std::nullopt));
   return Traffic();
 }

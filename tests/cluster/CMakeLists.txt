@@ -32,6 +32,7 @@ keelson_test(containers_test
        released_agent_test.cc
        resolver_test.cc
        restarts_test.cc start_steps_test.cc
+       shared_network_test.cc
        usage_meter_test.cc
        volumes_test.cc
        finding_data_test.cc

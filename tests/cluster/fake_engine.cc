@@ -34,6 +34,17 @@ std::optional<std::string> DanglingBindOf(const FakeEngine::Container& container
   return std::nullopt;
 }
 
+std::optional<std::string> JoinedContainerOf(const FakeEngine::Container& container) {
+  const std::string mode = engine::Field(container.body, "HostConfig").TextOf("NetworkMode");
+  if (!mode.starts_with("container:")) return std::nullopt;
+  return mode.substr(mode.find(':') + 1);
+}
+
+JsonValue TimeOfTick(int64_t tick) {
+  return JsonValue::Text(
+      absl::FormatTime("%Y-%m-%dT%H:%M:%E*SZ", absl::FromUnixMillis(tick), absl::UTCTimeZone()));
+}
+
 }  // namespace
 
 client::Future<Reply> FakeEngine::Send(Request request) {
@@ -62,16 +73,39 @@ const FakeEngine::Container* FakeEngine::Find(const std::string& name) const {
   return nullptr;
 }
 
+bool FakeEngine::HasNetwork(const std::string& name) const {
+  const Container* const container = Find(name);
+  if (container == nullptr || !Runs(*container)) return false;
+  const auto owner = JoinedContainerOf(*container);
+  return !owner || (HasNetwork(*owner) &&
+                    containers_.at(*owner).network_namespace == container->network_namespace);
+}
+
+bool FakeEngine::CanJoinNetwork(const Container& container) const {
+  const auto owner = JoinedContainerOf(container);
+  return !owner || (containers_.contains(*owner) && Runs(containers_.at(*owner)));
+}
+
+void FakeEngine::CountStart(Container& container) {
+  ++container.starts;
+  container.started_at = ++clock_;
+  const auto owner = JoinedContainerOf(container);
+  container.network_namespace = owner ? containers_.at(*owner).network_namespace : clock_;
+}
+
 void FakeEngine::Exit(const std::string& name, int64_t code) {
   Container& container = containers_.at(Find(name)->id);
   container.exit_code = code;
+  container.finished_at = ++clock_;
   const JsonValue* const host = container.body.Find("HostConfig");
   const std::string policy = host->Find("RestartPolicy")->TextOf("Name");
   const bool again =
       policy == "always" || policy == "unless-stopped" || (policy == "on-failure" && code != 0);
-  container.status = again && !DanglingBindOf(container, disk_) ? "running" : "exited";
+  container.status = again && CanJoinNetwork(container) && !DanglingBindOf(container, disk_)
+                         ? "running"
+                         : "exited";
   if (!Runs(container)) return;
-  ++container.starts;
+  CountStart(container);
   container.exit_code = 0;
 }
 
@@ -280,8 +314,10 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
     }
     if (const auto source = DanglingBindOf(container, disk_))
       return ErrorReply(500, "mkdir " + *source + ": file exists");
+    if (!CanJoinNetwork(container))
+      return ErrorReply(409, "cannot join network of a non running container");
     container.status = std::exchange(exits_at_start_, false) ? "exited" : "running";
-    ++container.starts;
+    CountStart(container);
   } else if (verb == "exec") {
     if (!Runs(container)) return ErrorReply(409, "Container " + container.id + " is not running");
     happened_.push_back(request.body);
@@ -291,6 +327,7 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
     happened_.push_back("stop " + container.name);
     container.status = "exited";
     container.exit_code = 137;
+    container.finished_at = ++clock_;
   } else if (verb == "rename") {
     container.name = QueryOf(request, "name");
   }
@@ -298,10 +335,10 @@ Reply FakeEngine::OnContainers(const Request& request, const std::vector<std::st
 }
 
 JsonValue FakeEngine::Inspect(const Container& container) const {
-  JsonValue state =
-      JsonValue::Object({{"Status", JsonValue::Text(container.status)},
-                         {"ExitCode", JsonValue::Int(container.exit_code)},
-                         {"StartedAt", JsonValue::Text(absl::StrCat("start ", container.starts))}});
+  JsonValue state = JsonValue::Object({{"Status", JsonValue::Text(container.status)},
+                                       {"ExitCode", JsonValue::Int(container.exit_code)},
+                                       {"StartedAt", TimeOfTick(container.started_at)},
+                                       {"FinishedAt", TimeOfTick(container.finished_at)}});
   if (!container.health.empty()) {
     state.Set("Health", JsonValue::Object({{"Status", JsonValue::Text(container.health)}}));
   }

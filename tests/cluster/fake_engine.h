@@ -80,10 +80,16 @@ class FakeEngine final : public engine::Link {
     std::string health = {};
     int64_t exit_code = 0;
     int64_t starts = 0;
-    std::string log = {};  // in frames
+    std::string log = {};    // in frames
+    int64_t started_at = 0;  // by a clock that ticks at each start and exit
+    int64_t finished_at = 0;
+    int64_t network_namespace = 0;
   };
   // By name; null if there is none.
   const Container* Find(const std::string& name) const;
+  // Whether the container runs in a network namespace that still has its devices.
+  bool HasNetwork(const std::string& name) const;
+  void SetClockBack() { clock_ -= 1000; }
   size_t size() const { return containers_.size(); }
   const std::map<std::string, Container>& containers() const { return containers_; }
   // By name, as they were asked for.
@@ -103,6 +109,8 @@ class FakeEngine final : public engine::Link {
   engine::Reply OnNetworks(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply OnVolumes(const engine::Request& request, const std::vector<std::string>& path);
   engine::Reply Create(const engine::Request& request);
+  bool CanJoinNetwork(const Container& container) const;
+  void CountStart(Container& container);
   JsonValue Inspect(const Container& container) const;
 
   const client::EventLoop loop_;
@@ -115,6 +123,7 @@ class FakeEngine final : public engine::Link {
   std::optional<std::string> times_out_;
   std::vector<std::string> asked_;  // methods and paths
   int64_t cpus_ = 2;
+  int64_t clock_ = 0;
   int64_t last_id_ = 0;
   int64_t last_volume_ = 0;
   int64_t program_end_ = 0;

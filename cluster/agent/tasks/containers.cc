@@ -6,6 +6,7 @@
 #include "cluster/agent/mutants.h"
 #include "cluster/agent/tasks/container_names.h"
 #include "cluster/agent/tasks/hooks.h"
+#include "cluster/agent/tasks/owner_containers.h"
 #include "cluster/agent/tasks/probe.h"
 #include "cluster/drivers/engine/container_api.h"
 
@@ -22,6 +23,7 @@ bool HasFailed(const Task& task) {
 // removed a missing container without being able to save that, and its data may be elsewhere now.
 bool NeedsStore(const Task& task, Action action) {
   if (action == Action::kStop || !task.desired) return true;
+  if (task.observed.shared_network == SharedNetwork::kOwnerReplaced) return true;
   return action == Action::kCreate &&
          (task.image_has_data || HasDataToLose(*task.desired, model::DataOf(*task.desired)));
 }
@@ -56,7 +58,7 @@ Containers::Containers(const Parts& parts, Events events)
     : parts_(parts),
       events_(std::move(events)),
       tasks_(parts.loop, parts.link,
-             {.changed = [this](const Id& id) { Reconcile(id); },
+             {.changed = [this](const Id& id) { OnTaskChanged(id); },
               .report = events_.report,
               .now = events_.now}),
       networks_(parts.loop, parts.link),
@@ -159,6 +161,16 @@ void Containers::ReconcileAll() {
   for (const Id& id : tasks_.Ids()) Reconcile(id);
 }
 
+// The change may affect the containers that share the task's network.
+void Containers::OnTaskChanged(const Id& id) {
+  Reconcile(id);
+  std::vector<Id> affected;
+  for (const auto& [other, task] : tasks_.tasks()) {
+    if (SharedNetworkOf(task, tasks_) != task.observed.shared_network) affected.push_back(other);
+  }
+  for (const Id& other : affected) Reconcile(other);
+}
+
 void Containers::Reconcile(const Id& id) {
   Task* const task = tasks_.Find(id);
   if (task == nullptr || !has_synced() || unreadable_.contains(id)) return;
@@ -177,6 +189,9 @@ void Containers::Reconcile(const Id& id) {
     if (task->rebooted) scope_.Spawn(StopIfDataIsGone(*task->desired, *task->observed.container));
   }
   task->observed.held = held_.contains(id);
+  task->observed.shared_network = SharedNetworkOf(*task, tasks_);
+  task->observed.interrupted |=
+      !task->observed.final_exit_code && ExitedWithoutNetwork(*task, tasks_);
   UpdateFinalExit(task->desired, task->observed);
   // Only the store can say that a container is no longer desired.
   if (task->desired || source_ == Source::kStore) tasks_.Report(id);
@@ -221,6 +236,7 @@ client::Future<Done> Containers::Begin(const Id& id, Action action) {
     return start_.Create(id, source_ == Source::kLocalState ? IfData::kSkip : IfData::kCreate);
   }
   if (action == Action::kStart) return start_.Start(id);
+  if (action == Action::kInterrupt) return Interrupt(id);
   if (action == Action::kRemove) return KeepLogAndRemove(id);
   if (action == Action::kRestoreName) return RestoreName(parts_.link, tasks_, id);
   if (action == Action::kConclude)
@@ -238,6 +254,19 @@ client::Future<Done> Containers::KeepLogAndRemove(Id id) {
   task.removing = false;
   KEELSON_AWAIT_RESULT(removed, RemoveContainer(parts_.link, tasks_, id));
   co_return removed;
+}
+
+client::Future<Done> Containers::Interrupt(Id id) {
+  Task& task = tasks_.Acting(id);
+  // The engine may have restarted this container together with the owner of its network.
+  KEELSON_AWAIT_OK(tasks_.Refresh(task.observed.container->id));
+  if (Decide(task.desired, task.observed) != Action::kInterrupt) co_return Done();
+  events_.log.Info("restarting a container that has lost its shared network",
+                   JsonObject().Text("container", id.str()));
+  task.observed.interrupted = true;
+  KEELSON_AWAIT_RESULT(stopped, StopContainer(parts_.link, tasks_, id, events_.drain, events_.log));
+  task.observed.draining = false;
+  co_return stopped;
 }
 
 void Containers::RecordFailure(const Id& id, Action action, const absl::Status& error) {
@@ -330,7 +359,7 @@ void Containers::MarkEnded(const Id& id) {
   Task* const task = tasks_.Find(id);
   if (task == nullptr || !task->observed.container || !task->observed.container->is_active())
     return;
-  if (!std::exchange(task->observed.ended_unseen, true)) Reconcile(id);
+  if (!std::exchange(task->observed.ended_unseen, true)) OnTaskChanged(id);
 }
 
 void Containers::GiveUp(const Id& id) {

@@ -105,9 +105,11 @@ class Containers {
 
   void Reconcile(const Id& id);
   void ReconcileAll();
+  void OnTaskChanged(const Id& id);
   Background Act(Id id, Action action);
   client::Future<Done> Begin(const Id& id, Action action);
   client::Future<Done> KeepLogAndRemove(Id id);
+  client::Future<Done> Interrupt(Id id);
   void RecordFailure(const Id& id, Action action, const absl::Status& error);
   Background ProbeOnce(Id id, Task& task);
   Background StopIfDataIsGone(model::Allocation allocation, engine::Container container);

@@ -77,6 +77,10 @@ void DescribeRunning(const Container& container, const Observed& observed,
   if (container.run == Container::Run::kPaused) {
     // The engine also reports such a container as unhealthy, which is no failure of its program.
     status.message = "the container is paused";
+  } else if (observed.shared_network != SharedNetwork::kIntact) {
+    status.message = observed.shared_network == SharedNetwork::kOwnerDown
+                         ? "waiting for the container whose network it shares"
+                         : "no network: the container whose network it shares has restarted";
   } else if (container.health == Container::Health::kUnhealthy) {
     status.health = Health::kFailing;
     status.message = absl::StrCat("the health check fails: ", container.last_check);
@@ -190,12 +194,19 @@ Action Decide(const std::optional<model::Allocation>& desired, const Observed& o
   if (!desired) return container.is_active() ? Action::kStop : Action::kRemove;
   if (desired->stopped && kMutantStoppedRunsOn) return Action::kNone;
   if (desired->stopped) return container.is_active() ? Action::kStop : Action::kNone;
+  // A job never runs a second time.
+  const SharedNetwork network =
+      desired->is_job() ? SharedNetwork::kIntact : observed.shared_network;
+  const bool must_recreate = network == SharedNetwork::kOwnerReplaced;
+  const Action start = must_recreate ? Action::kRemove : Action::kStart;
   switch (container.run) {
     case Container::Run::kCreated:
-      return IsCreateOnly(desired) ? Action::kNone : Action::kStart;
+      return IsCreateOnly(desired) ? Action::kNone : start;
+    case Container::Run::kRunning:
+      return must_recreate || network == SharedNetwork::kOwnerRestarted ? Action::kInterrupt
+                                                                        : Action::kNone;
     case Container::Run::kExited:
-      return Restarts(container, observed) && !observed.awaits_restart ? Action::kStart
-                                                                       : Action::kNone;
+      return Restarts(container, observed) && !observed.awaits_restart ? start : Action::kNone;
     case Container::Run::kDead:
       return Action::kRemove;
     default:

@@ -14,7 +14,17 @@
 namespace keelson::agent {
 
 // kConclude follows an action that timed out and need not be repeated.
-enum class Action { kNone, kCreate, kStart, kStop, kRemove, kRestoreName, kConclude };
+// kInterrupt stops a container that is to start again.
+enum class Action { kNone, kCreate, kStart, kStop, kRemove, kRestoreName, kConclude, kInterrupt };
+
+// The state of a network that belongs to another container, its owner. Each start gives the owner a
+// new network namespace, and leaves the containers in the former one without a device.
+enum class SharedNetwork {
+  kIntact,  // also if the container shares none
+  kOwnerDown,
+  kOwnerRestarted,  // The container joins the new namespace at its next start.
+  kOwnerReplaced,   // The container names its owner by id, so it must be created again.
+};
 
 // Why the last action failed.
 struct Failure {
@@ -53,6 +63,7 @@ struct Observed {
   std::optional<std::string> activity = {};  // the step in progress, for users
   Usage usage = {};
   std::optional<std::string> warning = {};
+  SharedNetwork shared_network = SharedNetwork::kIntact;
 };
 
 // The final exit code of a container that was removed before the agent saw its exit.

@@ -398,6 +398,9 @@ StartSteps::Result StartSteps::GuardLock(Attempt& attempt) {
 }
 
 StartSteps::Result StartSteps::StartContainer(Attempt& attempt) {
+  Task& task = parts_.tasks.Acting(attempt.allocation.id);
+  if (const Task* const owner = NetworkOwnerOf(task, parts_.tasks))
+    task.joined_start = owner->observed.container->started_at;
   KEELSON_AWAIT_RESULT(started, parts_.link.Run(engine::StartContainer(attempt.container->id)));
   if (engine::ClassifyStartFailure(started.status()) == engine::StartFailure::kNoNetwork &&
       engine::HasOwnNetworkStack(*attempt.allocation.spec)) {

@@ -43,6 +43,8 @@ struct Task {
   int64_t exits = 0;  // of a container that the agent restarts; the engine does not count them
   std::deque<client::EventLoop::Instant> recent_exits = {};  // those that count as attempts
   client::EventLoop::Instant started_at = {};                // when the agent saw its last start
+  // The `started_at` of its network's owner when the agent last started the container.
+  std::optional<std::string> joined_start = {};
   Scope timers;
 };
 

@@ -75,6 +75,8 @@ Container ReadContainer(const JsonValue& inspected) {
                       .process = state.IntOf("Pid"),
                       .memory_limit = host.IntOf("Memory"),
                       .terminal = Field(inspected, "Config").BoolOf("Tty")};
+  container.network_mode = host.TextOf("NetworkMode");
+  container.finished_at = state.TextOf("FinishedAt");
   const int64_t grace = Field(inspected, "Config").IntOf("StopTimeout", -1);
   if (grace >= 0) container.stop_timeout = absl::Seconds(grace);
   if (container.name.starts_with("/")) container.name.erase(0, 1);

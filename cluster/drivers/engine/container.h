@@ -67,6 +67,8 @@ struct Container {
   bool terminal = false;
   absl::Duration stop_timeout = absl::Seconds(10);
   std::string hostname = {};
+  std::string network_mode = {};  // in Docker's words: "host", "container:ID", ...
+  std::string finished_at = {};
 
   // Returns the label's value, which is empty if the container lacks the label.
   std::string Label(const std::string& name) const;

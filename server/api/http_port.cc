@@ -87,7 +87,9 @@ void HttpPort::Handle(const HttpRequest& request, std::shared_ptr<HttpReply> rep
 }
 
 void GuardedPages::Handle(const HttpRequest& request, std::shared_ptr<HttpReply> reply) {
-  const absl::Status status = admit_ ? admit_(request.certificate.get()) : absl::OkStatus();
+  // A monitoring service has no certificate, and this page shows only whether the member serves.
+  if (!admit_ || request.path == "/health") return pages_.Handle(request, std::move(reply));
+  const absl::Status status = admit_(request.certificate.get());
   if (status.ok()) return pages_.Handle(request, std::move(reply));
   reply->Respond({.status = 401, .body = absl::StrCat(status.message(), "\n"), .headers = {}});
 }

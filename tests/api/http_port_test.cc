@@ -39,6 +39,18 @@ class HttpPortTest : public ::testing::Test {
   Named gateway_{"gateway"}, rest_{"rest"};
 };
 
+TEST_F(HttpPortTest, OnlyTheHealthPageNeedsNoCertificate) {
+  GuardedPages pages(rest_,
+                     [](const CallerCertificate*) { return absl::UnauthenticatedError("no"); });
+  for (const std::string_view path : {"/health", "/health/../metrics", "/metrics", "/debug/vars"}) {
+    const auto reply = std::make_shared<KeptReply>();
+    HttpRequest request;
+    request.path = path;
+    pages.Handle(request, reply);
+    EXPECT_EQ(reply->text == "rest", path == "/health") << path;
+  }
+}
+
 TEST_F(HttpPortTest, TheGatewayHasItsPrefixesAndTheRestTheOthers) {
   for (const char* path : {"/v3/kv/put", "/v3/", "/v3alpha/x", "/v3beta/x"}) {
     EXPECT_EQ(Ask({}, path)->text, "gateway") << path;

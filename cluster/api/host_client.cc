@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/keelson/outcome.h"
 #include "cluster/api/call_status.h"
 #include "cluster/api/host_channels.h"
 #include "proto/agents/host.grpc.pb.h"
@@ -72,9 +73,10 @@ class GrpcProgram final : public RemoteProgram {
     }
     const absl::Status status = ToStatus(stream_->Finish(), host_);
     if (ended) return code;
-    return status.ok()
-               ? absl::UnavailableError("the connection closed before the exit code arrived")
-               : status;
+    return status.ok() ? absl::UnavailableError(
+                             absl::StrCat("the agent of ", host_.name,
+                                          " closed the connection before the exit code arrived"))
+                       : status;
   }
 
  private:
@@ -110,7 +112,9 @@ std::shared_ptr<grpc::Channel> HostClient::NewWatchedChannel(const HostAddress& 
 absl::Status HostClient::Reach(const HostAddress& host, absl::Duration timeout) {
   const auto until = std::chrono::system_clock::now() + absl::ToChronoMilliseconds(timeout);
   if (channels_->To(host, timeout)->WaitForConnected(until)) return absl::OkStatus();
-  return absl::UnavailableError(absl::StrCat("the agent of ", host.name, " does not respond"));
+  return client::WithOutcome(
+      absl::UnavailableError(absl::StrCat("the agent of ", host.name, " does not respond")),
+      client::Outcome::kFailed);
 }
 
 absl::Status HostClient::Logs(const HostAddress& host, const std::string& container,
@@ -135,7 +139,8 @@ absl::Status HostClient::Logs(const HostAddress& host, const std::string& contai
     stream->Finish();
     return absl::OkStatus();
   }
-  return ToStatus(stream->Finish(), host);
+  const absl::Status status = ToStatus(stream->Finish(), host);
+  return status.ok() ? status : client::WithOutcome(status, client::Outcome::kFailed);
 }
 
 std::unique_ptr<RemoteProgram> HostClient::Exec(const HostAddress& host,

@@ -138,7 +138,8 @@ class ClusterSaver {
       };
       return repository_.BackupStream(kStoreFile, source, snapshot, control_).status();
     }
-    return absl::UnavailableError("no member of the store has a quorum");
+    return client::WithOutcome(absl::UnavailableError("no member of the store has a quorum"),
+                               client::Outcome::kFailed);
   }
 
   // A snapshot that cannot be read may need any release.

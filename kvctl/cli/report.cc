@@ -82,7 +82,32 @@ bool IsUnknownCa(absl::string_view text) {
          absl::StrContains(text, "self-signed certificate");
 }
 
-std::string Advice(const absl::Status& status) {
+// Whether the failure concerns a host or its agent, and not the store.
+bool IsAboutHost(absl::string_view text) {
+  return absl::StrContains(text, "the agent of ") || absl::StrContains(text, " is lost") ||
+         absl::StrContains(text, "no live host") ||
+         absl::EndsWith(text, " did not respond in time");
+}
+
+std::string AdviceOnUnknownOutcome(absl::string_view text) {
+  if (absl::StrContains(text, "`kvctl ")) return "";  // The message names its own next step.
+  if (IsAboutHost(text)) {
+    return "The host may have received the request. Check `kvctl node ls` and `kvctl ps` before "
+           "you repeat a change.";
+  }
+  return "The write may have happened, or may happen yet: read before you try it again.";
+}
+
+// Names only the flags that the failed command has, and does not use already.
+std::string AdviceOnUnavailable(absl::string_view text, const ParsedFlags& flags) {
+  if (absl::StrContains(text, "`kvctl ")) return "";
+  std::string advice = "`kvctl doctor` shows which members and hosts respond, and how to recover.";
+  if (flags.Has("serializable") && !flags.IsOn("serializable") && !flags.IsOn("stale-ok"))
+    advice += " Without a quorum, --serializable reads from one member, which may be stale.";
+  return advice;
+}
+
+std::string Advice(const absl::Status& status, const ParsedFlags& flags) {
   const absl::string_view text = status.message();
   if (absl::StrContains(text, "leader transfer took too long")) {
     return "`kvctl endpoint status --cluster` shows the leader, and whether the target responds "
@@ -95,10 +120,9 @@ std::string Advice(const absl::Status& status) {
     return "Stored changes take effect once a manager runs. `kvctl node ls` lists the hosts, and "
            "`kvagent --help` explains how one joins.";
   }
-  if (MayHaveHappened(status)) {
-    return "The write may have happened, or may happen yet: read before you try it again.";
-  }
-  if (absl::StrContains(text, "the agent of ")) return "`kvctl node ls` shows the hosts' status.";
+  if (MayHaveHappened(status)) return AdviceOnUnknownOutcome(text);
+  if (IsAboutHost(text) && !absl::StrContains(text, "`kvctl "))
+    return "`kvctl node ls` shows the hosts' status.";
   if (absl::StrContains(text, "no member could be reached")) {
     if (IsUnknownCa(text)) return kUnknownCa;
     return "Check that the cluster runs at this address. --endpoints, KVCTL_ENDPOINTS or your "
@@ -111,8 +135,7 @@ std::string Advice(const absl::Status& status) {
   if (absl::StrContains(text, "no login at ")) return kLoginNeedsMajority;
   if (absl::StrContains(text, "no leader") || absl::IsDeadlineExceeded(status) ||
       absl::IsUnavailable(status)) {
-    return "`kvctl endpoint status` shows which members respond. Without a quorum, only stale "
-           "reads work: use `kvctl get --serializable`, or --stale-ok, which also prints the age.";
+    return AdviceOnUnavailable(text, flags);
   }
   if (absl::StrContains(text, "has been compacted")) {
     return "The store no longer has that history. Ask for a later moment; a continuous backup may "
@@ -233,7 +256,7 @@ ExitCode Invocation::Report(const absl::Status& status) const {
   }
   const auto limit = ExplainLimit(status, client(), endpoints());
   if (limit) err() << *limit << "\n";
-  if (advice.empty()) advice = Advice(status);
+  if (advice.empty()) advice = Advice(status, flags());
   if (!advice.empty()) err() << EscapeMessage(advice) << "\n";
   const auto& variables = environment().variables;
   const bool chose_none = !flags().Given("endpoints") && variables.count("KVCTL_ENDPOINTS") == 0;

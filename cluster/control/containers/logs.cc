@@ -17,7 +17,7 @@ namespace {
 // Appends to `entries`, which keeps the lines that arrived before a failure.
 Future<Done> ReadOneLog(Agents& agents, TaskLocation task, api::LogOptions options,
                         std::vector<api::LogEntry>* entries) {
-  if (task.host_is_lost) co_return absl::UnavailableError("the host is lost");
+  if (task.host_is_lost) co_return Refused(absl::UnavailableError("the host is lost"));
   KEELSON_AWAIT_OK(agents.Ping(task.host, kPingTimeout));
   const auto append = [entries](const api::LogEntry& entry) {
     entries->push_back(entry);

@@ -163,7 +163,8 @@ Future<std::string> UploadImage(const Context& context, std::vector<api::HostAdd
   const auto on_progress = [&context](int64_t done, int64_t total) {
     context.Report(TransferProgress{static_cast<uint64_t>(done), static_cast<uint64_t>(total)});
   };
-  absl::StatusOr<std::string> result = absl::UnavailableError("the cluster has no live host");
+  absl::StatusOr<std::string> result =
+      Refused(absl::UnavailableError("the cluster has no live host"));
   for (const api::HostAddress& host : hosts) {
     KEELSON_AWAIT_RESULT(uploaded, agents.UploadImage(host, id, on_progress));
     result = std::move(uploaded);

@@ -72,7 +72,7 @@ Future<HostImages> SurveyHosts(Agents& agents, std::vector<api::HostAddress> hos
   surveys.reserve(hosts.size());
   for (const api::HostAddress& host : hosts) surveys.push_back(SurveyHost(agents, host, names));
   HostImages result;
-  absl::Status failure = absl::UnavailableError("the cluster has no live host");
+  absl::Status failure = Refused(absl::UnavailableError("the cluster has no live host"));
   for (size_t i = 0; i < hosts.size(); ++i) {
     const auto images = co_await std::move(surveys[i]);
     if (!images.ok()) {

@@ -47,10 +47,6 @@ absl::StatusOr<ApplicationSpec> ReadApplicationSpec(JsonValue json) {
   return Decode<ApplicationSpec>(std::move(json));
 }
 
-absl::StatusOr<ServiceSpec> ReadServiceSpec(JsonValue json) {
-  return Decode<ServiceSpec>(std::move(json));
-}
-
 std::string ToJson(const ApplicationSpec& application) { return EncodeText(application); }
 
 bool IsSameDocument(const ApplicationSpec& a, const ApplicationSpec& b) {

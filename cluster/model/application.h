@@ -69,7 +69,6 @@ void Describe(Fields<ApplicationSpec>& field);
 
 // Reads the output of the compose loader.
 absl::StatusOr<ApplicationSpec> ReadApplicationSpec(JsonValue json);
-absl::StatusOr<ServiceSpec> ReadServiceSpec(JsonValue json);
 std::string ToJson(const ApplicationSpec& application);
 
 // Whether both would be stored as the same bytes. Unlike ==, this also compares unknown fields.

@@ -51,7 +51,6 @@ keelson_library(keelson_control
     deploy/port_assignment.cc
     data/project_data.cc
     hosts/rebalance.cc
-    deploy/recreation.cc
     deploy/released_files.cc
     routes/registry.cc
     deploy/releases.cc

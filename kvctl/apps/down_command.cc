@@ -6,7 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "cluster/control/apps/jobs.h"
 #include "cluster/control/apps/removal.h"
-#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/image_pinning.h"
 #include "cluster/drivers/engine/tool.h"
 #include "kvctl/apps/commands.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/control/containers/attachment.h"
-#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/remote_terminal.h"
 #include "kvctl/apps/target.h"

@@ -5,7 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/control/apps/service_changes.h"
-#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/images.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"

@@ -4,7 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/try.h"
-#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/images.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copies_output.h"

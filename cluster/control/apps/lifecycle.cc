@@ -8,7 +8,6 @@
 #include "cluster/control/apps/known_services.h"
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/deploy/recreation.h"
 #include "cluster/control/deploy/service_selection.h"
 
 namespace keelson::control {

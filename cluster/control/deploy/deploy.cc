@@ -12,7 +12,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data/data_delivery.h"
 #include "cluster/control/deploy/pending_fixes.h"
-#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/deploy/shipped_files.h"
 #include "cluster/control/deploy_view.h"
 #include "cluster/control/routes/registry.h"

@@ -8,7 +8,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data/data_preview.h"
 #include "cluster/control/deploy/forecast.h"
-#include "cluster/control/deploy/recreation.h"
+#include "cluster/control/deploy/service_selection.h"
 #include "cluster/model/mirror.h"
 
 namespace keelson::control {

@@ -1,4 +1,4 @@
-// Limits a deployment to some of its services.
+// Chooses the services that a deployment changes, and those that it recreates.
 #pragma once
 
 #include <set>
@@ -39,5 +39,14 @@ model::ApplicationSpec SelectServices(model::ApplicationSpec spec,
 std::set<std::string> ServicesToRecreate(const model::ApplicationSpec& spec,
                                          const std::vector<std::string>& services,
                                          bool force_recreate, const DeployScope& scope);
+
+// Returns `services`, or all services of `application` if the list is empty.
+std::set<std::string> NamedOrAll(const model::ApplicationSpec& application,
+                                 const std::vector<std::string>& services);
+
+// Adds each service whose `depends_on` has `restart: true` for a service that is replaced, either
+// because it is in `recreated` or because it differs from the release `current`, which may be null.
+void AddRestartedDependents(const model::ApplicationSpec& application,
+                            const model::Release* current, std::set<std::string>* recreated);
 
 }  // namespace keelson::control

@@ -7,6 +7,7 @@
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/host_health.h"
+#include "cluster/status/problem.h"
 #include "kvctl/ui/call.h"
 
 namespace keelson::kvctl::ui {
@@ -47,7 +48,22 @@ std::string TasksJson(const ClusterSnapshot& snapshot, const TaskEntries& entrie
   return array.Done();
 }
 
-JsonObject HostJson(const ClusterSnapshot& snapshot, const std::string& name) {
+status::Problems ProblemsIn(const control::Context& context) {
+  return status::ProblemsOf(context.snapshot->view, context.now(),
+                            {.partial = context.snapshot->restricted});
+}
+
+template <typename Filter>
+std::string CausesJson(const status::Problems& problems, Filter matches) {
+  JsonArray array;
+  for (const status::Problem& problem : problems) {
+    if (matches(problem)) array.Raw(JsonString(problem.cause));
+  }
+  return array.Done();
+}
+
+JsonObject HostJson(const ClusterSnapshot& snapshot, const std::string& name,
+                    const status::Problems& problems) {
   const model::HostView& host = snapshot.view.hosts().at(name);
   JsonObject object;
   if (host.info) {
@@ -66,16 +82,18 @@ JsonObject HostJson(const ClusterSnapshot& snapshot, const std::string& name) {
       .SomeText("availability", is_active        ? ""
                                 : host.drained() ? "drained"
                                                  : "cordoned")
-      .Raw("problems", JsonList(model::ProblemsOf(snapshot.view, name),
-                                [](const auto& problem) { return JsonString(problem.message); }))
+      .Raw("problems",
+           CausesJson(problems, [&](const auto& one) { return one.host == name && !one.app; }))
       .Raw("tasks", TasksJson(snapshot, snapshot.view.TasksOn(name)));
 }
 
-JsonObject AppJson(const model::ClusterView& view, const model::AppId& app) {
+JsonObject AppJson(const model::ClusterView& view, const model::AppId& app,
+                   const status::Problems& problems) {
   const control::ApplicationHealth health = control::HealthOf(view, app);
   JsonObject object;
   object.Text("name", app.str()).Uint("expected", health.expected).Uint("serving", health.serving);
   if (health.problem) object.Text("problem", health.problem->message);
+  object.Raw("problems", CausesJson(problems, [&](const auto& one) { return one.app == app; }));
   if (!view.apps().contains(app)) return object.Text("step", "orphaned");
   const auto status = view.apps().at(app).status.value_or(model::RolloutStatus());
   return object.Text("step", model::StepName(status.step))
@@ -140,6 +158,7 @@ Result ClusterCall(Call& call) {
   KEELSON_TRY_VALUE(context, call.Reading());
   const ClusterSnapshot& snapshot = *context.snapshot;
   const model::ClusterView& view = snapshot.view;
+  const status::Problems problems = ProblemsIn(context);
   std::set<model::AppId> apps;
   for (const auto& [app, records] : view.apps()) apps.insert(app);
   for (const auto& [id, task] : view.tasks()) {
@@ -153,9 +172,10 @@ Result ClusterCall(Call& call) {
                                   [](const auto& record) {
                                     return JsonString(std::string(record.second.message()));
                                   }))
-      .Raw("apps", JsonList(apps, [&](const auto& app) { return AppJson(view, app).Done(); }))
+      .Raw("apps",
+           JsonList(apps, [&](const auto& app) { return AppJson(view, app, problems).Done(); }))
       .Raw("hosts", JsonList(view.hosts(), [&](const auto& host) {
-             return HostJson(snapshot, host.first).Done();
+             return HostJson(snapshot, host.first, problems).Done();
            }));
 }
 
@@ -186,7 +206,7 @@ Result AppCall(Call& call) {
     return control::NoSuchApplication(app);
   const model::AppView records = found != view.apps().end() ? found->second : model::AppView();
   const model::Release* const active = model::ActiveRelease(view, app);
-  return AppJson(view, app)
+  return AppJson(view, app, ProblemsIn(context))
       .SomeInt("active", active != nullptr ? active->number : 0)
       .Raw("backup_work", BackupWorkJson(view, app))
       .Raw("services", ServicesJson(active, records))

@@ -4,20 +4,20 @@ import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { ago } from "./format.js";
 import { dependencyGraph } from "./graph.js";
-import { appStatus, dots, groupBy, problemsOf } from "./health.js";
+import { appStatus, dots, groupBy } from "./health.js";
 import { use } from "./live.js";
 import { logsTab } from "./logs.js";
 import { releasesTab } from "./releases.js";
 import { terminalTab } from "./terminal.js";
 import { usageTab } from "./usage.js";
 import {
-  appLink, badge, button, card, field, filtered, heading, input, link, listing, loaded, meter, note, table, tabs,
+  appLink, badge, button, card, field, filtered, heading, input, link, listing, loaded, meter, note, prose, table, tabs,
 } from "./widgets.js";
 
 const readiness = (app) => [meter(app.serving, app.expected, "Ready containers"), ` ${app.serving} of ${app.expected} ready`];
 
 function applicationList({ apps }) {
-  const row = (app) => [appLink(app.name), badge(...appStatus(app)), app.release, readiness(app), ago(app.since), problemsOf(app).join("; ")];
+  const row = (app) => [appLink(app.name), badge(...appStatus(app)), app.release, readiness(app), ago(app.since), prose(app.problems.join("; ") || app.message || "")];
   return filtered("apps", apps, (app) => `${app.name} ${appStatus(app)[1]}`, (shown) => table(
     ["Application", "Status", "Release", "Containers", "Changed", "Problem"], shown.map(row),
     "No application is deployed. `kvctl up` deploys a compose file."));
@@ -86,7 +86,7 @@ export function applicationsPage(parameters) {
   const tab = (view) => () => loaded(resource, () => view(data, parameters));
   return [
     heading(app, data && [badge(...appStatus(data)), h("span.muted", data.active && `release ${data.active}`), h("span.muted", readiness(data))]),
-    data && note(appStatus(data)[0], problemsOf(data).join("\n")),
+    data && (note("warning", data.problems.join("\n")) || note(appStatus(data)[0], data.message)),
     data && note("busy", data.backup_work.join("\n")),
     tabs("applications", parameters, { app }, {
       Services: tab(servicesTab), Logs: tab(logsTab), Usage: tab(usageTab), Releases: tab(releasesTab), Terminal: tab(terminalTab),

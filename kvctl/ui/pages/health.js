@@ -25,15 +25,6 @@ export function appStatus(app) {
   return isDegraded ? ["bad", "degraded"] : STEPS[app.step];
 }
 
-export function problemsOf({ step, release, good, message, stuck, problem }) {
-  const summary = {
-    failed: `Release ${release} has failed`,
-    undoing: `Release ${release} has failed, and release ${good} is being restored`,
-    undone: `Release ${release} has failed, and release ${good} runs again`,
-  }[step];
-  return [[summary, message].filter(Boolean).join(". The cause was: "), stuck && `Release ${good} does not run either: ${stuck}`, problem].filter(Boolean);
-}
-
 export function groupBy(items, keyOf) {
   const groups = new Map();
   for (const item of items) {

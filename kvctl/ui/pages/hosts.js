@@ -72,7 +72,7 @@ export function hostPage(cluster, name) {
   return [
     heading(name, host && hostBadge(host), h("span.muted", facts)),
     loaded(cluster, ({ hosts }) => (!host ? empty("The cluster has no such host.") : [
-      note("bad", host.problems.map((problem) => `${name} ${problem}`).join("\n")),
+      note("bad", host.problems.join("\n")),
       host.live && card("If this host is lost", [
         endsQuorum(host) && note("bad", "The store would lose its quorum, and no container would be replaced until it returns."),
         lossTable(host, soleServices(hosts).get(name))]),

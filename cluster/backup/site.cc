@@ -2,13 +2,12 @@
 
 #include <filesystem>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
-#include "base/sha256.h"
 #include "cluster/agent/volumes/volume_disk.h"
 #include "cluster/content/store.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::backup {
 
@@ -33,9 +32,7 @@ absl::StatusOr<std::string> Site::PathOf(const std::string& name,
 
 std::string FileNameOf(const std::string& volume) {
   if (content::IsVolumeName(volume)) return volume;
-  Sha256 digest;
-  digest.Add(volume);
-  return absl::BytesToHexString(digest.Finish().substr(0, 8));
+  return model::HexDigest(volume, 8);
 }
 
 bool PathExists(const std::string& path) {

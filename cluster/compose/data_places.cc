@@ -8,11 +8,10 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "base/sha256.h"
 #include "cluster/compose/paths.h"
+#include "cluster/model/digest.h"
 #include "cluster/model/volume.h"
 
 namespace keelson::compose {
@@ -35,10 +34,8 @@ std::string StemOfPath(const std::string& path) {
 // The name is the same for each `up`, and is not that of a named volume.
 std::string DataName(const std::string& application, const std::string& path) {
   const std::string stem = StemOfPath(path);
-  Sha256 digest;
-  digest.Add(path);
   return absl::StrCat(application, "_", stem.empty() ? "project" : stem, "-",
-                      absl::BytesToHexString(digest.Finish()).substr(0, kNameHashDigits));
+                      model::HexDigest(path).substr(0, kNameHashDigits));
 }
 
 std::string LastPartOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }

@@ -3,12 +3,11 @@
 #include <tuple>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "base/sha256.h"
 #include "base/view.h"
 #include "cluster/compose/paths.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::compose {
 namespace {
@@ -17,12 +16,6 @@ constexpr int kMaxFolderDepth = 40;
 
 constexpr char kWayOut[] =
     "put it into the image, or into a volume, or name an absolute path that the hosts have";
-
-std::string HashOf(const std::string& bytes) {
-  Sha256 digest;
-  digest.Add(bytes);
-  return absl::BytesToHexString(digest.Finish());
-}
 
 }  // namespace
 
@@ -42,7 +35,7 @@ std::string Shipper::NameOf(const std::string& path) const {
 absl::StatusOr<std::string> Shipper::Add(ShippedFile file, const std::string& bytes,
                                          const std::string& name) {
   file.size = bytes.size();
-  file.sha256 = HashOf(bytes);
+  file.sha256 = model::HexDigest(bytes);
   const auto key = std::make_pair(file.sha256, file.secret);
   if (shipped_.contains(key)) return key.first;
   if (size_ + file.size > kLargestApplication) {

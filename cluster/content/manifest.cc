@@ -8,8 +8,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "base/sha256.h"
 #include "base/view.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::content {
 namespace {
@@ -56,11 +56,7 @@ absl::StatusOr<Manifest> ReadManifest(std::string_view text) {
   return manifest;
 }
 
-std::string DigestOf(std::string_view bytes) {
-  Sha256 digest;
-  digest.Add(bytes);
-  return absl::BytesToHexString(digest.Finish());
-}
+std::string DigestOf(std::string_view bytes) { return model::HexDigest(bytes); }
 
 bool IsDigest(std::string_view text) {
   return text.size() == 2 * Sha256::kDigestBytes &&

@@ -2,15 +2,14 @@
 
 #include <filesystem>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
-#include "base/sha256.h"
 #include "base/try.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/digest.h"
 #include "cluster/targets/definition.h"
 #include "cluster/web/x509.h"
 
@@ -33,10 +32,9 @@ class OpenedValues {
   enum class Kind { kUsers, kCertificate };
   // If the value cannot be opened, this returns no users, or the former certificate.
   std::string Get(Kind kind, const std::string& name, const model::SealedValue& sealed) {
-    Sha256 digest;
-    digest.Add(absl::StrCat(kind == Kind::kUsers, name));
     const std::string& path =
-        *used_.insert(directory_ + "/" + absl::BytesToHexString(digest.Finish())).first;
+        *used_.insert(directory_ + "/" + model::HexDigest(absl::StrCat(kind == Kind::kUsers, name)))
+             .first;
     const std::pair<std::string, std::string> kept =
         absl::StrSplit(ReadFileContent(path).value_or(""), absl::MaxSplits('\n', 1));
     if (kept.first == sealed.name) return kept.second;

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/sha256.h"
+#include "cluster/model/digest.h"
 #include "cluster/model/task_health.h"
 
 namespace keelson::model {
@@ -128,9 +127,7 @@ Route RouteRecordOf(const ServiceId& service, RouteSpec spec) {
   const std::vector<std::string> users = std::exchange(spec.users, {});
   Route route{service.app, service.name, std::move(spec)};
   if (users.empty()) return route;
-  Sha256 digest;
-  digest.Add(absl::StrJoin(users, "\n"));
-  route.users_digest = absl::BytesToHexString(digest.Finish());
+  route.users_digest = HexDigest(absl::StrJoin(users, "\n"));
   return route;
 }
 

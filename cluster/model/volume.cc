@@ -4,11 +4,10 @@
 #include <iterator>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "base/sha256.h"
 #include "base/view.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::model {
 namespace {
@@ -110,11 +109,8 @@ std::string AnonymousVolumeName(const SlotId& slot, std::string_view target) {
 
 std::string DistinctVolumeName(const SlotId& slot, std::string_view target) {
   constexpr size_t kHashBytes = 4;
-  Sha256 digest;
-  digest.Add(target);
   // No usual name has a hyphen.
-  return absl::StrCat(AnonymousVolumeName(slot, target), "-",
-                      absl::BytesToHexString(digest.Finish().substr(0, kHashBytes)));
+  return absl::StrCat(AnonymousVolumeName(slot, target), "-", HexDigest(target, kHashBytes));
 }
 
 std::string AnonymousVolumeName(const SlotId& slot, const MountSpec& mount) {

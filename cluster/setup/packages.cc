@@ -3,13 +3,12 @@
 #include <cstring>
 #include <filesystem>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/files.h"
-#include "base/sha256.h"
 #include "base/try.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::setup {
 namespace {
@@ -69,10 +68,7 @@ absl::Status Packages::Install(const Machine& machine, const std::vector<std::st
       absl::StrCat(machine.label(), ": installing ", absl::StrJoin(missing, ", "), " ", version));
   for (const std::string& name : missing) {
     KEELSON_TRY_VALUE(content, ReadFileContent(PackagePath(*this, name, machine.facts)));
-    Sha256 digest;
-    digest.Add(content);
-    KEELSON_TRY(
-        machine.Call({"upload", name, absl::BytesToHexString(digest.Finish())}, content).status());
+    KEELSON_TRY(machine.Call({"upload", name, model::HexDigest(content)}, content).status());
   }
   missing.insert(missing.begin(), "install_uploaded");
   KEELSON_TRY(machine.Run(missing));

@@ -2,10 +2,9 @@
 
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
-#include "base/sha256.h"
+#include "cluster/model/digest.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::agent {
@@ -33,9 +32,7 @@ client::Future<std::string> ReadStoredParts(client::Kv kv, std::string name) {
 
 client::Future<std::string> ReadStoredFile(client::Kv kv, std::string digest) {
   KEELSON_AWAIT_VALUE(content, ReadStoredParts(std::move(kv), digest));
-  Sha256 check;
-  check.Add(content);
-  if (absl::BytesToHexString(check.Finish()) != digest) co_return IncompleteFileError(digest);
+  if (model::HexDigest(content) != digest) co_return IncompleteFileError(digest);
   co_return content;
 }
 

@@ -4,16 +4,15 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "base/sha256.h"
 #include "cluster/agent/network/host_links.h"
 #include "cluster/agent/network/host_subnet.h"
 #include "cluster/agent/tasks/names.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/digest.h"
 #include "cluster/net/ipv4.h"
 
 namespace keelson::agent {
@@ -48,10 +47,8 @@ const model::NetworkSpec* FindLocalNetwork(const model::Allocation& allocation,
 // the first. It includes a hash of the stored definition, so a changed network is a new network.
 std::string EngineNameOf(const std::string& name, const model::NetworkSpec& network) {
   constexpr size_t kHashBytes = 3;
-  Sha256 digest;
-  digest.Add(model::EncodeText(network));
   return absl::StrCat(kOverlayNetwork, ".", name, ".",
-                      absl::BytesToHexString(digest.Finish().substr(0, kHashBytes)));
+                      model::HexDigest(model::EncodeText(network), kHashBytes));
 }
 
 // Accepts host bits, as engines do: "172.28.5.1/16".

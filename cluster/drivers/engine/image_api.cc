@@ -9,14 +9,13 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "base/sha256.h"
 #include "base/try.h"
 #include "cluster/drivers/engine/image_name.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::engine {
 namespace {
@@ -95,9 +94,7 @@ std::string FingerprintOf(const Image& image, const JsonValue& config) {
     absl::c_sort(value.members, [](const auto& a, const auto& b) { return a.first < b.first; });
     parts.Set(name, std::move(value));
   }
-  Sha256 digest;
-  digest.Add(ToJson(parts));
-  return absl::BytesToHexString(digest.Finish());
+  return model::HexDigest(ToJson(parts));
 }
 
 void AddLogin(const std::string& login, Request& request) {

@@ -2,12 +2,11 @@
 
 #include <set>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "base/check.h"
-#include "base/sha256.h"
+#include "cluster/model/digest.h"
 
 namespace keelson::haproxy {
 namespace {
@@ -92,11 +91,7 @@ constexpr char kChallenges[] =
     "  http-request return status 200 content-type text/plain"
     " lf-string %[path,field(4,/)].%[var(req.thumbprint)] if { var(req.thumbprint) -m found }\n";
 
-std::string ShortDigest(const std::string& text) {
-  Sha256 digest;
-  digest.Add(text);
-  return absl::BytesToHexString(digest.Finish().substr(0, 12));
-}
+std::string ShortDigest(const std::string& text) { return model::HexDigest(text, 12); }
 
 // The longest key that begins the name and the path of a request wins.
 std::string MapKey(const model::RouteSpec& route) {

@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "client/keelson/outcome.h"
 #include "cluster/api/call_status.h"
 #include "proto/agents/containers.grpc.pb.h"
@@ -15,6 +16,9 @@ namespace {
 
 namespace v1 = agents::v1;
 using ContainersStub = v1::Containers::Stub;
+
+// The console asks many hosts at once, and waits for the slowest.
+constexpr std::chrono::seconds kUsageTimeout(4);
 
 absl::Status ContainerCallStatus(const grpc::Status& status, const HostAddress& host) {
   absl::Status result = ToStatus(status, host);
@@ -30,15 +34,13 @@ absl::Status ContainerCallStatus(const grpc::Status& status, const HostAddress& 
 }
 
 template <typename Request, typename Response>
-absl::StatusOr<Response> CallContainers(HostClient& hosts, const HostAddress& host,
-                                        grpc::Status (ContainersStub::*method)(grpc::ClientContext*,
-                                                                               const Request&,
-                                                                               Response*),
-                                        const Request& request) {
-  constexpr std::chrono::seconds kDeadline(15);
+absl::StatusOr<Response> CallContainers(
+    HostClient& hosts, const HostAddress& host,
+    grpc::Status (ContainersStub::*method)(grpc::ClientContext*, const Request&, Response*),
+    const Request& request, std::chrono::seconds timeout = std::chrono::seconds(15)) {
   ContainersStub stub(hosts.ChannelTo(host));
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + kDeadline);
+  context.set_deadline(std::chrono::system_clock::now() + timeout);
   Response response;
   const grpc::Status status = (stub.*method)(&context, request, &response);
   if (!status.ok()) return ContainerCallStatus(status, host);
@@ -175,6 +177,33 @@ absl::Status ContainerClient::RemoveImage(const std::string& name) const {
   v1::RemoveImageRequest request;
   request.set_name(name);
   return CallContainers(hosts_, host_, &ContainersStub::RemoveImage, request).status();
+}
+
+absl::StatusOr<HostUsage> ContainerClient::MeasureHost(
+    const std::optional<std::string>& project) const {
+  v1::ListContainersRequest request;
+  if (project) request.set_project(*project);
+  KEELSON_TRY_VALUE(response, CallContainers(hosts_, host_, &ContainersStub::MeasureHost, request,
+                                             kUsageTimeout));
+  HostUsage usage{.cpu_share = response.cpu_share(),
+                  .memory = {response.memory().used(), response.memory().available()}};
+  for (const auto& [path, space] : response.disks())
+    usage.disks[path] = {space.used(), space.available()};
+  return usage;
+}
+
+absl::StatusOr<VolumeSizes> ContainerClient::MeasureVolumes(
+    const std::vector<std::string>& names) const {
+  v1::VolumeNames request;
+  for (const std::string& name : names) request.add_names(name);
+  KEELSON_TRY_VALUE(response, CallContainers(hosts_, host_, &ContainersStub::MeasureVolumes,
+                                             request, kUsageTimeout));
+  VolumeSizes sizes;
+  for (const auto& [name, size] : response.sizes()) {
+    sizes[name] = {size.bytes(), size.age_seconds()};
+    if (size.has_error()) sizes[name].bytes = absl::UnknownError(size.error());
+  }
+  return sizes;
 }
 
 }  // namespace keelson::api

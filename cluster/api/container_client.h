@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/api/host_client.h"
+#include "cluster/api/usage_handler.h"
 #include "cluster/drivers/engine/container_reports.h"
 
 namespace keelson::api {
@@ -41,6 +42,9 @@ class ContainerClient {
                       const std::function<void(const EngineEvent&)>& take) const;
   // AlreadyExists if a container uses the image.
   absl::Status RemoveImage(const std::string& name) const;
+  // A user who is not an admin needs the permission to see `project`.
+  absl::StatusOr<HostUsage> MeasureHost(const std::optional<std::string>& project) const;
+  absl::StatusOr<VolumeSizes> MeasureVolumes(const std::vector<std::string>& names) const;
 
  private:
   HostClient& hosts_;

@@ -39,10 +39,16 @@ void WriteReport(const engine::ContainerReport& report, v1::ContainerReport* mes
   image->set_created(report.image.created);
 }
 
+void WriteSpace(const HostUsage::Space& space, v1::HostUsage::Space* message) {
+  message->set_used(space.used);
+  message->set_available(space.available);
+}
+
 class ContainerService final : public v1::Containers::Service {
  public:
-  ContainerService(const engine::Docker& docker, const Authorizer& authorizer, Callers& callers)
-      : docker_(docker), authorizer_(authorizer), callers_(callers) {}
+  ContainerService(const engine::Docker& docker, const Authorizer& authorizer, Callers& callers,
+                   const UsageHandler& meters)
+      : docker_(docker), authorizer_(authorizer), callers_(callers), meters_(meters) {}
 
   grpc::Status List(grpc::ServerContext* context, const v1::ListContainersRequest* request,
                     v1::ContainerReports* response) override {
@@ -174,6 +180,37 @@ class ContainerService final : public v1::Containers::Service {
     return ToGrpc(docker_.Run(engine::RemoveImage(request->name())).status());
   }
 
+  grpc::Status MeasureHost(grpc::ServerContext* context, const v1::ListContainersRequest* request,
+                           v1::HostUsage* response) override {
+    auto refused = request->project().empty() ? Authorizer::ForAdmins(*context)
+                                              : ForProject(*context, request->project());
+    if (!refused.ok()) return refused;
+    const auto usage = meters_.host();
+    if (!usage.ok()) return ToGrpc(usage.status());
+    response->set_cpu_share(usage->cpu_share);
+    WriteSpace(usage->memory, response->mutable_memory());
+    for (const auto& [path, space] : usage->disks)
+      WriteSpace(space, &(*response->mutable_disks())[path]);
+    return grpc::Status::OK;
+  }
+
+  grpc::Status MeasureVolumes(grpc::ServerContext* context, const v1::VolumeNames* request,
+                              v1::VolumeSizes* response) override {
+    auto& sizes = *response->mutable_sizes();
+    for (const std::string& name : request->names()) {
+      if (context->IsCancelled()) return grpc::Status::CANCELLED;
+      const grpc::Status refused = authorizer_.ForVolume(*context, name, AppPermission::kLook);
+      if (!refused.ok()) {
+        sizes[name].set_error(refused.error_message());
+      } else if (const std::optional<VolumeSize> size = meters_.volume(name)) {
+        sizes[name].set_bytes(size->bytes.value_or(0));
+        sizes[name].set_age_seconds(size->age_seconds);
+        if (!size->bytes.ok()) sizes[name].set_error(std::string(size->bytes.status().message()));
+      }
+    }
+    return grpc::Status::OK;
+  }
+
  private:
   grpc::Status ForProject(const grpc::ServerContext& context, const std::string& project) const {
     return authorizer_.ForApplication(context, project, AppPermission::kLook);
@@ -182,15 +219,16 @@ class ContainerService final : public v1::Containers::Service {
   const engine::Docker& docker_;
   const Authorizer& authorizer_;
   Callers& callers_;
+  const UsageHandler& meters_;
   UsageRecorder usage_{docker_};
 };
 
 }  // namespace
 
 std::unique_ptr<grpc::Service> MakeContainerService(const engine::Docker& docker,
-                                                    const Authorizer& authorizer,
-                                                    Callers& callers) {
-  return std::make_unique<ContainerService>(docker, authorizer, callers);
+                                                    const Authorizer& authorizer, Callers& callers,
+                                                    const UsageHandler& meters) {
+  return std::make_unique<ContainerService>(docker, authorizer, callers, meters);
 }
 
 }  // namespace keelson::api

@@ -233,7 +233,7 @@ class HostServer::Impl final : public v1::Host::Service {
   LayerStore layers_{docker_};
   OutgoingLayers outgoing_layers_;
   const std::unique_ptr<grpc::Service> containers_ =
-      MakeContainerService(docker_, authorizer_, callers_);
+      MakeContainerService(docker_, authorizer_, callers_, options_.usage);
   const std::unique_ptr<grpc::Service> moves_ = MakeMoveService(callers_, options_.find_moved_tree);
   const std::unique_ptr<grpc::Service> relay_ = MakeRelayService(callers_, options_.find_agent);
   const std::unique_ptr<grpc::Service> discovery_ =

@@ -18,6 +18,7 @@
 #include "cluster/api/move_calls.h"
 #include "cluster/api/relay_service.h"
 #include "cluster/api/trash_calls.h"
+#include "cluster/api/usage_handler.h"
 #include "cluster/drivers/engine/docker.h"
 #include "cluster/model/port_claim.h"
 
@@ -40,6 +41,7 @@ struct HostServerOptions {
   TreeLookup find_moved_tree = {};
   AgentLookup find_agent = {};
   DiscoveryHandler discovery = {};
+  UsageHandler usage = {};
 };
 
 class HostServer {

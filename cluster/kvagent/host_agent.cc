@@ -99,6 +99,7 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       targets_(host_.leader_context(), peers_.client(), {flags.name, flags.data_directory}),
       backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_),
+      meters_(MeterParts()),
       duties_(host_.leader_context()),
       discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_,
                  network_) {}
@@ -160,6 +161,17 @@ Background HostAgent::FetchForClient(ImageRequest request, client::Promise<std::
   result.Set(std::move(name));
 }
 
+HostMeters::Parts HostAgent::MeterParts() {
+  const auto find_volume = [this](const std::string& name) {
+    const client::Promise<model::Volume> result(loop_);
+    loop_.Post([this, name, result] {
+      result.Set(MeasurableVolume(host_.cache().view(), flags_.name, name));
+    });
+    return result.GetFuture().Get();
+  };
+  return {docker_, sensors_, flags_.data_directory, find_volume};
+}
+
 api::HostServerOptions HostAgent::ServerOptions() {
   return {
       .address = absl::StrCat("0.0.0.0:", flags_.port),
@@ -183,7 +195,8 @@ api::HostServerOptions HostAgent::ServerOptions() {
             return ReadOnLoop(loop_,
                               [&] { return model::PeerAgentAddress(host_.cache().view(), name); });
           },
-      .discovery = discovery_.Handler()};
+      .discovery = discovery_.Handler(),
+      .usage = meters_.Handler()};
 }
 
 absl::Status HostAgent::Start() {

@@ -21,6 +21,7 @@
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/data_agent.h"
 #include "cluster/kvagent/host_discovery.h"
+#include "cluster/kvagent/host_meters.h"
 #include "cluster/kvagent/host_mirrors.h"
 #include "cluster/kvagent/host_monitor.h"
 #include "cluster/kvagent/host_network_reader.h"
@@ -52,6 +53,7 @@ class HostAgent {
   Host::Events HostEvents();
   api::ImageHandler ImageHandler();
   api::HostServerOptions ServerOptions();
+  HostMeters::Parts MeterParts();
 
   // Whether traffic follows the store's state at that revision. Any thread.
   bool HasApplied(int64_t revision) const {
@@ -96,6 +98,7 @@ class HostAgent {
   recovery::TargetAgent targets_;
   backup::BackupAgent backups_;
   HostMonitor monitor_;
+  HostMeters meters_;
   LeaderDuties duties_;
   HostDiscovery discovery_;
   std::unique_ptr<api::HostServer> server_;

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/owned_fd.h"
+#include "base/try.h"
 #include "cluster/drivers/rsync/copy.h"
 #include "cluster/drivers/rsync/process.h"
 
@@ -41,12 +42,15 @@ std::optional<int64_t> LocalTrees::InodeOf(const std::string& path) const {
 }
 
 // Unlike rsync::List, it does not hold the names of all files in memory.
-absl::StatusOr<TreeSize> LocalTrees::Measure(const std::string& path) const {
+absl::StatusOr<TreeSize> MeasureTreeWhile(const std::string& path,
+                                          const std::function<absl::Status()>& check) {
+  constexpr int64_t kFilesPerCheck = 1000;
   constexpr int64_t kStatBlock = 512;
   std::string root = path;
   char* const roots[] = {root.data(), nullptr};
   FTS* const walk = InodeOf(path) ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, nullptr) : nullptr;
   if (walk == nullptr) return absl::ErrnoToStatus(errno, "can't read " + path);
+  const std::unique_ptr<FTS, int (*)(FTS*)> closer(walk, fts_close);
   TreeSize size;
   std::set<std::pair<dev_t, ino_t>> linked;
   while (const FTSENT* const entry = fts_read(walk)) {
@@ -58,10 +62,13 @@ absl::StatusOr<TreeSize> LocalTrees::Measure(const std::string& path) const {
         !linked.emplace(file.st_dev, file.st_ino).second)
       continue;
     size.bytes += file.st_blocks * kStatBlock;
-    ++size.inodes;
+    if (++size.inodes % kFilesPerCheck == 0) KEELSON_TRY(check());
   }
-  fts_close(walk);
   return size;
+}
+
+absl::StatusOr<TreeSize> LocalTrees::Measure(const std::string& path) const {
+  return MeasureTreeWhile(path, [] { return absl::OkStatus(); });
 }
 
 absl::Status LocalTrees::CheckRoom(const std::string& path, const TreeSize& size) const {

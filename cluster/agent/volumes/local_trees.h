@@ -5,6 +5,10 @@
 
 namespace keelson::agent {
 
+// As Trees::Measure. It calls `check` after every thousand files, and ends with its first error.
+absl::StatusOr<TreeSize> MeasureTreeWhile(const std::string& path,
+                                          const std::function<absl::Status()>& check);
+
 class LocalTrees final : public Trees {
  public:
   std::string Resolve(const std::string& path) const override;

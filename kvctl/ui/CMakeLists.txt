@@ -9,7 +9,8 @@ add_custom_command(OUTPUT ${embedded}
   DEPENDS ${pages} embed.cmake)
 
 keelson_library(kvctl_ui
-  SRCS app_calls.cc call.cc cluster_calls.cc command_calls.cc console.cc http_server.cc key_calls.cc screen.cc
+  SRCS app_calls.cc call.cc captured_run.cc cluster_calls.cc command_calls.cc console.cc event_calls.cc
+    host_calls.cc http_server.cc key_calls.cc permission_calls.cc screen.cc
     snapshot_cache.cc store_calls.cc terminals.cc ui_command.cc
   ALONE ${embedded}
   DEPS kvctl_services PkgConfig::MICROHTTPD PkgConfig::TSM)

@@ -1,5 +1,7 @@
 #include "kvctl/ui/call.h"
 
+#include <algorithm>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -27,6 +29,17 @@ absl::StatusOr<int64_t> Call::Number(const char* name, int64_t min, int64_t max)
 absl::StatusOr<model::AppId> Call::App() const {
   if (auto app = model::AppId::Parse(arguments_.TextOf("app"))) return *app;
   return absl::InvalidArgumentError("the address does not name an application");
+}
+
+absl::StatusOr<std::vector<std::string>> Call::Texts(const char* name) const {
+  const JsonValue* const list = arguments_.Find(name);
+  if (list == nullptr || !list->is_array() ||
+      !std::ranges::all_of(list->items, &JsonValue::is_text))
+    return absl::InvalidArgumentError(absl::StrCat(name, " must be a list of strings"));
+  std::vector<std::string> texts;
+  texts.reserve(list->items.size());
+  for (const JsonValue& item : list->items) texts.push_back(item.text);
+  return texts;
 }
 
 absl::StatusOr<control::Context> Call::Reading() {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/json.h"
 #include "base/json_value.h"
@@ -36,6 +37,7 @@ class Call {
   absl::StatusOr<std::string> Bytes(const char* name) const;  // It is sent in base64.
   absl::StatusOr<int64_t> Number(const char* name, int64_t min, int64_t max = INT64_MAX) const;
   absl::StatusOr<model::AppId> App() const;
+  absl::StatusOr<std::vector<std::string>> Texts(const char* name) const;
 
   // Returns a context whose use cases read the shared snapshot. Changes use that of the backend.
   absl::StatusOr<control::Context> Reading();
@@ -77,8 +79,21 @@ Result RollBackCall(Call& call);
 
 // command_calls.cc
 Result TableCall(Call& call);
+// Runs a command that may take long. Dropping the stream interrupts the command, as Ctrl-C does.
+absl::StatusOr<Stream> CommandStream(Call& call);
 // Returns the message and the advice that a command would print for the error, and its exit code.
 JsonObject ErrorJson(const Invocation& console, const absl::Status& status);
+
+// event_calls.cc
+Result EventsCall(Call& call);
+Result AlertsCall(Call& call);
+
+// host_calls.cc
+Result HostUsageCall(Call& call);
+Result VolumeSizesCall(Call& call);
+
+// permission_calls.cc
+Result PermittedCall(Call& call);
 
 // key_calls.cc
 Result KeysCall(Call& call);

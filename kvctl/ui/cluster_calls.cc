@@ -7,6 +7,7 @@
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/backup_coverage.h"
 #include "cluster/model/host_health.h"
+#include "cluster/model/route_health.h"
 #include "cluster/status/problem.h"
 #include "kvctl/ui/call.h"
 
@@ -130,6 +131,7 @@ std::string ReleasesJson(const model::AppView& app) {
         .Int("number", number)
         .Int("at", release.at)
         .Text("by", release.by)
+        .SomeText("commit", release.commit.value_or(""))
         .Bool("never_ready", control::WasNeverReady(status, number))
         .Done();
   });
@@ -208,6 +210,8 @@ Result AppCall(Call& call) {
   const model::Release* const active = model::ActiveRelease(view, app);
   return AppJson(view, app, ProblemsIn(context))
       .SomeInt("active", active != nullptr ? active->number : 0)
+      .Raw("sites", JsonList(model::RouteStatesOf(view, app, context.now()),
+                             [](const auto& route) { return JsonString(route.url()); }))
       .Raw("backup_work", BackupWorkJson(view, app))
       .Raw("services", ServicesJson(active, records))
       .Raw("releases", ReleasesJson(records))

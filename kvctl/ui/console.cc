@@ -11,17 +11,36 @@ namespace keelson::kvctl::ui {
 namespace {
 
 constexpr std::pair<std::string_view, Result (*)(Call&)> kCalls[] = {
-    {"identity", IdentityCall},  {"cluster", ClusterCall},
-    {"host-loss", HostLossCall}, {"app", AppCall},
-    {"release", ReleaseCall},    {"logs", LogsCall},
-    {"usage", UsageCall},        {"scale", ScaleCall},
-    {"restart", RestartCall},    {"downgrades", DowngradesCall},
-    {"roll-back", RollBackCall}, {"table", TableCall},
-    {"keys", KeysCall},          {"key", KeyCall},
-    {"versions", VersionsCall},  {"put", PutCall},
-    {"delete", DeleteCall},      {"members", MembersCall},
-    {"leases", LeasesCall},      {"lease", LeaseCall},
-    {"revoke", RevokeCall},      {"terminal-input", TerminalInputCall}};
+    {"identity", IdentityCall},
+    {"cluster", ClusterCall},
+    {"host-loss", HostLossCall},
+    {"app", AppCall},
+    {"release", ReleaseCall},
+    {"logs", LogsCall},
+    {"usage", UsageCall},
+    {"scale", ScaleCall},
+    {"restart", RestartCall},
+    {"downgrades", DowngradesCall},
+    {"roll-back", RollBackCall},
+    {"table", TableCall},
+    {"keys", KeysCall},
+    {"key", KeyCall},
+    {"versions", VersionsCall},
+    {"put", PutCall},
+    {"delete", DeleteCall},
+    {"members", MembersCall},
+    {"leases", LeasesCall},
+    {"lease", LeaseCall},
+    {"revoke", RevokeCall},
+    {"terminal-input", TerminalInputCall},
+    {"events", EventsCall},
+    {"alerts", AlertsCall},
+    {"host-usage", HostUsageCall},
+    {"volume-sizes", VolumeSizesCall},
+    {"permitted", PermittedCall}};
+
+constexpr std::pair<std::string_view, absl::StatusOr<Stream> (*)(Call&)> kStreams[] = {
+    {"watch", WatchStream}, {"terminal", TerminalStream}, {"command", CommandStream}};
 
 // Trusted Types make the browser refuse every assignment of a string as markup.
 constexpr char kPolicy[] =
@@ -132,12 +151,16 @@ HttpResponse Console::Dispatch(const std::string& name, Call& call) {
     if (call.stale()) result->Raw("stale", AgeJson(*call.stale()));
     return {.body = result->Done()};
   }
-  if (name != "watch" && name != "terminal") return Rejected(404, "The console has no such call.");
-  if (streams_.use_count() > kMaxStreams)
-    return Rejected(429, "Four terminals or watches are open. Close one of them first.");
-  auto stream = name == "watch" ? WatchStream(call) : TerminalStream(call);
-  if (!stream.ok()) return Failed(stream.status());
-  return {.stream = [counted = streams_, next = *std::move(stream)] { return next(); }};
+  for (const auto& [known, function] : kStreams) {
+    if (known != name) continue;
+    if (streams_.use_count() > kMaxStreams)
+      return Rejected(429,
+                      "Four terminals, watches or commands are open. Close one of them first.");
+    auto stream = function(call);
+    if (!stream.ok()) return Failed(stream.status());
+    return {.stream = [counted = streams_, next = *std::move(stream)] { return next(); }};
+  }
+  return Rejected(404, "The console has no such call.");
 }
 
 HttpResponse Console::Failed(const absl::Status& status) const {

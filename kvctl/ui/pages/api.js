@@ -31,6 +31,18 @@ export async function signIn(token) {
   localStorage.secret = (await call("sign-in", {}, { secret: token })).secret;
 }
 
+// Runs a command of kvctl, and returns {json, notes}. `signal` interrupts it, as Ctrl-C does.
+export async function command(parameters, { signal, progress }) {
+  let last;
+  await stream("command", parameters, signal, (line) => {
+    last = line;
+    progress(line.notes.trim().split("\n").at(-1));
+  }).catch((error) => {
+    throw signal.aborted ? failure("The command was interrupted, but may have taken effect.", UNKNOWN) : error;
+  });
+  return last?.done ? last : lostContact();
+}
+
 // Passes each line of a streamed response to `take`, until the stream ends or `signal` aborts it.
 export async function stream(name, parameters, signal, take) {
   const response = await post(name, parameters, { signal }).catch(lostContact);

@@ -1,5 +1,6 @@
 // The list of applications, and the services of one of them.
 import { call } from "./api.js";
+import { runButton } from "./data.js";
 import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { ago } from "./format.js";
@@ -7,11 +8,12 @@ import { dependencyGraph } from "./graph.js";
 import { appStatus, dots, groupBy } from "./health.js";
 import { use } from "./live.js";
 import { logsTab } from "./logs.js";
+import { may } from "./permissions.js";
 import { releasesTab } from "./releases.js";
 import { terminalTab } from "./terminal.js";
 import { usageTab } from "./usage.js";
 import {
-  appLink, badge, button, card, field, filtered, heading, input, link, listing, loaded, meter, note, prose, table, tabs,
+  appLink, badge, button, card, field, filtered, heading, input, link, listing, loaded, meter, note, prose, siteLink, table, tabs,
 } from "./widgets.js";
 
 const readiness = (app) => [meter(app.serving, app.expected, "Ready containers"), ` ${app.serving} of ${app.expected} ready`];
@@ -55,12 +57,16 @@ function serviceRow(app, service, tasks = []) {
   const { name } = service;
   const releases = [...groupBy(tasks, (task) => task.release)].sort(([a], [b]) => a - b);
   const containers = releases.map(([release, ofIt]) => h("div", dots(ofIt), release && h("span.muted", ` release ${release}`)));
-  if (service.scheduled) return [h("strong", name), "on a schedule", "", service.image, h("div.actions", link("Runs", "data", { of: app, job: name }))];
+  const mayDeploy = may("deploy", app);
+  if (service.scheduled) {
+    return [h("strong", name), "on a schedule", "", service.image,
+      h("div.actions", link("Runs", "data", { of: app, job: name }), mayDeploy && runButton(app, name))];
+  }
   return [h("strong", name), service.global ? "one on each host" : service.replicas, containers, service.image, h("div.actions",
     link("Why", "applications", { app, why: name }),
     link("Logs", "applications", { app, tab: "logs", service: name }),
-    button("Scale", () => scale(app, service), { "aria-label": `Scale ${name}`, disabled: service.global }),
-    button("Restart", () => restart(app, name), { "aria-label": `Restart ${name}` }))];
+    mayDeploy && button("Scale", () => scale(app, service), { "aria-label": `Scale ${name}`, disabled: service.global }),
+    mayDeploy && button("Restart", () => restart(app, name), { "aria-label": `Restart ${name}` }))];
 }
 
 function servicesTab({ name: app, services, tasks }, { why }) {
@@ -70,7 +76,7 @@ function servicesTab({ name: app, services, tasks }, { why }) {
   return [
     services.some((service) => service.depends_on.length > 0) && card("Dependencies", dependencyGraph(services, byService)),
     card("Services", table(["Service", "Replicas", "Containers", "Image", ""], rows, "The store has no release of this application."),
-      rows.length > 0 && button("Restart all", () => restart(app, ""))),
+      rows.length > 0 && may("deploy", app) && button("Restart all", () => restart(app, ""))),
     why && h("div", { key: why, updated }, card(`Placement of ${why}`,
       listing({ command: "why", app, argument: why }, "The cluster has no hosts."),
       link("Close", "applications", { app }))),
@@ -85,11 +91,13 @@ export function applicationsPage(parameters) {
   const { data } = resource;
   const tab = (view) => () => loaded(resource, () => view(data, parameters));
   return [
-    heading(app, data && [badge(...appStatus(data)), h("span.muted", data.active && `release ${data.active}`), h("span.muted", readiness(data))]),
+    heading(app, data && [badge(...appStatus(data)), h("span.muted", data.active && `release ${data.active}`), h("span.muted", readiness(data)),
+      [...new Set(data.sites)].map(siteLink)]),
     data && (note("warning", data.problems.join("\n")) || note(appStatus(data)[0], data.message)),
     data && note("busy", data.backup_work.join("\n")),
     tabs("applications", parameters, { app }, {
-      Services: tab(servicesTab), Logs: tab(logsTab), Usage: tab(usageTab), Releases: tab(releasesTab), Terminal: tab(terminalTab),
+      Services: tab(servicesTab), Logs: tab(logsTab), Usage: tab(usageTab), Releases: tab(releasesTab),
+      ...((may("exec", app) || parameters.tab === "terminal") && { Terminal: tab(terminalTab) }),
     }),
   ];
 }

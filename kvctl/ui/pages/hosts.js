@@ -3,6 +3,7 @@ import { h } from "./dom.js";
 import { byName, count, size } from "./format.js";
 import { dots, groupBy, taskBadge, taskLevel } from "./health.js";
 import { use } from "./live.js";
+import { hostUsage } from "./meters.js";
 import { address, appLink, badge, card, empty, filtered, heading, hostLink, loaded, note, table } from "./widgets.js";
 
 const MAX_LISTED_SERVICES = 8;
@@ -35,13 +36,14 @@ function lossLine(host, services = []) {
     host.only_copies > 0 && h("strong", ` It has the only copy of ${count(host.only_copies, "volume")}.`));
 }
 
-function hostTile(host, sole) {
+function hostTile(host, sole, shown) {
   const services = [...groupBy(host.tasks, serviceOf)].sort(([a], [b]) => byName(a, b));
   const content = services.length > MAX_LISTED_SERVICES || services.length === 0
     ? [h("p.muted", count(host.tasks.length, "container")), dots(host.tasks)]
     : services.map(([name, tasks]) => h("div.spread", h("span", name), dots(tasks)));
   return h("a.host", { href: address("overview", { host: host.name }) },
-    h("div.spread", h("h3", host.name), hostBadge(host)), h("div.contents", content), host.live && lossLine(host, sole));
+    h("div.spread", h("h3", host.name), hostBadge(host)), hostUsage(host, shown),
+    h("div.contents", content), host.live && lossLine(host, sole));
 }
 
 export function hostMap({ hosts }) {
@@ -50,7 +52,7 @@ export function hostMap({ hosts }) {
   const isWell = (host) => host.live && host.problems.length === 0 && !host.tasks.some((task) => taskLevel(task) === "bad");
   const sorted = [...hosts].sort((a, b) => isWell(a) - isWell(b) || byName(a.name, b.name));
   return filtered("hosts", sorted, (host) => [host.name, ...host.tasks.map(serviceOf)].join(" "),
-    (shown) => h("div.tiles", shown.map((host) => hostTile(host, sole.get(host.name)))));
+    (shown) => h("div.tiles", shown.map((host) => hostTile(host, sole.get(host.name), shown))));
 }
 
 function lossTable(host, services = []) {
@@ -73,6 +75,7 @@ export function hostPage(cluster, name) {
     heading(name, host && hostBadge(host), h("span.muted", facts)),
     loaded(cluster, ({ hosts }) => (!host ? empty("The cluster has no such host.") : [
       note("bad", host.problems.join("\n")),
+      card("Usage", hostUsage(host)),
       host.live && card("If this host is lost", [
         endsQuorum(host) && note("bad", "The store would lose its quorum, and no container would be replaced until it returns."),
         lossTable(host, soleServices(hosts).get(name))]),

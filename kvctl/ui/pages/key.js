@@ -5,6 +5,7 @@ import { lineDifferences } from "./diff.js";
 import { h } from "./dom.js";
 import { bytesOf, escaped, moment, size, textOf, unescaped, valueText } from "./format.js";
 import { hold, use } from "./live.js";
+import { may } from "./permissions.js";
 import { button, card, empty, field, input, link, loaded, note, table } from "./widgets.js";
 
 const read = (key, revision) => use("key", { key: btoa(key), revision }, revision ? 60000 : 1000);
@@ -75,7 +76,7 @@ export function keyView(title, key, parameters, { isZnode } = {}) {
   const selected = parameters.at ? read(key, parameters.at) : current;
   const [newest, shown] = [current.data?.revision, selected.data?.revision];
   const isOld = current.data && shown && shown !== newest;
-  const actions = !isZnode && shown && current.data && [
+  const actions = !isZnode && may("write", key) && shown && current.data && [
     button(isOld ? "Restore" : "Edit", () => edit(key, atob(selected.data.value), newest)),
     !isOld && button("Delete", () => remove(key, newest))];
   const missing = isZnode ? "The node has no data." : "The key does not exist. `kvctl history` shows the values of a deleted key.";

@@ -3,6 +3,7 @@ import { call, signIn } from "./api.js";
 import { applicationsPage } from "./applications.js";
 import { dataPage, edgePage } from "./data.js";
 import { h, render } from "./dom.js";
+import { eventsPage } from "./events.js";
 import { duration } from "./format.js";
 import { redraw, resources, start, use } from "./live.js";
 import { overviewPage } from "./overview.js";
@@ -15,6 +16,7 @@ const PAGES = [
   { name: "data", title: "Data", view: dataPage },
   { name: "edge", title: "Edge", view: edgePage },
   { name: "store", title: "Store", view: storePage },
+  { name: "events", title: "Events", view: eventsPage },
 ];
 const root = document.getElementById("console");
 const prefersDark = matchMedia("(prefers-color-scheme: dark)");

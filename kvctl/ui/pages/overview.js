@@ -1,15 +1,24 @@
 // Whether the cluster is healthy, and what to do if it is not.
 import { h } from "./dom.js";
 import { count } from "./format.js";
+import { groupBy } from "./health.js";
 import { hostMap, hostPage } from "./hosts.js";
 import { use } from "./live.js";
 import { appLink, badge, card, filtered, heading, loaded, prose, table } from "./widgets.js";
 
 const LEVELS = { failure: "bad", warning: "warning", hint: "idle", ok: "good" };
 const ORDER = ["bad", "warning", "idle", "good"];
+const MAX_NAMED = 5;
 
+// Findings are equal if they differ only in the names of their objects and in their figures.
+function patternOf({ result, check, kind, member, application, evidence }) {
+  const words = evidence.split(/[\s/:,_]+/).filter((word) => word !== member && word !== application);
+  return JSON.stringify([result, check, kind, words.join(" ").replace(/[\d.]+/g, "0")]);
+}
+
+// Returns groups of equal findings, the worst first.
 function doctorFindings({ findings }) {
-  return findings.map((finding) => ({ ...finding, level: LEVELS[finding.result] }))
+  return [...groupBy(findings, patternOf).values()].map((equal) => ({ level: LEVELS[equal[0].result], equal }))
     .sort((a, b) => ORDER.indexOf(a.level) - ORDER.indexOf(b.level));
 }
 
@@ -24,11 +33,24 @@ function verdict(sources, open, cluster) {
   return ["good", cluster.partial ? "Everything that you may see is healthy" : "Everything is healthy"];
 }
 
-function findingsTable(name, findings) {
-  const subject = ({ check, member, application }) => [check, (application || member) && ": ", application ? appLink(application) : member];
-  const row = (one) => [badge(one.level, one.result), subject(one), prose(one.evidence), prose(one.advice ?? "")];
-  return filtered(name, findings, (one) => [one.check, one.member, one.application, one.evidence].join(" "),
-    (shown) => table(["Result", "Subject", "Evidence", "What to do"], shown.map(row)), 20);
+// Shows the first of several different texts, and the others on request.
+function folded(texts) {
+  const [first, ...others] = new Set(texts);
+  return [prose(first), others.length > 0 && h("details", h("summary", `${others.length} more`), others.map((text) => h("p", prose(text))))];
+}
+
+function findingRow({ level, equal }) {
+  const objects = [...groupBy(equal, (one) => one.application ?? one.member)].filter(([name]) => name);
+  const names = objects.slice(0, MAX_NAMED).map(([name, [one]], i) => [i > 0 ? ", " : ": ", one.application ? appLink(name) : name]);
+  const differs = objects.length > MAX_NAMED || equal.some((one) => one.evidence !== equal[0].evidence);
+  const evidenceOf = ({ member, evidence }) => (differs && member && !evidence.includes(member) ? `${member}: ${evidence}` : evidence);
+  return [badge(level, equal[0].result), [equal[0].check, names, objects.length > MAX_NAMED && ` and ${objects.length - MAX_NAMED} more`],
+    folded(equal.map(evidenceOf)), folded(equal.map((one) => one.advice ?? ""))];
+}
+
+function findingsTable(name, groups) {
+  return filtered(name, groups, ({ equal }) => equal.flatMap(Object.values).join(" "),
+    (shown) => table(["Result", "Subject", "Evidence", "What to do"], shown.map(findingRow)), 20);
 }
 
 function totals({ hosts, apps }) {

@@ -5,6 +5,7 @@ import { h } from "./dom.js";
 import { moment } from "./format.js";
 import { appStatus } from "./health.js";
 import { use } from "./live.js";
+import { may } from "./permissions.js";
 import { badge, button, card, field, go, link, loaded, note, select, table } from "./widgets.js";
 
 // Returns [path, before, after] for each setting that differs. A list of words is one setting.
@@ -49,18 +50,22 @@ function releaseBadge(app, { number, never_ready }) {
   return number < app.release && badge("idle", never_ready ? "never ready" : "replaced");
 }
 
+function commitView({ commit }) {
+  return commit && [h("code", { title: commit }, commit.slice(0, 12)), commit.endsWith("-dirty") && h("span.muted", " with uncommitted changes")];
+}
+
 export function releasesTab(app, parameters) {
   const numbers = app.releases.map(({ number }) => number);
   const { from = numbers.at(-2), to = numbers.at(-1) } = parameters;
-  const row = (release, i) => [release.number, moment(release.at), release.by, releaseBadge(app, release), h("div.actions",
+  const row = (release, i) => [release.number, moment(release.at), release.by, commitView(release), releaseBadge(app, release), h("div.actions",
     i > 0 && link("Changes", "applications", { ...parameters, from: numbers[i - 1], to: release.number }),
-    button("Roll back to it", () => rollBack(app.name, release), {
+    may("deploy", app.name) && button("Roll back to it", () => rollBack(app.name, release), {
       "aria-label": `Roll back to release ${release.number}`, disabled: release.number === app.release,
     }))];
   const choice = (label, name, value) => field(label, select(name, numbers.map((number) => [number, number]), value,
     (chosen) => go("applications", { ...parameters, from, to, [name]: chosen })));
   return [
-    card("Releases", table(["Release", "Created", "By", "Status", ""], app.releases.map(row).reverse(), "No release is stored.")),
+    card("Releases", table(["Release", "Created", "By", "Commit", "Status", ""], app.releases.map(row).reverse(), "No release is stored.")),
     from && card("Differences", differenceTable(app.name, from, to), [choice("From", "from", from), choice("To", "to", to)]),
   ];
 }

@@ -4,6 +4,7 @@ import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { byName, count, duration, moment, number, size, unescaped } from "./format.js";
 import { hold, redraw, use } from "./live.js";
+import { permitted } from "./permissions.js";
 import { keyLink, keysTab, zooKeeperTab } from "./tree.js";
 import { badge, button, card, empty, field, form, go, heading, input, link, loaded, meter, note, table, tabs } from "./widgets.js";
 
@@ -27,6 +28,7 @@ function membersTab() {
 
 function leaseDetails(lease) {
   if (lease.ttl < 0) return empty("The lease has expired or was revoked.");
+  const mayRevoke = permitted("write", lease.keys.map((key) => atob(key))).size === lease.keys.length;
   const revoke = () => ask({
     title: `Revoke lease ${lease.id}?`, verb: "Revoke", isDestructive: true, done: "The lease is revoked.",
     text: `This deletes its ${count(lease.count, "key")}, and ends any lock or session that depends on it.${
@@ -34,7 +36,8 @@ function leaseDetails(lease) {
     run: () => call("revoke", { id: lease.id }),
   });
   return [
-    h("p.spread", `The lease has ${count(lease.count, "key")}, and expires in ${duration(1000 * lease.ttl)}.`, button("Revoke", revoke)),
+    h("p.spread", `The lease has ${count(lease.count, "key")}, and expires in ${duration(1000 * lease.ttl)}.`,
+      mayRevoke && button("Revoke", revoke)),
     table(["Key"], lease.keys.map((key) => [keyLink(atob(key))])),
   ];
 }

@@ -4,6 +4,7 @@ import { h } from "./dom.js";
 import { byName } from "./format.js";
 import { taskName } from "./health.js";
 import { hold, redraw } from "./live.js";
+import { may } from "./permissions.js";
 import { button, empty, field, form, input, note, select } from "./widgets.js";
 
 const KEYSYMS = {
@@ -104,7 +105,7 @@ export function terminalTab({ name: app, tasks }) {
       : form(connect,
         field("Container", select("task", containers, state.task, (task) => (state.task = task))),
         field("User", input("user", { placeholder: "the container's default" })),
-        h("button.primary", "Connect")),
+        may("exec", app) ? h("button.primary", "Connect") : h("span.muted", "A terminal needs the permission exec.")),
     shell && !shell.isClosed && !new Map(containers).has(state.request.task) && note("bad", "The container has stopped, or its host is lost."),
     shell && screen(shell));
 }

@@ -3,9 +3,12 @@ import { h } from "./dom.js";
 import { count, escaped, unescaped } from "./format.js";
 import { createKey, keyView } from "./key.js";
 import { use } from "./live.js";
+import { may } from "./permissions.js";
 import { address, button, card, empty, field, form, go, input, link, listing, loaded } from "./widgets.js";
 
 const folderOf = (key) => key.slice(0, key.lastIndexOf("/") + 1);
+// A permission covers the first key below the prefix, or else perhaps only the selected key.
+const mayCreate = (prefix, key) => may("write", `${prefix}\0`) || (key && may("write", key));
 const keyAddress = (key) => ({ tab: "keys", prefix: escaped(folderOf(key)), key: escaped(key) });
 export const keyLink = (key, at) => link(escaped(key), "store", { ...keyAddress(key), at });
 
@@ -57,7 +60,7 @@ export function keysTab(parameters) {
       tree([["all keys", { tab }], ...ancestors], prefix, parameters, entryView),
     ], [
       link("Watch", "store", { tab: "watch", prefix: parameters.prefix }),
-      button("New key", () => createKey(prefix, (created) => go("store", keyAddress(created)))),
+      mayCreate(prefix, key) && button("New key", () => createKey(prefix, (created) => go("store", keyAddress(created)))),
     ]),
     h("div", key ? keyView(escaped(key), key, parameters) : empty("Select a key to see its value and its history.")));
 }

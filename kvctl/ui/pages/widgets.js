@@ -12,6 +12,8 @@ export const go = (page, parameters) => location.assign(address(page, parameters
 export const link = (text, page, parameters) => h("a", { href: address(page, parameters) }, text);
 export const appLink = (app) => link(app, "applications", { app });
 export const hostLink = (host) => (host === "-" ? host : link(host, "overview", { host: host.split(" ")[0] }));
+// A route with a wildcard has no single address.
+export const siteLink = (url) => (/^https?:\/\/[^*]+$/.test(url) ? h("a", { href: url, target: "_blank", rel: "noreferrer" }, url) : h("span", url));
 export const button = (text, onclick, attributes) => h("button", { type: "button", onclick, ...attributes }, text);
 
 // `level` is "good", "busy", "warning", "bad" or "idle".
@@ -83,11 +85,12 @@ export function filtered(name, items, textOf, view, step = 60) {
 }
 
 // Shows the table of a kvctl command. `cells` maps a column to a function of its text and its row.
-export function listing(request, ifEmpty, cells = {}) {
+// `added` maps each further column to a function of the row.
+export function listing(request, ifEmpty, cells = {}, added = {}) {
   const views = { APPLICATION: appLink, HOST: hostLink, PROBLEM: (text) => note("bad", text), ...cells };
-  return loaded(use("table", request, 1500), ({ columns, rows, notes }) => {
-    const row = (texts) => texts.map((text, i) => (views[columns[i]] ?? String)(text, texts));
-    const view = (shown) => table(columns, shown.map(row), ifEmpty);
-    return [filtered(JSON.stringify(request), rows, (texts) => texts.join(" "), view), note("idle", notes)];
+  return loaded(use("table", request, 1500), ({ columns, rows, notes, exit_code }) => {
+    const row = (texts) => [...texts.map((text, i) => (views[columns[i]] ?? String)(text, texts)), ...Object.values(added).map((cell) => cell(texts))];
+    const view = (shown) => table([...columns, ...Object.keys(added)], shown.map(row), ifEmpty);
+    return [filtered(JSON.stringify(request), rows, (texts) => texts.join(" "), view), note(exit_code ? "warning" : "idle", notes)];
   });
 }

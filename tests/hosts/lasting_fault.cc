@@ -71,7 +71,7 @@ void LastingFault::Deploy() {
   Finish(control::Deploy(context_, std::move(request)));
 }
 
-void LastingFault::Run() {
+void LastingFault::Run(const ProblemRules& problems) {
   World& world = cluster_.world();
   Dice& dice = cluster_.dice();
   Deploy();
@@ -100,6 +100,9 @@ void LastingFault::Run() {
   }
   CheckMoves(before);
   CheckNewWork();
+  // After this time, a service that waits for the victim has been down for more than a minute.
+  world.RunUntil(world.now() + std::chrono::seconds(2));
+  problems.CheckCalm();
   SetFault(false);
 }
 

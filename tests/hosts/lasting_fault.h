@@ -14,6 +14,7 @@
 
 #include "cluster/control/context.h"
 #include "tests/hosts/host_faults.h"
+#include "tests/hosts/problem_rules.h"
 
 namespace keelson::sim {
 
@@ -23,7 +24,7 @@ class LastingFault {
   LastingFault(SimCluster& cluster, const Rules& rules, HostFaults::Hosts& hosts);
 
   // Deploys two applications, causes a fault, checks the rules, and ends the fault.
-  void Run();
+  void Run(const ProblemRules& problems);
 
  private:
   enum class Kind { kEngineStops, kLiveRestore, kDiskFull, kIsolation, kOneLink, kAllLinks };

@@ -13,6 +13,7 @@
 #include "tests/hosts/lasting_fault.h"
 #include "tests/hosts/one_at_most.h"
 #include "tests/hosts/person.h"
+#include "tests/hosts/problem_rules.h"
 #include "tests/hosts/quiet.h"
 #include "tests/hosts/rules.h"
 #include "tests/hosts/run_copies.h"
@@ -28,9 +29,10 @@ constexpr std::chrono::seconds kLeastTrouble{25};
 constexpr std::chrono::seconds kMostTrouble{75};
 constexpr std::chrono::seconds kTimeout{240};
 
-void AwaitQuiet(World& world, const Quiet& quiet, const Rules& rules) {
+void AwaitQuiet(World& world, const Quiet& quiet, const Rules& rules, ProblemRules& problems) {
   world.RunUntil(world.now() + kTimeout, [&quiet] { return quiet.Trouble().empty(); });
   if (const std::string trouble = quiet.Trouble(); !trouble.empty()) rules.Broken(trouble);
+  problems.AwaitHealed();
 }
 
 // A host that follows only its own networks must set them up as if it followed everything.
@@ -71,6 +73,7 @@ SeedResult RunApplications(uint64_t seed) {
     hosts.back()->StartAgent();
   }
   OneAtMost one_at_most(cluster, rules, hosts);
+  ProblemRules problems(cluster, rules, hosts);
   OldBackup backup(cluster, rules, hosts);
   DataRules data(cluster, rules, hosts, backup);
   std::vector<std::unique_ptr<Person>> people;
@@ -96,11 +99,11 @@ SeedResult RunApplications(uint64_t seed) {
   const Quiet quiet(rules, hosts);
   // Ways may still be cut, and orders on their way.
   world.RunUntil(world.now() + std::chrono::seconds(35));
-  AwaitQuiet(world, quiet, rules);
+  AwaitQuiet(world, quiet, rules, problems);
   LastingFault lasting(cluster, rules, hosts);
   if (!together && cluster.dice().OneIn(2)) {
-    lasting.Run();
-    AwaitQuiet(world, quiet, rules);
+    lasting.Run(problems);
+    AwaitQuiet(world, quiet, rules, problems);
   }
   for (const auto& host : hosts) {
     if (!host->is_manager) CheckNarrowView(cluster, rules, *host);

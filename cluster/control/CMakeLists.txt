@@ -27,7 +27,6 @@ keelson_library(keelson_control
     waits/failure_output.cc
     deploy/forecast.cc
     containers/follow_logs.cc
-    apps/health.cc
     waits/reachability.cc
     hosts/hosts.cc
     images/image_builder.cc

@@ -1,151 +1,75 @@
 #include "cluster/events/alerts.h"
 
-#include "absl/algorithm/container.h"
+#include <algorithm>
+#include <utility>
+
 #include "absl/strings/str_cat.h"
-#include "cluster/model/host_health.h"
-#include "cluster/model/job_records.h"
-#include "cluster/model/mirror.h"
-#include "cluster/model/route_health.h"
 
 namespace keelson::events {
 namespace {
 
-class Collector {
- public:
-  Collector(const model::ClusterView& view, model::Millis now) : view_(view), now_(now) {}
-
-  Alerts Collect() {
-    AddHosts();
-    for (const auto& [id, app] : view_.apps()) {
-      if (app.desired && app.status) AddApplication(id, *app.status);
-    }
-    AddJobs();
-    AddBackups();
-    AddCopies();
-    for (const std::string& host : TlsNamesOf(view_)) {
-      const std::string name = CertificateNameFor(view_, host);
-      const auto problem =
-          ProblemOfCertificate(view_.records().Find<model::Certificate>({name}), now_);
-      if (!problem || problem->kind == model::RouteProblem::Kind::kPending) continue;
-      // It is repeated each day, because it gets worse by itself.
-      Add("certificate",
-          {now_, std::nullopt, "certificate " + name, "needs attention", problem->message},
-          now_ / 86'400'000);
-    }
-    return std::move(alerts_);
+// Whether the absence of the alert's problem proves nothing.
+bool MayStillHold(const model::StoredEvent& alert, const model::ClusterView& view,
+                  const status::Observations& observed) {
+  constexpr std::string_view kHostSubject = "host ";
+  if (!observed.failed_reads.empty() || observed.no_quorum) return true;
+  if (alert.alert == InfoOf(status::Kind::kMemberDown).name) return !observed.members;
+  if (alert.subject.starts_with(kHostSubject)) {
+    const auto host = view.hosts().find(alert.subject.substr(kHostSubject.size()));
+    if (host == view.hosts().end() || host->second.drained()) return false;
+    return !host->second.unreadable.empty() || (host->second.info && !host->second.live);
   }
+  const auto app = view.apps().find(alert.app.value_or(model::AppId()));
+  return app != view.apps().end() && !app->second.unreadable.empty();
+}
 
- private:
-  void Add(const char* kind, model::StoredEvent event, int64_t occurrence = 0) {
-    event.alert = kind;
-    event.occurrence = absl::StrCat(occurrence);
-    alerts_.emplace(absl::StrCat(kind, "/", event.subject), event);
-  }
-
-  void AddHosts() {
-    constexpr model::Millis kLasting = 60'000;
-    for (const auto& [name, host] : view_.hosts()) {
-      // A drained host is expected to go down.
-      if (!host.info || host.drained()) continue;
-      const std::string subject = "host " + name;
-      if (!host.live && now_ - host.info->reporting_since > 5000)
-        Add("host-lost", {now_, std::nullopt, subject, "is lost", "its agent does not report"});
-      for (const model::HostProblem& problem : OwnProblemsOf(host)) {
-        if (now_ - problem.since >= kLasting)
-          Add("host-problem", {now_, std::nullopt, subject, problem.message});
-      }
-    }
-  }
-
-  void AddApplication(const model::AppId& app, const model::RolloutStatus& status) {
-    using Step = model::RolloutStatus::Step;
-    constexpr model::Millis kOverdue = 120'000;
-    if (status.step == Step::kFailed || status.step == Step::kRollingBack ||
-        status.step == Step::kRolledBack) {
-      Add("release-failed",
-          {now_, app, absl::StrCat("application ", app.str(), ", release ", status.release),
-           "has failed", status.message},
-          status.attempt);
-    }
-    for (const auto* const entry : view_.TasksOf(app)) {
-      const model::Task& task = entry->second;
-      if (!task.allocation || !task.status || task.allocation->is_job() || task.allocation->stopped)
-        continue;
-      const bool fails = task.status->failing() ||
-                         (task.status->phase == model::Phase::kFailed && !task.status->refused());
-      // The failure of a new container is reported as that of its release.
-      const int64_t release = task.allocation->release;
-      const bool is_on_trial = release > status.good.value_or(0) ||
-                               (status.step == Step::kRollingBack && release == status.release);
-      // A rollout may wait without a limit for a service with data, and does not fail meanwhile.
-      const bool is_awaited = status.step == Step::kRolling && task.status->running &&
-                              now_ - task.status->since >= kOverdue &&
-                              absl::c_any_of(status.waiting, [&task](const model::Waiting& one) {
-                                return one.service == task.allocation->service() &&
-                                       one.slot == task.allocation->slot.number;
-                              });
-      if (!fails || (is_on_trial && !is_awaited) || !view_.IsLive(entry->first.host)) continue;
-      Add("service-failing", {now_, app, "service " + task.allocation->slot.service.ToString(),
-                              "fails on " + entry->first.host, task.status->message});
-    }
-  }
-
-  void AddJobs() {
-    for (const auto& [key, status] : view_.records().Of<model::ScheduleStatus>()) {
-      const model::AppId app(key.scope);
-      const std::string subject = absl::StrCat("job ", key.scope, "/", key.name);
-      if (status.error) Add("job-failed", {now_, app, subject, "cannot run", *status.error});
-      if (const model::JobRun* const run = status.LastFailure()) {
-        const char* const what =
-            run->state == model::JobRun::State::kUnknown ? "has an unknown result" : "has failed";
-        Add("job-failed", {now_, app, subject, what, run->name + ": " + run->message},
-            run->started);
-      }
-    }
-  }
-
-  void AddCopies() {
-    constexpr model::Millis kLasting = 300'000;
-    for (const auto& [key, mirror] : view_.records().Of<model::Mirror>()) {
-      const auto* const copy = view_.records().Find<model::CopyState>({key.name, mirror.primary});
-      if (mirror.removed || copy == nullptr || copy->current || copy->term != mirror.term ||
-          now_ - copy->since < kLasting)
-        continue;
-      Add("copy-stale", {now_, mirror.app, "mirror " + key.name, "has no current second copy",
-                         "its services cannot fail over; see `kvctl volume ls`"});
-    }
-  }
-
-  void AddBackups() {
-    for (const auto& [key, status] : view_.records().Of<model::BackupStatus>()) {
-      const model::AppId app(key.scope);
-      if (!view_.apps().contains(app)) continue;
-      for (const auto& [kind, attempts] :
-           {std::pair("backup of ", &status.failed), {"drill of ", &status.drills}}) {
-        for (const auto& [volume, attempt] : *attempts) {
-          if (attempt.error)
-            Add("backup-failed", {now_, app, kind + volume, "has failed", *attempt.error},
-                attempt.time);
-        }
-      }
-    }
-    for (const auto& [key, status] : view_.records().Of<model::StoreBackupStatus>()) {
-      if (!status.error || view_.records().Find<model::BackupTarget>(key) == nullptr) continue;
-      Add("backup-failed",
-          {now_, std::nullopt, "backup of the store to " + key.name, "has failed", *status.error},
-          status.attempted);
-    }
-  }
-
-  const model::ClusterView& view_;
-  const model::Millis now_;
-  Alerts alerts_;
-};
+// No leader can store these alerts, so the agents send them by themselves.
+bool StopsTheLeader(status::Kind kind) {
+  return kind == status::Kind::kNoQuorum || kind == status::Kind::kStoreFull ||
+         kind == status::Kind::kNoScheduler;
+}
 
 }  // namespace
 
-Alerts AlertsOf(const model::ClusterView& view, model::Millis now) {
-  return Collector(view, now).Collect();
+model::StoredEvent AlertOf(const status::Problem& problem, model::Millis now) {
+  return {.time = now,
+          .app = problem.app,
+          .subject = problem.subject,
+          .what = problem.what,
+          .why = problem.why,
+          .alert = InfoOf(problem.kind).name,
+          .occurrence = absl::StrCat(problem.occurrence),
+          .advice = problem.advice};
+}
+
+Alerts AlertTracker::Changes(const Alerts& open, const model::ClusterView& view, model::Millis now,
+                             const status::Observations& observed) {
+  constexpr model::Millis kQuietBeforeEnd = 60'000;  // A crash loop has calm moments.
+  constexpr model::Millis kRepeatAfter = 3'600'000;
+  Alerts changes;
+  auto was_present = std::exchange(present_since_, {});
+  for (const status::Problem& problem : status::ProblemsOf(view, now, observed)) {
+    if (problem.quiet || StopsTheLeader(problem.kind)) continue;
+    const std::string id = problem.id();
+    const model::Millis seen = present_since_[id] = was_present.try_emplace(id, now).first->second;
+    const model::Millis age = now - std::min({now, seen, problem.since.value_or(now)});
+    const model::StoredEvent event = AlertOf(problem, now);
+    const auto known = open.find(id);
+    const bool begins = known == open.end() && age >= InfoOf(problem.kind).alert_after;
+    const bool repeats = known != open.end() && problem.occurrence != 0 &&
+                         event.occurrence != known->second.occurrence &&
+                         now - known->second.time >= kRepeatAfter;
+    if (begins || repeats) changes.emplace(id, event);
+  }
+
+  auto was_absent = std::exchange(absent_since_, {});
+  for (const auto& [id, alert] : open) {
+    if (present_since_.contains(id) || MayStillHold(alert, view, observed)) continue;
+    const model::Millis since = absent_since_[id] = was_absent.try_emplace(id, now).first->second;
+    if (now - since >= kQuietBeforeEnd)
+      changes[id] = {now, alert.app, alert.subject, "the alert has ended", "", alert.alert, true};
+  }
+  return changes;
 }
 
 }  // namespace keelson::events

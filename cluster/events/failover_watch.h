@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "cluster/events/alerts.h"
+#include "cluster/model/cluster_view.h"
 
 namespace keelson::events {
 
@@ -12,12 +12,13 @@ namespace keelson::events {
 // results of the others.
 class FailoverWatch {
  public:
-  Alerts Update(const model::ClusterView& view, model::Millis now);
+  // Returns each such service with the reason.
+  std::map<model::ServiceId, std::string> Update(const model::ClusterView& view, model::Millis now);
 
  private:
   struct Result {
     model::Millis at = 0;
-    Alerts alerts = {};
+    std::map<model::ServiceId, std::string> blocked = {};
   };
   std::map<std::string, Result> by_primary_;
 };

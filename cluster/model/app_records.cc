@@ -75,6 +75,7 @@ void Describe(Fields<Waiting>& field) {
   field("service", &Waiting::service, kAlways);
   field("slot", &Waiting::slot);
   field("reason", &Waiting::reason, kAlways);
+  field("unplaced", &Waiting::unplaced);
 }
 
 // A scheduler of release d3e5289 carries these fields along without updating them. They are

@@ -84,6 +84,7 @@ struct Waiting {
   std::string service = {};
   int64_t slot = SlotId::kGlobal;
   std::string reason = {};
+  bool unplaced = false;  // No host can take it. An older scheduler does not set this.
   Origin origin = {};
   friend bool operator==(const Waiting&, const Waiting&) = default;
 };

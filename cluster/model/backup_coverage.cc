@@ -163,25 +163,6 @@ std::optional<Millis> CoveredVolume::Due() const {
   return rule->schedule->NextAfter(std::max(newest->time, record->copied ? 0 : record->generation));
 }
 
-std::vector<std::string> BackupCoverage::Problems(Millis now) const {
-  constexpr Millis kLateAfter = 3'600'000;
-  std::vector<std::string> problems = errors;
-  if (retention_error) problems.push_back("old backups were not removed: " + *retention_error);
-  for (const auto& [name, volume] : volumes) {
-    if (!volume.rule) continue;
-    if (volume.failed) {
-      problems.push_back(absl::StrCat("the last backup of ", name,
-                                      " failed: ", volume.failed->error.value_or("")));
-    } else if (const auto due = volume.Due(); due && now > *due + kLateAfter) {
-      problems.push_back(absl::StrCat("the backup of ", name, " is more than an hour late"));
-    }
-    if (volume.drill && volume.drill->error && !volume.rule->check.empty())
-      problems.push_back(
-          absl::StrCat("the last drill of ", name, " failed: ", *volume.drill->error));
-  }
-  return problems;
-}
-
 BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& application) {
   if (const auto exceeded = ExceededLimit(view, application.name, application))
     return {.errors = {*exceeded}};

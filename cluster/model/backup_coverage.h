@@ -41,9 +41,6 @@ struct BackupCoverage {
   std::vector<std::string> errors = {};  // Of the configuration.
   std::optional<std::string> retention_error = {};
   std::optional<BackupAttempt> loss = {};
-
-  // The errors, the failed backups and drills, and the backups that are late.
-  std::vector<std::string> Problems(Millis now) const;
 };
 
 BackupCoverage CoverageOf(const ClusterView& view, const ApplicationSpec& application);

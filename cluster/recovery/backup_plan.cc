@@ -132,22 +132,4 @@ absl::Status CheckNoRecovery(const model::ClusterView& view) {
       "recover` again, with --skip for the applications that you give up");
 }
 
-std::vector<std::string> StoreBackupProblems(const model::ClusterView& view, model::Millis now) {
-  if (const absl::Status idle = CheckNoRecovery(view); !idle.ok()) {
-    return {std::string(idle.message())};
-  }
-  std::vector<std::string> problems;
-  for (const auto& [target, plan] : PlanBackups(view)) {
-    const std::string subject = "the backup of the store and the releases to " + target;
-    if (plan.last.error) {
-      problems.push_back(absl::StrCat(subject, " failed: ", *plan.last.error));
-    } else if (!plan.last.saved) {
-      problems.push_back(subject + " has not been made yet");
-    } else if (now > plan.schedule.NextAfter(plan.last.attempted).value_or(now) + 60 * kMinute) {
-      problems.push_back(subject + " is more than an hour late");
-    }
-  }
-  return problems;
-}
-
 }  // namespace keelson::recovery

@@ -51,7 +51,4 @@ const model::Release* SettledRelease(const model::AppView& app);
 // FailedPrecondition while `kvctl cluster recover` is unfinished.
 absl::Status CheckNoRecovery(const model::ClusterView& view);
 
-// Failed and late backups of the store, in words.
-std::vector<std::string> StoreBackupProblems(const model::ClusterView& view, model::Millis now);
-
 }  // namespace keelson::recovery

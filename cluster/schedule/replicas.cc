@@ -261,6 +261,7 @@ class ServiceReplicas {
   void WaitForHost(const Slot& slot, const Placer::Choice& choice) {
     constexpr model::Millis kHostsHaveListedVolumes = 15000;
     Wait(slot, choice.reason);
+    result_.waiting.back().unplaced = true;
     if (!choice.needs_user) return;
     const std::string& name = service_.service().name;
     const model::Millis deadline = input_.rollout.status().since + kHostsHaveListedVolumes;

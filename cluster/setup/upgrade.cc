@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/try.h"
-#include "cluster/control/apps/health.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/setup/inventory.h"
+#include "cluster/status/app_health.h"
 
 namespace keelson::setup {
 namespace {
@@ -143,7 +143,7 @@ class Upgrader {
       return absl::FailedPreconditionError(host + " has not reported the new version");
     }
     for (const auto& [app, records] : before_.apps()) {
-      if (control::HealthOf(before_, app).degraded() || !control::HealthOf(view, app).degraded())
+      if (status::HealthOf(before_, app).degraded() || !status::HealthOf(view, app).degraded())
         continue;
       return absl::FailedPreconditionError(absl::StrCat(
           "the application ", app.str(), " is no longer ready; see `kvctl ps -p ", app.str(), "`"));

@@ -2,6 +2,7 @@
 // and print this list.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -14,6 +15,7 @@ namespace keelson::status {
 // docs/health.md describes each kind.
 enum class Kind {
   kNoQuorum,
+  kStoreFull,
   kMemberDown,
   kNoScheduler,
   kUnreadable,
@@ -25,11 +27,12 @@ enum class Kind {
   kReleaseFailed,
   kServiceFailing,
   kServiceUnplaced,
-  kServiceDown,  // It has not served for a while. That may be a slow start, so no wait gives up.
+  kServiceDown,  // A replica does not serve. That may be a slow start, so no wait gives up.
   kJobFailed,
   kVolumeUnavailable,
   kCopyStale,
   kMirrorProblem,
+  kFailoverBlocked,
   kBackupFailed,
   kBackupLate,
   kRouteBroken,
@@ -73,6 +76,7 @@ struct Problem {
 
   // The key of its alert. Problems with equal ids share one alert.
   std::string id() const;
+  bool IsOfBackup() const { return kind == Kind::kBackupFailed || kind == Kind::kBackupLate; }
 };
 using Problems = std::vector<Problem>;
 
@@ -86,6 +90,7 @@ struct MemberHealth {
 struct Observations {
   std::optional<std::vector<MemberHealth>> members = {};  // Absent if their health is unknown.
   std::optional<std::string> no_quorum = {};              // The evidence, if the store has none.
+  std::optional<std::string> store_full = {};             // The evidence, if it refuses writes.
   std::vector<std::string> failed_reads = {};             // The error of each.
   // The reader may read only some applications, so the absence of other records proves nothing.
   bool partial = false;
@@ -94,7 +99,7 @@ struct Observations {
   std::map<model::ServiceId, std::string> blocked_failovers = {};
 };
 
-// In the order of the kinds, in which a cause comes before its effects.
+// Sorted by kind.
 Problems ProblemsOf(const model::ClusterView& view, model::Millis now,
                     const Observations& observed = {});
 

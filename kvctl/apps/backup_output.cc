@@ -4,11 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
 #include "base/json.h"
-#include "cluster/control/cluster_reader.h"
 #include "cluster/model/codec.h"
-#include "cluster/recovery/backup_plan.h"
 #include "kvctl/apps/display.h"
 
 namespace keelson::kvctl {
@@ -20,20 +17,10 @@ bool NeedsBackup(const model::CoveredVolume& volume) {
 
 std::string MethodOfRule(const model::BackupRule& rule) { return model::Encode(*rule.method).text; }
 
-void AddRecentLoss(const std::optional<model::BackupAttempt>& loss, model::Millis now,
-                   const char* check, const std::string& subject, std::vector<Finding>* findings) {
-  constexpr model::Millis kShownFor = int64_t{7} * 24 * 3'600'000;
-  if (!loss || now >= loss->time + kShownFor) return;
-  findings->push_back(
-      {Finding::Level::kWarning, check, subject,
-       absl::StrCat("found ", AgeOf(loss->time), " ago: ", loss->error.value_or("")),
-       "If the target has lost files, find out what removes them. Later backups upload the data "
-       "again."});
-}
-
 }  // namespace
 
-std::string BackupSummary(const model::BackupCoverage& coverage) {
+std::string BackupSummary(const control::ApplicationSummary& app) {
+  const model::BackupCoverage& coverage = app.backups;
   std::optional<model::Millis> oldest;
   size_t without = coverage.unmounted.size();
   for (const auto& [name, volume] : coverage.volumes) {
@@ -46,7 +33,8 @@ std::string BackupSummary(const model::BackupCoverage& coverage) {
   std::string text = without > 0 ? "none" : "-";
   if (oldest) text = AgeOf(*oldest) + " ago";
   if (oldest && without > 0) absl::StrAppend(&text, ", ", without, " without");
-  if (!coverage.Problems(absl::ToUnixMillis(absl::Now())).empty()) text += " (see `kvctl doctor`)";
+  if (std::ranges::any_of(app.problems, &status::Problem::IsOfBackup))
+    text += " (see `kvctl doctor`)";
   return text;
 }
 
@@ -107,42 +95,24 @@ void PrintLostData(const control::TaskList& list, std::ostream& out) {
     out << "to continue from that backup, run `kvctl volume restore" << restorable << "`\n";
 }
 
-void AddVolumeBackupFindings(const control::Context& context, std::vector<Finding>* findings) {
-  constexpr char kCheck[] = "volume backups";
-  constexpr char kStoreCheck[] = "cluster backups";
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return;
-  for (const std::string& problem : recovery::StoreBackupProblems(*view, context.now())) {
-    findings->push_back({Finding::Level::kFailure, kStoreCheck, "", problem,
-                         "Remove the cause, and run `kvctl cluster backup`."});
-  }
-  for (const auto& [target, status] : view->records().Of<model::StoreBackupStatus>())
-    AddRecentLoss(status.loss, context.now(), kStoreCheck, target.name, findings);
+void AddBackupAges(const model::ClusterView& view, std::vector<Finding>* findings) {
   // Backups are optional, so data without them is a hint and not a warning.
   std::vector<std::string> ages;
   bool is_complete = true;
-  for (const auto& [id, records] : view->apps()) {
-    const std::string& app = id.str();
-    const model::BackupCoverage coverage = CoverageOf(*view, id);
-    const std::vector<std::string> problems = coverage.Problems(context.now());
-    for (const std::string& problem : problems) {
-      findings->push_back({Finding::Level::kFailure, kCheck, app, problem,
-                           absl::StrCat("Remove the cause, and run `kvctl volume backup -p ", app,
-                                        "` or the drill again.")});
-    }
+  for (const auto& [id, records] : view.apps()) {
+    const model::BackupCoverage coverage = CoverageOf(view, id);
     for (const auto& [name, volume] : coverage.volumes) {
-      if (!problems.empty() || !NeedsBackup(volume)) continue;
+      if (volume.failed || !NeedsBackup(volume)) continue;
       ages.push_back(name +
                      (volume.LastGood() ? " " + AgeOf(volume.newest->time) + " ago" : " never"));
       is_complete &= volume.LastGood().has_value();
     }
     for (const std::string& name : coverage.unmounted) ages.push_back(name + " never");
     is_complete &= coverage.unmounted.empty();
-    AddRecentLoss(coverage.loss, context.now(), kCheck, app, findings);
   }
   if (ages.empty()) return;
   findings->push_back(
-      {is_complete ? Finding::Level::kOk : Finding::Level::kHint, kCheck, "",
+      {is_complete ? Finding::Level::kOk : Finding::Level::kHint, "volume backups", "",
        "last good backups: " + absl::StrJoin(ages, ", "),
        is_complete ? "" : "Some volumes have no backup. See `kvctl help backup-target default`."});
 }

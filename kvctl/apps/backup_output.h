@@ -11,10 +11,10 @@
 namespace keelson::kvctl {
 
 // Returns "3 h ago" for the oldest of the volumes' last backups, or "none".
-std::string BackupSummary(const model::BackupCoverage& coverage);
+std::string BackupSummary(const control::ApplicationSummary& app);
 std::string BackupsJson(const model::BackupCoverage& coverage);
 void PrintBackupPlan(const model::BackupCoverage& coverage, std::ostream& out);
 void PrintLostData(const control::TaskList& list, std::ostream& out);
-void AddVolumeBackupFindings(const control::Context& context, std::vector<Finding>* findings);
+void AddBackupAges(const model::ClusterView& view, std::vector<Finding>* findings);
 
 }  // namespace keelson::kvctl

@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/mirror/controllers/placement.h"
@@ -101,28 +100,6 @@ void CopiesListing::PrintWarnings(std::ostream& out) const {
     if (!app_ || warning.app == app_)
       out << CopyWarningText(warning) << ". " << warning.advice << "\n";
   }
-}
-
-std::vector<Finding> CopiesListing::Findings() const {
-  std::vector<Finding> findings;
-  for (const mirror::Warning& warning : mirror::WarningsIn(view_)) {
-    const bool is_blocked = warning.kind == mirror::Warning::Kind::kBlocked;
-    findings.push_back({.level = is_blocked ? Finding::Level::kFailure : Finding::Level::kWarning,
-                        .check = "copies",
-                        .evidence = CopyWarningText(warning),
-                        .advice = warning.advice});
-  }
-  for (const auto& [service, reason] :
-       mirror::FindBlockedFailovers(view_, absl::ToUnixMillis(absl::Now()))) {
-    findings.push_back(
-        {.level = Finding::Level::kWarning,
-         .check = "copies",
-         .evidence = service.ToString() + " could not start after a fail-over: " + reason,
-         .advice = "Make room for it on the host of its second copy."});
-  }
-  if (findings.empty() && !view_.records().Of<model::Mirror>().empty())
-    findings.push_back({.check = "copies", .evidence = "every mirrored volume has a current copy"});
-  return findings;
 }
 
 void PrintSurvival(const mirror::Survival& survival, std::ostream& out) {

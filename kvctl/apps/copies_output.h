@@ -9,7 +9,6 @@
 #include "cluster/compose/pack.h"
 #include "cluster/mirror/controllers/survival.h"
 #include "kvctl/apps/session.h"
-#include "kvctl/members/doctor.h"
 
 namespace keelson::kvctl {
 
@@ -27,7 +26,6 @@ class CopiesListing {
   std::string Json(const std::string& volume, const std::string& host) const;
 
   void PrintWarnings(std::ostream& out) const;
-  std::vector<Finding> Findings() const;
 
  private:
   std::optional<std::string> MirrorOn(const std::string& volume, const std::string& host) const;

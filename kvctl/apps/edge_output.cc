@@ -7,20 +7,10 @@
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/codec.h"
-#include "cluster/model/event_records.h"
 #include "cluster/model/job_records.h"
+#include "cluster/status/problem.h"
 
 namespace keelson::kvctl {
-namespace {
-
-std::optional<std::string> ProblemOfJob(const model::ScheduleStatus& status) {
-  const model::JobRun* const failure = status.LastFailure();
-  if (status.error || failure == nullptr) return status.error;
-  return absl::StrCat(failure->name, ": ", model::Encode(failure->state).text, ", ",
-                      failure->message);
-}
-
-}  // namespace
 
 std::string MomentText(model::Millis time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%S %Z", absl::FromUnixMillis(time),
@@ -64,42 +54,20 @@ void PrintRoutesAndJobs(const Session& session, const model::AppId& app) {
   control::Context quiet = session.context();
   quiet.on_progress = {};
   const auto view = control::ReadCluster(quiet, app).Get();
-  if (!view.ok()) return;
   std::ostream& out = session.invocation().err();
+  if (!view.ok()) {
+    out << "can't read the state of routes and jobs: " << view.status().message() << "\n";
+    return;
+  }
   PrintRoutes(RouteStatesOf(*view, app, quiet.now()), out);
   for (const auto& [key, status] : view->records().Of<model::ScheduleStatus>()) {
     if (key.scope != app.str()) continue;
-    const auto problem = ProblemOfJob(status);
     out << "job " << key.name << ": "
-        << (status.next ? "next run " + MomentText(*status.next) : "not scheduled")
-        << (problem ? "; " + EscapeMessage(*problem) : "") << "\n";
+        << (status.next ? "next run " + MomentText(*status.next) : "not scheduled") << "\n";
   }
-}
-
-void AddEdgeFindings(const control::Context& context, std::vector<Finding>* findings) {
-  using Level = Finding::Level;
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return;
-  for (const model::RouteState& state : RouteStatesOf(*view, std::nullopt, context.now())) {
-    if (!state.problem) continue;
-    findings->push_back(
-        {state.problem->kind == model::RouteProblem::Kind::kBroken ? Level::kFailure
-                                                                   : Level::kWarning,
-         "routes", "", state.url() + ": " + state.problem->message,
-         "`kvctl ingress ls` and `kvctl cert ls` list all routes and certificates."});
-  }
-  for (const auto& [key, status] : view->records().Of<model::ScheduleStatus>()) {
-    const auto problem = ProblemOfJob(status);
-    if (!problem) continue;
-    findings->push_back(
-        {Level::kWarning, "jobs", "", absl::StrCat(key.scope, "/", key.name, ": ", *problem),
-         absl::StrCat("`kvctl jobs -p ", key.scope, " ", key.name, "` lists its runs.")});
-  }
-  for (const auto& [key, status] : view->records().Of<model::WebhookStatus>()) {
-    if (!status.error) continue;
-    findings->push_back({Level::kWarning, "webhooks", "",
-                         absl::StrCat("the webhook ", key.name, " fails: ", *status.error),
-                         "Repair the receiver, and run `kvctl webhook test " + key.name + "`."});
+  for (const status::Problem& problem : status::ProblemsOf(*view, quiet.now())) {
+    if (problem.app == app && (problem.kind == status::Kind::kJobFailed || problem.IsOfBackup()))
+      out << EscapeMessage(problem.cause) << "\n";
   }
 }
 

@@ -1,4 +1,4 @@
-// What `up`, `ps` and `doctor` say about routes, jobs and webhooks.
+// What `up` and `ps` say about routes and jobs.
 #pragma once
 
 #include <iosfwd>
@@ -6,7 +6,6 @@
 
 #include "cluster/model/route_health.h"
 #include "kvctl/apps/session.h"
-#include "kvctl/members/doctor.h"
 
 namespace keelson::kvctl {
 
@@ -16,8 +15,6 @@ std::string RoutesJson(const std::vector<model::RouteState>& states);
 
 // The routes and the jobs of the application, on stderr.
 void PrintRoutesAndJobs(const Session& session, const model::AppId& app);
-
-void AddEdgeFindings(const control::Context& context, std::vector<Finding>* findings);
 
 // "2026-01-31 03:00:00 UTC", in this computer's time zone.
 std::string MomentText(model::Millis time);

@@ -127,9 +127,16 @@ ExitCode RunPs(Invocation& invocation) {
   return session.ListingExitCode();
 }
 
+std::optional<model::TaskProblem> FirstProblem(const status::Problems& problems) {
+  for (const status::Problem& problem : problems) {
+    if (!problem.quiet) return model::TaskProblem{problem.cause, problem.since.value_or(0)};
+  }
+  return std::nullopt;
+}
+
 void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answer,
                        JsonArray* array) {
-  const auto& [app, status, tasks, ready, health, backups] = summary;
+  const auto& [app, status, tasks, ready, health, backups, problems] = summary;
   std::string step = status ? model::StepName(status->step) : "forgotten";
   if (status && status->step == model::RolloutStatus::Step::kReady && health.degraded()) {
     step = "degraded";
@@ -138,8 +145,8 @@ void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answe
   std::string counts = absl::StrCat(health.serving, " of ", health.expected, " ready");
   if (health.completed > 0) absl::StrAppend(&counts, ", ", health.completed, " completed");
   if (health.stopped > 0) absl::StrAppend(&counts, ", ", health.stopped, " stopped");
-  const std::optional<model::TaskProblem>& problem = health.problem;
-  answer->rows.push_back({app.str(), step, std::to_string(release), counts, BackupSummary(backups),
+  const std::optional<model::TaskProblem> problem = FirstProblem(problems);
+  answer->rows.push_back({app.str(), step, std::to_string(release), counts, BackupSummary(summary),
                           problem ? WithAge(problem->message, problem->since) : ""});
   absl::StrAppend(&answer->plain, app.str(), "\n");
   JsonObject object;

@@ -9,6 +9,7 @@
 #include "cluster/model/codec.h"
 #include "cluster/recovery/backup_plan.h"
 #include "cluster/recovery/target_admin.h"
+#include "cluster/status/problem.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/edge_output.h"
@@ -81,8 +82,10 @@ ExitCode RunTargetLs(Invocation& invocation) {
   }
   answer.json = JsonObject().Raw("targets", array.Done()).Done();
   invocation.writer().Show(answer);
-  for (const std::string& problem : recovery::StoreBackupProblems(*view, session.context().now())) {
-    invocation.err() << "Warning: " << EscapeMessage(problem) << "\n";
+  for (const status::Problem& problem : status::ProblemsOf(*view, session.context().now())) {
+    if (problem.app || !problem.IsOfBackup()) continue;
+    invocation.err() << "Warning: " << EscapeMessage(problem.cause) << ". " << problem.advice
+                     << "\n";
   }
   return session.ListingExitCode();
 }

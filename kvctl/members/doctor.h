@@ -17,6 +17,11 @@ struct Finding {
   std::string member = {};    // empty: the cluster's
   std::string evidence = {};  // what was seen, with numbers
   std::string advice = {};    // the next step; empty where all is well
+  // Set if the finding is a status::Problem.
+  std::string kind = {};
+  std::string subject = {};
+  std::string application = {};
+  std::string host = {};
 };
 
 // Every check's verdict, the worst first.

@@ -1,6 +1,4 @@
 // Whole agents whose engine, disk or network fails, and what users see of it.
-#include "cluster/control/apps/health.h"
-
 #include "cluster/control/apps/listing.h"
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/cluster_reader.h"
@@ -8,6 +6,7 @@
 #include "cluster/control/hosts/drain.h"
 #include "cluster/control/hosts/hosts.h"
 #include "cluster/control/waits/service_wait.h"
+#include "cluster/status/app_health.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -28,7 +27,7 @@ class HealthTest : public ControlTest {
                 address + R"("}]})");
   }
   sim::SimHost& HostOfWeb() { return *hosts_[HostOf("web") == "h1" ? 0 : 1]; }
-  ApplicationHealth Health() const { return HealthOf(rules_.truth(), shop_); }
+  status::ApplicationHealth Health() const { return status::HealthOf(rules_.truth(), shop_); }
   bool Reports(const sim::SimHost& host, Kind kind) const {
     const auto problems = model::ProblemsOf(rules_.truth(), host.name());
     return !problems.empty() && problems.front().kind == kind;
@@ -42,7 +41,8 @@ TEST_F(HealthTest, AnExclusiveContainerThatStopsWithItsEngineMovesToAnotherHost)
   first.StopEngine(LiveRestore::kNo);
   Pass(std::chrono::seconds(3));
   ASSERT_TRUE(Health().degraded());
-  EXPECT_THAT(Health().problem->message, HasSubstr("has no working container engine"));
+  EXPECT_THAT(Value(ListApplications(context_)).at(0).problems.at(0).cause,
+              HasSubstr("has no working container engine"));
   RunUntil([this] { return !Health().degraded(); });
   EXPECT_NE(HostOf("web"), first.name());
   first.StartEngine();

@@ -96,9 +96,10 @@ TEST_F(CopiesTest, APrimaryThatReachesNoCopyRaisesAnAlertAndTheStaleImageStays) 
   Pass(15);
   const std::vector<int64_t> stale = DeviceOn(*before.copy).image.data;
   const std::string alert = "copy-stale/mirror " + name();
-  EXPECT_FALSE(events::AlertsOf(view(), sim_.context.now()).contains(alert));
+  EXPECT_FALSE(events::AlertTracker().Changes({}, view(), sim_.context.now()).contains(alert));
   Pass(200);
-  EXPECT_TRUE(events::AlertsOf(view(), sim_.context.now() + 100'000).contains(alert));
+  EXPECT_TRUE(
+      events::AlertTracker().Changes({}, view(), sim_.context.now() + 100'000).contains(alert));
   EXPECT_EQ(DeviceOn(*before.copy).image.data, stale);
   sim_.mirrors.drbd().Heal(sim_.Host(before.primary).address());
   EXPECT_TRUE(Heals());
@@ -120,7 +121,7 @@ TEST_F(CopiesTest, AFailoverIsKnownToBeBlockedOnceTheHostOfTheCopyIsFull) {
   EXPECT_EQ(mirror::FindBlockedFailovers(view(), sim_.context.now()).size(), 1U);
   EXPECT_TRUE(events::FailoverWatch()
                   .Update(view(), sim_.context.now())
-                  .contains("failover-blocked/shop/db"));
+                  .contains({model::AppId("shop"), "db"}));
 }
 
 TEST_F(CopiesTest, ADamagedFileSystemIsReportedUntilItIsMountedAgain) {

@@ -47,7 +47,7 @@ TEST_F(ShopTest, AnAnchorOfTheSameNameKeepsWorkingAndIsRemarked) {
 
 TEST_F(ShopTest, ARuleThatMatchesNoVolumeIsAProblem) {
   Deploy(With("{target: t, volumes: {'db:/typo': true}}"));
-  EXPECT_THAT(Coverage().Problems(0), ElementsAre(HasSubstr("db:/typo")));
+  EXPECT_THAT(Coverage().errors, ElementsAre(HasSubstr("db:/typo")));
 }
 
 TEST_F(ShopTest, ThePlanOfANewReleaseKnowsTheRulesThatMatchNothingYet) {

@@ -38,12 +38,17 @@ Future<std::vector<ApplicationSummary>> ListApplications(const Context& context)
   for (const auto& [app, records] : view.apps()) apps.insert(app);
   for (const auto& [app, names] : view.tasks_by_app()) apps.insert(app);
   std::erase_if(apps, [&reader](const AppId& app) { return reader.IsHidden(app); });
+  std::map<AppId, status::Problems> problems;
+  for (const status::Problem& problem : status::ProblemsOf(view, context.now())) {
+    if (problem.app) problems[*problem.app].push_back(problem);
+  }
   std::vector<ApplicationSummary> summaries;
   for (const AppId& app : apps) {
     ApplicationSummary summary{.app = app,
                                .status = StatusUnlessOrphaned(view, app),
-                               .health = HealthOf(view, app),
-                               .backups = CoverageOf(view, app)};
+                               .health = status::HealthOf(view, app),
+                               .backups = CoverageOf(view, app),
+                               .problems = std::move(problems[app])};
     for (const auto* const entry : view.TasksOf(app)) {
       const auto& [id, task] = *entry;
       if (!task.allocation) continue;

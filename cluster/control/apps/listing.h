@@ -6,11 +6,13 @@
 #include <string>
 #include <vector>
 
-#include "cluster/control/apps/health.h"
 #include "cluster/control/context.h"
 #include "cluster/model/app_records.h"
 #include "cluster/model/backup_coverage.h"
+#include "cluster/model/task_health.h"
 #include "cluster/model/task_status.h"
+#include "cluster/status/app_health.h"
+#include "cluster/status/problem.h"
 
 namespace keelson::control {
 
@@ -21,8 +23,9 @@ struct ApplicationSummary {
   std::optional<model::RolloutStatus> status = {};
   uint64_t tasks = 0;
   uint64_t ready_tasks = 0;
-  ApplicationHealth health = {};
+  status::ApplicationHealth health = {};
   model::BackupCoverage backups = {};
+  status::Problems problems = {};
 };
 
 // The result is sorted by name.

@@ -102,8 +102,9 @@ class MirrorWarnings {
 
   void Add(Kind kind, const std::string& text, std::string advice,
            std::optional<model::Millis> since = {}) {
-    out_.push_back({kind, mirror_.app, absl::StrCat(absl::StrJoin(volumes_, ", "), ": ", text),
-                    std::move(advice), since});
+    out_.push_back({kind, mirror_.app, absl::StrCat(topic_, " ", name_),
+                    absl::StrCat(absl::StrJoin(volumes_, ", "), ": ", text), std::move(advice),
+                    since});
   }
 
   bool AwaitsVolumes() const {
@@ -133,6 +134,7 @@ class MirrorWarnings {
   }
 
   void AddDamage() {
+    topic_ = "file system of mirror";
     if (!primary_->damaged) return;
     Add(Kind::kBlocked,
         absl::StrCat("the file system on ", mirror_.primary,
@@ -143,6 +145,7 @@ class MirrorWarnings {
 
   void AddSize() {
     constexpr int64_t kAlmostFull = 80;
+    topic_ = "size of mirror";
     const auto app = view_.apps().find(mirror_.app);
     const bool is_deployed = app != view_.apps().end() && app->second.desired;
     const int64_t wanted =
@@ -166,6 +169,7 @@ class MirrorWarnings {
   }
 
   void AddNotices() {
+    topic_ = "copy of mirror";
     for (const std::string& host : mirror_.kept) {
       Add(Kind::kNotice,
           host + " keeps a former copy, which may have writes that the valid one lacks",
@@ -191,6 +195,7 @@ class MirrorWarnings {
   const model::MirrorReport* const primary_;
   std::vector<Warning>& out_;
   std::vector<std::string> volumes_;
+  const char* topic_ = "mirror";  // Of the next warning. Each topic has an alert of its own.
 };
 
 Warning WarningOf(const model::ClusterView& view, Conversion conversion) {
@@ -207,11 +212,11 @@ Warning WarningOf(const model::ClusterView& view, Conversion conversion) {
     if (status.state == State::kUnavailable) conversion.error = status.detail;
   }
   if (!conversion.error) {
-    return {Warning::Kind::kUnderWay, conversion.app,
+    return {Warning::Kind::kUnderWay, conversion.app, "conversion of " + text,
             absl::StrCat(text, ": converting to ", goal, progress),
             "The conversion needs a ready application, and restarts its services once."};
   }
-  return {Warning::Kind::kBlocked, conversion.app,
+  return {Warning::Kind::kBlocked, conversion.app, "conversion of " + text,
           absl::StrCat(text, ": not converted to ", goal, ": ", *conversion.error),
           "Remove the cause, and run `kvctl up` again."};
 }
@@ -230,7 +235,7 @@ void AddUnmirrored(const model::ClusterView& view, const model::AppId& app,
     }
   }
   if (names.empty()) return;
-  out.push_back({Warning::Kind::kNotice, app,
+  out.push_back({Warning::Kind::kNotice, app, "data of " + app.str(),
                  absl::StrJoin(names, ", ") + ": only one host has this data",
                  "Paths of a host, external volumes and volumes with driver_opts are not mirrored; "
                  "use a plain named volume."});

@@ -39,9 +39,10 @@ struct Warning {
   };
   Kind kind = Kind::kNotice;
   model::AppId app = {};
-  std::string text = {};  // Begins with the names of the volumes.
+  std::string subject = {};  // "mirror NAME". It stays the same while the warning lasts.
+  std::string text = {};     // Begins with the names of the volumes.
   std::string advice = {};
-  std::optional<model::Millis> since = {};
+  std::optional<model::Millis> since = {};  // Set only if the second copy is stale.
 };
 std::vector<Warning> WarningsIn(const model::ClusterView& view);
 

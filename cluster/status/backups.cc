@@ -1,0 +1,126 @@
+// Failed and late backups of volumes and of the store.
+#include "absl/strings/str_cat.h"
+#include "cluster/model/backup_coverage.h"
+#include "cluster/model/backup_target.h"
+#include "cluster/status/sources.h"
+
+namespace keelson::status {
+namespace {
+
+constexpr model::Millis kBackupLateAfter = 3'600'000;
+
+// Adds the problems of one application's backups, or of the store's.
+struct BackupReport {
+  const std::optional<model::AppId> app;
+  const model::Millis now;
+  Problems& out;
+
+  Problem& Add(Kind kind, const std::string& subject, const std::string& cause,
+               const char* verb = "backup") const {
+    const std::string command =
+        app ? absl::StrCat("volume ", verb, " -p ", ShellWord(app->str())) : "cluster backup";
+    return out.emplace_back(Problem{.kind = kind,
+                                    .app = app,
+                                    .subject = subject,
+                                    .cause = cause,
+                                    .advice = "Remove the cause, and run `kvctl " + command + "`.",
+                                    .check = app ? InfoOf(kind).check : "cluster backups"});
+  }
+
+  void AddFailure(const char* verb, const std::string& object,
+                  const std::optional<model::BackupAttempt>& attempt) const {
+    if (!attempt || !attempt->error) return;
+    const std::string subject = absl::StrCat(verb, " of ", object);
+    Problem& problem = Add(Kind::kBackupFailed, subject,
+                           absl::StrCat("the last ", subject, " failed: ", *attempt->error), verb);
+    problem.occurrence = attempt->time;
+    problem.why = *attempt->error;
+  }
+
+  void AddIfLate(const std::string& object, std::optional<model::Millis> due) const {
+    if (!due || now <= *due + kBackupLateAfter) return;
+    Add(Kind::kBackupLate, "backup of " + object,
+        "the backup of " + object + " is more than an hour late");
+  }
+
+  // The backup that found the loss has repaired it, so the warning can only expire.
+  void AddLoss(const std::string& object, const std::optional<model::BackupAttempt>& loss) const {
+    constexpr model::Millis kShownFor = int64_t{7} * 24 * 3'600'000;
+    if (!loss || now >= loss->time + kShownFor) return;
+    Problem& problem =
+        Add(Kind::kBackupFailed, "earlier backups of " + object, loss->error.value_or(""));
+    problem.advice =
+        "If the target has lost files, find out what removes them. Later backups upload the data "
+        "again.";
+    problem.since = loss->time;
+    problem.severity = Severity::kWarning;
+    problem.what = "have lost data";
+  }
+};
+
+void AddVolumeBackups(const model::BackupCoverage& coverage, const BackupReport& report) {
+  const std::string& app = report.app->str();
+  for (const std::string& error : coverage.errors) {
+    report.Add(Kind::kBackupFailed, "backup of application " + app, error).advice =
+        "Correct the compose file, and deploy again.";
+  }
+  if (coverage.retention_error) {
+    report.Add(Kind::kBackupFailed, "retention of " + app,
+               "old backups were not removed: " + *coverage.retention_error);
+  }
+  for (const auto& [name, volume] : coverage.volumes) {
+    if (!volume.rule) continue;
+    report.AddFailure("backup", name, volume.failed);
+    if (!volume.failed) report.AddIfLate(name, volume.Due());
+    if (!volume.rule->check.empty()) report.AddFailure("drill", name, volume.drill);
+  }
+  report.AddLoss(app, coverage.loss);
+}
+
+// The store is saved to the default target, and to the `targets` of the applications.
+void AddStoreBackups(const model::RecordTables& records, std::set<std::string> targets,
+                     const BackupReport& report) {
+  if (const auto* const state = records.Find<model::RecoveryState>({});
+      state != nullptr && !state->complete) {
+    report
+        .Add(Kind::kBackupLate, "backup of the store",
+             "the store is not backed up while the cluster's recovery is unfinished")
+        .advice =
+        "Repeat `kvctl cluster recover`, with --skip for the applications that you give up.";
+    return;
+  }
+  model::BackupSchedule schedule = model::BackupSchedule::Daily();
+  if (const auto* const setting = records.Find<model::BackupSetting>({})) {
+    targets.insert(setting->target);
+    schedule = setting->schedule.value_or(schedule);
+  }
+  for (const std::string& target : targets) {
+    const std::string object = "the store to " + target;
+    const auto* const last = records.Find<model::StoreBackupStatus>({target});
+    if (last != nullptr && last->error) {
+      report.AddFailure("backup", object, model::BackupAttempt{last->attempted, last->error});
+    } else if (last != nullptr && last->saved) {
+      report.AddIfLate(object, schedule.NextAfter(last->attempted));
+    } else {
+      report.Add(Kind::kBackupLate, "backup of " + object,
+                 "the backup of " + object + " has not been made yet");
+    }
+    if (last != nullptr) report.AddLoss(object, last->loss);
+  }
+}
+
+}  // namespace
+
+void AddBackupProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
+  std::set<std::string> targets;
+  for (const auto& [app, records] : view.apps()) {
+    AddVolumeBackups(CoverageOf(view, app), {app, now, out});
+    if (records.application() == nullptr) continue;
+    const auto own =
+        model::BackupSpecOf(*records.application()).value_or(model::BackupSpec()).target;
+    if (own && view.records().Find<model::BackupTarget>({*own}) != nullptr) targets.insert(*own);
+  }
+  AddStoreBackups(view.records(), std::move(targets), {std::nullopt, now, out});
+}
+
+}  // namespace keelson::status

@@ -1,0 +1,45 @@
+// The problems of routes and certificates.
+#include "absl/strings/str_cat.h"
+#include "cluster/model/route_health.h"
+#include "cluster/status/sources.h"
+
+namespace keelson::status {
+
+void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
+  using Trouble = model::RouteProblem::Kind;
+  constexpr model::Millis kDay = 86'400'000;
+  for (const model::RouteState& state : RouteStatesOf(view, std::nullopt, now)) {
+    if (!state.problem) continue;
+    out.push_back(
+        {.kind = Kind::kRouteBroken,
+         .app = state.route.app,
+         .service = state.route.service,
+         .subject = "route " + state.url(),
+         .cause = state.url() + ": " + state.problem->message,
+         .advice = "`kvctl ingress ls` and `kvctl cert ls` list all routes and certificates.",
+         .quiet = state.problem->kind == Trouble::kWarning,
+         .severity =
+             state.problem->kind == Trouble::kBroken ? Severity::kFailure : Severity::kWarning,
+         .why = state.problem->message});
+  }
+
+  std::set<std::string> names;  // A wildcard serves several routes.
+  for (const std::string& host : TlsNamesOf(view)) names.insert(CertificateNameFor(view, host));
+  for (const std::string& name : names) {
+    const auto* const certificate = view.records().Find<model::Certificate>({name});
+    const auto problem = ProblemOfCertificate(certificate, now);
+    if (!problem || problem->kind == Trouble::kPending) continue;
+    out.push_back(
+        {.kind = Kind::kCertificate,
+         .subject = "certificate " + name,
+         .cause = absl::StrCat(name, ": ", problem->message),
+         .advice = certificate->source == model::Certificate::Source::kUser
+                       ? "Add a new certificate. To get an automatic one, run `kvctl cert rm " +
+                             ShellWord(name) + "`."
+                       : "Remove the cause, and run `kvctl cert renew " + ShellWord(name) + "`.",
+         .occurrence = now / kDay,  // The alert repeats, because the problem gets worse by itself.
+         .why = problem->message});
+  }
+}
+
+}  // namespace keelson::status

@@ -1,0 +1,252 @@
+// The problems of releases, services and jobs.
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/model/codec.h"
+#include "cluster/model/job_records.h"
+#include "cluster/model/route_health.h"
+#include "cluster/model/task_health.h"
+#include "cluster/status/app_health.h"
+#include "cluster/status/sources.h"
+
+namespace keelson::status {
+namespace {
+
+using RolloutStep = model::RolloutStatus::Step;
+
+struct SlotHealth {
+  std::vector<const model::Task*> tasks = {};  // Each has an allocation.
+  const model::Waiting* waiting = nullptr;
+  bool serves = false;
+  bool is_complete = false;
+  bool is_stopped = false;
+};
+// By number and host. Only a global service has one slot on each host; otherwise the host is empty.
+using SlotHealths = std::map<std::pair<int64_t, std::string>, SlotHealth>;
+
+std::map<std::string, SlotHealths> SlotsByService(const model::ClusterView& view,
+                                                  const model::AppId& app) {
+  std::map<std::string, SlotHealths> services;
+  for (const auto* const entry : view.TasksOf(app)) {
+    const auto& [id, task] = *entry;
+    if (!task.allocation || task.allocation->is_job()) continue;
+    const model::SlotId& name = task.allocation->slot;
+    SlotHealth& slot = services[name.service.name][{name.number, name.is_global() ? id.host : ""}];
+    slot.tasks.push_back(&task);
+    slot.serves |= model::IsServing(view, id, task);
+    slot.is_complete |= task.status && task.status->phase == model::Phase::kComplete;
+    slot.is_stopped |= task.allocation->stopped;
+  }
+  const auto records = view.apps().find(app);
+  if (records == view.apps().end() || !records->second.status) return services;
+  for (const model::Waiting& waiting : records->second.status->waiting) {
+    if (waiting.slot != model::SlotId::kGlobal && !records->second.jobs.contains(waiting.service))
+      services[waiting.service][{waiting.slot, ""}].waiting = &waiting;
+  }
+  return services;
+}
+
+// Judges one service that should run.
+struct ServiceCheck {
+  const model::ClusterView& view;
+  const model::RolloutStatus& rollout;
+  const model::ServiceId id;
+  const SlotHealths& slots;
+  const model::Millis now;
+
+  // `command` shows the details.
+  Problem Make(Kind kind, const std::string& what, const std::string& why,
+               const char* command) const {
+    return {.kind = kind,
+            .app = id.app,
+            .service = id.name,
+            .subject = "service " + id.ToString(),
+            .cause = absl::StrCat(id.ToString(), " ", what, why.empty() ? "" : ": ", why),
+            .advice = absl::StrCat("`kvctl ", command, " -p ", ShellWord(id.app.str()), " ",
+                                   ShellWord(id.name), "` shows the details."),
+            .what = what,
+            .why = why};
+  }
+
+  // The failure of a new container is reported as that of its release.
+  bool IsOnTrial(const model::Task& task) const {
+    constexpr model::Millis kOverdue = 120'000;
+    // A rollout may wait without a limit for a service with data, and does not fail meanwhile.
+    if (rollout.step == RolloutStep::kRolling && task.status->running &&
+        now - task.status->since >= kOverdue)
+      return false;
+    const int64_t release = task.allocation->release;
+    return release > rollout.good.value_or(0) ||
+           (rollout.step == RolloutStep::kRollingBack && release == rollout.release);
+  }
+
+  std::optional<Problem> Failing() const {
+    for (const auto& [key, slot] : slots) {
+      for (const model::Task* const task : slot.tasks) {
+        const std::string& host = task->allocation->host;
+        if (!task->status || task->allocation->stopped || !view.IsLive(host)) continue;
+        const model::TaskStatus& state = *task->status;
+        const bool fails =
+            state.failing() || (state.phase == model::Phase::kFailed && !state.refused());
+        if (!fails || IsOnTrial(*task)) continue;
+        Problem problem = Make(Kind::kServiceFailing, "fails on " + host, state.message,
+                               state.refused() ? "why" : "logs");
+        problem.host = host;
+        return problem;
+      }
+    }
+    return std::nullopt;
+  }
+
+  std::optional<Problem> Unplaced() const {
+    for (const model::Waiting& waiting : rollout.waiting) {
+      if (waiting.unplaced && waiting.service == id.name)
+        return Make(Kind::kServiceUnplaced, "fits on no host", waiting.reason, "why");
+    }
+    return std::nullopt;
+  }
+
+  Problem NotReady(const SlotHealth& slot) const {
+    std::string why = "the scheduler has placed no container";
+    std::optional<model::TaskProblem> outside;
+    for (const model::Task* const task : slot.tasks) {
+      const std::string& host = task->allocation->host;
+      const model::TaskStatus state = task->status.value_or(model::TaskStatus());
+      why = absl::StrCat(PhaseName(state.phase), " on ", host, state.message.empty() ? "" : ", ",
+                         state.message);
+      if (!view.IsLive(host)) why = absl::StrCat("its host ", host, " is lost");
+      if (!outside) outside = model::ProblemOf(view, *task->allocation);
+    }
+    if (slot.waiting != nullptr) why = slot.waiting->reason;
+    Problem problem = Make(Kind::kServiceDown, "has a replica that is not ready",
+                           outside ? outside->message : why, "why");
+    if (outside && outside->since != 0) problem.since = outside->since;
+    return problem;
+  }
+
+  // There is no grace period: each replacement of a container restarts the times in the records, so
+  // they cannot show how long the service has been down. The alert waits instead.
+  std::optional<Problem> Down() const {
+    if (slots.empty()) return NotReady({});
+    // A rolling update takes replicas out of service on purpose.
+    const bool is_updating =
+        rollout.step == RolloutStep::kRolling &&
+        absl::c_any_of(slots, [](const auto& one) { return one.second.serves; });
+    for (const auto& [key, slot] : slots) {
+      if (slot.serves || (slot.is_complete && slot.waiting == nullptr)) continue;
+      Problem problem = NotReady(slot);
+      // The alert of a failed first release says it all.
+      problem.quiet = rollout.step == RolloutStep::kFailed && !rollout.good;
+      if (!is_updating || problem.since) return problem;
+    }
+    return std::nullopt;
+  }
+};
+
+void AddFailedRelease(const model::AppId& app, const model::RolloutStatus& rollout, Problems& out) {
+  if (rollout.step != RolloutStep::kFailed && rollout.step != RolloutStep::kRollingBack &&
+      rollout.step != RolloutStep::kRolledBack)
+    return;
+  std::string advice = "Remove the cause, and deploy again.";
+  // If the scheduler has not rolled back, the former release may not understand the data.
+  if (rollout.step == RolloutStep::kRolledBack && rollout.good) {
+    absl::StrAppend(&advice, " To keep the release that runs, run `kvctl rollout undo -p ",
+                    ShellWord(app.str()), " --to ", *rollout.good, "`.");
+  }
+  out.push_back({.kind = Kind::kReleaseFailed,
+                 .app = app,
+                 .subject = absl::StrCat("application ", app.str(), ", release ", rollout.release),
+                 .cause = absl::StrCat("release ", rollout.release, " of ", app.str(),
+                                       " has failed: ", rollout.message),
+                 .advice = advice,
+                 .since = rollout.since,
+                 .occurrence = rollout.attempt,
+                 .why = rollout.message});
+}
+
+void AddFailedJobs(const model::ClusterView& view, Problems& out) {
+  for (const auto& [key, job] : view.records().Of<model::ScheduleStatus>()) {
+    const model::JobRun* const run = job.LastFailure();
+    if (!job.error && run == nullptr) continue;
+    const std::string name = absl::StrCat(key.scope, "/", key.name);
+    Problem& problem = out.emplace_back(Problem{.kind = Kind::kJobFailed,
+                                                .app = model::AppId(key.scope),
+                                                .service = key.name,
+                                                .subject = "job " + name});
+    if (job.error) {
+      problem.cause = absl::StrCat(name, ": ", *job.error);
+      problem.advice = "Correct the schedule, and deploy again.";
+      problem.what = "cannot run";
+      problem.why = *job.error;
+      continue;
+    }
+    const std::string words = absl::StrCat("-p ", ShellWord(key.scope), " ", ShellWord(key.name));
+    problem.cause = absl::StrCat(name, ": ", run->name, ": ", model::Encode(run->state).text, ", ",
+                                 run->message);
+    problem.advice =
+        absl::StrCat("`kvctl jobs logs ", words,
+                     "` shows its output. To repeat it, run `kvctl jobs run ", words, "`.");
+    problem.occurrence = run->started;
+    if (run->state == model::JobRun::State::kUnknown) problem.what = "has an unknown result";
+    problem.why = run->name + ": " + run->message;
+  }
+}
+
+}  // namespace
+
+ApplicationHealth HealthOf(const model::ClusterView& view, const model::AppId& app) {
+  ApplicationHealth health;
+  for (const auto* const entry : view.TasksOf(app)) {
+    const model::Task& task = entry->second;
+    if (!task.allocation) continue;
+    const bool is_complete = task.status && task.status->phase == model::Phase::kComplete;
+    health.completed += is_complete ? 1 : 0;
+    health.stopped += !is_complete && task.allocation->stopped ? 1 : 0;
+  }
+  for (const auto& [service, slots] : SlotsByService(view, app)) {
+    for (const auto& [key, slot] : slots) {
+      if (slot.is_complete || slot.is_stopped) continue;
+      ++health.expected;
+      health.serving += slot.serves ? 1 : 0;
+    }
+  }
+  return health;
+}
+
+Problems ServiceProblemsOf(const model::ClusterView& view, const model::AppId& app,
+                           model::Millis now) {
+  Problems problems;
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired) return problems;
+  const model::AppView& records = found->second;
+  const model::RolloutStatus rollout = records.status.value_or(model::RolloutStatus());
+  AddFailedRelease(app, rollout, problems);
+
+  const model::Release* const active = ActiveReleaseOf(records);
+  const auto* const application = active != nullptr ? &active->application : records.application();
+  if (application == nullptr) return problems;
+  auto slots = SlotsByService(view, app);
+  for (const auto& [name, spec] : application->services) {
+    const auto scale = records.desired->scale.find(name);
+    const int64_t replicas =
+        scale != records.desired->scale.end() ? scale->second : ReplicasOf(*spec);
+    if (records.desired->IsStopped(name) || (replicas == 0 && !IsGlobal(*spec))) continue;
+    const ServiceCheck check{view, rollout, {app, name}, slots[name], now};
+    const size_t before = problems.size();
+    if (auto failing = check.Failing()) problems.push_back(*std::move(failing));
+    if (auto unplaced = check.Unplaced()) problems.push_back(*std::move(unplaced));
+    if (problems.size() > before || spec->create_only) continue;
+    if (auto down = check.Down()) problems.push_back(*std::move(down));
+  }
+  return problems;
+}
+
+void AddApplicationProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
+  for (const auto& [app, records] : view.apps()) {
+    for (Problem& problem : ServiceProblemsOf(view, app, now)) out.push_back(std::move(problem));
+  }
+  AddFailedJobs(view, out);
+}
+
+}  // namespace keelson::status

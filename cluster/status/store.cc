@@ -1,0 +1,76 @@
+// The problems of the store, of its records, and of the cluster as a whole.
+#include "absl/strings/str_cat.h"
+#include "cluster/model/event_records.h"
+#include "cluster/status/sources.h"
+
+namespace keelson::status {
+namespace {
+
+void AddMemberProblems(const Observations& observed, Problems& out) {
+  if (observed.no_quorum) {
+    out.push_back(
+        {.kind = Kind::kNoQuorum,
+         .subject = "the store",
+         .cause = *observed.no_quorum,
+         .advice =
+             "Start members until there is a majority. `kvctl doctor` names the missing ones."});
+  }
+  if (observed.store_full) {
+    out.push_back({.kind = Kind::kStoreFull,
+                   .subject = "the store",
+                   .cause = *observed.store_full,
+                   .advice = "Compact the store or free its disk, and run `kvctl alarm disarm`."});
+  }
+  if (!observed.members) return;
+  for (const MemberHealth& member : *observed.members) {
+    if (!member.error) continue;
+    out.push_back({.kind = Kind::kMemberDown,
+                   .host = member.name,
+                   .subject = "member " + member.name,
+                   .cause = absl::StrCat(member.name, ": ", *member.error),
+                   .advice = "Start the member, or replace it. `kvctl doctor` has the details.",
+                   .since = member.since});
+  }
+}
+
+void AddUnreadable(const model::ClusterView& view, const Observations& observed, Problems& out) {
+  for (const std::string& error : observed.failed_reads) {
+    out.push_back(
+        {.kind = Kind::kUnreadable,
+         .subject = "the cluster",
+         .cause = "the state of the cluster is unknown, because a read has failed: " + error,
+         .advice = "Check the members of the store, and try again.",
+         .severity = Severity::kFailure});
+  }
+  for (const auto& [key, error] : view.unreadable()) {
+    out.push_back({.kind = Kind::kUnreadable,
+                   .subject = "a record",
+                   .cause = absl::StrCat("a record cannot be read: ", error.message()),
+                   .advice = "If a newer version wrote the record, upgrade kvctl and the agents. "
+                             "Otherwise run `kvctl del " +
+                             ShellWord(key) + "`."});
+  }
+}
+
+}  // namespace
+
+void AddStoreProblems(const model::ClusterView& view, const Observations& observed, Problems& out) {
+  AddMemberProblems(observed, out);
+  AddUnreadable(view, observed, out);
+  if (!view.scheduler() && !(view.hosts().empty() && view.apps().empty())) {
+    out.push_back({.kind = Kind::kNoScheduler,
+                   .subject = "the cluster",
+                   .cause = "no agent is the scheduler, so no container is placed or replaced",
+                   .advice = "Start kvagent on a manager."});
+  }
+  for (const auto& [key, webhook] : view.records().Of<model::WebhookStatus>()) {
+    if (!webhook.error) continue;
+    out.push_back(
+        {.kind = Kind::kWebhookFailing,
+         .subject = "webhook " + key.name,
+         .cause = absl::StrCat("the webhook ", key.name, " fails: ", *webhook.error),
+         .advice = "Repair the receiver, and run `kvctl webhook test " + key.name + "`."});
+  }
+}
+
+}  // namespace keelson::status

@@ -47,6 +47,7 @@ client::Txn AlertTxn(const model::ClusterView& view, const std::string& id,
       .Then(event.resolved ? Op::Delete(client::KeyRange::Key(key)) : Op::Put(key, text))
       .Then(Op::Put(model::EventsPrefix(event.app) + name, text));
   for (const auto& [webhook, record] : view.records().Of<model::Webhook>()) {
+    if (record.type == model::Webhook::Type::kHeartbeat) continue;
     txn.Then(Op::Put(model::OutboxPrefix(webhook.name) + name, text));
   }
   return txn;

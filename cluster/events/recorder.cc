@@ -164,10 +164,34 @@ agent::Background Prune(const agent::Leadership& leader) {
   }
 }
 
+agent::Background RecordOutages(const agent::Leadership& leader, std::set<std::string>& recorded) {
+  constexpr model::Millis kMaxAge = 6 * model::Millis{86'400'000};  // The pruner keeps a week.
+  const auto reports = leader.view().records().Of<model::OutageReport>();  // The view may change.
+  for (const auto& [host, report] : reports) {
+    for (const model::StoredEvent& event : report.events) {
+      const std::string key = absl::StrCat(model::EventsPrefix(std::nullopt),
+                                           model::EventStamp(event.time), "-outage-", host.scope);
+      if (leader.now() - event.time > kMaxAge || recorded.contains(key)) continue;
+      KEELSON_AWAIT_RESULT(
+          stored,
+          leader.Commit(client::Txn().Then(client::Op::Put(key, model::EncodeText(event)))));
+      if (!stored.ok() || !stored->succeeded) co_return;
+      recorded.insert(key);
+    }
+  }
+}
+
 }  // namespace
 
 agent::Background RunRecorder(const agent::LeaderContext& context) {
   return RunDuty(context, absl::Milliseconds(500), RecordUntilDeposed);
+}
+
+agent::Background RunOutageRecorder(const agent::LeaderContext& context) {
+  return RunDuty(context, absl::Seconds(2),
+                 [recorded = std::set<std::string>()](const agent::Leadership& leader) mutable {
+                   return RecordOutages(leader, recorded);
+                 });
 }
 
 agent::Background RunPruner(const agent::LeaderContext& context) {

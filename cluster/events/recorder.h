@@ -9,6 +9,9 @@ namespace keelson::events {
 // neither loses nor repeats an event.
 agent::Background RunRecorder(const agent::LeaderContext& context);
 
+// Copies the hosts' reports of outages to the events.
+agent::Background RunOutageRecorder(const agent::LeaderContext& context);
+
 agent::Background RunPruner(const agent::LeaderContext& context);
 
 }  // namespace keelson::events

@@ -2,38 +2,11 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
+#include "cluster/events/webhook_body.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::events {
 namespace {
-
-// Slack and Mattermost show `text`, and Discord shows `content`. A message may quote a container's
-// output, which must not become a link or a mention there.
-std::string BodyOf(const std::string& id, const model::StoredEvent& event) {
-  constexpr size_t kMaxLine = 1500;
-  std::string line = absl::StrCat("Keelson: ", event.subject, ": ", event.what,
-                                  event.why.empty() ? "" : ", ", event.why);
-  size_t end = std::min(line.size(), kMaxLine);
-  while ((line[end] & 0xc0) == 0x80) --end;
-  line =
-      "`" + absl::StrReplaceAll(line.substr(0, end), {{"`", "'"}, {"\n", " "}, {"\r", " "}}) + "`";
-  return JsonObject()
-      .Text("id", id)
-      .Text("time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(event.time),
-                                     absl::UTCTimeZone()))
-      .Text("alert", event.alert)
-      .Text("status", event.resolved ? "resolved" : "firing")
-      .SomeText("application", event.app.value_or(model::AppId()).str())
-      .Text("subject", event.subject)
-      .Text("what", event.what)
-      .SomeText("why", event.why)
-      .Text("text", absl::StrReplaceAll(line, {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}}))
-      .Text("content", line)
-      .Raw("allowed_mentions", R"({"parse":[]})")
-      .Done();
-}
 
 // A delivery outlasts its round, so that a slow receiver delays no other.
 struct Deliveries {
@@ -56,8 +29,9 @@ agent::Background DeliverOldest(agent::Leadership leader, std::string name,
     const client::KeyValue& entry = waiting->kvs[0];
     const auto event =
         model::DecodeText<model::StoredEvent>(entry.value).value_or(model::StoredEvent());
-    KEELSON_AWAIT_RESULT(sent,
-                         deliveries.post(webhook, BodyOf(entry.key.substr(outbox.size()), event)));
+    KEELSON_AWAIT_RESULT(
+        sent, deliveries.post(webhook,
+                              WebhookBody(webhook.type, entry.key.substr(outbox.size()), event)));
     model::WebhookStatus status{leader.now()};
     if (!sent.ok()) status = {leader.now(), failures + 1, std::string(sent.status().message())};
     if (sent.ok() || absl::IsInvalidArgument(sent.status()))
@@ -71,14 +45,46 @@ agent::Background DeliverOldest(agent::Leadership leader, std::string name,
   deliveries.busy.erase(name);
 }
 
+// The fenced write proves that the cluster has a quorum, free space and a scheduler at this moment.
+agent::Background SendHeartbeat(agent::Leadership leader, std::string name,
+                                Deliveries& deliveries) {
+  const model::Webhook webhook = *leader.view().records().Find<model::Webhook>({name});
+  const auto* const known = leader.view().records().Find<model::WebhookStatus>({name});
+  const int64_t failures = known != nullptr ? known->failures : 0;
+  const std::string outbox = model::OutboxPrefix(name);
+  client::Txn txn;
+  txn.If(leader.Unchanged(model::KeyFor<model::Webhook>({name})));
+  KEELSON_AWAIT_RESULT(
+      proof,
+      leader.Commit(client::Txn(txn).Then(client::Op::Put(outbox + model::EventStamp(0), ""))));
+  if (proof.ok() && proof->succeeded) {
+    KEELSON_AWAIT_RESULT(sent, deliveries.post(webhook, ""));
+    model::WebhookStatus status{leader.now()};
+    if (!sent.ok()) status = {leader.now(), failures + 1, std::string(sent.status().message())};
+    txn.Then(client::Op::Delete(client::KeyRange::Prefix(outbox)))
+        .Then(client::Op::Put(model::KeyFor<model::WebhookStatus>({name}),
+                              model::EncodeText(status)));
+    KEELSON_AWAIT(leader.Commit(txn));
+  }
+  KEELSON_AWAIT(leader.Sleep(absl::Seconds(2)));  // The view gets the new status meanwhile.
+  deliveries.busy.erase(name);
+}
+
+model::Millis PauseAfterAttempt(const model::Webhook& webhook, const model::WebhookStatus& status) {
+  if (webhook.type == model::Webhook::Type::kHeartbeat)
+    return status.failures > 0 ? 15'000 : 60'000;
+  return status.failures > 0 ? 1000 << std::min<int64_t>(status.failures, 8) : 0;
+}
+
 agent::Background StartDeliveries(const agent::Leadership& leader, Deliveries& deliveries) {
   for (const auto& [key, webhook] : leader.view().records().Of<model::Webhook>()) {
     const auto* const status = leader.view().records().Find<model::WebhookStatus>(key);
-    const bool pauses = status != nullptr && status->failures > 0 &&
-                        std::abs(leader.now() - status->attempted) <
-                            (1000 << std::min<int64_t>(status->failures, 8));
-    if (!pauses && deliveries.busy.insert(key.name).second)
-      deliveries.scope.Spawn(DeliverOldest(leader, key.name, deliveries));
+    const bool pauses = status != nullptr && std::abs(leader.now() - status->attempted) <
+                                                 PauseAfterAttempt(webhook, *status);
+    if (pauses || !deliveries.busy.insert(key.name).second) continue;
+    const auto send =
+        webhook.type == model::Webhook::Type::kHeartbeat ? SendHeartbeat : DeliverOldest;
+    deliveries.scope.Spawn(send(leader, key.name, deliveries));
   }
   co_return;
 }

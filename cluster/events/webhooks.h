@@ -1,4 +1,5 @@
 // Delivers the waiting alerts while this agent is the scheduler leader: in order, at least once.
+// Sends the heartbeats, too.
 #pragma once
 
 #include <functional>
@@ -9,7 +10,7 @@
 
 namespace keelson::events {
 
-// Posts JSON. InvalidArgument means that the receiver refuses this body, so it is not sent again.
+// Sends a WebhookBody. InvalidArgument means that the receiver refuses it, so it is not repeated.
 using Post = std::function<client::Future<client::Done>(const model::Webhook& webhook,
                                                         const std::string& body)>;
 

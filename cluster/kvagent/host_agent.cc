@@ -100,7 +100,9 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       backups_(client, docker_, host_, {flags.name, flags.data_directory, Now, ProcessLog()}),
       monitor_(loop_, workers_, host_),
       meters_(MeterParts()),
-      duties_(host_.leader_context()),
+      duties_({client, link_, workers_, disk_, sensors_}, host_,
+              {flags.name, flags.data_directory, flags.run_directory, identity.role == "manager",
+               Now, ProcessLog()}),
       discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_,
                  network_) {}
 

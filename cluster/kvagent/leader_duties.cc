@@ -12,10 +12,18 @@
 namespace keelson::agent {
 namespace {
 
-absl::Status PostToWebhook(const client::Kv& kv, const model::Webhook& webhook,
-                           const std::string& body) {
-  web::Request request{.body = body};
-  KEELSON_TRY(targets::OpenValue(kv, webhook.for_managers, &request.url));
+absl::StatusOr<std::string> OpenWebhookUrl(const client::Kv& kv, const model::Webhook& webhook) {
+  std::string url;
+  KEELSON_TRY(targets::OpenValue(kv, webhook.for_managers, &url));
+  return url;
+}
+
+absl::Status SendToReceiver(const events::Receiver& receiver, const std::string& body) {
+  using Type = model::Webhook::Type;
+  web::Request request{.url = receiver.url};
+  // Some monitoring services accept only GET.
+  if (receiver.webhook.type != Type::kHeartbeat) request.body = body;
+  if (receiver.webhook.type == Type::kNtfy) request.content_type = "text/plain; charset=utf-8";
   KEELSON_TRY_VALUE(response, web::Fetch(request));
   if (response.status / 100 == 2) return absl::OkStatus();
   const bool refuses_body =
@@ -24,7 +32,31 @@ absl::Status PostToWebhook(const client::Kv& kv, const model::Webhook& webhook,
           absl::StrCat("the receiver responds with ", response.status)};
 }
 
+absl::Status PostToWebhook(const client::Kv& kv, const model::Webhook& webhook,
+                           const std::string& body) {
+  KEELSON_TRY_VALUE(url, OpenWebhookUrl(kv, webhook));
+  return SendToReceiver({webhook, url}, body);
+}
+
 }  // namespace
+
+LeaderDuties::LeaderDuties(const Host::Parts& parts, Host& host,
+                           events::OutageReporter::Options outages)
+    : context_(host.leader_context()),
+      senders_(client::EventLoop(parts.client)),
+      ingress_(context_),
+      outages_(parts, host, WithNetwork(std::move(outages))) {}
+
+events::OutageReporter::Options LeaderDuties::WithNetwork(events::OutageReporter::Options options) {
+  options.open = [this](const model::Webhook& webhook) {
+    return senders_.Run(
+        [kv = context_.client.kv(), webhook] { return OpenWebhookUrl(kv, webhook); });
+  };
+  options.send = [this](const events::Receiver& receiver, const std::string& body) {
+    return senders_.Run([receiver, body] { return SendToReceiver(receiver, body); });
+  };
+  return options;
+}
 
 void LeaderDuties::Start() {
   const auto post = [this](const model::Webhook& webhook, const std::string& body) {
@@ -32,6 +64,8 @@ void LeaderDuties::Start() {
         [kv = context_.client.kv(), webhook, body] { return PostToWebhook(kv, webhook, body); });
   };
   ingress_.Start();
+  outages_.Start();
+  scope_.Spawn(events::RunOutageRecorder(context_));
   scope_.Spawn(jobs::RunSchedules(context_, jobs::SystemZone));
   scope_.Spawn(events::RunRecorder(context_));
   scope_.Spawn(events::RunPruner(context_));

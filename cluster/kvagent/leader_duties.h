@@ -1,22 +1,26 @@
 // The controllers of schedules, events and routes, on the real clock and network.
 #pragma once
 
+#include "cluster/events/outage_reporter.h"
 #include "cluster/ingress/leader.h"
 
 namespace keelson::agent {
 
-// Loop thread only. They act while this agent is the scheduler leader.
+// Loop thread only. All but the outage reporter act only while this agent is the scheduler leader.
 class LeaderDuties {
  public:
-  explicit LeaderDuties(const LeaderContext& context)
-      : context_(context), senders_(client::EventLoop(context.client)), ingress_(context) {}
+  // The constructor completes `outages` with its functions for the network.
+  LeaderDuties(const Host::Parts& parts, Host& host, events::OutageReporter::Options outages);
 
   void Start();
 
  private:
+  events::OutageReporter::Options WithNetwork(events::OutageReporter::Options options);
+
   const LeaderContext context_;
   engine::Workers senders_;
   ingress::Leader ingress_;
+  events::OutageReporter outages_;
   Scope scope_;
 };
 

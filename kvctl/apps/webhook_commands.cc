@@ -1,9 +1,11 @@
 // webhook add, ls, test, rm: where alerts go.
+#include <algorithm>
 #include <ostream>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "client/keelson/upgrade.h"
 #include "cluster/control/alerts/webhooks.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/event_records.h"
@@ -14,6 +16,28 @@
 
 namespace keelson::kvctl {
 namespace {
+
+std::vector<std::string> WebhookTypeNames() {
+  const auto names = model::NamesOf(model::Webhook::Type());
+  return {names.begin(), names.end()};
+}
+
+std::string WebhookTypeName(model::Webhook::Type type) {
+  return WebhookTypeNames()[static_cast<size_t>(type)];
+}
+
+absl::StatusOr<control::WebhookOptions> WebhookOptionsOf(const Invocation& invocation) {
+  constexpr uint32_t kFirstVersionWithTypes = 7;
+  const auto upgrade = client::Upgrade(invocation.client().kv().core()).Status();
+  if (!upgrade.ok() && !absl::IsUnimplemented(upgrade.status())) return upgrade.status();
+  control::WebhookOptions options;
+  options.is_finalized = upgrade.ok() && upgrade->cluster_version >= kFirstVersionWithTypes;
+  const std::vector<std::string> names = WebhookTypeNames();
+  if (const auto found = std::ranges::find(names, invocation.flags().String("type"));
+      found != names.end())
+    options.type = static_cast<model::Webhook::Type>(found - names.begin());
+  return options;
+}
 
 ExitCode RunWebhookTest(Invocation& invocation) {
   const Session session(invocation);
@@ -29,12 +53,15 @@ ExitCode RunWebhookAdd(Invocation& invocation) {
       invocation.in_is_terminal() ? AskPassword("URL", invocation.environment()).value_or("")
                                   : ReadTextInput("-", invocation.in());
   if (!url.ok()) return invocation.Report(url.status());
+  const auto options = WebhookOptionsOf(invocation);
+  if (!options.ok()) return invocation.Report(options.status());
   const Session session(invocation);
   const auto stored = control::SetWebhook(session.context(), invocation.arguments()[0],
-                                          std::string(absl::StripAsciiWhitespace(*url)))
+                                          std::string(absl::StripAsciiWhitespace(*url)), *options)
                           .Get();
   if (!stored.ok()) return invocation.Report(stored.status());
-  invocation.err() << "The webhook is stored. Sending a test message\n";
+  invocation.err() << "The webhook is stored with the type " << WebhookTypeName(*stored)
+                   << ". Sending a test message\n";
   return RunWebhookTest(invocation);
 }
 
@@ -50,18 +77,19 @@ ExitCode RunWebhookLs(Invocation& invocation) {
   const Session session(invocation);
   const auto view = control::ReadCluster(session.context()).Get();
   if (!view.ok()) return invocation.Report(view.status());
-  Answer answer{.columns = {"NAME", "HOST", "LAST ATTEMPT", "PROBLEM"}};
+  Answer answer{.columns = {"NAME", "HOST", "TYPE", "LAST ATTEMPT", "PROBLEM"}};
   JsonArray array;
   for (const auto& [key, webhook] : view->records().Of<model::Webhook>()) {
     const auto* const found = view->records().Find<model::WebhookStatus>(key);
     const model::WebhookStatus status = found != nullptr ? *found : model::WebhookStatus();
-    answer.rows.push_back({key.name, webhook.host,
+    answer.rows.push_back({key.name, webhook.host, WebhookTypeName(webhook.type),
                            found != nullptr ? MomentText(status.attempted) : "-",
                            status.error.value_or("")});
     absl::StrAppend(&answer.plain, key.name, "\n");
     array.Raw(JsonObject()
                   .Text("name", key.name)
                   .Text("host", webhook.host)
+                  .Text("type", WebhookTypeName(webhook.type))
                   .Int("attempted", status.attempted)
                   .SomeText("problem", status.error.value_or(""))
                   .Done());
@@ -80,11 +108,20 @@ std::vector<Command> WebhookCommands() {
        .arguments = "NAME",
        .summary = "Send alerts to a URL",
        .details =
-           R"(The cluster posts JSON for a lost host, a failing service, a failed release, job or backup, and a
-certificate that expires. The command reads the URL from the terminal or the standard input, stores
-it encrypted, and sends a test message. It needs an admin.
+           R"(The cluster posts each of its problems, such as a lost host, a failing service or a lost quorum.
+The command reads the URL from the terminal or the standard input, stores it encrypted, and sends a
+test message. It needs an admin.
+
+The types are generic, slack, discord, teams, google-chat, ntfy and heartbeat. A heartbeat gets no
+alerts, but a request every minute while the cluster works.
 )",
-       .examples = "  kvctl webhook add ops < url.txt\n",
+       .examples = "  kvctl webhook add ops < url.txt\n  kvctl webhook add alive --type heartbeat "
+                   "< url.txt\n",
+       .flags = {{.name = "type",
+                  .kind = FlagSpec::Kind::kString,
+                  .value_name = "TYPE",
+                  .help = "the type of the receiver, if its URL does not show it",
+                  .choices = WebhookTypeNames()}},
        .min_arguments = 1,
        .max_arguments = 2,
        .run = RunWebhookAdd},

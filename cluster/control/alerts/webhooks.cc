@@ -1,6 +1,8 @@
 #include "cluster/control/alerts/webhooks.h"
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
@@ -20,9 +22,53 @@ Future<Done> ChangeWebhook(const Context& context, std::string name, client::Txn
   co_return Refused(absl::NotFoundError("there is no such webhook; `kvctl webhook ls` lists them"));
 }
 
+using WebhookType = model::Webhook::Type;
+
+WebhookType DefaultWebhookType(const model::Webhook* former, const std::string& url) {
+  const WebhookType detected = WebhookTypeOf(url);
+  if (former == nullptr) return detected;
+  const bool moves = former->host != web::HostOfUrl(url) && detected != WebhookType::kGeneric;
+  return moves ? detected : former->type;
+}
+
+// An older agent sends the generic body to every webhook, which only Slack and Discord understand.
+absl::Status CheckWebhookType(const model::ClusterView& view, WebhookType type, bool is_finalized) {
+  if (type == WebhookType::kGeneric || type == WebhookType::kSlack || type == WebhookType::kDiscord)
+    return absl::OkStatus();
+  for (const auto& [name, host] : view.hosts()) {
+    if (!host.live || !host.info || host.info->features.contains(model::kAlertsFeature)) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the agent of ", name, " is too old for this type of webhook; run `kvctl upgrade` first"));
+  }
+  if (is_finalized) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the previous release knows only --type generic; run `kvctl upgrade --finalize` first");
+}
+
 }  // namespace
 
-Future<Done> SetWebhook(const Context& context, std::string name, std::string url) {
+WebhookType WebhookTypeOf(const std::string& url) {
+  static constexpr std::pair<const char*, WebhookType> kDomains[] = {
+      {".hooks.slack.com", WebhookType::kSlack},
+      {".discord.com", WebhookType::kDiscord},
+      {".discordapp.com", WebhookType::kDiscord},
+      {".webhook.office.com", WebhookType::kTeams},
+      {".logic.azure.com", WebhookType::kTeams},
+      {".api.powerplatform.com", WebhookType::kTeams},
+      {".chat.googleapis.com", WebhookType::kGoogleChat},
+      {".ntfy.sh", WebhookType::kNtfy}};
+  const std::string host = "." + absl::AsciiStrToLower(web::HostOfUrl(url).value_or(""));
+  for (const auto& [domain, type] : kDomains) {
+    if (!host.ends_with(domain)) continue;
+    // At such a URL, Discord reads Slack's field, which the generic body has.
+    return type == WebhookType::kDiscord && absl::StrContains(url, "/slack") ? WebhookType::kGeneric
+                                                                             : type;
+  }
+  return WebhookType::kGeneric;
+}
+
+Future<WebhookType> SetWebhook(const Context& context, std::string name, std::string url,
+                               WebhookOptions options) {
   constexpr size_t kMaxWebhooks = 16;
   const auto host = web::HostOfUrl(url);
   if (!host)
@@ -37,11 +83,19 @@ Future<Done> SetWebhook(const Context& context, std::string name, std::string ur
   const auto& all = view.records().Of<model::Webhook>();
   if (all.size() >= kMaxWebhooks && !all.contains({name}))
     co_return Refused(absl::FailedPreconditionError("a cluster has at most 16 webhooks"));
+  const WebhookType type =
+      options.type.value_or(DefaultWebhookType(view.records().Find<model::Webhook>({name}), url));
+  if (const absl::Status usable = CheckWebhookType(view, type, options.is_finalized); !usable.ok())
+    co_return Refused(usable);
+
   KEELSON_AWAIT_VALUE(sealed, context.authority->SealSecret(url));
-  const model::Webhook record{*host, {sealed.name, absl::Base64Escape(sealed.content)}};
+  const model::Webhook record{.host = *host,
+                              .for_managers = {sealed.name, absl::Base64Escape(sealed.content)},
+                              .type = type,
+                              .is_for_hosts = type != WebhookType::kHeartbeat};
   KEELSON_AWAIT_OK(context.client.kv().PutAsync(model::KeyFor<model::Webhook>({name}),
                                                 model::EncodeText(record)));
-  co_return Done();
+  co_return type;
 }
 
 Future<Done> RemoveWebhook(const Context& context, std::string name) {

@@ -1,0 +1,117 @@
+#include "cluster/events/store_probe.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "proto/keelson/cluster_keys.h"
+
+namespace keelson::events {
+namespace {
+
+std::string NameOfMember(const client::Member& member) {
+  return member.name.empty() ? absl::StrCat(absl::Hex(member.id)) : member.name;
+}
+
+// Each member lists the alarms of all members among its errors.
+bool HasAlarm(const StoreProbe& probe, const std::string& text) {
+  return std::ranges::any_of(probe.members, [&text](const StoreProbe::Member& one) {
+    return one.response.ok() && one.response->leader != 0 &&
+           absl::StrContains(absl::StrJoin(one.response->errors, " "), text);
+  });
+}
+
+std::optional<std::string> FaultOfMember(const StoreProbe& probe,
+                                         const StoreProbe::Member& member) {
+  if (!member.response.ok()) return std::string(member.response.status().message());
+  if (HasAlarm(probe, absl::StrCat("memberID:", member.listed.id, " alarm:CORRUPT")))
+    return "its data is damaged (alarm CORRUPT)";
+  for (const std::string& error : member.response->errors) {
+    if (!absl::StrContains(error, " alarm:")) return error;
+  }
+  return std::nullopt;
+}
+
+// A host cannot distinguish dead members from members that it is cut off from.
+std::string EvidenceOfNoQuorum(const StoreProbe& probe, const std::string& host) {
+  if (probe.CountResponses() == 0)
+    return absl::StrCat(host, " reaches no member; the members are down, or ", host, " is cut off");
+  std::vector<std::string> silent;
+  for (const StoreProbe::Member& member : probe.members) {
+    if (!member.response.ok()) silent.push_back(NameOfMember(member.listed));
+  }
+  if (silent.empty())
+    return absl::StrCat(host, " reaches all members, but cannot read: ", probe.read.message());
+  return absl::StrCat(host, " reaches ", probe.CountResponses(), " of ", probe.members.size(),
+                      " members; down or cut off from it: ", absl::StrJoin(silent, ", "));
+}
+
+model::Millis FaultySince(const status::Observations& before, const std::string& name,
+                          model::Millis now) {
+  // After an outage, the members that return last get the whole grace period.
+  if (!before.members || before.no_quorum) return now;
+  const auto found = std::ranges::find(*before.members, name, &status::MemberHealth::name);
+  return found != before.members->end() ? found->since.value_or(now) : now;
+}
+
+}  // namespace
+
+int64_t StoreProbe::CountResponses() const {
+  return std::ranges::count_if(members, [](const Member& one) { return one.response.ok(); });
+}
+
+agent::Background RunStoreProbes(const client::Client& client, std::function<bool()> is_wanted,
+                                 std::function<void(const StoreProbe&)> report) {
+  const client::EventLoop loop(client);
+  const client::CallOptions call{.timeout = absl::Seconds(4)};
+  std::vector<client::Member> members;
+  while (true) {
+    KEELSON_AWAIT(loop.Sleep(absl::Seconds(5)));
+    if (!is_wanted()) continue;
+    auto reading = client.kv().GetAsync(client::KeyRange::Key(cluster_keys::kScheduler), {}, call);
+    KEELSON_AWAIT_RESULT(listed, client.cluster().ListAsync({.linearizable = false}, call));
+    if (listed.ok()) members = listed->members;
+
+    StoreProbe probe;
+    std::map<size_t, client::Future<client::MemberStatus>> requests;
+    for (const client::Member& member : members) {
+      if (!member.client_urls.empty())
+        requests.emplace(probe.members.size(),
+                         client.maintenance().StatusAsync(member.client_urls[0], call));
+      probe.members.emplace_back().listed = member;
+    }
+    for (auto& request : requests) {
+      KEELSON_AWAIT_RESULT(response, std::move(request.second));
+      probe.members[request.first].response = std::move(response);
+    }
+    KEELSON_AWAIT_RESULT(read, std::move(reading));
+    probe.read = read.status();
+    report(probe);
+  }
+}
+
+status::Observations ObservationsOf(const StoreProbe& probe, const std::string& host,
+                                    const status::Observations& before, model::Millis now) {
+  status::Observations observed;
+  // The store refuses a host that was removed, which proves nothing about the store's health.
+  if (absl::IsUnauthenticated(probe.read) || absl::IsPermissionDenied(probe.read)) {
+    observed.failed_reads.emplace_back(probe.read.message());
+    return observed;
+  }
+  if (!probe.read.ok()) observed.no_quorum = EvidenceOfNoQuorum(probe, host);
+  if (probe.CountResponses() == 0) return observed;
+  if (HasAlarm(probe, "alarm:NOSPACE")) observed.store_full = "the alarm NOSPACE is raised";
+  observed.members.emplace();
+  for (const StoreProbe::Member& member : probe.members) {
+    status::MemberHealth health{NameOfMember(member.listed), FaultOfMember(probe, member)};
+    if (health.error) health.since = FaultySince(before, health.name, now);
+    observed.members->push_back(std::move(health));
+  }
+  return observed;
+}
+
+}  // namespace keelson::events

@@ -1,0 +1,33 @@
+// Measures the health of the store and of its members from one host. It writes nothing.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/keelson/client.h"
+#include "cluster/agent/background.h"
+#include "cluster/status/problem.h"
+
+namespace keelson::events {
+
+struct StoreProbe {
+  struct Member {
+    client::Member listed = {};
+    absl::StatusOr<client::MemberStatus> response = absl::UnavailableError("it has never started");
+  };
+  absl::Status read = {};            // Of a read that needs a quorum.
+  std::vector<Member> members = {};  // Those of the last list that a member has sent.
+
+  int64_t CountResponses() const;
+};
+
+// Probes every five seconds while `is_wanted` returns true. `client` outlives it.
+agent::Background RunStoreProbes(const client::Client& client, std::function<bool()> is_wanted,
+                                 std::function<void(const StoreProbe&)> report);
+
+// `host` has made the probe, and `before` is the result of its previous one.
+status::Observations ObservationsOf(const StoreProbe& probe, const std::string& host,
+                                    const status::Observations& before, model::Millis now);
+
+}  // namespace keelson::events

@@ -21,6 +21,8 @@ class Echo(BaseHTTPRequestHandler):
         received = self.rfile.read(int(self.headers["Content-Length"] or 0))
         if self.path == "/record":
             print(received.decode(), flush=True)
+        if self.path == "/beat":
+            print("heartbeat", flush=True)
         if self.path == "/drop":
             print("dropped a request", flush=True)
             self.close_connection = True

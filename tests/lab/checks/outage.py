@@ -1,0 +1,73 @@
+"""What a cluster reports when its store fails."""
+
+import json
+
+from lab.check import check
+from lab.cluster import Lab
+from lab.commands import require, wait_until
+from lab.machine import python_module
+from lab.project import Project
+
+
+@check("outage", "a lost quorum reaches a webhook, fails /health and stops the heartbeat")
+def outage(lab: Lab, _: int) -> str:
+    survivor, lost = lab["h1"], (lab["h2"], lab["h3"])
+    receiver = f"http://{lab.user.address}:8000"
+
+    def health() -> str:
+        return lab.user.run("curl", "--silent", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}",
+                            f"{survivor.client_url}/health").stdout
+
+    def alerts() -> list[str]:
+        return [json.loads(line)["status"] for line in lab.user.news("receiver").splitlines() if '"no-quorum"' in line]
+
+    def heartbeats() -> int:
+        return lab.user.news("receiver").splitlines().count("heartbeat")
+
+    lab.user.start("receiver", *python_module("echo_server"))
+    wait_until("the receiver listens", lambda: lab.get(receiver) is not None, 30)
+    lab.kvctl("webhook", "add", "ops", stdin=f"{receiver}/record")
+    lab.kvctl("webhook", "add", "alive", "--type", "heartbeat", stdin=f"{receiver}/beat")
+    require(health() == "200", "/health needs a certificate")
+
+    for host in lost:
+        host.kill("kvagent")
+        host.kill("kvd")
+    survivor.restart_agent()
+    before = heartbeats()
+    refused = lab.kvctl("user", "list", check=False).stderr
+    require("kvctl doctor" in refused and "--serializable" not in refused, refused)
+    seconds = wait_until("the alert arrives", lambda: alerts() == ["firing"], 120, 1)
+    require(health() == "503", "/health passes without a quorum")
+    require(heartbeats() == before, "the heartbeat continues without a quorum")
+
+    for host in lost:
+        host.start_member()
+        host.start_agent()
+    wait_until("the alert ends", lambda: alerts() == ["firing", "resolved"], 90, 1)
+    wait_until("the heartbeat returns", lambda: heartbeats() > before, 30, 1)
+    events = lab.kvctl("events", "--since", "10m").stdout
+    require("[alert no-quorum]" in events, events)
+    require("/record" not in survivor.news("kvagent"), "the log has the URL")
+    for name in ("ops", "alive"):
+        lab.kvctl("webhook", "rm", name)
+    lab.user.kill("receiver")
+    lab.wait_until_ready()
+    return f"alert after {seconds:.0f} s"
+
+
+@check("exec-refused", "`exec` claims no effect if the agent refuses the connection")
+def exec_refused(lab: Lab, _: int) -> str:
+    project = Project(lab, "idle", """\
+  idle:
+    <<: *base
+    command: sleep 1000
+    deploy: {placement: {constraints: [node.hostname == h2]}}
+""")
+    project.up()
+    lab["h2"].kill("kvagent")
+    done = project.kvctl("exec", "idle", "true", check=False)
+    lab["h2"].start_agent()
+    lab["h2"].wait_for_agent()
+    require(done.returncode not in (0, 5) and "may have" not in done.stderr and "node ls" in done.stderr, done.stderr)
+    return ""

@@ -187,7 +187,10 @@ class Doctor {
     size_t told = 0;
     for (const MemberFacts& one : members_) {
       if (!one.metrics) continue;
-      const auto p99 = one.metrics->Quantile("etcd_disk_wal_fsync_duration_seconds", 0.99);
+      // etcd and older members have only the totals since their start.
+      const auto recent = one.metrics->Sum("keelson_recent_log_sync_seconds");
+      const auto p99 =
+          recent ? recent : one.metrics->Quantile("etcd_disk_wal_fsync_duration_seconds", 0.99);
       if (!p99) continue;
       ++told;
       if (*p99 <= kSlowSync * 1.7)
@@ -195,7 +198,8 @@ class Doctor {
       Add(*p99 < kBadSync ? Level::kWarning : Level::kFailure, "disk", one.name(),
           std::isinf(*p99)
               ? std::string("1 % of the syncs of its log exceed the range of its histogram")
-              : absl::StrFormat("1 %% of the syncs of its log since its start took over %.0f ms",
+              : absl::StrFormat("1 %% of the syncs of its log %s took over %.0f ms",
+                                recent ? "in the last 10 minutes" : "since its start",
                                 *p99 * 1000 / 2),
           "Move the data directory to a faster or a dedicated disk.");
     }
@@ -337,17 +341,21 @@ class Doctor {
   void Elections() {
     double most = 0;
     std::string where;
+    const char* period = "";
     for (const MemberFacts& one : members_) {
       if (!one.metrics) continue;
-      const double seen = one.metrics->Sum("etcd_server_leader_changes_seen_total").value_or(0);
+      const auto recent = one.metrics->Sum("keelson_recent_leader_changes");
+      const double seen =
+          recent.value_or(one.metrics->Sum("etcd_server_leader_changes_seen_total").value_or(0));
       if (seen > most) {
         most = seen;
         where = one.name();
+        period = recent ? "in the last hour" : "since it started";
       }
     }
     if (most < kManyElections) return;
     Add(Level::kWarning, "elections", where,
-        absl::StrFormat("it has seen %.0f changes of the leader since it started", most),
+        absl::StrFormat("it has seen %.0f changes of the leader %s", most, period),
         "Check for a slow disk, a busy machine or packet loss. A longer --election-timeout may "
         "help.");
   }

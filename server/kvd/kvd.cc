@@ -32,6 +32,7 @@
 #include "server/kvd/observed.h"
 #include "server/kvd/other_protocols.h"
 #include "server/kvd/process_stats.h"
+#include "server/kvd/recent_health.h"
 #include "server/kvd/request_stats.h"
 #include "server/kvd/reset_auth.h"
 #include "server/kvd/service_manager.h"
@@ -247,7 +248,8 @@ class Kvd::Impl {
   std::string Metrics() {
     return MetricsText({*node_, services_->methods(), front_end_->stats(), budget_.ledger(),
                         *peers_, http_->health_counts(), observed_, call_times_, certificates_,
-                        audit_.get(), protocols_.zookeeper.get(), flags_.enable_v2});
+                        audit_.get(), protocols_.zookeeper.get(), flags_.enable_v2}) +
+           (recent_ != nullptr ? recent_->Text() : "");
   }
 
   void ServeAuthority(Methods& methods) {
@@ -333,6 +335,9 @@ class Kvd::Impl {
                   {"cluster-id", Hex(identity.cluster_id)},
                   {"data-dir", flags_.data_dir}});
     lookout_ = std::make_unique<Lookout>(loop_, logger_, *node_, *peers_);
+    recent_ = std::make_unique<RecentHealth>(loop_, [this] {
+      return RecentHealth::Totals{node_->times().log_sync, node_->status().leader_changes};
+    });
     return absl::OkStatus();
   }
 
@@ -437,6 +442,7 @@ class Kvd::Impl {
     }
     if (led && !node_->status().is_leader) logger_.Info(kKvdCaller, "this member no longer leads");
     lookout_.reset();
+    recent_.reset();
     node_->Stop(errors::Stopped());
     services_->Shutdown();
     front_end_->Shutdown(std::chrono::milliseconds(1000), [this] { loop_.Stop(); });
@@ -472,6 +478,7 @@ class Kvd::Impl {
   std::unique_ptr<FounderGuard> founder_guard_;
   std::unique_ptr<AsioPeerNetwork> peers_;
   std::unique_ptr<Lookout> lookout_;
+  std::unique_ptr<RecentHealth> recent_;
   std::unique_ptr<RequestStats> stats_;  // only where it is wanted
   std::unique_ptr<AuditLog> audit_;      // the same
   std::unique_ptr<Services> services_;

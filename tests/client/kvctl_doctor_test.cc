@@ -122,6 +122,17 @@ TEST(DoctorTest, ASlowDiskIsNamedWithItsTimes) {
   EXPECT_EQ(found.evidence, "1 % of the syncs of its log since its start took over 128 ms");
 }
 
+TEST(DoctorTest, SlowSyncsAndElectionsOfThePastCauseNoWarning) {
+  std::vector<MemberFacts> members = Three();
+  members[2].metrics = Metrics::Parse(
+      "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"+Inf\"} 100\n"
+      "etcd_disk_wal_fsync_duration_seconds_count 100\n"
+      "etcd_server_leader_changes_seen_total 40\n"
+      "keelson_recent_log_sync_seconds 0.002\n"
+      "keelson_recent_leader_changes 0\n");
+  EXPECT_EQ(Diagnose(members, {}).front().level, Level::kOk);
+}
+
 TEST(DoctorTest, LagQuotaAlarmsVersionsClocksAndElectionsAreFound) {
   std::vector<MemberFacts> members = Three();
   members[0].status->raft_applied_index = 30000;

@@ -28,6 +28,11 @@ FIND = """
     const scope = document.querySelector("dialog[open]") ?? document;
     const nameOf = (one) => one.ariaLabel ?? ((one.labels?.[0] ?? one).querySelector("h3, span") ?? one).textContent;
     return [...scope.querySelectorAll(selector)].find((one) => nameOf(one) === name);"""
+HAS_RESPONSES = """return import("/live.js").then(async ({ resources }) => {
+    const isComplete = resources().every(({ data, error }) => data || error);
+    await new Promise(requestAnimationFrame);
+    return isComplete;
+})"""
 IS_LOADED = """return document.querySelector("main")?.dataset.address === location.hash
     && !document.querySelector(".loading")"""
 
@@ -90,6 +95,11 @@ class Browser:
         for name in names:
             self.wait_until_loaded()
             self.wait(f"a click on {name!r}", lambda: (found := self.script(FIND, "a, button", name)) and not found.click())
+
+    def buttons(self) -> set[str]:
+        """Returns the names of the buttons, once every call of the page has had a response."""
+        self.wait("the permissions are known", lambda: self.script(HAS_RESPONSES))
+        return set(self.script("return [...document.querySelectorAll('main button')].map((one) => one.textContent)"))
 
     def field(self, label: str) -> Any:
         return self.wait(f"the field {label!r}", lambda: self.script(FIND, "input, textarea, select", label))

@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 import unittest
 from contextlib import closing
 from pathlib import Path
@@ -68,6 +69,23 @@ class Requests(WithStore):
                                    ("put", '{"key": "YQ==", "value": ""}', 422), ("put", "[" * 100_000, 400),
                                    ("put", " " * (5 << 20), 413), ("terminal", "{}", 422), ("other", "{}", 404)):
             self.assertEqual(self.post(name, secret, body)[0], status, body[:40])
+
+    def test_only_the_commands_of_buttons_run_and_only_on_a_deployed_application(self):
+        secret = self.sign_in()
+        for name, request, error in (("command", {"command": "volume rm", "argument": "rows"}, "does not run"),
+                                     ("table", {"command": "volume restore", "app": "shop"}, "does not run"),
+                                     ("command", {"command": "volume backup"}, "does not name an application"),
+                                     ("command", {"command": "volume backup", "app": "absent"}, "absent"),
+                                     ("command", {"command": "jobs run", "app": "shop", "backup": "1"}, "--backup")):
+            self.assertIn(error, self.post(name, secret, json.dumps(request))[1]["error"])
+
+    def test_a_refused_command_ends_its_stream_with_the_error(self):
+        _, line = self.post("command", self.sign_in(), '{"command": "volume undelete", "argument": "rows"}')
+        self.assertIn("kvctl login", line["error"])
+
+    def test_a_host_that_is_not_live_has_no_figures(self):
+        _, usage = self.post("host-usage", self.sign_in(), '{"hosts": ["h9"]}')
+        self.assertEqual(usage["hosts"], {"h9": {"failure": "h9 is lost"}})
 
     def test_a_port_in_use_is_reported(self):
         done = subprocess.run([*self.command, "ui", f"--port={self.url.port}"], capture_output=True, text=True)
@@ -190,6 +208,32 @@ class Pages(WithBrowser):
         self.page.sees("world:anyone")
         self.page.inspect("zookeeper")
 
+    def test_an_alert_stays_text_and_remains_in_the_history_after_its_end(self):
+        now = int(time.time() * 1000)
+        alert = json.dumps({"time": now, "subject": "host h9", "what": "is lost", "why": MARKUP, "alert": "host-lost"})
+        self.kvctl("put", "/keelson/files/_/alerts/lost", alert)
+        self.kvctl("put", f"/keelson/files/_/events/_/{now:013}-lost", alert)
+        self.page.go("events")
+        self.page.sees(MARKUP, within=".card")
+        self.page.inspect("events")
+        self.kvctl("del", "/keelson/files/_/alerts/lost")
+        self.page.wait("the alert ends", lambda: "h9" not in self.page.text(".card"))
+        self.page.sees("Alerts may be missing")
+        self.page.sees(MARKUP, within=".card:last-child")
+
+    def test_equal_warnings_share_a_row_and_end_with_their_cause(self):
+        def rows():
+            return self.page.script("""return [...document.querySelectorAll(".verdict tr")]
+                .map((row) => row.textContent).filter((text) => text.includes("broken"))""")
+
+        for app in ("broken1", "broken2"):
+            self.kvctl("put", f"/keelson/apps/{app}/wanted", "{")
+        self.page.go("overview")
+        self.page.wait("one row has both", lambda: any("broken1" in row and "broken2" in row for row in rows()))
+        self.page.inspect("folded")
+        self.kvctl("del", "/keelson/apps/broken", "--prefix")
+        self.page.wait("the warning ends", lambda: not rows())
+
     def test_the_keyboard_reaches_a_key(self):
         self.kvctl("put", "typed", "found by keyboard")
         self.page.go("data")
@@ -222,6 +266,7 @@ class Permissions(WithBrowser):
     def login(cls):
         for words in (("user", "add", "root:secret"), ("user", "add", f"{MARKUP}:secret"), ("role", "add", "team"),
                       ("role", "grant-permission", "team", "readwrite", "team/", "--prefix"),
+                      ("role", "grant-permission", "team", "read", "rules/", "--prefix"), ("put", "rules/one", "fixed"),
                       ("user", "grant-role", MARKUP, "team"), ("auth", "enable")):
             cls.kvctl(*words)
         return ["--user", f"{MARKUP}:secret"]
@@ -235,6 +280,15 @@ class Permissions(WithBrowser):
         self.page.sees(f"user {MARKUP}", within="table")
         self.page.sees(MARKUP, within=".identity")
         self.page.inspect("author")
+
+    def test_a_key_that_the_user_may_only_read_has_no_buttons(self):
+        self.page.go("store?tab=keys&prefix=rules/&key=rules/one")
+        self.page.sees("fixed")
+        self.assertFalse(self.page.buttons() & {"Edit", "Delete", "New key"})
+
+    def test_a_cluster_that_the_user_cannot_read_is_not_called_healthy(self):
+        self.page.go("overview")
+        self.assertNotIn("healthy", self.page.text(".verdict h2"))
 
 
 class Outage(WithBrowser):

@@ -48,7 +48,8 @@ absl::StatusOr<TreeSize> MeasureTreeWhile(const std::string& path,
   constexpr int64_t kStatBlock = 512;
   std::string root = path;
   char* const roots[] = {root.data(), nullptr};
-  FTS* const walk = InodeOf(path) ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, nullptr) : nullptr;
+  FTS* const walk =
+      LocalTrees().InodeOf(path) ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, nullptr) : nullptr;
   if (walk == nullptr) return absl::ErrnoToStatus(errno, "can't read " + path);
   const std::unique_ptr<FTS, int (*)(FTS*)> closer(walk, fts_close);
   TreeSize size;

@@ -19,7 +19,7 @@ function backUp(app, volume, method) {
 function restore(app, { volume, backup, time, partial }) {
   ask({
     title: `Restore ${volume} to ${moment(time)}?`, verb: "Restore", isDestructive: true, isLong: true,
-    text: "The services that use the volume stop, and start again with the data of the backup. The present data goes to the trash. " +
+    text: "The services that use the volume stop, and start again with the data of the backup. The present data is kept, usually in the trash. " +
       "Closing this page cancels the restore, unless the switch has begun.",
     fields: partial && note("warning", "This backup is partial: it lacks other volumes of the application."),
     run: (_, control) => command({ command: "volume restore", app, argument: volume, backup }, control),

@@ -1,5 +1,6 @@
 """The console in Chromium, on real hosts. tests/console has the tests that need only a store."""
 
+import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -7,6 +8,7 @@ from contextlib import contextmanager
 from console.browser import MARKUP, Browser, Keys, serve
 from lab.check import check
 from lab.checks.people import authentication
+from lab.checks.volume_backups import MANUAL, add_target, sh, volume
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.project import Project, on
@@ -32,6 +34,13 @@ SERVICES = f"""
     x-schedule: "@yearly"
 volumes:
   rows: {{}}
+"""
+SCALE_TO_ZERO = """return import("/api.js").then(({ call }) => call("scale", { app: "visible", service: "web", replicas: 0 }))
+    .then(() => "success", (error) => error.message)"""
+WITH_DATA = """\
+  db: {<<: *base, command: httpd -f -h /www, volumes: ["rows:/rows"], x-ports: ["daily.test:80/http"]}
+  report: {<<: *base, x-schedule: "@yearly"}
+volumes: {rows: {}}
 """
 
 
@@ -81,7 +90,8 @@ def watch_deploy(page: Browser, app: Project) -> None:
 def find_failure(page: Browser, app: Project) -> None:
     app.set(GREETING="No such table", THEN="exit 3")
     require(app.up(check=False).returncode == 1, "the broken release was deployed")
-    page.sees("Release 3 has failed, and release 2 runs again")
+    page.sees("release 3 of journal has failed")
+    page.sees("rolled back\nrelease 2", within=".heading")
     page.click("Logs")
     page.sees(MARKUP, within=".log")
     page.sees("accepting connections", within=".log")
@@ -145,11 +155,69 @@ def downgrade(lab: Lab, _: int) -> str:
     return ""
 
 
+def commit_project(app: Project) -> str:
+    git = ["git", "-C", str(app.directory), "-c", "user.name=lab", "-c", "user.email=lab@daily.test"]
+    for words in (["init", "-q"], ["add", "."], ["commit", "-q", "-m", "First"]):
+        subprocess.run([*git, *words], check=True)
+    return subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
+
+
+def back_up_and_restore(page: Browser, app: Project) -> None:
+    page.click("Back up daily_rows", "Back up")
+    page.sees("The backup is complete", seconds=180)
+    page.press(Keys.ESCAPE)
+    (saved,) = volume(app, "backups")
+    sh(app, "echo two > /rows/x")
+    page.click("Restore…", f"Restore {saved['backup']}")
+    page.inspect("restore")
+    page.click("Restore")
+    page.sees("The volume is restored", seconds=180)
+    page.press(Keys.ESCAPE)
+    require(sh(app, "cat /rows/x") == "one\n", "the backup was not restored")
+
+
+def undelete_former_data(page: Browser, app: Project) -> None:
+    page.sees("Undelete")
+    page.inspect("trash")
+    (entry,) = [one for one in app.lab.kvctl("volume", "ls", "--deleted").stdout.split() if one.startswith("daily_rows@")]
+    page.click(f"Undelete {entry}", "Undelete")
+    page.sees("The undeletion has failed", within="dialog")  # A service uses the volume.
+    app.kvctl("down")
+    page.click("Undelete")
+    page.sees("daily_rows is back", within="dialog")
+    page.click("Close")
+    app.up()
+    require(sh(app, "cat /rows/x") == "two\n", "the former data has not returned")
+
+
+@check("console-data", "the console shows sizes, sites and commits; it backs up, restores, undeletes and runs a job")
+def daily_work(lab: Lab, _: int) -> str:
+    add_target(lab)
+    app = Project(lab, "daily", WITH_DATA + MANUAL)
+    commit = commit_project(app)
+    app.up()
+    sh(app, "echo one > /rows/x; head -c 20000000 /dev/urandom > /rows/large; sync")
+    with console_of(lab) as page:
+        page.click("Applications", app.name, "Releases")
+        page.sees(commit[:12])
+        page.sees("daily.test", within=".heading a[href^='http://daily.test']")
+        page.click("Data")
+        page.sees("20 MB", within=".card")
+        back_up_and_restore(page, app)
+        undelete_former_data(page, app)
+        page.click("Run report", "Run")
+        page.sees("report-run-", within=".card")
+        page.click("Run report", "Run")
+        page.sees("Nothing was changed", within="dialog")  # The first run is still active.
+    return ""
+
+
 @check("console-lost-host", "the console predicts what the loss of a host stops, and then shows it", spoils=True)
 def lost_host(lab: Lab, _: int) -> str:
     project(lab, "ledger").up()
     with console_of(lab) as page:
         page.sees("ledger/db", within=".host:nth-child(3) .loss")
+        page.sees("Disk", within=".host:nth-child(3) .gauges")
         page.inspect("overview")
         page.click("h3")
         page.sees("stays down")
@@ -158,9 +226,13 @@ def lost_host(lab: Lab, _: int) -> str:
         lab["h3"].power_off()
         page.sees("h3 is lost", within=".verdict")
         page.sees("kvctl volume restore", within=".verdict")
-        page.sees("degraded", within=".verdict")
+        page.sees("applications: ledger", within=".verdict")
+        page.sees("The usage is unknown", within=".host[href$=h3]")
         page.sees("Its loss would interrupt the store")
         page.inspect("lost-host")
+        page.click("Events")
+        page.sees("host-lost", within=".card")
+        page.inspect("alerts")
         lab["h2"].power_off()
         page.sees("which is up to", within=".stale")
         page.click("Applications", "ledger")
@@ -177,19 +249,26 @@ def permissions(lab: Lab, _: int) -> str:
     with authentication(lab, "visible") as people, console_of(lab, people["lea"].config) as page:
         page.sees("visible/db")
         require("private" not in page.text(), f"lea sees the other application: {page.text()}")
-        page.click("Applications", "visible", "Scale web")
-        page.fill("Replicas", "0" + Keys.ENTER)
-        page.sees("Nothing was changed: permission denied")
-        page.inspect("refused")
-        page.click("Cancel", "Logs")
+        page.sees("Memory", within=".gauges")
+        for route in ("data", "applications?app=visible&tab=releases", "applications?app=visible"):
+            page.go(route)
+            require(not page.buttons(), f"lea has the buttons {page.buttons()}")
+        require("Terminal" not in page.text(".tabs"), "lea is offered a terminal")
+        page.inspect("read-only")
+        refusal = page.script(SCALE_TO_ZERO)
+        require("permission denied" in refusal, f"a call without its button returns {refusal}")
+        page.click("Logs")
         page.sees("accepting connections")
-        open_terminal(page, "db 1 on h3")
-        page.sees("permission denied")
+        page.click("Events")
+        page.sees("visible/db")
+        require("private" not in page.text(), "lea sees the events of the other application")
         for route in ("applications?app=private", "store?tab=keys", "store?tab=watch"):
             page.go(route)
             page.sees("permission denied")
         require(len(app.containers("web")) == 2, "lea has scaled the service")
         page.go("applications?app=visible")
+        lab.kvctl("role", "grant-app", "leas", "visible", "deploy")
+        page.sees("Restart all")
         lab.kvctl("role", "revoke-app", "leas", "visible")
         page.wait("the application disappears", lambda: "demo:1" not in page.text())
     return ""

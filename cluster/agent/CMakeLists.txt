@@ -18,5 +18,5 @@ keelson_library(keelson_agent
        network/tunnel_state.cc monitors/usage_meter.cc store/view_cache.cc volumes/volume_disk.cc
        volumes/volume_ledger.cc volumes/volumes.cc volumes/local_trees.cc volumes/trash.cc
        volumes/trash_bins.cc volumes/trash_files.cc volumes/undeletions.cc
-  DEPS keelson_stored_files keelson_rsync keelson_engine keelson_model keelson_schedule keelson_client_core keelson_listeners keelson_metrics_text keelson_net_core absl::status absl::statusor
+  DEPS keelson_status keelson_stored_files keelson_rsync keelson_engine keelson_model keelson_schedule keelson_client_core keelson_listeners keelson_metrics_text keelson_net_core absl::status absl::statusor
        absl::strings absl::time)

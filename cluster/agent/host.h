@@ -94,6 +94,7 @@ class Host {
   const status::Observations& observations() const { return observations_; }
   void SetObservations(status::Observations observed) { observations_ = std::move(observed); }
 
+  bool is_manager() const { return options_.is_manager; }
   Volumes& volumes() { return volumes_; }
   Moves& moves() { return moves_; }
   VolumeLedger& ledger() { return ledger_; }

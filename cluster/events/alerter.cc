@@ -8,34 +8,6 @@
 namespace keelson::events {
 namespace {
 
-struct OpenAlert {
-  model::StoredEvent event;
-  int64_t revision = 0;
-  model::Millis last_seen = 0;
-};
-using OpenAlerts = std::map<std::string, OpenAlert>;
-
-Alerts ChangedAlerts(const model::ClusterView& view, model::Millis now, FailoverWatch& failovers,
-                     OpenAlerts& open) {
-  constexpr model::Millis kQuietBeforeEnd = 60'000;  // A crash loop has calm moments.
-  constexpr model::Millis kRepeatAfter = 3'600'000;
-  Alerts changes = AlertsOf(view, now);
-  changes.merge(failovers.Update(view, now));
-  for (auto& [id, known] : open) {
-    if (const auto found = changes.find(id); found != changes.end()) {
-      known.last_seen = now;
-      const bool repeats = found->second.occurrence != known.event.occurrence &&
-                           now - known.event.time >= kRepeatAfter;
-      if (!repeats) changes.erase(found);
-    } else if (now - known.last_seen >= kQuietBeforeEnd) {
-      changes[id] = {
-          now, known.event.app, known.event.subject, "the alert has ended", "", known.event.alert,
-          true};
-    }
-  }
-  return changes;
-}
-
 client::Txn AlertTxn(const model::ClusterView& view, const std::string& id,
                      const model::StoredEvent& event, int64_t revision) {
   using client::Op;
@@ -53,30 +25,36 @@ client::Txn AlertTxn(const model::ClusterView& view, const std::string& id,
   return txn;
 }
 
-OpenAlerts OpenAlertsIn(const client::GetResult& stored, model::Millis now) {
-  OpenAlerts open;
-  for (const client::KeyValue& pair : stored.kvs) {
-    open[pair.key.substr(sizeof cluster_keys::kAlerts - 1)] = {
-        model::DecodeText<model::StoredEvent>(pair.value).value_or(model::StoredEvent()),
-        pair.mod_revision, now};
-  }
-  return open;
-}
-
 // Reads the open alerts, and keeps them current until a write fails.
-agent::Background KeepAlerts(const agent::Leadership& leader, FailoverWatch& failovers) {
+agent::Background KeepAlerts(const agent::Leadership& leader, FailoverWatch& failovers,
+                             const status::Observations& of_store) {
   KEELSON_AWAIT_RESULT(
       stored, leader.client.kv().GetAsync(client::KeyRange::Prefix(cluster_keys::kAlerts)));
   if (!stored.ok()) co_return;
-  OpenAlerts open = OpenAlertsIn(*stored, leader.now());
+  Alerts open;
+  std::map<std::string, int64_t> revisions;
+  for (const client::KeyValue& pair : stored->kvs) {
+    const std::string id = pair.key.substr(sizeof cluster_keys::kAlerts - 1);
+    open[id] = model::DecodeText<model::StoredEvent>(pair.value).value_or(model::StoredEvent());
+    revisions[id] = pair.mod_revision;
+  }
+
+  AlertTracker tracker;
   while (leader.holds()) {
-    const Alerts changes = ChangedAlerts(leader.view(), leader.now(), failovers, open);
+    status::Observations observed = of_store;
+    observed.blocked_failovers = failovers.Update(leader.view(), leader.now());
+    const Alerts changes = tracker.Changes(open, leader.view(), leader.now(), observed);
     for (const auto& [id, event] : changes) {
       KEELSON_AWAIT_RESULT(result,
-                           leader.Commit(AlertTxn(leader.view(), id, event, open[id].revision)));
+                           leader.Commit(AlertTxn(leader.view(), id, event, revisions[id])));
       if (!result.ok() || !result->succeeded) co_return;
-      open[id] = {event, result->header.revision, event.time};
-      if (event.resolved) open.erase(id);
+      if (event.resolved) {
+        open.erase(id);
+        revisions.erase(id);
+      } else {
+        open[id] = event;
+        revisions[id] = result->header.revision;
+      }
     }
     KEELSON_AWAIT(leader.Sleep(absl::Seconds(1)));
   }
@@ -84,10 +62,11 @@ agent::Background KeepAlerts(const agent::Leadership& leader, FailoverWatch& fai
 
 }  // namespace
 
-agent::Background RunAlerter(const agent::LeaderContext& context) {
+agent::Background RunAlerter(const agent::LeaderContext& context,
+                             const status::Observations& observed) {
   return RunDuty(context, absl::Seconds(1),
-                 [failovers = FailoverWatch()](const agent::Leadership& leader) mutable {
-                   return KeepAlerts(leader, failovers);
+                 [&observed, failovers = FailoverWatch()](const agent::Leadership& leader) mutable {
+                   return KeepAlerts(leader, failovers, observed);
                  });
 }
 

@@ -3,9 +3,12 @@
 #pragma once
 
 #include "cluster/agent/leader/duty.h"
+#include "cluster/status/problem.h"
 
 namespace keelson::events {
 
-agent::Background RunAlerter(const agent::LeaderContext& context);
+// REQUIRES: `observed` outlives the coroutine. Its owner keeps it current.
+agent::Background RunAlerter(const agent::LeaderContext& context,
+                             const status::Observations& observed);
 
 }  // namespace keelson::events

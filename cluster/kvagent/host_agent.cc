@@ -295,7 +295,7 @@ Background HostAgent::CollectFiles(const Leadership& leader) {
   if (!collected.ok()) leader.log.Warn("can't collect unused files", collected.status());
 }
 
-AgentMetrics HostAgent::Metrics() const {
+AgentMetrics HostAgent::Metrics() {
   AgentMetrics metrics{.engine = host_.containers().engine_is_up(),
                        .engine_age = loop_.Now() - host_.containers().last_resync(),
                        .store = host_.heartbeat().has_lease(),
@@ -309,6 +309,16 @@ AgentMetrics HostAgent::Metrics() const {
     ++metrics.containers[status.phase];
     metrics.restarts += status.restarts;
   }
+  if (!host_.is_manager()) return metrics;
+
+  const model::ClusterView& view = host_.cache().view();
+  status::Observations observed = host_.observations();
+  if (host_.cache().is_complete()) {
+    observed.blocked_failovers = failovers_.Update(view, metrics.now);
+  } else {
+    observed.failed_reads.emplace_back("the agent has not read all records");
+  }
+  metrics.cluster_problems = status::ProblemsOf(view, metrics.now, observed);
   return metrics;
 }
 

@@ -17,6 +17,7 @@
 #include "cluster/api/host_server.h"
 #include "cluster/backup/backup_agent.h"
 #include "cluster/drivers/engine/docker_link.h"
+#include "cluster/events/failover_watch.h"
 #include "cluster/ingress/host_proxy.h"
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/data_agent.h"
@@ -67,7 +68,7 @@ class HostAgent {
   Background FetchForClient(ImageRequest request, client::Promise<std::string> result);
   Background SweepImages();
   Background CollectFiles(const Leadership& leader);
-  AgentMetrics Metrics() const;
+  AgentMetrics Metrics();
 
   // On a thread of its own.
   void WatchEngine();
@@ -97,6 +98,7 @@ class HostAgent {
   MoveAgent moves_;
   recovery::TargetAgent targets_;
   backup::BackupAgent backups_;
+  events::FailoverWatch failovers_;  // For the metrics.
   HostMonitor monitor_;
   HostMeters meters_;
   LeaderDuties duties_;

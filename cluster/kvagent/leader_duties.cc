@@ -69,7 +69,7 @@ void LeaderDuties::Start() {
   scope_.Spawn(jobs::RunSchedules(context_, jobs::SystemZone));
   scope_.Spawn(events::RunRecorder(context_));
   scope_.Spawn(events::RunPruner(context_));
-  scope_.Spawn(events::RunAlerter(context_));
+  scope_.Spawn(events::RunAlerter(context_, host.observations()));
   scope_.Spawn(events::RunWebhooks(context_, post));
 }
 

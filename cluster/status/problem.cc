@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "cluster/status/sources.h"
 
 namespace keelson::status {
@@ -50,6 +53,14 @@ std::span<const KindInfo> AllKinds() { return kKinds; }
 const KindInfo& InfoOf(Kind kind) { return kKinds[static_cast<size_t>(kind)]; }
 
 std::string Problem::id() const { return absl::StrCat(InfoOf(kind).name, "/", subject); }
+
+std::string ShellWord(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("_-./:", c);
+  };
+  if (std::ranges::all_of(text, is_plain)) return text;
+  return absl::StrCat("'", absl::StrReplaceAll(text, {{"'", "'\\''"}}), "'");
+}
 
 Problems ProblemsOf(const model::ClusterView& view, model::Millis now,
                     const Observations& observed) {

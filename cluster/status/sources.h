@@ -14,4 +14,7 @@ void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problem
 void AddRegistryProblems(const model::ClusterView& view, const Observations& observed,
                          Problems& out);
 
+// Quotes a name for a command in an advice, if a shell needs that.
+std::string ShellWord(const std::string& text);
+
 }  // namespace keelson::status

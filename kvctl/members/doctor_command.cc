@@ -28,6 +28,14 @@ const char* LevelName(Level level) {
   return "ok";
 }
 
+// The checks of the store also work without agents, which report the same under these names.
+std::string KindOfFinding(const Finding& finding) {
+  if (finding.level != Level::kFailure) return finding.kind;
+  if (finding.check == "quorum") return "no-quorum";
+  if (finding.check == "alarm" && finding.evidence == "NOSPACE") return "store-full";
+  return finding.check == "reach" ? "member-down" : finding.kind;
+}
+
 Answer ToAnswer(const std::vector<Finding>& findings) {
   Answer answer{.columns = {"RESULT", "CHECK", "MEMBER", "WHAT WAS SEEN", "WHAT TO DO"}};
   JsonArray array;
@@ -43,6 +51,10 @@ Answer ToAnswer(const std::vector<Finding>& findings) {
                   .SomeText("member", finding.member)
                   .Text("evidence", finding.evidence)
                   .SomeText("advice", finding.advice)
+                  .SomeText("kind", KindOfFinding(finding))
+                  .SomeText("subject", finding.subject)
+                  .SomeText("application", finding.application)
+                  .SomeText("host", finding.host)
                   .Done());
   }
   answer.json = JsonObject().Raw("findings", array.Done()).Done();
@@ -65,15 +77,20 @@ ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocati
   const auto alarms = invocation.client().maintenance().Alarms();
   std::vector<Finding> findings =
       Diagnose(members, alarms.ok() ? alarms->alarms : std::vector<client::Alarm>{});
+  for (Finding& finding : findings) {
+    if (alarms.ok() || finding.check != "alarm" || finding.level != Level::kOk) continue;
+    finding = {Level::kWarning, "alarm", "",
+               absl::StrCat("the alarms are unknown: ", alarms.status().message()),
+               "Try again with `kvctl alarm list`."};
+  }
   const bool has_majority = std::none_of(findings.begin(), findings.end(), [](const Finding& one) {
     return one.check == "quorum" && one.level == Level::kFailure;
   });
   if (has_majority) {
     if (auto held = FindHeldUpgrade(invocation.client())) findings.push_back(*std::move(held));
     for (Finding& finding : more(invocation)) findings.push_back(std::move(finding));
-    std::stable_sort(findings.begin(), findings.end(),
-                     [](const Finding& a, const Finding& b) { return a.level > b.level; });
   }
+  std::ranges::stable_sort(findings, std::greater(), &Finding::level);
   invocation.writer().Show(ToAnswer(findings));
   const bool failed = std::any_of(findings.begin(), findings.end(), [](const Finding& finding) {
     return finding.level == Level::kFailure;
@@ -88,8 +105,7 @@ Command DoctorCommand(ExitCode (*run)(Invocation&)) {
           .details =
               R"(The command requests the status, the metrics and a linearizable read from every
 member. It checks the quorum, the leader, lag, disks, the quota, alarms, versions, clocks and
-elections. It also lists the problems that hosts report of their engines, networks, ports and
-disks.
+elections. It also lists the problems of hosts, applications, volumes, backups and routes.
 The exit code is 1 for a failure, 0 for warnings and hints, and 4 if no member responds.
 )",
           .examples = R"(  kvctl doctor

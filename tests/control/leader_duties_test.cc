@@ -46,7 +46,7 @@ class LeaderDutiesTest : public ControlTest {
     scope->Spawn(jobs::RunSchedules(context, jobs::SystemZone));
     scope->Spawn(events::RunRecorder(context));
     scope->Spawn(events::RunPruner(context));
-    scope->Spawn(events::RunAlerter(context));
+    scope->Spawn(events::RunAlerter(context, parts.host.observations()));
     scope->Spawn(events::RunWebhooks(context, post));
     scope->Spawn(
         RunDuty(context, absl::Seconds(1), std::bind_front(&LeaderDutiesTest::NoteRound, this)));

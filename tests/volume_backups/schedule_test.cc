@@ -35,9 +35,18 @@ TEST_F(ShopTest, ANewVolumeWaitsForItsFirstScheduledTime) {
   Deploy(With("{target: t, volumes: {logs: {schedule: manual}}}"));
   EXPECT_FALSE(DueRequest(view_, shop_, 2 * kHour));
   EXPECT_THAT(DueRequest(view_, shop_, 3 * kHour).value().volumes, ElementsAre("shop_rows"));
-  EXPECT_THAT(Coverage().Problems(3 * kHour), IsEmpty());
-  EXPECT_THAT(Coverage().Problems(5 * kHour),
+  EXPECT_THAT(BackupProblems(3 * kHour), IsEmpty());
+  EXPECT_THAT(BackupProblems(5 * kHour),
               ElementsAre(HasSubstr("shop_rows is more than an hour late")));
+}
+
+TEST_F(ShopTest, AFailedBackupIsAProblemOnlyWhileItsVolumeGetsBackups) {
+  Deploy(With("{target: t}"));
+  Store({.scope = "shop"},
+        model::BackupStatus{.target = "t", .failed = {{"shop_rows", {1, "it is full"}}}});
+  EXPECT_THAT(BackupProblems(2), ElementsAre(HasSubstr("backup-failed/backup of shop_rows: ")));
+  Deploy(kDatabase);
+  EXPECT_THAT(BackupProblems(2), IsEmpty());
 }
 
 TEST_F(ShopTest, AFailedBackupIsRetriedLaterEachTimeButNotAfterItsSchedule) {

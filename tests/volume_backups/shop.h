@@ -7,6 +7,7 @@
 #include "cluster/backup/restore_plan.h"
 #include "cluster/compose/pack.h"
 #include "cluster/model/codec.h"
+#include "cluster/status/problem.h"
 #include "gmock/gmock.h"
 #include "tests/compose/memory_files.h"
 
@@ -82,6 +83,14 @@ class ShopTest : public ::testing::Test {
       Put(model::VolumeKey(name), ToJson(RecordOf("shop")));
   }
   model::BackupCoverage Coverage() const { return CoverageOf(view_, shop_); }
+  // Each is "ID: CAUSE".
+  std::vector<std::string> BackupProblems(model::Millis now) const {
+    std::vector<std::string> texts;
+    for (const status::Problem& one : status::ProblemsOf(view_, now)) {
+      if (one.IsOfBackup()) texts.push_back(one.id() + ": " + one.cause);
+    }
+    return texts;
+  }
 
   const model::AppId shop_{"shop"};
   model::ClusterView view_;

@@ -47,6 +47,13 @@ std::string ToText(const AgentMetrics& metrics) {
   page.Gauge("keelson_agent_store_last_answer_seconds", Seconds(metrics.store_age));
   page.Gauge("keelson_agent_is_scheduler", metrics.places ? 1 : 0);
   AddProblems(metrics, page);
+  if (const auto& problems = metrics.cluster_problems) {
+    for (const status::KindInfo& info : status::AllKinds()) {
+      page.Gauge("keelson_cluster_problems",
+                 std::ranges::count(*problems, info.kind, &status::Problem::kind),
+                 MetricLabel("kind", info.name));
+    }
+  }
   page.Counter("keelson_agent_calls_total", metrics.calls);
   return page.Take() + metrics.backups;
 }

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/task_status.h"
+#include "cluster/status/problem.h"
 
 namespace keelson::agent {
 
@@ -26,6 +27,8 @@ struct AgentMetrics {
   std::vector<model::HostProblem> problems = {};  // the worst first
   model::Millis now = 0;
   std::string backups = {};  // in the text format
+  // Only a manager sees the whole cluster.
+  std::optional<status::Problems> cluster_problems = {};
 };
 
 // In Prometheus' text format.

@@ -1,0 +1,172 @@
+// The problems that the scheduler's records show, and the alerts that follow from them.
+#include "cluster/events/alerts.h"
+#include "cluster/model/codec.h"
+#include "cluster/status/problem.h"
+#include "tests/schedule/data_fixture.h"
+
+namespace keelson::testing {
+namespace {
+
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+class ProblemsTest : public DataFixture {
+ protected:
+  using Texts = std::vector<std::string>;
+
+  ProblemsTest() { cluster_.Put(cluster_keys::kScheduler, "h1"); }
+
+  Texts Ids() const {
+    Texts ids;
+    for (const status::Problem& one :
+         status::ProblemsOf(cluster_.view(), cluster_.now(), observed_)) {
+      // The fixture's releases lack the name that backups need.
+      if (!one.IsOfBackup()) ids.push_back(one.id());
+    }
+    return ids;
+  }
+  status::Problem OfShop() const {
+    return status::ServiceProblemsOf(cluster_.view(), model::AppId("shop"), cluster_.now()).at(0);
+  }
+  void Report(const model::TaskStatus& state) {
+    const model::TaskId task = cluster_.view().tasks().begin()->first;
+    cluster_.Say(task, state);
+  }
+  void SetDiskLow(bool low) {
+    cluster_.ChangeHost("h2", [&](model::HostInfo& info) {
+      info.conditions.disk_reserve = model::Condition{!low, "97% are used", cluster_.now()};
+    });
+  }
+  // Returns "+ID" for each alert that begins in that time, and "-ID" for each that ends.
+  Texts AlertsWithin(int seconds) {
+    Texts sent;
+    for (int i = 0; i < seconds; ++i) {
+      cluster_.Pass(1000);
+      for (const auto& [id, event] :
+           tracker_.Changes(open_, cluster_.view(), cluster_.now(), observed_)) {
+        sent.push_back((event.resolved ? "-" : "+") + id);
+        open_[id] = event;
+        if (event.resolved) open_.erase(id);
+      }
+    }
+    return sent;
+  }
+
+  status::Observations observed_;
+  events::AlertTracker tracker_;
+  events::Alerts open_;
+};
+
+TEST_F(ProblemsTest, ServicesThatAreReadyStoppedOrScaledToZeroHaveNone) {
+  Up(R"("a":{"image":"a"},"b":{"image":"a"},"c":{"image":"a"})");
+  Edit([](model::DesiredState& desired) {
+    desired.stopped_services = {"b"};
+    desired.scale["c"] = 0;
+  });
+  EXPECT_THAT(Ids(), IsEmpty());
+}
+
+TEST_F(ProblemsTest, ACompletedServiceHasNone) {
+  Up(Service("web", ""));
+  Report({.phase = model::Phase::kComplete});
+  EXPECT_THAT(Ids(), IsEmpty());
+}
+
+TEST_F(ProblemsTest, ACrashLoopIsAWarningThatEndsWithIt) {
+  Up(Service("web", ""));
+  Report({.health = model::Health::kFailing});
+  ASSERT_THAT(Ids(), ElementsAre("service-failing/service shop/web"));
+  EXPECT_EQ(OfShop().severity, status::Severity::kWarning);
+  EXPECT_THAT(OfShop().advice, HasSubstr("`kvctl logs -p shop web`"));
+  Report({.phase = model::Phase::kRunning, .running = true, .health = model::Health::kReady});
+  EXPECT_THAT(Ids(), IsEmpty());
+}
+
+TEST_F(ProblemsTest, AServiceIsUnplacedUntilAHostFits) {
+  Up(Service("web", "", On("h4")));
+  EXPECT_THAT(Ids(), ElementsAre("service-unplaced/service shop/web"));
+  cluster_.Host("h4");
+  cluster_.Settle();
+  EXPECT_THAT(Ids(), IsEmpty());
+}
+
+TEST_F(ProblemsTest, AServiceThatNoSchedulerHasSeenIsDown) {
+  cluster_.Delete(cluster_keys::kScheduler);
+  cluster_.Up("shop", R"({"web":{"image":"a"}})");
+  EXPECT_THAT(Ids(), ElementsAre("no-scheduler/the cluster", "service-down/service shop/web"));
+}
+
+TEST_F(ProblemsTest, TheLastReportOfALostHostIsNoProofOfService) {
+  Up(Service("web", "", On("h2")));
+  cluster_.Lose("h2");
+  EXPECT_THAT(OfShop().cause, HasSubstr("its host h2 is lost"));
+}
+
+TEST_F(ProblemsTest, ASlowStartCausesAnAlertOnlyAfterAMinute) {
+  cluster_.Up("shop", R"({"web":{"image":"a"}})");
+  cluster_.Step();
+  const auto alerts = Contains("+service-down/service shop/web");
+  EXPECT_THAT(AlertsWithin(59), ::testing::Not(alerts));
+  EXPECT_THAT(AlertsWithin(3), alerts);
+}
+
+TEST_F(ProblemsTest, ARestrictedUserSeesNoProblemOfAnotherApplication) {
+  const model::Volume volume{
+      .host = "gone", .owner = {{model::AppId("other"), "db"}, 1}, .generation = 1};
+  cluster_.Put(model::VolumeKey("other_rows"), ToJson(volume));
+  EXPECT_THAT(Ids(), ElementsAre("volume-unavailable/volume other_rows"));
+  observed_.partial = true;
+  EXPECT_THAT(Ids(), IsEmpty());
+}
+
+TEST_F(ProblemsTest, AFailedReadIsAProblemAndEndsNoAlert) {
+  open_["job-failed/job shop/a"] = {.subject = "job shop/a", .alert = "job-failed"};
+  observed_.failed_reads = {"timeout"};
+  EXPECT_THAT(AlertsWithin(100), ElementsAre("+unreadable/the cluster"));
+}
+
+TEST_F(ProblemsTest, AProxyThatFailsCausesAnAlertWithAdvice) {
+  cluster_.Put(model::KeyFor<model::IngressReport>({.scope = "h2"}),
+               model::EncodeText(model::IngressReport{.error = "no program"}));
+  ASSERT_THAT(AlertsWithin(40), ElementsAre("+proxy-down/host h2"));
+  EXPECT_THAT(open_.begin()->second.advice, HasSubstr("HAProxy"));
+}
+
+TEST_F(ProblemsTest, TheAlertOfADiskOutlastsTheLossOfItsHost) {
+  SetDiskLow(true);
+  EXPECT_THAT(AlertsWithin(40), ElementsAre("+disk-low/host h2"));
+  cluster_.Lose("h2");
+  EXPECT_THAT(AlertsWithin(100), ElementsAre("+host-lost/host h2"));
+  cluster_.Return("h2");
+  SetDiskLow(false);
+  EXPECT_THAT(AlertsWithin(70), ElementsAre("-disk-low/host h2", "-host-lost/host h2"));
+}
+
+TEST_F(ProblemsTest, TheAlertOfAMemberEndsOnlyOnceItIsKnownToBeUp) {
+  observed_.members.emplace().push_back({"m2", "connection refused"});
+  EXPECT_THAT(AlertsWithin(40), ElementsAre("+member-down/member m2"));
+  observed_.members.reset();
+  EXPECT_THAT(AlertsWithin(100), IsEmpty());
+  observed_.members.emplace().push_back({"m2"});
+  EXPECT_THAT(AlertsWithin(70), ElementsAre("-member-down/member m2"));
+}
+
+TEST_F(ProblemsTest, AlertsOfAReleasedVersionAreNeitherRepeatedNorEnded) {
+  open_["host-lost/host h2"] = {.subject = "host h2", .alert = "host-lost", .occurrence = "0"};
+  open_["failover-blocked/shop/db"] = {.subject = "shop/db", .alert = "failover-blocked"};
+  cluster_.Lose("h2");
+  observed_.blocked_failovers[{model::AppId("shop"), "db"}] = "no memory";
+  cluster_.Pass(7'200'000);
+  EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
+TEST_F(ProblemsTest, AdviceQuotesANameForTheShell) {
+  cluster_.PutUnreadable(model::VolumeKey("a b;c"), "{");
+  EXPECT_THAT(status::ProblemsOf(cluster_.view(), 0).at(0).advice,
+              HasSubstr("`kvctl del '" + model::VolumeKey("a b;c") + "'`"));
+}
+
+}  // namespace
+}  // namespace keelson::testing

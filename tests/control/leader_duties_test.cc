@@ -6,6 +6,8 @@
 #include "cluster/events/recorder.h"
 #include "cluster/events/webhooks.h"
 #include "cluster/jobs/leader.h"
+#include "cluster/model/backup_policy.h"
+#include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
 #include "tests/control/control_fixture.h"
 
@@ -158,7 +160,8 @@ TEST_F(LeaderDutiesTest, AFailedBackupAndAnExpiringCertificateAreAlerts) {
   const auto put = [this]<typename Record>(const model::RecordName& name, const Record& record) {
     Value(client_.kv().PutAsync(model::KeyFor<Record>(name), model::EncodeText(record)));
   };
-  put({.scope = "shop"}, model::BackupStatus{.failed = {{"rows", {1, "the target is full"}}}});
+  put({}, model::BackupSetting{.target = "t"});
+  put({"t"}, model::StoreBackupStatus{.attempted = 1, .error = "the target is full"});
   put({"a.example"}, model::Route{shop_, "web", {"a.example", "", 80}});
   put({"a.example"}, model::Certificate{.for_hosts = model::SealedValue(),
                                         .expires = context_.now() + 86'400'000});

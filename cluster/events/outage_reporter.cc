@@ -90,7 +90,7 @@ void OutageReporter::Start() {
   if (!state_.events.empty()) Publish();
   urls_.Start();
   scope_.Spawn(RunStoreProbes(
-      client_, [this] { return is_sender() || MayBecomeWitness(); },
+      client_, options_.name, [this] { return is_sender() || MayBecomeWitness(); },
       [this](const StoreProbe& probe) { OnProbe(probe); }));
 }
 
@@ -127,6 +127,7 @@ void OutageReporter::OnOutage(const status::Problem& problem, const StoreProbe& 
 
   model::StoredEvent alert = AlertOf(problem, options_.now());
   absl::StrAppend(&alert.subject, ", as seen from ", options_.name);
+  if (!probe.read.ok() && probe.CountResponses() == 0) alert.what = "cannot be reached";
   state_.open[alert.alert] = alert;
   Record(std::move(alert));
 }

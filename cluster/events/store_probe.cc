@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/model/keys.h"
 #include "proto/keelson/cluster_keys.h"
 
 namespace keelson::events {
@@ -30,6 +31,9 @@ std::optional<std::string> FaultOfMember(const StoreProbe& probe,
   if (!member.response.ok()) return std::string(member.response.status().message());
   if (HasAlarm(probe, absl::StrCat("memberID:", member.listed.id, " alarm:CORRUPT")))
     return "its data is damaged (alarm CORRUPT)";
+  if (probe.write.ok() &&
+      HasAlarm(probe, absl::StrCat("memberID:", member.listed.id, " alarm:NOSPACE")))
+    return "its disk is full (alarm NOSPACE)";
   for (const std::string& error : member.response->errors) {
     if (!absl::StrContains(error, " alarm:")) return error;
   }
@@ -64,7 +68,8 @@ int64_t StoreProbe::CountResponses() const {
   return std::ranges::count_if(members, [](const Member& one) { return one.response.ok(); });
 }
 
-agent::Background RunStoreProbes(const client::Client& client, std::function<bool()> is_wanted,
+agent::Background RunStoreProbes(const client::Client& client, std::string host,
+                                 std::function<bool()> is_wanted,
                                  std::function<void(const StoreProbe&)> report) {
   const client::EventLoop loop(client);
   const client::CallOptions call{.timeout = absl::Seconds(4)};
@@ -90,6 +95,13 @@ agent::Background RunStoreProbes(const client::Client& client, std::function<boo
     }
     KEELSON_AWAIT_RESULT(read, std::move(reading));
     probe.read = read.status();
+    // The store still accepts writes if only a minority of the disks is full.
+    if (read.ok() && HasAlarm(probe, "alarm:NOSPACE")) {
+      const std::string key = model::HostPrefix(host) + "write-probe";
+      KEELSON_AWAIT_RESULT(written, client.kv().PutAsync(key, ""));
+      probe.write = written.status();
+      if (written.ok()) KEELSON_AWAIT(client.kv().DeleteAsync(client::KeyRange::Key(key)));
+    }
     report(probe);
   }
 }
@@ -104,7 +116,8 @@ status::Observations ObservationsOf(const StoreProbe& probe, const std::string& 
   }
   if (!probe.read.ok()) observed.no_quorum = EvidenceOfNoQuorum(probe, host);
   if (probe.CountResponses() == 0) return observed;
-  if (HasAlarm(probe, "alarm:NOSPACE")) observed.store_full = "the alarm NOSPACE is raised";
+  if (!probe.write.ok())
+    observed.store_full = absl::StrCat("the alarm NOSPACE is raised, and ", host, " cannot write");
   observed.members.emplace();
   for (const StoreProbe::Member& member : probe.members) {
     status::MemberHealth health{NameOfMember(member.listed), FaultOfMember(probe, member)};

@@ -1,4 +1,4 @@
-// Measures the health of the store and of its members from one host. It writes nothing.
+// Measures the health of the store and of its members from one host.
 #pragma once
 
 #include <functional>
@@ -17,13 +17,15 @@ struct StoreProbe {
     absl::StatusOr<client::MemberStatus> response = absl::UnavailableError("it has never started");
   };
   absl::Status read = {};            // Of a read that needs a quorum.
+  absl::Status write = {};           // A write is tried only during the alarm NOSPACE.
   std::vector<Member> members = {};  // Those of the last list that a member has sent.
 
   int64_t CountResponses() const;
 };
 
 // Probes every five seconds while `is_wanted` returns true. `client` outlives it.
-agent::Background RunStoreProbes(const client::Client& client, std::function<bool()> is_wanted,
+agent::Background RunStoreProbes(const client::Client& client, std::string host,
+                                 std::function<bool()> is_wanted,
                                  std::function<void(const StoreProbe&)> report);
 
 // `host` has made the probe, and `before` is the result of its previous one.

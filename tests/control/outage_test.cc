@@ -17,6 +17,7 @@ class OutageTest : public ControlTest {
 
   OutageTest() {
     for (size_t i = 0; i < 3; ++i) {
+      Member(i).next_options().quota_bytes = -1;  // The leader then clears no alarm by itself.
       Member(i).next_options().client_urls = {"http://" + Member(i).name() + ":1"};
       Member(i).Crash();
       StartMembers();
@@ -117,6 +118,16 @@ class OutageTest : public ControlTest {
   int heartbeats_ = 0;
   std::vector<std::weak_ptr<std::optional<events::OutageReporter>>> reporters_;
 };
+
+TEST(StoreProbeTest, OneFullDiskIsAFaultOfItsMemberWhileWritesSucceed) {
+  events::StoreProbe probe;
+  probe.members.push_back(
+      {{.id = 7, .name = "m1"},
+       client::MemberStatus{.leader = 8, .errors = {"memberID:7 alarm:NOSPACE "}}});
+  const status::Observations observed = events::ObservationsOf(probe, "h1", {}, 0);
+  EXPECT_EQ(observed.store_full, std::nullopt);
+  EXPECT_EQ(observed.members.value().at(0).error, "its disk is full (alarm NOSPACE)");
+}
 
 TEST_F(OutageTest, ALostQuorumIsReportedOnceAndBecomesAnEvent) {
   StopMembers(2);

@@ -2,12 +2,12 @@
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "cluster/control/application_store.h"
-#include "cluster/control/apps/health.h"
 #include "cluster/control/deploy/releases.h"
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/backup_coverage.h"
-#include "cluster/model/host_health.h"
 #include "cluster/model/route_health.h"
+#include "cluster/model/task_health.h"
+#include "cluster/status/app_health.h"
 #include "cluster/status/problem.h"
 #include "kvctl/ui/call.h"
 
@@ -90,11 +90,13 @@ JsonObject HostJson(const ClusterSnapshot& snapshot, const std::string& name,
 
 JsonObject AppJson(const model::ClusterView& view, const model::AppId& app,
                    const status::Problems& problems) {
-  const control::ApplicationHealth health = control::HealthOf(view, app);
+  const status::ApplicationHealth health = status::HealthOf(view, app);
   JsonObject object;
   object.Text("name", app.str()).Uint("expected", health.expected).Uint("serving", health.serving);
-  if (health.problem) object.Text("problem", health.problem->message);
-  object.Raw("problems", CausesJson(problems, [&](const auto& one) { return one.app == app; }));
+  const auto is_own = [&app](const status::Problem& one) { return one.app == app; };
+  const auto first = std::ranges::find_if(problems, is_own);
+  if (first != problems.end()) object.Text("problem", first->cause);
+  object.Raw("problems", CausesJson(problems, is_own));
   if (!view.apps().contains(app)) return object.Text("step", "orphaned");
   const auto status = view.apps().at(app).status.value_or(model::RolloutStatus());
   return object.Text("step", model::StepName(status.step))

@@ -212,7 +212,7 @@ class Pages(WithBrowser):
         now = int(time.time() * 1000)
         alert = json.dumps({"time": now, "subject": "host h9", "what": "is lost", "why": MARKUP, "alert": "host-lost"})
         self.kvctl("put", "/keelson/files/_/alerts/lost", alert)
-        self.kvctl("put", f"/keelson/files/_/events/_/{now:013}-lost", alert)
+        self.kvctl("put", f"/keelson/files/_/events/_/{now:014}-lost", alert)
         self.page.go("events")
         self.page.sees(MARKUP, within=".card")
         self.page.inspect("events")

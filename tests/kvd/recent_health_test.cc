@@ -13,9 +13,7 @@ class RecentHealthTest : public ::testing::Test {
   void AddSlowSyncs(int count) {
     for (int i = 0; i < count; ++i) totals_.log_syncs.Add(std::chrono::milliseconds(200));
   }
-  void PassMinutes(int count) {
-    for (int i = 0; i < count; ++i) loop_.Advance(std::chrono::minutes(1));
-  }
+  void PassMinutes(int count) { loop_.Pass(std::chrono::minutes(count)); }
 
   FakeLoop loop_;
   RecentHealth::Totals totals_;

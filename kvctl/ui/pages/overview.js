@@ -28,6 +28,8 @@ function verdict(sources, open, cluster) {
   if (problems > 0) return [open[0].level, `${count(problems, "problem")} need${problems === 1 ? "s" : ""} attention`];
   if (sources.some(({ error, age }) => error || age !== null)) return ["warning", "The state of the cluster is unknown"];
   if (sources.some(({ data }) => !data)) return ["idle", "Checking the cluster…"];
+  const held = cluster.apps.find(({ step }) => step === "paused" || step === "orphaned");
+  if (held) return ["busy", `The application ${held.name} is ${held.step}`];
   if (cluster.apps.some((app) => app.step === "rolling")) return ["busy", "A rollout is in progress"];
   if (cluster.apps.some((app) => app.serving < app.expected)) return ["busy", "Some containers are not ready"];
   return ["good", cluster.partial ? "Everything that you may see is healthy" : "Everything is healthy"];

@@ -9,7 +9,9 @@ keelson_library(keelson_control
     containers/attachment.cc
     volumes/backups.cc
     routes/certificates.cc
-    waits/cluster_poller.cc
+    waits/cluster_watch.cc
+    app_ranges.cc
+    deploy_view.cc
     cluster_reader.cc
     access/confine.cc
     containers/containers.cc
@@ -77,7 +79,7 @@ keelson_library(keelson_control
     volumes/volumes.cc
     alerts/webhooks.cc
   DEPS keelson_registry keelson_client_core keelson_compose keelson_content keelson_mirror_controllers keelson_stored_files keelson_engine keelson_model keelson_schedule
-       keelson_ingress keelson_jobs keelson_web)
+       keelson_status keelson_ingress keelson_jobs keelson_web)
 
 if(KEELSON_WITH_GRPC)
   keelson_library(keelson_control_adapters

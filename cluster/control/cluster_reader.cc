@@ -7,6 +7,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "client/keelson/range_reader.h"
+#include "cluster/control/app_ranges.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
@@ -23,9 +24,15 @@ void ClusterReader::Apply(const client::KeyValue& pair) {
   if (round_ > 0) known_[pair.key] = {pair.mod_revision, round_};
   snapshot_ = nullptr;
   // After a restore, Refresh meets revisions that are lower than those of its view.
-  const absl::Status applied = view_.Apply(
-      pair.key, &pair.value, std::max(pair.mod_revision, view_.RevisionOf(pair.key) + 1));
+  const int64_t lowest = round_ > 0 ? view_.RevisionOf(pair.key) + 1 : 0;
+  const absl::Status applied =
+      view_.Apply(pair.key, &pair.value, std::max(pair.mod_revision, lowest));
   if (!applied.ok()) ReportUnreadable(pair.key, applied);
+}
+
+void ClusterReader::Apply(const client::WatchEvent& event) {
+  if (event.type == client::WatchEvent::Type::kPut) return Apply(event.kv);
+  view_.Apply(event.kv.key, nullptr, event.kv.mod_revision).IgnoreError();
 }
 
 Future<Done> ClusterReader::ReadRange(KeyRange range) {
@@ -34,9 +41,8 @@ Future<Done> ClusterReader::ReadRange(KeyRange range) {
 
 Future<Done> ClusterReader::ReadChanges(KeyRange range) {
   constexpr size_t kMaxSingleReads = 500;
-  const client::CallOptions call{.read = {.stale_ok = true}};
   client::RangeReader reader(context_.client.kv(), range,
-                             {.revision = revision_, .keys_only = true}, call);
+                             {.revision = revision_, .keys_only = true}, call_);
   std::vector<std::string> changed;
   while (!reader.done()) {
     KEELSON_AWAIT_VALUE(page, reader.NextAsync());
@@ -55,7 +61,7 @@ Future<Done> ClusterReader::ReadChanges(KeyRange range) {
   reads.reserve(changed.size());
   for (const std::string& key : changed)
     reads.push_back(
-        context_.client.kv().GetAsync(KeyRange::Key(key), {.revision = revision_}, call));
+        context_.client.kv().GetAsync(KeyRange::Key(key), {.revision = revision_}, call_));
   for (Future<client::GetResult>& read : reads) {
     KEELSON_AWAIT_VALUE(found, std::move(read));
     for (const client::KeyValue& pair : found.kvs) Apply(pair);
@@ -64,13 +70,13 @@ Future<Done> ClusterReader::ReadChanges(KeyRange range) {
 }
 
 Future<Done> ClusterReader::ReadValues(KeyRange range) {
-  client::RangeReader reader(context_.client.kv(), range, {.revision = revision_},
-                             {.read = {.stale_ok = true}});
+  client::RangeReader reader(context_.client.kv(), range, {.revision = revision_}, call_);
   while (!reader.done()) {
     KEELSON_AWAIT_VALUE(page, reader.NextAsync());
     for (const client::KeyValue& pair : page) Apply(pair);
   }
   KEELSON_CHECK(revision_ == 0 || revision_ == reader.revision(), "a view has one revision");
+  if (round_ == 0) ranges_.push_back(range);
   revision_ = reader.revision();
   co_return Done();
 }
@@ -107,22 +113,57 @@ Future<Done> ClusterReader::ReadApplications() {
 }
 
 Future<model::ClusterView> ClusterReader::Read() {
-  KEELSON_CHECK(!reading_, "a reader runs one read at a time");
   // For an application that the snapshot lacks, only the store knows whether it is forbidden.
   if (context_.snapshot != nullptr &&
       (!app_ || !context_.snapshot->restricted || context_.snapshot->view.apps().contains(*app_))) {
+    restricted_ = context_.snapshot->restricted;
     hidden_ = context_.snapshot->hidden;
     for (const auto& [key, cause] : context_.snapshot->view.unreadable())
       ReportUnreadable(key, cause);
     co_return context_.snapshot->view;
   }
-  reading_ = true;
+  KEELSON_AWAIT_OK(Load(Extent::kCluster));
+  co_return std::move(view_);
+}
+
+Future<Done> ClusterReader::Load(Extent extent, client::ReadOptions options) {
   view_ = model::ClusterView();
   revision_ = 0;
-  KEELSON_AWAIT_RESULT(read, ReadAll());
-  reading_ = false;
-  if (!read.ok()) co_return read.status();
-  co_return std::move(view_);
+  ranges_.clear();
+  call_.read = options;
+  return extent == Extent::kApp ? ReadApp() : ReadAll();
+}
+
+Future<Done> ClusterReader::Add(std::vector<KeyRange> ranges) {
+  std::vector<Future<Done>> reads;
+  reads.reserve(ranges.size());
+  for (const KeyRange& range : ranges) reads.push_back(ReadRange(range));
+  absl::Status status;
+  for (Future<Done>& read : reads) {
+    KEELSON_AWAIT_RESULT(done, std::move(read));
+    status.Update(done.status());
+  }
+  if (!status.ok()) co_return status;
+  co_return Done();
+}
+
+Future<Done> ClusterReader::ReadApp() {
+  const AppId& app = app_.value();
+  KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(model::AppPrefix(app))));
+  KEELSON_AWAIT_RESULT(tasks, ReadRange(TaskRange(cluster_keys::kAllocations, app)));
+  if (absl::IsInvalidArgument(tasks.status())) {  // Members of release 8a4b631 know no patterns.
+    KEELSON_AWAIT_RESULT(all, Load(Extent::kCluster, call_.read));
+    co_return all;
+  }
+  std::vector<KeyRange> ranges = RangesAround(view_, app);
+  if (absl::IsPermissionDenied(tasks.status())) {
+    view_.UseEndpoints();
+    ranges.push_back(TaskRange(cluster_keys::kPlaces, app));
+  } else if (!tasks.ok()) {
+    co_return tasks;
+  }
+  KEELSON_AWAIT_RESULT(rest, Add(std::move(ranges)));
+  co_return rest;
 }
 
 Future<std::shared_ptr<const ClusterSnapshot>> ClusterReader::Refresh() {
@@ -143,9 +184,15 @@ Future<std::shared_ptr<const ClusterSnapshot>> ClusterReader::Refresh() {
 Future<model::ClusterView> ClusterReader::ReadIntact() {
   KEELSON_CHECK(app_.has_value(), "only the records of an application must be intact");
   KEELSON_AWAIT_VALUE(view, Read());
-  const auto found = view.apps().find(*app_);
-  if (found == view.apps().end() || found->second.unreadable.empty()) co_return std::move(view);
-  co_return UnreadableApplication(*app_, view.unreadable().at(*found->second.unreadable.begin()));
+  if (absl::Status intact = CheckIntact(view); !intact.ok()) co_return intact;
+  co_return std::move(view);
+}
+
+absl::Status ClusterReader::CheckIntact(const model::ClusterView& view) const {
+  const auto found = app_ ? view.apps().find(*app_) : view.apps().end();
+  if (found == view.apps().end() || found->second.unreadable.empty()) return absl::OkStatus();
+  return UnreadableApplication(found->first,
+                               view.unreadable().at(*found->second.unreadable.begin()));
 }
 
 // AppPermissions() grants access to the same ranges.
@@ -163,6 +210,12 @@ Future<model::ClusterView> ReadCluster(const Context& context, std::optional<App
   ClusterReader reader(context, std::move(app));
   KEELSON_AWAIT_RESULT(view, reader.Read());
   co_return std::move(view);
+}
+
+Future<model::ClusterView> ReadAppView(const Context& context, AppId app) {
+  ClusterReader reader(context, std::move(app));
+  KEELSON_AWAIT_OK(reader.Load(ClusterReader::Extent::kApp));
+  co_return reader.view();
 }
 
 Future<client::Freshness> ReadFreshness(const Context& context) {

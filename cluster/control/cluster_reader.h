@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cluster/control/context.h"
 #include "cluster/model/cluster_view.h"
@@ -31,9 +32,21 @@ class ClusterReader {
   // REQUIRES: the reader outlives the future, and no other read is in progress.
   Future<model::ClusterView> Read();
 
-  // The same, but DataLoss if a record of `app` cannot be read. The scheduler does not act on such
-  // an application, so a wait for it would never end.
+  // The same, but DataLoss if a record of `app` cannot be read.
   Future<model::ClusterView> ReadIntact();
+  // Returns that error, or OK. The scheduler does not act on such an application.
+  absl::Status CheckIntact(const model::ClusterView& view) const;
+
+  // kApp is what ReadAppView returns, and needs `app`.
+  enum class Extent { kApp, kCluster };
+  // As Read, but always asks the store, and keeps the result as view().
+  Future<Done> Load(Extent extent, client::ReadOptions options = {.stale_ok = true});
+  // Adds `ranges` to view(), at its revision. REQUIRES: runs on the client's thread.
+  Future<Done> Add(std::vector<client::KeyRange> ranges);
+  // Keeps view() current, if it gets all events of ranges() after revision().
+  void Apply(const client::WatchEvent& event);
+  const model::ClusterView& view() const { return view_; }
+  const std::vector<client::KeyRange>& ranges() const { return ranges_; }
 
   // As Read, but fetches only the records that have changed since the last call.
   // REQUIRES: Read is never called on this reader.
@@ -41,11 +54,14 @@ class ClusterReader {
 
   // The store's revision at the last read. Unlike ClusterView::revision(), it counts deletions.
   int64_t revision() const { return revision_; }
+  // Whether the last Read has shown that the user may read only some applications.
+  bool is_restricted() const { return restricted_; }
   // Whether the last view has tasks of `app`, but the user may not read its records.
   bool IsHidden(const AppId& app) const { return hidden_.contains(app); }
 
  private:
   Future<Done> ReadAll();
+  Future<Done> ReadApp();
   Future<Done> ReadRange(client::KeyRange range);
   Future<Done> ReadValues(client::KeyRange range);
   Future<Done> ReadChanges(client::KeyRange range);
@@ -59,7 +75,8 @@ class ClusterReader {
   bool restricted_ = false;         // the user may not read allocations
   std::set<std::string> reported_;  // keys of unreadable records
   std::set<AppId> hidden_;
-  bool reading_ = false;
+  client::CallOptions call_ = {.read = {.stale_ok = true}};
+  std::vector<client::KeyRange> ranges_;
   model::ClusterView view_;  // of the read in progress
   int64_t revision_ = 0;     // of the read in progress; 0 before its first response
 
@@ -75,6 +92,9 @@ class ClusterReader {
 
 Future<model::ClusterView> ReadCluster(const Context& context,
                                        std::optional<AppId> app = std::nullopt);
+
+// Reads the hosts, settings, volumes and mirrors, and the records, tasks, ports and routes of `app`.
+Future<model::ClusterView> ReadAppView(const Context& context, AppId app);
 
 // Returns how current the store's responses are. They are not linearizable without a quorum.
 Future<client::Freshness> ReadFreshness(const Context& context);

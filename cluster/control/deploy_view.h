@@ -6,9 +6,9 @@
 
 namespace keelson::control {
 
-// Adds to ReadAppView the applications that own a resource of `package` or use one of its volumes.
-// Reads the whole cluster if the records cannot rule out that others matter. The view may lack the
-// load of other applications, so a placement in it is a guess. `package` outlives the future.
+// In a cluster of many applications, it adds to ReadAppView only the owners of the resources that
+// `package` names. That view lacks the load of others, so a placement in it is a guess. If a check
+// may depend on another application, it reads the whole cluster. `package` outlives the future.
 Future<model::ClusterView> ReadForDeployment(const Context& context,
                                              const compose::Package& package);
 

@@ -3,10 +3,11 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/deploy.h"
 #include "cluster/control/images/image_delivery.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/control/waits/rollout_wait.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/move.h"
@@ -67,15 +68,15 @@ absl::StatusOr<model::ClusterView> AwaitRestores(const control::Context& context
     return entry.first.scope == plan.app().str() &&
            entry.second.state <= model::BackupRequest::State::kRunning;
   };
-  control::ClusterPoller poller(context, plan.app());
-  while (true) {
-    auto view = poller.Next().Get();
-    const auto moves = [&view](const auto& volume) { return !!FindMoveOf(*view, volume.first); };
-    if (!view.ok() || (absl::c_none_of(view->records().Of<model::BackupRequest>(), is_restore) &&
-                       absl::c_none_of(plan.volumes.restored, moves))) {
-      return view;
-    }
-  }
+  const auto idle = [&](const model::ClusterView& view) {
+    const auto moves = [&view](const auto& volume) { return !!FindMoveOf(view, volume.first); };
+    return status::ReachedIf(
+        absl::c_none_of(view.records().Of<model::BackupRequest>(), is_restore) &&
+        absl::c_none_of(plan.volumes.restored, moves));
+  };
+  control::ClusterWatch watch(context, plan.app());
+  KEELSON_TRY(watch.WaitFor(idle).Get().status());
+  return watch.view();
 }
 
 // Volumes that were on one host come back to one host, also from backups of different times.
@@ -224,12 +225,10 @@ absl::Status AwaitApplication(const control::Context& context, const model::AppI
     if (stored.status.step == Step::kFailed || stored.status.step == Step::kReady)
       ++desired.attempt;
   };
-  const auto rollout = control::EditDesiredState(context, app, retry).Get();
-  const auto result =
-      rollout.ok() ? control::WaitForRollout(context, *rollout).Get() : rollout.status();
-  if (!result.ok()) return result.status();
-  if (result->outcome == control::RolloutResult::Outcome::kSucceeded) return absl::OkStatus();
-  return absl::AbortedError(absl::StrCat("it is not ready: ", result->status.message,
+  KEELSON_TRY_VALUE(rollout, control::EditDesiredState(context, app, retry).Get());
+  KEELSON_TRY_VALUE(result, control::WaitForDeployment(context, rollout).Get());
+  if (result.Verdict().ok()) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("it is not ready: ", result.Verdict().message(),
                                          "; see `kvctl ps -p ", app.str(), "`"));
 }
 

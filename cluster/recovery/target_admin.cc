@@ -3,9 +3,10 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "client/keelson/upgrade.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/recovery/backup_plan.h"
 #include "cluster/recovery/cluster_backup.h"
 #include "cluster/targets/open.h"
@@ -57,11 +58,11 @@ absl::StatusOr<TestResults> AskHosts(const Context& context, const model::Backup
   const std::string id = RandomId();
   const model::Millis start = context.now();
   absl::Status status = targets::PutRecord(context.client.kv(), {id}, test, {.lease = lease->id});
-  while (status.ok() && !CollectResults(*view, id, context.now() - start, &results)) {
-    context.Sleep(absl::Milliseconds(250)).Get().IgnoreError();
-    view = control::ReadCluster(context).Get();
-    status = view.status();
-  }
+  const auto tested = [&](const model::ClusterView& next) {
+    return status::ReachedIf(CollectResults(next, id, context.now() - start, &results));
+  };
+  control::ClusterWatch watch(context);
+  if (status.ok()) status = watch.WaitFor(tested, {.needs_scheduler = false}).Get().status();
   context.client.leases().Revoke(lease->id).IgnoreError();
   if (!status.ok()) return status;
   return results;
@@ -229,14 +230,10 @@ absl::Status SetDefaultTarget(const Context& context,
 }
 
 absl::Status BackUpStore(const Context& context) {
-  absl::Status status =
-      targets::PutRecord(context.client.kv(), {}, model::StoreBackupRequest{RandomId()});
-  control::ClusterPoller poller(context, std::nullopt);
-  while (status.ok()) {
-    const auto view = poller.Next().Get();
-    status = view.ok() ? CheckNoRecovery(*view) : view.status();
-    if (!status.ok()) break;
-    const auto plans = PlanBackups(*view);
+  KEELSON_TRY(targets::PutRecord(context.client.kv(), {}, model::StoreBackupRequest{RandomId()}));
+  const auto backed_up = [](const model::ClusterView& view) -> absl::StatusOr<status::GoalState> {
+    KEELSON_TRY(CheckNoRecovery(view));
+    const auto plans = PlanBackups(view);
     if (plans.empty()) {
       return absl::FailedPreconditionError(
           "no backup target is in use; run `kvctl backup-target default NAME`");
@@ -244,13 +241,13 @@ absl::Status BackUpStore(const Context& context) {
     // A later request of another admin serves as well.
     if (absl::c_any_of(
             plans, [](const auto& one) { return one.second.last.request != one.second.request; }))
-      continue;
+      return status::UnderWay();
     for (const auto& [target, plan] : plans) {
-      if (plan.last.error) status.Update(absl::AbortedError(target + ": " + *plan.last.error));
+      if (plan.last.error) return absl::AbortedError(target + ": " + *plan.last.error);
     }
-    break;
-  }
-  return status;
+    return status::Reached();
+  };
+  return control::ClusterWatch(context).WaitFor(backed_up).Get().status();
 }
 
 }  // namespace keelson::recovery

@@ -3,8 +3,6 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
-#include "cluster/control/routes/routes.h"
-#include "cluster/control/volumes/copies.h"
 #include "cluster/control/waits/rollout_wait.h"
 #include "cluster/control/waits/service_wait.h"
 #include "kvctl/apps/edge_output.h"
@@ -32,44 +30,10 @@ std::optional<absl::StatusOr<T>> WaitWithTimeout(Session& session, client::Futur
                    " s; the change continues, and `kvctl ps` shows its progress")));
 }
 
-ExitCode FollowRolloutAndCopies(Session& session, const control::Rollout& rollout) {
-  const Invocation& invocation = session.invocation();
-  const ExitCode code = FollowRollout(session, rollout);
-  const std::optional<model::DesiredState>& desired = rollout.requested;
-  if (code != kOk || !desired || (!desired->copies && !desired->mirror_bytes)) return code;
-  bool has_waited = false;
-  const auto print = [&](const std::string& text) {
-    has_waited = true;
-    invocation.err() << text << "\n";
-  };
-  const auto notices =
-      WaitWithTimeout(session, control::WaitForCopies(session.context(), rollout.app, print));
-  if (!notices) return ReportDetached(invocation, rollout.app);
-  if (!notices->ok()) {
-    invocation.err() << "The release stays in place, but its volumes are not as requested.\n";
-    return invocation.Report(notices->status());
-  }
-  for (const std::string& notice : **notices) invocation.err() << notice << "\n";
-  // A conversion restarts the services.
-  return has_waited ? FollowRollout(session, rollout) : kOk;
-}
-
-}  // namespace
-
-ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app) {
-  invocation.err() << "\nThe change continues in the background; `kvctl ps -p " << app.str()
-                   << "` shows its progress.\n";
-  return invocation.is_compose() ? kComposeInterrupted : kUnknown;
-}
-
-ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
+ExitCode ReportRollout(std::ostream& err, const control::Rollout& rollout,
+                       const control::RolloutResult& result) {
   using Ending = control::RolloutResult::Outcome;
-  const Invocation& invocation = session.invocation();
-  const auto waited = WaitWithTimeout(session, control::WaitForRollout(session.context(), rollout));
-  if (!waited) return ReportDetached(invocation, rollout.app);
-  if (!waited->ok()) return invocation.Report(waited->status());
-  const auto& [outcome, status] = **waited;
-  std::ostream& err = invocation.err();
+  const auto& [outcome, status] = result;
   for (const auto& [service, failure] : status.failing)
     err << "Warning: an unchanged service fails: " << failure << "\n";
   if (outcome == Ending::kSucceeded) {
@@ -110,15 +74,37 @@ ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
   return kFailed;
 }
 
+}  // namespace
+
+ExitCode ReportDetached(const Invocation& invocation, const model::AppId& app) {
+  invocation.err() << "\nThe change continues in the background; `kvctl ps -p " << app.str()
+                   << "` shows its progress.\n";
+  return invocation.is_compose() ? kComposeInterrupted : kUnknown;
+}
+
+ExitCode FollowRollout(Session& session, const control::Rollout& rollout) {
+  const Invocation& invocation = session.invocation();
+  const auto waited = WaitWithTimeout(session, control::WaitForRollout(session.context(), rollout));
+  if (!waited) return ReportDetached(invocation, rollout.app);
+  if (!waited->ok()) return invocation.Report(waited->status());
+  return ReportRollout(invocation.err(), rollout, **waited);
+}
+
 ExitCode FollowDeployment(Session& session, const control::Rollout& rollout) {
   const Invocation& invocation = session.invocation();
-  if (const ExitCode code = FollowRolloutAndCopies(session, rollout); code != kOk) return code;
   const auto print = [&invocation](const std::string& text) { invocation.err() << text << "\n"; };
-  const auto routes =
-      WaitWithTimeout(session, control::WaitForRoutes(session.context(), rollout.app, print));
-  if (!routes) return ReportDetached(invocation, rollout.app);
-  if (!routes->ok()) return invocation.Report(routes->status());
-  if (PrintRoutes(**routes, invocation.err())) return kOk;
+  const auto waited =
+      WaitWithTimeout(session, control::WaitForDeployment(session.context(), rollout, print));
+  if (!waited) return ReportDetached(invocation, rollout.app);
+  if (!waited->ok()) return invocation.Report(waited->status());
+  const control::DeploymentResult& result = **waited;
+  for (const std::string& notice : result.notices) print(notice);
+  if (ReportRollout(invocation.err(), rollout, result.rollout) != kOk) return kFailed;
+  if (!result.copies.ok()) {
+    print("The release stays in place, but its volumes are not as requested.");
+    return invocation.Report(result.copies);
+  }
+  if (PrintRoutes(result.routes, invocation.err())) return kOk;
   invocation.err() << "The containers of " << rollout.app.str()
                    << " run, but not all routes serve. The release stays in "
                    << "place, and the cluster keeps trying; `kvctl ingress ls` shows the state.\n";

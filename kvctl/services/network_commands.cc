@@ -8,6 +8,7 @@
 #include "cluster/api/discovery_calls.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/containers/tasks.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/codec.h"
 #include "kvctl/apps/edge_output.h"
 #include "kvctl/services/commands.h"
@@ -127,24 +128,26 @@ absl::Status AwaitMembership(Session& session, const std::string& host, const mo
   const auto is_it = [&](const auto& one) {
     return one.first == host && one.second.container == guest.container;
   };
-  for (int round = 0; round < 150; ++round) {
-    KEELSON_TRY_VALUE(view, control::ReadCluster(session.context()).Get());
-    const NetworkFacts network = NetworksIn(view)[guest.network];
-    if (absl::c_any_of(network.guests, is_it) != is_member) {
-      KEELSON_TRY(session.context().Sleep(absl::Milliseconds(100)).Get().status());
-      continue;
-    }
-    const int64_t revision = view.RevisionOf(model::KeyFor<model::ForeignReport>({.scope = host}));
-    for (const auto& [name, other] : view.hosts()) {
-      if (!network.hosts.contains(name) || !other.live || !other.info) continue;
-      KEELSON_TRY((*session.Hosts())
-                      ->AwaitNetwork(control::AgentAddress(name, *other.info), revision,
-                                     absl::Seconds(10)));
-    }
-    return absl::OkStatus();
+  NetworkFacts network;
+  const auto reported = [&](const model::ClusterView& view) -> status::GoalState {
+    network = NetworksIn(view)[guest.network];
+    if (absl::c_any_of(network.guests, is_it) == is_member) return status::Reached();
+    return status::UnderWay{
+        .timeout = absl::Seconds(15),
+        .error = absl::DeadlineExceededError("Docker has made the change, but " + host +
+                                             " has not reported it to the store")};
+  };
+  control::ClusterWatch watch(session.context());
+  KEELSON_TRY(watch.WaitFor(reported, {.needs_scheduler = false}).Get().status());
+  const int64_t revision =
+      watch.view().RevisionOf(model::KeyFor<model::ForeignReport>({.scope = host}));
+  for (const auto& [name, other] : watch.view().hosts()) {
+    if (!network.hosts.contains(name) || !other.live || !other.info) continue;
+    KEELSON_TRY(
+        (*session.Hosts())
+            ->AwaitNetwork(control::AgentAddress(name, *other.info), revision, absl::Seconds(10)));
   }
-  return absl::DeadlineExceededError("Docker has made the change, but " + host +
-                                     " has not reported it to the store");
+  return absl::OkStatus();
 }
 
 absl::Status ChangeMembership(Invocation& invocation, api::GuestAction action) {

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/try.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/drivers/engine/image_name.h"
 #include "cluster/model/app_limits.h"
 #include "cluster/model/codec.h"
@@ -293,18 +293,17 @@ Future<Done> AddShare(const Context& context, model::ResourceId resource, AppId 
   if (absl::Status sole = CheckWaitingWriters(view, share); !sole.ok()) co_return sole;
   KEELSON_AWAIT_OK(context.client.kv().PutAsync(KeyOfShare(share), model::EncodeText(share)));
   // The other application's users see the share once the scheduler has published it.
-  constexpr int kPolls = 300;
-  const std::string key = model::KeyFor<model::Claims>({owner->str()});
-  for (int poll = 0; poll < kPolls; ++poll) {
-    KEELSON_AWAIT_VALUE(read, context.client.kv().GetAsync(client::KeyRange::Key(key)));
-    const auto claims = model::DecodeText<model::Claims>(read.kvs.empty() ? "" : read.kvs[0].value);
-    if (claims.ok() && claims->shares.contains(share.record_name().name)) co_return Done();
-    KEELSON_AWAIT(context.Sleep(absl::Milliseconds(100)));
-  }
-  co_return client::WithOutcome(
-      absl::DeadlineExceededError("the share is stored, but no scheduler has applied it yet; check "
-                                  "that the managers run this version"),
-      client::Outcome::kUnknown);
+  const auto published = [&share](const model::ClusterView& next) -> GoalState {
+    const auto* const claims = next.records().Find<model::Claims>({share.owner.str()});
+    if (claims != nullptr && claims->shares.contains(share.record_name().name)) return Reached();
+    return UnderWay{.timeout = absl::Seconds(30),
+                    .error = absl::DeadlineExceededError(
+                        "the share is stored, but no scheduler has applied it yet; check "
+                        "that the managers run this version")};
+  };
+  ClusterWatch watch(context, owner);
+  KEELSON_AWAIT_OK(watch.WaitFor(published, {.needs_scheduler = false}));
+  co_return Done();
 }
 
 Future<std::vector<std::string>> RemoveShare(const Context& context, model::ResourceId resource,

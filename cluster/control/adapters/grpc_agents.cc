@@ -16,8 +16,11 @@ namespace keelson::control {
 namespace {
 
 std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client) {
-  const auto records = client.kv().Get(client::KeyRange::Prefix(cluster_keys::kHosts), {},
-                                       {.read = {.stale_ok = true}});
+  const client::CallOptions call{.read = {.stale_ok = true}};
+  // The pattern leaves out the tasks. Members of release 8a4b631 refuse it.
+  auto records = client.kv().Get(client::KeyRange::Glob(model::HostPrefix("*") + "*"), {}, call);
+  if (absl::IsInvalidArgument(records.status()))
+    records = client.kv().Get(client::KeyRange::Prefix(cluster_keys::kHosts), {}, call);
   if (!records.ok()) return {};
   model::ClusterView view;
   for (const client::KeyValue& pair : records->kvs) {

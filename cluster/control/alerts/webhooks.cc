@@ -5,7 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/event_records.h"
 #include "cluster/web/http.h"
@@ -106,7 +106,6 @@ Future<Done> RemoveWebhook(const Context& context, std::string name) {
 }
 
 Future<Done> TestWebhook(const Context& context, std::string name) {
-  constexpr int kMaxPolls = 200;
   const model::StoredEvent event{context.now(),    std::nullopt, "webhook " + name,
                                  "this is a test", "",           "test"};
   // The stamp 0 puts it before the waiting alerts.
@@ -115,21 +114,21 @@ Future<Done> TestWebhook(const Context& context, std::string name) {
   client::Txn txn;
   txn.Then(client::Op::Put(key, model::EncodeText(event)));
   KEELSON_AWAIT_OK(ChangeWebhook(context, name, txn));
-  std::optional<std::string> error =
-      "the scheduler has not sent the message; `kvctl node ls` shows its state and version";
-  for (int poll = 0; poll < kMaxPolls; ++poll) {
-    KEELSON_AWAIT_OK(context.Sleep(absl::Milliseconds(200)));
-    KEELSON_AWAIT_VALUE(got, context.client.kv().GetAsync(client::KeyRange::Key(
-                                 model::KeyFor<model::WebhookStatus>({name}))));
-    const auto status =
-        model::DecodeText<model::WebhookStatus>(got.kvs.empty() ? "" : got.kvs[0].value);
-    if (!status.ok()) continue;
-    error = status->error;
-    break;
-  }
-  if (!error) co_return Done();
-  co_return absl::FailedPreconditionError(
-      absl::StrCat("the test of the webhook ", name, " has failed: ", *error));
+  const auto sent = [&](const model::ClusterView& view) -> GoalState {
+    const auto* const result = view.records().Find<model::WebhookStatus>({name});
+    if (result == nullptr) {
+      return UnderWay{
+          .timeout = absl::Seconds(40),
+          .error = absl::DeadlineExceededError("the scheduler has not sent the message; `kvctl "
+                                               "node ls` shows its state and version")};
+    }
+    if (!result->error) return Reached();
+    return Blocked{absl::FailedPreconditionError(
+        absl::StrCat("the test of the webhook ", name, " has failed: ", *result->error))};
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(sent));
+  co_return Done();
 }
 
 }  // namespace keelson::control

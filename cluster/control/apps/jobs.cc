@@ -4,10 +4,11 @@
 #include "absl/strings/str_join.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "cluster/control/access/sharing.h"
 #include "cluster/control/application_store.h"
 #include "cluster/control/cluster_reader.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/keys.h"
 
@@ -151,24 +152,24 @@ Future<StartedJob> StartJob(const Context& context, JobRequest request) {
 }
 
 Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job) {
-  ClusterPoller poller(context, job.id.app);
   std::string reported;
-  bool was_listed = false;  // Without a quorum, the first views may be older than the job.
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  std::optional<TaskLocation> location;
+  const auto started = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
     const auto app = view.apps().find(job.id.app);
-    const bool is_listed = app != view.apps().end() && app->second.jobs.contains(job.id.name);
-    if (std::exchange(was_listed, is_listed) && !is_listed) {
-      co_return Refused(absl::AbortedError(
-          absl::StrCat(job.id.name, " or its host was removed before the job was seen to start")));
+    if (app == view.apps().end() || !app->second.jobs.contains(job.id.name)) {
+      return Blocked{absl::AbortedError(
+          absl::StrCat(job.id.name, " or its host was removed before the job was seen to start"))};
     }
     std::string reason;
-    const auto task = PollJob(view, job, &reason);
-    if (!task.ok()) co_return task.status();
-    if (task->has_value()) co_return **task;
-    if (reason != reported && !reason.empty()) context.Report(JobWaiting{reason});
-    reported = reason;
-  }
+    KEELSON_TRY_VALUE(task, PollJob(view, job, &reason));
+    location = std::move(task);
+    if (std::exchange(reported, reason) != reason && !reason.empty() && !location)
+      context.Report(JobWaiting{reason});
+    return ReachedIf(location.has_value());
+  };
+  ClusterWatch watch(context, job.id.app);
+  KEELSON_AWAIT_OK(watch.WaitFor(started));
+  co_return location.value();
 }
 
 Future<Done> EndAttachedJob(const Context& context, StartedJob job) {

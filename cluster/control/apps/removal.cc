@@ -7,7 +7,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/images/image_tags.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/control/waits/task_reporter.h"
 #include "cluster/model/keys.h"
 
@@ -28,13 +28,6 @@ Future<bool> RemoveOrphans(const Context& context, AppId app) {
     KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
   }
   co_return !tasks.empty();
-}
-
-bool IsRemoved(const model::ClusterView& view, const AppId& app) {
-  return !view.apps().contains(app) &&
-         absl::c_none_of(view.TasksOf(app), [&view](const auto* entry) {
-           return entry->second.status && view.IsLive(entry->first.host);
-         });
 }
 
 }  // namespace
@@ -66,19 +59,14 @@ Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolic
 }
 
 Future<Done> WaitForRemoval(const Context& context, AppId app) {
-  ClusterPoller poller(context, app);
   TaskReporter reporter(context, app);
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  const auto removed = [&](const model::ClusterView& view) {
     reporter.Report(view);
-    if (IsRemoved(view, app)) co_return Done();
-    if (DesiredRelease(view, app) == nullptr) continue;
-    // Without a quorum, the view may be older than the removal.
-    KEELSON_AWAIT_RESULT(stored, ReadApplication(context, app));
-    if (!stored.ok() || !stored->desired) continue;
-    co_return Refused(absl::AbortedError(
-        absl::StrCat("another user has deployed ", app.str(), " again before it was removed")));
-  }
+    return status::Removed(view, app);
+  };
+  ClusterWatch watch(context, app);
+  KEELSON_AWAIT_OK(watch.WaitFor(removed));
+  co_return Done();
 }
 
 void UseVolumesOfFile(const model::VolumeSpecs& file, UnlistedVolumes unlisted, Removal* removal) {

@@ -31,7 +31,7 @@ Future<Removal> RemoveApplication(const Context& context, AppId app, VolumePolic
 
 // Waits until no live host has a container of `app`. Reports TaskChanged and ServiceWaiting.
 // Future::Cancel ends the wait with Cancelled; the removal continues. Aborted if another user
-// deploys the application again. Otherwise fails as ClusterPoller::Next does.
+// deploys the application again. Otherwise fails as ClusterWatch::WaitFor does.
 Future<Done> WaitForRemoval(const Context& context, AppId app);
 
 // What happens to a named volume that only the release has, such as that of a disabled profile.

@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/containers/removed_containers.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/jobs/schedules.h"
 
 namespace keelson::control {
@@ -23,28 +23,32 @@ absl::StatusOr<model::JobRun> FindRun(const model::ClusterView& view, const AppI
 }  // namespace
 
 Future<std::string> StartRun(const Context& context, ServiceId service) {
-  ClusterPoller poller(context, service.app);
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  std::string name;
+  const auto stored = [&](const model::ClusterView& view) -> Future<GoalState> {
     const auto change = jobs::StartNow(view, service, context.now());
-    if (absl::IsAborted(change.status())) continue;  // The container of the last run is stopping.
+    if (absl::IsAborted(change.status())) co_return UnderWay();  // The last run is stopping.
     if (!change.ok()) co_return Refused(change.status());
+    name = change->status.value().runs.back().name;
     KEELSON_AWAIT_VALUE(result, context.client.kv().CommitAsync(jobs::TxnOf(*change, view)));
-    if (result.succeeded)
-      co_return change->status.value_or(model::ScheduleStatus()).runs.back().name;
-  }
+    co_return ReachedIf(result.succeeded);
+  };
+  ClusterWatch watch(context, service.app);
+  KEELSON_AWAIT_OK(watch.WaitFor(stored));
+  co_return name;
 }
 
 Future<model::JobRun> WaitForRun(const Context& context, ServiceId service, std::string name) {
-  ClusterPoller poller(context, service.app);
-  for (std::string reported;;) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  std::string reported;
+  const auto ended = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
     const auto run = FindRun(view, service.app, name);
-    if (!run.ok()) co_return client::WithOutcome(run.status(), client::Outcome::kUnknown);
-    if (!run->active()) co_return run;
-    if (std::exchange(reported, run->message) != run->message && !reported.empty())
+    if (!run.ok()) return client::WithOutcome(run.status(), client::Outcome::kUnknown);
+    if (run->active() && std::exchange(reported, run->message) != run->message && !reported.empty())
       context.Report(JobWaiting{reported});
-  }
+    return ReachedIf(!run->active());
+  };
+  ClusterWatch watch(context, service.app);
+  KEELSON_AWAIT_OK(watch.WaitFor(ended));
+  co_return FindRun(watch.view(), service.app, name);
 }
 
 Future<RunLog> FindRunLog(const Context& context, AppId app, std::string name) {

@@ -146,7 +146,7 @@ Future<Done> StopInOrder(const Context& context, ServiceSelection selection) {
 
 Future<Done> PrepareRerun(const Context& context, AppId app) {
   ServiceSelection selection{.app = std::move(app)};
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context, selection.app));
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context, selection.app));
   if (DesiredRelease(view, selection.app) == nullptr) co_return Done();
   ServiceNames exited;
   ServiceNames others;

@@ -8,7 +8,7 @@
 #include "absl/time/time.h"
 #include "base/await.h"
 #include "cluster/control/containers/logs.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/control/waits/task_reporter.h"
 
 namespace keelson::control {
@@ -33,7 +33,7 @@ Attachment::~Attachment() {
 // The times of the lines are compared, so the clock of the user's machine plays no part.
 Future<Done> Attachment::SkipEarlierOutput() {
   constexpr api::LogOptions kLastLine{.tail = 1};
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context_, options_.app));
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context_, options_.app));
   const std::vector<TaskLocation> tasks = LocateTasks(view, options_.app);
   KEELSON_AWAIT_VALUE(logs, ReadLogs(context_, tasks, kLastLine));
   const std::lock_guard lock(output_->mutex);
@@ -140,25 +140,23 @@ absl::StatusOr<bool> Attachment::HaveAllStarted(const model::ClusterView& view,
 
 Future<Done> Attachment::Follow(Rollout rollout) {
   if (!context_.agents.ok()) co_return context_.agents.status();
-  ClusterPoller poller(context_, options_.app);
   TaskReporter reporter(context_, options_.app);
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    if (poller.revision() < rollout.revision) continue;  // Without a quorum, a view may be old.
-    if (DesiredRelease(view, options_.app) == nullptr) break;
+  const auto ended = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
+    if (DesiredRelease(view, options_.app) == nullptr) return Reached();
     if (running_.size() < options_.started.size()) {
       const std::lock_guard lock(output_->mutex);
       reporter.Report(view);
     }
-    if (HasBegun(view, rollout)) {
-      const bool busy = Poll(view);
-      if (abort_code_) break;
-      const auto started = HaveAllStarted(view, rollout);
-      // The output of a container that has just failed explains the failure.
-      if (!started.ok() && !has_unreported_exit_) co_return started.status();
-      if (started.value_or(false) && !busy && !IsReplacing(view)) break;
-    }
-  }
+    if (!HasBegun(view, rollout)) return UnderWay();
+    const bool busy = Poll(view);
+    if (abort_code_) return Reached();
+    const auto started = HaveAllStarted(view, rollout);
+    // The output of a container that has just failed explains the failure.
+    if (!started.ok() && !has_unreported_exit_) return started.status();
+    return ReachedIf(started.value_or(false) && !busy && !IsReplacing(view));
+  };
+  ClusterWatch watch(context_, options_.app);
+  KEELSON_AWAIT_OK(watch.WaitFor(ended));
   co_return Done();
 }
 
@@ -177,11 +175,10 @@ bool Attachment::IsReplacing(const model::ClusterView& view) const {
 }
 
 Future<Done> Attachment::Drain() {
-  ClusterPoller poller(context_, options_.app);
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    if (!Poll(view)) co_return Done();
-  }
+  const auto idle = [this](const model::ClusterView& view) { return ReachedIf(!Poll(view)); };
+  ClusterWatch watch(context_, options_.app);
+  KEELSON_AWAIT_OK(watch.WaitFor(idle));
+  co_return Done();
 }
 
 std::optional<int64_t> Attachment::ExitCodeOf(const std::string& service) const {

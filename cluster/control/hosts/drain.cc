@@ -4,18 +4,13 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/waits/cluster_watch.h"
 
 namespace keelson::control {
 namespace {
 
 DrainProgress ProgressOfDrain(const model::ClusterView& view, const std::string& host) {
-  DrainProgress progress;
-  for (const auto* const entry : view.TasksOn(host)) {
-    const model::Task& task = entry->second;
-    if (task.status && task.status->phase == model::Phase::kComplete) continue;
-    if (const SlotId* const slot = task.slot()) progress.remaining.push_back(slot->service);
-  }
+  DrainProgress progress{.remaining = status::RemainingOn(view, host)};
   for (const auto& [name, app] : view.apps()) {
     if (!app.status) continue;
     for (const model::Waiting& waiting : app.status->waiting) {
@@ -45,24 +40,18 @@ Future<DrainStart> DrainHost(const Context& context, std::string host, Force for
 }
 
 Future<DrainResult> WaitForDrain(const Context& context, std::string host) {
-  constexpr absl::Duration kInterval = absl::Milliseconds(300);
-  constexpr int kMaxUnchangedPolls = 50;
-  ClusterReader reader(context);
   DrainProgress reported;
-  int unchanged_polls = 0;
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, reader.Read());
-    DrainProgress progress = ProgressOfDrain(view, host);
-    if (progress.remaining.empty()) co_return DrainResult::kEmpty;
-    if (progress != reported) {
+  const auto drained = [&](const model::ClusterView& view) {
+    const DrainProgress progress = ProgressOfDrain(view, host);
+    if (!progress.remaining.empty() && std::exchange(reported, progress) != progress)
       context.Report(progress);
-      reported = std::move(progress);
-      unchanged_polls = 0;
-    } else if (++unchanged_polls == kMaxUnchangedPolls) {
-      co_return DrainResult::kStalled;
-    }
-    KEELSON_AWAIT_OK(context.Sleep(kInterval));
-  }
+    return status::Drained(view, host, context.now());
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(drained));
+  if (absl::IsAborted(waited.status())) co_return DrainResult::kStalled;
+  if (!waited.ok()) co_return waited.status();
+  co_return DrainResult::kEmpty;
 }
 
 }  // namespace keelson::control

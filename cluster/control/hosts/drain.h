@@ -17,7 +17,7 @@ Future<DrainStart> DrainHost(const Context& context, std::string host, Force for
 
 enum class DrainResult {
   kEmpty,    // only completed tasks remain
-  kStalled,  // nothing has changed for about 15 seconds; the host stays drained
+  kStalled,  // the remaining tasks cannot move; the host stays drained
 };
 
 // Reports DrainProgress. Future::Cancel ends the wait with Cancelled; the drain continues.

@@ -7,7 +7,7 @@
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/application_store.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/schedule/data_balance.h"
 #include "cluster/schedule/planner.h"
 
@@ -92,19 +92,18 @@ Future<Done> StartRebalance(const Context& context, RebalancePlan plan) {
 }
 
 Future<RebalanceResult> WaitForRebalance(const Context& context, RebalancePlan plan) {
-  ClusterPoller poller(context, std::nullopt);
   std::vector<Move>& pending = plan.moves;
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  const auto settled = [&](const model::ClusterView& view) {
     std::erase_if(pending, [&](const Move& move) {
       if (!HasMoved(view, move)) return false;
       context.Report(TaskMoved{move});
       return true;
     });
-    if (pending.empty() || IsSettled(view, pending, context.now())) {
-      co_return RebalanceResult{std::move(pending)};
-    }
-  }
+    return ReachedIf(pending.empty() || IsSettled(view, pending, context.now()));
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(settled));
+  co_return RebalanceResult{std::move(pending)};
 }
 
 }  // namespace keelson::control

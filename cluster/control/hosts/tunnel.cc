@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/codec.h"
 
 namespace keelson::control {
@@ -24,14 +24,11 @@ std::optional<TunnelMode> NextTunnelMode(const model::ClusterView& view, const T
 }
 
 Future<TunnelState> SwitchTunnel(const Context& context, TunnelMode goal, TunnelWait wait) {
-  constexpr absl::Duration kInterval = absl::Milliseconds(300);
   const client::EventLoop loop(context.client);
   const client::EventLoop::Instant deadline = loop.Now() + wait.timeout;
   const std::string key = model::TunnelSetting::kKeys;
-  ClusterReader reader(context);
   std::optional<TunnelState> reported;
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, reader.Read());
+  const auto switched = [&](const model::ClusterView& view) -> Future<GoalState> {
     TunnelState state = TunnelStateOf(view);
     if (const std::optional<TunnelMode> next = NextTunnelMode(view, state, goal)) {
       const std::string value = model::EncodeText(model::TunnelSetting{.mode = *next});
@@ -39,12 +36,15 @@ Future<TunnelState> SwitchTunnel(const Context& context, TunnelMode goal, Tunnel
       txn.If(client::Compare::ModRevision(key).Equals(view.RevisionOf(key)))
           .Then(client::Op::Put(key, value));
       KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
-      continue;
+      co_return UnderWay();
     }
-    if (state.problems.empty() || loop.Now() >= deadline) co_return state;
+    if (state.problems.empty() || loop.Now() >= deadline) co_return Reached();
     if (wait.on_change && reported != state) wait.on_change(reported.emplace(state));
-    KEELSON_AWAIT_OK(context.Sleep(kInterval));
-  }
+    co_return UnderWay();
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(switched, {.needs_scheduler = false}));
+  co_return TunnelStateOf(watch.view());
 }
 
 }  // namespace

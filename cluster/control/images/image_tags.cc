@@ -100,7 +100,7 @@ Future<Done> TagImageOfJob(const Context& context, const model::ClusterView& vie
 }
 
 Future<Done> TagDeployedImages(const Context& context, AppId app, TaggedServices which) {
-  KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context, app));
   const model::Release* const current = CurrentRelease(view, app);
   if (current == nullptr) co_return Done();
   KEELSON_AWAIT_VALUE(pulled, ReadImageTags(context, app, current, VoidTags::kRemove));

@@ -2,7 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/codec.h"
 #include "cluster/web/x509.h"
 
@@ -57,27 +57,30 @@ Future<Done> RemoveCertificate(const Context& context, std::string name) {
 }
 
 Future<model::Certificate> RenewCertificate(const Context& context, std::string name) {
-  ClusterPoller poller(context, std::nullopt);
-  for (int64_t asked_at = 0;;) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  int64_t asked_at = 0;
+  model::Certificate record;
+  const auto renewed = [&](const model::ClusterView& view) -> Future<GoalState> {
     const auto* const stored =
         view.records().Find<model::Certificate>({CertificateNameFor(view, name)});
     if (!TlsNamesOf(view).contains(name) ||
         (stored != nullptr && stored->source == model::Certificate::Source::kUser)) {
       co_return Refused(absl::NotFoundError("no route has an automatic certificate for " + name));
     }
-    if (stored == nullptr || poller.revision() < asked_at) continue;
+    if (stored == nullptr || view.revision() < asked_at) co_return UnderWay();
     if (asked_at != 0 && stored->error) co_return absl::FailedPreconditionError(*stored->error);
-    if (asked_at != 0 && !stored->renew) co_return *stored;
-    if (asked_at != 0) continue;
-    model::Certificate record = *stored;
+    record = *stored;
+    if (asked_at != 0) co_return ReachedIf(!record.renew);
     record.renew = true;
     record.retry_at = 0;
     record.error.reset();
     KEELSON_AWAIT_VALUE(result,
                         context.client.kv().CommitAsync(PutIfUnchanged(view, name, record)));
     if (result.succeeded) asked_at = result.header.revision;
-  }
+    co_return UnderWay();
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(renewed));
+  co_return record;
 }
 
 Future<model::IngressSetting> EditIngressSetting(const Context& context,

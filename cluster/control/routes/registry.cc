@@ -9,6 +9,7 @@
 #include "base/await.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/codec.h"
 #include "cluster/registry/layouts.h"
 #include "cluster/registry/template.h"
@@ -80,18 +81,22 @@ Future<Done> RemoveFormerExports(const Context& context, model::RegistrySetting 
 }
 
 Future<Done> AwaitExport(const Context& context, const Layout& layout, std::string prefix) {
-  for (int round = 0; round < 100; ++round) {
-    KEELSON_AWAIT_VALUE(view, ReadCluster(context));
+  const UnderWay incomplete{
+      .timeout = absl::Seconds(20),
+      .error = absl::DeadlineExceededError(
+          absl::StrCat("the setting is stored, but the keys below ", prefix,
+                       " are incomplete; the scheduler leader writes them, so check its log"))};
+  const auto exported = [&](const model::ClusterView& view) -> Future<GoalState> {
     KEELSON_AWAIT_VALUE(keys, KeysBelow(context, prefix + layout.root));
     const auto is_stored = [&keys](const auto& pair) { return keys.contains(pair.first); };
     if (view.scheduler() &&
         absl::c_all_of(layout.KeysOf(registry::CatalogOf(view), prefix), is_stored))
-      co_return Done();
-    KEELSON_AWAIT(context.Sleep(absl::Milliseconds(200)));
-  }
-  co_return absl::DeadlineExceededError(
-      absl::StrCat("the setting is stored, but the keys below ", prefix,
-                   " are incomplete; the scheduler leader writes them, so check its log"));
+      co_return Reached();
+    co_return incomplete;
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(exported));
+  co_return Done();
 }
 
 bool UsesDiscoveryKeys(const model::ServiceSpec& spec) {

@@ -1,7 +1,5 @@
 #include "cluster/control/routes/routes.h"
 
-#include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
 #include "cluster/ingress/labels.h"
 #include "cluster/ingress/routes.h"
 #include "cluster/schedule/service.h"
@@ -23,31 +21,6 @@ absl::Status ResolveRoutes(const model::ClusterView& view, model::ApplicationSpe
                                              "new containers must be able to run side by side"));
   }
   return status.ok() ? status : Refused(status);
-}
-
-Future<std::vector<model::RouteState>> WaitForRoutes(
-    const Context& context, AppId app, std::function<void(const std::string&)> on_waiting) {
-  using Kind = model::RouteProblem::Kind;
-  constexpr model::Millis kTimeout = 120'000;
-  constexpr model::Millis kSettling = 5000;  // The hosts may still be closing a former port 80.
-  ClusterPoller poller(context, app);
-  size_t fewest = SIZE_MAX;
-  std::string reported;
-  for (model::Millis progressed = context.now(), begun = progressed;;) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    std::vector<model::RouteState> states = RouteStatesOf(view, app, context.now());
-    const bool settled = context.now() - begun >= kSettling;
-    std::vector<std::string> pending;
-    for (const model::RouteState& state : states) {
-      if (!state.problem || state.problem->kind == Kind::kWarning) continue;
-      if (state.problem->kind == Kind::kPending || !settled)
-        pending.push_back(state.url() + ": " + state.problem->message);
-    }
-    if (pending.size() < std::exchange(fewest, std::min(fewest, pending.size())))
-      progressed = context.now();
-    if (pending.empty() || context.now() - progressed > kTimeout) co_return std::move(states);
-    if (settled && std::exchange(reported, pending[0]) != pending[0]) on_waiting(reported);
-  }
 }
 
 }  // namespace keelson::control

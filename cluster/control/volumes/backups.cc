@@ -5,7 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "base/try.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/inventory.h"
@@ -24,8 +25,7 @@ absl::Status CheckBackupLeader(const model::ClusterView& view) {
 
 // An older agent could not read such a request.
 Future<Done> CheckFileRestores(const Context& context, AppId app) {
-  ClusterPoller poller(context, app);
-  KEELSON_AWAIT_VALUE(view, poller.Next());
+  KEELSON_AWAIT_VALUE(view, ReadAppView(context, app));
   for (const auto& [name, host] : view.hosts()) {
     if (!host.live || !host.info || host.info->features.contains(model::kFileRestoreFeature))
       continue;
@@ -35,29 +35,29 @@ Future<Done> CheckFileRestores(const Context& context, AppId app) {
   co_return Done();
 }
 
-Future<model::BackupRequest> AwaitBackupRequest(const Context& context, AppId app, std::string key,
+Future<model::BackupRequest> AwaitBackupRequest(const Context& context, AppId app, std::string name,
                                                 BackupProgress progress) {
-  constexpr int kReadsPerView = 10;
-  ClusterPoller poller(context, app);
-  for (int reads = 1;; ++reads) {
-    KEELSON_AWAIT_OK(context.Sleep(absl::Milliseconds(200)));
-    KEELSON_AWAIT_RESULT(found, context.client.kv().GetAsync(client::KeyRange::Key(key)));
-    if (!found.ok() || found->kvs.empty()) {
-      const absl::Status cause =
-          found.ok() ? absl::UnavailableError("the request has expired") : found.status();
-      co_return client::WithOutcome(cause, client::Outcome::kUnknown);
-    }
-    auto request = model::DecodeText<model::BackupRequest>(found->kvs[0].value);
-    if (!request.ok() || request->state > model::BackupRequest::State::kRunning) co_return request;
-    if (reads % kReadsPerView == 0) {
-      KEELSON_AWAIT_VALUE(view, poller.Next());
-      if (absl::Status current = CheckBackupLeader(view); !current.ok()) co_return current;
-      if (request->state == model::BackupRequest::State::kWaiting)
-        request->message = view.scheduler() ? "waiting for another backup, restore or drill"
-                                            : "waiting for a scheduler";
-    }
-    if (progress && !request->message.empty()) progress(request->message, request->bytes);
-  }
+  using State = model::BackupRequest::State;
+  // The scheduler needs a moment to begin any request.
+  const model::Millis queued_at = context.now() + 2000;
+  const model::BackupRequest* request = nullptr;
+  const auto finished = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
+    request = view.records().Find<model::BackupRequest>({name, app.str()});
+    if (request == nullptr)
+      return client::WithOutcome(absl::UnavailableError("the request has expired"),
+                                 client::Outcome::kUnknown);
+    if (request->state > State::kRunning) return Reached();
+    KEELSON_TRY(CheckBackupLeader(view));
+    std::string message = request->message;
+    if (request->state == State::kWaiting && context.now() >= queued_at)
+      message = view.scheduler() ? "waiting for another backup, restore or drill"
+                                 : "waiting for a scheduler";
+    if (progress && !message.empty()) progress(message, request->bytes);
+    return UnderWay();
+  };
+  ClusterWatch watch(context, app);
+  KEELSON_AWAIT_OK(watch.WaitFor(finished));
+  co_return *request;
 }
 
 }  // namespace
@@ -87,7 +87,7 @@ Future<model::BackupRequest> RunBackupRequest(const Context& context, AppId app,
                      app.str(), request.from ? " and " + request.from->str() : "")));
   }
   if (!written.ok()) co_return written.status();
-  KEELSON_AWAIT_RESULT(finished, AwaitBackupRequest(context, app, key, std::move(progress)));
+  KEELSON_AWAIT_RESULT(finished, AwaitBackupRequest(context, app, name, std::move(progress)));
   // A cancelled coroutine cancels what it awaits, but not a promise.
   const client::Promise<Done> revoked{client::EventLoop(context.client)};
   leases.RevokeAsync(lease.id).Then([revoked](const auto&) { revoked.Set(Done()); });

@@ -6,10 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/mirror/controllers/placement.h"
 #include "cluster/mirror/controllers/status.h"
-#include "cluster/model/move.h"
 
 namespace keelson::control {
 namespace {
@@ -65,42 +64,6 @@ absl::Status CheckGlobalUsers(const model::ApplicationSpec& application) {
         " mounts it on every host; give that service another volume, or use --copies 1"));
   }
   return absl::OkStatus();
-}
-
-std::vector<mirror::Warning> CopyWarningsOf(const model::ClusterView& view, const AppId& app) {
-  using Kind = mirror::Warning::Kind;
-  std::vector<mirror::Warning> warnings = mirror::WarningsIn(view);
-  std::erase_if(warnings, [&app](const mirror::Warning& one) { return one.app != app; });
-  for (const auto& [id, move] : view.records().Of<model::Move>()) {
-    if (move.kind == model::Move::Kind::kConvert && move.has_switched() && !move.is_finished() &&
-        move.apps().contains(app))
-      warnings.push_back({Kind::kUnderWay, app, "the services start on the converted volumes"});
-  }
-  const auto found = view.apps().find(app);
-  if (found == view.apps().end() || !found->second.desired) return warnings;
-  const model::DesiredState& desired = *found->second.desired;
-  if (desired.mirror_bytes && desired.copies != 2) {
-    warnings.push_back(
-        {Kind::kNotice, app, "x-size has no effect", "Only volumes with two copies have a size."});
-  }
-  for (const model::Mirror* const mirror : UsedMirrorsOf(view, app)) {
-    if (desired.mirror_bytes.value_or(mirror->bytes) >= mirror->bytes) continue;
-    warnings.push_back({Kind::kNotice, app,
-                        "the volumes keep their size of " + mirror::SizeText(mirror->bytes),
-                        "To shrink them, convert them to one copy and back."});
-  }
-  return warnings;
-}
-
-// Until that has ended, a removal or a move of the converted volumes is refused.
-bool IsDiscardingOldCopies(const model::ClusterView& view, const AppId& app) {
-  for (const auto& [id, move] : view.records().Of<model::Move>()) {
-    if (move.kind == model::Move::Kind::kConvert && move.apps().contains(app) &&
-        move.has_switched() && !move.volumes.empty() &&
-        model::FindMoveOf(view, move.volumes.begin()->first) == id.name)
-      return true;
-  }
-  return false;
 }
 
 }  // namespace
@@ -164,43 +127,33 @@ absl::Status CheckCopies(const model::ClusterView& view, const compose::Package&
   return status.ok() ? status : Refused(status);
 }
 
-Future<std::vector<std::string>> WaitForCopies(const Context& context, AppId app,
-                                               CopyProgress progress) {
-  using Kind = mirror::Warning::Kind;
-  ClusterPoller poller(context, app);
-  std::set<std::string> shown;
-  model::Millis changed_at = context.now();
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    std::vector<std::string> notices;
-    std::set<std::string> pending;
-    for (const mirror::Warning& warning : CopyWarningsOf(view, app)) {
-      const std::string whole = absl::StrCat(warning.text, ". ", warning.advice);
-      if (warning.kind == Kind::kNotice) {
-        notices.push_back(whole);
-        continue;
-      }
-      const model::Millis limit = warning.kind == Kind::kBlocked ? 3'000 : 180'000;
-      const bool is_new = !shown.contains(warning.text);
-      if (!is_new && context.now() > changed_at + limit)
-        co_return Refused(absl::FailedPreconditionError(whole));
-      if (is_new && warning.kind == Kind::kUnderWay) progress(warning.text);
-      pending.insert(warning.text);
-    }
-    if (pending.empty()) {
-      if (!IsDiscardingOldCopies(view, app)) co_return notices;
-      const std::string text = "the old copies are going to the trash";
-      if (!shown.contains(text)) {
-        progress(text);
-      } else if (context.now() > changed_at + 180'000) {
-        notices.push_back(text + ". The volumes can be moved or removed afterwards.");
-        co_return notices;
-      }
-      pending.insert(text);
-    }
-    if (std::exchange(shown, pending) != pending) changed_at = context.now();
-    KEELSON_AWAIT_OK(context.Sleep(absl::Milliseconds(500)));
+std::vector<std::string> CopyNoticesOf(const model::ClusterView& view, const AppId& app) {
+  std::vector<std::string> notices;
+  for (const mirror::Warning& warning : mirror::WarningsIn(view)) {
+    if (warning.app == app) notices.push_back(absl::StrCat(warning.text, ". ", warning.advice));
   }
+  const auto found = view.apps().find(app);
+  if (found == view.apps().end() || !found->second.desired) return notices;
+  const model::DesiredState& desired = *found->second.desired;
+  if (desired.mirror_bytes && desired.copies != 2)
+    notices.emplace_back("x-size has no effect. Only volumes with two copies have a size.");
+  for (const model::Mirror* const mirror : UsedMirrorsOf(view, app)) {
+    if (desired.mirror_bytes.value_or(mirror->bytes) >= mirror->bytes) continue;
+    notices.push_back(absl::StrCat("the volumes keep their size of ",
+                                   mirror::SizeText(mirror->bytes),
+                                   ". To shrink them, convert them to one copy and back."));
+  }
+  return notices;
+}
+
+Future<Done> WaitForCopies(const Context& context, AppId app, CopyProgress progress) {
+  ClusterWatch watch(context, app);
+  watch.Widen();  // Other applications may use the volumes.
+  const auto mirrored = [&app](const model::ClusterView& view) {
+    return status::Mirrored(view, app);
+  };
+  KEELSON_AWAIT_OK(watch.WaitFor(mirrored, {std::move(progress)}));
+  co_return Done();
 }
 
 }  // namespace keelson::control

@@ -25,9 +25,9 @@ Future<Done> ResolveCopies(const Context& context, const model::ClusterView& vie
 // Refuses a resolved package whose copies the cluster cannot provide.
 absl::Status CheckCopies(const model::ClusterView& view, const compose::Package& package);
 
-// Waits until the volumes have the desired copies and size. Yields what their user should know.
-// Fails if that needs a user, or if nothing has changed for three minutes.
-Future<std::vector<std::string>> WaitForCopies(const Context& context, AppId app,
-                                               CopyProgress progress);
+// Returns what the user should know once the goal status::Mirrored is reached.
+std::vector<std::string> CopyNoticesOf(const model::ClusterView& view, const AppId& app);
+// Waits for that goal.
+Future<Done> WaitForCopies(const Context& context, AppId app, CopyProgress progress);
 
 }  // namespace keelson::control

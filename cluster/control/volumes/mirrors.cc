@@ -7,7 +7,7 @@
 #include "base/await.h"
 #include "cluster/control/containers/tasks.h"
 #include "cluster/control/volumes/trash_seam.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/mirror/controllers/controller.h"
 #include "cluster/mirror/controllers/placement.h"
 #include "cluster/mirror/controllers/status.h"
@@ -187,15 +187,11 @@ Future<Done> MoveMirror(const Context& context, std::string mirror, std::string 
 Future<Done> WaitForMirror(const Context& context, std::string mirror, std::string host,
                            CopyProgress progress) {
   constexpr model::Millis kStalledAfter = mirror::kHandOverTimeout + 30'000;
-  ClusterPoller poller(context, std::nullopt);
-  std::optional<std::string> shown;
-  model::Millis changed_at = context.now();
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  const auto arrived = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
     const model::Mirror* const record = FindMirror(view, mirror);
-    if (record == nullptr) co_return MirrorRefusal("the volumes were removed meanwhile");
+    if (record == nullptr) return MirrorRefusal("the volumes were removed meanwhile");
     if (record->primary != host && record->move_to != host) {
-      co_return MirrorRefusal(
+      return MirrorRefusal(
           "the volumes stay on ", record->primary, ": ",
           record->move_error.value_or("a fail-over or another request came first"));
     }
@@ -203,15 +199,14 @@ Future<Done> WaitForMirror(const Context& context, std::string mirror, std::stri
     const bool has_arrived = record->primary == host && status.state < MirrorState::kSwitching;
     const std::optional<std::string> text =
         has_arrived ? UnreadyMirrorUser(view, mirror) : status.detail;
-    if (!text) co_return Done();
-    if (std::exchange(shown, text) != text) {
-      progress(*text);
-      changed_at = context.now();
-    } else if (context.now() > changed_at + kStalledAfter) {
-      co_return client::WithOutcome(absl::DeadlineExceededError(*text + "; see `kvctl ps`"),
-                                    client::Outcome::kUnknown);
-    }
-  }
+    if (!text) return Reached();
+    return UnderWay{.steps = {*text},
+                    .timeout = absl::Milliseconds(kStalledAfter),
+                    .error = absl::DeadlineExceededError(*text + "; see `kvctl ps`")};
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(arrived, {std::move(progress)}));
+  co_return Done();
 }
 
 Future<MirrorTargets> EvacuateMirrors(const Context& context, std::string host) {
@@ -320,29 +315,28 @@ std::optional<api::HostAddress> AgentWithKeptImage(const model::ClusterView& vie
 }
 
 Future<model::Verification> VerifyMirror(const Context& context, std::string mirror) {
-  constexpr model::Millis kMaxInterruption = 30'000;
   const MirrorEdit ask = [&](const model::ClusterView& view, model::Mirror& next) {
     next.verify_request = next.version;
     const mirror::MirrorStatus status = mirror::StatusOf(view, mirror);
     return status.state == MirrorState::kCurrent ? absl::OkStatus() : MirrorRefusal(status.detail);
   };
   KEELSON_AWAIT_VALUE(asked, EditMirror(context, mirror, ask));
-  ClusterPoller poller(context, std::nullopt);
-  model::Millis running_at = context.now();
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    const model::MirrorReport* const report = FindMirrorReport(view, mirror, asked.primary);
+  const model::MirrorReport* report = nullptr;
+  const auto verified = [&](const model::ClusterView& view) -> GoalState {
+    report = FindMirrorReport(view, mirror, asked.primary);
     if (report != nullptr && report->saved.verified &&
         report->saved.verified->request >= asked.version)
-      co_return *report->saved.verified;
-    const mirror::MirrorStatus status = mirror::StatusOf(view, mirror);
+      return Reached();
     if (report != nullptr && report->primary && report->saved.verifying &&
         view.IsLive(asked.primary))
-      running_at = context.now();
-    if (context.now() > running_at + kMaxInterruption)
-      co_return MirrorRefusal("the verification was interrupted: ", status.detail);
-    KEELSON_AWAIT_OK(context.Sleep(absl::Milliseconds(500)));
-  }
+      return UnderWay();
+    return Blocked{
+        MirrorRefusal("the verification was interrupted: ", mirror::StatusOf(view, mirror).detail),
+        absl::Seconds(30)};
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_OK(watch.WaitFor(verified));
+  co_return report->saved.verified.value();
 }
 
 }  // namespace keelson::control

@@ -5,7 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/schedule/move_plan.h"
 
 namespace keelson::control {
@@ -92,28 +92,27 @@ Future<std::string> StartMove(const Context& context, model::Move move) {
 
 Future<std::vector<MoveStatus>> WaitForMoves(const Context& context, std::vector<std::string> ids,
                                              std::function<void(const MoveStatus&)> observe) {
-  // A host whose engine is down cannot clean up, and a member may lag behind the request.
-  constexpr absl::Duration kTimeout = absl::Seconds(30);
-  const client::EventLoop loop(context.client);
-  ClusterPoller poller(context, std::nullopt);
-  for (client::EventLoop::Instant deadline = loop.Now() + kTimeout;;) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    std::vector<MoveStatus> moves = MovesIn(view);
+  std::vector<MoveStatus> moves;
+  const auto settled = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
+    moves = MovesIn(view);
     std::erase_if(moves,
                   [&ids](const MoveStatus& one) { return !absl::c_linear_search(ids, one.id); });
-    bool settled = moves.size() == ids.size();
-    for (const MoveStatus& one : moves) {
-      if (observe) observe(one);
-      if (!one.move.is_finished()) deadline = loop.Now() + kTimeout;
-      settled &= one.move.is_finished() && !one.cleaning_up;
+    if (observe) absl::c_for_each(moves, std::ref(observe));
+    if (absl::c_any_of(moves, [](const auto& one) { return !one.move.is_finished(); }))
+      return UnderWay();
+    if (moves.size() != ids.size()) {
+      return client::WithOutcome(
+          absl::UnavailableError(
+              "the store no longer has the move; `kvctl volume ls` shows where the data is"),
+          client::Outcome::kUnknown);
     }
-    if (!settled && loop.Now() < deadline) continue;
-    if (moves.size() == ids.size()) co_return moves;
-    co_return client::WithOutcome(
-        absl::UnavailableError(
-            "the store no longer has the move; `kvctl volume ls` shows where the data is"),
-        client::Outcome::kUnknown);
-  }
+    if (absl::c_none_of(moves, [](const auto& one) { return one.cleaning_up; })) return Reached();
+    return UnderWay{.timeout = absl::Seconds(30)};  // A host whose engine is down cannot clean up.
+  };
+  ClusterWatch watch(context);
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(settled));
+  if (!waited.ok() && !absl::IsDeadlineExceeded(waited.status())) co_return waited.status();
+  co_return moves;
 }
 
 Future<std::string> CancelMove(const Context& context, std::string volume) {

@@ -5,13 +5,14 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/volumes/copies.h"
 #include "cluster/control/waits/failure_output.h"
 #include "cluster/control/waits/reachability.h"
 #include "cluster/control/waits/service_wait.h"
 #include "cluster/control/waits/task_reporter.h"
 #include "cluster/model/deleted_volume.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/ownership.h"
 #include "cluster/schedule/planner.h"
 
 namespace keelson::control {
@@ -98,7 +99,7 @@ std::optional<RolloutResult::Outcome> OutcomeOfRequestedServices(const model::Cl
 
 // Returns nothing while the rollout is in progress.
 std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView& view,
-                                                       const Rollout& rollout, model::Millis now) {
+                                                       const Rollout& rollout) {
   using Outcome = RolloutResult::Outcome;
   using Step = model::RolloutStatus::Step;
   const model::RolloutStatus* const status = FindRolloutStatus(view, rollout.app);
@@ -108,7 +109,6 @@ std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView&
   // A later attempt at the same release, such as a second `up`, stands for this one if it succeeds.
   const bool was_halted = status->step == Step::kStopped || status->step == Step::kPaused;
   if (status->attempt > rollout.attempt && was_halted) return Outcome::kSuperseded;
-  if (HasPendingActions(view, rollout.app, now)) return std::nullopt;
   switch (status->step) {
     case Step::kReady:
       return LacksRequestedService(*status, rollout) ? Outcome::kDegraded : Outcome::kSucceeded;
@@ -129,40 +129,162 @@ std::optional<RolloutResult::Outcome> OutcomeOfRollout(const model::ClusterView&
   return std::nullopt;
 }
 
+// The steps of the wait for a deployment, which share one watch.
+class DeploymentWait {
+ public:
+  DeploymentWait(const Context& context, Rollout rollout)
+      : context_(context),
+        rollout_(std::move(rollout)),
+        watch_(context, rollout_.app),
+        reporter_(context, rollout_.app),
+        output_(context, rollout_) {}
+
+  Future<RolloutResult> AwaitRollout() {
+    ReachabilityWait reachability(context_, rollout_.app);
+    const auto ended = [&](const model::ClusterView& view) {
+      return CheckRollout(view, &reachability);
+    };
+    KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(ended));
+    if (waited.ok()) co_return result_;
+    if (!absl::IsDeadlineExceeded(waited.status())) co_return waited.status();
+    watch_.Widen();
+    KEELSON_AWAIT_OK(watch_.WaitFor(ended));
+    co_return result_;
+  }
+
+  // Yields the notices. REQUIRES: the rollout has succeeded.
+  Future<std::vector<std::string>> AwaitCopies(OnStep on_step) {
+    const AppId& app = rollout_.app;
+    const model::DesiredState& desired = watch_.view().apps().at(app).desired.value();
+    if (!desired.copies && !desired.mirror_bytes) co_return std::vector<std::string>();
+    // A conversion also depends on the other users of a volume.
+    const auto* const claims = watch_.view().records().Find<model::Claims>({app.str()});
+    if (claims == nullptr || !claims->shares.empty() || !claims->uses.empty()) watch_.Widen();
+    const auto mirrored = [&app](const model::ClusterView& view) {
+      return status::Mirrored(view, app);
+    };
+    KEELSON_AWAIT_OK(watch_.WaitFor(mirrored, {std::move(on_step)}));
+    co_return CopyNoticesOf(watch_.view(), app);
+  }
+
+  // Ends once no route is pending, or after two minutes in which none has begun to serve.
+  Future<std::vector<model::RouteState>> AwaitRoutes(OnStep on_step) {
+    using Kind = model::RouteProblem::Kind;
+    // The hosts may still be closing a former port 80.
+    const model::Millis settled_at = context_.now() + 5000;
+    std::vector<model::RouteState> states;
+    int64_t fewest = INT64_MAX;
+    std::string reported;
+    const auto served = [&](const model::ClusterView& view) -> GoalState {
+      states = RouteStatesOf(view, rollout_.app, context_.now());
+      const bool settled = context_.now() >= settled_at;
+      std::vector<std::string> pending;
+      for (const model::RouteState& state : states) {
+        if (!state.problem || state.problem->kind == Kind::kWarning) continue;
+        if (state.problem->kind == Kind::kPending || !settled)
+          pending.push_back(state.url() + ": " + state.problem->message);
+      }
+      if (pending.empty()) return Reached();
+      if (settled && on_step && std::exchange(reported, pending[0]) != pending[0])
+        on_step(reported);
+      fewest = std::min<int64_t>(fewest, std::ssize(pending));
+      return UnderWay{.progress = fewest, .timeout = absl::Minutes(2)};
+    };
+    KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(served));
+    if (!waited.ok() && !absl::IsDeadlineExceeded(waited.status())) co_return waited.status();
+    co_return std::move(states);
+  }
+
+ private:
+  Future<GoalState> CheckRollout(const model::ClusterView& view, ReachabilityWait* reachability) {
+    using Outcome = RolloutResult::Outcome;
+    reporter_.Report(view);
+    KEELSON_AWAIT(output_.ReportFailed(view));
+    result_ = RolloutResult{.outcome = Outcome::kSuperseded};
+    if (IsWithdrawn(view, rollout_)) co_return Reached();
+    const std::optional<Outcome> outcome = OutcomeOfRollout(view, rollout_);
+    if (!outcome) co_return UnderWay();
+    if (outcome == Outcome::kSuperseded) co_return Reached();
+    if (HasPendingActions(view, rollout_.app, context_.now())) {
+      // If the scheduler does not act, the cause may be an application that the view lacks.
+      UnderWay pending;
+      if (watch_.is_narrow()) pending.timeout = absl::Seconds(1);
+      co_return pending;
+    }
+
+    result_.outcome = *outcome;
+    result_.status = *FindRolloutStatus(view, rollout_.app);
+    if (outcome != Outcome::kSucceeded) KEELSON_AWAIT(output_.ReportRemaining(view));
+    const bool is_ready = result_.status.step == model::RolloutStatus::Step::kReady ||
+                          result_.status.step == model::RolloutStatus::Step::kFailed;
+    // A request to stop some services does not depend on the others.
+    const bool stops = rollout_.requested && !rollout_.requested->stopped_services.empty();
+    if (outcome != Outcome::kSucceeded || !is_ready || stops) co_return Reached();
+
+    KEELSON_AWAIT_VALUE(state, reachability->Check(view));
+    if (state == ReachabilityWait::State::kUnreachable) {
+      result_.outcome = Outcome::kUnreachable;
+      result_.status.message = reachability->problem();
+    }
+    co_return ReachedIf(state != ReachabilityWait::State::kUndecided);
+  }
+
+  const Context& context_;
+  const Rollout rollout_;
+  ClusterWatch watch_;
+  TaskReporter reporter_;
+  FailureOutput output_;
+  RolloutResult result_;
+};
+
 }  // namespace
 
 Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout) {
-  using Outcome = RolloutResult::Outcome;
-  ClusterPoller poller(context, rollout.app);
-  TaskReporter reporter(context, rollout.app);
-  FailureOutput output(context, rollout);
-  ReachabilityWait reachability(context, rollout.app);
-  // A request to stop some services does not depend on the others.
-  const bool stops = rollout.requested && !rollout.requested->stopped_services.empty();
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    reporter.Report(view);
-    KEELSON_AWAIT(output.ReportFailed(view));
-    // Without a quorum, the view may be older than the rollout.
-    if (poller.revision() >= rollout.revision && IsWithdrawn(view, rollout)) {
-      co_return RolloutResult{.outcome = Outcome::kSuperseded};
-    }
-    if (const auto outcome = OutcomeOfRollout(view, rollout, context.now())) {
-      const bool failed = outcome != Outcome::kSucceeded && outcome != Outcome::kSuperseded;
-      if (failed) KEELSON_AWAIT(output.ReportRemaining(view));
-      RolloutResult result{.outcome = *outcome, .status = *FindRolloutStatus(view, rollout.app)};
-      const bool is_ready = result.status.step == model::RolloutStatus::Step::kReady ||
-                            result.status.step == model::RolloutStatus::Step::kFailed;
-      if (outcome != Outcome::kSucceeded || !is_ready || stops) co_return result;
-      KEELSON_AWAIT_VALUE(state, reachability.Check(view));
-      if (state == ReachabilityWait::State::kUndecided) continue;
-      if (state == ReachabilityWait::State::kUnreachable) {
-        result.outcome = Outcome::kUnreachable;
-        result.status.message = reachability.problem();
-      }
-      co_return result;
-    }
+  DeploymentWait wait(context, std::move(rollout));
+  KEELSON_AWAIT_RESULT(result, wait.AwaitRollout());
+  co_return result;
+}
+
+absl::Status DeploymentResult::Verdict() const {
+  if (rollout.outcome == RolloutResult::Outcome::kSuperseded)
+    return absl::AbortedError("another change has replaced this one");
+  if (rollout.outcome == RolloutResult::Outcome::kDegraded)
+    return absl::AbortedError(rollout.status.failing.begin()->second);
+  if (rollout.outcome != RolloutResult::Outcome::kSucceeded)
+    return absl::AbortedError(rollout.status.message);
+  for (const model::RouteState& route : routes) {
+    if (route.problem && route.problem->kind != model::RouteProblem::Kind::kWarning)
+      return absl::AbortedError(route.url() + ": " + route.problem->message);
   }
+  return copies;
+}
+
+Future<DeploymentResult> WaitForDeployment(const Context& context, Rollout rollout,
+                                           OnStep on_step) {
+  DeploymentWait wait(context, std::move(rollout));
+  KEELSON_AWAIT_VALUE(started, wait.AwaitRollout());
+  DeploymentResult result{std::move(started)};
+  if (!result.Verdict().ok()) co_return result;
+
+  bool has_waited = false;
+  const auto note = [&](const std::string& step) {
+    has_waited = true;
+    if (on_step) on_step(step);
+  };
+  KEELSON_AWAIT_RESULT(notices, wait.AwaitCopies(note));
+  result.copies = notices.status();
+  if (absl::IsFailedPrecondition(result.copies)) co_return result;
+  if (!notices.ok()) co_return notices.status();
+  result.notices = *std::move(notices);
+  if (has_waited) {  // A conversion restarts the services.
+    KEELSON_AWAIT_VALUE(restarted, wait.AwaitRollout());
+    result.rollout = std::move(restarted);
+    if (!result.Verdict().ok()) co_return result;
+  }
+
+  KEELSON_AWAIT_VALUE(routes, wait.AwaitRoutes(on_step));
+  result.routes = std::move(routes);
+  co_return result;
 }
 
 }  // namespace keelson::control

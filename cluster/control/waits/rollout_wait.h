@@ -2,6 +2,8 @@
 #pragma once
 
 #include "cluster/control/application_store.h"
+#include "cluster/control/waits/cluster_watch.h"
+#include "cluster/model/route_health.h"
 
 namespace keelson::control {
 
@@ -21,7 +23,22 @@ struct RolloutResult {
 
 // Containers that the rollout has replaced or stopped may still be shutting down when it ends.
 // Reports TaskChanged, ServiceWaiting and FailedTaskOutput. Future::Cancel ends the wait with
-// Cancelled; the rollout continues. Fails as ClusterPoller::Next does.
+// Cancelled; the rollout continues. Fails as ClusterWatch::WaitFor does.
 Future<RolloutResult> WaitForRollout(const Context& context, Rollout rollout);
+
+// A part that fails leaves the later ones empty.
+struct DeploymentResult {
+  RolloutResult rollout = {};
+  absl::Status copies = {};
+  std::vector<std::string> notices = {};  // Of the copies.
+  std::vector<model::RouteState> routes = {};
+
+  // OK if all parts have succeeded, or else the first failure.
+  absl::Status Verdict() const;
+};
+
+// Waits for the rollout, then for the copies of the volumes, and then for the routes.
+Future<DeploymentResult> WaitForDeployment(const Context& context, Rollout rollout,
+                                           OnStep on_step = {});
 
 }  // namespace keelson::control

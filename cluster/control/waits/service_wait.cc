@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
-#include "cluster/control/waits/cluster_poller.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "cluster/control/waits/reachability.h"
 #include "cluster/control/waits/task_reporter.h"
 
@@ -123,15 +123,15 @@ bool HasStoppedOnRequest(const model::Task& task) {
 
 Future<Done> WaitForEachTask(const Context& context, AppId app, ServiceNames services,
                              bool (*is_done)(const model::Task&)) {
-  ClusterPoller poller(context, app);
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    const bool all = absl::c_all_of(view.TasksOf(app), [&](const auto* entry) {
+  const auto all_done = [&](const model::ClusterView& view) {
+    return ReachedIf(absl::c_all_of(view.TasksOf(app), [&](const auto* entry) {
       return !services.contains(entry->second.slot()->service.name) ||
              !view.IsLive(entry->first.host) || is_done(entry->second);
-    });
-    if (all) co_return Done();
-  }
+    }));
+  };
+  ClusterWatch watch(context, app);
+  KEELSON_AWAIT_OK(watch.WaitFor(all_done));
+  co_return Done();
 }
 
 // Whether the scheduler or an agent is still working towards the start of the service.
@@ -189,14 +189,12 @@ absl::StatusOr<bool> HasReached(const model::ClusterView& view, const Rollout& r
 }
 
 Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoals goals) {
-  ClusterPoller poller(context, rollout.app);
+  if (goals.empty()) co_return Done();
   TaskReporter reporter(context, rollout.app);
   ServiceNames services;
   for (const auto& [service, goal] : goals) services.insert(service);
   ReachabilityWait reachability(context, rollout.app, services);
-  while (!goals.empty()) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
-    if (poller.revision() < rollout.revision) continue;  // Without a quorum, a view may be old.
+  const auto started = [&](const model::ClusterView& view) -> Future<GoalState> {
     if (DesiredRelease(view, rollout.app) == nullptr) co_return NoSuchApplication(rollout.app);
     reporter.Report(view);
     bool all = HasBegun(view, rollout);
@@ -205,13 +203,15 @@ Future<Done> WaitForServices(const Context& context, Rollout rollout, ServiceGoa
       if (!reached.ok()) co_return reached.status();
       all &= *reached;
     }
-    if (!all) continue;
+    if (!all) co_return UnderWay();
     KEELSON_AWAIT_VALUE(state, reachability.Check(view));
-    if (state == ReachabilityWait::State::kReachable) break;
-    if (state == ReachabilityWait::State::kUndecided) continue;
+    if (state != ReachabilityWait::State::kUnreachable)
+      co_return ReachedIf(state == ReachabilityWait::State::kReachable);
     co_return Refused(absl::FailedPreconditionError(absl::StrCat(
         "the containers run, but not all clients can reach them: ", reachability.problem())));
-  }
+  };
+  ClusterWatch watch(context, rollout.app);
+  KEELSON_AWAIT_OK(watch.WaitFor(started));
   co_return Done();
 }
 
@@ -226,8 +226,7 @@ Future<Done> WaitUntilRemoved(const Context& context, AppId app, ServiceNames se
 
 Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
                                             std::vector<std::string> services) {
-  ClusterPoller poller(context, app);
-  KEELSON_AWAIT_VALUE(first, poller.Next());
+  KEELSON_AWAIT_VALUE(first, ReadAppView(context, app));
   std::vector<Container> pending = ContainersIn(first, app, services);
   // After a failed update, the earlier container keeps running.
   std::erase_if(pending, [](const Container& one) { return one.has_successor; });
@@ -242,13 +241,12 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
         absl::StrCat(app.str(), " has no containers of ", absl::StrJoin(services, ", "))));
   }
   std::vector<Container> exited;
-  while (true) {
-    KEELSON_AWAIT_VALUE(view, poller.Next());
+  const auto all_exited = [&](const model::ClusterView& view) -> absl::StatusOr<GoalState> {
     std::vector<Container> running;
     for (Container& container : pending) {
       const auto task = view.tasks().find(container.allocation.task());
       if (task == view.tasks().end() || !task->second.status || !view.IsLive(task->first.host)) {
-        co_return Refused(absl::UnavailableError(absl::StrCat(
+        return Refused(absl::UnavailableError(absl::StrCat(
             container.name, " was removed, or its host was lost, so its exit code is unknown")));
       }
       const bool restarted = task->second.status->restarts > container.status.restarts;
@@ -258,26 +256,37 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
           (container.status.container.empty() && container.status.phase == Phase::kFailed);
       (restarted || has_ended ? exited : running).push_back(std::move(container));
     }
-    if (running.empty()) co_return std::move(exited);
     pending = std::move(running);
-  }
+    return ReachedIf(pending.empty());
+  };
+  ClusterWatch watch(context, app);
+  KEELSON_AWAIT_OK(watch.WaitFor(all_exited));
+  co_return std::move(exited);
 }
 
 Future<Container> FindRunningContainer(const Context& context, ServiceId service,
                                        std::optional<int64_t> slot) {
-  constexpr absl::Duration kMaxWait = absl::Minutes(1);
-  constexpr absl::Duration kInterval = absl::Milliseconds(100);
-  ClusterReader reader(context, service.app);
-  for (absl::Duration waited;; waited += kInterval) {
-    KEELSON_AWAIT_VALUE(view, reader.Read());
+  std::optional<Container> found;
+  const auto decided = [&](const model::ClusterView& view) -> GoalState {
     for (Container& container : ContainersIn(view, service.app)) {
       const SlotId& own = container.task.slot;
       if (own.service != service || (slot && own.number != *slot)) continue;
-      if (container.status.running && !container.task.host_is_lost) co_return std::move(container);
+      if (!container.status.running || container.task.host_is_lost) continue;
+      found = std::move(container);
+      return Reached();
     }
-    if (waited >= kMaxWait || !IsBeingStarted(view, service)) break;
-    KEELSON_AWAIT_OK(context.Sleep(kInterval));
+    if (!IsBeingStarted(view, service)) return Reached();
+    return UnderWay{.timeout = absl::Minutes(1)};
+  };
+  // Unlike a wait, this read works without a quorum.
+  KEELSON_AWAIT_VALUE(first, ReadCluster(context, service.app));
+  if (std::holds_alternative<UnderWay>(decided(first))) {
+    ClusterWatch watch(context, service.app);
+    KEELSON_AWAIT_RESULT(waited, watch.WaitFor(decided));
+    if (!waited.ok() && !absl::IsDeadlineExceeded(waited.status()))
+      co_return Refused(waited.status());
   }
+  if (found) co_return *std::move(found);
   co_return Refused(absl::NotFoundError(absl::StrCat("no container of ", service.ToString(),
                                                      " is running; `kvctl ps -p ",
                                                      service.app.str(), "` lists the containers")));

@@ -1,0 +1,146 @@
+#include "cluster/control/deploy_view.h"
+
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "base/await.h"
+#include "cluster/control/app_ranges.h"
+#include "cluster/control/deploy/port_assignment.h"
+#include "cluster/ingress/labels.h"
+#include "cluster/ingress/routes.h"
+#include "cluster/model/ownership.h"
+#include "cluster/model/route_health.h"
+#include "cluster/schedule/service.h"
+
+namespace keelson::control {
+namespace {
+
+using client::KeyRange;
+
+const model::ServiceSpec* DesiredService(const model::ClusterView& view, const ServiceId& id) {
+  const model::Release* const release = DesiredRelease(view, id.app);
+  if (release == nullptr || !release->application.services.contains(id.name)) return nullptr;
+  return &*release->application.services.at(id.name);
+}
+
+// Only the tasks of all applications show which numbers are free.
+bool NeedsFreePort(const model::ClusterView& view, const model::ApplicationSpec& application) {
+  return absl::c_any_of(application.services, [&](const auto& service) {
+    const model::ServiceSpec* const stored =
+        DesiredService(view, {application.name, service.first});
+    if (absl::c_none_of(service.second->ports, NeedsNumber)) return false;
+    if (stored == nullptr || absl::c_any_of(stored->ports, NeedsNumber)) return true;
+    auto before = stored->ports;
+    for (model::PortSpec& port : before) port.assigned.reset();
+    return before != service.second->ports;
+  });
+}
+
+// Such a service is down until its next host has the image, so the forecast must be exact.
+bool StopsFirstAndMayMove(const model::ClusterView& view,
+                          const model::ApplicationSpec& application) {
+  return absl::c_any_of(application.services, [&](const auto& service) {
+    const ServiceId id{application.name, service.first};
+    return DesiredService(view, id) != nullptr &&
+           schedule::ServiceOf(id.name, service.second).stop_first &&
+           model::DataOf({id, 1}, *service.second, application.volumes).empty();
+  });
+}
+
+// The resources that the application has not been granted, and the volumes that it mounts anew.
+model::ResourceIds NewUsesOf(const model::ClusterView& view,
+                             const model::ApplicationSpec& application) {
+  const AppId& app = application.name;
+  model::ResourceIds uses = ResourcesOf(app, application);
+  // An `up` of some services keeps the others.
+  if (const model::Release* const current = DesiredRelease(view, app))
+    uses.merge(ResourcesOf(app, current->application));
+  std::erase_if(uses, [&](const auto& id) { return IsGranted(view.records(), app, id); });
+  for (const auto& [name, spec] : application.services) {
+    const model::ServiceSpec* const stored = DesiredService(view, {app, name});
+    for (const model::MountSpec& mount : spec->mounts) {
+      if (LocalDataOf(mount) != model::DataKind::kNamedVolume) continue;
+      if (stored == nullptr || !absl::c_linear_search(stored->mounts, mount))
+        uses.insert({model::ResourceId::Kind::kVolume, mount.source});
+    }
+  }
+  return uses;
+}
+
+bool OthersHoldAVolume(const model::ClusterView& view, const AppId& app,
+                       const model::ResourceIds& uses) {
+  for (const auto& [key, claims] : view.records().Of<model::Claims>()) {
+    for (const model::ResourceId& id : uses) {
+      if (id.kind == model::ResourceId::Kind::kVolume && claims.app != app && claims.Has(id))
+        return true;
+    }
+  }
+  return false;
+}
+
+// The claims lack the deployments that the scheduler has not seen. Those are the newest ones.
+Future<bool> AreClaimsCurrent(const Context& context, int64_t revision) {
+  const client::Kv kv = context.client.kv();
+  const client::GetOptions at{.revision = revision};
+  const client::GetOptions newest{.revision = revision,
+                                  .limit = 4,
+                                  .order = client::SortOrder::kDescending,
+                                  .sort_by = client::SortTarget::kModRevision};
+  KEELSON_AWAIT_VALUE(changes,
+                      kv.GetAsync(KeyRange::Glob(model::DesiredStateKey(AppId("*"))), newest));
+  for (const client::KeyValue& change : changes.kvs) {
+    const std::optional<model::RecordKey> key = model::ParseKey(change.key);
+    if (!key) co_return false;
+    KEELSON_AWAIT_VALUE(read, kv.GetAsync(KeyRange::Key(model::RolloutStatusKey(key->app)), at));
+    if (read.kvs.empty()) co_return false;
+    const auto desired = model::ReadDesiredState(change.value);
+    const auto seen = model::ReadRolloutStatus(read.kvs[0].value);
+    if (!desired.ok() || !seen.ok() || desired->release != seen->release) co_return false;
+  }
+  co_return true;
+}
+
+// Yields whether the view of `reader` suffices for all checks.
+Future<bool> LoadWithoutOthers(const Context& context, model::ApplicationSpec application,
+                               ClusterReader* reader) {
+  KEELSON_AWAIT_OK(reader->Load(ClusterReader::Extent::kApp));
+  const model::ClusterView& view = reader->view();
+  if (view.records().Find<model::OwnershipState>({}) == nullptr ||
+      NeedsFreePort(view, application) || StopsFirstAndMayMove(view, application))
+    co_return false;
+  if (IngressSettingOf(view).labels && !ingress::AddRoutesOfLabels(&application).ok())
+    co_return false;
+
+  const model::ResourceIds uses = NewUsesOf(view, application);
+  std::vector<KeyRange> ranges = RangesNamedBy({&application});
+  if (ingress::PublishesWebPort(application))
+    ranges.push_back(KeyRange::Prefix(cluster_keys::kRoutes));
+  if (!uses.empty()) ranges.push_back(KeyRange::Prefix(model::Claims::kKeys));
+  KEELSON_AWAIT_OK(reader->Add(std::move(ranges)));
+  if (uses.empty()) co_return true;
+  if (OthersHoldAVolume(view, application.name, uses)) co_return false;
+  KEELSON_AWAIT_RESULT(current, AreClaimsCurrent(context, reader->revision()));
+  co_return current.value_or(false);
+}
+
+}  // namespace
+
+Future<model::ClusterView> ReadForDeployment(const Context& context,
+                                             const compose::Package& package) {
+  // Up to this size, an exact forecast of the hosts that need images and data is worth the download.
+  constexpr int64_t kFewApplications = 20;
+  const AppId& app = package.application.name;
+  const client::GetOptions count{.serializable = true, .count_only = true};
+  KEELSON_AWAIT_VALUE(apps,
+                      context.client.kv().GetAsync(KeyRange::Prefix(model::Claims::kKeys), count));
+  const bool is_renamed = package.former_name && package.former_name != app.str();
+  ClusterReader reader(context, app);
+  if (apps.count > kFewApplications && !is_renamed) {
+    KEELSON_AWAIT_VALUE(suffices, LoadWithoutOthers(context, package.application, &reader));
+    if (suffices) co_return reader.view();
+  }
+  KEELSON_AWAIT_RESULT(whole, reader.Read());
+  co_return std::move(whole);
+}
+
+}  // namespace keelson::control

@@ -1,0 +1,117 @@
+#include "cluster/status/goals.h"
+
+#include <set>
+
+#include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
+#include "cluster/mirror/controllers/status.h"
+#include "cluster/model/move.h"
+#include "cluster/status/problem.h"
+
+namespace keelson::status {
+namespace {
+
+bool HasWorkingEngine(const model::ClusterView& view, const std::string& host) {
+  if (!view.IsLive(host)) return false;
+  const std::optional<model::HostInfo>& info = view.hosts().at(host).info;
+  return info && !HasFailed(info->conditions.engine);
+}
+
+// Whether a container of `app` is stopping, or is starting on another host without a problem.
+bool IsLeaving(const model::ClusterView& view, const model::AppId& app, const std::string& host,
+               model::Millis now) {
+  std::set<std::string> failing;
+  for (const Problem& problem : ServiceProblemsOf(view, app, now)) {
+    if (problem.kind == Kind::kServiceFailing) failing.insert(problem.service);
+  }
+  return absl::c_any_of(view.TasksOf(app), [&](const auto* entry) {
+    const model::Task& task = entry->second;
+    if (!HasWorkingEngine(view, entry->first.host)) return false;
+    if (!task.allocation) return !task.unreadable && entry->first.host == host;
+    if (entry->first.host == host || task.allocation->stopped || task.allocation->is_job() ||
+        failing.contains(task.allocation->service()))
+      return false;
+    if (!task.status) return true;
+    const model::Phase phase = task.status->phase;
+    return !task.status->ready() && !task.status->failing() && phase != model::Phase::kComplete &&
+           phase != model::Phase::kFailed && phase != model::Phase::kStopped;
+  });
+}
+
+// Until the old copies are discarded, a removal or a move of the converted volumes is refused.
+GoalState OldCopiesDiscarded(const model::ClusterView& view, const model::AppId& app) {
+  for (const auto& [id, move] : view.records().Of<model::Move>()) {
+    if (move.kind != model::Move::Kind::kConvert || !move.apps().contains(app) ||
+        !move.has_switched() || move.volumes.empty() ||
+        model::FindMoveOf(view, move.volumes.begin()->first) != id.name)
+      continue;
+    const std::string step = move.is_finished() ? "the old copies are going to the trash"
+                                                : "the services start on the converted volumes";
+    // A host need not report while it copies a large volume to the trash.
+    const bool is_working = move.is_finished() && HasWorkingEngine(view, move.to);
+    return UnderWay{
+        .steps = {step},
+        .progress = view.RevisionOf(model::KeyFor<model::MoveReport>({id.name, move.to})),
+        .timeout = absl::Minutes(is_working ? 30 : 3),
+        .error = absl::DeadlineExceededError(
+            absl::StrCat(step, ", but ", move.to, " reports no progress; see `kvctl doctor`"))};
+  }
+  return Reached();
+}
+
+}  // namespace
+
+std::vector<model::ServiceId> RemainingOn(const model::ClusterView& view, const std::string& host) {
+  std::vector<model::ServiceId> remaining;
+  for (const auto* const entry : view.TasksOn(host)) {
+    const model::Task& task = entry->second;
+    if (task.status && task.status->phase == model::Phase::kComplete) continue;
+    if (const model::SlotId* const slot = task.slot()) remaining.push_back(slot->service);
+  }
+  return remaining;
+}
+
+GoalState Drained(const model::ClusterView& view, const std::string& host, model::Millis now) {
+  const std::vector<model::ServiceId> remaining = RemainingOn(view, host);
+  if (remaining.empty()) return Reached();
+  if (!view.scheduler()) return UnderWay();
+  absl::Duration pause;  // The scheduler may wait for so long between two replicas.
+  std::set<model::AppId> apps;
+  for (const auto* const entry : view.TasksOn(host)) {
+    if (!entry->second.allocation) continue;
+    const auto& update = entry->second.allocation->spec->deploy.update_config;
+    pause = std::max(pause, update.delay);
+  }
+  for (const model::ServiceId& service : remaining) {
+    if (apps.insert(service.app).second && IsLeaving(view, service.app, host, now))
+      return UnderWay();
+  }
+  return Blocked{absl::AbortedError(absl::StrCat(remaining.size(), " containers stay on ", host)),
+                 pause + absl::Seconds(15)};
+}
+
+GoalState Removed(const model::ClusterView& view, const model::AppId& app) {
+  const auto found = view.apps().find(app);
+  if (found != view.apps().end() && found->second.desired) {
+    return Blocked{absl::AbortedError(
+        absl::StrCat("another user has deployed ", app.str(), " again before it was removed"))};
+  }
+  const auto exists = [&view](const auto* entry) {
+    return entry->second.status && view.IsLive(entry->first.host);
+  };
+  return ReachedIf(found == view.apps().end() && absl::c_none_of(view.TasksOf(app), exists));
+}
+
+GoalState Mirrored(const model::ClusterView& view, const model::AppId& app) {
+  UnderWay work{.timeout = absl::Minutes(3)};
+  for (const mirror::Warning& warning : mirror::WarningsIn(view)) {
+    if (warning.app != app || warning.kind == mirror::Warning::Kind::kNotice) continue;
+    work.error = absl::FailedPreconditionError(absl::StrCat(warning.text, ". ", warning.advice));
+    if (warning.kind == mirror::Warning::Kind::kBlocked)
+      return Blocked{work.error, absl::Seconds(3)};
+    work.steps.push_back(warning.text);
+  }
+  return work.steps.empty() ? OldCopiesDiscarded(view, app) : work;
+}
+
+}  // namespace keelson::status

@@ -16,7 +16,7 @@ constexpr Severity kFails = Severity::kFailure;
 
 // Names and checks are released: scripts and stored alerts depend on them.
 constexpr KindInfo kKinds[] = {
-    {Kind::kNoQuorum, "no-quorum", "quorum", kFails, 0, "has no quorum"},
+    {Kind::kNoQuorum, "no-quorum", "quorum", kFails, 0, "has no quorum in reach"},
     {Kind::kStoreFull, "store-full", "alarm", kFails, 0, "is full"},
     {Kind::kMemberDown, "member-down", "reach", kFails, 30'000, "is down"},
     {Kind::kNoScheduler, "no-scheduler", "scheduler", kWarns, 30'000, "has no scheduler"},

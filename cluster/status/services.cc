@@ -93,6 +93,8 @@ struct ServiceCheck {
         Problem problem = Make(Kind::kServiceFailing, "fails on " + host, state.message,
                                state.refused() ? "why" : "logs");
         problem.host = host;
+        if (const auto outside = model::ProblemOf(view, *task->allocation))
+          absl::StrAppend(&problem.cause, "; ", outside->message);
         return problem;
       }
     }

@@ -43,6 +43,7 @@ absl::Status PostToWebhook(const client::Kv& kv, const model::Webhook& webhook,
 LeaderDuties::LeaderDuties(const Host::Parts& parts, Host& host,
                            events::OutageReporter::Options outages)
     : context_(host.leader_context()),
+      observations_(host.observations()),
       senders_(client::EventLoop(parts.client)),
       ingress_(context_),
       outages_(parts, host, WithNetwork(std::move(outages))) {}
@@ -69,7 +70,7 @@ void LeaderDuties::Start() {
   scope_.Spawn(jobs::RunSchedules(context_, jobs::SystemZone));
   scope_.Spawn(events::RunRecorder(context_));
   scope_.Spawn(events::RunPruner(context_));
-  scope_.Spawn(events::RunAlerter(context_, host.observations()));
+  scope_.Spawn(events::RunAlerter(context_, observations_));
   scope_.Spawn(events::RunWebhooks(context_, post));
 }
 

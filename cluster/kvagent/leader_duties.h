@@ -18,6 +18,7 @@ class LeaderDuties {
   events::OutageReporter::Options WithNetwork(events::OutageReporter::Options options);
 
   const LeaderContext context_;
+  const status::Observations& observations_;
   engine::Workers senders_;
   ingress::Leader ingress_;
   events::OutageReporter outages_;

@@ -4,7 +4,6 @@
 
 #include "base/json_value.h"
 #include "client/keelson/internal/core.h"
-#include "tests/hosts/member_link.h"
 #include "tests/hosts/seed_clients.h"
 
 namespace keelson::control {
@@ -15,7 +14,7 @@ ControlTest::ControlTest()
       loop_(std::make_shared<sim::AgentLoop>(cluster_.world(), 0)),
       client_(std::make_shared<client::internal::Core>(
           client::ClientOptions{}, std::vector<std::string>{"m1:1", "m2:1", "m3:1"}, loop_,
-          std::make_shared<sim::MemberLink>(cluster_, loop_, std::make_shared<sim::Way>()))),
+          std::make_shared<sim::MemberLink>(cluster_, loop_, way_))),
       agents_(client::EventLoop(client_)),
       workstation_(client::EventLoop(client_)),
       authority_(client::EventLoop(client_)),

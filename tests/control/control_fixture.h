@@ -12,6 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/control/fakes.h"
+#include "tests/hosts/member_link.h"
 #include "tests/hosts/sim_host.h"
 
 namespace keelson::control {
@@ -80,6 +81,7 @@ class ControlTest : public ::testing::Test {
   sim::Rules rules_;
   std::vector<std::unique_ptr<sim::SimHost>> hosts_;
   const std::shared_ptr<sim::AgentLoop> loop_;
+  const std::shared_ptr<sim::Way> way_ = std::make_shared<sim::Way>();
   const client::Client client_;
   FakeAgents agents_;
   FakeWorkstation workstation_;

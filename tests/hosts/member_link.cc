@@ -140,6 +140,7 @@ class Exchange final : public client::internal::Stream,
         --self->reads_;
         const std::string message = std::move(self->arrived_.front());
         self->arrived_.pop_front();
+        self->way_->received_bytes += message.size();
         self->events_.on_message(message);
         self->Deliver();
       } else if (self->arrived_.empty() && self->end_) {

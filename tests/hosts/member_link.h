@@ -19,6 +19,7 @@ namespace keelson::sim {
 struct Way {
   int cuts = 0;
   uint64_t store = 0;  // another one each time that the store has begun anew
+  mutable size_t received_bytes = 0;
   bool open() const { return cuts == 0; }
 };
 

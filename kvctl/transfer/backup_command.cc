@@ -69,10 +69,9 @@ absl::Status SaveFromAny(const Invocation& invocation, const std::string& path) 
                      << FailureOf(endpoint, std::string(status.message())) << "\n";
   }
   if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
-  return client::WithOutcome(absl::UnavailableError("no backup was made, because no member with a "
-                                                    "quorum delivered a snapshot; `kvctl snapshot "
-                                                    "save` also saves a member without a quorum"),
-                             client::Outcome::kFailed);
+  return absl::UnavailableError(
+      "no backup was made, because no member with a quorum delivered a snapshot; `kvctl snapshot "
+      "save` also saves a member without a quorum");
 }
 
 absl::Status BackUp(const Invocation& invocation, const std::string& directory, size_t keep) {

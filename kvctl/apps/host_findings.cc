@@ -1,5 +1,6 @@
 // doctor: adds the problems of the cluster to the checks of the store.
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/mirror.h"
@@ -46,7 +47,8 @@ std::vector<Finding> DiagnoseCluster(Invocation& invocation) {
   if (!view.ok()) {
     const std::string error(view.status().message());
     // A user of the store alone needs no permission for the cluster's records.
-    if (absl::IsPermissionDenied(view.status()) || absl::IsUnauthenticated(view.status()))
+    if (absl::IsPermissionDenied(view.status()) || absl::IsUnauthenticated(view.status()) ||
+        absl::StrContains(error, "user name is empty"))
       return {{Finding::Level::kHint, "hosts", "",
                "hosts and applications were not checked: " + error,
                "Log in as a user who may read them."}};

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "cluster/control/volumes/mirrors.h"
+#include "cluster/events/alerts.h"
 #include "cluster/events/failover_watch.h"
 #include "cluster/mirror/controllers/controller.h"
 #include "cluster/mirror/controllers/survival.h"

@@ -8,6 +8,7 @@
 #include "cluster/model/route_health.h"
 #include "cluster/model/task_health.h"
 #include "cluster/status/app_health.h"
+#include "cluster/status/mutants.h"
 #include "cluster/status/sources.h"
 
 namespace keelson::status {
@@ -224,6 +225,7 @@ Problems ServiceProblemsOf(const model::ClusterView& view, const model::AppId& a
   const model::AppView& records = found->second;
   const model::RolloutStatus rollout = records.status.value_or(model::RolloutStatus());
   AddFailedRelease(app, rollout, problems);
+  if (kMutantReadyReleaseTrusted && rollout.step == RolloutStep::kReady) return problems;
 
   const model::Release* const active = ActiveReleaseOf(records);
   const auto* const application = active != nullptr ? &active->application : records.application();

@@ -92,8 +92,7 @@ void ProblemRules::AwaitHealed() {
 
 // The end of the faults does not repair what users have deployed, or what a restored store lacks.
 bool ProblemRules::HasCause(const status::Problem& problem) const {
-  if (problem.kind == status::Kind::kVolumeUnavailable)
-    return rules_.was_restored() && LacksVolume(problem.host);
+  if (problem.kind == status::Kind::kVolumeUnavailable) return LacksVolume(problem.host);
   const auto& apps = rules_.truth().apps();
   const auto app = problem.app ? apps.find(*problem.app) : apps.end();
   if (app == apps.end() || !app->second.desired) return problem.app && rules_.was_restored();

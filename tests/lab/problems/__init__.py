@@ -1,0 +1,1 @@
+"""The parts of the scenario `problems`: faults, and the four places that must report them."""

@@ -1,0 +1,53 @@
+"""Faults that stop the whole cluster. Each needs a round of its own."""
+
+import signal
+from collections.abc import Iterator
+
+from lab.cluster import Lab
+from lab.commands import wait_until
+from lab.host import Host
+from lab.problems.walk import Advice, fault
+
+
+def restart_members(lab: Lab, *flags: str) -> None:
+    for host in lab.hosts:
+        host.kill("kvd", signal.SIGTERM)
+        host.start_member(*flags)
+        host.wait_for_member()
+
+
+@fault({"store-full": ""})
+def full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
+    def is_full() -> bool:
+        lab.kvctl("put", "/filler", stdin="x" * 1_000_000, check=False)
+        return "NOSPACE" in lab.kvctl("alarm", "list", check=False).stdout
+
+    restart_members(lab, "--quota-backend-bytes", str(8 << 20))
+    wait_until("the store is full", is_full, 60)
+    yield
+    try:
+        lab.kvctl("compact", str(lab.json("del", "/filler")["header"]["revision"]), "--physical")
+        advice.follow("store-full")
+        lab.on_all_hosts(Host.wait_for_member)
+    finally:
+        restart_members(lab)
+
+
+@fault({"no-quorum": ""})
+def two_dead_members(lab: Lab, _: Advice) -> Iterator[None]:
+    for host in lab.hosts[1:]:
+        host.kill("kvd")
+    yield
+    for host in lab.hosts[1:]:
+        host.start_member()
+    lab.on_all_hosts(Host.wait_for_member)
+
+
+@fault({"no-scheduler": ""})
+def dead_managers(lab: Lab, _: Advice) -> Iterator[None]:
+    """Only the agent of h4 is left to report this."""
+    lab.on_all_hosts(lambda host: host.kill("kvagent"))
+    yield
+    for host in lab.hosts:
+        host.start_agent()
+    lab.on_all_hosts(Host.wait_for_agent)

@@ -309,14 +309,14 @@ AgentMetrics HostAgent::Metrics() {
     ++metrics.containers[status.phase];
     metrics.restarts += status.restarts;
   }
-  if (!host_.is_manager()) return metrics;
 
+  metrics.is_manager = host_.is_manager();
   const model::ClusterView& view = host_.cache().view();
   status::Observations observed = host_.observations();
-  if (host_.cache().is_complete()) {
-    observed.blocked_failovers = failovers_.Update(view, metrics.now);
-  } else {
+  if (!host_.cache().is_complete()) {
     observed.failed_reads.emplace_back("the agent has not read all records");
+  } else if (metrics.is_manager) {
+    observed.blocked_failovers = failovers_.Update(view, metrics.now);
   }
   metrics.cluster_problems = status::ProblemsOf(view, metrics.now, observed);
   return metrics;

@@ -47,7 +47,8 @@ void AddUnreadable(const model::ClusterView& view, const Observations& observed,
                    .subject = "a record",
                    .cause = absl::StrCat("a record cannot be read: ", error.message()),
                    .advice = "If a newer version wrote the record, upgrade kvctl and the agents. "
-                             "Otherwise run `kvctl del " +
+                             "Deleting it also removes the application or container that it "
+                             "describes; to do that, run `kvctl del " +
                              ShellWord(key) + "`."});
   }
 }

@@ -42,7 +42,8 @@ std::vector<Finding> DiagnoseRepairs(const std::vector<MemberFacts>& members) {
 
 std::string AdviceOnAlarm(const client::Alarm& alarm, const std::vector<MemberFacts>& members) {
   if (alarm.type == client::AlarmType::kNoSpace) {
-    return "free space on its disk, or delete keys and run `kvctl compact` if the quota is "
+    return "free space on its disk, or delete keys and run `kvctl compact REVISION` if the quota "
+           "is "
            "reached; the alarm then ends by itself, and on etcd after "
            "`kvctl defrag` and `kvctl alarm disarm`";
   }

@@ -27,8 +27,8 @@ struct AgentMetrics {
   std::vector<model::HostProblem> problems = {};  // the worst first
   model::Millis now = 0;
   std::string backups = {};  // in the text format
-  // Only a manager sees the whole cluster.
   std::optional<status::Problems> cluster_problems = {};
+  bool is_manager = true;
 };
 
 // In Prometheus' text format.

@@ -186,7 +186,7 @@ class MirrorWarnings {
     Add(Kind::kNotice,
         absl::StrCat("the copies differed in ", verified->differing_bytes,
                      " bytes at the last verification, and the primary's data was copied again"),
-        "Check the disks of both hosts, and run `kvctl volume verify`.");
+        "Check the disks of both hosts, and run `kvctl volume verify " + volumes_[0] + "`.");
   }
 
   const model::ClusterView& view_;

@@ -97,7 +97,7 @@ def cordoned_host(lab: Lab, _: Advice) -> Iterator[None]:
     project = Project(lab, "crowded", f'  web: {{<<: *base, restart: always, {on("h3")}}}\n')
     project.up()
     lab.kvctl("node", "cordon", "h3")
-    project.kvctl("scale", "--detach", "web=2")
+    project.up("--detach", "--scale", "web=2")
     yield
     lab.kvctl("node", "uncordon", "h3")
 

@@ -17,7 +17,8 @@ from lab.web import Pebble
 def name_without_address(lab: Lab, advice: Advice) -> Iterator[None]:
     ca = Pebble(lab.user)
     lab.kvctl("ingress", "set", *ca.FLAGS)
-    Project(lab, "named", f'  web: {{<<: *base, command: serve, x-ports: ["shop.example.com:80"], {on("h1")}}}\n').up("--detach")
+    Project(lab, "named", f'  web: {{<<: *base, command: serve, x-ports: ["shop.example.com:80"], '
+                          f'{on("h1")}}}\n').up("--detach")
     yield
     ca.point("shop.example.com", lab["h1"].address)
     advice.follow("certificate")

@@ -26,8 +26,7 @@ def full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
     wait_until("the store is full", is_full, 60)
     yield
     try:
-        lab.kvctl("compact", str(lab.json("del", "/filler")["header"]["revision"]), "--physical")
-        advice.follow("store-full")
+        advice.follow("store-full", REVISION=str(lab.json("del", "/filler")["header"]["revision"]))
         lab.on_all_hosts(Host.wait_for_member)
     finally:
         restart_members(lab)

@@ -51,9 +51,9 @@ class Reports:
         self._secret = self._call("sign-in", token, {})["secret"]
 
     def read(self, place: str) -> Report:
-        reader = {"doctor": self._doctor, "console": self._console, "alert": self._alerts, "metric": self._metrics}[place]
+        readers = {"doctor": self._doctor, "console": self._console, "alert": self._alerts, "metric": self._metrics}
         try:
-            return Report(place, [one for one in reader() if one.get("kind")])
+            return Report(place, [one for one in readers[place]() if one.get("kind")])
         except (Failure, ValueError, KeyError) as error:
             return Report(place, error=repr(error))
 
@@ -83,7 +83,8 @@ class Reports:
         samples: list[Entry] = []
         for host in self._lab.hosts + self._lab.further_hosts:
             if host.runs("kvagent"):
-                page = host.run("curl", "--silent", "--fail", "--max-time", "10", "http://127.0.0.1:7601/metrics").stdout
+                page = host.run("curl", "--silent", "--fail", "--max-time", "10",
+                                "http://127.0.0.1:7601/metrics").stdout
                 samples += [{"kind": kind, "agent": host.name, "count": float(count)} for kind, count in
                             re.findall(r'^keelson_cluster_problems\{kind="(.+?)"\} (\S+)', page, re.MULTILINE)]
         require(samples, "no agent has the metric")

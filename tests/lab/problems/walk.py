@@ -35,12 +35,13 @@ class Advice:
         self._lab = lab
         self.by_kind: dict[str, str] = {}
 
-    def follow(self, kind: str) -> None:
+    def follow(self, kind: str, **placeholders: str) -> None:
         """Runs the first advised command as it is printed, outside of any project."""
         text = self.by_kind.pop(kind, "")
         commands = ADVISED_COMMAND.findall(text)
         require(commands, f"the advice for {kind} has no command to run: {text!r}")
-        self._lab.user.run("sh", "-c", commands[0], timeout=120)
+        words = [placeholders.get(word, word) for word in commands[0].split(" ")]
+        self._lab.user.run("sh", "-c", " ".join(words), timeout=120)
 
     def finish(self, kind: str) -> None:
         """Requires that no repair is left. A command that only shows details must print some."""

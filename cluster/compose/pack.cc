@@ -11,10 +11,10 @@
 #include "cluster/compose/applied.h"
 #include "cluster/compose/backups.h"
 #include "cluster/compose/complete.h"
-#include "cluster/compose/copies.h"
 #include "cluster/compose/data_places.h"
 #include "cluster/compose/discovery_keys.h"
 #include "cluster/compose/edge_keys.h"
+#include "cluster/compose/mirror_keys.h"
 #include "cluster/compose/mounts.h"
 #include "cluster/compose/paths.h"
 

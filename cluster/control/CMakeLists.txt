@@ -3,34 +3,55 @@ keelson_sanitize_quickly()
 keelson_compile_quickly()
 keelson_library(keelson_control
   SRCS
-    data/anonymous_volumes.cc
-    access/app_permissions.cc
-    application_store.cc
-    containers/attachment.cc
-    volumes/backups.cc
-    routes/certificates.cc
-    waits/cluster_watch.cc
     app_ranges.cc
-    deploy_view.cc
+    application_store.cc
     cluster_reader.cc
+    deploy_view.cc
+    access/app_permissions.cc
     access/confine.cc
+    access/sharing.cc
+    alerts/events.cc
+    alerts/webhooks.cc
+    apps/explain.cc
+    apps/job_preparation.cc
+    apps/jobs.cc
+    apps/known_services.cc
+    apps/lifecycle.cc
+    apps/listing.cc
+    apps/removal.cc
+    apps/schedules.cc
+    apps/service_changes.cc
+    containers/attachment.cc
     containers/containers.cc
+    containers/follow_logs.cc
+    containers/logs.cc
+    containers/removed_containers.cc
+    containers/stats.cc
+    containers/tasks.cc
+    data/anonymous_volumes.cc
     data/compose_data.cc
-    volumes/copies.cc
-    volumes/mirrors.cc
     data/data_checks.cc
     data/data_delivery.cc
     data/data_preview.cc
+    data/nested_volumes.cc
+    data/project_data.cc
+    data/undelivered_edits.cc
+    data/volume_choice.cc
     deploy/deploy.cc
     deploy/discovery_advice.cc
-    hosts/drain.cc
-    alerts/events.cc
-    apps/explain.cc
-    waits/failure_output.cc
     deploy/forecast.cc
-    containers/follow_logs.cc
-    waits/reachability.cc
+    deploy/pending_fixes.cc
+    deploy/plan.cc
+    deploy/port_assignment.cc
+    deploy/released_files.cc
+    deploy/releases.cc
+    deploy/service_selection.cc
+    deploy/shipped_files.cc
+    deploy/take_over.cc
+    hosts/drain.cc
     hosts/hosts.cc
+    hosts/rebalance.cc
+    hosts/tunnel.cc
     images/image_builder.cc
     images/image_choice.cc
     images/image_delivery.cc
@@ -39,45 +60,24 @@ keelson_library(keelson_control
     images/image_survey.cc
     images/image_tags.cc
     images/images.cc
-    apps/job_preparation.cc
-    apps/jobs.cc
-    apps/known_services.cc
-    apps/lifecycle.cc
-    apps/listing.cc
-    containers/logs.cc
-    volumes/moves.cc
-    data/nested_volumes.cc
-    deploy/pending_fixes.cc
-    deploy/plan.cc
-    deploy/port_assignment.cc
-    data/project_data.cc
-    hosts/rebalance.cc
-    deploy/released_files.cc
-    routes/registry.cc
-    deploy/releases.cc
-    apps/removal.cc
-    containers/removed_containers.cc
-    waits/rollout_wait.cc
-    routes/routes.cc
-    apps/schedules.cc
-    apps/service_changes.cc
     images/service_image.cc
-    deploy/service_selection.cc
-    waits/service_wait.cc
-    access/sharing.cc
-    deploy/shipped_files.cc
-    containers/stats.cc
-    deploy/take_over.cc
-    waits/task_reporter.cc
-    containers/tasks.cc
+    routes/certificates.cc
+    routes/registry.cc
+    routes/routes.cc
+    volumes/backups.cc
+    volumes/mirror_settings.cc
+    volumes/mirrors.cc
+    volumes/moves.cc
     volumes/trash.cc
-    hosts/tunnel.cc
-    data/undelivered_edits.cc
     volumes/volume_checks.cc
-    data/volume_choice.cc
     volumes/volume_creation.cc
     volumes/volumes.cc
-    alerts/webhooks.cc
+    waits/cluster_watch.cc
+    waits/failure_output.cc
+    waits/reachability.cc
+    waits/rollout_wait.cc
+    waits/service_wait.cc
+    waits/task_reporter.cc
   DEPS keelson_registry keelson_client_core keelson_compose keelson_content keelson_mirror_controllers keelson_stored_files keelson_engine keelson_model keelson_schedule
        keelson_status keelson_ingress keelson_jobs keelson_web)
 

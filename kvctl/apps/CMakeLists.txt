@@ -9,7 +9,6 @@ keelson_library(kvctl_apps
     container_lists.cc
     container_records.cc
     container_streams.cc
-    copies_output.cc
     copy_command.cc
     copy_files.cc
     display.cc
@@ -31,6 +30,7 @@ keelson_library(kvctl_apps
     log_output.cc
     logs_command.cc
     mirror_commands.cc
+    mirror_output.cc
     move_commands.cc
     move_output.cc
     node_commands.cc
@@ -42,23 +42,23 @@ keelson_library(kvctl_apps
     rebalance_command.cc
     remote_terminal.cc
     role_commands.cc
-    share_commands.cc
     rollout_commands.cc
     rollout_output.cc
     run_command.cc
-    second_writers.cc
     scales.cc
+    second_writers.cc
     session.cc
+    share_commands.cc
     stats_command.cc
     target.cc
     target_commands.cc
     target_flags.cc
+    trash_commands.cc
     tunnel_commands.cc
     up_command.cc
     up_request.cc
     verbs.cc
     volume_backup_commands.cc
-    trash_commands.cc
     volume_commands.cc
     webhook_commands.cc
     why_command.cc

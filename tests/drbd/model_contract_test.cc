@@ -6,8 +6,8 @@
 #include "base/files.h"
 #include "cluster/drivers/drbd/system.h"
 #include "gtest/gtest.h"
-#include "tests/copies/drbd_model.h"
 #include "tests/drbd/verbs.h"
+#include "tests/mirror/drbd_model.h"
 
 namespace keelson::drbd {
 namespace {

@@ -16,8 +16,8 @@
 #include "tests/hosts/problem_rules.h"
 #include "tests/hosts/quiet.h"
 #include "tests/hosts/rules.h"
-#include "tests/hosts/run_copies.h"
 #include "tests/hosts/run_data.h"
+#include "tests/hosts/run_mirrors.h"
 #include "tests/hosts/run_moves.h"
 #include "tests/hosts/sim_host.h"
 

@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/volumes/backups.h"
-#include "cluster/control/volumes/copies.h"
+#include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/control/volumes/moves.h"
 #include "cluster/control/waits/rollout_wait.h"

@@ -6,7 +6,7 @@
 
 #include "cluster/control/volumes/trash.h"
 #include "tests/control/fakes.h"
-#include "tests/copies/mirrored_cluster.h"
+#include "tests/mirror/mirrored_cluster.h"
 #include "tests/trash/sim_backups.h"
 
 namespace keelson::sim {

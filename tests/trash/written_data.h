@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "tests/copies/sim_mirrors.h"
+#include "tests/mirror/sim_mirrors.h"
 
 namespace keelson::sim {
 

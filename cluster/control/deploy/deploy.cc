@@ -18,7 +18,7 @@
 #include "cluster/control/routes/registry.h"
 #include "cluster/control/routes/routes.h"
 #include "cluster/control/volumes/backups.h"
-#include "cluster/control/volumes/copies.h"
+#include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/volumes/trash.h"
 #include "cluster/ingress/routes.h"
 #include "cluster/model/inventory.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "cluster/control/volumes/copies.h"
+#include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/model/mirror.h"
 
 namespace keelson::control {

@@ -5,7 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "base/await.h"
-#include "cluster/control/volumes/copies.h"
+#include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/waits/failure_output.h"
 #include "cluster/control/waits/reachability.h"
 #include "cluster/control/waits/service_wait.h"

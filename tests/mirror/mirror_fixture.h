@@ -4,12 +4,12 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/control/volumes/copies.h"
+#include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/waits/rollout_wait.h"
 #include "cluster/mirror/controllers/status.h"
 #include "cluster/mirror/saved_mirrors.h"
-#include "tests/copies/mirrored_cluster.h"
 #include "tests/hosts/seed_clients.h"
+#include "tests/mirror/mirrored_cluster.h"
 
 namespace keelson::sim {
 

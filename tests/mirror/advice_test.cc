@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/status/problem.h"
-#include "tests/copies/copies_fixture.h"
+#include "tests/mirror/mirror_fixture.h"
 
 namespace keelson::sim {
 namespace {

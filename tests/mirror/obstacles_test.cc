@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "cluster/control/volumes/mirrors.h"
-#include "tests/copies/copies_fixture.h"
+#include "tests/mirror/mirror_fixture.h"
 
 namespace keelson::sim {
 namespace {

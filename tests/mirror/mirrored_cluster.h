@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cluster/control/deploy/deploy.h"
-#include "tests/copies/sim_mirrors.h"
+#include "tests/mirror/sim_mirrors.h"
 
 namespace keelson::sim {
 

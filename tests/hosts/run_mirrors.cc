@@ -1,11 +1,11 @@
-#include "tests/hosts/run_copies.h"
+#include "tests/hosts/run_mirrors.h"
 
 #include <iterator>
 
 #include "cluster/control/volumes/mirrors.h"
-#include "tests/copies/mirrored_cluster.h"
 #include "tests/hosts/host_faults.h"
 #include "tests/hosts/quiet.h"
+#include "tests/mirror/mirrored_cluster.h"
 
 namespace keelson::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "kvctl/apps/copies_output.h"
+#include "kvctl/apps/mirror_output.h"
 
 #include <utility>
 

@@ -1,16 +1,15 @@
 // Scenarios of mirrored volumes.
-#include "cluster/control/volumes/copies.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "cluster/control/deploy/plan.h"
 #include "cluster/control/hosts/drain.h"
+#include "cluster/control/volumes/mirror_settings.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/control/waits/rollout_wait.h"
 #include "cluster/mirror/controllers/status.h"
 #include "cluster/mirror/saved_mirrors.h"
-#include "tests/copies/copies_fixture.h"
+#include "tests/mirror/mirror_fixture.h"
 
 namespace keelson::sim {
 namespace {

@@ -1,4 +1,4 @@
-#include "cluster/compose/copies.h"
+#include "cluster/compose/mirror_keys.h"
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/numbers.h"

@@ -1,5 +1,5 @@
 // What DRBD does by itself. drbd_model_calls.cc has the calls of the driver.
-#include "tests/copies/drbd_model.h"
+#include "tests/mirror/drbd_model.h"
 
 #include <algorithm>
 

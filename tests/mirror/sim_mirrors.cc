@@ -1,4 +1,4 @@
-#include "tests/copies/sim_mirrors.h"
+#include "tests/mirror/sim_mirrors.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "cluster/control/volumes/copies.h"
+#include "cluster/control/volumes/mirror_settings.h"
 
 #include <algorithm>
 

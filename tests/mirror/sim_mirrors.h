@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster/mirror/context.h"
-#include "tests/copies/drbd_model.h"
 #include "tests/hosts/sim_host.h"
+#include "tests/mirror/drbd_model.h"
 
 namespace keelson::sim {
 

@@ -7,7 +7,7 @@
 #include "cluster/mirror/controllers/controller.h"
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/keys.h"
-#include "tests/copies/copies_fixture.h"
+#include "tests/mirror/mirror_fixture.h"
 
 namespace keelson::sim {
 namespace {

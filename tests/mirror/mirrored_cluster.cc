@@ -1,4 +1,4 @@
-#include "tests/copies/mirrored_cluster.h"
+#include "tests/mirror/mirrored_cluster.h"
 
 #include "absl/strings/str_cat.h"
 #include "client/keelson/internal/core.h"

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "tests/copies/drbd_model.h"
+#include "tests/mirror/drbd_model.h"
 
 namespace keelson::testing {
 namespace {

@@ -78,39 +78,36 @@ absl::StatusOr<std::vector<ContainerReport>> ContainerClient::List(
     const std::string& project) const {
   v1::ListContainersRequest request;
   request.set_project(project);
-  const auto response = CallContainers(hosts_, host_, &ContainersStub::List, request);
-  if (!response.ok()) return response.status();
+  KEELSON_TRY_VALUE(response, CallContainers(hosts_, host_, &ContainersStub::List, request));
   std::vector<ContainerReport> reports;
-  for (const v1::ContainerReport& one : response->containers()) reports.push_back(ReadReport(one));
+  for (const v1::ContainerReport& one : response.containers()) reports.push_back(ReadReport(one));
   return reports;
 }
 
 absl::StatusOr<ContainerUsage> ContainerClient::Measure(const std::string& container) const {
-  const auto usage =
-      CallContainers(hosts_, host_, &ContainersStub::Measure, NameMessage(container));
-  if (!usage.ok()) return usage.status();
-  return ContainerUsage{usage->cpus(), usage->memory(), usage->memory_limit(), usage->received(),
-                        usage->sent(), usage->read(),   usage->written(),      usage->processes()};
+  KEELSON_TRY_VALUE(
+      usage, CallContainers(hosts_, host_, &ContainersStub::Measure, NameMessage(container)));
+  return ContainerUsage{usage.cpus(), usage.memory(), usage.memory_limit(), usage.received(),
+                        usage.sent(), usage.read(),   usage.written(),      usage.processes()};
 }
 
 absl::StatusOr<std::vector<UsageSample>> ContainerClient::ReadUsageHistory(
     const std::string& project) const {
   v1::ListContainersRequest request;
   request.set_project(project);
-  const auto response = CallContainers(hosts_, host_, &ContainersStub::ReadUsageHistory, request);
-  if (!response.ok()) return response.status();
+  KEELSON_TRY_VALUE(response,
+                    CallContainers(hosts_, host_, &ContainersStub::ReadUsageHistory, request));
   std::vector<UsageSample> samples;
-  for (const auto& one : response->samples())
+  for (const auto& one : response.samples())
     samples.push_back({one.service(), one.age_seconds(), one.cpus(), one.memory()});
   return samples;
 }
 
 absl::StatusOr<ProcessTable> ContainerClient::ListProcesses(const std::string& container) const {
-  const auto response =
-      CallContainers(hosts_, host_, &ContainersStub::ListProcesses, NameMessage(container));
-  if (!response.ok()) return response.status();
-  ProcessTable table{.titles = {response->titles().begin(), response->titles().end()}};
-  for (const v1::ProcessTable::Row& row : response->rows()) {
+  KEELSON_TRY_VALUE(response, CallContainers(hosts_, host_, &ContainersStub::ListProcesses,
+                                             NameMessage(container)));
+  ProcessTable table{.titles = {response.titles().begin(), response.titles().end()}};
+  for (const v1::ProcessTable::Row& row : response.rows()) {
     table.rows.emplace_back(row.cells().begin(), row.cells().end());
   }
   return table;

@@ -1,6 +1,7 @@
 #include "cluster/api/data_service.h"
 
 #include "absl/algorithm/container.h"
+#include "base/try.h"
 #include "cluster/api/blob_stream.h"
 #include "cluster/api/call_status.h"
 #include "cluster/api/volume_creation.h"
@@ -20,9 +21,7 @@ absl::StatusOr<content::Outcome> AnswerOffer(content::Store& store, const v1::Of
     const auto text = store.BlobsOf(offer.volume()).ReadWhole(offer.released_manifest());
     if (absl::IsNotFound(text.status()))
       return content::Outcome{.missing = {offer.released_manifest()}};
-    const absl::Status noted =
-        text.ok() ? store.AssumeDelivered(offer.volume(), *text) : text.status();
-    if (!noted.ok()) return noted;
+    KEELSON_TRY(text.ok() ? store.AssumeDelivered(offer.volume(), *text) : text.status());
   }
   return store.Offer(delivery);
 }

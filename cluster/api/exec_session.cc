@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/try.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/exec_api.h"
 #include "cluster/drivers/engine/frames.h"
@@ -33,18 +34,16 @@ absl::StatusOr<Session> StartProcess(const engine::Docker& docker, const v1::Exe
       .terminal = start.terminal()};
   if (!start.user().empty()) options.user = start.user();
   if (!start.directory().empty()) options.working_directory = start.directory();
-  const auto exec = docker.Run(engine::CreateExec(start.container(), options));
-  if (!exec.ok()) return exec.status();
-  auto stream = engine::AttachToExec(docker, *exec, options);
-  if (!stream.ok()) return stream.status();
-  return Session{start.container(), *exec, *std::move(stream)};
+  KEELSON_TRY_VALUE(exec, docker.Run(engine::CreateExec(start.container(), options)));
+  KEELSON_TRY_VALUE(stream, engine::AttachToExec(docker, exec, options));
+  return Session{start.container(), exec, std::move(stream)};
 }
 
 absl::StatusOr<Session> Attach(const engine::Docker& docker, const v1::ExecStart& start) {
-  auto stream = engine::AttachToContainer(
-      docker, start.container(), start.input() ? engine::Input::kOpen : engine::Input::kClosed);
-  if (!stream.ok()) return stream.status();
-  return Session{start.container(), std::nullopt, *std::move(stream)};
+  KEELSON_TRY_VALUE(stream, engine::AttachToContainer(
+                                docker, start.container(),
+                                start.input() ? engine::Input::kOpen : engine::Input::kClosed));
+  return Session{start.container(), std::nullopt, std::move(stream)};
 }
 
 // Returns false if a read would block for ever: the engine never closes the stream of a container
@@ -91,17 +90,16 @@ void ForwardInput(const engine::Docker& docker, const Session& session, ExecStre
 
 absl::Status RunInContainer(const engine::Docker& docker, const v1::ExecStart& start,
                             ExecStream& stream) {
-  const auto session = start.attach() ? Attach(docker, start) : StartProcess(docker, start);
-  if (!session.ok()) return session.status();
-  const int descriptor = session->stream.descriptor;
-  std::thread input([&] { ForwardInput(docker, *session, stream); });
+  KEELSON_TRY_VALUE(session, start.attach() ? Attach(docker, start) : StartProcess(docker, start));
+  const int descriptor = session.stream.descriptor;
+  std::thread input([&] { ForwardInput(docker, session, stream); });
   engine::Frames output(!start.terminal(), [&stream](std::string_view text, bool error) {
     v1::ExecOutput message;
     (error ? message.mutable_error() : message.mutable_output())->assign(text);
     return stream.Write(message);
   });
-  bool connected = output.Add(session->stream.early);
-  while (connected && AwaitOutput(docker, *session)) {
+  bool connected = output.Add(session.stream.early);
+  while (connected && AwaitOutput(docker, session)) {
     char part[16384];
     const ssize_t count = recv(descriptor, part, sizeof(part), 0);
     if (count <= 0) break;
@@ -109,7 +107,7 @@ absl::Status RunInContainer(const engine::Docker& docker, const v1::ExecStart& s
   }
   v1::ExecOutput last;
   last.set_ended(true);
-  last.set_exit_code(static_cast<int32_t>(ExitCodeOf(docker, *session)));
+  last.set_exit_code(static_cast<int32_t>(ExitCodeOf(docker, session)));
   stream.Write(last);
   shutdown(descriptor, SHUT_RDWR);
   // The caller closes its side when it receives the exit code.

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/try.h"
 #include "cluster/api/call_status.h"
 #include "cluster/api/host_client.h"
 #include "proto/agents/host.grpc.pb.h"
@@ -43,8 +44,7 @@ class GrpcSource final : public FileSource {
       if (!part.data().empty()) return std::move(*part.mutable_data());
     }
     ended_ = true;
-    const absl::Status status = ToStatus(stream_->Finish(), host_);
-    if (!status.ok()) return status;
+    KEELSON_TRY(ToStatus(stream_->Finish(), host_));
     return "";
   }
 
@@ -124,8 +124,7 @@ absl::StatusOr<std::vector<std::string>> HostClient::ForeignContainers(const Hos
   request.set_project(project);
   request.set_remove(remove);
   v1::ForeignContainersResponse response;
-  const absl::Status status = ToStatus(stub->ForeignContainers(&context, request, &response), host);
-  if (!status.ok()) return status;
+  KEELSON_TRY(ToStatus(stub->ForeignContainers(&context, request, &response), host));
   return std::vector<std::string>(response.names().begin(), response.names().end());
 }
 

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/try.h"
 #include "cluster/api/layer_archive.h"
 #include "cluster/drivers/engine/image_name.h"
 #include "cluster/drivers/engine/logins.h"
@@ -31,9 +32,8 @@ absl::StatusOr<engine::RegistryLookup> LookUp(const engine::Docker& docker,
                                               const std::string& login) {
   if (!request.expected_digest().empty()) {
     const std::string registry = engine::ReadImageName(request.name()).registry;
-    const auto access = docker.Run(engine::InspectRegistryAccess(registry));
-    if (!access.ok()) return access.status();
-    const auto digest = engine::HeadManifest(request.name(), login, *access);
+    KEELSON_TRY_VALUE(access, docker.Run(engine::InspectRegistryAccess(registry)));
+    const auto digest = engine::HeadManifest(request.name(), login, access);
     if (digest.ok() && *digest == request.expected_digest()) {
       return engine::RegistryLookup{engine::RegistryLookup::Outcome::kFound, *digest};
     }
@@ -92,11 +92,10 @@ absl::Status FindInEngine(const engine::Docker& docker, const std::string& name,
 absl::StatusOr<std::string> LoadAndRecord(
     const engine::Docker& docker, const ImageHandler& images,
     const std::function<absl::StatusOr<std::string>()>& load) {
-  const auto before = docker.Run(engine::ListImageIds(engine::ImageSet::kWithIntermediate));
-  if (!before.ok()) return before.status();
+  KEELSON_TRY_VALUE(before, docker.Run(engine::ListImageIds(engine::ImageSet::kWithIntermediate)));
   auto id = load();
   if (!id.ok()) return id;
-  const bool is_new = std::find(before->begin(), before->end(), *id) == before->end();
+  const bool is_new = std::find(before.begin(), before.end(), *id) == before.end();
   images.uploaded(*id, is_new ? ImageOrigin::kNew : ImageOrigin::kPresentBefore);
   return id;
 }
@@ -105,7 +104,7 @@ absl::StatusOr<std::string> LoadAndRecord(
 
 absl::Status FindImage(const engine::Docker& docker, const ImageHandler& images,
                        const v1::FindImageRequest& request, FindImageResponse* response) {
-  if (absl::Status status = CheckName(request.name()); !status.ok()) return status;
+  KEELSON_TRY(CheckName(request.name()));
   if (!request.here() && !engine::IsImageId(request.name())) {
     FindInRegistry(docker, request, response);
   }
@@ -123,7 +122,7 @@ absl::Status FindImage(const engine::Docker& docker, const ImageHandler& images,
 absl::Status PullImage(const ImageHandler& images, const v1::PullImageRequest& request,
                        grpc::ServerWriterInterface<v1::PullProgress>& writer) {
   constexpr absl::Duration kReportInterval = absl::Milliseconds(200);
-  if (absl::Status status = CheckName(request.name()); !status.ok()) return status;
+  KEELSON_TRY(CheckName(request.name()));
   struct Bytes {
     std::atomic<int64_t> done = 0;
     std::atomic<int64_t> total = 0;
@@ -167,7 +166,7 @@ absl::StatusOr<std::string> ReceiveImage(const engine::Docker& docker, const Ima
 
 absl::Status SendImage(const engine::Docker& docker, const std::string& name,
                        const engine::ByteSink& sink) {
-  if (absl::Status status = CheckName(name); !status.ok()) return status;
+  KEELSON_TRY(CheckName(name));
   return engine::SaveImage(docker, name, sink);
 }
 

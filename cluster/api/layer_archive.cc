@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "cluster/api/tar_stream.h"
 
 namespace keelson::api {
@@ -56,10 +57,9 @@ bool IsLayerFileName(const std::string& name) {
 absl::StatusOr<JsonValue> ReadImageManifest(TarReader& reader) {
   constexpr size_t kMaxBytes = size_t{1} << 20;
   for (std::string text; text.size() <= kMaxBytes;) {
-    const auto part = reader.Read();
-    if (!part.ok()) return part.status();
-    text += *part;
-    if (!part->empty()) continue;
+    KEELSON_TRY_VALUE(part, reader.Read());
+    text += part;
+    if (!part.empty()) continue;
     const auto images = ParseJson(text);
     if (!images.ok() || images->items.empty()) break;
     return images->items.front();
@@ -76,10 +76,9 @@ class TagFilter {
   NextTarFile Next() {
     constexpr size_t kMaxFiles = 10'000, kMaxName = 1'000;
     while (!ended_) {
-      const auto next = reader_.Next();
-      if (!next.ok()) return next.status();
-      if (!next->has_value()) return End();
-      const TarReader::Entry& entry = **next;
+      KEELSON_TRY_VALUE(next, reader_.Next());
+      if (!next.has_value()) return End();
+      const TarReader::Entry& entry = *next;
       const size_t number = count_++;
       if (number >= kMaxFiles || entry.name.size() + entry.link.value_or("").size() > kMaxName)
         return absl::InvalidArgumentError("the archive is not the output of `docker save`");
@@ -107,15 +106,13 @@ class TagFilter {
   NextTarFile End() {
     ended_ = true;
     if (!manifest_.ok()) return manifest_.status();
-    const auto config = NewNameOf(manifest_->TextOf("Config"));
-    if (!config.ok()) return config.status();
+    KEELSON_TRY_VALUE(config, NewNameOf(manifest_->TextOf("Config")));
     JsonValue layers = JsonValue::Array();
     for (const std::string& layer : manifest_->TextsOf("Layers")) {
-      const auto name = NewNameOf(layer);
-      if (!name.ok()) return name.status();
-      layers.items.push_back(JsonValue::Text(*name));
+      KEELSON_TRY_VALUE(name, NewNameOf(layer));
+      layers.items.push_back(JsonValue::Text(name));
     }
-    return std::optional(ManifestFile(*config, std::move(layers)));
+    return std::optional(ManifestFile(config, std::move(layers)));
   }
 
   TarReader reader_;
@@ -162,23 +159,20 @@ engine::ByteSource UnpackLayers(engine::ByteSource packed, const SavedImage& bas
   auto next = [reader, own = LayerFiles(base, 0, added),
                complete = false]() mutable -> NextTarFile {
     if (!own.empty()) return TakeFirstFile(own);
-    const auto entry = reader->Next();
-    if (!entry.ok()) return entry.status();
-    if (!entry->has_value()) {
+    KEELSON_TRY_VALUE(entry, reader->Next());
+    if (!entry.has_value()) {
       if (complete) return std::nullopt;
       return absl::DataLossError("the image's archive ends before its manifest");
     }
-    complete = (*entry)->name == kManifestFile;
+    complete = entry->name == kManifestFile;
     // The sender's manifest, or a file such as index.json, could tag the image.
     if (complete) {
-      const auto manifest = ReadImageManifest(*reader);
-      if (!manifest.ok()) return manifest.status();
-      return std::optional(ManifestFile(manifest->ItemsOf("Layers").size()));
+      KEELSON_TRY_VALUE(manifest, ReadImageManifest(*reader));
+      return std::optional(ManifestFile(manifest.ItemsOf("Layers").size()));
     }
-    if ((*entry)->name != kConfigFile && !IsLayerFileName((*entry)->name))
+    if (entry->name != kConfigFile && !IsLayerFileName(entry->name))
       return absl::InvalidArgumentError("the image's archive has a file that is not a layer");
-    return std::optional(
-        TarFile{(*entry)->name, (*entry)->size, [reader] { return reader->Read(); }});
+    return std::optional(TarFile{entry->name, entry->size, [reader] { return reader->Read(); }});
   };
   return WriteTar(std::move(next), TarCompression::kNone);
 }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.h"
 #include "cluster/api/call_status.h"
 #include "cluster/api/image_client.h"
 #include "cluster/api/layer_archive.h"
@@ -32,8 +33,7 @@ absl::StatusOr<size_t> CountLayersOn(HostClient& hosts, const HostAddress& host,
   v1::FindLayersRequest request;
   for (const std::string& layer : layers) request.add_layers(layer);
   v1::FindLayersResponse response;
-  const absl::Status status = ToStatus(stub->FindLayers(&context, request, &response), host);
-  if (!status.ok()) return status;
+  KEELSON_TRY(ToStatus(stub->FindLayers(&context, request, &response), host));
   return std::min<size_t>(response.present(), layers.size());
 }
 
@@ -61,20 +61,17 @@ absl::StatusOr<std::string> PutLayersOn(HostClient& hosts, const HostAddress& ho
     message.set_data(*std::move(part));
   }
   stream->WritesDone();
-  const absl::Status status = ToStatus(stream->Finish(), host);
-  if (!status.ok()) return status;
+  KEELSON_TRY(ToStatus(stream->Finish(), host));
   return response.id();
 }
 
 absl::StatusOr<std::string> SendMissingLayers(HostClient& hosts, const HostAddress& host,
                                               const ImageSaver& save,
                                               const engine::ImageProgress& progress) {
-  const auto image = SavedImage::Save(save);
-  if (!image.ok()) return image.status();
-  const auto present = CountLayersOn(hosts, host, image->digests());
-  if (!present.ok()) return present.status();
-  auto id = PutLayersOn(hosts, host, *image, *present, progress);
-  if (absl::IsAborted(id.status())) return PutLayersOn(hosts, host, *image, 0, progress);
+  KEELSON_TRY_VALUE(image, SavedImage::Save(save));
+  KEELSON_TRY_VALUE(present, CountLayersOn(hosts, host, image.digests()));
+  auto id = PutLayersOn(hosts, host, image, present, progress);
+  if (absl::IsAborted(id.status())) return PutLayersOn(hosts, host, image, 0, progress);
   return id;
 }
 
@@ -110,13 +107,11 @@ absl::StatusOr<std::string> GetLayersFrom(HostClient& hosts, const HostAddress& 
 absl::StatusOr<std::string> FetchMissingLayers(HostClient& hosts, const HostAddress& host,
                                                const std::string& name, LayerStore& store,
                                                const engine::ImageProgress& progress) {
-  auto found = FindImageOn(hosts, host, name);
-  if (!found.ok()) return found.status();
-  if (found->layers.empty()) return absl::UnimplementedError("the agent lists no layers");
-  const auto present = store.CountPresent(found->layers);
-  if (!present.ok()) return present.status();
-  found->layers.resize(*present);
-  auto id = GetLayersFrom(hosts, host, name, found->layers, store, progress);
+  KEELSON_TRY_VALUE(found, FindImageOn(hosts, host, name));
+  if (found.layers.empty()) return absl::UnimplementedError("the agent lists no layers");
+  KEELSON_TRY_VALUE(present, store.CountPresent(found.layers));
+  found.layers.resize(present);
+  auto id = GetLayersFrom(hosts, host, name, found.layers, store, progress);
   if (absl::IsAborted(id.status())) return GetLayersFrom(hosts, host, name, {}, store, progress);
   return id;
 }

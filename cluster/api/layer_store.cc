@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/api/layer_archive.h"
 #include "cluster/drivers/engine/image_api.h"
 
@@ -23,12 +24,11 @@ absl::Status CannotSupplyLayers(absl::string_view reason) {
 }  // namespace
 
 absl::StatusOr<LayerStore::Base> LayerStore::FindBase(const std::vector<std::string>& layers) {
-  const auto ids = docker_.Run(engine::ListImageIds(engine::ImageSet::kTopLevel));
-  if (!ids.ok()) return ids.status();
+  KEELSON_TRY_VALUE(ids, docker_.Run(engine::ListImageIds(engine::ImageSet::kTopLevel)));
   const std::lock_guard lock(mutex_);
-  std::erase_if(layers_, [&](const auto& one) { return !absl::c_linear_search(*ids, one.first); });
+  std::erase_if(layers_, [&](const auto& one) { return !absl::c_linear_search(ids, one.first); });
   Base best;
-  for (const std::string& id : *ids) {
+  for (const std::string& id : ids) {
     if (!layers_.contains(id)) {
       auto image = docker_.Run(engine::InspectImage(id));
       if (!image.ok() && engine::IsEngineError(image.status())) continue;
@@ -42,27 +42,24 @@ absl::StatusOr<LayerStore::Base> LayerStore::FindBase(const std::vector<std::str
 }
 
 absl::StatusOr<size_t> LayerStore::CountPresent(const std::vector<std::string>& layers) {
-  const auto base = FindBase(layers);
-  if (!base.ok()) return base.status();
-  return base->shared;
+  KEELSON_TRY_VALUE(base, FindBase(layers));
+  return base.shared;
 }
 
 absl::StatusOr<std::string> LayerStore::Load(const std::vector<std::string>& omitted,
                                              const engine::ByteSource& packed) {
   if (omitted.empty()) return engine::LoadImage(docker_, UnpackLayers(packed, {}, 0));
-  const auto base = FindBase(omitted);
-  if (!base.ok()) return base.status();
-  if (base->shared < omitted.size()) return CannotSupplyLayers("their image has been removed");
-  const auto store = docker_.Run(engine::InspectImageStore());
-  if (!store.ok()) return store.status();
-  if (*store == engine::ImageStore::kClassic) {
+  KEELSON_TRY_VALUE(base, FindBase(omitted));
+  if (base.shared < omitted.size()) return CannotSupplyLayers("their image has been removed");
+  KEELSON_TRY_VALUE(store, docker_.Run(engine::InspectImageStore()));
+  if (store == engine::ImageStore::kClassic) {
     auto id = engine::LoadImage(docker_, UnpackLayers(packed, {}, 0));
     if (id.ok() || CountPresent(omitted).value_or(omitted.size()) == omitted.size()) return id;
     return CannotSupplyLayers("their image has been removed");
   }
   // The containerd store may have an unpacked layer without its file, and then cannot save it.
   const auto saved = SavedImage::Save(
-      [&](const engine::ByteSink& sink) { return engine::SaveImage(docker_, base->image, sink); });
+      [&](const engine::ByteSink& sink) { return engine::SaveImage(docker_, base.image, sink); });
   if (!saved.ok()) return CannotSupplyLayers(saved.status().message());
   if (CountShared(omitted, saved->digests()) < omitted.size()) {
     return CannotSupplyLayers("the engine saved the image of another platform");

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/api/tar_stream.h"
 
 namespace keelson::api {
@@ -18,10 +19,9 @@ absl::StatusOr<BlobsByName> ListBlobs(int descriptor) {
   BlobsByName blobs;
   std::map<std::string, std::string> links;
   while (true) {
-    const auto next = reader.Next();
-    if (!next.ok()) return next.status();
-    if (!next->has_value()) break;
-    const TarReader::Entry& entry = **next;
+    KEELSON_TRY_VALUE(next, reader.Next());
+    if (!next.has_value()) break;
+    const TarReader::Entry& entry = *next;
     const std::filesystem::path path = std::filesystem::path(entry.name).lexically_normal();
     if (entry.link) {
       links[path] = (path.parent_path() / *entry.link).lexically_normal();
@@ -44,10 +44,9 @@ absl::StatusOr<SavedImage::Blob> FindBlob(const BlobsByName& blobs, const std::s
 }  // namespace
 
 absl::StatusOr<SavedImage> SavedImage::Save(const ImageSaver& save) {
-  auto file = SpoolFile::Create();
-  if (!file.ok()) return file.status();
+  KEELSON_TRY_VALUE(file, SpoolFile::Create());
   SavedImage image;
-  image.file_ = *std::move(file);
+  image.file_ = std::move(file);
   absl::Status status;
   const absl::Status saved = save([&](std::string_view part) {
     status.Update(image.file_.Append(part));
@@ -61,23 +60,19 @@ absl::StatusOr<SavedImage> SavedImage::Save(const ImageSaver& save) {
 
 absl::Status SavedImage::ReadIndex() {
   const auto descriptor = file_.Rewind();
-  const auto blobs = descriptor.ok() ? ListBlobs(*descriptor) : descriptor.status();
-  if (!blobs.ok()) return blobs.status();
-  const auto index = FindBlob(*blobs, "manifest.json");
-  const auto manifests = index.ok() ? ReadJson(*index) : index.status();
-  if (!manifests.ok()) return manifests.status();
-  if (manifests->items.empty()) return absl::DataLossError("`docker save` wrote no image");
-  const JsonValue& manifest = manifests->items.front();
+  KEELSON_TRY_VALUE(blobs, descriptor.ok() ? ListBlobs(*descriptor) : descriptor.status());
+  const auto index = FindBlob(blobs, "manifest.json");
+  KEELSON_TRY_VALUE(manifests, index.ok() ? ReadJson(*index) : index.status());
+  if (manifests.items.empty()) return absl::DataLossError("`docker save` wrote no image");
+  const JsonValue& manifest = manifests.items.front();
   for (const std::string& name : manifest.TextsOf("Layers")) {
-    const auto layer = FindBlob(*blobs, name);
-    if (!layer.ok()) return layer.status();
-    layers_.push_back(*layer);
+    KEELSON_TRY_VALUE(layer, FindBlob(blobs, name));
+    layers_.push_back(layer);
   }
-  const auto blob = FindBlob(*blobs, manifest.TextOf("Config"));
-  const auto settings = blob.ok() ? ReadJson(*blob) : blob.status();
-  if (!settings.ok()) return settings.status();
+  const auto blob = FindBlob(blobs, manifest.TextOf("Config"));
+  KEELSON_TRY_VALUE(settings, blob.ok() ? ReadJson(*blob) : blob.status());
   config_ = *blob;
-  if (const JsonValue* const root = settings->Find("rootfs")) digests_ = root->TextsOf("diff_ids");
+  if (const JsonValue* const root = settings.Find("rootfs")) digests_ = root->TextsOf("diff_ids");
   if (digests_.size() == layers_.size()) return absl::OkStatus();
   return absl::DataLossError(absl::StrCat("`docker save` wrote ", layers_.size(),
                                           " of the image's ", digests_.size(), " layers"));
@@ -87,10 +82,9 @@ absl::StatusOr<JsonValue> SavedImage::ReadJson(const Blob& blob) const {
   const engine::ByteSource source = Open(blob);
   std::string text;
   while (true) {
-    const auto part = source();
-    if (!part.ok()) return part.status();
-    if (part->empty()) return ParseJson(text);
-    text += *part;
+    KEELSON_TRY_VALUE(part, source());
+    if (part.empty()) return ParseJson(text);
+    text += part;
   }
 }
 

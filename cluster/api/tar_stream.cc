@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
 
 namespace keelson::api {
 namespace {
@@ -62,29 +63,27 @@ class TarPump {
   }
 
   absl::Status NextFile() {
-    auto file = files_();
-    if (!file.ok()) return file.status();
-    if (!file->has_value()) {
+    KEELSON_TRY_VALUE(file, files_());
+    if (!file.has_value()) {
       const int closed = archive_write_close(archive_);
       ended_ = true;
       return closed == ARCHIVE_OK ? absl::OkStatus() : TarError(archive_);
     }
     const std::unique_ptr<archive_entry, void (*)(archive_entry*)> entry(archive_entry_new(),
                                                                          archive_entry_free);
-    archive_entry_set_pathname(entry.get(), (*file)->name.c_str());
+    archive_entry_set_pathname(entry.get(), file->name.c_str());
     archive_entry_set_mode(entry.get(), AE_IFREG | 0644);
-    archive_entry_set_size(entry.get(), (*file)->size);
+    archive_entry_set_size(entry.get(), file->size);
     if (archive_write_header(archive_, entry.get()) != ARCHIVE_OK) return TarError(archive_);
-    content_ = std::move((*file)->content);
+    content_ = std::move(file->content);
     return absl::OkStatus();
   }
 
   absl::Status CopyPart() {
-    const auto part = content_();
-    if (!part.ok()) return part.status();
-    if (part->empty()) {
+    KEELSON_TRY_VALUE(part, content_());
+    if (part.empty()) {
       content_ = nullptr;
-    } else if (archive_write_data(archive_, part->data(), part->size()) < 0) {
+    } else if (archive_write_data(archive_, part.data(), part.size()) < 0) {
       return TarError(archive_);
     }
     return absl::OkStatus();

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/tool.h"
 #include "cluster/drivers/engine/volume_api.h"
@@ -21,12 +22,10 @@ constexpr char kCopyLabel[] = "keelson.copy-of";
 absl::StatusOr<engine::ActualMount> FindSource(const engine::Docker& docker,
                                                const model::AppId& app,
                                                const v1::ComposeSource& source) {
-  const auto container = docker.Run(engine::InspectContainer(source.container()));
-  if (!container.ok()) return container.status();
-  const auto mounts = docker.Run(engine::ListMounts(container->id));
-  if (!mounts.ok()) return mounts.status();
-  for (const engine::ActualMount& mount : *mounts) {
-    if (mount.target == source.target() && container->Label(engine::kProjectLabel) == app.str())
+  KEELSON_TRY_VALUE(container, docker.Run(engine::InspectContainer(source.container())));
+  KEELSON_TRY_VALUE(mounts, docker.Run(engine::ListMounts(container.id)));
+  for (const engine::ActualMount& mount : mounts) {
+    if (mount.target == source.target() && container.Label(engine::kProjectLabel) == app.str())
       return mount;
   }
   return absl::NotFoundError(
@@ -62,10 +61,9 @@ absl::Status CopyVolume(const engine::Docker& docker, const engine::ActualMount&
 
 absl::Status CreateEngineVolume(const engine::Docker& docker, const model::AppId& app,
                                 const v1::CreateVolumeRequest& request) {
-  const auto spec = model::DecodeText<model::VolumeSpec>(request.spec());
-  if (!spec.ok()) return spec.status();
-  engine::VolumeOptions volume{request.name(), std::nullopt, spec->driver_opts, spec->labels};
-  if (!spec->driver.empty()) volume.driver = spec->driver;
+  KEELSON_TRY_VALUE(spec, model::DecodeText<model::VolumeSpec>(request.spec()));
+  engine::VolumeOptions volume{request.name(), std::nullopt, spec.driver_opts, spec.labels};
+  if (!spec.driver.empty()) volume.driver = spec.driver;
   volume.labels[engine::kProjectLabel] = app.str();
   if (!request.has_source()) return docker.Run(engine::CreateVolume(volume)).status();
   const auto source = FindSource(docker, app, request.source());
@@ -75,13 +73,12 @@ absl::Status CreateEngineVolume(const engine::Docker& docker, const model::AppId
 // Returns the directory of which Compose's mount shows the subpath.
 absl::StatusOr<std::string> DirectoryInPlace(const engine::Docker& docker, const model::AppId& app,
                                              const v1::ComposeSource& source) {
-  const auto mount = FindSource(docker, app, source);
-  if (!mount.ok()) return mount.status();
+  KEELSON_TRY_VALUE(mount, FindSource(docker, app, source));
   const std::string suffix = source.subpath().empty() ? "" : "/" + source.subpath();
-  if (!mount->volume && mount->path.ends_with(suffix) && mount->path.size() > suffix.size())
-    return mount->path.substr(0, mount->path.size() - suffix.size());
+  if (!mount.volume && mount.path.ends_with(suffix) && mount.path.size() > suffix.size())
+    return mount.path.substr(0, mount.path.size() - suffix.size());
   return absl::FailedPreconditionError(
-      absl::StrCat(source.container(), " mounts ", mount->path, " at ", source.target(),
+      absl::StrCat(source.container(), " mounts ", mount.path, " at ", source.target(),
                    ", which is not the path in the compose file; name it by its absolute path"));
 }
 
@@ -104,10 +101,9 @@ absl::Status CreateData(const engine::Docker& docker, content::Store& store,
   }
   if (!is_directory) return CreateEngineVolume(docker, slot.app(), request);
   if (!request.has_source()) return store.Create(mount->name, std::nullopt);
-  const auto path = DirectoryInPlace(docker, slot.app(), request.source());
-  if (!path.ok()) return path.status();
-  mount->path = *path;
-  return store.Create(mount->name, *path);
+  KEELSON_TRY_VALUE(path, DirectoryInPlace(docker, slot.app(), request.source()));
+  mount->path = path;
+  return store.Create(mount->name, path);
 }
 
 }  // namespace
@@ -124,12 +120,9 @@ absl::Status CreateVolumeHere(const engine::Docker& docker, const DataHandler& h
   if (handler.check_confinement) {
     // Only a volume of the engine has a spec, and an unreadable one is refused below.
     const auto spec = model::DecodeText<model::VolumeSpec>(request.spec());
-    absl::Status allowed =
-        handler.check_confinement(slot.app(), mount, spec.value_or(model::VolumeSpec()));
-    if (!allowed.ok()) return allowed;
+    KEELSON_TRY(handler.check_confinement(slot.app(), mount, spec.value_or(model::VolumeSpec())));
   }
-  if (absl::Status made = CreateData(docker, *handler.store, slot, request, &mount); !made.ok())
-    return made;
+  KEELSON_TRY(CreateData(docker, *handler.store, slot, request, &mount));
   return request.is_spare() ? handler.report(mount.name) : handler.record(slot, mount);
 }
 
@@ -137,10 +130,9 @@ absl::Status FindComposeMounts(const engine::Docker& docker,
                                const v1::ComposeMountsRequest& request,
                                v1::ComposeMountsResponse* response) {
   constexpr absl::Duration kStopTimeout = absl::Minutes(5);
-  auto containers = docker.Run(
-      engine::ListContainers(absl::StrCat(engine::kProjectLabel, "=", request.project())));
-  if (!containers.ok()) return containers.status();
-  for (engine::ContainerSummary& container : *containers) {
+  KEELSON_TRY_VALUE(containers, docker.Run(engine::ListContainers(
+                                    absl::StrCat(engine::kProjectLabel, "=", request.project()))));
+  for (engine::ContainerSummary& container : containers) {
     if (container.labels.contains(engine::kAllocationLabel)) continue;
     if (request.stop()) {
       const auto stopped = docker.Run(engine::StopContainer(container.id, kStopTimeout));

@@ -77,7 +77,7 @@ absl::Status FetchVolumes(const Site& site, const restic::Repository& repository
       return absl::DataLossError(absl::StrCat("the backup of ", backup.volume, " has no data"));
     if (backup.method == model::BackupMethod::kDump) {
       path = directory + "/data";
-      if (absl::Status room = rsync::CheckRoom(path, backup.bytes, 0); !room.ok()) return room;
+      KEELSON_TRY(rsync::CheckRoom(path, backup.bytes, 0));
       if (mkdir(path.c_str(), 0700) != 0 ||
           chown(path.c_str(), static_cast<uid_t>(backup.uid), static_cast<gid_t>(backup.gid)) !=
               0 ||
@@ -171,34 +171,30 @@ std::string CacheFor(const Site& site, const model::BackupOrder& order) {
 absl::StatusOr<restic::Repository> HostWork::Open(const std::string& target,
                                                   const model::AppId& app,
                                                   const std::string& cache) const {
-  auto access = targets::OpenApplicationRepository(client_.kv(), target, app.str());
-  if (!access.ok()) return access.status();
-  return restic::Repository(*std::move(access), {.cache_directory = cache});
+  KEELSON_TRY_VALUE(access, targets::OpenApplicationRepository(client_.kv(), target, app.str()));
+  return restic::Repository(std::move(access), {.cache_directory = cache});
 }
 
 absl::Status HostWork::WithLock(const std::string& target, const model::AppId& app,
                                 const std::string& cache, const restic::Control& control,
                                 const Locked& work) const {
   constexpr int64_t kLeaseSeconds = 20;
-  const auto repository = Open(target, app, cache);
-  if (!repository.ok()) return repository.status();
-  const auto lease = client_.leases().Grant(kLeaseSeconds);
-  if (!lease.ok()) return lease.status();
-  const auto keeper = client_.leases().KeepAlive(*lease);
-  const absl::Cleanup unlock = [&] { client_.leases().Revoke(lease->id).IgnoreError(); };
+  KEELSON_TRY_VALUE(repository, Open(target, app, cache));
+  KEELSON_TRY_VALUE(lease, client_.leases().Grant(kLeaseSeconds));
+  const auto keeper = client_.leases().KeepAlive(lease);
+  const absl::Cleanup unlock = [&] { client_.leases().Revoke(lease.id).IgnoreError(); };
   const Cancelled cancelled = [&] {
     return !keeper->Lost().ok() || (control.cancelled && control.cancelled());
   };
   const std::string key = absl::StrCat(cluster_keys::kExclusive, "_/backups/", app.str());
   client::Txn txn;
   txn.If(client::Compare::CreateRevision(key).Equals(0))
-      .Then(client::Op::Put(key, host_, {.lease = lease->id}));
+      .Then(client::Op::Put(key, host_, {.lease = lease.id}));
   absl::Status result = absl::CancelledError("the work was cancelled");
   for (; !cancelled(); absl::SleepFor(absl::Milliseconds(500))) {
-    const auto taken = client_.kv().Commit(txn);
-    if (!taken.ok()) return taken.status();
-    if (!taken->succeeded) continue;
-    result = work(*repository, {control.progress, cancelled});
+    KEELSON_TRY_VALUE(taken, client_.kv().Commit(txn));
+    if (!taken.succeeded) continue;
+    result = work(repository, {control.progress, cancelled});
     break;
   }
   if (result.ok() || keeper->Lost().ok()) return result;
@@ -207,10 +203,9 @@ absl::Status HostWork::WithLock(const std::string& target, const model::AppId& a
 
 Future<Listing> HostWork::List(std::string target, model::AppId app) {
   return workers_.Run([=, this]() -> absl::StatusOr<Listing> {
-    const auto repository = Open(target, app, site_.Scratch("cache"));
-    if (!repository.ok()) return repository.status();
+    KEELSON_TRY_VALUE(repository, Open(target, app, site_.Scratch("cache")));
     absl::Status skipped;
-    const auto snapshots = repository->Snapshots({}, {}, &skipped);
+    const auto snapshots = repository.Snapshots({}, {}, &skipped);
     if (absl::IsNotFound(snapshots.status())) return Listing();
     if (!snapshots.ok()) return snapshots.status();
     return Listing{ReadSnapshots(*snapshots), skipped};

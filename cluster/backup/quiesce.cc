@@ -18,6 +18,7 @@
 #include "base/files.h"
 #include "base/owned_fd.h"
 #include "base/spawn.h"
+#include "base/try.h"
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/volume_api.h"
 
@@ -125,9 +126,8 @@ absl::Status AwaitContainers(const Site& site, const Users& users, Awaited await
   for (const engine::Container& user : users) {
     const absl::Time deadline = absl::Now() + user.stop_timeout + absl::Minutes(2);
     for (; !cancelled(); absl::SleepFor(absl::Milliseconds(50))) {
-      const auto now = site.docker.Run(engine::InspectContainer(user.id));
-      if (!now.ok()) return now.status();
-      if (awaited == Awaited::kStop ? !now->is_active() : now->started_at != user.started_at) break;
+      KEELSON_TRY_VALUE(now, site.docker.Run(engine::InspectContainer(user.id)));
+      if (awaited == Awaited::kStop ? !now.is_active() : now.started_at != user.started_at) break;
       if (absl::Now() < deadline) continue;
       return absl::DeadlineExceededError(absl::StrCat(
           user.name, " has not ", awaited == Awaited::kStop ? "stopped" : "started again",
@@ -150,10 +150,9 @@ bool Shows(const engine::Container& container, const engine::ActualMount& mount,
 }  // namespace
 
 absl::StatusOr<Users> UsersOf(const Site& site, const std::map<std::string, std::string>& paths) {
-  const auto all = site.docker.Run(engine::ListContainers(engine::kAllocationLabel));
-  if (!all.ok()) return all.status();
+  KEELSON_TRY_VALUE(all, site.docker.Run(engine::ListContainers(engine::kAllocationLabel)));
   Users users;
-  for (const engine::ContainerSummary& summary : *all) {
+  for (const engine::ContainerSummary& summary : all) {
     const auto container = site.docker.Run(engine::InspectContainer(summary.id));
     const auto mounts =
         container.ok() ? site.docker.Run(engine::ListMounts(summary.id)) : container.status();
@@ -194,14 +193,13 @@ absl::Status WhilePaused(const Site& site, const Users& users, absl::Duration li
   for (const engine::Container& user : users) {
     if (user.run != engine::Container::Run::kRunning && user.run != engine::Container::Run::kPaused)
       continue;
-    const auto freezer = FreezerOf(user);
-    if (!freezer.ok()) return freezer.status();
-    all.push_back(*freezer);
-    if (freezer->IsFrozen()) continue;
+    KEELSON_TRY_VALUE(freezer, FreezerOf(user));
+    all.push_back(freezer);
+    if (freezer.IsFrozen()) continue;
     const std::string note = site.Notes("paused/" + user.id);
-    if (absl::Status status = WriteNote(note, freezer->group); !status.ok()) return status;
-    own[note] = *freezer;
-    words.insert(words.end(), {freezer->file(), freezer->thawed()});
+    KEELSON_TRY(WriteNote(note, freezer.group));
+    own[note] = freezer;
+    words.insert(words.end(), {freezer.file(), freezer.thawed()});
   }
   Guard guard;
   absl::Status result = guard.Start(kThawScript, words);

@@ -6,6 +6,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/backup/run.h"
 #include "cluster/model/deleted_volume.h"
 #include "cluster/model/inventory.h"
@@ -150,7 +151,7 @@ absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const C
     if (request->volumes.empty() && !volumes.contains(name))
       request->notes.push_back(name + has_none + ", and stays as it is");
   }
-  if (absl::Status status = NameInnerPaths(volumes, &request->volumes); !status.ok()) return status;
+  KEELSON_TRY(NameInnerPaths(volumes, &request->volumes));
   std::erase_if(volumes, [&](const auto& entry) {
     if (!request->volumes.empty()) return !request->volumes.contains(entry.first);
     if (!IsHostsOwn(entry.second.into)) return false;
@@ -160,7 +161,7 @@ absl::StatusOr<RestoredVolumes> SelectBackups(const RestoreScope& scope, const C
   });
   if (volumes.empty()) return absl::FailedPreconditionError("no volume is left to restore");
   for (const auto& [name, volume] : volumes) {
-    if (absl::Status status = CheckRestorable(scope, name, volume); !status.ok()) return status;
+    KEELSON_TRY(CheckRestorable(scope, name, volume));
   }
   return volumes;
 }
@@ -338,32 +339,29 @@ absl::StatusOr<std::string> ChooseHost(const RestoreScope& scope,
 absl::StatusOr<std::vector<RestoreGroup>> PlanRestore(const RestoreScope& scope,
                                                       const Catalog& complete, model::Millis now,
                                                       model::BackupRequest* request) {
-  const auto volumes = SelectBackups(scope, complete, request);
-  if (!volumes.ok()) return volumes.status();
-  if (volumes->size() > model::Move::kMaxVolumes)
+  KEELSON_TRY_VALUE(volumes, SelectBackups(scope, complete, request));
+  if (volumes.size() > model::Move::kMaxVolumes)
     return absl::FailedPreconditionError(
         absl::StrCat("a restore takes at most ", model::Move::kMaxVolumes, " volumes; name some"));
   std::map<std::string, RestoreGroup> by_home;
-  for (const auto& [name, volume] : *volumes) {
+  for (const auto& [name, volume] : volumes) {
     RestoreGroup& group = by_home[HomeOf(scope, volume.into).value_or(volume.backup.record.host)];
     group.volumes[name] = volume;
     for (const auto& [slot, target] : volume.into.mounts) group.move.slots.insert(slot);
   }
   std::vector<RestoreGroup> groups;
   for (auto& [home, group] : by_home) {
-    const auto host = HostOfGroup(scope, group, home, request->host);
-    if (!host.ok()) return host.status();
+    KEELSON_TRY_VALUE(host, HostOfGroup(scope, group, home, request->host));
     NoteDifferentMoments(group, &request->notes);
     group.move.kind = model::Move::Kind::kRestore;
-    group.move.to = *host;
+    group.move.to = host;
     AddVolumes(scope, now, &group);
     group.move.keep_old = !CanTrashFormerData(scope.view, group);
-    if (absl::Status status = CheckNothingStays(scope, group.move, &request->notes); !status.ok())
-      return status;
-    if (absl::Status status = CheckUnchanged(scope.view, group.move); !status.ok()) return status;
+    KEELSON_TRY(CheckNothingStays(scope, group.move, &request->notes));
+    KEELSON_TRY(CheckUnchanged(scope.view, group.move));
     groups.push_back(std::move(group));
   }
-  if (absl::Status status = CheckPathsApart(groups); !status.ok()) return status;
+  KEELSON_TRY(CheckPathsApart(groups));
   return groups;
 }
 

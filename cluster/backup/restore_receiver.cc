@@ -56,15 +56,14 @@ class RestoreReceiver::Placement {
     if (disk_.Exists(AsidePath().value_or("")))
       return absl::AlreadyExistsError(absl::StrCat("the host has ", aside_, " already; try again"));
     if (is_in_engine()) return CheckEngineVolume();
-    const auto path = PathOf(name_);
-    if (!path.ok()) return path.status();
-    if (next_.kind != model::DataKind::kHostPath && IsMountPoint(*path))
+    KEELSON_TRY_VALUE(path, PathOf(name_));
+    if (next_.kind != model::DataKind::kHostPath && IsMountPoint(path))
       return absl::FailedPreconditionError(
-          *path + " is a mount point, and cannot be set aside; restore it with restic");
-    if (next_.kind != model::DataKind::kHostPath || is_recorded_here() || !disk_.Exists(*path) ||
-        IsVacant(disk_, trees_, *path))
+          path + " is a mount point, and cannot be set aside; restore it with restic");
+    if (next_.kind != model::DataKind::kHostPath || is_recorded_here() || !disk_.Exists(path) ||
+        IsVacant(disk_, trees_, path))
       return absl::OkStatus();
-    return absl::AlreadyExistsError(*path +
+    return absl::AlreadyExistsError(path +
                                     " has other data; move that away, or choose another host");
   }
 
@@ -79,23 +78,21 @@ class RestoreReceiver::Placement {
       return WriteNote(note_, model::EncodeText(note));
     }
     RestoreNote note{.had_volume = disk_.Exists(PathOf(name_).value_or(""))};
-    const auto is_alias = IsAlias();
-    if (!is_alias.ok()) return is_alias.status();
-    if (*is_alias) note.had_volume = false;
+    KEELSON_TRY_VALUE(is_alias, IsAlias());
+    if (is_alias) note.had_volume = false;
     const auto deliveries =
         disk_.Read(agent::DirectoryOf(fetched->second) + "/" + kDeliveriesEntry);
     if (deliveries.ok()) note.deliveries = *deliveries;
-    if (absl::Status status = CreateInEngine(aside_); !status.ok()) return status;
-    const auto aside = AsidePath();
-    if (!aside.ok()) return aside.status();
-    if (absl::Status status = Fill(fetched->second, *aside); !status.ok()) return status;
-    if (absl::Status status = trees_.Flush(*aside); !status.ok()) return status;
-    note.inode = trees_.InodeOf(*aside).value_or(0);
+    KEELSON_TRY(CreateInEngine(aside_));
+    KEELSON_TRY_VALUE(aside, AsidePath());
+    KEELSON_TRY(Fill(fetched->second, aside));
+    KEELSON_TRY(trees_.Flush(aside));
+    note.inode = trees_.InodeOf(aside).value_or(0);
     return WriteNote(note_, model::EncodeText(note));
   }
 
   absl::Status Finish() const {
-    if (absl::Status status = ReleaseAlias().status(); !status.ok()) return status;
+    KEELSON_TRY(ReleaseAlias().status());
     const auto note = ReadNote();
     if (const auto mount = AsMountPoint(); mount && note.ok() && note->is_mount_point)
       return mount->Finish();
@@ -113,23 +110,22 @@ class RestoreReceiver::Placement {
       disk_.RemoveAll(note_);
       return RemoveStage();
     }
-    if (absl::Status status = RemoveAlias(); !status.ok()) return status;
-    if (absl::Status status = CreateInEngine(name_); !status.ok()) return status;
-    const auto path = PathOf(name_);
-    if (!path.ok()) return path.status();
+    KEELSON_TRY(RemoveAlias());
+    KEELSON_TRY(CreateInEngine(name_));
+    KEELSON_TRY_VALUE(path, PathOf(name_));
     absl::Status result;
-    if (trees_.InodeOf(*path) != note->inode || agent::kMutantRestoreExchangesTwice) {
+    if (trees_.InodeOf(path) != note->inode || agent::kMutantRestoreExchangesTwice) {
       const auto aside = AsidePath();
       // The former data keeps its deliveries. A full disk must not stop this step.
       if (const auto former = disk_.Read(DeliveriesOf(name_)); former.ok())
         WriteNote(DeliveriesOf(aside_), *former).IgnoreError();
-      result = aside.ok() ? trees_.Exchange(*aside, *path) : aside.status();
+      result = aside.ok() ? trees_.Exchange(*aside, path) : aside.status();
     }
     if (result.ok() && next_.kind == model::DataKind::kProjectDirectory) {
       disk_.RemoveAll(DeliveriesOf(name_));
       if (note->deliveries) result = WriteNote(DeliveriesOf(name_), *note->deliveries);
     }
-    if (result.ok()) result = trees_.Flush(*path);
+    if (result.ok()) result = trees_.Flush(path);
     if (result.ok() && !note->had_volume && disk_.List(AsidePath().value_or("")).empty())
       result = RemoveAside();
     if (result.ok()) disk_.RemoveAll(note_);
@@ -204,9 +200,8 @@ class RestoreReceiver::Placement {
     if (!content::IsVolumeName(name) || name.find_first_of("?#%") != std::string::npos)
       return absl::InvalidArgumentError(name + " is not the name of a volume");
     if (!is_in_engine()) return agent::FilesOfDirectory(parts_.data_directory, name).data;
-    const auto volume = parts_.docker.Run(engine::InspectVolume(name));
-    if (!volume.ok()) return volume.status();
-    return trees_.Resolve(volume->path);
+    KEELSON_TRY_VALUE(volume, parts_.docker.Run(engine::InspectVolume(name)));
+    return trees_.Resolve(volume.path);
   }
 
   absl::Status WriteNote(const std::string& path, const std::string& text) const {
@@ -230,9 +225,8 @@ class RestoreReceiver::Placement {
 
   absl::StatusOr<std::string> AsidePath() const {
     if (is_in_engine()) return PathOf(aside_);
-    const auto path = PathOf(name_);
-    if (!path.ok()) return path.status();
-    return SetAsideName(*path, next_);
+    KEELSON_TRY_VALUE(path, PathOf(name_));
+    return SetAsideName(path, next_);
   }
 
   // Whether the engine's volume only points into a mirror, which keeps the former data.
@@ -247,9 +241,8 @@ class RestoreReceiver::Placement {
   // The engine removes no volume that a container refers to. Returns whether there is an alias.
   absl::StatusOr<bool> ReleaseAlias() const {
     if (auto is_alias = IsAlias(); !is_alias.value_or(false)) return is_alias;
-    const auto containers = parts_.docker.Run(engine::ListAllMounts());
-    if (!containers.ok()) return containers.status();
-    for (const engine::ContainerMounts& container : *containers) {
+    KEELSON_TRY_VALUE(containers, parts_.docker.Run(engine::ListAllMounts()));
+    for (const engine::ContainerMounts& container : containers) {
       if (absl::c_none_of(container.mounts,
                           [this](const auto& one) { return one.volume == name_; }))
         continue;
@@ -291,7 +284,7 @@ class RestoreReceiver::Placement {
   }
 
   absl::Status Fill(const std::string& fetched, const std::string& aside) const {
-    if (absl::Status status = CheckExchange(aside); !status.ok()) return status;
+    KEELSON_TRY(CheckExchange(aside));
     absl::Status status = disk_.Rename(fetched, aside);
     if (status.ok()) return status;
     // The volume is on another file system.
@@ -329,9 +322,7 @@ client::Future<client::Done> RestoreReceiver::ForEachVolume(agent::SharedMoveWor
   return parts_.workers.Run([this, shared = std::move(work), step] {
     for (const auto& [name, volume] : shared->move.volumes) {
       if (IsPartOfAnother(shared->move, name)) continue;
-      if (absl::Status status = (Placement(parts_, earlier_runs_, *shared, name).*step)();
-          !status.ok())
-        return status;
+      KEELSON_TRY((Placement(parts_, earlier_runs_, *shared, name).*step)());
     }
     return absl::OkStatus();
   });

@@ -51,13 +51,12 @@ absl::Status Measure(const Site& site, SavedVolume& volume) {
   if (model::IsAtOrBelow(site.data_directory, volume.path))
     return absl::FailedPreconditionError(
         backup.volume + " contains the agent's own directory; exclude it in `x-backup`");
-  const auto listing = rsync::List(volume.path, rsync::Writers::kRunning);
-  if (!listing.ok()) return listing.status();
+  KEELSON_TRY_VALUE(listing, rsync::List(volume.path, rsync::Writers::kRunning));
   backup.mode = facts.st_mode & ALLPERMS;
   backup.uid = facts.st_uid;
   backup.gid = facts.st_gid;
-  backup.bytes = listing->bytes;
-  volume.inodes = listing->inodes;
+  backup.bytes = listing.bytes;
+  volume.inodes = listing.inodes;
   return absl::OkStatus();
 }
 
@@ -90,15 +89,14 @@ class Saver {
   }
 
   absl::Status Dump(SavedVolume& volume) {
-    const auto users = UsersOf(site_, {{volume.backup.volume, volume.path}});
-    if (!users.ok()) return users.status();
+    KEELSON_TRY_VALUE(users, UsersOf(site_, {{volume.backup.volume, volume.path}}));
     const model::ServiceId service{step_.order.repository, volume.rule.service.value_or("")};
-    const auto user = absl::c_find_if(*users, [&](const engine::Container& container) {
+    const auto user = absl::c_find_if(users, [&](const engine::Container& container) {
       const auto slot = model::SlotId::Parse(container.Label(engine::kSlotLabel));
       return container.run == engine::Container::Run::kRunning && slot && slot->service == service;
     });
     const std::string name = "the dump of " + volume.backup.volume;
-    if (user == users->end())
+    if (user == users.end())
       return absl::FailedPreconditionError(
           absl::StrCat(name, " needs a running container of ", service.name));
     const restic::Source command = [&](const restic::Sink& sink) {
@@ -135,20 +133,19 @@ class Saver {
       limit = std::min(limit, volume.rule.max_pause.value_or(limit));
     }
     if (paths_.empty()) return absl::OkStatus();
-    const auto users = UsersOf(site_, paths_);
-    if (!users.ok()) return users.status();
+    KEELSON_TRY_VALUE(users, UsersOf(site_, paths_));
     const QuietWork work = [&](const Cancelled& has_ended) {
       has_ended_ = has_ended;
       const absl::Cleanup reset = [this] { has_ended_ = nullptr; };
-      return method == BackupMethod::kStop ? SaveStopped(volumes, *users)
+      return method == BackupMethod::kStop ? SaveStopped(volumes, users)
                                            : CopyAll(volumes, rsync::Writers::kStopped);
     };
     const absl::Time began = absl::Now();
-    absl::Status result = method == BackupMethod::kStop ? WhileStopped(site_, *users, work)
-                                                        : WhilePaused(site_, *users, limit, work);
-    if (absl::c_any_of(*users, std::mem_fn(&engine::Container::is_active)))
+    absl::Status result = method == BackupMethod::kStop ? WhileStopped(site_, users, work)
+                                                        : WhilePaused(site_, users, limit, work);
+    if (absl::c_any_of(users, std::mem_fn(&engine::Container::is_active)))
       step_.paused = step_.paused.value_or(0) + absl::ToInt64Milliseconds(absl::Now() - began);
-    if (result.ok() && method == BackupMethod::kSnapshot) result = CheckUsers(*users);
+    if (result.ok() && method == BackupMethod::kSnapshot) result = CheckUsers(users);
     for (SavedVolume& volume : volumes) {
       if (result.ok() && volume.copy && IsPending(volume))
         result = End(volume, Upload(volume, volume.stage + "/data").status());
@@ -168,7 +165,7 @@ class Saver {
   }
 
   absl::Status Stage(SavedVolume& volume) {
-    if (absl::Status status = CreatePrivateDirectory(volume.stage); !status.ok()) return status;
+    KEELSON_TRY(CreatePrivateDirectory(volume.stage));
     if (const absl::Status room =
             rsync::CheckRoom(volume.stage, volume.backup.bytes, volume.inodes);
         !room.ok()) {
@@ -204,8 +201,7 @@ class Saver {
   }
 
   absl::Status SaveStopped(SavedVolumes& volumes, const Users& users) const {
-    if (absl::Status status = CopyAll(volumes, rsync::Writers::kStopped); !status.ok())
-      return status;
+    KEELSON_TRY(CopyAll(volumes, rsync::Writers::kStopped));
     for (SavedVolume& volume : volumes) {
       if (volume.copy || !IsPending(volume)) continue;
       const auto saved = Upload(volume, volume.path);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/nearest.h"
+#include "base/try.h"
 #include "cluster/compose/complete.h"
 #include "cluster/compose/consistency.h"
 #include "cluster/compose/environment.h"
@@ -106,34 +107,32 @@ class Loader {
   Loader(const Options& options, Files& files) : options_(options), files_(files) {}
 
   absl::StatusOr<Project> Run() {
-    auto sources = FindSources(options_, files_, &findings_);
-    if (!sources.ok()) return sources.status();
-    ModelReader reader(sources->directory, options_.current_directory, files_, &findings_);
-    auto name = NameOf(*sources, reader.NameIn(sources->files));
-    if (!name.ok()) return name.status();
-    project_.name = *std::move(name);
-    project_.directory = sources->directory;
-    sources->variables["COMPOSE_PROJECT_NAME"] = project_.name;
+    KEELSON_TRY_VALUE(sources, FindSources(options_, files_, &findings_));
+    ModelReader reader(sources.directory, options_.current_directory, files_, &findings_);
+    KEELSON_TRY_VALUE(name, NameOf(sources, reader.NameIn(sources.files)));
+    project_.name = std::move(name);
+    project_.directory = sources.directory;
+    sources.variables["COMPOSE_PROJECT_NAME"] = project_.name;
 
-    Node model = reader.Read(sources->files,
-                             {.directory = sources->directory, .variables = sources->variables});
+    Node model = reader.Read(sources.files,
+                             {.directory = sources.directory, .variables = sources.variables});
     if (findings_.good() && model.members.empty()) {
-      findings_.Wrong(absl::StrCat(Shown(options_.current_directory, sources->files[0]),
+      findings_.Wrong(absl::StrCat(Shown(options_.current_directory, sources.files[0]),
                                    " is empty: it has no services"));
     }
     if (!findings_.good()) return findings_.status();
-    Complete(project_.name, sources->variables, &findings_, &model);
-    AddProfilesOfNamedServices(model, &sources->profiles);
-    const DisabledServices disabled = TakeOutDisabled(*sources, &model);
+    Complete(project_.name, sources.variables, &findings_, &model);
+    AddProfilesOfNamedServices(model, &sources.profiles);
+    const DisabledServices disabled = TakeOutDisabled(sources, &model);
     CheckConsistency(model, disabled, &findings_);
     for (auto& [service_name, service] : model.Find("services")->members) {
-      ReadServiceFiles(*sources, options_.current_directory, files_, &findings_, &service);
+      ReadServiceFiles(sources, options_.current_directory, files_, &findings_, &service);
       TellUnset(service_name, service, &findings_);
     }
     if (!findings_.good()) return findings_.status();
 
     TellVerdicts(FileKey(), "", model, &findings_);
-    project_.variables = sources->variables;
+    project_.variables = sources.variables;
     for (const auto& [service_name, profiles] : disabled) project_.disabled.push_back(service_name);
     project_.tally = reader.tally();
     project_.files = reader.paths();

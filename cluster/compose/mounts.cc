@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "base/try.h"
 #include "cluster/compose/data_places.h"
 #include "cluster/compose/paths.h"
 #include "cluster/compose/sources.h"
@@ -144,20 +145,18 @@ absl::StatusOr<JsonValue> Mounts::Beside(const std::string& service, JsonValue v
 
 absl::Status Mounts::ShipExisting(const Entry& entry, Mount* mount, JsonValue* volume) {
   if (entry.kind == Entry::Kind::kFile) {
-    const auto hash = shipper_.AddFile(mount->local);
-    if (!hash.ok()) return hash.status();
+    KEELSON_TRY_VALUE(hash, shipper_.AddFile(mount->local));
     mount->type = "file";
-    mount->files = {*hash};
-    volume->Set("source", JsonValue::Text(*hash));
+    mount->files = {hash};
+    volume->Set("source", JsonValue::Text(hash));
     volume->Set("mode", JsonValue::Int(PlainMode(entry)));
   } else if (entry.kind == Entry::Kind::kDirectory) {
     if (written_[mount->path]) return absl::OkStatus();
-    auto tree = shipper_.AddTree(mount->local);
-    if (!tree.ok()) return tree.status();
+    KEELSON_TRY_VALUE(tree, shipper_.AddTree(mount->local));
     mount->type = "tree";
-    mount->files = std::move(tree->files);
-    volume->Set("source", JsonValue::Text(tree->plain));
-    volume->Set("owned_tree", JsonValue::Text(tree->owned));
+    mount->files = std::move(tree.files);
+    volume->Set("source", JsonValue::Text(tree.plain));
+    volume->Set("owned_tree", JsonValue::Text(tree.owned));
   } else {
     return Wrong(absl::StrCat(mount->path,
                               " is neither a file nor a directory; mount a socket or a device by "
@@ -180,11 +179,10 @@ absl::Status Mounts::ShipMissing(Mount* mount, JsonValue* volume) {
         absl::StrCat("there is no ", source, ": an empty directory is mounted in its place"));
   }
   if (written_[source]) return absl::OkStatus();
-  const auto hash = shipper_.AddContent("[]");
-  if (!hash.ok()) return hash.status();
+  KEELSON_TRY_VALUE(hash, shipper_.AddContent("[]"));
   mount->type = "tree";
-  mount->files = {*hash};
-  volume->Set("source", JsonValue::Text(*hash));
+  mount->files = {hash};
+  volume->Set("source", JsonValue::Text(hash));
   return absl::OkStatus();
 }
 
@@ -228,13 +226,12 @@ void Mounts::SetReader(const JsonValue& source, const std::string& user, JsonVal
 absl::StatusOr<JsonValue> Mounts::FileOf(const char* section, const JsonValue& use,
                                          const std::string& user) {
   const std::string name = use.TextOf("source");
-  const auto hash = Ship(section, name);
-  if (!hash.ok()) return hash.status();
+  KEELSON_TRY_VALUE(hash, Ship(section, name));
   const bool secret = std::string_view(section) == "secrets";
   std::string target = use.TextOf("target", name);
   if (!target.starts_with("/")) target.insert(0, secret ? "/run/secrets/" : "/");
   JsonValue mount = JsonValue::Object({{"type", JsonValue::Text("file")},
-                                       {"source", JsonValue::Text(*hash)},
+                                       {"source", JsonValue::Text(hash)},
                                        {"target", JsonValue::Text(target)},
                                        {"mode", JsonValue::Int(use.IntOf("mode", kReadable))},
                                        {"read_only", JsonValue::Bool(true)}});

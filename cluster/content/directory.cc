@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/check.h"
+#include "base/try.h"
 
 namespace keelson::content {
 namespace {
@@ -106,9 +107,8 @@ absl::StatusOr<std::vector<std::string>> Directory::List(const std::string& path
 }
 
 absl::Status Directory::CheckUnchanged(const std::string& path, const Found& before) const {
-  const auto now = Stat(path);
-  if (!now.ok()) return now.status();
-  const bool same = *now && (*now)->version == before.version;
+  KEELSON_TRY_VALUE(now, Stat(path));
+  const bool same = now && now->version == before.version;
   return same ? absl::OkStatus() : ChangedMeanwhile(Join(root_, path));
 }
 
@@ -172,7 +172,7 @@ absl::Status Directory::Overwrite(const std::string& path, const Entry& entry, c
 }
 
 absl::Status Directory::Remove(const std::string& path, const Found& before) const {
-  if (absl::Status status = CheckUnchanged(path, before); !status.ok()) return status;
+  KEELSON_TRY(CheckUnchanged(path, before));
   const OwnedFd parent = OpenDirectory(ParentOf(path));
   const int flags = before.entry.is_directory() ? AT_REMOVEDIR : 0;
   if (unlinkat(parent.get(), NameOf(path).c_str(), flags) == 0) return absl::OkStatus();
@@ -212,14 +212,12 @@ absl::StatusOr<Manifest> Scan(const std::string& path,
   while (!pending.empty()) {
     const std::string inner = std::move(pending.back());
     pending.pop_back();
-    const auto found = parent.Look(Join(real.filename(), inner), count);
-    if (!found.ok()) return found.status();
-    if (!*found || ((*found)->entry.is_file() && (*found)->entry.value.empty())) continue;
-    manifest[inner] = (*found)->entry;
-    if (!(*found)->entry.is_directory()) continue;
-    const auto names = parent.List(Join(real.filename(), inner));
-    if (!names.ok()) return names.status();
-    for (const std::string& name : *names) pending.push_back(Join(inner, name));
+    KEELSON_TRY_VALUE(found, parent.Look(Join(real.filename(), inner), count));
+    if (!found || (found->entry.is_file() && found->entry.value.empty())) continue;
+    manifest[inner] = found->entry;
+    if (!found->entry.is_directory()) continue;
+    KEELSON_TRY_VALUE(names, parent.List(Join(real.filename(), inner)));
+    for (const std::string& name : names) pending.push_back(Join(inner, name));
   }
   return manifest;
 }

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "base/try.h"
 #include "cluster/content/directory.h"
 #include "cluster/content/state.h"
 
@@ -35,10 +36,8 @@ absl::Status Store::NoteFetch(const std::string& volume, const std::string& path
   if (!IsInnerPath(path)) return absl::InvalidArgumentError(path + " is outside of " + volume);
   const std::lock_guard lock(MutexOf(volume));
   auto state = Load(volume);
-  const auto delivered = state.ok() ? ReadManifest(state->delivered) : state.status();
-  if (!delivered.ok()) return delivered.status();
-  std::vector<std::string> files =
-      UndeliveredFiles(Directory(VolumePath(volume)), path, *delivered);
+  KEELSON_TRY_VALUE(delivered, state.ok() ? ReadManifest(state->delivered) : state.status());
+  std::vector<std::string> files = UndeliveredFiles(Directory(VolumePath(volume)), path, delivered);
   if (files.empty()) return absl::OkStatus();
   const std::set<std::string> present(files.begin(), files.end());
   for (std::string& earlier : state->fetched) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "base/try.h"
 #include "cluster/content/live_copy.h"
 
 namespace keelson::content {
@@ -24,11 +25,11 @@ class Merger {
       const Entry* const wanted = EntryAt(input_.wanted, path);
       if (!Contains(input_.subpath, path) || (wanted != nullptr && wanted->kind == entry.kind))
         continue;
-      if (absl::Status status = InspectDeleted(path, entry); !status.ok()) return status;
+      KEELSON_TRY(InspectDeleted(path, entry));
     }
     for (auto at = deleted_.rbegin(); at != deleted_.rend(); ++at) Delete(at->first, at->second);
     for (const auto& [path, entry] : input_.wanted) {
-      if (absl::Status status = Update(path, entry); !status.ok()) return status;
+      KEELSON_TRY(Update(path, entry));
     }
     WithholdCopies(input_, directory_, merge_);
     return std::move(merge_);
@@ -42,13 +43,11 @@ class Merger {
   };
 
   absl::Status InspectDeleted(const std::string& path, const Entry& delivered) {
-    auto found = directory_.Look(path);
-    if (!found.ok()) return found.status();
-    Deleted& deleted = deleted_[path] = {*found, *found && (*found)->entry.HasContentOf(delivered)};
+    KEELSON_TRY_VALUE(found, directory_.Look(path));
+    Deleted& deleted = deleted_[path] = {found, found && found->entry.HasContentOf(delivered)};
     if (deleted.is_unchanged && delivered.is_directory()) {
-      auto names = directory_.List(path);
-      if (!names.ok()) return names.status();
-      deleted.children = *std::move(names);
+      KEELSON_TRY_VALUE(names, directory_.List(path));
+      deleted.children = std::move(names);
     }
     return absl::OkStatus();
   }
@@ -106,9 +105,8 @@ class Merger {
 
   absl::StatusOr<bool> CanCreate(const std::string& path) const {
     if (path == input_.subpath || created_.contains(ParentOf(path))) return true;
-    const auto parent = directory_.Stat(ParentOf(path));
-    if (!parent.ok()) return parent.status();
-    return *parent && (*parent)->entry.is_directory();
+    KEELSON_TRY_VALUE(parent, directory_.Stat(ParentOf(path)));
+    return parent && parent->entry.is_directory();
   }
 
   absl::Status Update(const std::string& path, const Entry& wanted) {
@@ -126,9 +124,8 @@ class Merger {
       UpdateExisting(path, wanted, delivered, **found);
       return absl::OkStatus();
     }
-    const auto can_create = CanCreate(path);
-    if (!can_create.ok()) return can_create.status();
-    if (delivered != nullptr || !*can_create || input_.fetched.contains(path)) {
+    KEELSON_TRY_VALUE(can_create, CanCreate(path));
+    if (delivered != nullptr || !can_create || input_.fetched.contains(path)) {
       merge_.conflicts.insert(path);
       return absl::OkStatus();
     }

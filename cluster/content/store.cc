@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "cluster/content/apply.h"
 #include "cluster/content/state.h"
 #include "cluster/model/codec.h"
@@ -46,10 +47,9 @@ absl::Status Validate(const Delivery& delivery) {
 
 absl::StatusOr<Merge> PlanDelivery(const Store::State& state, const Manifest& wanted,
                                    const model::DataContent& content, const Directory& volume) {
-  const auto delivered = ReadManifest(state.delivered);
-  if (!delivered.ok()) return delivered.status();
-  if (!content.manifest) return Merge{.delivered = *delivered};
-  MergeInput input{*delivered, wanted, content.subpath};
+  KEELSON_TRY_VALUE(delivered, ReadManifest(state.delivered));
+  if (!content.manifest) return Merge{.delivered = delivered};
+  MergeInput input{delivered, wanted, content.subpath};
   for (const auto& [key, manifest] : state.mounts)
     input.mounted.insert(key.substr(key.find('/') + 1));
   for (const std::string& escaped : state.fetched) {
@@ -158,7 +158,7 @@ absl::StatusOr<Store::State> Store::Load(const std::string& volume) const {
 
 absl::Status Store::Save(const std::string& volume, const State& state) const {
   const std::string path = StatePath(volume);
-  if (absl::Status made = CreatePrivateDirectory(ParentOf(path)); !made.ok()) return made;
+  KEELSON_TRY(CreatePrivateDirectory(ParentOf(path)));
   return WriteFileAtomically(path, model::EncodeText(state), {.temporary_suffix = ".next"});
 }
 
@@ -166,26 +166,24 @@ absl::Status Store::Save(const std::string& volume, const State& state) const {
 absl::Status Store::Prepare(const Delivery& delivery, const State& state) const {
   std::error_code error;
   if (MirroredPath(delivery.volume)) {
-    if (absl::Status saved = Save(delivery.volume, state); !saved.ok()) return saved;
+    KEELSON_TRY(Save(delivery.volume, state));
   } else if (!fs::exists(VolumePath(delivery.volume), error)) {
-    if (absl::Status saved = Save(delivery.volume, state); !saved.ok()) return saved;
+    KEELSON_TRY(Save(delivery.volume, state));
     fs::create_directories(directory_ + "/data", error);
-    absl::Status made = MakeDirectories(Directory(directory_ + "/data"), delivery.volume);
-    if (!made.ok()) return made;
+    KEELSON_TRY(MakeDirectories(Directory(directory_ + "/data"), delivery.volume));
   }
   return MakeDirectories(Directory(VolumePath(delivery.volume)),
                          ParentOf(delivery.content.subpath));
 }
 
 absl::StatusOr<Outcome> Store::Run(const Delivery& delivery, Mode mode, Keep keep) {
-  if (absl::Status valid = Validate(delivery); !valid.ok()) return valid;
+  KEELSON_TRY(Validate(delivery));
   const std::lock_guard lock(MutexOf(delivery.volume));
   const model::DataContent& content = delivery.content;
   const Directory volume(VolumePath(delivery.volume));
   const Blobs blobs = BlobsOf(delivery.volume);
-  auto state = Load(delivery.volume);
-  if (!state.ok()) return state.status();
-  const bool received = HasReceived(*state, delivery);
+  KEELSON_TRY_VALUE(state, Load(delivery.volume));
+  const bool received = HasReceived(state, delivery);
   std::error_code error;
   const bool is_in_place =
       fs::is_symlink(VolumePath(delivery.volume), error) && !MirroredPath(delivery.volume);
@@ -193,19 +191,19 @@ absl::StatusOr<Outcome> Store::Run(const Delivery& delivery, Mode mode, Keep kee
   absl::StatusOr<Manifest> wanted = Manifest();
   if (content.manifest) wanted = ReadWanted(blobs, *content.manifest, content.subpath);
   if (absl::IsNotFound(wanted.status())) return Outcome{.missing = {*content.manifest}};
-  const auto merge = wanted.ok() ? PlanDelivery(*state, *wanted, content, volume) : wanted.status();
-  if (!merge.ok()) return merge.status();
-  Outcome outcome = OutcomeOf(*merge, blobs, content.subpath);
-  if (state->mounts.contains(MountKey(delivery))) outcome.last = state->mounts[MountKey(delivery)];
+  KEELSON_TRY_VALUE(merge,
+                    wanted.ok() ? PlanDelivery(state, *wanted, content, volume) : wanted.status());
+  Outcome outcome = OutcomeOf(merge, blobs, content.subpath);
+  if (state.mounts.contains(MountKey(delivery))) outcome.last = state.mounts[MountKey(delivery)];
   const bool applies = mode == Mode::kDeliver || (received && outcome.changes > 0);
   if (!applies || mode == Mode::kPreview || !outcome.missing.empty()) return outcome;
   const ApplyOptions options{.mounted = content.subpath,
                              .consumes_blobs = keep == Keep::kIfSmall && IsLarge(*wanted)};
-  absl::Status status = Prepare(delivery, *state);
-  if (status.ok()) status = ApplyChanges(merge->changes, volume, blobs, options);
+  absl::Status status = Prepare(delivery, state);
+  if (status.ok()) status = ApplyChanges(merge.changes, volume, blobs, options);
   if (!status.ok()) return status;
-  NoteDelivery(delivery, *merge, *state);
-  if (status = Save(delivery.volume, *state); !status.ok()) return status;
+  NoteDelivery(delivery, merge, state);
+  if (status = Save(delivery.volume, state); !status.ok()) return status;
   return outcome;
 }
 
@@ -228,7 +226,7 @@ absl::StatusOr<Outcome> Store::Deliver(const Delivery& delivery, Keep keep) {
 }
 
 absl::StatusOr<Outcome> Store::Stage(const Delivery& delivery) const {
-  if (absl::Status valid = Validate(delivery); !valid.ok()) return valid;
+  KEELSON_TRY(Validate(delivery));
   if (!delivery.content.manifest) return Outcome();
   const Blobs blobs = BlobsOf(delivery.volume);
   const auto wanted = ReadWanted(blobs, *delivery.content.manifest, "");
@@ -247,7 +245,7 @@ absl::Status Store::MakeMountPoint(const std::string& volume, const std::string&
   const auto found = root.Stat(path);
   if (!found.ok() || *found) return found.status();
   if (kind == Entry::Kind::kDirectory) return MakeDirectories(root, path);
-  if (absl::Status made = MakeDirectories(root, ParentOf(path)); !made.ok()) return made;
+  KEELSON_TRY(MakeDirectories(root, ParentOf(path)));
   return root.Put(path, {.kind = kind, .owner = {.mode = 0644}}, std::nullopt,
                   [](const Sink&) { return absl::OkStatus(); });
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/files.h"
+#include "base/try.h"
 
 namespace keelson::agent {
 namespace {
@@ -36,15 +37,14 @@ std::optional<absl::Time> ChangeTimeOf(const std::string& path) {
 absl::Status IncomingCopy::Describe() {
   for (const auto& [name, moved] : work_->move.volumes) {
     if (described_.contains(name) || IsInsideOtherPath(work_->move, name)) continue;
-    const auto tree = api::ListTree(parts_.hosts, parts_.source, {work_->id, name});
-    if (!tree.ok()) return tree.status();
-    const std::optional<std::string> bound = tree->volume.BoundDirectory();
+    KEELSON_TRY_VALUE(tree, api::ListTree(parts_.hosts, parts_.source, {work_->id, name}));
+    const std::optional<std::string> bound = tree.volume.BoundDirectory();
     if (bound && (!moved.named || model::IsSystemPath(*bound))) {
       return absl::FailedPreconditionError(
           absl::StrCat(name, " is the host path ", *bound,
                        ", which moves only if you name it in `kvctl volume move`"));
     }
-    described_[name] = {tree->volume, tree->listing.bytes, tree->listing.inodes};
+    described_[name] = {tree.volume, tree.listing.bytes, tree.listing.inodes};
   }
   int64_t total = 0;
   for (const auto& [name, one] : described_) total += one.bytes;
@@ -53,15 +53,15 @@ absl::Status IncomingCopy::Describe() {
 }
 
 absl::Status IncomingCopy::Check() {
-  if (absl::Status status = Describe(); !status.ok()) return status;
+  KEELSON_TRY(Describe());
   std::map<uint64_t, Description> by_disk;
   for (const auto& [name, one] : described_) {
-    const auto path = parts_.disk.CheckVacant(name, work_->move.volumes.at(name).next, one.volume);
-    if (!path.ok()) return path.status();
-    Description& sum = by_disk[rsync::DeviceOf(*path)];
+    KEELSON_TRY_VALUE(path,
+                      parts_.disk.CheckVacant(name, work_->move.volumes.at(name).next, one.volume));
+    Description& sum = by_disk[rsync::DeviceOf(path)];
     sum.bytes += one.bytes;
     sum.inodes += one.inodes;
-    if (absl::Status room = rsync::CheckRoom(*path, sum.bytes, sum.inodes); !room.ok()) return room;
+    KEELSON_TRY(rsync::CheckRoom(path, sum.bytes, sum.inodes));
   }
   return absl::OkStatus();
 }
@@ -80,14 +80,13 @@ void IncomingCopy::AddCopy(const api::MovedTree& tree, const std::string& path) 
 absl::Status IncomingCopy::AddCopies() {
   for (const auto& [name, one] : described_) {
     const model::Volume& record = work_->move.volumes.at(name).next;
-    const auto path = parts_.disk.Create(name, record, one.volume);
-    if (!path.ok()) return path.status();
+    KEELSON_TRY_VALUE(path, parts_.disk.Create(name, record, one.volume));
     // A container may have begun to use a host path since the check.
-    if (absl::Status idle = parts_.disk.CheckIdle(name, record); !idle.ok()) return idle;
-    AddCopy({work_->id, name}, *path);
+    KEELSON_TRY(parts_.disk.CheckIdle(name, record));
+    AddCopy({work_->id, name}, path);
     if (record.kind != model::DataKind::kProjectDirectory) continue;
     const std::string deliveries = parts_.disk.DeliveriesOf(name);
-    if (absl::Status made = CreatePrivateDirectory(deliveries); !made.ok()) return made;
+    KEELSON_TRY(CreatePrivateDirectory(deliveries));
     AddCopy({.move = work_->id, .volume = name, .deliveries = true}, deliveries);
   }
   return absl::OkStatus();
@@ -95,19 +94,19 @@ absl::Status IncomingCopy::AddCopies() {
 
 absl::Status IncomingCopy::Pass(rsync::Writers writers) {
   // `docker volume prune` may have removed a copy, which no container uses yet.
-  if (absl::Status status = AddCopies(); !status.ok()) return status;
+  KEELSON_TRY(AddCopies());
   for (auto& [path, copy] : copies_) {
-    if (absl::Status status = copy.Pass(writers); !status.ok()) return status;
+    KEELSON_TRY(copy.Pass(writers));
   }
   for (const auto& [path, copy] : copies_) {
-    if (absl::Status status = rsync::Flush(path); !status.ok()) return status;
+    KEELSON_TRY(rsync::Flush(path));
   }
   return absl::OkStatus();
 }
 
 // Each pass copies what has changed during the one before. They end when they stop getting shorter.
 absl::Status IncomingCopy::Prepare() {
-  if (absl::Status status = Describe(); !status.ok()) return status;
+  KEELSON_TRY(Describe());
   for (absl::Duration last = absl::InfiniteDuration();;) {
     const absl::Time begin = absl::Now();
     absl::Status status = Pass(rsync::Writers::kRunning);
@@ -177,10 +176,9 @@ absl::Status IncomingCopy::Undo() {
   // After a longer absence of the agent, a host path may hold files that a user has put there.
   const bool owns_paths = absl::Now() - last_write_ < absl::Minutes(1);
   for (const auto& [name, moved] : work_->move.volumes) {
-    absl::Status status = owns_paths || HasWrittenAllOf(name, moved.next)
-                              ? parts_.disk.RemoveIncomplete(name, moved.next)
-                              : parts_.disk.Remove(name, moved.next);
-    if (!status.ok()) return status;
+    KEELSON_TRY(owns_paths || HasWrittenAllOf(name, moved.next)
+                    ? parts_.disk.RemoveIncomplete(name, moved.next)
+                    : parts_.disk.Remove(name, moved.next));
   }
   return Commit();
 }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/bounded_read.h"
+#include "base/try.h"
 #include "base/version.h"
 #include "client/keelson/client.h"
 #include "client/keelson/identity.h"
@@ -82,17 +83,13 @@ absl::Status Leave(const AgentFlags& flags) {
     const absl::Status status = docker.Run(removal).status();
     return engine::IsEngineError(status) ? absl::OkStatus() : status;
   };
-  const auto containers = docker.Run(engine::ListContainers(engine::kAllocationLabel));
-  if (!containers.ok()) return containers.status();
-  for (const engine::ContainerSummary& container : *containers) {
-    absl::Status removed = try_to(engine::RemoveContainer(container.id, engine::IfRunning::kKill));
-    if (!removed.ok()) return removed;
+  KEELSON_TRY_VALUE(containers, docker.Run(engine::ListContainers(engine::kAllocationLabel)));
+  for (const engine::ContainerSummary& container : containers) {
+    KEELSON_TRY(try_to(engine::RemoveContainer(container.id, engine::IfRunning::kKill)));
   }
-  const auto networks = docker.Run(engine::ListNetworks(kNetworkLabel));
-  if (!networks.ok()) return networks.status();
-  for (const engine::Network& network : *networks) {
-    if (absl::Status removed = try_to(engine::RemoveNetwork(network.id)); !removed.ok())
-      return removed;
+  KEELSON_TRY_VALUE(networks, docker.Run(engine::ListNetworks(kNetworkLabel)));
+  for (const engine::Network& network : networks) {
+    KEELSON_TRY(try_to(engine::RemoveNetwork(network.id)));
   }
   absl::Status overlay = docker.Run(engine::RemoveNetwork(kOverlayNetwork)).status();
   if (!overlay.ok() && !absl::IsNotFound(overlay)) return overlay;

@@ -39,13 +39,12 @@ absl::StatusOr<std::vector<PingResult>> SystemSensors::Ping(
     echoes.push_back({target.address, kSmallPacket});
     echoes.push_back({target.address, static_cast<size_t>(target.mtu)});
   }
-  const auto answered = net::Ping(echoes, std::chrono::seconds(1));
-  if (!answered.ok()) return answered.status();
+  KEELSON_TRY_VALUE(answered, net::Ping(echoes, std::chrono::seconds(1)));
   std::vector<PingResult> results;
   for (size_t small = 0; small < echoes.size(); small += 2) {
-    results.push_back((*answered)[small + 1] ? PingResult::kOk
-                      : (*answered)[small]   ? PingResult::kOnlySmallPackets
-                                             : PingResult::kNoResponse);
+    results.push_back(answered[small + 1] ? PingResult::kOk
+                      : answered[small]   ? PingResult::kOnlySmallPackets
+                                          : PingResult::kNoResponse);
   }
   return results;
 }

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/try.h"
 #include "base/view.h"
 #include "base/worker_pool.h"
 #include "cluster/net/commands.h"
@@ -129,7 +130,7 @@ absl::Status NetworkProcess::Run() {
   signals.async_wait([this](std::error_code error, int) {
     if (!error) loop_.stop();
   });
-  if (const absl::Status begun = Begin(); !begun.ok()) return begun;
+  KEELSON_TRY(Begin());
   loop_.run();
   return ended_;
 }
@@ -138,8 +139,7 @@ absl::Status NetworkProcess::Begin() {
   auto running = CallRunning(options_.control_socket);
   if (running.ok()) {
     predecessor_ = *std::move(running);
-    const absl::Status taken = TakeSockets(predecessor_.get(), stock_);
-    if (!taken.ok()) return taken;
+    KEELSON_TRY(TakeSockets(predecessor_.get(), stock_));
     Log("took the sockets of the network process that was running");
   } else if (!absl::IsNotFound(running.status())) {
     return running.status();
@@ -167,9 +167,8 @@ absl::Status NetworkProcess::Begin() {
 absl::Status NetworkProcess::ListenForAgent() {
   OwnedFd socket = stock_.Take(kControlSocket);
   if (!socket.ok()) {
-    auto opened = ListenOnPath(options_.control_socket);
-    if (!opened.ok()) return opened.status();
-    socket = *std::move(opened);
+    KEELSON_TRY_VALUE(opened, ListenOnPath(options_.control_socket));
+    socket = std::move(opened);
   }
   control_ = std::make_unique<LineServer>(
       loop_, std::move(socket),

@@ -42,14 +42,13 @@ absl::Status StoreStopped(const control::Context& context, api::HostClient& agen
                           const RecoveryRequest& request, const AppPlan& plan) {
   request.report(plan.app().str() + ": restoring its files, secrets and images");
   return WithFilesOf(plan.source, [&](const std::string& directory) {
-    const auto release = ImportRelease(context, agents, directory,
-                                       request.targets.at(plan.source.target).recovery_key);
-    if (!release.ok()) return release.status();
+    KEELSON_TRY_VALUE(release, ImportRelease(context, agents, directory,
+                                             request.targets.at(plan.source.target).recovery_key));
     model::DesiredState desired = plan.desired;
     desired.stopped = true;
     client::Txn txn;
     txn.If(client::Compare::Version(model::DesiredStateKey(plan.app())).Equals(0))
-        .Then(client::Op::Put(model::ReleaseKey(plan.app(), release->number), ToJson(*release)))
+        .Then(client::Op::Put(model::ReleaseKey(plan.app(), release.number), ToJson(release)))
         .Then(client::Op::Put(model::DesiredStateKey(plan.app()), ToJson(desired)));
     return context.client.kv().Commit(txn).status();
   });
@@ -99,12 +98,9 @@ model::BackupRequest RestoreOf(const VolumeSource& first, const AppPlan& plan,
 absl::Status RestoreData(const control::Context& context, const RecoveryRequest& request,
                          const AppPlan& plan) {
   for (const auto& [name, source] : plan.volumes.restored) {
-    const auto view = AwaitRestores(context, plan);
-    if (!view.ok()) return view.status();
-    if (HasData(*view, name)) continue;
-    absl::Status restored =
-        RunReported(context, plan.app(), RestoreOf(source, plan, *view), request.report);
-    if (!restored.ok()) return restored;
+    KEELSON_TRY_VALUE(view, AwaitRestores(context, plan));
+    if (HasData(view, name)) continue;
+    KEELSON_TRY(RunReported(context, plan.app(), RestoreOf(source, plan, view), request.report));
   }
   return absl::OkStatus();
 }
@@ -136,10 +132,10 @@ absl::Status StartApplication(const control::Context& context, const AppPlan& pl
         absl::StrCat("it is restored, but stays stopped until `kvctl start -p ", plan.app().str(),
                      "`: ", valid.message()));
   }
-  const auto delivered = control::DeliverImages(context, *view, plan.app(), release->application,
-                                                control::Delivery::kAll)
-                             .Get();
-  if (!delivered.ok()) return delivered.status();
+  KEELSON_TRY(control::DeliverImages(context, *view, plan.app(), release->application,
+                                     control::Delivery::kAll)
+                  .Get()
+                  .status());
   const auto start = [](model::DesiredState& desired, const auto&) {
     desired.stopped = false;
     ++desired.attempt;
@@ -157,30 +153,28 @@ absl::StatusOr<AppPlan> PlanApplication(const RecoveryRequest& request,
   if (!records.desired || !records.unreadable.empty()) {
     return absl::DataLossError("this version cannot read its records; upgrade kvctl");
   }
-  const auto volumes = FindVolumes(request.targets, app, request.at, request.report);
-  if (!volumes.ok()) return volumes.status();
-  const Source* const source = ChooseRelease(saved, app, sources, *volumes);
+  KEELSON_TRY_VALUE(volumes, FindVolumes(request.targets, app, request.at, request.report));
+  const Source* const source = ChooseRelease(saved, app, sources, volumes);
   if (source == nullptr) {
     return absl::NotFoundError("no target has its release; pass --skip " + app.str() +
                                ", and deploy it with `kvctl up`");
   }
-  const auto release = ReadSavedRelease(*source);
-  if (!release.ok()) return release.status();
-  if (release->application.name != app) return absl::DataLossError("its release has another name");
-  AppPlan plan{*source, *release, DesiredFor(*records.desired, *release),
-               PlanVolumes(saved, release->application, *volumes, request.new_volumes)};
+  KEELSON_TRY_VALUE(release, ReadSavedRelease(*source));
+  if (release.application.name != app) return absl::DataLossError("its release has another name");
+  AppPlan plan{*source, release, DesiredFor(*records.desired, release),
+               PlanVolumes(saved, release.application, volumes, request.new_volumes)};
   const auto report = [&](const auto&... words) {
     request.report(absl::StrCat(app.str(), ": ", words...));
   };
-  report("release ", release->number, " of ", TimeText(release->at));
-  if (release->number != records.desired->release) {
+  report("release ", release.number, " of ", TimeText(release.at));
+  if (release.number != records.desired->release) {
     report("release ", records.desired->release, " was the last; `kvctl up` deploys it again");
   }
   for (const auto& [name, volume] : plan.volumes.restored) {
     report(name, " as of ", TimeText(volume.backup.time), ", from ", volume.target);
   }
   for (const std::string& name : plan.volumes.empty) report(name, " starts empty");
-  for (const std::string& caveat : CaveatsOf(saved, release->application, plan.volumes))
+  for (const std::string& caveat : CaveatsOf(saved, release.application, plan.volumes))
     report("warning: ", caveat);
   return plan;
 }
@@ -201,9 +195,8 @@ absl::Status MarkLost(const client::Kv& kv, const std::string& name, const model
 
 absl::Status RecoverApplication(const control::Context& context, api::HostClient& agents,
                                 const RecoveryRequest& request, const AppPlan& plan) {
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return view.status();
-  const model::Release* const present = control::DesiredRelease(*view, plan.app());
+  KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
+  const model::Release* const present = control::DesiredRelease(view, plan.app());
   if (present != nullptr && present->at != plan.release.at) {
     request.report(plan.app().str() + ": it has been deployed meanwhile, and stays as it is");
     return absl::OkStatus();
@@ -213,7 +206,7 @@ absl::Status RecoverApplication(const control::Context& context, api::HostClient
     if (status.ok()) status = MarkLost(context.client.kv(), name, record);
   }
   if (status.ok() && present == nullptr) status = StoreStopped(context, agents, request, plan);
-  if (status.ok()) status = AllowEmptyVolumes(context, plan, *view);
+  if (status.ok()) status = AllowEmptyVolumes(context, plan, view);
   if (status.ok()) status = RestoreData(context, request, plan);
   return status.ok() ? StartApplication(context, plan) : status;
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "client/keelson/recovery.h"
 #include "cluster/recovery/release_export.h"
 #include "cluster/recovery/sealed_records.h"
@@ -95,9 +96,8 @@ class ClusterSaver {
 
   // Retention and recoveries prefer the latest snapshot, so that one must have the best state.
   absl::StatusOr<restic::NewSnapshot> NextStoreSnapshot(const Snapshots& existing) const {
-    const auto got = client_.kv().Get(client::KeyRange::Key(kLineageKey));
-    if (!got.ok()) return got.status();
-    const std::string lineage = got->kvs.empty() ? "" : got->kvs[0].value;
+    KEELSON_TRY_VALUE(got, client_.kv().Get(client::KeyRange::Key(kLineageKey)));
+    const std::string lineage = got.kvs.empty() ? "" : got.kvs[0].value;
     restic::NewSnapshot next{.tags = {{"kind", "store"}, {"lineage", lineage}}};
     for (const restic::Snapshot& snapshot : existing) {
       if (!IsStoreSnapshot(snapshot)) continue;
@@ -167,12 +167,11 @@ class ClusterSaver {
 
   absl::Status RemoveOld() {
     if (repository_.is_append_only()) return absl::OkStatus();
-    auto snapshots = AllSnapshots(repository_);
-    if (!snapshots.ok()) return snapshots.status();
-    const std::set<model::Millis> kept = RetainedStores(*snapshots, backup_.plan.keep);
+    KEELSON_TRY_VALUE(snapshots, AllSnapshots(repository_));
+    const std::set<model::Millis> kept = RetainedStores(snapshots, backup_.plan.keep);
     std::vector<std::string> old;
     std::set<std::string> needed;
-    for (restic::Snapshot& snapshot : *snapshots) {
+    for (restic::Snapshot& snapshot : snapshots) {
       if (!IsStoreSnapshot(snapshot)) continue;
       if (kept.contains(absl::ToUnixMillis(snapshot.time))) {
         for (const auto id : absl::StrSplit(snapshot.tags["needs"], '+')) needed.emplace(id);
@@ -181,10 +180,10 @@ class ClusterSaver {
       }
     }
     if (old.empty()) return absl::OkStatus();
-    for (const restic::Snapshot& snapshot : *snapshots) {
+    for (const restic::Snapshot& snapshot : snapshots) {
       const auto release = ReleaseId::Of(snapshot);
       if (!release || needed.contains(ShortId(snapshot))) continue;
-      if (NewestOf(*release, *snapshots) != &snapshot || !HasVolumeBackup(*release))
+      if (NewestOf(*release, snapshots) != &snapshot || !HasVolumeBackup(*release))
         old.push_back(snapshot.id);
     }
     const absl::Status removed = repository_.Remove(old, control_);

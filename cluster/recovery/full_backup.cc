@@ -1,6 +1,7 @@
 #include "cluster/recovery/full_backup.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/target_admin.h"
@@ -18,22 +19,20 @@ absl::Status RunReported(const control::Context& context, const model::AppId& ap
     last = step;
     next = context.now() + 5000;
   };
-  const auto finished = control::RunBackupRequest(context, app, request, progress).Get();
-  if (!finished.ok()) return finished.status();
-  for (const std::string& note : finished->notes) {
+  KEELSON_TRY_VALUE(finished, control::RunBackupRequest(context, app, request, progress).Get());
+  for (const std::string& note : finished.notes) {
     if (note.starts_with("warning: ")) report(absl::StrCat(app.str(), ": ", note));
   }
-  return control::BackupOutcomeOf(*finished);
+  return control::BackupOutcomeOf(finished);
 }
 
 absl::StatusOr<RecoveryResult> BackUpEverything(const control::Context& context,
                                                 const Reporter& report) {
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return view.status();
+  KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
   RecoveryResult result;
-  for (const auto& [app, records] : view->apps()) {
+  for (const auto& [app, records] : view.apps()) {
     if (!records.desired) continue;
-    const model::BackupCoverage coverage = CoverageOf(*view, app);
+    const model::BackupCoverage coverage = CoverageOf(view, app);
     if (!coverage.errors.empty()) result[app] = absl::FailedPreconditionError(coverage.errors[0]);
     if (!coverage.target) {
       report("warning: " + app.str() + " has no target, and is not backed up");
@@ -60,7 +59,7 @@ absl::StatusOr<RecoveryResult> BackUpEverything(const control::Context& context,
       status.Update(absl::FailedPreconditionError("its first rollout has not ended"));
     }
   }
-  for (const auto& [name, app] : VolumesOfRemovedApplications(*view))
+  for (const auto& [name, app] : VolumesOfRemovedApplications(view))
     report(absl::StrCat("warning: ", name, " is not backed up, because ", app.str(), " is down"));
   report("backing up the releases and the store");
   const absl::Status saved = BackUpStore(context);

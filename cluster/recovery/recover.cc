@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/backup_coverage.h"
@@ -38,9 +39,8 @@ bool IsCopied(const std::string& key) {
 absl::Status CheckClusterIsNew(const client::Kv& kv) {
   client::RangeReader reader(kv, client::KeyRange::All(), {.keys_only = true});
   while (!reader.done()) {
-    const auto page = reader.Next();
-    if (!page.ok()) return page.status();
-    for (const client::KeyValue& pair : *page) {
+    KEELSON_TRY_VALUE(page, reader.Next());
+    for (const client::KeyValue& pair : page) {
       if (!IsClusterKey(pair.key) || pair.key.starts_with(cluster_keys::kApps) ||
           pair.key.starts_with(cluster_keys::kVolumes)) {
         return absl::FailedPreconditionError(
@@ -84,10 +84,9 @@ class ClusterRecovery {
   }
 
   absl::Status ReadState() {
-    const auto state = targets::GetRecord<model::RecoveryState>(kv_, {});
-    if (!state.ok()) return state.status();
-    state_ = state->value_or(model::RecoveryState{.at = request_.at});
-    if (!state->has_value()) return CheckClusterIsNew(kv_);
+    KEELSON_TRY_VALUE(state, targets::GetRecord<model::RecoveryState>(kv_, {}));
+    state_ = state.value_or(model::RecoveryState{.at = request_.at});
+    if (!state.has_value()) return CheckClusterIsNew(kv_);
     if (request_.at && request_.at != state_.at) {
       return absl::FailedPreconditionError(
           "the recovery of this cluster began with another --at; leave the flag out to continue");
@@ -99,9 +98,8 @@ class ClusterRecovery {
 
   absl::Status OpenStore() {
     Report("reading the targets");
-    auto sources = ListSources(request_.targets, request_.report);
-    if (!sources.ok()) return sources.status();
-    sources_ = *std::move(sources);
+    KEELSON_TRY_VALUE(sources, ListSources(request_.targets, request_.report));
+    sources_ = std::move(sources);
     const Source* source = state_.snapshot.empty() ? FindStore(sources_, request_.at) : nullptr;
     for (const Source& other : sources_) {
       if (other.snapshot.id == state_.snapshot) source = &other;
@@ -122,9 +120,8 @@ class ClusterRecovery {
     state_.snapshot = source->snapshot.id;
     Report("store: as of ", TimeText(absl::ToUnixMillis(source->snapshot.time)), ", from ",
            source->target);
-    auto store = FetchStore(*source, request_.kvd);
-    if (!store.ok()) return store.status();
-    store_ = *std::move(store);
+    KEELSON_TRY_VALUE(store, FetchStore(*source, request_.kvd));
+    store_ = std::move(store);
     store_target_ = source->target;
     for (const auto& [key, target] : saved().records().Of<model::BackupTarget>()) {
       if (request_.targets.contains(key.name)) continue;
@@ -217,7 +214,7 @@ class ClusterRecovery {
     if (state_.has_store && plans_.empty()) return absl::OkStatus();
     for (const auto& [name, target] : request_.targets) {
       Report("testing the target ", name, " from every live host");
-      if (absl::Status added = InstallTarget(context_, name, target); !added.ok()) return added;
+      KEELSON_TRY(InstallTarget(context_, name, target));
     }
     return absl::OkStatus();
   }
@@ -238,9 +235,8 @@ class ClusterRecovery {
     if (status.ok()) status = RestoreSealedRecords();
     if (status.ok()) status = RestoreOwners();
     if (status.ok()) status = store_.CopyAccess(context_.client, request_.report);
-    const auto count = status.ok() ? CopyKeysExceptExported() : status;
-    if (!count.ok()) return count.status();
-    Report("store: restored the keys and settings (", *count, ")");
+    KEELSON_TRY_VALUE(count, status.ok() ? CopyKeysExceptExported() : status);
+    Report("store: restored the keys and settings (", count, ")");
     state_.has_store = true;
     return SaveState();
   }
@@ -256,15 +252,14 @@ class ClusterRecovery {
   }
 
   absl::Status RestoreHostSettings() const {
-    const auto view = control::ReadCluster(context_).Get();
-    if (!view.ok()) return view.status();
+    KEELSON_TRY_VALUE(view, control::ReadCluster(context_).Get());
     for (const auto& [name, former] : saved().hosts()) {
       if (former.settings.labels.empty() && former.settings.taints.empty()) continue;
-      if (!view->hosts().contains(name)) {
+      if (!view.hosts().contains(name)) {
         Report("warning: no host is called ", name, ", so its labels and taints are not restored");
         continue;
       }
-      model::HostSettings settings = view->hosts().at(name).settings;
+      model::HostSettings settings = view.hosts().at(name).settings;
       settings.labels.insert(former.settings.labels.begin(), former.settings.labels.end());
       if (settings.taints.empty()) settings.taints = former.settings.taints;
       const auto put = kv_.Put(model::SettingsKey(name), ToJson(settings));
@@ -282,10 +277,10 @@ class ClusterRecovery {
       result_[plan.app()] = RecoverApplication(context_, *agents_, request_, plan);
       if (!result_[plan.app()].ok()) continue;
       state_.recovered.insert(plan.app().str());
-      if (absl::Status noted = SaveState(); !noted.ok()) return noted;
+      KEELSON_TRY(SaveState());
     }
     state_.complete |= absl::c_all_of(result_, [](const auto& app) { return app.second.ok(); });
-    if (absl::Status noted = SaveState(); !noted.ok()) return noted;
+    KEELSON_TRY(SaveState());
     for (auto& [app, status] : result_) {
       if (!status.ok()) continue;
       Report(app.str(), ": waiting until it is ready");

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
+#include "base/try.h"
 #include "client/keelson/recovery.h"
 #include "cluster/agent/files/manifest.h"
 #include "cluster/agent/files/stored_file.h"
@@ -35,10 +36,9 @@ class Exporter {
     absl::Status status = CreatePrivateDirectory(request_.directory);
     for (const char* name : kSubdirectories) status.Update(CreatePrivateDirectory(PathOf(name)));
     const auto text = Value(model::ReleaseKey(request_.app, request_.release));
-    const auto release = text.ok() ? model::ReadRelease(*text) : text.status();
-    if (!release.ok()) return release.status();
+    KEELSON_TRY_VALUE(release, text.ok() ? model::ReadRelease(*text) : text.status());
     status.Update(Write("release.json", text));
-    for (const auto& [name, spec] : release->application.services) {
+    for (const auto& [name, spec] : release.application.services) {
       for (const model::MountSpec& mount : spec->mounts) {
         if (status.ok()) status = AddMount(mount);
       }
@@ -51,10 +51,9 @@ class Exporter {
   std::string PathOf(const std::string& name) const { return request_.directory + "/" + name; }
 
   absl::StatusOr<std::string> Value(const std::string& key) const {
-    const auto got = kv_.Get(client::KeyRange::Key(key));
-    if (!got.ok()) return got.status();
-    if (got->kvs.empty()) return absl::NotFoundError("the store no longer has " + key);
-    return got->kvs[0].value;
+    KEELSON_TRY_VALUE(got, kv_.Get(client::KeyRange::Key(key)));
+    if (got.kvs.empty()) return absl::NotFoundError("the store no longer has " + key);
+    return got.kvs[0].value;
   }
 
   bool WasAdded(const std::string& name) { return !added_.insert(name).second; }
@@ -69,7 +68,7 @@ class Exporter {
       return mount.sealed ? AddSecret(mount.source) : AddFile(mount.source);
     }
     if (!mount.owned_tree.empty()) {
-      if (absl::Status added = AddTree(mount.owned_tree); !added.ok()) return added;
+      KEELSON_TRY(AddTree(mount.owned_tree));
     }
     if (mount.type == model::MountType::kTree) return AddTree(mount.source);
     return !mount.content && !mount.tree.empty() ? AddTree(mount.tree) : absl::OkStatus();
@@ -84,19 +83,18 @@ class Exporter {
   absl::Status AddTree(const std::string& manifest) {
     absl::Status status = AddFile(manifest);
     const auto text = status.ok() ? ReadFileContent(PathOf("files/" + manifest)) : status;
-    const auto entries = text.ok() ? agent::ReadManifest(*text) : text.status();
-    if (!entries.ok()) return entries.status();
-    for (const agent::ManifestEntry& entry : *entries) {
+    KEELSON_TRY_VALUE(entries, text.ok() ? agent::ReadManifest(*text) : text.status());
+    for (const agent::ManifestEntry& entry : entries) {
       if (status.ok() && entry.file) status = AddFile(*entry.file);
     }
     return status;
   }
 
   absl::Status AddSecret(const std::string& name) {
-    if (absl::Status valid = CheckDigest(name); !valid.ok()) return valid;
+    KEELSON_TRY(CheckDigest(name));
     const auto content = agent::ReadStoredParts(kv_, name).Get();
     if (content.ok() && content->empty()) return agent::IncompleteFileError(name);
-    if (absl::Status written = Write("secrets/" + name, content); !written.ok()) return written;
+    KEELSON_TRY(Write("secrets/" + name, content));
     return Write("secrets/" + name + ".key",
                  client::Recovery(kv_.core()).SealedKey(name, request_.target));
   }
@@ -104,10 +102,9 @@ class Exporter {
   absl::Status AddImage(const std::string& service, const std::string& image) {
     const auto file = ImageFileOf(image);
     if (!file || WasAdded(*file)) return absl::OkStatus();
-    const auto records = kv_.Get(client::KeyRange::Prefix(cluster_keys::kHosts));
-    if (!records.ok()) return records.status();
+    KEELSON_TRY_VALUE(records, kv_.Get(client::KeyRange::Prefix(cluster_keys::kHosts)));
     model::ClusterView view;
-    for (const client::KeyValue& pair : records->kvs) {
+    for (const client::KeyValue& pair : records.kvs) {
       view.Apply(pair.key, &pair.value, pair.mod_revision).IgnoreError();
     }
     absl::Status status = absl::NotFoundError("no live host has it; run `kvctl up --build`");
@@ -125,13 +122,11 @@ class Exporter {
   }
 
   absl::Status Download(api::FileSource& source, const std::string& name) const {
-    const auto file = AtomicFile::Create(PathOf(name), {.durable = false});
-    if (!file.ok()) return file.status();
+    KEELSON_TRY_VALUE(file, AtomicFile::Create(PathOf(name), {.durable = false}));
     while (true) {
-      const auto part = source.Next();
-      if (!part.ok()) return part.status();
-      if (part->empty()) return (*file)->Commit();
-      if (absl::Status added = (*file)->Append(*part); !added.ok()) return added;
+      KEELSON_TRY_VALUE(part, source.Next());
+      if (part.empty()) return file->Commit();
+      KEELSON_TRY(file->Append(part));
     }
   }
 

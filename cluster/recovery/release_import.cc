@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/files.h"
+#include "base/try.h"
 #include "client/keelson/recovery.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/containers/tasks.h"
@@ -28,7 +29,7 @@ class Importer {
     RequireReadOnlyPaths(&release->application);
     for (auto& [name, shared] : release->application.services) {
       model::ServiceSpec spec = *shared;
-      if (absl::Status imported = ImportService(&spec); !imported.ok()) return imported;
+      KEELSON_TRY(ImportService(&spec));
       if (spec != *shared) shared = std::move(spec);
     }
     std::error_code error;
@@ -38,8 +39,7 @@ class Importer {
     }
     if (error)
       return absl::DataLossError("can't list the files of the release: " + error.message());
-    const auto uploaded = control::UploadFiles(context_, std::move(files_)).Get();
-    if (!uploaded.ok()) return uploaded.status();
+    KEELSON_TRY(control::UploadFiles(context_, std::move(files_)).Get().status());
     return release;
   }
 
@@ -49,14 +49,13 @@ class Importer {
       // The files that were delivered come back with the volume. No host has their manifest.
       if (mount.content) mount.content->manifest.reset();
       if (!mount.sealed) continue;
-      if (absl::Status sealed = Reseal(&mount.source); !sealed.ok()) return sealed;
+      KEELSON_TRY(Reseal(&mount.source));
     }
     const auto file = ImageFileOf(ImageOf(*spec));
     if (!file) return absl::OkStatus();
     if (!image_ids_.contains(*file)) {
-      const auto id = SendImage(directory_ + "/" + *file);
-      if (!id.ok()) return id.status();
-      image_ids_[*file] = *id;
+      KEELSON_TRY_VALUE(id, SendImage(directory_ + "/" + *file));
+      image_ids_[*file] = id;
     }
     spec->pinned = image_ids_[*file];  // Another image store gives the image another id.
     return absl::OkStatus();
@@ -65,14 +64,12 @@ class Importer {
   absl::Status Reseal(std::string* name) {
     const std::string path = directory_ + "/secrets/" + *name;
     const auto saved = ReadFileContent(path);
-    const auto key = saved.ok() ? ReadFileContent(path + ".key") : saved.status();
-    if (!key.ok()) return key.status();
-    const auto content = client::Recovery::OpenSecret({*name, *saved}, *key, recovery_key_);
-    const auto sealed =
-        content.ok() ? context_.authority->SealSecret(*content).Get() : content.status();
-    if (!sealed.ok()) return sealed.status();
-    *name = sealed->name;
-    files_.push_back({.sha256 = *name, .size = sealed->content.size(), .content = sealed->content});
+    KEELSON_TRY_VALUE(key, saved.ok() ? ReadFileContent(path + ".key") : saved.status());
+    const auto content = client::Recovery::OpenSecret({*name, *saved}, key, recovery_key_);
+    KEELSON_TRY_VALUE(
+        sealed, content.ok() ? context_.authority->SealSecret(*content).Get() : content.status());
+    *name = sealed.name;
+    files_.push_back({.sha256 = *name, .size = sealed.content.size(), .content = sealed.content});
     return absl::OkStatus();
   }
 
@@ -85,10 +82,9 @@ class Importer {
       }
       return file.eof() ? absl::OkStatus() : absl::DataLossError("can't read " + path);
     };
-    const auto view = control::ReadCluster(context_).Get();
-    if (!view.ok()) return view.status();
+    KEELSON_TRY_VALUE(view, control::ReadCluster(context_).Get());
     absl::StatusOr<std::string> id = absl::FailedPreconditionError("no host has a running engine");
-    for (const api::HostAddress& host : control::AgentsWithEngine(*view)) {
+    for (const api::HostAddress& host : control::AgentsWithEngine(view)) {
       if (!id.ok()) id = api::PutImageOn(agents_, host, write);
     }
     return id;

@@ -41,10 +41,9 @@ enum class Step { kPrepare, kAdopt, kTest };
 
 absl::StatusOr<TestResults> AskHosts(const Context& context, const model::BackupTarget& target,
                                      Step step) {
-  auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return view.status();
+  KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
   TestResults results;
-  for (const auto& [name, host] : view->hosts()) {
+  for (const auto& [name, host] : view.hosts()) {
     if (host.live && (step == Step::kTest || results.empty())) results.try_emplace(name);
   }
   if (results.empty()) {
@@ -53,17 +52,16 @@ absl::StatusOr<TestResults> AskHosts(const Context& context, const model::Backup
   }
   model::TargetTest test{.target = target, .moved = step == Step::kAdopt};
   if (step != Step::kTest) test.creator = results.begin()->first;
-  const auto lease = context.client.leases().Grant(240);
-  if (!lease.ok()) return lease.status();
+  KEELSON_TRY_VALUE(lease, context.client.leases().Grant(240));
   const std::string id = RandomId();
   const model::Millis start = context.now();
-  absl::Status status = targets::PutRecord(context.client.kv(), {id}, test, {.lease = lease->id});
+  absl::Status status = targets::PutRecord(context.client.kv(), {id}, test, {.lease = lease.id});
   const auto tested = [&](const model::ClusterView& next) {
     return status::ReachedIf(CollectResults(next, id, context.now() - start, &results));
   };
   control::ClusterWatch watch(context);
   if (status.ok()) status = watch.WaitFor(tested, {.needs_scheduler = false}).Get().status();
-  context.client.leases().Revoke(lease->id).IgnoreError();
+  context.client.leases().Revoke(lease.id).IgnoreError();
   if (!status.ok()) return status;
   return results;
 }
@@ -73,17 +71,16 @@ absl::StatusOr<targets::RecoveryFile> UpdatedFile(const Context& context, const 
   auto file = targets::ReadRecoveryFile(path);
   if (absl::IsNotFound(file.status())) file = targets::RecoveryFile();
   if (!file.ok()) return file;
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return view.status();
-  for (const auto& [key, target] : view->records().Of<model::BackupTarget>()) {
-    const auto stored = targets::Unseal(context.client.kv(), target, targets::Reader::kAdmin);
-    if (!stored.ok()) return stored.status();
-    Definition& entry = file->targets.try_emplace(key.name, *stored).first->second;
-    if (entry.password != stored->password) {
+  KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
+  for (const auto& [key, target] : view.records().Of<model::BackupTarget>()) {
+    KEELSON_TRY_VALUE(stored,
+                      targets::Unseal(context.client.kv(), target, targets::Reader::kAdmin));
+    Definition& entry = file->targets.try_emplace(key.name, stored).first->second;
+    if (entry.password != stored.password) {
       return absl::FailedPreconditionError(absl::StrCat(path, " has other passwords for ", key.name,
                                                         " than this cluster; name another file"));
     }
-    entry = *stored;
+    entry = stored;
   }
   return file;
 }
@@ -129,78 +126,73 @@ absl::Status CheckFinalized(const Context& context, const NewTarget& target) {
 }  // namespace
 
 absl::StatusOr<TestResults> TestTarget(const Context& context, const std::string& name) {
-  const auto record = targets::GetRecord<model::BackupTarget>(context.client.kv(), {name});
-  if (!record.ok()) return record.status();
-  const std::optional<model::BackupTarget>& target = *record;
+  KEELSON_TRY_VALUE(record, targets::GetRecord<model::BackupTarget>(context.client.kv(), {name}));
+  const std::optional<model::BackupTarget>& target = record;
   return target ? AskHosts(context, *target, Step::kTest) : targets::NoSuchTarget(name);
 }
 
 absl::Status InstallTarget(const Context& context, const std::string& name,
                            const Definition& definition) {
-  if (absl::Status valid = CheckTargetName(name); !valid.ok()) return valid;
+  KEELSON_TRY(CheckTargetName(name));
   const auto view = control::ReadCluster(context).Get();
-  auto target = view.ok() ? targets::Seal(context.client.kv(), definition) : view.status();
-  if (!target.ok()) return target.status();
+  KEELSON_TRY_VALUE(target,
+                    view.ok() ? targets::Seal(context.client.kv(), definition) : view.status());
   for (const auto& [key, other] : view->records().Of<model::BackupTarget>()) {
-    if (key.name != name && other.location == target->location) {
+    if (key.name != name && other.location == target.location) {
       return absl::AlreadyExistsError("the target " + key.name + " has this location already");
     }
   }
   // A new location must have the backups already, whose ages the cluster goes on showing.
   const auto* const former = view->records().Find<model::BackupTarget>({name});
-  const bool moves = former != nullptr && former->location != target->location;
-  target->marker = RandomId();
+  const bool moves = former != nullptr && former->location != target.location;
+  target.marker = RandomId();
   for (const Step step : {moves ? Step::kAdopt : Step::kPrepare, Step::kTest}) {
-    auto results = AskHosts(context, *target, step);
-    if (!results.ok()) return results.status();
-    target->append_only |= results->begin()->second.append_only;
+    KEELSON_TRY_VALUE(results, AskHosts(context, target, step));
+    target.append_only |= results.begin()->second.append_only;
     // One host cannot tell whether the others share its directory.
-    if (step != Step::kTest && !results->begin()->second.error) continue;
-    if (const absl::Status passed = targets::Evaluate(*results); !passed.ok()) {
+    if (step != Step::kTest && !results.begin()->second.error) continue;
+    if (const absl::Status passed = targets::Evaluate(results); !passed.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat("the target ", name, " was not stored: ", passed.message(),
                        moves ? "; copy all files of its former location there first" : ""));
     }
   }
-  return targets::PutRecord(context.client.kv(), {name}, *target);
+  return targets::PutRecord(context.client.kv(), {name}, target);
 }
 
 absl::Status AddTarget(const Context& context, const NewTarget& target) {
   absl::Status status = CheckTargetName(target.name);
   if (status.ok()) status = CheckFinalized(context, target);
-  auto file = status.ok() ? UpdatedFile(context, target.recovery_file) : status;
-  if (!file.ok()) return file.status();
-  const Definition definition = DefinitionFor(target, *file);
-  file->untested[target.name] = definition;
+  KEELSON_TRY_VALUE(file, status.ok() ? UpdatedFile(context, target.recovery_file) : status);
+  const Definition definition = DefinitionFor(target, file);
+  file.untested[target.name] = definition;
   status = definition.OfTests().status();
-  if (status.ok()) status = targets::WriteRecoveryFile(target.recovery_file, *file);
+  if (status.ok()) status = targets::WriteRecoveryFile(target.recovery_file, file);
   if (status.ok()) status = EnsureLineage(context.client.kv());
   if (status.ok()) status = InstallTarget(context, target.name, definition);
   if (!status.ok()) return status;
-  file->untested.erase(target.name);
-  file->targets[target.name] = definition;
-  return targets::WriteRecoveryFile(target.recovery_file, *file);
+  file.untested.erase(target.name);
+  file.targets[target.name] = definition;
+  return targets::WriteRecoveryFile(target.recovery_file, file);
 }
 
 absl::Status SaveRecoveryFile(const Context& context, const std::string& path) {
-  const auto file = UpdatedFile(context, path);
-  if (!file.ok()) return file.status();
-  if (!file->targets.empty()) return targets::WriteRecoveryFile(path, *file);
+  KEELSON_TRY_VALUE(file, UpdatedFile(context, path));
+  if (!file.targets.empty()) return targets::WriteRecoveryFile(path, file);
   return absl::FailedPreconditionError("the cluster has no target; run `kvctl backup-target add`");
 }
 
 absl::Status RemoveTarget(const Context& context, const std::string& name) {
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return view.status();
-  if (view->records().Find<model::BackupTarget>({name}) == nullptr) {
+  KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
+  if (view.records().Find<model::BackupTarget>({name}) == nullptr) {
     return targets::NoSuchTarget(name);
   }
-  const auto* const setting = view->records().Find<model::BackupSetting>({});
+  const auto* const setting = view.records().Find<model::BackupSetting>({});
   if (setting != nullptr && setting->target == name) {
     return absl::FailedPreconditionError(
         name + " is the default target; change that first with `kvctl backup-target default`");
   }
-  for (const auto& [id, app] : view->apps()) {
+  for (const auto& [id, app] : view.apps()) {
     if (app.application() == nullptr) continue;
     if (const auto spec = model::BackupSpecOf(*app.application());
         spec.ok() && spec->target == name) {

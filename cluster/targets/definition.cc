@@ -1,6 +1,7 @@
 #include "cluster/targets/definition.h"
 
 #include "absl/strings/escaping.h"
+#include "base/try.h"
 #include "client/keelson/secrets.h"
 #include "cluster/model/codec.h"
 
@@ -25,11 +26,10 @@ namespace {
 
 absl::StatusOr<restic::Access> AccessTo(const Definition& target, const std::string& repository,
                                         const std::string& password) {
-  const auto location = restic::ParseLocation(target.location);
-  if (!location.ok()) return location.status();
-  restic::Access access{*location, password, target.credentials};
-  if (absl::Status valid = restic::Validate(access); !valid.ok()) return valid;
-  access.location = location->Below(repository);
+  KEELSON_TRY_VALUE(location, restic::ParseLocation(target.location));
+  restic::Access access{location, password, target.credentials};
+  KEELSON_TRY(restic::Validate(access));
+  access.location = location.Below(repository);
   return access;
 }
 
@@ -81,10 +81,9 @@ absl::StatusOr<model::BackupTarget> Seal(const client::Kv& kv, const Definition&
                              .password = definition.password,
                              .credentials = definition.credentials};
   model::BackupTarget target{.location = definition.location};
-  absl::Status status = SealValue(kv, model::EncodeText(for_hosts), &target.for_hosts);
-  if (status.ok()) status = SealValue(kv, definition.cluster_password, &target.for_managers);
-  if (status.ok()) status = SealValue(kv, definition.recovery_key, &target.for_admins);
-  if (!status.ok()) return status;
+  KEELSON_TRY(SealValue(kv, model::EncodeText(for_hosts), &target.for_hosts));
+  KEELSON_TRY(SealValue(kv, definition.cluster_password, &target.for_managers));
+  KEELSON_TRY(SealValue(kv, definition.recovery_key, &target.for_admins));
   return target;
 }
 

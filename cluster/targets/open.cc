@@ -1,6 +1,7 @@
 #include "cluster/targets/open.h"
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/targets/definition.h"
 #include "cluster/targets/probe.h"
 #include "cluster/targets/records.h"
@@ -11,14 +12,12 @@ namespace {
 // Without `app`, opens the repository of the cluster.
 absl::StatusOr<restic::Access> OpenTarget(const client::Kv& kv, const std::string& name,
                                           const std::optional<std::string>& app) {
-  const auto record = GetRecord<model::BackupTarget>(kv, {name});
-  if (!record.ok()) return record.status();
-  const std::optional<model::BackupTarget>& target = *record;
+  KEELSON_TRY_VALUE(record, GetRecord<model::BackupTarget>(kv, {name}));
+  const std::optional<model::BackupTarget>& target = record;
   if (!target) return NoSuchTarget(name);
-  if (absl::Status shared = CheckMarker(*target); !shared.ok()) return shared;
-  const auto definition = Unseal(kv, *target, app ? Reader::kHost : Reader::kManager);
-  if (!definition.ok()) return definition.status();
-  auto access = app ? definition->OfApplication(*app) : definition->OfCluster();
+  KEELSON_TRY(CheckMarker(*target));
+  KEELSON_TRY_VALUE(definition, Unseal(kv, *target, app ? Reader::kHost : Reader::kManager));
+  auto access = app ? definition.OfApplication(*app) : definition.OfCluster();
   if (access.ok()) access->append_only = target->append_only;
   return access;
 }

@@ -84,16 +84,14 @@ absl::Status TryDeleting(const restic::Repository& tests, model::TargetTestResul
 absl::Status TryTarget(const client::Kv& kv, const model::TargetTest& test,
                        model::TargetTestResult* result) {
   const auto definition = Unseal(kv, test.target, Reader::kHost);
-  const auto access = definition.ok() ? definition->OfTests() : definition.status();
-  if (!access.ok()) return access.status();
-  const restic::Repository tests(*access, {.timeout = absl::Seconds(60)});
+  KEELSON_TRY_VALUE(access, definition.ok() ? definition->OfTests() : definition.status());
+  const restic::Repository tests(access, {.timeout = absl::Seconds(60)});
   if (test.creator) {
     KEELSON_TRY(PrepareTarget(test, tests));
     return IsDirectory(test.target) ? absl::OkStatus() : TryDeleting(tests, result);
   }
-  absl::Status status = CheckMarker(test.target);
-  if (status.ok()) status = tests.Open();
-  if (!status.ok()) return status;
+  KEELSON_TRY(CheckMarker(test.target));
+  KEELSON_TRY(tests.Open());
   return SaveSample(tests).status();
 }
 

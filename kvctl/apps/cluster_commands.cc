@@ -5,6 +5,7 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "base/point_in_time.h"
+#include "base/try.h"
 #include "cluster/recovery/full_backup.h"
 #include "cluster/recovery/recover.h"
 #include "cluster/targets/recovery_file.h"
@@ -53,8 +54,7 @@ ExitCode RunClusterBackup(Invocation& invocation) {
 absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
   const std::string& path = invocation.arguments()[0];
-  const auto file = targets::ReadRecoveryFile(path == "-" ? "/dev/stdin" : path);
-  if (!file.ok()) return file.status();
+  KEELSON_TRY_VALUE(file, targets::ReadRecoveryFile(path == "-" ? "/dev/stdin" : path));
   const auto set_of = [&flags](const char* flag) {
     return std::set<std::string>(flags.List(flag).begin(), flags.List(flag).end());
   };
@@ -63,9 +63,9 @@ absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& 
                                     .dry_run = flags.Bool("dry-run"),
                                     .kvd = FindKvd(invocation),
                                     .report = ReportToStderr(invocation)};
-  if (!flags.Given("target")) request.targets = file->targets;
+  if (!flags.Given("target")) request.targets = file.targets;
   for (const std::string& name : flags.List("target")) {
-    const auto& known = file->targets.contains(name) ? file->targets : file->untested;
+    const auto& known = file.targets.contains(name) ? file.targets : file.untested;
     if (!known.contains(name))
       return absl::InvalidArgumentError(absl::StrCat(path, " has no target ", name));
     request.targets[name] = known.at(name);
@@ -74,9 +74,8 @@ absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& 
     return absl::InvalidArgumentError(path + " has no tested target; --target selects another");
   }
   if (!flags.Given("at")) return request;
-  const auto at = ParsePointInTime(flags.String("at"), absl::Now(), absl::LocalTimeZone());
-  if (!at.ok()) return at.status();
-  request.at = absl::ToUnixMillis(*at);
+  KEELSON_TRY_VALUE(at, ParsePointInTime(flags.String("at"), absl::Now(), absl::LocalTimeZone()));
+  request.at = absl::ToUnixMillis(at);
   return request;
 }
 

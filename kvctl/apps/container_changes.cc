@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/try.h"
 #include "cluster/control/apps/jobs.h"
 #include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/rollout_output.h"
@@ -28,23 +29,19 @@ absl::StatusOr<std::vector<Container>> ContainersOf(const Session& session, cons
 }
 
 absl::StatusOr<int> StartSelection(Session& session, const control::ServiceSelection& selection) {
-  const auto rollout = Await(session, control::StartInOrder(session.context(), selection));
-  if (!rollout.ok()) return rollout.status();
-  if (session.invocation().flags().IsOn("wait")) return FollowRollout(session, *rollout);
-  return FollowStart(session, *rollout, selection.services);
+  KEELSON_TRY_VALUE(rollout, Await(session, control::StartInOrder(session.context(), selection)));
+  if (session.invocation().flags().IsOn("wait")) return FollowRollout(session, rollout);
+  return FollowStart(session, rollout, selection.services);
 }
 
 absl::StatusOr<int> SetPaused(Session& session, bool paused) {
-  const auto target = TargetOfArguments(session);
-  if (!target.ok()) return target.status();
-  auto containers = ContainersOf(session, *target);
-  if (!containers.ok()) return containers.status();
-  std::erase_if(*containers, [paused](const Container& one) {
+  KEELSON_TRY_VALUE(target, TargetOfArguments(session));
+  KEELSON_TRY_VALUE(containers, ContainersOf(session, target));
+  std::erase_if(containers, [paused](const Container& one) {
     return one.allocation.is_job() || (one.unreachable.ok() && !one.IsActive()) ||
            (paused && one.report.state == "paused");
   });
-  return CodeOf(
-      control::SetContainersPaused(session.context(), *containers, paused).Get().status());
+  return CodeOf(control::SetContainersPaused(session.context(), containers, paused).Get().status());
 }
 
 bool ConfirmRemoval(const Invocation& invocation, const std::vector<Container>& containers) {
@@ -71,18 +68,17 @@ void KeepOnlyStopped(std::vector<Container>* containers) {
 }  // namespace
 
 absl::StatusOr<int> StartContainers(Session& session) {
-  auto target = TargetOfArguments(session);
-  if (!target.ok()) return target.status();
-  if (!target->deployed) return control::NoSuchApplication(target->app);
-  for (const std::string& name : target->named) {
-    if (target->deployed->services.contains(name)) continue;
+  KEELSON_TRY_VALUE(target, TargetOfArguments(session));
+  if (!target.deployed) return control::NoSuchApplication(target.app);
+  for (const std::string& name : target.named) {
+    if (target.deployed->services.contains(name)) continue;
     return control::Refused(absl::NotFoundError(
         absl::StrCat(name, " has no container to start; deploy it with `up` or `create`")));
   }
-  control::ServiceNames& services = target->selection.services;
-  services = control::WithDependencies(*target->deployed, services);
-  auto code = StartSelection(session, target->selection);
-  if (code.value_or(kFailed) == kOk) WarnOfUndeliveredEdits(session, *target);
+  control::ServiceNames& services = target.selection.services;
+  services = control::WithDependencies(*target.deployed, services);
+  auto code = StartSelection(session, target.selection);
+  if (code.value_or(kFailed) == kOk) WarnOfUndeliveredEdits(session, target);
   return code;
 }
 
@@ -110,11 +106,10 @@ absl::StatusOr<int> RestartContainers(Session& session) {
 }
 
 absl::StatusOr<int> KillContainers(Session& session) {
-  const auto target = TargetOfArguments(session);
-  if (!target.ok()) return target.status();
+  KEELSON_TRY_VALUE(target, TargetOfArguments(session));
   const std::string& signal = session.invocation().flags().String("signal");
   const auto count =
-      Await(session, control::KillServices(session.context(), target->selection, signal));
+      Await(session, control::KillServices(session.context(), target.selection, signal));
   if (count.ok() && *count == 0) session.invocation().err() << "No container to kill\n";
   return CodeOf(count.status());
 }
@@ -125,19 +120,16 @@ absl::StatusOr<int> UnpauseContainers(Session& session) { return SetPaused(sessi
 absl::StatusOr<int> RemoveStoppedContainers(Session& session) {
   const Invocation& invocation = session.invocation();
   const control::Context& context = session.context();
-  const auto target = TargetOfArguments(session);
-  if (!target.ok()) return target.status();
-  if (invocation.flags().Bool("stop") && target->deployed) {
-    const auto stopped = Await(session, control::StopInOrder(context, target->selection));
-    if (!stopped.ok()) return stopped.status();
+  KEELSON_TRY_VALUE(target, TargetOfArguments(session));
+  if (invocation.flags().Bool("stop") && target.deployed) {
+    KEELSON_TRY(Await(session, control::StopInOrder(context, target.selection)).status());
   }
-  auto containers = ContainersOf(session, *target);
-  if (!containers.ok()) return containers.status();
-  KeepOnlyStopped(&*containers);
-  if (containers->empty()) invocation.err() << "No stopped containers\n";
-  if (containers->empty() || !ConfirmRemoval(invocation, *containers)) return 0;
-  control::ServiceSelection selection{.app = target->app};
-  for (const Container& one : *containers) {
+  KEELSON_TRY_VALUE(containers, ContainersOf(session, target));
+  KeepOnlyStopped(&containers);
+  if (containers.empty()) invocation.err() << "No stopped containers\n";
+  if (containers.empty() || !ConfirmRemoval(invocation, containers)) return 0;
+  control::ServiceSelection selection{.app = target.app};
+  for (const Container& one : containers) {
     selection.services.insert(one.allocation.service());
     if (!one.allocation.is_job()) continue;
     const absl::Status removed = control::RemoveJob(context, one.task.slot.service).Get().status();
@@ -152,20 +144,18 @@ absl::StatusOr<int> RemoveStoppedContainers(Session& session) {
 
 absl::StatusOr<int> WaitForContainers(Session& session) {
   const Invocation& invocation = session.invocation();
-  const auto target = TargetOfArguments(session);
-  if (!target.ok()) return target.status();
-  const auto exited =
-      Await(session, control::WaitForExits(session.context(), target->app, target->named));
-  if (!exited.ok()) return exited.status();
-  for (const Container& one : *exited) {
+  KEELSON_TRY_VALUE(target, TargetOfArguments(session));
+  KEELSON_TRY_VALUE(
+      exited, Await(session, control::WaitForExits(session.context(), target.app, target.named)));
+  for (const Container& one : exited) {
     invocation.out() << "container \"" << one.task.container << "\" exited with status code "
                      << one.status.exit_code << "\n";
   }
   if (invocation.flags().Bool("down-project")) {
-    auto code = RemoveWholeApplication(session, target->app);
+    auto code = RemoveWholeApplication(session, target.app);
     if (code.value_or(1) != 0) return code;
   }
-  return static_cast<int>(exited->back().status.exit_code);
+  return static_cast<int>(exited.back().status.exit_code);
 }
 
 }  // namespace keelson::kvctl

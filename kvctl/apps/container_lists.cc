@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/volumes/volumes.h"
 #include "cluster/drivers/engine/image_name.h"
@@ -26,13 +27,12 @@ using control::Container;
 // Without names it includes the services that the project lacks or does not enable.
 absl::StatusOr<std::vector<Container>> ListNamed(const Session& session,
                                                  std::vector<std::string> named) {
-  const auto target = FindTarget(session, std::move(named));
-  if (!target.ok()) return target.status();
-  auto containers = control::ListContainers(session.context(), target->app, target->named).Get();
+  KEELSON_TRY_VALUE(target, FindTarget(session, std::move(named)));
+  auto containers = control::ListContainers(session.context(), target.app, target.named).Get();
   if (!containers.ok()) return containers;
   const ParsedFlags& flags = session.invocation().flags();
-  if (flags.Has("orphans") && !flags.Bool("orphans") && target->project && target->named.empty()) {
-    const JsonValue& services = *target->project->model.Find("services");
+  if (flags.Has("orphans") && !flags.Bool("orphans") && target.project && target.named.empty()) {
+    const JsonValue& services = *target.project->model.Find("services");
     std::erase_if(*containers, [&](const auto& one) { return !services.Find(one.service); });
   }
   for (const Container& one : *containers) {
@@ -118,15 +118,14 @@ absl::StatusOr<int> ListContainers(Session& session) {
     if (!filter.starts_with(kKey)) return absl::InvalidArgumentError("--filter: give status=STATE");
     states.push_back(filter.substr(kKey.size()));
   }
-  auto containers = ListNamed(session, invocation.arguments());
-  if (!containers.ok()) return containers.status();
-  std::erase_if(*containers, [&](const Container& one) {
+  KEELSON_TRY_VALUE(containers, ListNamed(session, invocation.arguments()));
+  std::erase_if(containers, [&](const Container& one) {
     if (!states.empty()) return !absl::c_linear_search(states, one.report.state);
     return !flags.Bool("all") && (!one.IsActive() || one.allocation.is_job());
   });
   std::vector<std::string> lines;
   std::vector<Record> records;
-  for (const Container& one : *containers) {
+  for (const Container& one : containers) {
     lines.push_back(flags.Bool("quiet") ? one.task.container : one.service);
     records.push_back(ContainerRecord(one, !flags.Bool("no-trunc"), absl::Now()));
   }
@@ -134,9 +133,7 @@ absl::StatusOr<int> ListContainers(Session& session) {
     PrintDistinct(lines, invocation.out());
     return session.ListingExitCode();
   }
-  const absl::Status printed =
-      PrintRecords(records, ContainerLayout(), FormatOf(invocation), invocation.out());
-  if (!printed.ok()) return printed;
+  KEELSON_TRY(PrintRecords(records, ContainerLayout(), FormatOf(invocation), invocation.out()));
   return session.ListingExitCode();
 }
 
@@ -144,11 +141,10 @@ absl::StatusOr<int> ListProjects(Session& session) {
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
   if (auto valid = MatchesNameFilters(flags.List("filter"), ""); !valid.ok()) return valid.status();
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return view.status();
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context()).Get());
   std::vector<Record> records;
-  for (const auto& [app, details] : view->apps()) {
-    const std::string status = CountStates(control::ContainersIn(*view, app), flags.Bool("all"));
+  for (const auto& [app, details] : view.apps()) {
+    const std::string status = CountStates(control::ContainersIn(view, app), flags.Bool("all"));
     if (status.empty() || !*MatchesNameFilters(flags.List("filter"), app.str())) continue;
     if (flags.Bool("quiet")) invocation.out() << app.str() << "\n";
     records.push_back({JsonValue::Object({{"Name", JsonValue::Text(app.str())},
@@ -164,11 +160,10 @@ absl::StatusOr<int> ListProjects(Session& session) {
 
 absl::StatusOr<int> ListImages(Session& session) {
   const Invocation& invocation = session.invocation();
-  const auto containers = ListNamed(session, invocation.arguments());
-  if (!containers.ok()) return containers.status();
+  KEELSON_TRY_VALUE(containers, ListNamed(session, invocation.arguments()));
   std::vector<std::string> ids;
   std::vector<Record> records;
-  for (const Container& one : *containers) {
+  for (const Container& one : containers) {
     const std::string& id = one.report.image.id;
     ids.push_back(id.substr(id.find(':') + 1));
     records.push_back(ImageRecord(one, FormatOf(invocation) != "json"));
@@ -186,22 +181,20 @@ absl::StatusOr<int> ListImages(Session& session) {
 
 absl::StatusOr<int> ListVolumes(Session& session) {
   const Invocation& invocation = session.invocation();
-  const auto target = FindTarget(session, invocation.arguments(), /*may_be_absent=*/true);
-  if (!target.ok()) return target.status();
-  const auto copies = control::ListVolumes(session.context()).Get();
-  if (!copies.ok()) return copies.status();
+  KEELSON_TRY_VALUE(target, FindTarget(session, invocation.arguments(), /*may_be_absent=*/true));
+  KEELSON_TRY_VALUE(copies, control::ListVolumes(session.context()).Get());
   std::vector<std::string> names;
   std::vector<Record> records;
-  for (const control::VolumeCopy& copy : *copies) {
+  for (const control::VolumeCopy& copy : copies) {
     const bool is_own = copy.record && copy.record->kind == model::DataKind::kNamedVolume &&
-                        copy.record->owner.app() == target->app;
-    const bool is_used = absl::c_any_of(target->named, [&](const std::string& service) {
-      return copy.users.contains({target->app, service});
+                        copy.record->owner.app() == target.app;
+    const bool is_used = absl::c_any_of(target.named, [&](const std::string& service) {
+      return copy.users.contains({target.app, service});
     });
     if (!is_own || copy.state != model::VolumeCopy::State::kValid) continue;
-    if (!target->named.empty() && !is_used) continue;
+    if (!target.named.empty() && !is_used) continue;
     names.push_back(copy.name);
-    records.push_back(VolumeRecord(copy, target->deployed));
+    records.push_back(VolumeRecord(copy, target.deployed));
   }
   if (invocation.flags().Bool("quiet")) {
     PrintDistinct(names, invocation.out());
@@ -212,12 +205,11 @@ absl::StatusOr<int> ListVolumes(Session& session) {
 }
 
 absl::StatusOr<int> ListProcesses(Session& session) {
-  const auto containers = ListNamed(session, session.invocation().arguments());
-  if (!containers.ok()) return containers.status();
+  KEELSON_TRY_VALUE(containers, ListNamed(session, session.invocation().arguments()));
   Answer answer;
   JsonValue objects = JsonValue::Array();
   absl::Status failure;
-  for (const Container& one : *containers) {
+  for (const Container& one : containers) {
     if (one.unreachable.ok() && one.report.state != "running" && one.report.state != "paused")
       continue;
     const auto table = control::ListProcesses(session.context(), one).Get();
@@ -236,13 +228,12 @@ absl::StatusOr<int> PrintPort(Session& session) {
   if (!absl::SimpleAtoi(invocation.arguments()[1], &port.number)) {
     return absl::InvalidArgumentError(invocation.arguments()[1] + " is not the number of a port");
   }
-  auto containers = ListNamed(session, {service});
-  if (!containers.ok()) return containers.status();
+  KEELSON_TRY_VALUE(containers, ListNamed(session, {service}));
   const std::optional<int64_t> slot = SlotOfIndex(invocation.flags());
-  std::erase_if(*containers, [&](const Container& one) {
+  std::erase_if(containers, [&](const Container& one) {
     return !one.IsActive() || (slot && one.task.slot.number != *slot);
   });
-  for (const Container& one : *containers) {
+  for (const Container& one : containers) {
     for (const auto& [target, protocol, address, published] : control::BindingsOf(one)) {
       if (model::PortId{target, protocol} != port || published == 0) continue;
       const bool is_any = address == "0.0.0.0" || address == "::";
@@ -251,8 +242,8 @@ absl::StatusOr<int> PrintPort(Session& session) {
     }
   }
   return control::Refused(absl::NotFoundError(
-      containers->empty() ? absl::StrCat("no container of ", service, " is running")
-                          : absl::StrCat(service, " does not publish port ", port.ToString())));
+      containers.empty() ? absl::StrCat("no container of ", service, " is running")
+                         : absl::StrCat(service, " does not publish port ", port.ToString())));
 }
 
 }  // namespace keelson::kvctl

@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/target.h"
@@ -20,9 +21,8 @@ absl::StatusOr<api::EventPeriod> PeriodOf(const ParsedFlags& flags) {
   api::EventPeriod period;
   for (const auto& [name, end] : {std::pair("since", &period.since), {"until", &period.until}}) {
     if (flags.String(name).empty()) continue;
-    const auto time = ParseMoment(flags.String(name), absl::Now());
-    if (!time.ok()) return time.status();
-    *end = absl::ToUnixSeconds(*time);
+    KEELSON_TRY_VALUE(time, ParseMoment(flags.String(name), absl::Now()));
+    *end = absl::ToUnixSeconds(time);
   }
   return period;
 }
@@ -55,27 +55,23 @@ std::optional<std::string> EventLine(api::EngineEvent event, const Target& targe
 
 absl::StatusOr<int> PrintEngineEvents(Session& session) {
   const Invocation& invocation = session.invocation();
-  const auto period = PeriodOf(invocation.flags());
-  if (!period.ok()) return period.status();
-  const auto target = FindTarget(session, invocation.arguments(), /*may_be_absent=*/true);
-  if (!target.ok()) return target.status();
-  const auto hosts = session.Hosts();
-  if (!hosts.ok()) return hosts.status();
-  const auto view = control::ReadCluster(session.context(), target->app).Get();
-  if (!view.ok()) return view.status();
+  KEELSON_TRY_VALUE(period, PeriodOf(invocation.flags()));
+  KEELSON_TRY_VALUE(target, FindTarget(session, invocation.arguments(), /*may_be_absent=*/true));
+  KEELSON_TRY_VALUE(hosts, session.Hosts());
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context(), target.app).Get());
   const bool json = invocation.flags().Bool("json") ||
                     (!invocation.is_compose() && invocation.flags().String("output") == "json");
   std::mutex mutex;  // guards the output and `code`
   int code = kOk;
   const auto print = [&](const api::EngineEvent& event) {
     const std::lock_guard lock(mutex);
-    if (const auto line = EventLine(event, *target, json)) invocation.out() << *line << std::endl;
+    if (const auto line = EventLine(event, target, json)) invocation.out() << *line << std::endl;
   };
   std::vector<std::thread> readers;
-  for (const api::HostAddress& host : control::LiveAgents(*view)) {
+  for (const api::HostAddress& host : control::LiveAgents(view)) {
     readers.emplace_back([&, host] {
       const absl::Status status =
-          api::ContainerClient(**hosts, host).Events(target->app.str(), *period, print);
+          api::ContainerClient(*hosts, host).Events(target.app.str(), period, print);
       if (status.ok()) return;
       const std::lock_guard lock(mutex);
       invocation.err() << "The events of " << host.name << " are missing: " << status.message()
@@ -93,19 +89,16 @@ absl::StatusOr<int> ExportContainer(Session& session) {
   if (name.empty() && invocation.out_is_terminal()) {
     return absl::InvalidArgumentError("the archive would go to a terminal; use -o FILE or a pipe");
   }
-  const auto target = FindTarget(session, invocation.arguments());
-  if (!target.ok()) return target.status();
-  const auto hosts = session.Hosts();
-  if (!hosts.ok()) return hosts.status();
-  const model::ServiceId service{target->app, target->named.front()};
-  const auto task =
-      control::FindTask(session.context(), service, SlotOfIndex(invocation.flags())).Get();
-  if (!task.ok()) return task.status();
+  KEELSON_TRY_VALUE(target, FindTarget(session, invocation.arguments()));
+  KEELSON_TRY_VALUE(hosts, session.Hosts());
+  const model::ServiceId service{target.app, target.named.front()};
+  KEELSON_TRY_VALUE(
+      task, control::FindTask(session.context(), service, SlotOfIndex(invocation.flags())).Get());
   const auto file = SaveFile::Create(name.empty() ? "-" : name, invocation.out());
   if (!file.ok()) return control::Refused(file.status());
   absl::Status status;
   const absl::Status read =
-      api::ContainerClient(**hosts, task->host).Export(task->container, [&](std::string_view part) {
+      api::ContainerClient(*hosts, task.host).Export(task.container, [&](std::string_view part) {
         status = (*file)->Append(part);
         return status.ok();
       });

@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/try.h"
 #include "cluster/control/apps/jobs.h"
 #include "cluster/control/apps/removal.h"
 #include "cluster/control/deploy/service_selection.h"
@@ -36,26 +37,25 @@ absl::StatusOr<int> RemoveVolumes(const Session& session, const Target& target,
   const bool follows_file = invocation.is_compose() && target.project;
   control::UseVolumesOfFile(target.project ? VolumesOfFile(*target.project) : model::VolumeSpecs(),
                             follows_file ? Unlisted::kKeep : Unlisted::kRemove, &removal);
-  const auto removed =
-      control::RemoveVolumesOf(session.context(), removal, DisposalOf(invocation)).Get();
-  if (!removed.ok()) return removed.status();
+  KEELSON_TRY_VALUE(
+      removed, control::RemoveVolumesOf(session.context(), removal, DisposalOf(invocation)).Get());
   NoteUnpurgedEntries(session, target.app.str());
-  if (!knows_volumes && !removed->unlisted.empty()) {
-    invocation.err() << "Warning: " << absl::StrJoin(removed->unlisted, ", ")
+  if (!knows_volumes && !removed.unlisted.empty()) {
+    invocation.err() << "Warning: " << absl::StrJoin(removed.unlisted, ", ")
                      << " may be external and stayed; name the compose file with --file, or use "
                         "`kvctl volume rm`\n";
     return kOk;
   }
   // As in Docker Compose, the file limits the removal.
-  for (const std::string& name : removed->unlisted) {
+  for (const std::string& name : removed.unlisted) {
     invocation.err() << "Warning: " << name << " stayed, because " << target.app.str()
                      << " does not declare it now; `kvctl volume rm " << name << "` removes it\n";
   }
-  if (!removal.was_known && removed->count == 0)
+  if (!removal.was_known && removed.count == 0)
     return WarnOfUnknownApplication(invocation, target.app);
   ResultStream(invocation) << target.app.str()
-                           << (removed->count > 0 ? " is gone with its volumes\n"
-                                                  : " is gone; no volume was removed\n");
+                           << (removed.count > 0 ? " is gone with its volumes\n"
+                                                 : " is gone; no volume was removed\n");
   return kOk;
 }
 
@@ -72,9 +72,8 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
   const control::Context& context = session.context();
   const model::AppId& app = target.app;
   const auto policy = volumes ? control::VolumePolicy::kRemove : control::VolumePolicy::kKeep;
-  const auto removal = control::RemoveApplication(context, app, policy).Get();
-  if (!removal.ok()) return removal.status();
-  if (removal->was_known) {
+  KEELSON_TRY_VALUE(removal, control::RemoveApplication(context, app, policy).Get());
+  if (removal.was_known) {
     const auto waited = session.WaitInterruptibly(control::WaitForRemoval(context, app));
     if (!waited) {
       const ExitCode code = ReportDetached(invocation, app);
@@ -86,9 +85,9 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
       return waited->status();
     }
   }
-  if (removal->was_known) NoteRemoval(target, volumes);
-  if (volumes) return RemoveVolumes(session, target, *removal);
-  if (!removal->was_known) return WarnOfUnknownApplication(invocation, app);
+  if (removal.was_known) NoteRemoval(target, volumes);
+  if (volumes) return RemoveVolumes(session, target, removal);
+  if (!removal.was_known) return WarnOfUnknownApplication(invocation, app);
   ResultStream(invocation) << app.str() << " is gone; its volumes are kept\n";
   return kOk;
 }
@@ -171,15 +170,13 @@ absl::StatusOr<int> RemoveTarget(Session& session, const Target& target) {
   if (!target.deployed || (is_plain && !target.selection.stop_timeout)) {
     return RemoveApplication(session, target, volumes);
   }
-  const auto containers = control::ListContainers(session.context(), target.app, {}).Get();
-  if (!containers.ok()) return containers.status();
-  for (const control::Container& one : *containers) {
+  KEELSON_TRY_VALUE(containers, control::ListContainers(session.context(), target.app, {}).Get());
+  for (const control::Container& one : containers) {
     const bool stays = !target.selection.services.contains(one.service) && !one.allocation.is_job();
-    if (stays) return RemoveServices(session, target, *containers);
+    if (stays) return RemoveServices(session, target, containers);
   }
-  if (!target.named.empty()) return RemoveServices(session, target, *containers);
-  const auto stopped = Await(session, control::StopInOrder(session.context(), target.selection));
-  if (!stopped.ok()) return stopped.status();
+  if (!target.named.empty()) return RemoveServices(session, target, containers);
+  KEELSON_TRY(Await(session, control::StopInOrder(session.context(), target.selection)).status());
   return RemoveApplication(session, target, volumes);
 }
 

@@ -1,5 +1,6 @@
 // node drain: move the containers and the volumes of a host to other hosts.
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/hosts/drain.h"
 #include "cluster/schedule/data_balance.h"
@@ -16,17 +17,15 @@ struct Evacuation {
 };
 
 absl::StatusOr<Evacuation> StartEvacuation(const Session& session, const std::string& host) {
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return view.status();
-  const schedule::DataMoves plan = schedule::PlanEvacuation(*view, host, session.context().now());
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context()).Get());
+  const schedule::DataMoves plan = schedule::PlanEvacuation(view, host, session.context().now());
   for (const auto& [name, why] : plan.staying)
     session.invocation().err() << name << " stays on " << host << ": " << why.message() << "\n";
-  auto ids = StartMoves(session, plan.moves);
-  if (!ids.ok()) return ids.status();
-  for (const control::MoveStatus& earlier : control::MovesIn(*view)) {
-    if (!earlier.move.is_finished() && earlier.move.from == host) ids->push_back(earlier.id);
+  KEELSON_TRY_VALUE(ids, StartMoves(session, plan.moves));
+  for (const control::MoveStatus& earlier : control::MovesIn(view)) {
+    if (!earlier.move.is_finished() && earlier.move.from == host) ids.push_back(earlier.id);
   }
-  return Evacuation{*std::move(ids), plan.staying.empty()};
+  return Evacuation{std::move(ids), plan.staying.empty()};
 }
 
 ExitCode FollowDrain(Session& session, const std::string& host, const Evacuation& data) {

@@ -1,6 +1,7 @@
 // exec: run a program in a container, on any host.
 #include <utility>
 
+#include "base/try.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/project_flags.h"
 #include "kvctl/apps/remote_terminal.h"
@@ -11,32 +12,30 @@ namespace keelson::kvctl {
 
 absl::StatusOr<int> Exec(Session& session) {
   Invocation& invocation = session.invocation();
-  const auto words = ProgramWords(invocation);
-  if (!words.ok()) return words.status();
-  if (words->empty()) {
+  KEELSON_TRY_VALUE(words, ProgramWords(invocation));
+  if (words.empty()) {
     return absl::InvalidArgumentError("the program is missing: kvctl exec SERVICE PROGRAM");
   }
   const auto app = ProjectName(invocation);
   if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
-  const auto hosts = session.Hosts();
-  if (!hosts.ok()) return hosts.status();
+  KEELSON_TRY_VALUE(hosts, session.Hosts());
   const ParsedFlags& flags = invocation.flags();
   const model::ServiceId service{*app, invocation.arguments()[0]};
-  const auto container =
-      control::FindRunningContainer(session.context(), service, SlotOfIndex(flags)).Get();
-  if (!container.ok()) return container.status();
-  const control::TaskLocation& task = container->task;
+  KEELSON_TRY_VALUE(
+      container,
+      control::FindRunningContainer(session.context(), service, SlotOfIndex(flags)).Get());
+  const control::TaskLocation& task = container.task;
   const api::ProgramOptions options{.container = task.container,
-                                    .words = *words,
+                                    .words = words,
                                     .terminal = WantsTerminal(invocation),
                                     .input = flags.Bool("interactive"),
                                     .user = flags.String("user"),
                                     .directory = flags.String("workdir"),
                                     .environment = ProgramVariables(invocation)};
   if (flags.Bool("detach")) {
-    return CodeOf(api::ContainerClient(**hosts, task.host).StartProcess(options));
+    return CodeOf(api::ContainerClient(*hosts, task.host).StartProcess(options));
   }
-  const auto program = (*hosts)->Exec(task.host, options);
+  const auto program = hosts->Exec(task.host, options);
   EndProcess(invocation, AttachStreams(invocation, *program, options.terminal));
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/control/containers/attachment.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "kvctl/apps/log_output.h"
@@ -82,8 +83,7 @@ absl::StatusOr<int> FollowAndStop(Session& session, const control::Rollout& roll
   if (interrupted || attachment.abort_code()) {
     invocation.err() << (interrupted ? "Stopping the services; press Ctrl-C again to kill them\n"
                                      : "Aborting on container exit\n");
-    const absl::Status stopped = StopAndDrain(session, selection, attachment);
-    if (!stopped.ok()) return stopped;
+    KEELSON_TRY(StopAndDrain(session, selection, attachment));
   }
   if (interrupted) return kComposeInterrupted;
   const std::string& source = invocation.flags().String("exit-code-from");
@@ -104,31 +104,27 @@ bool AbortsOnExit(const ParsedFlags& flags) {
 absl::Status RunInForeground(Session& session, const compose::Project& project,
                              control::DeployRequest request) {
   const Invocation& invocation = session.invocation();
-  auto options = AttachmentOf(invocation, project, request);
-  if (!options.ok()) return options.status();
-  const auto timeout = StopTimeoutOf(invocation.flags());
-  if (!timeout.ok()) return timeout.status();
+  KEELSON_TRY_VALUE(options, AttachmentOf(invocation, project, request));
+  KEELSON_TRY_VALUE(timeout, StopTimeoutOf(invocation.flags()));
   const control::ServiceSelection selection{
-      options->app, control::NamedOrAll(request.package.application, request.services), *timeout};
+      options.app, control::NamedOrAll(request.package.application, request.services), timeout};
   LogPrinter printer(invocation, LogStyleOf(invocation));
-  for (const std::string& service : options->logged)
+  for (const std::string& service : options.logged)
     printer.Reserve({{{selection.app, service}, 1}});
-  options->on_line = [&](const control::Container& container, const api::LogEntry& entry) {
+  options.on_line = [&](const control::Container& container, const api::LogEntry& entry) {
     std::ostream& out = entry.error ? invocation.err() : invocation.out();
     printer.Print(container.task, entry, out);
     out.flush();
   };
-  options->on_exit = [&](const control::Container& container) {
+  options.on_exit = [&](const control::Container& container) {
     invocation.out() << printer.NameOf(container.task) << " exited with code "
                      << container.status.exit_code << std::endl;
   };
-  control::Attachment attachment(session.context(), *std::move(options));
+  control::Attachment attachment(session.context(), std::move(options));
   if (const auto skipped = attachment.SkipEarlierOutput().Get(); !skipped.ok())
     return skipped.status();
-  const auto rollout = control::Deploy(session.context(), std::move(request)).Get();
-  if (!rollout.ok()) return rollout.status();
-  EndProcess(invocation,
-             Conclude(session, FollowAndStop(session, *rollout, selection, attachment)));
+  KEELSON_TRY_VALUE(rollout, control::Deploy(session.context(), std::move(request)).Get());
+  EndProcess(invocation, Conclude(session, FollowAndStop(session, rollout, selection, attachment)));
 }
 
 }  // namespace keelson::kvctl

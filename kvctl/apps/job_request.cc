@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/try.h"
 #include "cluster/compose/dotenv.h"
 #include "cluster/compose/overrides.h"
 #include "cluster/compose/text.h"
@@ -49,9 +50,8 @@ absl::Status ReadEntrypoint(const Invocation& invocation, control::JobRequest* r
   if (!text) return absl::OkStatus();
   request->entrypoint.emplace(1, *text);
   if (!invocation.is_compose()) return absl::OkStatus();
-  const auto split = compose::SplitCommand(*text);
-  if (!split.ok()) return split.status();
-  if (!split->words.empty()) request->entrypoint = split->words;
+  KEELSON_TRY_VALUE(split, compose::SplitCommand(*text));
+  if (!split.words.empty()) request->entrypoint = split.words;
   request->drop_command = true;
   return absl::OkStatus();
 }
@@ -112,26 +112,24 @@ absl::StatusOr<model::ApplicationSpec> PrepareFromProject(const Session& session
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
   const model::VolumeSpecs own_volumes = VolumesOfFile(project);
-  if (absl::Status status = OverrideService(flags, service, &project); !status.ok()) return status;
+  KEELSON_TRY(OverrideService(flags, service, &project));
   auto package = PackProject(invocation, project);
   if (!package.ok()) return absl::InvalidArgumentError(package.status().message());
   control::ServiceNames started = {service};
   if (!flags.Bool("no-deps"))
     started = control::SelectedServices(package->application, {service}, {});
   WarnOfSecondWriters(invocation, FindSecondWriters(session, package->application, started));
-  const auto images = ImageOptionsOf(flags);
-  if (!images.ok()) return images.status();
-  auto orphans = OrphansToRemove(session, project);
-  if (!orphans.ok()) return orphans.status();
+  KEELSON_TRY_VALUE(images, ImageOptionsOf(flags));
+  KEELSON_TRY_VALUE(orphans, OrphansToRemove(session, project));
   std::set<std::string> borrowed;
   for (const auto& [name, volume] : package->application.volumes) {
     if (!own_volumes.contains(name)) borrowed.insert(name);
   }
   return control::PrepareJob(session.context(), {.package = *std::move(package),
                                                  .service = service,
-                                                 .images = *images,
+                                                 .images = images,
                                                  .start_dependencies = !flags.Bool("no-deps"),
-                                                 .removed = *std::move(orphans),
+                                                 .removed = std::move(orphans),
                                                  .borrowed_volumes = std::move(borrowed)})
       .Get();
 }
@@ -154,9 +152,8 @@ absl::StatusOr<control::JobRequest> PrepareJobRequest(const Session& session,
     const auto app = ProjectName(invocation);
     if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
     request->service = {*app, service};
-    const auto stored = control::ReadApplication(session.context(), *app).Get();
-    if (!stored.ok()) return stored.status();
-    const model::Release* const release = stored->ActiveRelease();
+    KEELSON_TRY_VALUE(stored, control::ReadApplication(session.context(), *app).Get());
+    const model::Release* const release = stored.ActiveRelease();
     if (release != nullptr && release->application.services.contains(service)) return request;
     // With -p alone, the compose file of this directory may be that of another application.
     if (invocation.flags().Given("project-name") && !invocation.flags().Given("file"))
@@ -167,9 +164,8 @@ absl::StatusOr<control::JobRequest> PrepareJobRequest(const Session& session,
   if (!project.ok() && !NeedsProject(invocation)) return request;
   if (!project.ok()) return absl::InvalidArgumentError(project.status().message());
   request->service = {model::AppId(project->name), service};
-  auto application = PrepareFromProject(session, service, *std::move(project));
-  if (!application.ok()) return application.status();
-  request->application = *std::move(application);
+  KEELSON_TRY_VALUE(application, PrepareFromProject(session, service, *std::move(project)));
+  request->application = std::move(application);
   return request;
 }
 

@@ -2,6 +2,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/time/clock.h"
+#include "base/try.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/log_output.h"
 #include "kvctl/apps/project_flags.h"
@@ -20,9 +21,8 @@ absl::StatusOr<std::optional<api::LogOptions>> LogOptionsOf(const Invocation& in
     return absl::InvalidArgumentError("--previous and --until cannot be combined with --follow");
   }
   if (!flags.String("since").empty()) {
-    const auto since = ParseMoment(flags.String("since"), absl::Now());
-    if (!since.ok()) return since.status();
-    options.since = absl::ToUnixSeconds(*since);
+    KEELSON_TRY_VALUE(since, ParseMoment(flags.String("since"), absl::Now()));
+    options.since = absl::ToUnixSeconds(since);
   }
   const std::string& tail = flags.String("tail");
   if (tail != "all" && !absl::SimpleAtoi(tail, &options.tail)) {
@@ -40,29 +40,27 @@ absl::StatusOr<std::optional<api::LogOptions>> LogOptionsOf(const Invocation& in
 absl::StatusOr<int> Logs(Session& session) {
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
-  const auto options = LogOptionsOf(invocation);
-  if (!options.ok()) return options.status();
+  KEELSON_TRY_VALUE(options, LogOptionsOf(invocation));
   LogStyle style = LogStyleOf(invocation);
   style.slot = SlotOfIndex(flags);
   if (!flags.String("until").empty()) {
-    const auto until = ParseMoment(flags.String("until"), absl::Now());
-    if (!until.ok()) return until.status();
-    style.until = *until;
+    KEELSON_TRY_VALUE(until, ParseMoment(flags.String("until"), absl::Now()));
+    style.until = until;
   }
   if (!invocation.is_compose()) {
     const auto app = ProjectName(invocation);
     if (!app.ok()) return absl::InvalidArgumentError(app.status().message());
     const auto show = flags.Bool("previous") ? ShowPreviousLogs : ShowLogs;
-    return show(session, *app, invocation.arguments(), **options, style);
+    return show(session, *app, invocation.arguments(), *options, style);
   }
   const auto target = FindTarget(session, invocation.arguments());
-  if (!target.ok() || !target->deployed || !*options) return CodeOf(target.status());
+  if (!target.ok() || !target->deployed || !options) return CodeOf(target.status());
   // To Docker Compose, a service without containers is no error.
   std::vector<std::string> services = target->services();
   std::erase_if(services, [&](const std::string& name) {
     return !target->deployed->services.contains(name) && !absl::StrContains(name, "-run-");
   });
-  return services.empty() ? kOk : ShowLogs(session, target->app, services, **options, style);
+  return services.empty() ? kOk : ShowLogs(session, target->app, services, *options, style);
 }
 
 std::vector<Command> LogsCommands() {

@@ -2,6 +2,7 @@
 #include <ostream>
 #include <utility>
 
+#include "base/try.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/job_request.h"
 #include "kvctl/apps/project_flags.h"
@@ -29,15 +30,13 @@ absl::StatusOr<control::TaskLocation> AwaitJobStart(Session& session,
 // Returns the exit code of the job's program.
 absl::StatusOr<int> AttachToJob(Session& session, const control::JobRequest& request,
                                 const control::StartedJob& job) {
-  const auto hosts = session.Hosts();
-  if (!hosts.ok()) return hosts.status();
-  const auto task = AwaitJobStart(session, request, job);
-  if (!task.ok()) return task.status();
+  KEELSON_TRY_VALUE(hosts, session.Hosts());
+  KEELSON_TRY_VALUE(task, AwaitJobStart(session, request, job));
   const bool terminal = request.mode == JobMode::kTerminal;
   const api::ProgramOptions options{
-      .container = task->container, .terminal = terminal, .input = request.input, .attach = true};
+      .container = task.container, .terminal = terminal, .input = request.input, .attach = true};
   // It is never destroyed, because a thread may still wait for input on its behalf.
-  api::RemoteProgram* const program = (*hosts)->Exec(task->host, options).release();
+  api::RemoteProgram* const program = hosts->Exec(task.host, options).release();
   std::optional<Stop::Listener> listener;
   if (session.invocation().is_compose()) {
     // The container then gets its stop signal, and its exit ends the stream.
@@ -72,27 +71,25 @@ std::vector<FlagSpec> JobFlags() {
 
 absl::StatusOr<int> RunJob(Session& session) {
   Invocation& invocation = session.invocation();
-  auto command = ProgramWords(invocation);
-  if (!command.ok()) return command.status();
-  const auto request = PrepareJobRequest(session, invocation.arguments()[0], *std::move(command));
-  if (!request.ok()) return request.status();
-  const auto job = control::StartJob(session.context(), *request).Get();
-  if (!job.ok()) return job.status();
-  if (request->mode != JobMode::kDetached) {
-    const auto code = AttachToJob(session, *request, *job);
+  KEELSON_TRY_VALUE(command, ProgramWords(invocation));
+  KEELSON_TRY_VALUE(request,
+                    PrepareJobRequest(session, invocation.arguments()[0], std::move(command)));
+  KEELSON_TRY_VALUE(job, control::StartJob(session.context(), request).Get());
+  if (request.mode != JobMode::kDetached) {
+    const auto code = AttachToJob(session, request, job);
     // If this fails, the job ends when its lease expires.
-    if (job->lease) control::EndAttachedJob(session.context(), *job).Get().IgnoreError();
+    if (job.lease) control::EndAttachedJob(session.context(), job).Get().IgnoreError();
     // The next command of a script may depend on the job's port, name or volumes.
-    if (job->lease && code.ok() && invocation.is_compose()) {
-      const control::ServiceNames names = {job->id.name};
-      control::WaitUntilRemoved(session.context(), job->id.app, names).Get().IgnoreError();
+    if (job.lease && code.ok() && invocation.is_compose()) {
+      const control::ServiceNames names = {job.id.name};
+      control::WaitUntilRemoved(session.context(), job.id.app, names).Get().IgnoreError();
     }
     EndProcess(invocation, Conclude(session, code));
   }
   if (invocation.is_compose()) {
-    if (const auto task = AwaitJobStart(session, *request, *job); !task.ok()) return task.status();
+    if (const auto task = AwaitJobStart(session, request, job); !task.ok()) return task.status();
   }
-  const std::string& name = job->id.name;
+  const std::string& name = job.id.name;
   invocation.out() << name << "\n";
   invocation.err() << "`kvctl logs " << name << "` shows its output; `kvctl rm " << name
                    << "` removes it\n";

@@ -5,6 +5,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "base/json.h"
+#include "base/try.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/container_records.h"
 #include "kvctl/apps/project_flags.h"
@@ -81,17 +82,15 @@ absl::StatusOr<int> PrintServiceStats(Session& session) {
   const Invocation& invocation = session.invocation();
   std::optional<model::AppId> app;
   if (!invocation.arguments().empty() || SelectsProject(invocation.flags())) {
-    const auto target = FindTarget(session, invocation.arguments());
-    if (!target.ok()) return target.status();
-    app = target->app;
+    KEELSON_TRY_VALUE(target, FindTarget(session, invocation.arguments()));
+    app = target.app;
   }
-  const auto measured =
-      control::MeasureContainers(session.context(), app, invocation.arguments()).Get();
-  if (!measured.ok()) return measured.status();
+  KEELSON_TRY_VALUE(
+      measured, control::MeasureContainers(session.context(), app, invocation.arguments()).Get());
   Answer answer{.columns = {"APPLICATION", "SERVICE", "CONTAINERS", "CPU", "MEMORY", "NET IN",
                             "NET OUT", "DISK READ", "DISK WRITTEN", "HOSTS"}};
   JsonArray services;
-  for (const control::ServiceUsage& service : control::SumByService(*measured)) {
+  for (const control::ServiceUsage& service : control::SumByService(measured)) {
     answer.rows.push_back(UsageRow(service));
     absl::StrAppend(&answer.plain, absl::StrJoin(answer.rows.back(), "\t"), "\n");
     services.Raw(UsageJson(service));
@@ -99,7 +98,7 @@ absl::StatusOr<int> PrintServiceStats(Session& session) {
   answer.json = JsonObject().Raw("services", services.Done()).Done();
   invocation.writer().Show(answer);
   session.WarnIfStale();
-  return ReportUnmeasured(session, *measured);
+  return ReportUnmeasured(session, measured);
 }
 
 }  // namespace
@@ -107,24 +106,20 @@ absl::StatusOr<int> PrintServiceStats(Session& session) {
 absl::StatusOr<int> PrintContainerStats(Session& session) {
   const Invocation& invocation = session.invocation();
   const ParsedFlags& flags = invocation.flags();
-  const auto target = FindTarget(session, invocation.arguments());
-  if (!target.ok()) return target.status();
+  KEELSON_TRY_VALUE(target, FindTarget(session, invocation.arguments()));
   const bool once = flags.Bool("no-stream");
   while (invocation.out().good()) {
-    const auto measured =
-        control::MeasureContainers(session.context(), target->app, target->named).Get();
-    if (!measured.ok()) return measured.status();
+    KEELSON_TRY_VALUE(
+        measured, control::MeasureContainers(session.context(), target.app, target.named).Get());
     std::vector<Record> records;
-    for (const control::MeasuredContainer& one : *measured) {
+    for (const control::MeasuredContainer& one : measured) {
       if (!one.container.status.running && !flags.Bool("all")) continue;
       records.push_back(UsageRecord(one, !flags.Bool("no-trunc")));
     }
     if (!once && invocation.out_is_terminal()) invocation.out() << "\x1b[H\x1b[J";
-    const absl::Status printed =
-        PrintRecords(records, UsageLayout(), FormatOf(invocation), invocation.out());
-    if (!printed.ok()) return printed;
+    KEELSON_TRY(PrintRecords(records, UsageLayout(), FormatOf(invocation), invocation.out()));
     invocation.out().flush();
-    const ExitCode code = ReportUnmeasured(session, *measured);
+    const ExitCode code = ReportUnmeasured(session, measured);
     if (once) return code;
     session.context().Sleep(absl::Seconds(1)).Get().IgnoreError();
   }

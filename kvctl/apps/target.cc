@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
+#include "base/try.h"
 #include "cluster/control/apps/known_services.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/service_selection.h"
@@ -62,24 +63,21 @@ control::ServiceNames DefaultServices(const Invocation& invocation, const Target
 absl::StatusOr<Target> FindTarget(const Session& session, std::vector<std::string> named,
                                   bool may_be_absent) {
   const Invocation& invocation = session.invocation();
-  const auto timeout = StopTimeoutOf(invocation.flags());
-  if (!timeout.ok()) return timeout.status();
+  KEELSON_TRY_VALUE(timeout, StopTimeoutOf(invocation.flags()));
   Target target{.named = std::move(named)};
-  if (absl::Status status = LoadTarget(invocation, &target); !status.ok()) return status;
-  const auto view = control::ReadCluster(session.context(), target.app).Get();
-  if (!view.ok()) return view.status();
-  if (const model::Release* const release = control::CurrentRelease(*view, target.app)) {
+  KEELSON_TRY(LoadTarget(invocation, &target));
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context(), target.app).Get());
+  if (const model::Release* const release = control::CurrentRelease(view, target.app)) {
     target.deployed = release->application;
   }
   if (!invocation.is_compose() || !target.project) {
-    const absl::Status known = control::CheckServicesExist(*view, target.app, target.named);
-    if (!known.ok()) return known;
+    KEELSON_TRY(control::CheckServicesExist(view, target.app, target.named));
   }
-  const bool is_absent = !target.deployed && view->TasksOf(target.app).empty();
+  const bool is_absent = !target.deployed && view.TasksOf(target.app).empty();
   if (is_absent && !invocation.is_compose() && !may_be_absent) {
     return control::NoSuchApplication(target.app);
   }
-  target.selection = {target.app, {target.named.begin(), target.named.end()}, *timeout};
+  target.selection = {target.app, {target.named.begin(), target.named.end()}, timeout};
   if (target.named.empty()) target.selection.services = DefaultServices(invocation, target);
   return target;
 }
@@ -126,10 +124,9 @@ absl::StatusOr<control::ServiceNames> OrphansToRemove(const Session& session,
                                                       const compose::Project& project) {
   const Invocation& invocation = session.invocation();
   const model::AppId app(project.name);
-  const auto stored = control::ReadApplication(session.context(), app).Get();
-  if (!stored.ok()) return stored.status();
-  if (stored->DesiredRelease() == nullptr) return control::ServiceNames();
-  control::ServiceNames orphans = OrphansOf(project, stored->DesiredRelease()->application);
+  KEELSON_TRY_VALUE(stored, control::ReadApplication(session.context(), app).Get());
+  if (stored.DesiredRelease() == nullptr) return control::ServiceNames();
+  control::ServiceNames orphans = OrphansOf(project, stored.DesiredRelease()->application);
   if (RemovesOrphans(invocation, project)) return orphans;
   if (!orphans.empty() && !IsVariableOn(project, "COMPOSE_IGNORE_ORPHANS")) {
     invocation.err() << "Warning: " << app.str() << " has services that the compose file lacks: "

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/try.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/cli/text_input.h"
 #include "kvctl/setup/session.h"
@@ -17,9 +18,8 @@ absl::Status ReadCredentialFile(const Invocation& invocation, const std::string&
                                 std::string* content) {
   if (!invocation.flags().Given(flag)) return absl::OkStatus();
   if (!applies) return absl::InvalidArgumentError("--" + flag + " has no effect on this location");
-  const auto text = ReadTextInput(invocation.flags().String(flag), invocation.in());
-  if (!text.ok()) return text.status();
-  *content = std::string(absl::StripAsciiWhitespace(*text));
+  KEELSON_TRY_VALUE(text, ReadTextInput(invocation.flags().String(flag), invocation.in()));
+  *content = std::string(absl::StripAsciiWhitespace(text));
   return content->empty() ? absl::InvalidArgumentError("the file of --" + flag + " is empty")
                           : absl::OkStatus();
 }
@@ -83,8 +83,7 @@ absl::Status CheckRecoveryPath(const std::string& path) {
 }
 
 absl::StatusOr<recovery::NewTarget> ReadNewTarget(const Invocation& invocation) {
-  const auto location = restic::ParseLocation(invocation.arguments()[1]);
-  if (!location.ok()) return location.status();
+  KEELSON_TRY_VALUE(location, restic::ParseLocation(invocation.arguments()[1]));
   const bool named = invocation.flags().Given("recovery-file");
   const std::string identity = IdentityOf(invocation.flags());
   if (std::error_code error;
@@ -93,20 +92,20 @@ absl::StatusOr<recovery::NewTarget> ReadNewTarget(const Invocation& invocation) 
         "pass --recovery-file FILE: it receives the passwords, without which no backup opens");
   }
   recovery::NewTarget target{.name = invocation.arguments()[0],
-                             .location = location->ToString(),
+                             .location = location.ToString(),
                              .recovery_file = named ? invocation.flags().String("recovery-file")
                                                     : RecoveryFileIn(identity)};
   restic::Credentials& given = target.credentials;
-  const bool sftp = location->kind == restic::Location::Kind::kSftp;
-  const bool s3 = location->kind == restic::Location::Kind::kS3;
-  const bool rest = location->kind == restic::Location::Kind::kRest;
+  const bool sftp = location.kind == restic::Location::Kind::kSftp;
+  const bool s3 = location.kind == restic::Location::Kind::kS3;
+  const bool rest = location.kind == restic::Location::Kind::kRest;
   absl::Status status = CheckRecoveryPath(target.recovery_file);
   status.Update(ReadCredentialFile(invocation, "ssh-key", sftp, &given.ssh_key));
   status.Update(ReadCredentialFile(invocation, "known-hosts", sftp, &given.ssh_known_hosts));
   status.Update(
-      ReadCredentialFile(invocation, "s3-cacert", s3 && location->tls, &given.ca_certificates));
+      ReadCredentialFile(invocation, "s3-cacert", s3 && location.tls, &given.ca_certificates));
   status.Update(
-      ReadCredentialFile(invocation, "rest-cacert", rest && location->tls, &given.ca_certificates));
+      ReadCredentialFile(invocation, "rest-cacert", rest && location.tls, &given.ca_certificates));
   given.s3_virtual_host = invocation.flags().Bool("s3-virtual-host");
   if (given.s3_virtual_host && !s3)
     status.Update(absl::InvalidArgumentError("--s3-virtual-host has no effect on this location"));

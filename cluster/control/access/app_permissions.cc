@@ -2,6 +2,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
+#include "base/try.h"
 #include "cluster/model/event_records.h"
 #include "cluster/model/keys.h"
 
@@ -80,10 +81,9 @@ std::vector<Permission> PermissionsToRevoke(const std::vector<Permission>& prese
 absl::StatusOr<client::AccessChange> GrantAppAccess(const client::Access& roles,
                                                     const std::string& role, const AppId& app,
                                                     AppAccess access) {
-  const auto found = roles.GetRole(role);
-  if (!found.ok()) return found.status();
-  absl::StatusOr<client::AccessChange> change = client::AccessChange{found->header};
-  for (const Permission& permission : PermissionsToGrant(found->permissions, app, access)) {
+  KEELSON_TRY_VALUE(found, roles.GetRole(role));
+  absl::StatusOr<client::AccessChange> change = client::AccessChange{found.header};
+  for (const Permission& permission : PermissionsToGrant(found.permissions, app, access)) {
     change = roles.GrantPermission(role, permission);
     if (!change.ok()) break;
   }
@@ -92,10 +92,9 @@ absl::StatusOr<client::AccessChange> GrantAppAccess(const client::Access& roles,
 
 absl::StatusOr<client::AccessChange> RevokeAppAccess(const client::Access& roles,
                                                      const std::string& role, const AppId& app) {
-  const auto found = roles.GetRole(role);
-  if (!found.ok()) return found.status();
-  absl::StatusOr<client::AccessChange> change = client::AccessChange{found->header};
-  for (const Permission& permission : PermissionsToRevoke(found->permissions, app)) {
+  KEELSON_TRY_VALUE(found, roles.GetRole(role));
+  absl::StatusOr<client::AccessChange> change = client::AccessChange{found.header};
+  for (const Permission& permission : PermissionsToRevoke(found.permissions, app)) {
     change = roles.RevokePermission(role, permission.range);
     if (!change.ok()) break;
   }

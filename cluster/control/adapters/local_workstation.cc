@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "base/bounded_read.h"
 #include "base/json_value.h"
+#include "base/try.h"
 #include "cluster/control/adapters/build_command.h"
 #include "cluster/control/adapters/offload.h"
 #include "cluster/drivers/engine/image_api.h"
@@ -79,18 +80,17 @@ Future<std::string> LocalWorkstation::ReadFile(std::string path) {
 
 Future<std::string> LocalWorkstation::EnginePlatform() {
   return Offload(client_, [this]() -> absl::StatusOr<std::string> {
-    const auto engine = FindEngine();
-    if (!engine.ok()) return engine.status();
-    return engine->platform;
+    KEELSON_TRY_VALUE(engine, FindEngine());
+    return engine.platform;
   });
 }
 
 Future<KnownImage> LocalWorkstation::InspectImage(std::string name) {
   return Offload(client_, [this, name]() -> absl::StatusOr<KnownImage> {
     if (const auto engine = FindEngine(); !engine.ok()) return engine.status();
-    const auto json = QueryDocker({"docker", "image", "inspect", "--format", "{{json .}}", name});
-    if (!json.ok()) return json.status();
-    const engine::Image image = engine::ReadImage(*json);
+    KEELSON_TRY_VALUE(json,
+                      QueryDocker({"docker", "image", "inspect", "--format", "{{json .}}", name}));
+    const engine::Image image = engine::ReadImage(json);
     KnownImage known{.reference = image.id, .since = absl::ToUnixMillis(image.named_at)};
     if (!image.fingerprint.empty()) known.fingerprint = image.fingerprint;
     if (!image.platform.empty()) known.platforms = {image.platform};
@@ -101,21 +101,20 @@ Future<KnownImage> LocalWorkstation::InspectImage(std::string name) {
 Future<Done> LocalWorkstation::BuildImage(compose::Build build, BuildOptions options,
                                           OutputCallback output) {
   return Offload(client_, [=, this]() -> absl::StatusOr<Done> {
-    const auto found = FindEngine();
-    if (!found.ok()) return found.status();
-    const bool buildx = UsesBuildxKeys(build.spec) && found->defaults_to_buildkit && HasBuildx();
-    const auto command =
-        MakeBuildCommand(build, options, buildx ? DockerBuilder::kBuildx : DockerBuilder::kBuiltIn);
-    if (!command.ok()) return command.status();
-    for (const std::string& warning : command->warnings) {
+    KEELSON_TRY_VALUE(found, FindEngine());
+    const bool buildx = UsesBuildxKeys(build.spec) && found.defaults_to_buildkit && HasBuildx();
+    KEELSON_TRY_VALUE(command,
+                      MakeBuildCommand(build, options,
+                                       buildx ? DockerBuilder::kBuildx : DockerBuilder::kBuiltIn));
+    for (const std::string& warning : command.warnings) {
       output(absl::StrCat(build.service, ": ", warning, "\n"));
     }
     engine::ToolOptions tool{.input = build.spec.dockerfile_inline.value_or(""),
-                             .variables = command->variables};
-    if (!found->defaults_to_buildkit && buildkit_ == BuildKit::kEnable) {
+                             .variables = command.variables};
+    if (!found.defaults_to_buildkit && buildkit_ == BuildKit::kEnable) {
       tool.variables.emplace_back("DOCKER_BUILDKIT=1");
     }
-    return RunDocker(command->words, output, std::move(tool));
+    return RunDocker(command.words, output, std::move(tool));
   });
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"
+#include "base/try.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/control/waits/reachability.h"
 #include "cluster/control/waits/task_reporter.h"
@@ -160,8 +161,7 @@ bool HasBegun(const model::ClusterView& view, const Rollout& rollout) {
 
 absl::StatusOr<bool> HasReached(const model::ClusterView& view, const Rollout& rollout,
                                 const std::string& service, Goal goal) {
-  const auto spec = SpecIfStillDesired(view, rollout, service);
-  if (!spec.ok()) return spec.status();
+  KEELSON_TRY_VALUE(spec, SpecIfStillDesired(view, rollout, service));
   bool reached = true;
   const std::vector<const model::Task*> tasks = LiveTasksOf(view, rollout.app, service);
   for (const model::Task* const task : tasks) {
@@ -181,8 +181,7 @@ absl::StatusOr<bool> HasReached(const model::ClusterView& view, const Rollout& r
   }
   for (const model::Waiting& waiting : FindRolloutStatus(view, rollout.app)->waiting) {
     if (waiting.service != service) continue;
-    const absl::Status obstacle = ObstacleOf(view, rollout.app, **spec, waiting);
-    if (!obstacle.ok()) return obstacle;
+    KEELSON_TRY(ObstacleOf(view, rollout.app, *spec, waiting));
     reached = false;
   }
   return reached;

@@ -55,7 +55,7 @@ Alerts AlertTracker::Changes(const Alerts& open, const model::ClusterView& view,
     const model::Millis age = now - std::min({now, seen, problem.since.value_or(now)});
     const model::StoredEvent event = AlertOf(problem, now);
     const auto known = open.find(id);
-    const bool begins = known == open.end() && age >= InfoOf(problem.kind).alert_after;
+    const bool begins = known == open.end() && age >= problem.alert_after;
     const bool repeats = known != open.end() && problem.occurrence != 0 &&
                          event.occurrence != known->second.occurrence &&
                          now - known->second.time >= kRepeatAfter;

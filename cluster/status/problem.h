@@ -73,6 +73,7 @@ struct Problem {
   // An alert reads "SUBJECT: WHAT, WHY".
   std::string what = InfoOf(kind).what;
   std::string why = cause;
+  model::Millis alert_after = InfoOf(kind).alert_after;
 
   // The key of its alert. Problems with equal ids share one alert.
   std::string id() const;

@@ -19,7 +19,8 @@ void AddMemberProblems(const Observations& observed, Problems& out) {
     out.push_back({.kind = Kind::kStoreFull,
                    .subject = "the store",
                    .cause = *observed.store_full,
-                   .advice = "Compact the store or free its disk, and run `kvctl alarm disarm`."});
+                   .advice = "Free space on the members' disks. If the quota is reached, delete "
+                             "keys and run `kvctl compact REVISION`."});
   }
   if (!observed.members) return;
   for (const MemberHealth& member : *observed.members) {

@@ -48,8 +48,10 @@ void AddVolumeProblems(const model::ClusterView& view, const Observations& obser
          .cause = warning.text,
          .advice = warning.advice,
          .since = warning.since,
-         .quiet = warning.kind == Urgency::kUnderWay && !warning.since,
          .severity = warning.kind == Urgency::kBlocked ? Severity::kFailure : Severity::kWarning});
+    // A switch, growth or conversion gets as much time as a copy that catches up.
+    if (warning.kind == Urgency::kUnderWay)
+      out.back().alert_after = InfoOf(Kind::kCopyStale).alert_after;
   }
   for (const auto& [service, reason] : observed.blocked_failovers) {
     out.push_back({.kind = Kind::kFailoverBlocked,

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cluster/control/volumes/mirrors.h"
+#include "cluster/events/alerts.h"
 #include "cluster/status/problem.h"
 #include "tests/mirror/mirror_fixture.h"
 
@@ -25,6 +26,17 @@ class MirrorAdviceTest : public CopiesTest {
     for (const status::Problem& problem : status::ProblemsOf(view(), sim_.context.now()))
       absl::StrAppend(&text, problem.id(), ": ", problem.cause, ". ", problem.advice, "\n");
     return text;
+  }
+  // Supposes that the record keeps this value, and that nothing else changes.
+  void ExpectLateAlert(const model::Mirror& stuck, const std::string& alert) {
+    model::ClusterView frozen = view();
+    const std::string value = ToJson(stuck);
+    ASSERT_TRUE(frozen.Apply(model::Mirror::kKeys + name(), &value, frozen.revision() + 1).ok());
+    events::AlertTracker tracker;
+    const model::Millis now = sim_.context.now();
+    EXPECT_FALSE(tracker.Changes({}, frozen, now).contains(alert));
+    EXPECT_FALSE(tracker.Changes({}, frozen, now + 299'000).contains(alert));
+    EXPECT_TRUE(tracker.Changes({}, frozen, now + 300'000).contains(alert));
   }
   void ExpectEnd() {
     EXPECT_TRUE(Eventually([this] { return Report().empty(); })) << Report();
@@ -63,7 +75,8 @@ TEST_F(MirrorAdviceTest, ASecondVerificationEndsTheReportOfADifference) {
 TEST_F(MirrorAdviceTest, AStaleCopyIsChosenAndTheFormerOneIsDiscarded) {
   const model::Mirror before = LosePrimaryWithStaleCopy();
   ASSERT_THAT(Report(), HasSubstr("copy-stale"));
-  ASSERT_THAT(Report(), HasSubstr("`kvctl volume use "));
+  ASSERT_THAT(Report(),
+              HasSubstr("run `kvctl volume use shop_rows " + *before.copy + " --force`."));
   sim_.mirrors.Forgive();
   const auto lost = control::LostWrites::kAccept;
   ASSERT_TRUE(Await(control::UseMirrorCopy(sim_.context, name(), *before.copy, lost)).ok());
@@ -72,6 +85,24 @@ TEST_F(MirrorAdviceTest, AStaleCopyIsChosenAndTheFormerOneIsDiscarded) {
   ASSERT_THAT(Report(), HasSubstr("`kvctl volume rm "));
   ASSERT_TRUE(Await(control::DiscardMirrorCopy(sim_.context, name(), before.primary)).ok());
   ExpectEnd();
+}
+
+TEST_F(MirrorAdviceTest, NoCopyIsOfferedWhileBothHostsAreLost) {
+  for (const std::string& host : record().hosts()) sim_.Host(host).LosePower();
+  Pass(90);
+  EXPECT_THAT(Report(), HasSubstr("No live host has a complete copy"));
+}
+
+TEST_F(MirrorAdviceTest, ASwitchThatDoesNotEndRaisesAnAlert) {
+  model::Mirror stuck = record();
+  stuck.handing_over = sim_.context.now();
+  ExpectLateAlert(stuck, "mirror-problem/mirror " + name());
+}
+
+TEST_F(MirrorAdviceTest, GrowthThatDoesNotEndRaisesAnAlert) {
+  model::Mirror stuck = record();
+  stuck.bytes *= 2;
+  ExpectLateAlert(stuck, "mirror-problem/size of mirror " + name());
 }
 
 }  // namespace

@@ -104,14 +104,6 @@ std::string LostWritesText(const model::Mirror& mirror, const mirror::MirrorStat
       ", ", absl::FormatDuration(absl::Seconds(std::max<int64_t>(now - *since, 0) / 1000)), " ago");
 }
 
-// Whether only a disk error has broken the image. An unfinished resync leaves nothing to repair.
-bool IsRepairable(const model::Mirror& mirror, const std::string& host,
-                  const model::MirrorReport& report) {
-  return report.image == model::MirrorReport::Image::kBroken &&
-         (report.saved.WasPrimaryLast() ||
-          (host == mirror.primary && report.saved.started_term == mirror.term));
-}
-
 // Returns a valid volume of the mirror, or one that a conversion is putting into it.
 std::optional<std::string> AnyVolumeOf(const model::ClusterView& view, const std::string& mirror) {
   if (const auto held = VolumesOfMirror(view, mirror); !held.empty()) return held.begin()->first;
@@ -260,10 +252,7 @@ Future<std::optional<std::string>> UseMirrorCopy(const Context& context, std::st
       return AimMirror(view, mirror, host, next);
     const model::MirrorReport* const report = FindMirrorReport(view, mirror, host);
     if (!view.IsLive(host)) return MirrorRefusal(host, " is lost");
-    if (report == nullptr ||
-        (report->image < Image::kOutdated && !IsRepairable(next, host, *report)) ||
-        !next.hosts().contains(host) ||
-        (host == next.copy && report->saved.pairing != next.pairing)) {
+    if (report == nullptr || !mirror::IsCompleteCopy(next, host, *report)) {
       return MirrorRefusal(
           host,
           " has no complete copy; restore a backup, or start empty with `kvctl up --new-volume`");

@@ -113,12 +113,27 @@ class MirrorWarnings {
     });
   }
 
+  std::string AdviceIfUnavailable() const {
+    std::vector<std::string> commands;
+    for (const std::string& host : mirror_.hosts()) {
+      const model::MirrorReport* const report = FindMirrorReport(view_, name_, host);
+      if (view_.IsLive(host) && report != nullptr && IsCompleteCopy(mirror_, host, *report))
+        commands.push_back(absl::StrCat("`kvctl volume use ", volumes_[0], " ", host, " --force`"));
+    }
+    if (commands.empty())
+      return "No live host has a complete copy. Bring a host back, or restore a backup.";
+    return absl::StrCat(
+        "Bring the host back. To continue from a copy and lose the writes that it lacks, run ",
+        absl::StrJoin(commands, " or "), ". Without --force, the command only describes the loss.");
+  }
+
   void AddState() {
     const MirrorStatus status = StatusOf(view_, name_);
     if (status.state == State::kUnavailable) {
-      Add(Kind::kBlocked, status.detail,
-          absl::StrCat("Bring the host back, or choose a copy with `kvctl volume use ", volumes_[0],
-                       " HOST`."),
+      Add(Kind::kBlocked, status.detail, AdviceIfUnavailable(), status.since);
+    } else if (status.state == State::kSwitching && !mirror_.problem) {
+      Add(Kind::kUnderWay, status.detail,
+          "If this lasts, read the agent's log on both hosts: `journalctl -u kvagent`.",
           status.since);
     } else if (status.state != State::kCurrent) {
       Add(mirror_.problem ? Kind::kBlocked : Kind::kUnderWay, status.detail,
@@ -133,14 +148,19 @@ class MirrorWarnings {
     }
   }
 
+  std::string MoveCommand(const std::string& host) const {
+    return absl::StrCat("`kvctl volume move ", volumes_[0], " ", host, "`");
+  }
+
   void AddDamage() {
     topic_ = "file system of mirror";
     if (!primary_->damaged) return;
     Add(Kind::kBlocked,
         absl::StrCat("the file system on ", mirror_.primary,
                      " has errors, and is read-only; `dmesg` there has the cause"),
-        absl::StrCat("The next mount checks and repairs it: run `kvctl volume move ", volumes_[0],
-                     " ", mirror_.copy.value_or("HOST"), "`, or reboot the host."));
+        absl::StrCat("The next mount checks and repairs it: ",
+                     mirror_.copy ? "run " + MoveCommand(*mirror_.copy) + ", or " : "",
+                     "reboot the host."));
   }
 
   void AddSize() {
@@ -173,13 +193,13 @@ class MirrorWarnings {
     for (const std::string& host : mirror_.kept) {
       Add(Kind::kNotice,
           host + " keeps a former copy, which may have writes that the valid one lacks",
-          absl::StrCat("Read it with `kvctl volume cp --host ", host,
-                       "`, and discard it with `kvctl volume rm ", volumes_[0], " --host ", host,
-                       "`."));
+          absl::StrCat("Read it with `kvctl volume cp --host ", host, " ", volumes_[0],
+                       ":. saved/`, and discard it with `kvctl volume rm ", volumes_[0], " --host ",
+                       host, "`."));
     }
     if (mirror_.move_error) {
       Add(Kind::kNotice, "the last move has failed: " + *mirror_.move_error,
-          "Repeat it with `kvctl volume move`; naming the present host dismisses this message.");
+          "Repeat the move. To dismiss this message, run " + MoveCommand(mirror_.primary) + ".");
     }
     const auto verified = LastVerification(view_, name_);
     if (!verified || verified->differing_bytes == 0) return;
@@ -257,6 +277,17 @@ MirrorStatus StatusOf(const model::ClusterView& view, const std::string& name) {
   const auto* const copy = view.records().Find<model::CopyState>({name, mirror->primary});
   if (copy != nullptr && !copy->current && copy->term == mirror->term) status.since = copy->since;
   return status;
+}
+
+bool IsCompleteCopy(const model::Mirror& mirror, const std::string& host,
+                    const model::MirrorReport& report) {
+  // The damage of a disk error can be repaired. An unfinished resync leaves nothing to repair.
+  const bool is_repairable = report.image == model::MirrorReport::Image::kBroken &&
+                             (report.saved.WasPrimaryLast() ||
+                              (host == mirror.primary && report.saved.started_term == mirror.term));
+  return (report.image >= model::MirrorReport::Image::kOutdated || is_repairable) &&
+         mirror.hosts().contains(host) &&
+         (host != mirror.copy || report.saved.pairing == mirror.pairing);
 }
 
 std::optional<model::Verification> LastVerification(const model::ClusterView& view,

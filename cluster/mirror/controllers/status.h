@@ -27,6 +27,10 @@ struct MirrorStatus {
 const char* NameOf(MirrorStatus::State state);
 MirrorStatus StatusOf(const model::ClusterView& view, const std::string& name);
 
+// Whether a user may choose the image of `host`, although it may lack writes.
+bool IsCompleteCopy(const model::Mirror& mirror, const std::string& host,
+                    const model::MirrorReport& report);
+
 // The newest one that either host knows.
 std::optional<model::Verification> LastVerification(const model::ClusterView& view,
                                                     const std::string& name);

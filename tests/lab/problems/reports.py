@@ -24,9 +24,9 @@ class Report:
     error: str | None = None
 
     def find(self, kind: str, name: str) -> Entry | None:
-        """A metric only counts problems, so it need not have the name."""
+        """A metric only counts problems, so it need not have the name or advice."""
         return next((one for one in self.entries if one["kind"] == kind
-                     and (self.place == "metric" or name in json.dumps(one))), None)
+                     and (self.place == "metric" or (name in json.dumps(one) and one.get("advice")))), None)
 
     def __str__(self) -> str:
         lines = [self.error] if self.error else [json.dumps(one) for one in self.entries]
@@ -76,8 +76,8 @@ class Reports:
         for start in re.finditer(r'\{"id"', text):
             body = json.JSONDecoder().raw_decode(text, start.start())[0]
             last[body["alert"], body["subject"]] = body
-        return [{"kind": kind, "subject": subject, "what": body["what"], "why": body.get("why")}
-                for (kind, subject), body in last.items() if body["status"] == "firing" and kind != "test"]
+        return [{"kind": kind} | {key: body.get(key) for key in ("subject", "what", "why", "advice")}
+                for (kind, _), body in last.items() if body["status"] == "firing" and kind != "test"]
 
     def _metrics(self) -> list[Entry]:
         samples: list[Entry] = []

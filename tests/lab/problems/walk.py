@@ -99,6 +99,7 @@ class Walk:
             if missing(report):
                 self._fail(f"{place} lacks {', '.join(missing(report))}", str(report))
             if place == "doctor":
+                self._say(str(report))
                 self._advice.by_kind = {kind: (report.find(kind, name) or {}).get("advice", "")
                                         for kind, name in problems.items()}
 

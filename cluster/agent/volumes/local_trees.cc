@@ -1,7 +1,6 @@
 #include "cluster/agent/volumes/local_trees.h"
 
 #include <fcntl.h>
-#include <fts.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,6 +9,7 @@
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/owned_fd.h"
@@ -41,29 +41,34 @@ std::optional<int64_t> LocalTrees::InodeOf(const std::string& path) const {
   return static_cast<int64_t>(facts.st_ino);
 }
 
-// Unlike rsync::List, it does not hold the names of all files in memory.
+// A directory may have millions of files, which rsync::List and fts(3) would hold in memory.
 absl::StatusOr<TreeSize> MeasureTreeWhile(const std::string& path,
                                           const std::function<absl::Status()>& check) {
   constexpr int64_t kFilesPerCheck = 1000;
   constexpr int64_t kStatBlock = 512;
-  std::string root = path;
-  char* const roots[] = {root.data(), nullptr};
-  FTS* const walk =
-      LocalTrees().InodeOf(path) ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, nullptr) : nullptr;
-  if (walk == nullptr) return absl::ErrnoToStatus(errno, "can't read " + path);
-  const std::unique_ptr<FTS, int (*)(FTS*)> closer(walk, fts_close);
+  if (!LocalTrees().InodeOf(path)) return absl::ErrnoToStatus(errno, "can't read " + path);
   TreeSize size;
   std::set<std::pair<dev_t, ino_t>> linked;
-  while (const FTSENT* const entry = fts_read(walk)) {
-    // Files may vanish meanwhile.
-    if (entry->fts_info == FTS_DP || entry->fts_info == FTS_NS || entry->fts_info == FTS_ERR)
-      continue;
-    const struct stat& file = *entry->fts_statp;
+  std::vector<std::string> directories;
+  const auto add = [&](const std::string& name) {
+    struct stat file {};
+    if (lstat(name.c_str(), &file) != 0) return;  // Files may vanish meanwhile.
+    if (S_ISDIR(file.st_mode)) directories.push_back(name);
     if (S_ISREG(file.st_mode) && file.st_nlink > 1 &&
         !linked.emplace(file.st_dev, file.st_ino).second)
-      continue;
+      return;
     size.bytes += file.st_blocks * kStatBlock;
-    if (++size.inodes % kFilesPerCheck == 0) KEELSON_TRY(check());
+    ++size.inodes;
+  };
+  add(path);
+  for (int64_t files = 0; !directories.empty();) {
+    std::error_code error;
+    std::filesystem::directory_iterator entry(directories.back(), error);
+    directories.pop_back();
+    for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {
+      add(entry->path().native());
+      if (++files % kFilesPerCheck == 0) KEELSON_TRY(check());
+    }
   }
   return size;
 }

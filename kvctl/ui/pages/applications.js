@@ -97,7 +97,7 @@ export function applicationsPage(parameters) {
     data && note("busy", data.backup_work.join("\n")),
     tabs("applications", parameters, { app }, {
       Services: tab(servicesTab), Logs: tab(logsTab), Usage: tab(usageTab), Releases: tab(releasesTab),
-      ...((may("exec", app) || parameters.tab === "terminal") && { Terminal: tab(terminalTab) }),
+      ...(((data && may("exec", app)) || parameters.tab === "terminal") && { Terminal: tab(terminalTab) }),
     }),
   ];
 }

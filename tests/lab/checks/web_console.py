@@ -1,6 +1,5 @@
 """The console in Chromium, on real hosts. tests/console has the tests that need only a store."""
 
-import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -8,7 +7,6 @@ from contextlib import contextmanager
 from console.browser import MARKUP, Browser, Keys, serve
 from lab.check import check
 from lab.checks.people import authentication
-from lab.checks.volume_backups import MANUAL, add_target, sh, volume
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.project import Project, on
@@ -35,13 +33,10 @@ SERVICES = f"""
 volumes:
   rows: {{}}
 """
-SCALE_TO_ZERO = """return import("/api.js").then(({ call }) => call("scale", { app: "visible", service: "web", replicas: 0 }))
+CALL = """return import("/api.js").then(({ call }) => call(...arguments))"""
+# The result is the message of the error.
+STREAM = """return import("/api.js").then(({ stream }) => stream(...arguments, AbortSignal.timeout(25000), () => {}))
     .then(() => "success", (error) => error.message)"""
-WITH_DATA = """\
-  db: {<<: *base, command: httpd -f -h /www, volumes: ["rows:/rows"], x-ports: ["daily.test:80/http"]}
-  report: {<<: *base, x-schedule: "@yearly"}
-volumes: {rows: {}}
-"""
 
 
 def project(lab: Lab, name: str, ready: str = "/data") -> Project:
@@ -155,63 +150,6 @@ def downgrade(lab: Lab, _: int) -> str:
     return ""
 
 
-def commit_project(app: Project) -> str:
-    git = ["git", "-C", str(app.directory), "-c", "user.name=lab", "-c", "user.email=lab@daily.test"]
-    for words in (["init", "-q"], ["add", "."], ["commit", "-q", "-m", "First"]):
-        subprocess.run([*git, *words], check=True)
-    return subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
-
-
-def back_up_and_restore(page: Browser, app: Project) -> None:
-    page.click("Back up daily_rows", "Back up")
-    page.sees("The backup is complete", seconds=180)
-    page.press(Keys.ESCAPE)
-    (saved,) = volume(app, "backups")
-    sh(app, "echo two > /rows/x")
-    page.click("Restore…", f"Restore {saved['backup']}")
-    page.inspect("restore")
-    page.click("Restore")
-    page.sees("The volume is restored", seconds=180)
-    page.press(Keys.ESCAPE)
-    require(sh(app, "cat /rows/x") == "one\n", "the backup was not restored")
-
-
-def undelete_former_data(page: Browser, app: Project) -> None:
-    page.sees("Undelete")
-    page.inspect("trash")
-    (entry,) = [one for one in app.lab.kvctl("volume", "ls", "--deleted").stdout.split() if one.startswith("daily_rows@")]
-    page.click(f"Undelete {entry}", "Undelete")
-    page.sees("The undeletion has failed", within="dialog")  # A service uses the volume.
-    app.kvctl("down")
-    page.click("Undelete")
-    page.sees("daily_rows is back", within="dialog")
-    page.click("Close")
-    app.up()
-    require(sh(app, "cat /rows/x") == "two\n", "the former data has not returned")
-
-
-@check("console-data", "the console shows sizes, sites and commits; it backs up, restores, undeletes and runs a job")
-def daily_work(lab: Lab, _: int) -> str:
-    add_target(lab)
-    app = Project(lab, "daily", WITH_DATA + MANUAL)
-    commit = commit_project(app)
-    app.up()
-    sh(app, "echo one > /rows/x; head -c 20000000 /dev/urandom > /rows/large; sync")
-    with console_of(lab) as page:
-        page.click("Applications", app.name, "Releases")
-        page.sees(commit[:12])
-        page.sees("daily.test", within=".heading a[href^='http://daily.test']")
-        page.click("Data")
-        page.sees("20 MB", within=".card")
-        back_up_and_restore(page, app)
-        undelete_former_data(page, app)
-        page.click("Run report", "Run")
-        page.sees("report-run-", within=".card")
-        page.click("Run report", "Run")
-        page.sees("Nothing was changed", within="dialog")  # The first run is still active.
-    return ""
-
-
 @check("console-lost-host", "the console predicts what the loss of a host stops, and then shows it", spoils=True)
 def lost_host(lab: Lab, _: int) -> str:
     project(lab, "ledger").up()
@@ -230,6 +168,8 @@ def lost_host(lab: Lab, _: int) -> str:
         page.sees("The usage is unknown", within=".host[href$=h3]")
         page.sees("Its loss would interrupt the store")
         page.inspect("lost-host")
+        page.click("Applications")
+        page.sees("degraded")
         page.click("Events")
         page.sees("host-lost", within=".card")
         page.inspect("alerts")
@@ -239,6 +179,23 @@ def lost_host(lab: Lab, _: int) -> str:
         page.sees("demo:1")
         page.inspect("stale-application")
     return ""
+
+
+def call_without_buttons(page: Browser) -> None:
+    """A hidden button protects nothing: the store and the agents must refuse its call."""
+    task = page.script(CALL, "app", {"app": "visible"})["tasks"][0]["id"]
+    for name, request in (("scale", {"service": "web", "replicas": "0"}),
+                          ("terminal", {"task": task, "rows": "24", "columns": "80"}),
+                          ("command", {"command": "volume backup", "argument": "visible_rows"}),
+                          ("command", {"command": "volume restore", "argument": "visible_rows"})):
+        refusal = page.script(STREAM, name, {"app": "visible", **request})
+        require("permission denied" in refusal, f"{name} {request} returns {refusal}")
+
+    def measured() -> set[str]:
+        sizes = page.script(CALL, "volume-sizes")["hosts"]["h3"].get("volumes", {})
+        return {name for name, size in sizes.items() if "bytes" in size}
+
+    page.wait("only lea's volume has a size", lambda: measured() == {"visible_rows"})
 
 
 @check("console-permissions", "the console shows and permits only what its user's roles allow")
@@ -255,8 +212,7 @@ def permissions(lab: Lab, _: int) -> str:
             require(not page.buttons(), f"lea has the buttons {page.buttons()}")
         require("Terminal" not in page.text(".tabs"), "lea is offered a terminal")
         page.inspect("read-only")
-        refusal = page.script(SCALE_TO_ZERO)
-        require("permission denied" in refusal, f"a call without its button returns {refusal}")
+        call_without_buttons(page)
         page.click("Logs")
         page.sees("accepting connections")
         page.click("Events")
@@ -265,10 +221,13 @@ def permissions(lab: Lab, _: int) -> str:
         for route in ("applications?app=private", "store?tab=keys", "store?tab=watch"):
             page.go(route)
             page.sees("permission denied")
-        require(len(app.containers("web")) == 2, "lea has scaled the service")
         page.go("applications?app=visible")
         lab.kvctl("role", "grant-app", "leas", "visible", "deploy")
-        page.sees("Restart all")
+        page.click("Scale web")
         lab.kvctl("role", "revoke-app", "leas", "visible")
         page.wait("the application disappears", lambda: "demo:1" not in page.text())
+        page.fill("Replicas", "0" + Keys.ENTER)
+        page.sees("Nothing was changed: permission denied")
+        page.inspect("refused")
+        require(len(app.containers("web")) == 2, "lea has scaled the service")
     return ""

@@ -40,6 +40,20 @@ TEST_F(GitCommitTest, OnlyAnEditOfATrackedFileMakesTheCommitDirty) {
   EXPECT_EQ(ShortCommit(hash + "-dirty"), hash.substr(0, 12) + "-dirty");
 }
 
+TEST_F(GitCommitTest, NoProgramOfTheRepositoryRuns) {
+  Commit();
+  std::ofstream(root_.path() + "/.gitattributes") << "* filter=own\n";
+  Git({"config", "filter.own.clean", "touch ran; cat"});
+  Git({"config", "filter.own.required", "true"});
+  Git({"config", "core.fsmonitor", "touch ran; false"});
+  // Git reads a file whose time has changed.
+  const std::string file = root_.path() + "/compose.yaml";
+  std::filesystem::last_write_time(file,
+                                   std::filesystem::last_write_time(file) - std::chrono::hours(1));
+  EXPECT_EQ(GitCommitOf(root_.path()).value_or("").size(), 40U);
+  EXPECT_FALSE(std::filesystem::exists(root_.path() + "/ran"));
+}
+
 TEST_F(GitCommitTest, ANewRepositoryHasNoCommit) { EXPECT_FALSE(GitCommitOf(root_.path())); }
 
 TEST_F(GitCommitTest, AnUntrackedProjectDoesNotGetTheCommitOfAnEnclosingRepository) {

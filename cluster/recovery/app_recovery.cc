@@ -129,8 +129,7 @@ absl::Status StartApplication(const control::Context& context, const AppPlan& pl
   const absl::Status valid = control::CheckRelease(*view, release->application, plan.desired.scale);
   if (!valid.ok()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("it is restored, but stays stopped until `kvctl start -p ", plan.app().str(),
-                     "`: ", valid.message()));
+        absl::StrCat("it is restored, but stays stopped: ", valid.message()));
   }
   KEELSON_TRY(control::DeliverImages(context, *view, plan.app(), release->application,
                                      control::Delivery::kAll)

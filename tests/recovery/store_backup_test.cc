@@ -10,7 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/files.h"
 #include "client/keelson/identity.h"
+#include "cluster/model/ingress_records.h"
 #include "cluster/model/keys.h"
+#include "cluster/recovery/app_recovery.h"
 #include "cluster/recovery/cluster_backup.h"
 #include "cluster/recovery/recover.h"
 #include "cluster/recovery/target_admin.h"
@@ -225,6 +227,34 @@ TEST_F(StoreBackups, MoveFromAServerToADirectoryThatHasTheirFiles) {
   EXPECT_TRUE(absl::StrContains(AddTarget(first_.context(), empty).message(), "copy all files"));
   EXPECT_EQ(AddTarget(first_.context(), nas_), absl::OkStatus());
   EXPECT_EQ(targets::OpenClusterRepository(first_.kv(), "nas").status(), absl::OkStatus());
+}
+
+TEST(AppRecovery, AReleaseThatUpWouldRefuseStaysStopped) {
+  OneHostCluster cluster;
+  ASSERT_EQ(cluster.Start(), absl::OkStatus());
+  const client::Kv kv = cluster.kv();
+  const model::Route route{model::AppId("blog"), "web", {.host = "shop.test", .port = 80}};
+  ASSERT_EQ(targets::PutRecord(kv, {route.spec.name()}, route), absl::OkStatus());
+
+  AppPlan plan;
+  plan.desired.release = plan.release.number = 1;
+  model::ApplicationSpec& shop = plan.release.application;
+  shop.name = model::AppId("shop");
+  model::ServiceSpec web{.image = "web:1", .routes = {route.spec}};
+  web.networks["shop_default"];
+  shop.networks["shop_default"];
+  shop.services["web"] = web;
+  model::DesiredState stopped = plan.desired;
+  stopped.stopped = true;
+  ASSERT_TRUE(kv.Put(model::ReleaseKey(shop.name, 1), ToJson(plan.release)).ok());
+  ASSERT_TRUE(kv.Put(model::DesiredStateKey(shop.name), ToJson(stopped)).ok());
+
+  api::HostClient agents(client::TlsOptions{});
+  const absl::Status status = RecoverApplication(cluster.context(), agents, {}, plan);
+  EXPECT_TRUE(absl::StrContains(status.message(), "belongs to the application blog")) << status;
+  const auto after = kv.Get(client::KeyRange::Key(model::DesiredStateKey(shop.name)));
+  ASSERT_TRUE(after.ok() && after->kvs.size() == 1);
+  EXPECT_EQ(after->kvs[0].value, ToJson(stopped));
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/keelson/outcome.h"
 
@@ -16,12 +15,8 @@ absl::Status ToStatus(const grpc::Status& status, const HostAddress& host) {
   if (status.ok()) return absl::OkStatus();
   const auto code = static_cast<absl::StatusCode>(status.error_code());
   if (code == absl::StatusCode::kUnavailable) {
-    const absl::Status lost = absl::UnavailableError(
+    return absl::UnavailableError(
         absl::StrCat("the agent of ", host.name, " can't be reached: ", status.error_message()));
-    // Only this text of gRPC shows that the call never had a connection.
-    const bool never_sent =
-        absl::StartsWith(status.error_message(), "failed to connect to all addresses");
-    return never_sent ? client::WithOutcome(lost, client::Outcome::kFailed) : lost;
   }
   const absl::Status failed(code, status.error_message());
   // A call that the agent or its engine has refused has had no effect.

@@ -32,6 +32,8 @@ absl::StatusOr<int> Exec(Session& session) {
                                     .user = flags.String("user"),
                                     .directory = flags.String("workdir"),
                                     .environment = ProgramVariables(invocation)};
+  // A failure of the call itself would leave open whether the program has started.
+  KEELSON_TRY(hosts->Reach(task.host, absl::Seconds(10)));
   if (flags.Bool("detach")) {
     return CodeOf(api::ContainerClient(*hosts, task.host).StartProcess(options));
   }

@@ -91,6 +91,10 @@ bool IsAboutHost(absl::string_view text) {
 
 std::string AdviceOnUnknownOutcome(absl::string_view text) {
   if (absl::StrContains(text, "`kvctl ")) return "";  // The message names its own next step.
+  if (absl::StrContains(text, "can't be reached: failed to connect to all addresses")) {
+    return "The agent did not receive this request; any earlier steps of the command remain in "
+           "effect. `kvctl node ls` shows the hosts' status.";
+  }
   if (IsAboutHost(text)) {
     return "The host may have received the request. Check `kvctl node ls` and `kvctl ps` before "
            "you repeat a change.";

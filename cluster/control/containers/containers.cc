@@ -106,11 +106,16 @@ Future<Done> CallForEach(const Context& context, std::vector<Container> containe
       result = container.unreachable;
     }
   }
+  bool may_have_acted = false;
   for (Future<Done>& pending : calls) {
     const auto done = co_await std::move(pending);
+    may_have_acted |= client::OutcomeOf(done.status()) != client::Outcome::kFailed;
     const bool has_exited = absl::IsAlreadyExists(done.status()) || absl::IsNotFound(done.status());
     if (!done.ok() && !has_exited) result = done;
   }
+  // A retry would send a second signal to the containers that were reached.
+  if (may_have_acted && absl::IsUnavailable(result.status()))
+    co_return client::WithOutcome(result.status(), client::Outcome::kUnknown);
   co_return result;
 }
 

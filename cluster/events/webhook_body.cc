@@ -38,8 +38,8 @@ std::string EscapeForSlack(const std::string& text) {
   return absl::StrReplaceAll(text, {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}});
 }
 
-std::string GenericBody(const std::string& id, const model::StoredEvent& event,
-                        const std::string& line) {
+JsonObject GenericFields(const std::string& id, const model::StoredEvent& event,
+                         const std::string& line) {
   return JsonObject()
       .Text("id", id)
       .Text("time", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(event.time),
@@ -53,12 +53,11 @@ std::string GenericBody(const std::string& id, const model::StoredEvent& event,
       .SomeText("advice", event.advice)
       .Text("text", EscapeForSlack(line))
       .Text("content", line)
-      .Raw("allowed_mentions", kNoMentions)
-      .Done();
+      .Raw("allowed_mentions", kNoMentions);
 }
 
 // Unlike a TextBlock, a TextRun of an Adaptive Card is not read as Markdown.
-std::string TeamsBody(const std::string& summary, const std::string& advice) {
+JsonObject TeamsFields(const std::string& summary, const std::string& advice) {
   JsonArray blocks;
   for (const std::string& line : {summary, advice}) {
     if (line.empty()) continue;
@@ -79,8 +78,7 @@ std::string TeamsBody(const std::string& summary, const std::string& advice) {
                                      .Done();
   return JsonObject()
       .Text("type", "message")
-      .Raw("attachments", JsonArray().Raw(attachment).Done())
-      .Done();
+      .Raw("attachments", JsonArray().Raw(attachment).Done());
 }
 
 }  // namespace
@@ -97,13 +95,14 @@ std::string WebhookBody(model::Webhook::Type type, const std::string& id,
   const std::string code = AsCode(summary) + (advice.empty() ? "" : "\n" + AsCode(advice));
   switch (type) {
     case Type::kGeneric:
-      return GenericBody(id, event, AsCode(summary));
+      return GenericFields(id, event, AsCode(summary)).Done();
     case Type::kSlack:
       return JsonObject().Text("text", EscapeForSlack(code)).Done();
     case Type::kDiscord:
       return JsonObject().Text("content", code).Raw("allowed_mentions", kNoMentions).Done();
     case Type::kTeams:
-      return TeamsBody(summary, advice);
+      // A user's own flow has the same kind of URL, and may read the generic fields.
+      return TeamsFields(summary, advice).Members(GenericFields(id, event, AsCode(summary))).Done();
     case Type::kGoogleChat:
       // It refuses unknown fields, and has no escape for a mention such as <users/all>.
       return JsonObject()

@@ -28,6 +28,7 @@ std::string WebhookTypeName(model::Webhook::Type type) {
 
 absl::StatusOr<control::WebhookOptions> WebhookOptionsOf(const Invocation& invocation) {
   constexpr uint32_t kFirstVersionWithTypes = 7;
+  if (invocation.flags().String("type").empty()) return control::WebhookOptions();
   const auto upgrade = client::Upgrade(invocation.client().kv().core()).Status();
   if (!upgrade.ok() && !absl::IsUnimplemented(upgrade.status())) return upgrade.status();
   control::WebhookOptions options;

@@ -215,6 +215,18 @@ TEST_F(OutageTest, AFullStoreIsReportedAndStopsTheHeartbeat) {
   EXPECT_THAT(sent_, ElementsAre("h1 store-full firing", "h1 store-full resolved"));
 }
 
+TEST_F(OutageTest, ARecognizedUrlIsAcceptedDuringAnUpgrade) {
+  AddHost();
+  EXPECT_EQ(Value(SetWebhook(context_, "phone", "https://ntfy.sh/a", {std::nullopt, false})),
+            Type::kNtfy);
+}
+
+TEST_F(OutageTest, AChosenTypeStaysOnlyWithItsServer) {
+  Value(SetWebhook(context_, "ops", kUrl, {.type = Type::kSlack}));
+  EXPECT_EQ(Value(SetWebhook(context_, "ops", "https://ops.example/new")), Type::kSlack);
+  EXPECT_EQ(Value(SetWebhook(context_, "ops", "https://other.example/new")), Type::kGeneric);
+}
+
 TEST_F(OutageTest, ANewTypeOfWebhookWaitsForTheEndOfAnUpgrade) {
   EXPECT_THAT(Await(SetWebhook(context_, "phone", kUrl, {Type::kNtfy, false})).status().ToString(),
               HasSubstr("--finalize"));

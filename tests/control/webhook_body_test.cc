@@ -45,6 +45,13 @@ TEST(WebhookBodyTest, LongAndBinaryOutputFitsEveryReceiver) {
   EXPECT_TRUE(IsUtf8(WebhookBody(ReceiverType::kNtfy, "", event)));
 }
 
+TEST(WebhookBodyTest, ProgrammableReceiversKeepTheGenericFields) {
+  for (const char* url : {"https://hooks.slack.com/triggers/a", "https://ntfy.sh/a?tpl=1&m=b",
+                          "https://discord.com/api/webhooks/1/a/slack"})
+    EXPECT_EQ(control::WebhookTypeOf(url), ReceiverType::kGeneric) << url;
+  EXPECT_EQ(ParseJson(BodyQuoting(ReceiverType::kTeams, "")).value().TextOf("status"), "firing");
+}
+
 TEST(WebhookBodyTest, OnlyTheHostOfAUrlShowsItsService) {
   using control::WebhookTypeOf;
   EXPECT_EQ(WebhookTypeOf("https://hooks.slack.com/services/a"), ReceiverType::kSlack);

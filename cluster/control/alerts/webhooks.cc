@@ -26,9 +26,18 @@ using WebhookType = model::Webhook::Type;
 
 WebhookType DefaultWebhookType(const model::Webhook* former, const std::string& url) {
   const WebhookType detected = WebhookTypeOf(url);
-  if (former == nullptr) return detected;
-  const bool moves = former->host != web::HostOfUrl(url) && detected != WebhookType::kGeneric;
-  return moves ? detected : former->type;
+  if (former == nullptr || detected != WebhookType::kGeneric) return detected;
+  const bool is_same_own_server = former->host == web::HostOfUrl(url) &&
+                                  WebhookTypeOf("https://" + former->host) == WebhookType::kGeneric;
+  return is_same_own_server || former->type == WebhookType::kHeartbeat ? former->type : detected;
+}
+
+// Slack's workflows, ntfy's templates and Discord's endpoint for Slack read the generic fields.
+bool ReadsGenericFields(WebhookType type, const std::string& url) {
+  const auto has = [&url](const char* text) { return absl::StrContains(url, text); };
+  if (type == WebhookType::kSlack) return has("/triggers/") || has("/workflows/");
+  if (type == WebhookType::kNtfy) return has("tpl=") || has("template=");
+  return type == WebhookType::kDiscord && has("/slack");
 }
 
 // An older agent sends the generic body to every webhook, which only Slack and Discord understand.
@@ -52,17 +61,13 @@ WebhookType WebhookTypeOf(const std::string& url) {
       {".hooks.slack.com", WebhookType::kSlack},
       {".discord.com", WebhookType::kDiscord},
       {".discordapp.com", WebhookType::kDiscord},
-      {".webhook.office.com", WebhookType::kTeams},
       {".logic.azure.com", WebhookType::kTeams},
       {".api.powerplatform.com", WebhookType::kTeams},
       {".chat.googleapis.com", WebhookType::kGoogleChat},
       {".ntfy.sh", WebhookType::kNtfy}};
   const std::string host = "." + absl::AsciiStrToLower(web::HostOfUrl(url).value_or(""));
   for (const auto& [domain, type] : kDomains) {
-    if (!host.ends_with(domain)) continue;
-    // At such a URL, Discord reads Slack's field, which the generic body has.
-    return type == WebhookType::kDiscord && absl::StrContains(url, "/slack") ? WebhookType::kGeneric
-                                                                             : type;
+    if (host.ends_with(domain) && !ReadsGenericFields(type, url)) return type;
   }
   return WebhookType::kGeneric;
 }
@@ -85,8 +90,9 @@ Future<WebhookType> SetWebhook(const Context& context, std::string name, std::st
     co_return Refused(absl::FailedPreconditionError("a cluster has at most 16 webhooks"));
   const WebhookType type =
       options.type.value_or(DefaultWebhookType(view.records().Find<model::Webhook>({name}), url));
-  if (const absl::Status usable = CheckWebhookType(view, type, options.is_finalized); !usable.ok())
-    co_return Refused(usable);
+  // A detected type is never refused: an older agent treats that URL as it always has.
+  const absl::Status usable = CheckWebhookType(view, type, options.is_finalized);
+  if (options.type && !usable.ok()) co_return Refused(usable);
 
   KEELSON_AWAIT_VALUE(sealed, context.authority->SealSecret(url));
   const model::Webhook record{.host = *host,

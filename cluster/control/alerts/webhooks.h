@@ -13,7 +13,7 @@ namespace keelson::control {
 model::Webhook::Type WebhookTypeOf(const std::string& url);
 
 struct WebhookOptions {
-  // Without it, an existing webhook keeps its type unless it moves to another known service.
+  // Without it, the URL decides, but a heartbeat and a user's own server keep their type.
   std::optional<model::Webhook::Type> type = {};
   bool is_finalized = true;  // The cluster cannot return to a release without types.
 };

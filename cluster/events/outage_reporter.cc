@@ -80,8 +80,10 @@ OutageReporter::OutageReporter(const agent::Host::Parts& parts, agent::Host& hos
                  [this](const absl::Status& error) {
                    options_.log.Warn("can't save the alerts of outages", error);
                  }}),
+      // A host that the store refuses was removed. It forgets the URLs, and so raises no alarm.
       urls_(parts, {options_.run_directory, options_.is_manager, options_.open,
-                    [this] { return is_sender(); }, options_.log}) {}
+                    [this] { return is_sender() && host_.observations().failed_reads.empty(); },
+                    options_.log}) {}
 
 void OutageReporter::Start() {
   state_ = model::DecodeText<OutageState>(file_.Read().value_or("")).value_or(OutageState());
@@ -90,7 +92,8 @@ void OutageReporter::Start() {
   if (!state_.events.empty()) Publish();
   urls_.Start();
   scope_.Spawn(RunStoreProbes(
-      client_, options_.name, [this] { return is_sender() || MayBecomeWitness(); },
+      client_, host_.cache().view(), options_.name,
+      [this] { return is_sender() || MayBecomeWitness(); },
       [this](const StoreProbe& probe) { OnProbe(probe); }));
 }
 
@@ -110,6 +113,8 @@ void OutageReporter::OnProbe(const StoreProbe& probe) {
     } else {
       OnHealthy(probe);
     }
+  } else {
+    since_ = loop_.Now();  // The store has responded, so a later failure gets a new grace period.
   }
   StartDeliveries();
 }

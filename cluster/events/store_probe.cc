@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/registry_records.h"
 #include "proto/keelson/cluster_keys.h"
 
 namespace keelson::events {
@@ -62,14 +63,22 @@ model::Millis FaultySince(const status::Observations& before, const std::string&
   return found != before.members->end() ? found->since.value_or(now) : now;
 }
 
+bool ExportsOutsideOwnKeys(const model::ClusterView& view) {
+  const auto is_outside = [](const std::optional<std::string>& prefix) {
+    return prefix && !prefix->starts_with(cluster_keys::kRoot);
+  };
+  const auto* const setting = view.records().Find<model::RegistrySetting>({});
+  return setting != nullptr && (is_outside(setting->registrator) || is_outside(setting->skydns));
+}
+
 }  // namespace
 
 int64_t StoreProbe::CountResponses() const {
   return std::ranges::count_if(members, [](const Member& one) { return one.response.ok(); });
 }
 
-agent::Background RunStoreProbes(const client::Client& client, std::string host,
-                                 std::function<bool()> is_wanted,
+agent::Background RunStoreProbes(const client::Client& client, const model::ClusterView& view,
+                                 std::string host, std::function<bool()> is_wanted,
                                  std::function<void(const StoreProbe&)> report) {
   const client::EventLoop loop(client);
   const client::CallOptions call{.timeout = absl::Seconds(4)};
@@ -102,13 +111,19 @@ agent::Background RunStoreProbes(const client::Client& client, std::string host,
       probe.write = written.status();
       if (written.ok()) KEELSON_AWAIT(client.kv().DeleteAsync(client::KeyRange::Key(key)));
     }
+    // Only root may ask whether permissions are on. A refused read shows it, but may be audited.
+    if (read.ok() && ExportsOutsideOwnKeys(view)) {
+      KEELSON_AWAIT_RESULT(outside,
+                           client.kv().GetAsync(client::KeyRange::Key("health"), {}, call));
+      probe.access_control = absl::IsPermissionDenied(outside.status());
+    }
     report(probe);
   }
 }
 
 status::Observations ObservationsOf(const StoreProbe& probe, const std::string& host,
                                     const status::Observations& before, model::Millis now) {
-  status::Observations observed;
+  status::Observations observed{.access_control = probe.access_control};
   // The store refuses a host that was removed, which proves nothing about the store's health.
   if (absl::IsUnauthenticated(probe.read) || absl::IsPermissionDenied(probe.read)) {
     observed.failed_reads.emplace_back(probe.read.message());

@@ -19,13 +19,14 @@ struct StoreProbe {
   absl::Status read = {};            // Of a read that needs a quorum.
   absl::Status write = {};           // A write is tried only during the alarm NOSPACE.
   std::vector<Member> members = {};  // Those of the last list that a member has sent.
+  bool access_control = false;
 
   int64_t CountResponses() const;
 };
 
-// Probes every five seconds while `is_wanted` returns true. `client` outlives it.
-agent::Background RunStoreProbes(const client::Client& client, std::string host,
-                                 std::function<bool()> is_wanted,
+// Probes every five seconds while `is_wanted` returns true. `client` and `view` outlive it.
+agent::Background RunStoreProbes(const client::Client& client, const model::ClusterView& view,
+                                 std::string host, std::function<bool()> is_wanted,
                                  std::function<void(const StoreProbe&)> report);
 
 // `host` has made the probe, and `before` is the result of its previous one.

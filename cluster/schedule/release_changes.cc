@@ -47,6 +47,27 @@ std::map<std::string, std::string> BlockedBy(const std::string& failed, const Sl
   return blocked;
 }
 
+// Names the service whose network `sidecar` shares, directly or not, if that service will not run.
+std::optional<std::string> AbsentNetworkOwner(const ServiceSlots& sidecar, const SlotTable& table,
+                                              const std::map<std::string, std::string>& failures) {
+  using Until = model::Dependency::Condition;
+  if (sidecar.stopped || sidecar.Meets(Until::kHealthy)) return std::nullopt;
+  const ServiceSlots* owner = &sidecar;
+  // Services that were deployed one by one can form a cycle.
+  for (size_t depth = 0; depth < table.services.size(); ++depth) {
+    const model::NamespaceMode& mode = owner->service().spec->network_mode;
+    if (mode.kind != model::NamespaceMode::Kind::kService || !table.services.contains(mode.name))
+      break;
+    owner = &table.services.at(mode.name);
+    if (owner->stopped || owner->slots.empty()) return mode.name + ", which is stopped";
+    // A sidecar that cannot start fails by itself, and one that runs once will end.
+    if (!sidecar.Meets(Until::kStarted) || RunsToCompletion(*sidecar.service().spec)) continue;
+    if (owner->Meets(Until::kCompleted)) return mode.name + ", which has exited";
+    if (owner->running == 0 && failures.contains(mode.name)) return mode.name + ", which fails";
+  }
+  return std::nullopt;
+}
+
 // Every later kvctl sets one of the two in a service that it changes
 // (control/deploy/pending_fixes.cc).
 bool HasFirstForm(const model::ServiceSpec& spec) {
@@ -113,6 +134,12 @@ std::map<std::string, std::string> UnrelatedFailures(
     if (!absl::c_all_of(blocked, is_unchanged)) continue;
     unrelated[failure.first] = failure.second;
     unrelated.insert(blocked.begin(), blocked.end());
+  }
+  for (const auto& [name, service] : table.services) {
+    const auto owner = AbsentNetworkOwner(service, table, failures);
+    if (!owner) continue;
+    unrelated[name] = absl::StrCat(name, ": shares the network of ", *owner);
+    unrelated.merge(BlockedBy(name, table, waiting));
   }
   return unrelated;
 }

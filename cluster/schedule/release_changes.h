@@ -17,6 +17,7 @@ bool IsUnchangedByRollout(const std::string& service, const model::AppView& view
 
 // Returns the unchanged services that fail or wait for one that does, each with the reason. The
 // rollout ends without them. A service for which a changed one waits is not among them.
+// The rollout also ends without a service that shares the network of one that will not run.
 std::map<std::string, std::string> UnrelatedFailures(
     const SlotTable& table, const std::map<std::string, std::string>& failures,
     const std::vector<model::Waiting>& waiting);

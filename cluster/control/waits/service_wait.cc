@@ -184,6 +184,11 @@ absl::StatusOr<bool> HasReached(const model::ClusterView& view, const Rollout& r
     KEELSON_TRY(ObstacleOf(view, rollout.app, *spec, waiting));
     reached = false;
   }
+  // A container that has lost a shared network neither fails nor waits for the scheduler.
+  const model::RolloutStatus& status = *FindRolloutStatus(view, rollout.app);
+  if (!reached && status.step != model::RolloutStatus::Step::kRolling &&
+      status.failing.contains(service))
+    return Refused(absl::FailedPreconditionError(status.failing.at(service)));
   return reached;
 }
 

@@ -65,18 +65,18 @@ std::optional<TaskProblem> ProblemOf(const ClusterView& view, const Allocation& 
   const bool is_complete = task != view.tasks().end() && task->second.status &&
                            task->second.status->phase == Phase::kComplete;
   if (allocation.stopped || is_complete || !view.IsLive(allocation.host)) return std::nullopt;
-  // A container may serve although the engine is down or the disk is full. Its status shows that.
+  // A container may serve although the engine is down, the disk is full or DNS is blocked.
   std::optional<TaskProblem> minor;
   for (const HostProblem& own : OwnProblemsOf(view.hosts().at(allocation.host))) {
     TaskProblem problem{absl::StrCat(allocation.host, " ", own.message), own.since};
-    if (own.kind == Kind::kNetwork || own.kind == Kind::kIsolated || own.kind == Kind::kDns) {
+    if (own.kind == Kind::kNetwork || own.kind == Kind::kIsolated) {
       if (allocation.spec->networks.empty()) continue;
-      // An engine that is down is the more likely cause.
-      if (minor && own.kind != Kind::kDns) problem = *minor;
+      if (minor) problem = *minor;  // An engine that is down is the more likely cause.
       problem.unreachable = true;
       return problem;
     }
-    if (!minor && own.BlocksNewContainers()) minor = std::move(problem);
+    const bool lacks_dns = own.kind == Kind::kDns && !allocation.spec->networks.empty();
+    if (!minor && (own.BlocksNewContainers() || lacks_dns)) minor = std::move(problem);
   }
   if (auto problem = ProblemOfLinks(view, allocation)) return problem;
   for (const PortSpec& port : allocation.spec->ports) {

@@ -37,7 +37,7 @@ absl::StatusOr<model::ClusterView> ReadCurrentView(const client::Client& client)
 absl::Status CheckMember(const client::Client& client, const client::Member& member);
 
 // Fails with the cause unless the host is live, has probed itself, and reports no fault.
-// A published port that another program holds is no fault of the host.
+// Blocked DNS, and a published port that another program holds, do not count.
 absl::Status CheckHost(const model::ClusterView& view, const std::string& name);
 
 // Adds the last message of a program to the error of a wait.

@@ -65,6 +65,13 @@ TEST_F(BrokenHostsTest, AHostWithAFullDiskKeepsItsContainersAndGetsNoNewOnes) {
   EXPECT_THAT(cluster_.HostsOf("api"), ElementsAre(Ne("h3"), Ne("h3"), Ne("h3")));
 }
 
+TEST_F(BrokenHostsTest, TheContainersOfAHostWithBlockedDnsStayAndServe) {
+  Up(Service("web", "", kThree));
+  cluster_.ChangeHost("h3", [](model::HostInfo& info) { info.conditions.dns = kLasting; });
+  EXPECT_EQ(cluster_.Step(), 0U);
+  EXPECT_EQ(Serving(), 3);
+}
+
 TEST_F(BrokenHostsTest, ATaskWithoutAContainerLeavesAHostWhoseDiskFillsUp) {
   cluster_.Up("shop", "{" + Service("web", "") + "}");
   cluster_.Step();

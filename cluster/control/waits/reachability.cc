@@ -42,7 +42,11 @@ Future<ReachabilityWait::State> ReachabilityWait::Check(const model::ClusterView
     if (!task.status || !task.status->running || !view.IsLive(entry->first.host)) continue;
     if (services_ && !services_->contains(task.allocation->service())) continue;
     const std::optional<model::TaskProblem> known = model::ProblemOf(view, *task.allocation);
-    if (known && known->unreachable) {
+    // Without DNS a container still serves, but it cannot reach the other services.
+    const std::optional<model::HostInfo>& host = view.hosts().at(entry->first.host).info;
+    const bool lacks_dns =
+        host && model::HasFailed(host->conditions.dns) && !task.allocation->spec->networks.empty();
+    if (known && (known->unreachable || lacks_dns)) {
       problem_ = known->message;
       co_return faulty;
     }

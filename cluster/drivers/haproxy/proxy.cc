@@ -7,11 +7,14 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
@@ -35,6 +38,18 @@ std::string InstalledProgram() {
       return absl::StrCat(facts.st_ino, "-", facts.st_size, "-", facts.st_mtime);
   }
   return "none";
+}
+
+// Whether a shared library of the process has been replaced by another file, as in an update.
+bool UsesReplacedLibrary(int process) {
+  std::ifstream mappings(absl::StrCat("/proc/", process, "/maps"));
+  for (std::string line; std::getline(mappings, line);) {
+    absl::string_view path = absl::ClippedSubstr(line, line.find('/'));
+    if (absl::ConsumeSuffix(&path, " (deleted)") && absl::StrContains(path, ".so") &&
+        access(std::string(path).c_str(), F_OK) == 0)
+      return true;
+  }
+  return false;
 }
 
 // The exit code proves too little: an empty file succeeds, too. The former process may respond on
@@ -77,7 +92,7 @@ absl::Status WriteFiles(const Desired& desired, const Layout& layout, const Site
 
 // A new process takes the sockets of the former one, which ends after its last connection.
 absl::Status Load(const Desired& desired, const Layout& layout, const Site& site,
-                  std::optional<int> former) {
+                  std::optional<int> former, absl::Duration timeout = absl::Minutes(1)) {
   KEELSON_TRY(WriteFiles(desired, layout, site));
   std::vector<std::string> words = {"haproxy", "-D", "-f", site.directory + "/haproxy.cfg"};
   if (former)
@@ -88,11 +103,13 @@ absl::Status Load(const Desired& desired, const Layout& layout, const Site& site
   const auto collect = [&output](std::string_view part) {
     return output.append(part).size() < (1U << 20);
   };
-  KEELSON_TRY_VALUE(result,
-                    RunSubprocess(words, {.on_output = collect, .timeout = absl::Minutes(1)}));
+  KEELSON_TRY_VALUE(result, RunSubprocess(words, {.on_output = collect, .timeout = timeout}));
   std::error_code ignored;
   std::filesystem::remove_all(site.directory + "/pem", ignored);
   if (result.end == SubprocessResult::End::kSucceeded) return AwaitNewProcess(site, former);
+  if (result.end == SubprocessResult::End::kKilled)
+    return absl::FailedPreconditionError("HAProxy does not start within " +
+                                         absl::FormatDuration(timeout));
   const size_t alert = output.find(") : ", output.find("[ALERT]"));
   if (alert == std::string::npos)
     return absl::FailedPreconditionError("HAProxy does not start; install the package haproxy");
@@ -104,10 +121,12 @@ absl::Status Load(const Desired& desired, const Layout& layout, const Site& site
 std::optional<FailedUpdate> UpdateProgram(const Desired& desired, const Layout& layout,
                                           const Site& site, int process) {
   const absl::Time start = absl::Now();
-  const absl::Status loaded = Load(desired, layout, site, process);
+  // The running process follows no change during an attempt, so a program that hangs gets little
+  // time, and is seldom tried again.
+  const absl::Duration timeout = absl::Seconds(10 + std::ssize(layout.certificates) / 20);
+  const absl::Status loaded = Load(desired, layout, site, process, timeout);
   if (loaded.ok()) return std::nullopt;
-  // The running process follows no change during an attempt, so a slow failure is retried seldom.
-  const absl::Duration delay = std::max(absl::Seconds(30), 100 * (absl::Now() - start));
+  const absl::Duration delay = std::max(absl::Seconds(30), 30 * (absl::Now() - start));
   return FailedUpdate{site.program, std::string(loaded.message()), start + delay};
 }
 
@@ -116,7 +135,8 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
                                std::optional<FailedUpdate>& failed) {
   const std::pair<std::string, std::string> running = absl::StrSplit(description, ' ');
   const auto& [frame, program] = running;
-  if (failed && (program == site.program || failed->program != site.program)) failed.reset();
+  const bool is_outdated = program != site.program || UsesReplacedLibrary(process);
+  if (failed && (!is_outdated || failed->program != site.program)) failed.reset();
   const Runtime runtime(site.directory);
   KEELSON_TRY_VALUE(assigned, runtime.ReadMap(kHttpsMap));
   KEELSON_TRY_VALUE(servers, runtime.ReadServers());
@@ -124,12 +144,15 @@ absl::StatusOr<Traffic> Change(const Desired& desired, const Site& site,
       servers, [](const auto& one) { return one.first.starts_with("spare_"); });
   const Layout layout = LayOut(desired, assigned, static_cast<size_t>(spares));
   absl::Status status;
-  if (FrameId(layout, site) != frame) {
+  const bool needs_reload = FrameId(layout, site) != frame;
+  if (is_outdated) {
+    if (!failed || absl::Now() >= failed->retry_at)
+      failed = UpdateProgram(desired, layout, site, process);
+    if (!failed) return Traffic();
+    if (needs_reload) status = absl::FailedPreconditionError(failed->message);
+  } else if (needs_reload) {
     status = Load(desired, layout, site, process);
     if (status.ok()) return Traffic();
-  } else if (program != site.program && (!failed || absl::Now() >= failed->retry_at)) {
-    failed = UpdateProgram(desired, layout, site, process);
-    if (!failed) return Traffic();
   }
   // After a failed reload, the running process must still follow the containers.
   Traffic traffic;

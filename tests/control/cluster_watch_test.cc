@@ -52,10 +52,27 @@ TEST_F(ClusterWatchTest, AWaitOutlastsACutAndACompaction) {
   EXPECT_TRUE(Await(std::move(wait)).ok());
 }
 
-TEST_F(ClusterWatchTest, WithoutAQuorumTheOutcomeIsUnknown) {
+TEST_F(ClusterWatchTest, AWaitOutlastsALostQuorum) {
   Future<Done> wait = BeginWaitForHost();
   for (const size_t member : {1U, 2U}) cluster_.members()[member]->Pause();
-  const absl::Status error = Await(std::move(wait)).status();
+  Pass(90);
+  for (const size_t member : {1U, 2U}) cluster_.members()[member]->Resume();
+  Pass(30);
+  StoreHost(client_.kv());
+  EXPECT_EQ(Await(std::move(wait)).status(), absl::OkStatus());
+}
+
+TEST_F(ClusterWatchTest, WithoutAnyMemberTheOutcomeIsUnknown) {
+  Future<Done> wait = BeginWaitForHost();
+  ++way_->cuts;
+  EXPECT_EQ(client::OutcomeOf(Await(std::move(wait)).status()), client::Outcome::kUnknown);
+  --way_->cuts;
+}
+
+TEST_F(ClusterWatchTest, AWaitDoesNotBeginWithoutAQuorum) {
+  for (const size_t member : {1U, 2U}) cluster_.members()[member]->Pause();
+  Pass(5);
+  const absl::Status error = Await(BeginWaitForHost()).status();
   EXPECT_THAT(error.ToString(), HasSubstr("no quorum"));
   EXPECT_EQ(client::OutcomeOf(error), client::Outcome::kUnknown);
   for (const size_t member : {1U, 2U}) cluster_.members()[member]->Resume();

@@ -168,7 +168,7 @@ Future<TaskLocation> WaitForJobStart(const Context& context, StartedJob job) {
     return ReachedIf(location.has_value());
   };
   ClusterWatch watch(context, job.id.app);
-  KEELSON_AWAIT_OK(watch.WaitFor(started));
+  KEELSON_AWAIT_OK(watch.WaitFor(started, {.may_begin_without_quorum = true}));
   co_return location.value();
 }
 

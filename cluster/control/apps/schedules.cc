@@ -47,7 +47,7 @@ Future<model::JobRun> WaitForRun(const Context& context, ServiceId service, std:
     return ReachedIf(!run->active());
   };
   ClusterWatch watch(context, service.app);
-  KEELSON_AWAIT_OK(watch.WaitFor(ended));
+  KEELSON_AWAIT_OK(watch.WaitFor(ended, {.may_begin_without_quorum = true}));
   co_return FindRun(watch.view(), service.app, name);
 }
 

@@ -156,7 +156,7 @@ Future<Done> Attachment::Follow(Rollout rollout) {
     return ReachedIf(started.value_or(false) && !busy && !IsReplacing(view));
   };
   ClusterWatch watch(context_, options_.app);
-  KEELSON_AWAIT_OK(watch.WaitFor(ended));
+  KEELSON_AWAIT_OK(watch.WaitFor(ended, {.may_begin_without_quorum = true}));
   co_return Done();
 }
 

@@ -40,7 +40,7 @@ Future<TunnelState> SwitchTunnel(const Context& context, TunnelMode goal, Tunnel
     }
     if (state.problems.empty() || loop.Now() >= deadline) co_return Reached();
     if (wait.on_change && reported != state) wait.on_change(reported.emplace(state));
-    co_return UnderWay();
+    co_return UnderWay{.timeout = wait.timeout};
   };
   ClusterWatch watch(context);
   KEELSON_AWAIT_OK(watch.WaitFor(switched, {.needs_scheduler = false}));

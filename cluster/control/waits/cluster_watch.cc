@@ -18,6 +18,11 @@ absl::Status OutageError(const std::string& message) {
   return client::WithOutcome(absl::UnavailableError(message), client::Outcome::kUnknown);
 }
 
+absl::Duration QuorumTimeoutOf(const GoalState& state) {
+  const auto* const work = std::get_if<UnderWay>(&state);
+  return work != nullptr ? std::max(work->timeout, kOutageTimeout) : kOutageTimeout;
+}
+
 absl::Status ErrorAfter(const GoalState& state, absl::Duration lasted) {
   if (const auto* const blocked = std::get_if<Blocked>(&state))
     return lasted >= blocked->grace ? Refused(blocked->error) : absl::OkStatus();
@@ -47,10 +52,16 @@ Future<Done> ClusterWatch::WaitFor(Goal goal, WaitOptions options) {
 }
 
 Future<Done> ClusterWatch::WaitFor(AsyncGoal goal, WaitOptions options) {
-  GoalState last;
+  GoalState last = ReachedIf(!options.may_begin_without_quorum);
   Instant since = scheduler_seen_at_ = loop_.Now();
   while (true) {
-    if (watcher_ == nullptr) KEELSON_AWAIT_OK(Load());
+    if (watcher_ == nullptr) {
+      const Instant begun = loop_.Now();
+      KEELSON_AWAIT_OK(Load(QuorumTimeoutOf(last), options.on_step));
+      // Without the store, no change can advance, and no manager can be elected.
+      since += loop_.Now() - begun;
+      scheduler_seen_at_ += loop_.Now() - begun;
+    }
     if (absl::Status intact = reader_.CheckIntact(view()); !intact.ok()) co_return intact;
     KEELSON_AWAIT_VALUE(state, goal(view()));
     if (std::holds_alternative<Reached>(state)) co_return Done();
@@ -73,9 +84,10 @@ void ClusterWatch::Widen() {
   if (std::exchange(is_narrow_, false)) watcher_ = nullptr;
 }
 
-Future<Done> ClusterWatch::Load() {
+Future<Done> ClusterWatch::Load(absl::Duration quorum_timeout, OnStep on_step) {
   const auto extent = is_narrow_ ? ClusterReader::Extent::kApp : ClusterReader::Extent::kCluster;
   const Instant begun = loop_.Now();
+  Instant member_seen_at = begun;
   while (true) {
     KEELSON_AWAIT_RESULT(read, reader_.Load(extent, client::ReadOptions()));
     if (read.ok()) break;
@@ -83,8 +95,11 @@ Future<Done> ClusterWatch::Load() {
     if (!absl::IsUnavailable(error) && !absl::IsDeadlineExceeded(error) &&
         !absl::IsOutOfRange(error))
       co_return error;
-    if (loop_.Now() - begun >= kOutageTimeout)
+    KEELSON_AWAIT_RESULT(of_one_member, ReadFreshness(context_));
+    if (of_one_member.ok()) member_seen_at = loop_.Now();
+    if (loop_.Now() - begun >= quorum_timeout || loop_.Now() - member_seen_at >= kOutageTimeout)
       co_return OutageError(absl::StrCat("no quorum of the store responds: ", error.message()));
+    if (on_step) std::exchange(on_step, nullptr)("waiting for a quorum of the store");
     KEELSON_AWAIT_OK(loop_.Sleep(kWatchRetry));
   }
   std::vector<client::WatchTarget> targets;
@@ -96,7 +111,6 @@ Future<Done> ClusterWatch::Load() {
   };
   watcher_ = context_.client.Watch(std::move(targets), std::move(options));
   changed_at_ = loop_.Now();
-  scheduler_seen_at_ += changed_at_ - begun;  // No manager can be elected without the store.
   co_return Done();
 }
 

@@ -22,6 +22,7 @@ using OnStep = std::function<void(const std::string&)>;
 struct WaitOptions {
   OnStep on_step = {};  // Receives each new one of UnderWay::steps.
   bool needs_scheduler = true;
+  bool may_begin_without_quorum = false;
 };
 
 // It outlives its futures, and runs one wait at a time.
@@ -40,9 +41,10 @@ class ClusterWatch {
   // Calls `goal` on the client's thread after each change, and twice a second without one. Each view
   // is of one revision, and has all writes that ended before the first wait began.
   //
-  // Returns the error of `goal` or of its state. Unavailable if the store or the scheduler has been
-  // away for 20 s. The outcome of that error and of DeadlineExceeded is unknown, since the change may
-  // still be carried out.
+  // Returns the error of `goal` or of its state. Unavailable after 20 s without a scheduler, or
+  // without any member. Without a quorum, it lasts for the timeout of the last state, and at least
+  // 20 s. The outcome of these errors and of DeadlineExceeded is unknown, since the change may still
+  // be carried out.
   Future<Done> WaitFor(Goal goal, WaitOptions options = {});
   Future<Done> WaitFor(AsyncGoal goal, WaitOptions options = {});
 
@@ -56,7 +58,7 @@ class ClusterWatch {
  private:
   using Instant = client::EventLoop::Instant;
 
-  Future<Done> Load();
+  Future<Done> Load(absl::Duration quorum_timeout, OnStep on_step);
   Future<Done> Advance();
   Future<Done> SleepUntilNews(Instant until);
   absl::Status CheckScheduler();

@@ -139,12 +139,12 @@ class DeploymentWait {
         reporter_(context, rollout_.app),
         output_(context, rollout_) {}
 
-  Future<RolloutResult> AwaitRollout() {
+  Future<RolloutResult> AwaitRollout(OnStep on_step = {}) {
     ReachabilityWait reachability(context_, rollout_.app);
     const auto ended = [&](const model::ClusterView& view) {
       return CheckRollout(view, &reachability);
     };
-    KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(ended));
+    KEELSON_AWAIT_RESULT(waited, watch_.WaitFor(ended, {std::move(on_step)}));
     if (waited.ok()) co_return result_;
     if (!absl::IsDeadlineExceeded(waited.status())) co_return waited.status();
     watch_.Widen();
@@ -262,7 +262,7 @@ absl::Status DeploymentResult::Verdict() const {
 Future<DeploymentResult> WaitForDeployment(const Context& context, Rollout rollout,
                                            OnStep on_step) {
   DeploymentWait wait(context, std::move(rollout));
-  KEELSON_AWAIT_VALUE(started, wait.AwaitRollout());
+  KEELSON_AWAIT_VALUE(started, wait.AwaitRollout(on_step));
   DeploymentResult result{std::move(started)};
   if (!result.Verdict().ok()) co_return result;
 

@@ -264,7 +264,7 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
     return ReachedIf(pending.empty());
   };
   ClusterWatch watch(context, app);
-  KEELSON_AWAIT_OK(watch.WaitFor(all_exited));
+  KEELSON_AWAIT_OK(watch.WaitFor(all_exited, {.may_begin_without_quorum = true}));
   co_return std::move(exited);
 }
 

@@ -67,18 +67,21 @@ model::ResourceIds NewUsesOf(const model::ClusterView& view,
   return uses;
 }
 
-bool OthersHoldAVolume(const model::ClusterView& view, const AppId& app,
-                       const model::ResourceIds& uses) {
-  for (const auto& [key, claims] : view.records().Of<model::Claims>()) {
-    for (const model::ResourceId& id : uses) {
-      if (id.kind == model::ResourceId::Kind::kVolume && claims.app != app && claims.Has(id))
-        return true;
-    }
-  }
-  return false;
+// If not, the scheduler admits only one application to the volume.
+bool MayHaveOtherUsers(const model::ClusterView& view, const AppId& app,
+                       const model::ResourceId& volume) {
+  const auto record = view.resources().volumes().find(volume.name);
+  if (record != view.resources().volumes().end() && record->second.owner.app() != app) return true;
+  const auto claims = [&](const auto& one) {
+    return one.second.app != app && one.second.Has(volume);
+  };
+  const auto shares = [&](const auto& one) { return one.second.resource == volume; };
+  return absl::c_any_of(view.records().Of<model::Claims>(), claims) ||
+         absl::c_any_of(view.records().Of<model::Share>(), shares);
 }
 
-// The claims lack the deployments that the scheduler has not seen. Those are the newest ones.
+// The claims lack the deployments that the scheduler has not seen, which are normally the newest.
+// If an older one is missed, no share is stored for it, and the scheduler refuses one of the two.
 Future<bool> AreClaimsCurrent(const Context& context, int64_t revision) {
   const client::Kv kv = context.client.kv();
   const client::GetOptions at{.revision = revision};
@@ -118,7 +121,11 @@ Future<bool> LoadWithoutOthers(const Context& context, model::ApplicationSpec ap
   if (!uses.empty()) ranges.push_back(KeyRange::Prefix(model::Claims::kKeys));
   KEELSON_AWAIT_OK(reader->Add(std::move(ranges)));
   if (uses.empty()) co_return true;
-  if (OthersHoldAVolume(view, application.name, uses)) co_return false;
+  for (const model::ResourceId& id : uses) {
+    if (id.kind == model::ResourceId::Kind::kVolume &&
+        MayHaveOtherUsers(view, application.name, id))
+      co_return false;
+  }
   KEELSON_AWAIT_RESULT(current, AreClaimsCurrent(context, reader->revision()));
   co_return current.value_or(false);
 }

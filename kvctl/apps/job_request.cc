@@ -118,7 +118,7 @@ absl::StatusOr<model::ApplicationSpec> PrepareFromProject(const Session& session
   control::ServiceNames started = {service};
   if (!flags.Bool("no-deps"))
     started = control::SelectedServices(package->application, {service}, {});
-  WarnOfSecondWriters(invocation, FindSecondWriters(session, package->application, started));
+  WarnOfSecondWriters(invocation, FindSecondWriters(session, *package, started));
   KEELSON_TRY_VALUE(images, ImageOptionsOf(flags));
   KEELSON_TRY_VALUE(orphans, OrphansToRemove(session, project));
   std::set<std::string> borrowed;

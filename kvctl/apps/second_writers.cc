@@ -6,16 +6,18 @@
 
 namespace keelson::kvctl {
 
-std::vector<control::SecondWriter> FindSecondWriters(const Session& session,
-                                                     const model::ApplicationSpec& application,
-                                                     const std::set<std::string>& services) {
-  if (application.volumes.empty()) return {};
+std::vector<control::SecondWriter> FindSecondWriters(
+    const Session& session, const compose::Package& package, const std::set<std::string>& services,
+    std::shared_ptr<const model::ClusterView>* reusable) {
+  if (package.application.volumes.empty()) return {};
   control::Context quiet = session.context();
   quiet.on_progress = nullptr;
-  const auto view = control::ReadForDeployment(quiet, {.application = application}).Get();
+  auto view = control::ReadForDeployment(quiet, package).Get();
   if (!view.ok()) return {};
-  std::vector<control::SecondWriter> writers = control::SecondWritersOf(*view, application);
+  std::vector<control::SecondWriter> writers = control::SecondWritersOf(*view, package.application);
   std::erase_if(writers, [&services](const auto& one) { return !services.contains(one.service); });
+  if (reusable != nullptr && writers.empty() && view->unreadable().empty())
+    *reusable = std::make_shared<model::ClusterView>(*std::move(view));
   return writers;
 }
 

@@ -65,12 +65,13 @@ bool AgreesToUpgrades(const Session& session, const control::DeployRequest& requ
 }
 
 // Docker Compose lets projects share a volume, so a script gets only the warning.
-bool AgreesToSecondWriters(const Session& session, const control::DeployRequest& request) {
+bool AgreesToSecondWriters(const Session& session, control::DeployRequest& request) {
   const Invocation& invocation = session.invocation();
   const model::ApplicationSpec& application = request.package.application;
   const std::vector<control::SecondWriter> writers =
-      FindSecondWriters(session, application,
-                        control::SelectedServices(application, request.services, request.scope));
+      FindSecondWriters(session, request.package,
+                        control::SelectedServices(application, request.services, request.scope),
+                        &request.recent_view);
   // The deployment refuses a copy.
   if (absl::c_any_of(writers, [](const auto& one) { return one.is_copy; })) return true;
   WarnOfSecondWriters(invocation, writers);
@@ -182,7 +183,7 @@ absl::StatusOr<int> Up(Session& session) {
   KEELSON_TRY_VALUE(request, UpRequestOf(session, invocation.arguments(), flags.List("scale")));
   control::DeployRequest& deploy = request.deploy;
   deploy.start = !flags.Bool("no-start");
-  if (!AgreesToSecondWriters(session, deploy) || !AgreesToUpgrades(session, deploy)) return kFailed;
+  if (!AgreesToUpgrades(session, deploy) || !AgreesToSecondWriters(session, deploy)) return kFailed;
   if (flags.Bool("dry-run")) return ShowDryRun(session, std::move(deploy));
   if (!RunsInForeground(invocation)) {
     const std::string name_of_directory = deploy.package.name_of_directory;

@@ -78,6 +78,18 @@ TEST_F(DeployViewTest, AWriterThatTheSchedulerHasNotSeenCounts) {
   EXPECT_THAT(RefusalOf(Database("blog", "rows")), HasSubstr("idle17a/db writes to the volume"));
 }
 
+TEST_F(DeployViewTest, AViewThatMissesAWriterStartsNoSecondOne) {
+  DeployRequest request{.package = Database("blog", "rows")};
+  AddIdleApplications(25);
+  request.recent_view =
+      std::make_shared<model::ClusterView>(Value(ReadForDeployment(context_, request.package)));
+  Up(Database("shop", "rows"));
+  const Rollout rollout = Value(Deploy(context_, request));
+  EXPECT_THAT(Value(WaitForDeployment(context_, rollout)).Verdict().ToString(),
+              HasSubstr("the volume rows belongs to shop"));
+  EXPECT_TRUE(rules_.truth().TasksOf(AppId("blog")).empty());
+}
+
 TEST_F(DeployViewTest, TheViewHasOnlyTheRoutesOfThePackagesDomains) {
   AddIdleApplications(25);
   for (const char* const domain : {"shop.test", "blog.test"}) {

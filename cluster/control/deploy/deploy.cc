@@ -63,10 +63,17 @@ Future<ResolvedDeployment> ReadDeployedState(const Context& context, DeployReque
     KEELSON_AWAIT_VALUE(latest, ReadApplication(context, app));
     stored = std::move(latest);
   }
-  ClusterReader reader(context, app);
-  KEELSON_AWAIT_VALUE(snapshot,
-                      plans ? reader.ReadIntact() : ReadForDeployment(context, request.package));
-  ResolvedDeployment state{.request = std::move(request), .view = std::move(snapshot)};
+  ResolvedDeployment state{.request = std::move(request)};
+  const auto recent = std::exchange(state.request.recent_view, nullptr);
+  if (!plans && recent &&
+      recent->RevisionOf(model::DesiredStateKey(app)) == stored.desired_revision) {
+    state.view = *recent;
+  } else {
+    ClusterReader reader(context, app);
+    KEELSON_AWAIT_VALUE(
+        snapshot, plans ? reader.ReadIntact() : ReadForDeployment(context, state.request.package));
+    state.view = std::move(snapshot);
+  }
   const model::ClusterView& view = state.view;
   const model::Release* current = plans ? CurrentRelease(view, app) : RestoredRelease(view, app);
   if (current == nullptr) current = stored.DesiredRelease();

@@ -33,6 +33,8 @@ struct DeployRequest {
   bool start = true;  // if false, the services that are new or change end up stopped
   bool roll_back = true;
   std::optional<std::string> commit = {};  // as in model::Release
+  // The result of ReadForDeployment, if the caller has just read it.
+  std::shared_ptr<const model::ClusterView> recent_view = {};
 };
 
 // The result of the first phase.

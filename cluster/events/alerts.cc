@@ -1,8 +1,10 @@
 #include "cluster/events/alerts.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 
 namespace keelson::events {
@@ -29,6 +31,51 @@ bool StopsTheLeader(status::Kind kind) {
          kind == status::Kind::kNoScheduler;
 }
 
+// Replaces the problems of each large group by one, so that the loss of a host causes few messages.
+status::Problems FoldGroups(const status::Problems& problems) {
+  constexpr size_t kMaxSingle = 3;
+  constexpr size_t kMaxNamed = 20;
+  status::Problems folded;
+  std::map<std::pair<status::Kind, std::optional<std::string>>, status::Problems> groups;
+  for (const status::Problem& problem : problems) {
+    if (!problem.quiet && !StopsTheLeader(problem.kind))
+      groups[{problem.kind, problem.group}].push_back(problem);
+  }
+  for (const auto& [key, members] : groups) {
+    if (!key.second || members.size() <= kMaxSingle) {
+      folded.insert(folded.end(), members.begin(), members.end());
+      continue;
+    }
+    status::Problem all{
+        .kind = key.first,
+        .subject = *key.second,
+        .advice = "`kvctl doctor` lists each of them with the next step.",
+        .occurrence = std::ssize(members),
+        .what = absl::StrCat("each of ", members.size(), " ", InfoOf(key.first).what),
+        .alert_after = std::ranges::min(members, {}, &status::Problem::alert_after).alert_after};
+    for (size_t i = 0; i < std::min(members.size(), kMaxNamed); ++i)
+      absl::StrAppend(&all.why, i == 0 ? "including " : ", ", members[i].subject);
+    folded.push_back(std::move(all));
+  }
+  return folded;
+}
+
+// The ids of the alerts that these problems keep open.
+std::set<std::string> LastingAlerts(const status::Problems& problems) {
+  using status::Kind;
+  constexpr Kind kOfServices[] = {Kind::kServiceFailing, Kind::kServiceUnplaced,
+                                  Kind::kServiceDown};
+  std::set<std::string> ids;
+  for (const status::Problem& problem : problems) {
+    if (!problem.quiet) ids.insert(problem.id());
+    // A service has not recovered if only the kind of its problem has changed.
+    if (!absl::c_linear_search(kOfServices, problem.kind)) continue;
+    for (const Kind kind : kOfServices)
+      ids.insert(status::Problem{.kind = kind, .subject = problem.subject}.id());
+  }
+  return ids;
+}
+
 }  // namespace
 
 model::StoredEvent AlertOf(const status::Problem& problem, model::Millis now) {
@@ -48,8 +95,8 @@ Alerts AlertTracker::Changes(const Alerts& open, const model::ClusterView& view,
   constexpr model::Millis kRepeatAfter = 3'600'000;
   Alerts changes;
   auto was_present = std::exchange(present_since_, {});
-  for (const status::Problem& problem : status::ProblemsOf(view, now, observed)) {
-    if (problem.quiet || StopsTheLeader(problem.kind)) continue;
+  const status::Problems problems = status::ProblemsOf(view, now, observed);
+  for (const status::Problem& problem : FoldGroups(problems)) {
     const std::string id = problem.id();
     const model::Millis seen = present_since_[id] = was_present.try_emplace(id, now).first->second;
     const model::Millis age = now - std::min({now, seen, problem.since.value_or(now)});
@@ -62,9 +109,11 @@ Alerts AlertTracker::Changes(const Alerts& open, const model::ClusterView& view,
     if (begins || repeats) changes.emplace(id, event);
   }
 
+  const std::set<std::string> lasting = LastingAlerts(problems);
   auto was_absent = std::exchange(absent_since_, {});
   for (const auto& [id, alert] : open) {
-    if (present_since_.contains(id) || MayStillHold(alert, view, observed)) continue;
+    if (present_since_.contains(id) || lasting.contains(id) || MayStillHold(alert, view, observed))
+      continue;
     const model::Millis since = absent_since_[id] = was_absent.try_emplace(id, now).first->second;
     if (now - since >= kQuietBeforeEnd)
       changes[id] = {now, alert.app, alert.subject, "the alert has ended", "", alert.alert, true};

@@ -37,10 +37,14 @@ struct BackupReport {
     problem.why = *attempt->error;
   }
 
-  void AddIfLate(const std::string& object, std::optional<model::Millis> due) const {
-    if (!due || now <= *due + kBackupLateAfter) return;
-    Add(Kind::kBackupLate, "backup of " + object,
-        "the backup of " + object + " is more than an hour late");
+  bool IsLate(std::optional<model::Millis> due) const {
+    return due && now > *due + kBackupLateAfter;
+  }
+
+  Problem& AddLate(const std::string& object,
+                   const char* text = "is more than an hour late") const {
+    return Add(Kind::kBackupLate, "backup of " + object,
+               absl::StrCat("the backup of ", object, " ", text));
   }
 
   // The backup that found the loss has repaired it, so the warning can only expire.
@@ -61,8 +65,9 @@ struct BackupReport {
 void AddVolumeBackups(const model::BackupCoverage& coverage, const BackupReport& report) {
   const std::string& app = report.app->str();
   for (const std::string& error : coverage.errors) {
-    report.Add(Kind::kBackupFailed, "backup of application " + app, error).advice =
-        "Correct the compose file, and deploy again.";
+    Problem& problem = report.Add(Kind::kBackupFailed, "backup of application " + app, error);
+    problem.advice = "Correct the compose file, and deploy again.";
+    problem.alert_after = 60'000;  // The record of an image's volume follows its container.
   }
   if (coverage.retention_error) {
     report.Add(Kind::kBackupFailed, "retention of " + app,
@@ -71,7 +76,12 @@ void AddVolumeBackups(const model::BackupCoverage& coverage, const BackupReport&
   for (const auto& [name, volume] : coverage.volumes) {
     if (!volume.rule) continue;
     report.AddFailure("backup", name, volume.failed);
-    if (!volume.failed) report.AddIfLate(name, volume.Due());
+    if (!volume.failed && volume.record && report.IsLate(volume.Due())) {
+      Problem& problem = report.AddLate(name);
+      problem.group = "backups on " + volume.record->host;
+      // An old volume is late as soon as its backups are switched on.
+      if (!volume.newest) problem.alert_after = kBackupLateAfter;
+    }
     if (!volume.rule->check.empty()) report.AddFailure("drill", name, volume.drill);
   }
   report.AddLoss(app, coverage.loss);
@@ -82,13 +92,15 @@ void AddStoreBackups(const model::RecordTables& records, std::set<std::string> t
                      const BackupReport& report) {
   if (const auto* const state = records.Find<model::RecoveryState>({});
       state != nullptr && !state->complete) {
-    report
-        .Add(Kind::kBackupLate, "backup of the store",
-             "the store is not backed up while the cluster's recovery is unfinished")
-        .advice =
+    Problem& problem =
+        report.Add(Kind::kBackupLate, "backup of the store",
+                   "the store is not backed up while the cluster's recovery is unfinished");
+    problem.advice =
         "Repeat `kvctl cluster recover`, with --skip for the applications that you give up.";
+    problem.alert_after = kBackupLateAfter;
     return;
   }
+  if (records.Of<model::BackupTarget>().empty()) return;
   model::BackupSchedule schedule = model::BackupSchedule::Daily();
   if (const auto* const setting = records.Find<model::BackupSetting>({})) {
     targets.insert(setting->target);
@@ -99,14 +111,22 @@ void AddStoreBackups(const model::RecordTables& records, std::set<std::string> t
     const auto* const last = records.Find<model::StoreBackupStatus>({target});
     if (last != nullptr && last->error) {
       report.AddFailure("backup", object, model::BackupAttempt{last->attempted, last->error});
-    } else if (last != nullptr && last->saved) {
-      report.AddIfLate(object, schedule.NextAfter(last->attempted));
-    } else {
-      report.Add(Kind::kBackupLate, "backup of " + object,
-                 "the backup of " + object + " has not been made yet");
+    } else if (last == nullptr || !last->saved) {
+      report.AddLate(object, "has not been made yet").alert_after = kBackupLateAfter;
+    } else if (report.IsLate(schedule.NextAfter(last->attempted))) {
+      report.AddLate(object);
     }
     if (last != nullptr) report.AddLoss(object, last->loss);
   }
+}
+
+// CoverageOf is slow, and reports errors of a release even if nobody has asked for backups.
+bool MayHaveBackups(const model::ClusterView& view, const model::AppId& app) {
+  if (view.records().Find<model::BackupSetting>({}) != nullptr) return true;
+  const model::Release* const release = ActiveRelease(view, app);
+  const auto* const document =
+      release != nullptr ? release->application.origin.object.get() : nullptr;
+  return document != nullptr && document->Find("x-backup") != nullptr;
 }
 
 }  // namespace
@@ -114,7 +134,7 @@ void AddStoreBackups(const model::RecordTables& records, std::set<std::string> t
 void AddBackupProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
   std::set<std::string> targets;
   for (const auto& [app, records] : view.apps()) {
-    AddVolumeBackups(CoverageOf(view, app), {app, now, out});
+    if (MayHaveBackups(view, app)) AddVolumeBackups(CoverageOf(view, app), {app, now, out});
     if (records.application() == nullptr) continue;
     const auto own =
         model::BackupSpecOf(*records.application()).value_or(model::BackupSpec()).target;

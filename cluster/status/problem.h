@@ -74,6 +74,9 @@ struct Problem {
   std::string what = InfoOf(kind).what;
   std::string why = cause;
   model::Millis alert_after = InfoOf(kind).alert_after;
+  // Set if the fault of a host is the cause: "services on h3". If a group has many problems of one
+  // kind, they share an alert with this subject.
+  std::optional<std::string> group = {};
 
   // The key of its alert. Problems with equal ids share one alert.
   std::string id() const;

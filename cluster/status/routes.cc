@@ -1,13 +1,33 @@
 // The problems of routes and certificates.
+#include <algorithm>
+#include <span>
+
 #include "absl/strings/str_cat.h"
 #include "cluster/model/route_health.h"
 #include "cluster/status/sources.h"
 
 namespace keelson::status {
+namespace {
+
+// The alert of a route follows that of its service or of the proxies, if either has a problem.
+void FollowCause(std::span<const Problem> causes, Problem& route) {
+  for (const Problem& cause : causes) {
+    if (cause.kind == Kind::kProxyDown) {
+      route.group = "routes through " + cause.host;
+      route.alert_after = InfoOf(route.kind).alert_after;
+    } else if (cause.service == route.service && cause.app == route.app) {
+      if (cause.group) route.group = "routes to " + *cause.group;
+      route.alert_after = std::max(route.alert_after, cause.alert_after);
+    }
+  }
+}
+
+}  // namespace
 
 void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
   using Trouble = model::RouteProblem::Kind;
   constexpr model::Millis kDay = 86'400'000;
+  const size_t causes = out.size();
   for (const model::RouteState& state : RouteStatesOf(view, std::nullopt, now)) {
     if (!state.problem) continue;
     out.push_back(
@@ -21,6 +41,8 @@ void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problem
          .severity =
              state.problem->kind == Trouble::kBroken ? Severity::kFailure : Severity::kWarning,
          .why = state.problem->message});
+    if (state.problem->kind == Trouble::kPending) out.back().alert_after = kSlowWorkAlertAfter;
+    FollowCause({out.data(), causes}, out.back());
   }
 
   std::set<std::string> names;  // A wildcard serves several routes.

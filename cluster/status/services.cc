@@ -1,9 +1,11 @@
 // The problems of releases, services and jobs.
+#include <algorithm>
 #include <utility>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/host_health.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/route_health.h"
 #include "cluster/model/task_health.h"
@@ -70,12 +72,38 @@ struct ServiceCheck {
             .why = why};
   }
 
+  const model::Waiting* FirstWaiting() const {
+    const auto found = std::ranges::find(rollout.waiting, id.name, &model::Waiting::service);
+    return found != rollout.waiting.end() ? &*found : nullptr;
+  }
+
+  std::optional<std::string> GroupOf(const SlotHealth& slot) const {
+    for (const model::Task* const task : slot.tasks) {
+      const std::string& host = task->allocation->host;
+      if (!view.IsLive(host) || !OwnProblemsOf(view.hosts().at(host)).empty())
+        return "services on " + host;
+    }
+    return std::nullopt;
+  }
+
+  bool Serves() const {
+    return absl::c_any_of(slots, [](const auto& one) { return one.second.serves; });
+  }
+
+  // Whether clients can miss the service. It may also be new, or run once in each rollout.
+  bool HasServed() const {
+    const auto& releases = view.apps().at(id.app).releases;
+    const auto good = releases.find(rollout.good.value_or(0));
+    return good != releases.end() && good->second.application.services.contains(id.name) &&
+           !rollout.one_offs.contains(id.name);
+  }
+
   // The failure of a new container is reported as that of its release.
   bool IsOnTrial(const model::Task& task) const {
     constexpr model::Millis kOverdue = 120'000;
     // A rollout may wait without a limit for a service with data, and does not fail meanwhile.
     if (rollout.step == RolloutStep::kRolling && task.status->running &&
-        now - task.status->since >= kOverdue)
+        FirstWaiting() != nullptr && now - task.status->since >= kOverdue)
       return false;
     const int64_t release = task.allocation->release;
     return release > rollout.good.value_or(0) ||
@@ -104,8 +132,11 @@ struct ServiceCheck {
 
   std::optional<Problem> Unplaced() const {
     for (const model::Waiting& waiting : rollout.waiting) {
-      if (waiting.unplaced && waiting.service == id.name)
-        return Make(Kind::kServiceUnplaced, "fits on no host", waiting.reason, "why");
+      if (!waiting.unplaced || waiting.service != id.name) continue;
+      Problem problem = Make(Kind::kServiceUnplaced, "fits on no host", waiting.reason, "why");
+      if (const auto slot = slots.find({waiting.slot, ""}); slot != slots.end())
+        problem.group = GroupOf(slot->second);
+      return problem;
     }
     return std::nullopt;
   }
@@ -125,22 +156,25 @@ struct ServiceCheck {
     Problem problem = Make(Kind::kServiceDown, "has a replica that is not ready",
                            outside ? outside->message : why, "why");
     if (outside && outside->since != 0) problem.since = outside->since;
+    problem.group = GroupOf(slot);
+    // The alert of a failed first release says it all.
+    problem.quiet = rollout.step == RolloutStep::kFailed && !rollout.good;
+    if (!outside && (Serves() || !HasServed())) problem.alert_after = kSlowWorkAlertAfter;
     return problem;
   }
 
   // There is no grace period: each replacement of a container restarts the times in the records, so
   // they cannot show how long the service has been down. The alert waits instead.
   std::optional<Problem> Down() const {
-    if (slots.empty()) return NotReady({});
+    if (slots.empty()) return NotReady({.waiting = FirstWaiting()});
+    const bool serves = Serves();
     // A rolling update takes replicas out of service on purpose.
-    const bool is_updating =
-        rollout.step == RolloutStep::kRolling &&
-        absl::c_any_of(slots, [](const auto& one) { return one.second.serves; });
+    const bool is_updating = rollout.step == RolloutStep::kRolling && serves;
     for (const auto& [key, slot] : slots) {
       if (slot.serves || (slot.is_complete && slot.waiting == nullptr)) continue;
+      // A lost host needs no container of a global service.
+      if (serves && !key.second.empty() && !view.IsLive(key.second)) continue;
       Problem problem = NotReady(slot);
-      // The alert of a failed first release says it all.
-      problem.quiet = rollout.step == RolloutStep::kFailed && !rollout.good;
       if (!is_updating || problem.since) return problem;
     }
     return std::nullopt;
@@ -235,7 +269,8 @@ Problems ServiceProblemsOf(const model::ClusterView& view, const model::AppId& a
     const auto scale = records.desired->scale.find(name);
     const int64_t replicas =
         scale != records.desired->scale.end() ? scale->second : ReplicasOf(*spec);
-    if (records.desired->IsStopped(name) || (replicas == 0 && !IsGlobal(*spec))) continue;
+    if (records.desired->IsStopped(name) && !kMutantStoppedServiceIsDown) continue;
+    if (replicas == 0 && !IsGlobal(*spec)) continue;
     const ServiceCheck check{view, rollout, {app, name}, slots[name], now};
     const size_t before = problems.size();
     if (auto failing = check.Failing()) problems.push_back(*std::move(failing));

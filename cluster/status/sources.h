@@ -5,11 +5,15 @@
 
 namespace keelson::status {
 
+// The alert waits this long for work that is often slow, and that has interrupted no service.
+inline constexpr model::Millis kSlowWorkAlertAfter = 600'000;
+
 void AddStoreProblems(const model::ClusterView& view, const Observations& observed, Problems& out);
 void AddHostProblems(const model::ClusterView& view, model::Millis now, Problems& out);
 void AddApplicationProblems(const model::ClusterView& view, model::Millis now, Problems& out);
 void AddVolumeProblems(const model::ClusterView& view, const Observations& observed, Problems& out);
 void AddBackupProblems(const model::ClusterView& view, model::Millis now, Problems& out);
+// REQUIRES: `out` has the problems of hosts and applications.
 void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problems& out);
 void AddRegistryProblems(const model::ClusterView& view, const Observations& observed,
                          Problems& out);

@@ -1,12 +1,14 @@
 // The problems of the store, of its records, and of the cluster as a whole.
 #include "absl/strings/str_cat.h"
 #include "cluster/model/event_records.h"
+#include "cluster/model/ingress_records.h"
 #include "cluster/status/sources.h"
 
 namespace keelson::status {
 namespace {
 
-void AddMemberProblems(const Observations& observed, Problems& out) {
+void AddMemberProblems(const model::ClusterView& view, const Observations& observed,
+                       Problems& out) {
   if (observed.no_quorum) {
     out.push_back(
         {.kind = Kind::kNoQuorum,
@@ -31,7 +33,19 @@ void AddMemberProblems(const Observations& observed, Problems& out) {
                    .cause = absl::StrCat(member.name, ": ", *member.error),
                    .advice = "Start the member, or replace it. `kvctl doctor` has the details.",
                    .since = member.since});
+    // A drained host may reboot, but the store needs its member back.
+    const auto host = view.hosts().find(member.name);
+    if (host != view.hosts().end() && host->second.drained())
+      out.back().alert_after = kSlowWorkAlertAfter;
   }
+}
+
+// The deletion of most records would remove containers, or lose track of data.
+std::string RepairOfRecord(const std::string& key, int64_t revision) {
+  if (key.starts_with(model::Canary::kKeys) || key.starts_with(model::WebhookStatus::kKeys))
+    return "Otherwise, run `kvctl del " + ShellWord(key) + "`.";
+  return absl::StrCat("Otherwise, correct it with `kvctl put`, and do not delete it. `kvctl get ",
+                      ShellWord(key), " --rev ", revision - 1, "` shows its former value.");
 }
 
 void AddUnreadable(const model::ClusterView& view, const Observations& observed, Problems& out) {
@@ -47,17 +61,15 @@ void AddUnreadable(const model::ClusterView& view, const Observations& observed,
     out.push_back({.kind = Kind::kUnreadable,
                    .subject = "a record",
                    .cause = absl::StrCat("a record cannot be read: ", error.message()),
-                   .advice = "If a newer version wrote the record, upgrade kvctl and the agents. "
-                             "Deleting it also removes the application or container that it "
-                             "describes; to do that, run `kvctl del " +
-                             ShellWord(key) + "`."});
+                   .advice = "If a newer version wrote the record, upgrade kvctl and the agents. " +
+                             RepairOfRecord(key, view.RevisionOf(key))});
   }
 }
 
 }  // namespace
 
 void AddStoreProblems(const model::ClusterView& view, const Observations& observed, Problems& out) {
-  AddMemberProblems(observed, out);
+  AddMemberProblems(view, observed, out);
   AddUnreadable(view, observed, out);
   if (!view.scheduler() && !(view.hosts().empty() && view.apps().empty())) {
     out.push_back({.kind = Kind::kNoScheduler,

@@ -17,7 +17,8 @@ void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& c
                                !record.mirror && !record.removed && !record.owner.is_global();
   if (!is_missing && !is_out_of_reach) return;
   std::string advice = absl::StrCat(
-      "Bring the host or its disk back. To continue from a backup, run `kvctl volume restore -p ",
+      "Bring the host or its disk back. To continue from a backup and lose later writes, run "
+      "`kvctl volume restore -p ",
       ShellWord(record.owner.app().str()), " ", ShellWord(copy.name), "`.");
   if (is_missing)
     absl::StrAppend(&advice, " To give the data up, run `kvctl volume rm ", ShellWord(copy.name),
@@ -31,7 +32,8 @@ void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& c
                                      : absl::StrCat("the only copy of ", copy.name,
                                                     " is on the lost host ", copy.host),
                  .advice = advice,
-                 .severity = is_missing ? Severity::kFailure : Severity::kWarning});
+                 .severity = is_missing ? Severity::kFailure : Severity::kWarning,
+                 .group = "volumes on " + copy.host});
 }
 
 }  // namespace

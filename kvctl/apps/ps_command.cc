@@ -127,11 +127,16 @@ ExitCode RunPs(Invocation& invocation) {
   return session.ListingExitCode();
 }
 
+// A release that failed long ago must not hide a present outage.
 std::optional<model::TaskProblem> FirstProblem(const status::Problems& problems) {
+  std::optional<model::TaskProblem> first;
   for (const status::Problem& problem : problems) {
-    if (!problem.quiet) return model::TaskProblem{problem.cause, problem.since.value_or(0)};
+    if (problem.quiet) continue;
+    if (first && problem.kind > status::Kind::kServiceDown) break;
+    first = model::TaskProblem{problem.cause, problem.since.value_or(0)};
+    if (problem.kind != status::Kind::kReleaseFailed) break;
   }
-  return std::nullopt;
+  return first;
 }
 
 void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answer,

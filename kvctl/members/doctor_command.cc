@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "kvctl/cli/command.h"
@@ -29,11 +30,23 @@ const char* LevelName(Level level) {
 }
 
 // The checks of the store also work without agents, which report the same under these names.
-std::string KindOfFinding(const Finding& finding) {
-  if (finding.level != Level::kFailure) return finding.kind;
-  if (finding.check == "quorum") return "no-quorum";
-  if (finding.check == "alarm" && finding.evidence == "NOSPACE") return "store-full";
-  return finding.check == "reach" ? "member-down" : finding.kind;
+void SetKinds(const std::vector<MemberFacts>& members, std::vector<Finding>& findings) {
+  const bool has_leader = std::ranges::any_of(
+      members, [](const MemberFacts& one) { return one.status && one.status->leader != 0; });
+  // The store accepts writes while it is below its quota, and a majority of the disks has space.
+  const bool is_full =
+      2 * std::ranges::count(findings, "NOSPACE", &Finding::evidence) >= std::ssize(members) ||
+      std::ranges::any_of(findings, [](const Finding& one) {
+        return one.check == "quota" && one.level != Level::kOk;
+      });
+  for (Finding& one : findings) {
+    if (one.check == "errors" && has_leader && !absl::StrContains(one.evidence, " alarm:"))
+      one.kind = "member-down";
+    if (one.level != Level::kFailure) continue;
+    if (one.check == "quorum" || (one.check == "leader" && !has_leader)) one.kind = "no-quorum";
+    if (one.check == "reach" || one.check == "alarm")
+      one.kind = one.evidence == "NOSPACE" && is_full ? "store-full" : "member-down";
+  }
 }
 
 Answer ToAnswer(const std::vector<Finding>& findings) {
@@ -51,7 +64,7 @@ Answer ToAnswer(const std::vector<Finding>& findings) {
                   .SomeText("member", finding.member)
                   .Text("evidence", finding.evidence)
                   .SomeText("advice", finding.advice)
-                  .SomeText("kind", KindOfFinding(finding))
+                  .SomeText("kind", finding.kind)
                   .SomeText("subject", finding.subject)
                   .SomeText("application", finding.application)
                   .SomeText("host", finding.host)
@@ -83,6 +96,7 @@ ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocati
                absl::StrCat("the alarms are unknown: ", alarms.status().message()),
                "Try again with `kvctl alarm list`."};
   }
+  SetKinds(members, findings);
   const bool has_majority = std::none_of(findings.begin(), findings.end(), [](const Finding& one) {
     return one.check == "quorum" && one.level == Level::kFailure;
   });

@@ -22,8 +22,7 @@ class ProblemsTest : public DataFixture {
     Texts ids;
     for (const status::Problem& one :
          status::ProblemsOf(cluster_.view(), cluster_.now(), observed_)) {
-      // The fixture's releases lack the name that backups need.
-      if (!one.IsOfBackup()) ids.push_back(one.id());
+      ids.push_back(one.id());
     }
     return ids;
   }
@@ -104,12 +103,62 @@ TEST_F(ProblemsTest, TheLastReportOfALostHostIsNoProofOfService) {
   EXPECT_THAT(OfShop().cause, HasSubstr("its host h2 is lost"));
 }
 
-TEST_F(ProblemsTest, ASlowStartCausesAnAlertOnlyAfterAMinute) {
+TEST_F(ProblemsTest, AFirstStartCausesAnAlertOnlyAfterTenMinutes) {
   cluster_.Up("shop", R"({"web":{"image":"a"}})");
   cluster_.Step();
-  const auto alerts = Contains("+service-down/service shop/web");
-  EXPECT_THAT(AlertsWithin(59), ::testing::Not(alerts));
-  EXPECT_THAT(AlertsWithin(3), alerts);
+  EXPECT_THAT(Ids(), ElementsAre("service-down/service shop/web"));
+  EXPECT_THAT(AlertsWithin(599), IsEmpty());
+  EXPECT_THAT(AlertsWithin(3), ElementsAre("+service-down/service shop/web"));
+}
+
+TEST_F(ProblemsTest, AReplicaMayStartSlowlyWhileAnotherOneServes) {
+  Up(Service("web", "", R"(,"deploy":{"replicas":2})"));
+  Report({.phase = model::Phase::kStarting});
+  EXPECT_THAT(AlertsWithin(599), IsEmpty());
+  EXPECT_THAT(AlertsWithin(3), ElementsAre("+service-down/service shop/web"));
+}
+
+TEST_F(ProblemsTest, AnOutageCausesAnAlertAfterAMinuteThatOutlastsAChangeOfItsCause) {
+  Up(Service("web", ""));
+  Report({.phase = model::Phase::kStarting});
+  EXPECT_THAT(AlertsWithin(59), IsEmpty());
+  EXPECT_THAT(AlertsWithin(3), ElementsAre("+service-down/service shop/web"));
+  Report({.health = model::Health::kFailing});
+  EXPECT_THAT(AlertsWithin(100), ElementsAre("+service-failing/service shop/web"));
+}
+
+TEST_F(ProblemsTest, AGlobalServiceDoesNotMissALostHost) {
+  Up(Service("web", "", R"(,"deploy":{"mode":"global"})"));
+  Lose("h2");
+  EXPECT_THAT(Ids(), ElementsAre("host-lost/host h2"));
+}
+
+TEST_F(ProblemsTest, TheServicesAndVolumesOfALostHostShareTheirAlerts) {
+  for (const std::string app : {"a", "b", "c", "d", "e"}) {
+    const std::string mount = R"({"type":"volume","target":"/rows","source":")" + app + "_rows\"}";
+    cluster_.Up(app, "{" + Service("db", mount, On("h2")) + "}", "{\"" + app + "_rows\":{}}");
+  }
+  cluster_.Settle();
+  Lose("h2");
+  EXPECT_THAT(Ids(), Contains("service-unplaced/service e/db"));
+  ASSERT_THAT(AlertsWithin(100),
+              ElementsAre("+host-lost/host h2", "+service-unplaced/services on h2",
+                          "+volume-unavailable/volumes on h2"));
+  EXPECT_THAT(open_.at("service-unplaced/services on h2").why, HasSubstr("service e/db"));
+
+  cluster_.Return("h2");
+  EXPECT_THAT(AlertsWithin(10), IsEmpty());
+  cluster_.Settle();
+  EXPECT_EQ(AlertsWithin(70).size(), 3U);
+  EXPECT_THAT(open_, IsEmpty());
+}
+
+TEST_F(ProblemsTest, TheMemberOfADrainedHostHasTimeForAReboot) {
+  cluster_.Settings("h2", {.availability = model::Availability::kDrained});
+  Lose("h2");
+  observed_.members.emplace().push_back({"h2", "connection refused"});
+  EXPECT_THAT(AlertsWithin(599), IsEmpty());
+  EXPECT_THAT(AlertsWithin(3), ElementsAre("+member-down/member h2"));
 }
 
 TEST_F(ProblemsTest, ARestrictedUserSeesNoProblemOfAnotherApplication) {
@@ -162,10 +211,10 @@ TEST_F(ProblemsTest, AlertsOfAReleasedVersionAreNeitherRepeatedNorEnded) {
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
 }
 
-TEST_F(ProblemsTest, AdviceQuotesANameForTheShell) {
+TEST_F(ProblemsTest, AdviceKeepsADamagedVolumeRecordAndQuotesItsKey) {
   cluster_.PutUnreadable(model::VolumeKey("a b;c"), "{");
   EXPECT_THAT(status::ProblemsOf(cluster_.view(), 0).at(0).advice,
-              HasSubstr("`kvctl del '" + model::VolumeKey("a b;c") + "'`"));
+              HasSubstr("do not delete it. `kvctl get '" + model::VolumeKey("a b;c") + "' --rev"));
 }
 
 }  // namespace

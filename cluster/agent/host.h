@@ -90,7 +90,8 @@ class Host {
   void SetHasTunnelKey(bool has_key) { has_tunnel_key_ = has_key; }
   bool has_tunnel_key() const { return has_tunnel_key_; }
 
-  // The health of the store, as this host has last seen it. Most hosts of a large cluster have none.
+  // The health of the store, as this host has last seen it. Most hosts of a large cluster have
+  // none.
   const status::Observations& observations() const { return observations_; }
   void SetObservations(status::Observations observed) { observations_ = std::move(observed); }
 

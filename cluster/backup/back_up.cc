@@ -146,7 +146,8 @@ absl::Status NoteResults(Run& run, const HostBackups& hosts, const absl::Status&
                         : absl::FailedPreconditionError(absl::StrJoin(errors, "\n"));
 }
 
-// Only the text of a host's error reaches the leader. The phrases are those of drivers/restic/errors.cc.
+// Only the text of a host's error reaches the leader. The phrases are those of
+// drivers/restic/errors.cc.
 bool SuggestsFullTarget(const absl::Status& result) {
   return absl::StrContains(result.message(), "keep fewer backups") ||
          absl::StrContains(result.message(), "whether its disk is full");

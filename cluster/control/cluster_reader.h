@@ -93,7 +93,8 @@ class ClusterReader {
 Future<model::ClusterView> ReadCluster(const Context& context,
                                        std::optional<AppId> app = std::nullopt);
 
-// Reads the hosts, settings, volumes and mirrors, and the records, tasks, ports and routes of `app`.
+// Reads the hosts, settings, volumes and mirrors, and the records, tasks, ports and routes of
+// `app`.
 Future<model::ClusterView> ReadAppView(const Context& context, AppId app);
 
 // Returns how current the store's responses are. They are not linearizable without a quorum.

@@ -134,7 +134,8 @@ Future<bool> LoadWithoutOthers(const Context& context, model::ApplicationSpec ap
 
 Future<model::ClusterView> ReadForDeployment(const Context& context,
                                              const compose::Package& package) {
-  // Up to this size, an exact forecast of the hosts that need images and data is worth the download.
+  // Up to this size, an exact forecast of the hosts that need images and data is worth the
+  // download.
   constexpr int64_t kFewApplications = 20;
   const AppId& app = package.application.name;
   const client::GetOptions count{.serializable = true, .count_only = true};

@@ -121,7 +121,8 @@ void OutageReporter::OnProbe(const StoreProbe& probe) {
 
 void OutageReporter::OnOutage(const status::Problem& problem, const StoreProbe& probe) {
   if (!is_sender() || state_.open.contains(status::InfoOf(problem.kind).name)) return;
-  // Leases still expire in a full store, so its scheduler leader is alive, and one message suffices.
+  // Leases still expire in a full store, so its scheduler leader is alive, and one message
+  // suffices.
   if (problem.kind == status::Kind::kStoreFull && !host_.is_scheduler_leader() &&
       SchedulerReportsOutages(host_.cache().view()))
     return;

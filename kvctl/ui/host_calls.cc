@@ -1,5 +1,5 @@
-// The calls that ask agents for the usage of their hosts and the sizes of their volumes. The console
-// keeps no figure, so a host that does not respond has none.
+// The calls that ask agents for the usage of their hosts and the sizes of their volumes. The
+// console keeps no figure, so a host that does not respond has none.
 #include <algorithm>
 #include <atomic>
 #include <map>

@@ -49,7 +49,8 @@ std::string ToText(const AgentMetrics& metrics) {
   AddProblems(metrics, page);
   if (const auto& problems = metrics.cluster_problems) {
     for (const status::KindInfo& info : status::AllKinds()) {
-      // Other hosts see only a part of the cluster, but they alone can report that all managers are down.
+      // Other hosts see only a part of the cluster, but they alone can report that all managers are
+      // down.
       if (!metrics.is_manager && info.kind != status::Kind::kNoScheduler) continue;
       page.Gauge("keelson_cluster_problems",
                  std::ranges::count(*problems, info.kind, &status::Problem::kind),

@@ -26,7 +26,8 @@ class ImageBuilder {
   // that it has built for the same platform. Chooses the platform unless `options` has one.
   Future<Done> Build(const compose::Build& build, BuildOptions options);
 
-  // Returns the first name of the build that has made `image`. REQUIRES: Build has succeeded for it.
+  // Returns the first name of the build that has made `image`. REQUIRES: Build has succeeded for
+  // it.
   const std::string& FirstNameOf(const std::string& image) const { return first_names_.at(image); }
 
  private:

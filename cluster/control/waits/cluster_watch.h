@@ -38,13 +38,13 @@ class ClusterWatch {
         reader_(context, app),
         is_narrow_(app.has_value()) {}
 
-  // Calls `goal` on the client's thread after each change, and twice a second without one. Each view
-  // is of one revision, and has all writes that ended before the first wait began.
+  // Calls `goal` on the client's thread after each change, and twice a second without one. Each
+  // view is of one revision, and has all writes that ended before the first wait began.
   //
   // Returns the error of `goal` or of its state. Unavailable after 20 s without a scheduler, or
   // without any member. Without a quorum, it lasts for the timeout of the last state, and at least
-  // 20 s. The outcome of these errors and of DeadlineExceeded is unknown, since the change may still
-  // be carried out.
+  // 20 s. The outcome of these errors and of DeadlineExceeded is unknown, since the change may
+  // still be carried out.
   Future<Done> WaitFor(Goal goal, WaitOptions options = {});
   Future<Done> WaitFor(AsyncGoal goal, WaitOptions options = {});
 

@@ -4,8 +4,13 @@ export const UNAVAILABLE = 4; // These two are exit codes of kvctl.
 const UNKNOWN = 5;
 const NO_KVCTL = "`kvctl ui` does not respond. Start it again, and open the new address.";
 
+// A long transfer prints its count of bytes every few seconds.
+const withoutCounts = (messages) => messages.replace(/^(fetching|backing up) .*: [\d.]+ \w*B\n/gm, "");
+
+// The cause comes first, and then the messages that the command has printed before it.
 function failure(message, code) {
-  const text = message.replace(/^kvctl: (etcdserver: )?/gm, "").trim();
+  const cause = Math.max(message.search(/^kvctl: /m), 0);
+  const text = (message.slice(cause) + withoutCounts(message.slice(0, cause))).replace(/^kvctl: (etcdserver: )?/gm, "").trim();
   return Object.assign(new Error(text), { code, isUnknown: code === UNKNOWN });
 }
 
@@ -40,7 +45,7 @@ export async function command(parameters, { signal, progress }) {
   }).catch((error) => {
     throw signal.aborted ? failure("The command was interrupted, but may have taken effect.", UNKNOWN) : error;
   });
-  return last?.done ? last : lostContact();
+  return last?.done ? { json: last.json, notes: withoutCounts(last.notes) } : lostContact();
 }
 
 // Passes each line of a streamed response to `take`, until the stream ends or `signal` aborts it.

@@ -93,7 +93,7 @@ export function applicationsPage(parameters) {
   return [
     heading(app, data && [badge(...appStatus(data)), h("span.muted", data.active && `release ${data.active}`), h("span.muted", readiness(data)),
       [...new Set(data.sites)].map(siteLink)]),
-    data && (note("warning", data.problems.join("\n")) || note(appStatus(data)[0], data.message)),
+    data && (note(appStatus(data)[0] === "bad" ? "bad" : "warning", data.problems.join("\n")) || note(appStatus(data)[0], data.message)),
     data && note("busy", data.backup_work.join("\n")),
     tabs("applications", parameters, { app }, {
       Services: tab(servicesTab), Logs: tab(logsTab), Usage: tab(usageTab), Releases: tab(releasesTab),

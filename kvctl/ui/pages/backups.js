@@ -7,6 +7,8 @@ import { hold, redraw, use } from "./live.js";
 import { may, permitted } from "./permissions.js";
 import { appLink, badge, button, card, filtered, hostLink, link, loaded, note, table } from "./widgets.js";
 
+const CAUSES = { restored: "replaced by a restore", moved: "left behind by a move" };
+
 function backUp(app, volume, method) {
   const effect = { snapshot: "The containers that use it pause briefly. ", stop: "The containers that use it stop meanwhile. " }[method];
   ask({
@@ -20,7 +22,7 @@ function restore(app, { volume, backup, time, partial }) {
   ask({
     title: `Restore ${volume} to ${moment(time)}?`, verb: "Restore", isDestructive: true, isLong: true,
     text: "The services that use the volume stop, and start again with the data of the backup. The present data is kept, usually in the trash. " +
-      "Closing this page cancels the restore, unless the switch has begun.",
+      "Closing this page cancels the restore, unless the services have begun to stop.",
     fields: partial && note("warning", "This backup is partial: it lacks other volumes of the application."),
     run: (_, control) => command({ command: "volume restore", app, argument: volume, backup }, control),
     done: "The volume is restored.", failed: "The restore has failed",
@@ -30,7 +32,8 @@ function restore(app, { volume, backup, time, partial }) {
 function undelete({ id, volume, host, deleted, cause }) {
   ask({
     title: `Undelete ${volume} on ${host}?`, verb: "Undelete", isDestructive: true,
-    text: `The volume returns to its data of ${moment(deleted)}. If a volume of this name exists, that volume goes to the trash.`,
+    text: `The volume returns to its data of ${moment(deleted)}. If a volume of this name exists, that volume goes to the trash. ` +
+      "Run `kvctl down` first if a service uses it.",
     fields: cause !== "removed" && note("warning", "Another copy has replaced this one, so it may lack later writes."),
     run: (_, control) => command({ command: "volume undelete", argument: id, host }, control),
     done: "The volume is back.", failed: "The undeletion has failed",
@@ -80,9 +83,10 @@ export function backupCards(parameters) {
 export function trashCard() {
   return card("Trash", loaded(use("table", { command: "volume ls", deleted: true, json: true }, 5000), ({ json, notes }) => {
     const apps = permitted("undelete", json.deleted.map((entry) => entry.application ?? ""));
-    const row = (entry) => [entry.volume, hostLink(entry.host), `${entry.cause} ${ago(entry.deleted)}`, size(entry.bytes), moment(entry.expires),
+    const row = (entry) => [entry.volume, hostLink(entry.host), `${CAUSES[entry.cause] ?? entry.cause} ${ago(entry.deleted)}`, size(entry.bytes), moment(entry.expires),
       apps.has(entry.application ?? "") && h("div.actions", button("Undelete", () => undelete(entry), { "aria-label": `Undelete ${entry.id}` }))];
     const view = (shown) => table(["Volume", "Host", "Cause", "Size", "Kept until", ""], shown.map(row), notes ? "" : "The trash is empty.");
-    return [filtered("trash", json.deleted, (entry) => `${entry.id} ${entry.host}`, view), note("warning", notes)];
+    const entries = json.deleted.toSorted((a, b) => b.deleted - a.deleted);
+    return [filtered("trash", entries, (entry) => `${entry.id} ${entry.host}`, view), note("warning", notes)];
   }));
 }

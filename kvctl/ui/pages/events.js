@@ -7,14 +7,16 @@ import { badge, card, empty, field, filtered, go, heading, link, loaded, note, p
 const PERIODS = [[1, "Last hour"], [24, "Last day"], [168, "Last week"]];
 const KINDS = [["", "Events and alerts"], ["alerts", "Only alerts"]];
 
-function eventRow({ time, app, subject, what, why, advice, alert, resolved }) {
+// The advice of a past alert may no longer fit.
+function eventRow({ time, app, subject, what, why, advice, alert, resolved }, isOpen) {
   return [moment(time), app ? link(subject, "applications", { app }) : subject,
-    [[what, why].filter(Boolean).join(", "), advice && h("div.muted", prose(advice))], alert && badge(resolved ? "good" : "bad", alert)];
+    [[what, why].filter(Boolean).join(", "), isOpen && advice && h("div.muted", prose(advice))],
+    alert && (resolved ? badge("good", `ended: ${alert}`) : badge("bad", alert))];
 }
 
 function eventTable(name, events, ifEmpty) {
   return filtered(name, events, ({ subject, what, why, alert }) => [subject, what, why, alert].join(" "),
-    (shown) => table(["Time", "Subject", "Event", "Alert"], shown.map(eventRow), ifEmpty));
+    (shown) => table(["Time", "Subject", "Event", "Alert"], shown.map((event) => eventRow(event, name === "alerts")), ifEmpty));
 }
 
 // Only the scheduler leader records alerts, so an empty list proves nothing without one.

@@ -51,7 +51,8 @@ function releaseBadge(app, { number, never_ready }) {
 }
 
 function commitView({ commit }) {
-  return commit && [h("code", { title: commit }, commit.slice(0, 12)), commit.endsWith("-dirty") && h("span.muted", " with uncommitted changes")];
+  if (!commit) return "-";
+  return [h("code", { title: commit }, commit.slice(0, 12)), commit.endsWith("-dirty") && h("span.muted", " with uncommitted changes")];
 }
 
 export function releasesTab(app, parameters) {

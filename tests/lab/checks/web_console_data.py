@@ -1,5 +1,6 @@
 """The console's buttons for backups, the trash and jobs, in Chromium."""
 
+import re
 import subprocess
 
 from console.browser import Browser, Keys
@@ -41,12 +42,13 @@ def back_up_and_restore(page: Browser, app: Project) -> None:
     page.inspect("restore")
     page.click("Restore")
     page.sees("The volume is restored", seconds=180)
+    page.inspect("restored")
     page.press(Keys.ESCAPE)
     require(sh(app, "cat /rows/x") == "one\n", "the backup was not restored")
 
 
 def undelete_former_data(page: Browser, app: Project) -> None:
-    page.sees("Undelete")
+    page.sees("replaced by a restore")
     page.inspect("trash")
     (entry,) = [one for one in app.lab.kvctl("volume", "ls", "--deleted").stdout.split() if one.startswith("daily_rows@")]
     page.click(f"Undelete {entry}", "Undelete")
@@ -106,7 +108,7 @@ def interruptions(lab: Lab, _: int) -> str:
         page.driver.refresh()
         wait_until("db runs on the restored data",
                    lambda: app.kvctl("exec", "-T", "db", "cat", "/rows/x", check=False).stdout == "one\n", 120)
-        page.sees("Undelete", seconds=120)
+        page.wait("the former data is in the trash", lambda: re.search(r"slow_rows\s+h\d\s+replaced by a restore", page.text()))
         page.click("Back up slow_dumped", "Back up")
         page.sees("slow_dumped", within="dialog .busy")
     require(not requests(), "the backup has outlived the console")

@@ -8,7 +8,7 @@ from lab.check import check
 from lab.checks.images import REGISTRY, registry
 from lab.cluster import Lab
 from lab.commands import require, wait_until
-from lab.project import Project
+from lab.project import BASE, Project
 
 
 def version_of(project: Project, service: str) -> str:
@@ -134,4 +134,24 @@ def second_writer(lab: Lab, _: int) -> str:
     for answer, code, count in ((b"n", 1, 0), (b"y", 0, 1)):
         require(on_terminal(copy, answer, "up") == code, f"the answer {answer!r} has no effect")
         require(len(copy.containers("db")) == count, f"after {answer!r}, the copy has {copy.containers('db')}")
+    return ""
+
+
+@check("undo-routes", "`rollout undo` takes no route from another application, and returns to port 80", spoils=True)
+def undo_respects_routes(lab: Lab, _: int) -> str:
+    routed = """  web: {<<: *base, command: serve, x-ports: ["$SITE:80/http"]}\n"""
+    shop = Project(lab, "shop", """  web: {<<: *base, command: serve, ports: ["80:80"]}\n""")
+    shop.up()
+    shop.write("compose.yaml", BASE + routed)
+    for site in ("old.test", "new.test"):
+        shop.set(SITE=site)
+        shop.up()
+    blog = Project(lab, "blog", routed, SITE="old.test")
+    blog.up()
+    done = shop.kvctl("rollout undo", check=False)
+    require(done.returncode != 0 and "belongs to the application blog" in done.stderr, f"undo ends with {done}")
+
+    blog.kvctl("down")
+    shop.kvctl("rollout undo", "--to", "1")
+    require(all(lab.get(page) for page in lab.pages(80)), "port 80 does not respond after the rollback")
     return ""

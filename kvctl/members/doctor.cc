@@ -85,8 +85,10 @@ class Doctor {
                   : "Check that the member runs, and that its client port is reachable. A new "
                     "member opens that port "
                     "only after it has received the store. If its disk is lost, run "
-                    "`kvctl member replace`, or `kvctl node add` if `kvctl init` has set up the "
-                    "cluster.");
+                    "`kvctl member replace " +
+                        one.name() +
+                        "`, or `kvctl node add` if `kvctl init` has set up the "
+                        "cluster.");
     }
     if (Clean(before))
       Fine("reach", absl::StrCat(members_.size(), " of ", members_.size(), " members respond"));

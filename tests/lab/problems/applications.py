@@ -47,7 +47,10 @@ def failing_dump(lab: Lab, advice: Advice) -> Iterator[None]:
 
 @fault({"backup-late": "the store"})
 def hanging_backup(lab: Lab, advice: Advice) -> Iterator[None]:
-    """The backup really hangs, but the age of the last one is planted."""
+    """The backup really hangs, but the age of the last one is planted.
+
+    `cluster backup` saves every application, so no volume may be faulty in the same round.
+    """
     database(lab, "archive", "h1")
     lab.kvctl("cluster", "backup")
     for host in lab.hosts:

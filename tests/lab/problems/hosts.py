@@ -2,11 +2,13 @@
 
 import shutil
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 from lab.checks.health import dropping
 from lab.checks.volume_backups import fails
 from lab.cluster import Lab
-from lab.host import AGENT_DATA
+from lab.commands import wait_until
+from lab.host import AGENT_DATA, MEMBER_DATA
 from lab.problems.reports import start_receiver
 from lab.problems.walk import Advice, fault
 from lab.project import Project, on
@@ -93,8 +95,15 @@ def dead_host(lab: Lab, advice: Advice) -> Iterator[None]:
 
 
 @fault({"member-down": "h3"})
-def dead_member(lab: Lab, _: Advice) -> Iterator[None]:
-    lab["h3"].kill("kvd")
+def member_without_disk(lab: Lab, advice: Advice) -> Iterator[None]:
+    host = lab["h3"]
+    host.kill("kvd")
+    host.run("rm", "-r", MEMBER_DATA)
     yield
-    lab["h3"].start_member()
-    lab["h3"].wait_for_member()
+    with ThreadPoolExecutor() as pool:  # The command waits for the new member.
+        replacement = pool.submit(advice.follow, "member-down")
+        wait_until("the store expects a new member", lambda: replacement.done() or any(
+            one.get("isLearner") for one in lab.json("member", "list")["members"]), 60, 1)
+        host.start_member("--initial-cluster-state", "existing")
+        replacement.result()
+    host.wait_for_member()

@@ -33,7 +33,7 @@ def mirror_records(store: str) -> dict[str, object]:
     return records
 
 
-@fault({"copy-stale": "mirrored_stale", "mirror-problem": "mirrored_full", "failover-blocked": "mirrored/db"},
+@fault({"copy-stale": "mirrored_stale", "mirror-problem": "mirrored_full: 95%", "failover-blocked": "mirrored/db"},
        advice_runs=False)
 def planted_mirrors(lab: Lab, _: Advice) -> Iterator[None]:
     """The agent of h4 would correct the records, so it is stopped, and its host is kept live without a lease."""

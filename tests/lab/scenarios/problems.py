@@ -21,12 +21,13 @@ ROUNDS = {
     "no-quorum": [outages.two_dead_members],
     "no-scheduler": [outages.dead_managers],
     "applications": [
-        applications.deleted_volume, applications.failing_dump, applications.hanging_backup,
+        applications.deleted_volume, applications.failing_dump,
         applications.paused_container, applications.cordoned_host, applications.broken_release,
         applications.crash_loop, applications.failing_job, mirrors.planted_mirrors],
     "hosts": [
-        hosts.name_without_address, hosts.ports_taken_at_boot, hosts.nearly_full_disk, hosts.blocked_tunnel,
-        hosts.dead_instance, hosts.dead_receiver, hosts.dead_host, hosts.damaged_record, hosts.dead_member],
+        hosts.name_without_address, hosts.ports_taken_at_boot, applications.hanging_backup, hosts.nearly_full_disk,
+        hosts.blocked_tunnel, hosts.dead_instance, hosts.dead_receiver, hosts.dead_host, hosts.damaged_record,
+        hosts.member_without_disk],
 }
 
 

@@ -20,5 +20,9 @@ def cached(name: str, what: str, make: Callable[[Path, Path], None]) -> Path:
             result = Path(scratch) / "result"
             result.mkdir()
             make(Path(scratch), result)
-            result.rename(target)
+            try:
+                result.rename(target)
+            except OSError:
+                if not target.exists():  # Otherwise a parallel check has made it meanwhile.
+                    raise
     return target

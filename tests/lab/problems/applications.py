@@ -9,7 +9,11 @@ from lab.commands import require
 from lab.problems.walk import Advice, fault
 from lab.project import Project, on
 
-HANGING_RESTIC = '#!/bin/sh\nwhile [ -e "$0" ]; do sleep 1; done\nexec /usr/bin/restic "$@"\n'
+# Only the upload hangs. The agent allows it five idle minutes, but only 30 s to open the repository.
+HANGING_RESTIC = """#!/bin/sh
+case " $* " in *" backup "*) while [ -e "$0" ]; do sleep 1; done;; esac
+exec /usr/bin/restic "$@"
+"""
 
 
 def database(lab: Lab, name: str, host: str, volume: str = "{}") -> Project:

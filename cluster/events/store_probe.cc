@@ -32,6 +32,8 @@ std::optional<std::string> FaultOfMember(const StoreProbe& probe,
   if (!member.response.ok()) return std::string(member.response.status().message());
   if (HasAlarm(probe, absl::StrCat("memberID:", member.listed.id, " alarm:CORRUPT")))
     return "its data is damaged (alarm CORRUPT)";
+  if (HasAlarm(probe, "memberID:0 alarm:CORRUPT"))
+    return "the members' data differs, and no majority agrees (alarm CORRUPT)";
   if (probe.write.ok() &&
       HasAlarm(probe, absl::StrCat("memberID:", member.listed.id, " alarm:NOSPACE")))
     return "its disk is full (alarm NOSPACE)";

@@ -88,7 +88,7 @@ class Doctor {
                     "`kvctl member replace " +
                         one.name() +
                         "`, or `kvctl node add` if `kvctl init` has set up the "
-                        "cluster.");
+                        "cluster. Both need a quorum.");
     }
     if (Clean(before))
       Fine("reach", absl::StrCat(members_.size(), " of ", members_.size(), " members respond"));
@@ -111,8 +111,8 @@ class Doctor {
         absl::StrCat(alive, " of ", voters, " voters respond; a quorum needs ", majority);
     if (alive < majority) {
       Add(Level::kFailure, "quorum", "", evidence,
-          "Start members until there is a majority. Until then, only `kvctl get --serializable` "
-          "works. "
+          "Start members until there is a majority. Until then, nothing can be changed, and reads "
+          "may be stale. "
           "If the others are lost for good: " +
               WayBack());
     } else if (alive == majority && voters > 2) {

@@ -129,6 +129,14 @@ TEST(StoreProbeTest, OneFullDiskIsAFaultOfItsMemberWhileWritesSucceed) {
   EXPECT_EQ(observed.members.value().at(0).error, "its disk is full (alarm NOSPACE)");
 }
 
+TEST(StoreProbeTest, DamageThatNamesNoMemberIsAFaultOfEach) {
+  events::StoreProbe probe;
+  probe.members.push_back(
+      {{.id = 7, .name = "m1"},
+       client::MemberStatus{.leader = 8, .errors = {"memberID:0 alarm:CORRUPT "}}});
+  EXPECT_NE(events::ObservationsOf(probe, "h1", {}, 0).members.value().at(0).error, std::nullopt);
+}
+
 TEST_F(OutageTest, ALostQuorumIsReportedOnceAndBecomesAnEvent) {
   StopMembers(2);
   Pass(90);

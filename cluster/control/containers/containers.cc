@@ -114,8 +114,11 @@ Future<Done> CallForEach(const Context& context, std::vector<Container> containe
     if (!done.ok() && !has_exited) result = done;
   }
   // A retry would send a second signal to the containers that were reached.
-  if (may_have_acted && absl::IsUnavailable(result.status()))
-    co_return client::WithOutcome(result.status(), client::Outcome::kUnknown);
+  if (may_have_acted && absl::IsUnavailable(result.status())) {
+    co_return absl::UnavailableError(
+        std::string(result.status().message()) +
+        "; the command may have reached some containers, so check `kvctl ps` before you repeat it");
+  }
   co_return result;
 }
 

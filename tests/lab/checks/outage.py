@@ -6,7 +6,7 @@ from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.machine import python_module
-from lab.project import Project
+from lab.project import Project, on
 
 
 @check("outage", "a lost quorum reaches a webhook, fails /health and stops the heartbeat")
@@ -33,9 +33,11 @@ def outage(lab: Lab, _: int) -> str:
     for host in lost:
         host.kill("kvagent")
         host.kill("kvd")
-    survivor.restart_agent()
+    survivor.kill("kvagent")
+    survivor.start_agent()
     before = heartbeats()
-    refused = lab.kvctl("user", "list", check=False).stderr
+    (lab.directory / "keelson-agent_1_amd64.deb").touch()
+    refused = lab.kvctl("node", "add", lost[0].address, "--packages", lab.directory, check=False).stderr
     require("kvctl doctor" in refused and "--serializable" not in refused, refused)
     seconds = wait_until("the alert arrives", lambda: alerts() == ["firing"], 120, 1)
     require(health() == "503", "/health passes without a quorum")
@@ -56,18 +58,27 @@ def outage(lab: Lab, _: int) -> str:
     return f"alert after {seconds:.0f} s"
 
 
-@check("exec-refused", "`exec` claims no effect if the agent refuses the connection")
+@check("exec-refused", "`exec` claims no effect if the agent refuses the connection, but a partial `kill` does")
 def exec_refused(lab: Lab, _: int) -> str:
-    project = Project(lab, "idle", """\
-  idle:
-    <<: *base
-    command: sleep 1000
-    deploy: {placement: {constraints: [node.hostname == h2]}}
-""")
+    project = Project(lab, "idle", f"  idle: {{<<: *base, {on('h2')}}}\n  other: {{<<: *base, {on('h1')}}}\n")
     project.up()
     lab["h2"].kill("kvagent")
     done = project.kvctl("exec", "idle", "true", check=False)
+    partial = project.kvctl("kill", "--signal", "CONT", check=False)
     lab["h2"].start_agent()
     lab["h2"].wait_for_agent()
     require(done.returncode not in (0, 5) and "may have" not in done.stderr and "node ls" in done.stderr, done.stderr)
+    require(partial.returncode == 5, f"exit code {partial.returncode}: {partial.stderr}")
+    return ""
+
+
+@check("revoked-sender", "a revoked host forgets the webhooks, so it reports no outage", spoils=True)
+def revoked_sender(lab: Lab, _: int) -> str:
+    def has_url() -> bool:
+        return "/record" in lab["h3"].run("cat", "/run/kvagent/webhooks.json", check=False).stdout
+
+    lab.kvctl("webhook", "add", "ops", stdin=f"http://{lab.user.address}:8000/record", check=False)
+    wait_until("the host has the URL", has_url, 30, 1)
+    lab.kvctl("identity", "revoke", "h3")
+    wait_until("the host forgets the URL", lambda: not has_url(), 60, 1)
     return ""

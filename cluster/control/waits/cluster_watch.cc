@@ -118,8 +118,9 @@ Future<Done> ClusterWatch::Load(absl::Duration quorum_timeout, OnStep on_step) {
 // progress mark. A member without a leader sends none.
 Future<Done> ClusterWatch::Advance() {
   // Goals that ask the agents depend on effects that follow a change closely.
-  Instant ask_at = loop_.Now() + std::clamp((loop_.Now() - changed_at_) / 2, absl::Milliseconds(20),
-                                            absl::Milliseconds(500));
+  // A timer drops half a nanosecond, so virtual time would never reach such an instant.
+  const absl::Duration pause = absl::Floor((loop_.Now() - changed_at_) / 2, absl::Milliseconds(1));
+  Instant ask_at = loop_.Now() + std::clamp(pause, absl::Milliseconds(20), absl::Milliseconds(500));
   Instant heard_at = loop_.Now();
   bool has_asked = false;
   while (true) {

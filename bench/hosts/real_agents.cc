@@ -75,8 +75,7 @@ struct RealAgents::Agent {
         planner(host, name, kWideRange) {
     engine.SetCpus(10);  // Each container of People reserves one.
     engine.images().Add("web:1");
-    if (number == 1 && fleet.options_.index)
-      index.emplace(agent::LeaderContext{*client, host, WallClock, {}}, 1).Start();
+    if (number == 1 && fleet.options_.index) index.emplace(host.leader_context(), 1).Start();
     host.SetFeature(model::kRegistryFeature, absl::OkStatus());
     host.Start();
     host.SetNetworkReport({});

@@ -32,7 +32,7 @@ TEST_F(PlaceFileTest, ADeletedFileReturnsWithItsDirectoryModeAndTime) {
   permissions(At("saved/a"), std::filesystem::perms::all);
   ASSERT_EQ(Place().value(), Placed::kNew);
   EXPECT_EQ(Read("live/a/file"), "saved");
-  EXPECT_EQ(status(At("live/a")).permissions(), std::filesystem::perms::all);
+  EXPECT_EQ(std::filesystem::status(At("live/a")).permissions(), std::filesystem::perms::all);
   EXPECT_TRUE(last_write_time(At("live/a/file")) == last_write_time(At("saved/a/file")));
 }
 

@@ -17,6 +17,17 @@ bool HasWorkingEngine(const model::ClusterView& view, const std::string& host) {
   return info && !HasFailed(info->conditions.engine);
 }
 
+// Such a container progresses only if the owner of its network does, and that one may be stopped.
+bool AwaitsNetworkOwner(const model::ClusterView& view, const model::Allocation& allocation) {
+  const model::NamespaceMode& mode = allocation.spec->network_mode;
+  if (mode.kind != model::NamespaceMode::Kind::kService) return false;
+  return absl::c_none_of(view.TasksOf(allocation.app()), [&mode](const auto* entry) {
+    const model::Task& owner = entry->second;
+    return owner.allocation && owner.allocation->service() == mode.name && owner.status &&
+           owner.status->ready();
+  });
+}
+
 // Whether a container of `app` is stopping, or is starting on another host without a problem.
 bool IsLeaving(const model::ClusterView& view, const model::AppId& app, const std::string& host,
                model::Millis now) {
@@ -29,7 +40,7 @@ bool IsLeaving(const model::ClusterView& view, const model::AppId& app, const st
     if (!HasWorkingEngine(view, entry->first.host)) return false;
     if (!task.allocation) return !task.unreadable && entry->first.host == host;
     if (entry->first.host == host || task.allocation->stopped || task.allocation->is_job() ||
-        failing.contains(task.allocation->service()))
+        failing.contains(task.allocation->service()) || AwaitsNetworkOwner(view, *task.allocation))
       return false;
     if (!task.status) return true;
     const model::Phase phase = task.status->phase;

@@ -1,4 +1,5 @@
 // A rollout must end although a container has lost the network that it shares.
+#include "cluster/status/goals.h"
 #include "tests/cluster/cluster_maker.h"
 
 namespace keelson {
@@ -55,6 +56,15 @@ TEST_F(SidecarsTest, AnUpdateOfAnotherServiceEndsWhileTheOwnerFails) {
 TEST_F(SidecarsTest, ARolloutWaitsForTheSidecarsOfARunningOwner) {
   Deploy("web:2");
   EXPECT_EQ(cluster_.StatusOf("shop").step, model::RolloutStatus::Step::kRolling);
+}
+
+TEST_F(SidecarsTest, ADrainDoesNotWaitForTheSidecarsOfAStoppedOwner) {
+  Report("vpn", {.phase = model::Phase::kStopped, .container = "c"});
+  cluster_.Host("h2");
+  cluster_.Allocate("shop", "web", "h2", testing::SpecOf(R"({"image":"a"})"));
+  cluster_.Put(cluster_keys::kScheduler, "h1");
+  EXPECT_TRUE(std::holds_alternative<status::Blocked>(
+      status::Drained(cluster_.view(), "h2", cluster_.now())));
 }
 
 }  // namespace

@@ -100,7 +100,6 @@ void AddStoreBackups(const model::RecordTables& records, std::set<std::string> t
     problem.alert_after = kBackupLateAfter;
     return;
   }
-  if (records.Of<model::BackupTarget>().empty()) return;
   model::BackupSchedule schedule = model::BackupSchedule::Daily();
   if (const auto* const setting = records.Find<model::BackupSetting>({})) {
     targets.insert(setting->target);

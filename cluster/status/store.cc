@@ -60,7 +60,7 @@ void AddUnreadable(const model::ClusterView& view, const Observations& observed,
   for (const auto& [key, error] : view.unreadable()) {
     out.push_back({.kind = Kind::kUnreadable,
                    .subject = "a record",
-                   .cause = absl::StrCat("a record cannot be read: ", error.message()),
+                   .cause = std::string(error.message()),
                    .advice = "If a newer version wrote the record, upgrade kvctl and the agents. " +
                              RepairOfRecord(key, view.RevisionOf(key))});
   }

@@ -1,6 +1,8 @@
 // The problems of volumes and of their second copies.
 #include "absl/strings/str_cat.h"
 #include "cluster/mirror/controllers/status.h"
+#include "cluster/model/backup_records.h"
+#include "cluster/model/backup_target.h"
 #include "cluster/model/inventory.h"
 #include "cluster/status/sources.h"
 
@@ -16,10 +18,14 @@ void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& c
   const bool is_out_of_reach = copy.state == State::kValid && !view.IsLive(copy.host) &&
                                !record.mirror && !record.removed && !record.owner.is_global();
   if (!is_missing && !is_out_of_reach) return;
-  std::string advice = absl::StrCat(
-      "Bring the host or its disk back. To continue from a backup and lose later writes, run "
-      "`kvctl volume restore -p ",
-      ShellWord(record.owner.app().str()), " ", ShellWord(copy.name), "`.");
+  const std::string& app = record.owner.app().str();
+  std::string advice = "Bring the host or its disk back.";
+  if (!view.records().Of<model::BackupTarget>().empty() ||
+      view.records().Find<model::BackupStatus>({.scope = app}) != nullptr) {
+    absl::StrAppend(
+        &advice, " To continue from a backup and lose later writes, run `kvctl volume restore -p ",
+        ShellWord(app), " ", ShellWord(copy.name), "`.");
+  }
   if (is_missing)
     absl::StrAppend(&advice, " To give the data up, run `kvctl volume rm ", ShellWord(copy.name),
                     "`.");

@@ -163,7 +163,7 @@ def lost_host(lab: Lab, _: int) -> str:
         page.click("Overview")
         lab["h3"].power_off()
         page.sees("h3 is lost", within=".verdict")
-        page.sees("kvctl volume restore", within=".verdict")
+        page.sees("Bring the host or its disk back", within=".verdict")
         page.sees("applications: ledger", within=".verdict")
         page.sees("The usage is unknown", within=".host[href$=h3]")
         page.sees("Its loss would interrupt the store")

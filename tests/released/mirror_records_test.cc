@@ -77,13 +77,21 @@ TEST(ReleasedMirrorTest, TheFilesOfTheAgentsAreWrittenBackUnchanged) {
   }
 }
 
-TEST(ReleasedMirrorTest, TheSchedulerChangesNothing) {
+// The released scheduler did not store which of the waiting replicas fit on no host.
+bool OnlyMarksUnplaced(const model::ClusterView& view, schedule::Action action) {
+  auto* const put = std::get_if<schedule::PutRolloutStatus>(&action.change);
+  if (put == nullptr) return false;
+  for (model::Waiting& waiting : put->status.waiting) waiting.unplaced = false;
+  return put->status == view.apps().at(put->app).status;
+}
+
+TEST(ReleasedMirrorTest, TheSchedulerOnlyMarksUnplacedReplicas) {
   for (const char* state : kMirrorStates) {
     const KeptMirror kept(state);
     EXPECT_TRUE(DecideMirrors(kept.situation()).empty()) << state;
     EXPECT_TRUE(DecideVolumes(kept.situation()).empty()) << state;
     for (const auto& action : schedule::Schedule(kept.view, kAfterTheSimulation).actions) {
-      ADD_FAILURE() << state << ": " << KeyOf(action);
+      EXPECT_TRUE(OnlyMarksUnplaced(kept.view, action)) << state << ": " << KeyOf(action);
     }
   }
 }

@@ -106,6 +106,29 @@ TEST_F(SharedNetworkTest, ASidecarFollowsAReplacedOwner) {
   EXPECT_TRUE(states_.at("side").ready());
 }
 
+TEST_F(SharedNetworkTest, ASidecarDoesNotCountAsStartedWhileItIsRemoved) {
+  StartBoth();
+  agent::Observed observed{.container = containers_->Find(side_.id),
+                           .interrupted = true,
+                           .shared_network = agent::SharedNetwork::kOwnerReplaced};
+  observed.container.value().run = engine::Container::Run::kExited;
+  ASSERT_EQ(agent::Decide(side_, observed), agent::Action::kRemove);
+  EXPECT_EQ(agent::StatusOf(side_, observed).phase, model::Phase::kPreparing);
+}
+
+TEST_F(SharedNetworkTest, ASidecarThatExitsAfterTheReplacementOfItsOwnerRunsAgain) {
+  StartBoth();
+  Want({side_});
+  Settle();
+  owner_.id = Id("b");
+  Want({owner_, side_});
+  Run(absl::Seconds(3));
+  engine_.Exit(kSidecar, 143);
+  SendEvent(kSidecar);
+  Settle();
+  EXPECT_TRUE(engine_.HasNetwork(kSidecar));
+}
+
 TEST_F(SharedNetworkTest, AClockThatWasSetBackCausesNoRestartLoop) {
   StartBoth();
   engine_.Exit(kWeb, 1);

@@ -251,6 +251,9 @@ client::Future<Done> Containers::KeepLogAndRemove(Id id) {
       task.observed.removed_as_failed ? LogKeeper::Ending::kFailed : LogKeeper::Ending::kReplaced;
   task.removing = true;
   KEELSON_AWAIT(parts_.logs.Keep(*task.observed.container, ending));
+  // The local state tells the next agent that the container is to be created again.
+  if (task.observed.shared_network == SharedNetwork::kOwnerReplaced)
+    KEELSON_AWAIT(events_.start.save_desired_state());
   task.removing = false;
   KEELSON_AWAIT_RESULT(removed, RemoveContainer(parts_.link, tasks_, id));
   co_return removed;

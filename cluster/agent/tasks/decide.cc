@@ -257,6 +257,10 @@ model::TaskStatus StatusOf(const std::optional<model::Allocation>& desired,
     status.phase = Phase::kComplete;
     status.message = "created, and never started";
   }
+  // The next agent would not replace a container that has vanished while it was starting.
+  if (desired && observed.shared_network == SharedNetwork::kOwnerReplaced && !desired->is_job() &&
+      status.phase == Phase::kStarting && !status.running)
+    status.phase = Phase::kPreparing;
   status.warning = observed.warning;
   if (observed.held && status.message.empty()) status.message = "a backup is in progress";
   if (!desired && observed.removed_as_failed) status.health = Health::kFailing;

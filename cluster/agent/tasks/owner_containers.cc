@@ -87,9 +87,14 @@ SharedNetwork SharedNetworkOf(const Task& task, const TaskTable& tasks) {
 }
 
 bool ExitedWithoutNetwork(const Task& task, const TaskTable& tasks) {
-  const Task* const owner = NetworkOwnerOf(task, tasks);
-  return owner != nullptr && task.observed.container->run == engine::Container::Run::kExited &&
-         SharedNetworkOf(task, tasks) == SharedNetwork::kOwnerRestarted &&
+  const SharedNetwork network = SharedNetworkOf(task, tasks);
+  if (network == SharedNetwork::kIntact) return false;
+  const Task* owner = NetworkOwnerOf(task, tasks);
+  if (owner != nullptr && network != SharedNetwork::kOwnerRestarted) return false;
+  if (owner == nullptr)
+    owner = NewestTaskOf({task.desired->app(), task.desired->spec->network_mode.name}, tasks);
+  return owner != nullptr && owner->observed.container->is_active() &&
+         task.observed.container->run == engine::Container::Run::kExited &&
          IsEarlierEngineTime(owner->observed.container->started_at,
                              task.observed.container->finished_at);
 }

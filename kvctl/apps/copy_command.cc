@@ -21,12 +21,14 @@ absl::StatusOr<std::vector<control::TaskLocation>> ContainersToCopy(const Sessio
       control::ListContainers(session.context(), service.app, {service.name}).Get();
   if (!containers.ok()) return containers.status();
   std::vector<control::TaskLocation> tasks;
+  absl::Status unreachable;
   for (const control::Container& one : *containers) {
     if (one.task.slot.service != service && !flags.Bool("all")) continue;
-    if ((slot && one.task.slot.number != *slot) || (!all && !one.unreachable.ok())) continue;
-    if (!one.unreachable.ok()) return one.unreachable;
-    if (all || tasks.empty()) tasks.push_back(one.task);
+    if (slot && one.task.slot.number != *slot) continue;
+    unreachable.Update(one.unreachable);
+    if (one.unreachable.ok() && (all || tasks.empty())) tasks.push_back(one.task);
   }
+  if (!unreachable.ok() && (all || tasks.empty())) return unreachable;
   if (!tasks.empty()) return tasks;
   return control::Refused(absl::NotFoundError(
       absl::StrCat("no container of ", service.ToString(), " is available; `kvctl ps -p ",

@@ -114,6 +114,7 @@ ExitCode RunNodeInspect(Invocation& invocation) {
   const auto host = control::InspectHost(session.context(), invocation.arguments()[0]).Get();
   if (!host.ok()) return invocation.Report(host.status());
   invocation.writer().Show({.json = HostJson(*host)});
+  session.WarnIfStale();
   return session.ListingExitCode();
 }
 

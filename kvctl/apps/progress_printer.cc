@@ -3,6 +3,7 @@
 #include <ostream>
 #include <variant>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/keelson/outcome.h"
@@ -85,13 +86,20 @@ std::string DataNoticeText(const control::DataNotice& notice) {
                       "directories of ", path, "; they stay on that host, unused");
 }
 
+// A wait for a lost host has no time limit.
+const char* AdviceOnWait(const std::string& reason) {
+  return absl::StrContains(reason, " is lost") || absl::StrContains(reason, " are lost")
+             ? "  This command keeps waiting. `kvctl doctor` shows how to recover a lost host.\n"
+             : "";
+}
+
 struct ProgressVisitor {
   const Invocation& invocation;
   std::ostream& err;
   std::optional<ProgressLine>& transfer;
 
   void operator()(const control::UnreadableRecord& event) const {
-    err << "kvctl: a record cannot be read: " << event.error.message() << "\n";
+    err << "kvctl: " << event.error.message() << "\n";
   }
   void operator()(const control::ImageNotice& event) const {
     using Notice = control::ImageNotice::Kind;
@@ -137,12 +145,14 @@ struct ProgressVisitor {
         << "\n";
   }
   void operator()(const control::ServiceWaiting& event) const {
-    err << "  " << event.service.name << ": " << event.reason << "\n";
+    err << "  " << event.service.name << ": " << event.reason << "\n" << AdviceOnWait(event.reason);
   }
   void operator()(const control::FailedTaskOutput& event) const {
     err << "    " << TaskName(event.slot, event.host) << " | " << event.line << "\n";
   }
-  void operator()(const control::JobWaiting& event) const { err << event.reason << "\n"; }
+  void operator()(const control::JobWaiting& event) const {
+    err << event.reason << "\n" << AdviceOnWait(event.reason);
+  }
   void operator()(const control::DrainProgress& event) const {
     const auto name = [](std::string* out, const model::ServiceId& service) {
       out->append(service.ToString());

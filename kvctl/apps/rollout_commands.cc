@@ -50,6 +50,7 @@ ExitCode RunRolloutStatus(Invocation& invocation) {
   const auto history = control::ListReleases(session.context(), *app).Get();
   if (!history.ok()) return invocation.Report(history.status());
   invocation.writer().Show(ReleasesTable(*history));
+  session.WarnIfStale();
   const std::string& message = history->status.message;
   if (!message.empty()) invocation.err() << app->str() << ": " << message << "\n";
   return invocation.flags().Bool("wait") ? FollowDeployment(session, history->latest) : kOk;

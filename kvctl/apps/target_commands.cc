@@ -87,6 +87,7 @@ ExitCode RunTargetLs(Invocation& invocation) {
     invocation.err() << "Warning: " << EscapeMessage(problem.cause) << ". " << problem.advice
                      << "\n";
   }
+  session.WarnIfStale();
   return session.ListingExitCode();
 }
 

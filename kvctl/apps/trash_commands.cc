@@ -59,6 +59,7 @@ ExitCode ListDeletedVolumes(const Session& session) {
   invocation.writer().Show(answer);
   for (const auto& [host, error] : listing->unreachable)
     invocation.err() << "the list lacks the trash of " << host << ": " << error.message() << "\n";
+  session.WarnIfStale();
   return listing->unreachable.empty() ? session.ListingExitCode() : kFailed;
 }
 

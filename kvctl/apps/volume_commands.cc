@@ -76,6 +76,7 @@ ExitCode RunVolumeLs(Invocation& invocation) {
   }
   answer.json = JsonObject().Raw("volumes", array.Done()).Done();
   invocation.writer().Show(answer);
+  session.WarnIfStale();
   mirrors.PrintWarnings(invocation.err());
   return session.ListingExitCode();
 }

@@ -215,6 +215,18 @@ TEST_F(ServicesTest, AContainerIsFoundWhileItsFirstDeploymentIsUnderWay) {
   EXPECT_TRUE(absl::IsNotFound(Await(FindRunningContainer(context_, {shop_, "web"}, {})).status()));
 }
 
+TEST_F(ServicesTest, AContainerOnALostHostIsUnavailableAndNotMissing) {
+  Up(Shop(R"("web":{"image":"good:1",)"
+          R"("deploy":{"placement":{"constraints":["node.hostname == h2"]}}})"));
+  WhenIdle(*hosts_[1]).LosePower();
+  Value(context_.Sleep(absl::Minutes(2)));
+  const absl::Status lost = Refused(absl::UnavailableError("h2 is lost"));
+  const model::Millis before = context_.now();
+  EXPECT_EQ(Await(FindRunningContainer(context_, {shop_, "web"}, {})).status(), lost);
+  EXPECT_EQ(Await(FindTask(context_, {shop_, "web"}, {})).status(), lost);
+  EXPECT_LT(context_.now() - before, 10'000);
+}
+
 TEST_F(ServicesTest, AStopKeepsAFailedContainerAndAStartRunsItAgain) {
   Up(WebAndDb());
   const std::string before = Containers("db").at(0).task.container;

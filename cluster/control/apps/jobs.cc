@@ -102,7 +102,9 @@ absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& vi
                                                     const StartedJob& job, std::string* reason) {
   for (const auto* const entry : view.TasksOf(job.id.app)) {
     const model::Task& task = entry->second;
-    if (!task.allocation || task.allocation->slot.service != job.id || !task.status) continue;
+    if (!task.allocation || task.allocation->slot.service != job.id) continue;
+    if (!view.IsLive(entry->first.host)) *reason = "its host " + entry->first.host + " is lost";
+    if (!task.status) continue;
     const model::TaskStatus& state = *task.status;
     const bool started = state.phase == model::Phase::kRunning ||
                          state.phase == model::Phase::kComplete ||
@@ -117,7 +119,7 @@ absl::StatusOr<std::optional<TaskLocation>> PollJob(const model::ClusterView& vi
           absl::StrCat(job.id.name, " has completed, but its container was removed on its host")));
     }
     if (state.failing()) return absl::FailedPreconditionError(state.message);
-    *reason = state.message;
+    if (reason->empty()) *reason = state.message;
   }
   if (const model::RolloutStatus* const status = FindRolloutStatus(view, job.id.app)) {
     for (const model::Waiting& waiting : status->waiting) {

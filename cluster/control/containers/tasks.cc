@@ -61,9 +61,13 @@ Future<TaskLocation> FindTask(const Context& context, ServiceId service,
                               std::optional<int64_t> slot) {
   const AppId& app = service.app;
   KEELSON_AWAIT_VALUE(view, ReadCluster(context, app));
+  std::optional<std::string> lost_host;
   for (const TaskLocation& task : LocateTasks(view, app, {service.name})) {
-    if (!task.host_is_lost && (!slot || task.slot.number == *slot)) co_return task;
+    if (slot && task.slot.number != *slot) continue;
+    if (!task.host_is_lost) co_return task;
+    lost_host = task.host.name;
   }
+  if (lost_host) co_return Refused(absl::UnavailableError(*lost_host + " is lost"));
   co_return Refused(absl::NotFoundError(absl::StrCat("no container of ", service.ToString(),
                                                      " is running; `kvctl ps -p ", app.str(),
                                                      "` lists the containers")));

@@ -135,6 +135,13 @@ Future<Done> WaitForEachTask(const Context& context, AppId app, ServiceNames ser
   co_return Done();
 }
 
+bool FitsOnNoHost(const model::ClusterView& view, const ServiceId& service) {
+  const model::RolloutStatus* const rollout = FindRolloutStatus(view, service.app);
+  return rollout != nullptr && absl::c_any_of(rollout->waiting, [&](const model::Waiting& one) {
+           return one.unplaced && one.service == service.name;
+         });
+}
+
 // Whether the scheduler or an agent is still working towards the start of the service.
 bool IsBeingStarted(const model::ClusterView& view, const ServiceId& service) {
   const model::Release* const release = DesiredRelease(view, service.app);
@@ -271,14 +278,18 @@ Future<std::vector<Container>> WaitForExits(const Context& context, AppId app,
 Future<Container> FindRunningContainer(const Context& context, ServiceId service,
                                        std::optional<int64_t> slot) {
   std::optional<Container> found;
+  absl::Status lost;
   const auto decided = [&](const model::ClusterView& view) -> GoalState {
+    lost = absl::OkStatus();
     for (Container& container : ContainersIn(view, service.app)) {
       const SlotId& own = container.task.slot;
       if (own.service != service || (slot && own.number != *slot)) continue;
+      lost.Update(container.unreachable);
       if (!container.status.running || container.task.host_is_lost) continue;
       found = std::move(container);
       return Reached();
     }
+    if (!lost.ok() && FitsOnNoHost(view, service)) return Reached();
     if (!IsBeingStarted(view, service)) return Reached();
     return UnderWay{.timeout = absl::Minutes(1)};
   };
@@ -291,6 +302,7 @@ Future<Container> FindRunningContainer(const Context& context, ServiceId service
       co_return Refused(waited.status());
   }
   if (found) co_return *std::move(found);
+  if (!lost.ok()) co_return lost;
   co_return Refused(absl::NotFoundError(absl::StrCat("no container of ", service.ToString(),
                                                      " is running; `kvctl ps -p ",
                                                      service.app.str(), "` lists the containers")));

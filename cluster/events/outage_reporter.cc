@@ -18,6 +18,7 @@ constexpr absl::Duration kOutageGrace = absl::Seconds(45);
 constexpr absl::Duration kWitnessGrace = absl::Minutes(5);
 constexpr absl::Duration kHealthyBeforeEnd = absl::Seconds(15);
 constexpr model::Millis kRetryOutageFor = 86'400'000;
+constexpr model::Millis kRetryAfterRemovalFor = 600'000;
 constexpr size_t kMaxOutageEvents = 32;
 constexpr int kWitnesses = 2;
 constexpr int kMaxMemberHosts = 7;
@@ -59,6 +60,22 @@ bool SchedulerReportsOutages(const model::ClusterView& view) {
          host->second.info->features.contains(model::kAlertsFeature);
 }
 
+model::StoredEvent EndOfOutage(const model::StoredEvent& alert, const std::string& why = "") {
+  return {.subject = alert.subject,
+          .what = "the alert has ended",
+          .why = why,
+          .alert = alert.alert,
+          .resolved = true};
+}
+
+bool OwesLastEvent(const OutageState& state, model::Millis now) {
+  if (state.events.empty()) return false;
+  const model::Millis last = state.events.back().time;
+  return now - last < kRetryAfterRemovalFor &&
+         std::ranges::any_of(state.delivered,
+                             [last](const auto& one) { return one.second < last; });
+}
+
 }  // namespace
 
 void Describe(model::Fields<OutageState>& field) {
@@ -80,9 +97,12 @@ OutageReporter::OutageReporter(const agent::Host::Parts& parts, agent::Host& hos
                  [this](const absl::Status& error) {
                    options_.log.Warn("can't save the alerts of outages", error);
                  }}),
-      // A host that the store refuses was removed. It forgets the URLs, and so raises no alarm.
+      // A host that the store refuses was removed. It ends its alerts, and forgets the URLs.
       urls_(parts, {options_.run_directory, options_.is_manager, options_.open,
-                    [this] { return is_sender() && host_.observations().failed_reads.empty(); },
+                    [this] {
+                      return is_sender() && (host_.observations().failed_reads.empty() ||
+                                             OwesLastEvent(state_, options_.now()));
+                    },
                     options_.log}) {}
 
 void OutageReporter::Start() {
@@ -116,10 +136,19 @@ void OutageReporter::OnProbe(const StoreProbe& probe) {
   } else {
     since_ = loop_.Now();  // The store has responded, so a later failure gets a new grace period.
   }
+  if (!observed.failed_reads.empty()) {
+    for (const auto& [kind, alert] : std::exchange(state_.open, {}))
+      Record(EndOfOutage(alert, "the store responds, but no longer accepts " + options_.name));
+  }
   StartDeliveries();
 }
 
 void OutageReporter::OnOutage(const status::Problem& problem, const StoreProbe& probe) {
+  // Only a store with a quorum shows the other outages.
+  if (problem.kind != status::Kind::kNoQuorum && loop_.Now() - since_ >= kHealthyBeforeEnd) {
+    if (const auto ended = state_.open.extract(status::InfoOf(status::Kind::kNoQuorum).name))
+      Record(EndOfOutage(ended.mapped()));
+  }
   if (!is_sender() || state_.open.contains(status::InfoOf(problem.kind).name)) return;
   // Leases still expire in a full store, so its scheduler leader is alive, and one message
   // suffices.
@@ -141,11 +170,7 @@ void OutageReporter::OnOutage(const status::Problem& problem, const StoreProbe& 
 void OutageReporter::OnHealthy(const StoreProbe& probe) {
   if (!state_.open.empty()) {
     if (loop_.Now() - since_ < kHealthyBeforeEnd) return;
-    for (const auto& [kind, alert] : std::exchange(state_.open, {}))
-      Record({.subject = alert.subject,
-              .what = "the alert has ended",
-              .alert = kind,
-              .resolved = true});
+    for (const auto& [kind, alert] : std::exchange(state_.open, {})) Record(EndOfOutage(alert));
     return;
   }
   // A witness resigns only after its last delivery.

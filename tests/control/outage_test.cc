@@ -210,6 +210,17 @@ TEST_F(OutageTest, APlainHostReportsThatNoSchedulerRuns) {
   EXPECT_THAT(sent_, ElementsAre("h2 no-scheduler firing", "h2 no-scheduler resolved"));
 }
 
+TEST_F(OutageTest, TheReturnOfTheQuorumIsReportedAlthoughNoSchedulerRuns) {
+  WhenIdle(*hosts_[0]).KillAgent();
+  StopMembers(3);
+  Pass(90);
+  StartMembers();
+  Pass(150);
+  EXPECT_THAT(
+      sent_, ElementsAre("h2 no-quorum firing", "h2 no-quorum resolved", "h2 no-scheduler firing"));
+  hosts_[0]->StartAgent();
+}
+
 TEST_F(OutageTest, AFullStoreIsReportedAndStopsTheHeartbeat) {
   Value(SetWebhook(context_, "alive", kUrl, {.type = Type::kHeartbeat}));
   Pass(90);

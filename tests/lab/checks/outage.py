@@ -40,6 +40,8 @@ def outage(lab: Lab, _: int) -> str:
     refused = lab.kvctl("node", "add", lost[0].address, "--packages", lab.directory, check=False).stderr
     require("kvctl doctor" in refused and "--serializable" not in refused, refused)
     seconds = wait_until("the alert arrives", lambda: alerts() == ["firing"], 120, 1)
+    listed = lab.kvctl("volume", "ls", check=False).stderr
+    require("the store has no majority" in listed, listed)
     require(health() == "503", "/health passes without a quorum")
     require(heartbeats() == before, "the heartbeat continues without a quorum")
 
@@ -65,20 +67,35 @@ def exec_refused(lab: Lab, _: int) -> str:
     lab["h2"].kill("kvagent")
     done = project.kvctl("exec", "idle", "true", check=False)
     partial = project.kvctl("kill", "--signal", "CONT", check=False)
+    copied = project.kvctl("cp", "idle:/etc/hostname", "-", check=False)
     lab["h2"].start_agent()
     lab["h2"].wait_for_agent()
     require(done.returncode not in (0, 5) and "may have" not in done.stderr and "node ls" in done.stderr, done.stderr)
     require(partial.returncode == 5, f"exit code {partial.returncode}: {partial.stderr}")
+    require(copied.returncode == 4 and "h2" in copied.stderr, f"exit code {copied.returncode}: {copied.stderr}")
     return ""
 
 
-@check("revoked-sender", "a revoked host forgets the webhooks, so it reports no outage", spoils=True)
+@check("revoked-sender", "a host that is revoked while cut off ends its alert, and forgets the webhooks", spoils=True)
 def revoked_sender(lab: Lab, _: int) -> str:
     def has_url() -> bool:
         return "/record" in lab["h3"].run("cat", "/run/kvagent/webhooks.json", check=False).stdout
 
+    def alerts() -> list[str]:
+        return [json.loads(line)["status"] for line in lab.user.news("hooks").splitlines() if '"no-quorum"' in line]
+
+    def cut(action: str) -> None:
+        for other in ("h1", "h2"):
+            lab["h3"].run("ip", "route", action, "blackhole", lab[other].address)
+
+    lab.user.start("hooks", *python_module("echo_server"))
     lab.kvctl("webhook", "add", "ops", stdin=f"http://{lab.user.address}:8000/record", check=False)
     wait_until("the host has the URL", has_url, 30, 1)
+    lab["h3"].kill("kvd")
+    cut("add")
+    wait_until("the alert arrives", lambda: alerts() == ["firing"], 120, 1)
     lab.kvctl("identity", "revoke", "h3")
+    cut("del")
+    wait_until("the alert ends", lambda: alerts() == ["firing", "resolved"], 60, 1)
     wait_until("the host forgets the URL", lambda: not has_url(), 60, 1)
     return ""

@@ -141,9 +141,19 @@ struct ServiceCheck {
     return std::nullopt;
   }
 
+  std::optional<std::string> StoppedNetworkOwner(const SlotHealth& slot) const {
+    if (slot.tasks.empty()) return std::nullopt;
+    const model::NamespaceMode& mode = slot.tasks.front()->allocation->spec->network_mode;
+    const bool is_stopped = mode.kind == model::NamespaceMode::Kind::kService &&
+                            view.apps().at(id.app).desired->IsStopped(mode.name);
+    return is_stopped ? std::optional(mode.name) : std::nullopt;
+  }
+
   Problem NotReady(const SlotHealth& slot) const {
     std::string why = "the scheduler has placed no container";
     std::optional<model::TaskProblem> outside;
+    const char* what = "has a replica that is not ready";
+    const char* command = "why";
     for (const model::Task* const task : slot.tasks) {
       const std::string& host = task->allocation->host;
       const model::TaskStatus state = task->status.value_or(model::TaskStatus());
@@ -151,15 +161,22 @@ struct ServiceCheck {
                          state.message);
       if (!view.IsLive(host)) why = absl::StrCat("its host ", host, " is lost");
       if (!outside) outside = model::ProblemOf(view, *task->allocation);
+      if (!state.ready() && state.restarts > 0 && view.IsLive(host)) command = "logs";
+      if (state.ready() && view.IsLive(host)) what = "is not reachable for all clients";
     }
     if (slot.waiting != nullptr) why = slot.waiting->reason;
-    Problem problem = Make(Kind::kServiceDown, "has a replica that is not ready",
-                           outside ? outside->message : why, "why");
+    Problem problem = Make(Kind::kServiceDown, what, outside ? outside->message : why, command);
     if (outside && outside->since != 0) problem.since = outside->since;
     problem.group = GroupOf(slot);
     // The alert of a failed first release says it all.
     problem.quiet = rollout.step == RolloutStep::kFailed && !rollout.good;
     if (!outside && (Serves() || !HasServed())) problem.alert_after = kSlowWorkAlertAfter;
+    if (const auto owner = StoppedNetworkOwner(slot)) {
+      problem.advice = absl::StrCat(
+          "It shares the network of a stopped service. Run `kvctl start -p ",
+          ShellWord(id.app.str()), " ", ShellWord(*owner), "`, or stop ", id.name, " too.");
+      problem.quiet = true;
+    }
     return problem;
   }
 

@@ -79,11 +79,11 @@ void AddStoreProblems(const model::ClusterView& view, const Observations& observ
   }
   for (const auto& [key, webhook] : view.records().Of<model::WebhookStatus>()) {
     if (!webhook.error) continue;
-    out.push_back(
-        {.kind = Kind::kWebhookFailing,
-         .subject = "webhook " + key.name,
-         .cause = absl::StrCat("the webhook ", key.name, " fails: ", *webhook.error),
-         .advice = "Repair the receiver, and run `kvctl webhook test " + key.name + "`."});
+    out.push_back({.kind = Kind::kWebhookFailing,
+                   .subject = "webhook " + key.name,
+                   .cause = absl::StrCat("the webhook ", key.name, " fails: ", *webhook.error),
+                   .advice = "Repair the receiver, and run `kvctl webhook test " + key.name + "`.",
+                   .why = *webhook.error});
   }
 }
 

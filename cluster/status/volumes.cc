@@ -9,6 +9,19 @@
 namespace keelson::status {
 namespace {
 
+std::string AdviceOnBackup(const model::ClusterView& view, const model::AppId& app,
+                           const std::string& volume) {
+  const std::string words = absl::StrCat("-p ", ShellWord(app.str()), " ", ShellWord(volume));
+  const auto* const backups = view.records().Find<model::BackupStatus>({.scope = app.str()});
+  if (backups != nullptr && backups->newest.contains(volume)) {
+    return "To continue from a backup and lose later writes, run `kvctl volume restore " + words +
+           "`.";
+  }
+  if (view.records().Of<model::BackupTarget>().empty()) return "No backup of it is known.";
+  // A target may have backups from before a `down` or a recovery.
+  return "No backup of it is known; `kvctl volume backups " + words + "` searches the target.";
+}
+
 void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& copy,
                       Problems& out) {
   using State = model::VolumeCopy::State;
@@ -18,14 +31,8 @@ void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& c
   const bool is_out_of_reach = copy.state == State::kValid && !view.IsLive(copy.host) &&
                                !record.mirror && !record.removed && !record.owner.is_global();
   if (!is_missing && !is_out_of_reach) return;
-  const std::string& app = record.owner.app().str();
-  std::string advice = "Bring the host or its disk back.";
-  if (!view.records().Of<model::BackupTarget>().empty() ||
-      view.records().Find<model::BackupStatus>({.scope = app}) != nullptr) {
-    absl::StrAppend(
-        &advice, " To continue from a backup and lose later writes, run `kvctl volume restore -p ",
-        ShellWord(app), " ", ShellWord(copy.name), "`.");
-  }
+  std::string advice =
+      "Bring the host or its disk back. " + AdviceOnBackup(view, record.owner.app(), copy.name);
   if (is_missing)
     absl::StrAppend(&advice, " To give the data up, run `kvctl volume rm ", ShellWord(copy.name),
                     "`.");

@@ -1,5 +1,6 @@
 // The problems that the scheduler's records show, and the alerts that follow from them.
 #include "cluster/events/alerts.h"
+#include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
 #include "cluster/status/problem.h"
 #include "tests/schedule/data_fixture.h"
@@ -168,6 +169,47 @@ TEST_F(ProblemsTest, ARestrictedUserSeesNoProblemOfAnotherApplication) {
   EXPECT_THAT(Ids(), ElementsAre("volume-unavailable/volume other_rows"));
   observed_.partial = true;
   EXPECT_THAT(Ids(), IsEmpty());
+}
+
+TEST_F(ProblemsTest, ARestoreIsAdvisedOnlyForAVolumeWithABackup) {
+  const model::Volume volume{
+      .host = "gone", .owner = {{model::AppId("shop"), "db"}, 1}, .generation = 1};
+  cluster_.Put(model::VolumeKey("shop_rows"), ToJson(volume));
+  const auto advice = [this] {
+    return status::ProblemsOf(cluster_.view(), cluster_.now()).at(0).advice;
+  };
+  EXPECT_THAT(advice(), HasSubstr("No backup of it is known"));
+  model::BackupStatus backups{.target = "offsite"};
+  backups.newest["shop_rows"].time = 1;
+  backups.newest["shop_rows"].record = volume;
+  cluster_.Put(model::KeyFor<model::BackupStatus>({.scope = "shop"}), model::EncodeText(backups));
+  EXPECT_THAT(advice(), HasSubstr("`kvctl volume restore -p shop shop_rows`"));
+}
+
+TEST_F(ProblemsTest, APortThatAnotherHostCannotOpenIsNoFaultOfTheReplica) {
+  Up(Service("web", "", R"(,"ports":[{"target":80,"published":8080,"protocol":"tcp"}])"));
+  cluster_.ChangeHost("h3", [](model::HostInfo& info) {
+    info.conditions.failed_ports = {{.port = 8080, .protocol = "tcp", .error = "held"}};
+  });
+  EXPECT_THAT(OfShop().cause, HasSubstr("is not reachable for all clients: h3 cannot open port"));
+}
+
+TEST_F(ProblemsTest, AReplicaThatRestartsHasItsCauseInItsLog) {
+  Up(Service("web", ""));
+  Report({.phase = model::Phase::kStarting, .restarts = 1});
+  EXPECT_THAT(OfShop().advice, HasSubstr("`kvctl logs -p shop web`"));
+}
+
+TEST_F(ProblemsTest, TheSidecarOfAStoppedServiceCausesNoAlert) {
+  Up(R"("car":{"image":"a","network_mode":"service:web"},"web":{"image":"a"})");
+  Edit([](model::DesiredState& desired) { desired.stopped_services = {"web"}; });
+  model::TaskId car;
+  for (const auto& [id, task] : cluster_.view().tasks()) {
+    if (task.allocation && task.allocation->service() == "car") car = id;
+  }
+  cluster_.Say(car, {.phase = model::Phase::kRunning, .running = true});
+  EXPECT_THAT(OfShop().advice, HasSubstr("`kvctl start -p shop web`"));
+  EXPECT_THAT(AlertsWithin(100), IsEmpty());
 }
 
 TEST_F(ProblemsTest, AFailedReadIsAProblemAndEndsNoAlert) {

@@ -127,6 +127,15 @@ class MirrorWarnings {
         absl::StrJoin(commands, " or "), ". Without --force, the command only describes the loss.");
   }
 
+  std::string AdviceIfNotCurrent(State state) const {
+    if (state == State::kSyncing) return "Wait for the copy; `kvctl volume ls` shows its progress.";
+    if (!mirror_.copy) return "Add or uncordon a host that can hold the second copy.";
+    if (!view_.IsLive(*mirror_.copy))
+      return "Bring " + *mirror_.copy + " back, or add a host that can hold the second copy.";
+    return absl::StrCat("Check that both hosts allow TCP port ", mirror_.port(),
+                        ", and read their agents' logs: `journalctl -u kvagent`.");
+  }
+
   void AddState() {
     const MirrorStatus status = StatusOf(view_, name_);
     if (status.state == State::kUnavailable) {
@@ -137,7 +146,9 @@ class MirrorWarnings {
           status.since);
     } else if (status.state != State::kCurrent) {
       Add(mirror_.problem ? Kind::kBlocked : Kind::kUnderWay, status.detail,
-          "The services cannot fail over until a second copy is current.", status.since);
+          "The services cannot fail over until a second copy is current. " +
+              AdviceIfNotCurrent(status.state),
+          status.since);
     } else if (const auto objection =
                    MirrorPlacement(view_, name_, mirror_).ServiceObjection(*mirror_.copy)) {
       const auto host = view_.hosts().find(*mirror_.copy);

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "cluster/control/apps/jobs.h"
 #include "cluster/control/apps/removal.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/image_pinning.h"
 #include "cluster/drivers/engine/tool.h"
@@ -66,6 +67,18 @@ void NoteRemoval(const Target& target, bool volumes) {
   RememberName(target.project->directory, target.app.str());
 }
 
+void WarnOfContainersOnLostHosts(const Session& session, const model::AppId& app) {
+  const auto view = control::ReadAppView(session.context(), app).Get();
+  if (!view.ok()) return;
+  std::set<std::string> hosts;
+  for (const auto* const entry : view->TasksOf(app)) {
+    const std::string& host = entry->first.host;
+    if (view->IsLive(host) || !hosts.insert(host).second) continue;
+    session.invocation().err() << "Warning: " << host << " is lost, so containers of " << app.str()
+                               << " may run there until its agent returns\n";
+  }
+}
+
 absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bool volumes) {
   constexpr char kVolumesStay[] = "No volume is removed; repeat the command for that.\n";
   const Invocation& invocation = session.invocation();
@@ -84,8 +97,9 @@ absl::StatusOr<int> RemoveApplication(Session& session, const Target& target, bo
       if (volumes) invocation.err() << kVolumesStay;
       return waited->status();
     }
+    NoteRemoval(target, volumes);
+    WarnOfContainersOnLostHosts(session, app);
   }
-  if (removal.was_known) NoteRemoval(target, volumes);
   if (volumes) return RemoveVolumes(session, target, removal);
   if (!removal.was_known) return WarnOfUnknownApplication(invocation, app);
   ResultStream(invocation) << app.str() << " is gone; its volumes are kept\n";

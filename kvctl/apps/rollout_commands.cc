@@ -1,9 +1,12 @@
 // rollout status, undo, pause, resume: the releases of an application.
 #include <ostream>
 
+#include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/apps/lifecycle.h"
+#include "cluster/control/cluster_reader.h"
 #include "cluster/control/deploy/releases.h"
+#include "cluster/status/problem.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
 #include "kvctl/apps/git_commit.h"
@@ -43,6 +46,21 @@ Answer ReleasesTable(const control::ReleaseHistory& history) {
   return answer;
 }
 
+// The rollout may have succeeded long ago. A replica that is merely starting is no failure.
+ExitCode ReportServiceProblems(const Session& session, const model::AppId& app) {
+  const auto view = control::ReadAppView(session.context(), app).Get();
+  if (!view.ok()) return session.invocation().Report(view.status());
+  ExitCode code = kOk;
+  for (const auto& problem : status::ServiceProblemsOf(*view, app, session.context().now())) {
+    const bool fails = problem.kind == status::Kind::kServiceFailing ||
+                       problem.kind == status::Kind::kServiceUnplaced;
+    if (fails) code = kFailed;
+    session.invocation().err() << (fails ? "" : "Warning: ") << EscapeMessage(problem.cause) << ". "
+                               << problem.advice << "\n";
+  }
+  return code;
+}
+
 ExitCode RunRolloutStatus(Invocation& invocation) {
   const auto app = ProjectName(invocation);
   if (!app.ok()) return Misused(invocation, app.status());
@@ -53,7 +71,9 @@ ExitCode RunRolloutStatus(Invocation& invocation) {
   session.WarnIfStale();
   const std::string& message = history->status.message;
   if (!message.empty()) invocation.err() << app->str() << ": " << message << "\n";
-  return invocation.flags().Bool("wait") ? FollowDeployment(session, history->latest) : kOk;
+  if (!invocation.flags().Bool("wait")) return kOk;
+  const ExitCode code = FollowDeployment(session, history->latest);
+  return code == kOk ? ReportServiceProblems(session, *app) : code;
 }
 
 // A script gets only the warning.

@@ -76,6 +76,18 @@ def exec_refused(lab: Lab, _: int) -> str:
     return ""
 
 
+@check("pinned-lost", "commands on a service that waits for a lost host name that host", spoils=True)
+def pinned_lost(lab: Lab, _: int) -> str:
+    project = Project(lab, "pinned", f"  db: {{<<: *base, {on('h3')}}}\n")
+    project.up()
+    lab["h3"].power_off()
+    wait_until("the service is unplaced", lambda: "fits on no host" in lab.kvctl("ls", check=False).stdout, 90, 1)
+    for command, words, code in (("exec", ["db", "true"], 4), ("rollout status", ["--wait"], 1), ("down", [], 0)):
+        done = project.kvctl(command, *words, check=False)
+        require(done.returncode == code and "h3 is lost" in done.stderr, f"{command}: {done.returncode} {done.stderr}")
+    return ""
+
+
 @check("revoked-sender", "a host that is revoked while cut off ends its alert, and forgets the webhooks", spoils=True)
 def revoked_sender(lab: Lab, _: int) -> str:
     def has_url() -> bool:

@@ -32,7 +32,8 @@ bool StopsTheLeader(status::Kind kind) {
 }
 
 // Replaces the problems of each large group by one, so that the loss of a host causes few messages.
-status::Problems FoldGroups(const status::Problems& problems) {
+// A group with an open alert stays folded when it shrinks.
+status::Problems FoldGroups(const status::Problems& problems, const Alerts& open) {
   constexpr size_t kMaxSingle = 3;
   constexpr size_t kMaxNamed = 20;
   status::Problems folded;
@@ -42,7 +43,9 @@ status::Problems FoldGroups(const status::Problems& problems) {
       groups[{problem.kind, problem.group}].push_back(problem);
   }
   for (const auto& [key, members] : groups) {
-    if (!key.second || members.size() <= kMaxSingle) {
+    const std::string id =
+        status::Problem{.kind = key.first, .subject = key.second.value_or("")}.id();
+    if (!key.second || (members.size() <= kMaxSingle && !open.contains(id))) {
       folded.insert(folded.end(), members.begin(), members.end());
       continue;
     }
@@ -96,7 +99,7 @@ Alerts AlertTracker::Changes(const Alerts& open, const model::ClusterView& view,
   Alerts changes;
   auto was_present = std::exchange(present_since_, {});
   const status::Problems problems = status::ProblemsOf(view, now, observed);
-  for (const status::Problem& problem : FoldGroups(problems)) {
+  for (const status::Problem& problem : FoldGroups(problems, open)) {
     const std::string id = problem.id();
     const model::Millis seen = present_since_[id] = was_present.try_emplace(id, now).first->second;
     const model::Millis age = now - std::min({now, seen, problem.since.value_or(now)});

@@ -32,7 +32,8 @@ void AddMemberProblems(const model::ClusterView& view, const Observations& obser
                    .subject = "member " + member.name,
                    .cause = absl::StrCat(member.name, ": ", *member.error),
                    .advice = "Start the member, or replace it. `kvctl doctor` has the details.",
-                   .since = member.since});
+                   .since = member.since,
+                   .why = *member.error});
     // A drained host may reboot, but the store needs its member back.
     const auto host = view.hosts().find(member.name);
     if (host != view.hosts().end() && host->second.drained())

@@ -212,6 +212,16 @@ TEST_F(ProblemsTest, TheSidecarOfAStoppedServiceCausesNoAlert) {
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
 }
 
+TEST_F(ProblemsTest, AFoldedAlertDoesNotSplitWhenItsGroupShrinks) {
+  const model::Volume volume{
+      .host = "gone", .owner = {{model::AppId("shop"), "db"}, 1}, .generation = 1};
+  for (const char* const name : {"shop_a", "shop_b", "shop_c", "shop_d"})
+    cluster_.Put(model::VolumeKey(name), ToJson(volume));
+  ASSERT_THAT(AlertsWithin(40), ElementsAre("+volume-unavailable/volumes on gone"));
+  cluster_.Delete(model::VolumeKey("shop_d"));
+  EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
 TEST_F(ProblemsTest, AFailedReadIsAProblemAndEndsNoAlert) {
   open_["job-failed/job shop/a"] = {.subject = "job shop/a", .alert = "job-failed"};
   observed_.failed_reads = {"timeout"};

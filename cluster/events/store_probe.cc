@@ -38,6 +38,7 @@ std::optional<std::string> FaultOfMember(const StoreProbe& probe,
       HasAlarm(probe, absl::StrCat("memberID:", member.listed.id, " alarm:NOSPACE")))
     return "its disk is full (alarm NOSPACE)";
   for (const std::string& error : member.response->errors) {
+    if (!probe.read.ok() && absl::StrContains(error, "no leader")) continue;  // No member has one.
     if (!absl::StrContains(error, " alarm:")) return error;
   }
   return std::nullopt;

@@ -60,7 +60,7 @@ ExitCode RunNodeDrain(Invocation& invocation) {
   Session session(invocation);
   const auto force = invocation.flags().Bool("force") ? control::Force::kYes : control::Force::kNo;
   const auto start = control::DrainHost(session.context(), host, force).Get();
-  if (!start.ok()) return invocation.Report(start.status());
+  if (!start.ok()) return session.ReportFailedChange(start.status());
   if (*start == control::DrainStart::kRefusedLastHost) {
     return invocation.Misused(absl::StrCat("no other host can run the containers of ", host,
                                            "; --force drains it anyway"));

@@ -137,7 +137,7 @@ template <typename Change, typename... Arguments>
 ExitCode ChangeHost(Invocation& invocation, Change change, const Arguments&... arguments) {
   const Session session(invocation);
   const auto changed = change(session.context(), invocation.arguments()[0], arguments...).Get();
-  return changed.ok() ? kOk : invocation.Report(changed.status());
+  return changed.ok() ? kOk : session.ReportFailedChange(changed.status());
 }
 
 ExitCode RunNodeLabel(Invocation& invocation) {

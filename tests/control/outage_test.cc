@@ -137,6 +137,14 @@ TEST(StoreProbeTest, DamageThatNamesNoMemberIsAFaultOfEach) {
   EXPECT_NE(events::ObservationsOf(probe, "h1", {}, 0).members.value().at(0).error, std::nullopt);
 }
 
+TEST(StoreProbeTest, TheSurvivorOfALostQuorumIsNotDown) {
+  events::StoreProbe probe;
+  probe.read = absl::UnavailableError("no leader");
+  probe.members.push_back(
+      {{.id = 7, .name = "m1"}, client::MemberStatus{.errors = {"etcdserver: no leader"}}});
+  EXPECT_EQ(events::ObservationsOf(probe, "h1", {}, 0).members.value().at(0).error, std::nullopt);
+}
+
 TEST_F(OutageTest, ALostQuorumIsReportedOnceAndBecomesAnEvent) {
   StopMembers(2);
   Pass(90);

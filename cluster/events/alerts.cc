@@ -31,6 +31,13 @@ bool StopsTheLeader(status::Kind kind) {
          kind == status::Kind::kNoScheduler;
 }
 
+// After an outage of the store, old failures of probes arrive before a dead host's lease expires.
+std::optional<model::Millis> TrustedStartOf(const status::Problem& problem) {
+  const bool may_be_probe =
+      problem.kind == status::Kind::kHostProblem || problem.kind == status::Kind::kServiceDown;
+  return may_be_probe ? std::nullopt : problem.since;
+}
+
 // Replaces the problems of each large group by one, so that the loss of a host causes few messages.
 // A group with an open alert stays folded when it shrinks.
 status::Problems FoldGroups(const status::Problems& problems, const Alerts& open) {
@@ -102,7 +109,7 @@ Alerts AlertTracker::Changes(const Alerts& open, const model::ClusterView& view,
   for (const status::Problem& problem : FoldGroups(problems, open)) {
     const std::string id = problem.id();
     const model::Millis seen = present_since_[id] = was_present.try_emplace(id, now).first->second;
-    const model::Millis age = now - std::min({now, seen, problem.since.value_or(now)});
+    const model::Millis age = now - std::min({now, seen, TrustedStartOf(problem).value_or(now)});
     const model::StoredEvent event = AlertOf(problem, now);
     const auto known = open.find(id);
     const bool begins = known == open.end() && age >= problem.alert_after;

@@ -222,6 +222,15 @@ TEST_F(ProblemsTest, AFoldedAlertDoesNotSplitWhenItsGroupShrinks) {
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
 }
 
+TEST_F(ProblemsTest, AHostProblemThatIsReportedLateGetsItsWholeGracePeriod) {
+  cluster_.Pass(300'000);
+  cluster_.ChangeHost("h2", [&](model::HostInfo& info) {
+    info.conditions.disk = model::Condition{false, "full", cluster_.now() - 200'000};
+  });
+  EXPECT_THAT(AlertsWithin(59), IsEmpty());
+  EXPECT_THAT(AlertsWithin(3), ElementsAre("+host-problem/host h2"));
+}
+
 TEST_F(ProblemsTest, AFailedReadIsAProblemAndEndsNoAlert) {
   open_["job-failed/job shop/a"] = {.subject = "job shop/a", .alert = "job-failed"};
   observed_.failed_reads = {"timeout"};

@@ -27,7 +27,7 @@ namespace {
 
 // Identifies the file that the shell in Load would run.
 std::string InstalledProgram() {
-  const char* const variable = std::getenv("PATH");
+  const char* const variable = ::secure_getenv("PATH");
   const char* const path =
       variable != nullptr ? variable : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
   for (const absl::string_view directory : absl::StrSplit(path, ':')) {

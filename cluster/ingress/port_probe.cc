@@ -29,11 +29,17 @@ int ConnectTo(const haproxy::Server& server) {
 std::set<std::string> PortProbe::RefusedRoutes(const HostPlan& plan) {
   const std::set<std::string> known = std::exchange(listening_, {});
   std::set<std::string> refused;
+  const auto refuses = [&](const haproxy::Server& server) {
+    const int error = known.contains(server.name()) ? 0 : ConnectTo(server);
+    if (error == 0) listening_.insert(server.name());
+    return error == ECONNREFUSED;
+  };
   for (const PlannedRoute& route : plan.routes) {
     for (const haproxy::Server& server : route.own) {
-      const int error = known.contains(server.name()) ? 0 : ConnectTo(server);
-      if (error == 0) listening_.insert(server.name());
-      if (error == ECONNREFUSED) refused.insert(route.record.spec.name());
+      if (refuses(server)) refused.insert(route.record.spec.name());
+    }
+    for (const haproxy::Server& server : route.starting) {
+      if (refuses(server)) refused.insert(route.record.spec.name() + " " + server.address);
     }
   }
   return refused;

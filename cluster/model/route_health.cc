@@ -42,13 +42,25 @@ std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t re
   return pending;
 }
 
+// The last probe of a ready container may be from its start (cluster/ingress/port_probe.h).
+bool HasClosedPort(const ClusterView& view, const Route& route, const IngressReport& report) {
+  if (report.refused.empty()) return false;
+  const auto was_closed = [&](const auto* task) {
+    const std::optional<TaskStatus>& status = task->second.status;
+    return status && status->ready() &&
+           report.refused.contains(route.spec.name() + " " + status->address);
+  };
+  return report.refused.contains(route.spec.name()) ||
+         std::ranges::any_of(view.TasksOf(route.app), was_closed);
+}
+
 // Only the hosts can tell that a route's port is wrong, or that an outdated route is served.
 std::optional<RouteProblem> ProblemOnHosts(const ClusterView& view, const Route& route) {
   const bool is_protected = !route.users_digest.empty() || !route.spec.allow.empty();
   std::optional<RouteProblem> warning;
   for (const auto& [name, host] : view.hosts()) {
     const auto* const report = view.records().Find<IngressReport>({.scope = name});
-    if (host.live && report != nullptr && report->refused.contains(route.spec.name())) {
+    if (host.live && report != nullptr && HasClosedPort(view, route, *report)) {
       return RouteProblem{RouteTrouble::kPending,
                           absl::StrCat(route.service, " on ", name, " does not listen on port ",
                                        route.spec.port, ", or only on its loopback address")};

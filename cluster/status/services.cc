@@ -110,6 +110,12 @@ struct ServiceCheck {
            (rollout.step == RolloutStep::kRollingBack && release == rollout.release);
   }
 
+  // A slow crash loop is ready between its exits. A restarted agent reports no former exit code.
+  bool IsBetweenCrashes(const model::TaskStatus& state) const {
+    return state.ready() && state.restarts >= 3 && state.exit_code != 0 &&
+           now - state.since < 60'000;
+  }
+
   std::optional<Problem> Failing() const {
     for (const auto& [key, slot] : slots) {
       for (const model::Task* const task : slot.tasks) {
@@ -118,9 +124,12 @@ struct ServiceCheck {
         const model::TaskStatus& state = *task->status;
         const bool fails =
             state.failing() || (state.phase == model::Phase::kFailed && !state.refused());
-        if (!fails || IsOnTrial(*task)) continue;
-        Problem problem = Make(Kind::kServiceFailing, "fails on " + host, state.message,
-                               state.refused() ? "why" : "logs");
+        if ((!fails && !IsBetweenCrashes(state)) || IsOnTrial(*task)) continue;
+        const std::string why = fails ? state.message
+                                      : absl::StrCat("exited ", state.restarts,
+                                                     " times, last with code ", state.exit_code);
+        Problem problem =
+            Make(Kind::kServiceFailing, "fails on " + host, why, state.refused() ? "why" : "logs");
         problem.host = host;
         if (const auto outside = model::ProblemOf(view, *task->allocation))
           absl::StrAppend(&problem.cause, "; ", outside->message);

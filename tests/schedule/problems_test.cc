@@ -84,6 +84,21 @@ TEST_F(ProblemsTest, ACrashLoopIsAWarningThatEndsWithIt) {
   EXPECT_THAT(Ids(), IsEmpty());
 }
 
+TEST_F(ProblemsTest, ASlowCrashLoopLastsUntilTheContainerHasBeenReadyForAMinute) {
+  Up(Service("web", ""));
+  Report({.phase = model::Phase::kRunning,
+          .running = true,
+          .health = model::Health::kReady,
+          .exit_code = 4,
+          .restarts = 3,
+          .since = cluster_.now()});
+  cluster_.Pass(59'000);
+  ASSERT_THAT(Ids(), ElementsAre("service-failing/service shop/web"));
+  EXPECT_THAT(OfShop().cause, HasSubstr("exited 3 times, last with code 4"));
+  cluster_.Pass(1000);
+  EXPECT_THAT(Ids(), IsEmpty());
+}
+
 TEST_F(ProblemsTest, AServiceIsUnplacedUntilAHostFits) {
   Up(Service("web", "", On("h4")));
   EXPECT_THAT(Ids(), ElementsAre("service-unplaced/service shop/web"));

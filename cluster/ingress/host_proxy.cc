@@ -88,7 +88,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
   OpenedValues values(kv, ProxyDirectory(options) + "/opened");
   haproxy::Desired desired{.thumbprints = plan.thumbprints};
   absl::Status status;
-  for (const auto& [record, servers, canaries, own] : plan.routes) {
+  for (const auto& [record, servers, canaries, own, starting] : plan.routes) {
     haproxy::Backend backend{record.spec, !record.users_digest.empty(), servers};
     if (record.for_hosts) {
       backend.route.users = absl::StrSplit(

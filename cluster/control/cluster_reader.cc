@@ -151,19 +151,19 @@ Future<Done> ClusterReader::ReadApp() {
   const AppId& app = app_.value();
   KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(model::AppPrefix(app))));
   KEELSON_AWAIT_RESULT(tasks, ReadRange(TaskRange(cluster_keys::kAllocations, app)));
-  if (absl::IsInvalidArgument(tasks.status())) {  // Members of release 8a4b631 know no patterns.
-    KEELSON_AWAIT_RESULT(all, Load(Extent::kCluster, call_.read));
-    co_return all;
-  }
   std::vector<KeyRange> ranges = RangesAround(view_, app);
   if (absl::IsPermissionDenied(tasks.status())) {
     view_.UseEndpoints();
     ranges.push_back(TaskRange(cluster_keys::kPlaces, app));
-  } else if (!tasks.ok()) {
+  } else if (!tasks.ok() && !absl::IsInvalidArgument(tasks.status())) {
     co_return tasks;
   }
   KEELSON_AWAIT_RESULT(rest, Add(std::move(ranges)));
-  co_return rest;
+  if (!absl::IsInvalidArgument(tasks.status()) && !absl::IsInvalidArgument(rest.status()))
+    co_return rest;
+  // Members of release 8a4b631 know no patterns, and any of the reads may have reached one.
+  KEELSON_AWAIT_RESULT(all, Load(Extent::kCluster, call_.read));
+  co_return all;
 }
 
 Future<std::shared_ptr<const ClusterSnapshot>> ClusterReader::Refresh() {

@@ -52,8 +52,9 @@ ExitCode ReportServiceProblems(const Session& session, const model::AppId& app) 
   if (!view.ok()) return session.invocation().Report(view.status());
   ExitCode code = kOk;
   for (const auto& problem : status::ServiceProblemsOf(*view, app, session.context().now())) {
+    // A group names the faulty host of a replica, also under a scheduler that marks none unplaced.
     const bool fails = problem.kind == status::Kind::kServiceFailing ||
-                       problem.kind == status::Kind::kServiceUnplaced;
+                       problem.kind == status::Kind::kServiceUnplaced || problem.group;
     if (fails) code = kFailed;
     session.invocation().err() << (fails ? "" : "Warning: ") << EscapeMessage(problem.cause) << ". "
                                << problem.advice << "\n";

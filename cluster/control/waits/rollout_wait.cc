@@ -11,6 +11,7 @@
 #include "cluster/control/waits/service_wait.h"
 #include "cluster/control/waits/task_reporter.h"
 #include "cluster/model/deleted_volume.h"
+#include "cluster/model/event_records.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/ownership.h"
 #include "cluster/schedule/planner.h"
@@ -23,6 +24,14 @@ bool HasEarlierScheduler(const model::ClusterView& view) {
   const auto host = view.hosts().find(view.scheduler().value_or(""));
   return host != view.hosts().end() && host->second.info &&
          !host->second.info->features.contains(model::kTrashFeature);
+}
+
+// An agent without this feature probes a route's port only after the container has become ready.
+bool HasLateProbes(const model::ClusterView& view) {
+  return absl::c_any_of(view.hosts(), [](const auto& entry) {
+    const auto& host = entry.second;
+    return host.live && host.info && !host.info->features.contains(model::kAlertsFeature);
+  });
 }
 
 // Whether the scheduler still has to act on `app`, so that its stored status is out of date.
@@ -184,7 +193,7 @@ class DeploymentWait {
         if (state.problem->kind == Kind::kPending || !settled)
           pending.push_back(state.url() + ": " + state.problem->message);
       }
-      if (pending.empty()) return Reached();
+      if (pending.empty()) return ReachedIf(states.empty() || settled || !HasLateProbes(view));
       if (settled && on_step && std::exchange(reported, pending[0]) != pending[0])
         on_step(reported);
       fewest = std::min<int64_t>(fewest, std::ssize(pending));

@@ -13,7 +13,6 @@ namespace {
 class GitCommitTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    if (!RunSubprocess({"git", "--version"}, {}).ok()) GTEST_SKIP() << "git is not installed";
     Git({"init"});
     std::ofstream(root_.path() + "/compose.yaml") << "services: {}\n";
     Git({"add", "compose.yaml"});

@@ -47,7 +47,7 @@ bool StopsFirstAndMayMove(const model::ClusterView& view,
   });
 }
 
-// The resources that the application has not been granted, and the volumes that it mounts anew.
+// The resources that the application has not been granted, and the volumes of its new mounts.
 model::ResourceIds NewUsesOf(const model::ClusterView& view,
                              const model::ApplicationSpec& application) {
   const AppId& app = application.name;

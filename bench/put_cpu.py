@@ -43,7 +43,7 @@ def instructions_since_last_call(cluster: deploy.Cluster) -> float:
 
 def cost_per_put(kvd: str, options: argparse.Namespace, load: list[str]) -> float:
     """Instructions, or microseconds."""
-    cluster = deploy.Cluster(os.path.dirname(kvd), kvd, (44379, 44479, 44579, 44380, 44480, 44580))
+    cluster = deploy.Cluster(os.path.dirname(kvd), kvd, (24379, 24479, 24579, 24380, 24480, 24580))
     cluster.members = cluster.members[:1]
     try:
         if options.instructions:

@@ -67,7 +67,7 @@ def wait_until_logged(member: deploy.Member, text: str) -> None:
 
 def seconds_to_return(options: argparse.Namespace,
                       damage: Callable[[deploy.Cluster, deploy.Member], str]) -> float:
-    cluster = deploy.Cluster(options.bin, None, (44379, 44479, 44579, 44380, 44480, 44580))
+    cluster = deploy.Cluster(options.bin, None, (24379, 24479, 24579, 24380, 24480, 24580))
     keys = str(options.mebibytes * (1 << 20) // VALUE_BYTES)
     put = [f"{options.bin}/kvbench", "put", "--keys", keys, "--value-size", str(VALUE_BYTES),
            "--connections", "4", "--streams", "32"]

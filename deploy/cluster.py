@@ -44,6 +44,7 @@ def free_ports(preferred):
     """The preferred ports, each raised by one until it is free and not taken by another of them."""
     ports = []
     for port in preferred:
+        assert port < 32768, f"an outgoing connection can take port {port} before its server listens"
         while True:
             with contextlib.closing(socket.socket()) as probe:
                 probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)

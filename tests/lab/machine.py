@@ -2,9 +2,9 @@
 
 import contextlib
 import os
+import random
 import shutil
 import signal
-import socket
 import subprocess
 import uuid
 from collections.abc import Iterator, Sequence
@@ -168,8 +168,9 @@ class Machine:
     @contextlib.contextmanager
     def forwarded_port(self) -> Iterator[int]:
         """Yields a free loopback port of the real machine, which leads to the same port of this one."""
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            port = probe.getsockname()[1]
+        # An outgoing connection could take a port that the kernel has chosen.
+        port = next(one for one in random.sample(range(10000, 14000), 100)
+                    if not run("ss", "-Hatn", f"sport = :{one}").stdout)
         inner = f"nsenter --target {self._init} --net socat - TCP\\:127.0.0.1\\:{port}"
         with subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "socat",
                                f"TCP-LISTEN:{port},bind=127.0.0.1,reuseaddr,fork", f"EXEC:{inner}"],

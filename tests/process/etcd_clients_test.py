@@ -301,7 +301,7 @@ def wait_for_rest(cluster):
 
 def test_etcdctl_membership(cluster, one):
     """A fourth member joins as etcdctl says, is promoted, moves in the list, and goes."""
-    client_port, peer_port = deploy.free_ports([42379, 42380])
+    client_port, peer_port = deploy.free_ports([25379, 25380])
     peer_url = f"http://127.0.0.1:{peer_port}"
     answer = cluster.etcdctl("member", "add", "m4", "--learner", "--peer-urls", peer_url)
     member = re.match(r"Member +([0-9a-f]+) added to cluster", answer).group(1)

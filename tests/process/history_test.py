@@ -106,7 +106,7 @@ def test_backups(cluster):
     for save in (cluster.kvctl, cluster.etcdctl):
         path = os.path.join(cluster.directory, save.__name__ + ".db")
         save("snapshot", "save", path, members=cluster.members[:1])
-        restored = deploy.Cluster(cluster.bin, preferred=(43379, 43479, 43579, 43380, 43480, 43580))
+        restored = deploy.Cluster(cluster.bin, preferred=(26379, 26479, 26579, 26380, 26480, 26580))
         restored.members = restored.members[:1]
         member = restored.members[0]
         try:
@@ -170,7 +170,7 @@ def test_all(cluster):
 def main():
     runs = [(None, test_all)] + [(os.path.join(old, "kvd"), test_upgrade) for old in sys.argv[2:]]
     for server, test in runs:
-        cluster = deploy.Cluster(sys.argv[1], server, (42379, 42479, 42579, 42380, 42480, 42580))
+        cluster = deploy.Cluster(sys.argv[1], server, (25379, 25479, 25579, 25380, 25480, 25580))
         try:
             cluster.start()
             cluster.wait_healthy()

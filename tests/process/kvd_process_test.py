@@ -175,7 +175,7 @@ class KvdTest(unittest.TestCase):
         self.assertEqual(process.wait(DEADLINE), 0)
 
     def test_clients_reach_it_by_several_urls_and_a_unix_socket(self):
-        further = deploy.free_ports([32379, 42379])
+        further = deploy.free_ports([32379, 25379])
         sock = self.path("kvd.sock")
         flags = self.flags(listen_client_http_urls=f"http://127.0.0.1:{further[1]}")
         flags["listen-client-urls"] += f",http://127.0.0.1:{further[0]},unix://{sock}"

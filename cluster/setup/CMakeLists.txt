@@ -1,7 +1,13 @@
 keelson_compile_quickly()
 if(KEELSON_WITH_GRPC)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS machine.sh)
-  file(READ machine.sh script)
+  # Only common.sh runs commands outside of functions, so the order does not matter.
+  file(GLOB parts CONFIGURE_DEPENDS machine/*.sh)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${parts})
+  set(script "")
+  foreach(part IN LISTS parts)
+    file(READ ${part} text)
+    string(APPEND script "${text}")
+  endforeach()
   file(CONFIGURE OUTPUT machine_script.cc @ONLY CONTENT
     "namespace keelson::setup { const char* MachineScript() { return R\"script(@script@)script\"; } }\n")
   add_library(keelson_machine_script ${CMAKE_CURRENT_BINARY_DIR}/machine_script.cc)

@@ -1,0 +1,43 @@
+# The steps that kvctl runs on a machine, as root. kvctl sends this text to `bash -s`, followed by
+# one call. The arguments therefore reach no command line, unless a step passes them to a program.
+# Every step can be repeated, also after it was interrupted.
+set -euo pipefail
+export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+umask 022
+cd /
+etc=/etc/keelson
+data=/var/lib/keelson/data
+identity=/var/lib/kvagent/identity
+cache=/var/cache/keelson
+log=/var/log/keelson-setup.log
+drop_in=/etc/systemd/system/kvd.service.d/member.conf
+
+# kvctl reports the last line of the standard error.
+fail() { echo "$*" >&2; exit 1; }
+
+# A step of an interrupted kvctl may still run.
+lock() {
+  exec 9>/run/keelson-setup.lock
+  flock --timeout 900 9 || fail "another kvctl has been changing this machine for 15 minutes"
+}
+
+# put FILE MODE OWNER TEXT: replaces the file atomically, unless it has this text.
+put() {
+  [[ ! -f $1 || $(<"$1") != "$4" ]] || return 0
+  install -D -m "$2" -o "$3" /dev/null "$1.new"
+  printf '%s\n' "$4" >"$1.new"
+  sync "$1.new"
+  mv "$1.new" "$1"
+  sync "${1%/*}"
+}
+
+version_of() {
+  dpkg-query --show --showformat='${db:Status-Status} ${Version}\n' "$1" 2>/dev/null |
+    sed -E -e '/^(not-installed|config-files) /d' -e 's/^[^ ]* //' || true
+}
+
+is_installed() { [[ $(dpkg-query --show --showformat='${db:Status-Status} ${Version}' "$1" 2>&1) = "installed "$2 ]]; }
+main_pid() { systemctl show --property MainPID --value "$1"; }
+runs_replaced() { [[ $(readlink "/proc/$(main_pid "$1")/exe") = *' (deleted)' ]]; }
+stop() { systemctl stop "$1" 2>/dev/null || [ "$(main_pid "$1")" = 0 ] || fail "cannot stop $1"; }

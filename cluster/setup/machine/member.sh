@@ -1,0 +1,63 @@
+# The member of the store.
+
+# Without this, the package would start a store of its own.
+hold_member() {
+  lock
+  put $drop_in 644 root "# Written by kvctl: only machines with the cluster's secret are members.
+[Unit]
+ConditionPathExists=$etc/cluster.secret"
+  systemctl daemon-reload
+}
+
+# enrol CLUSTER NAME ADDRESS NETWORK
+enrol() {
+  lock
+  put $etc/cluster.id 644 root "$*"
+}
+
+# configure_member NAME ADDRESS INITIAL_CLUSTER new|existing SECRET [SETTINGS JAAS]
+configure_member() {
+  local settings=${6:-} access=(644 root)
+  lock
+  [[ $settings != *super-digest* ]] || access=(600 keelson)
+  if [ -n "${7:-}" ]; then
+    install -m 600 -o keelson /dev/null $etc/copied.jaas
+    base64 --decode <<<"$7" >$etc/copied.jaas
+    sync $etc/copied.jaas
+    settings+=$'\n'"zookeeper-jaas-file: $etc/copied.jaas"
+  fi
+  put $etc/kvd.yaml "${access[@]}" "# Written by kvctl when this machine became a member. \`kvd --help\` lists further settings.
+name: \"$1\"
+data-dir: $data
+cluster-secret-file: $etc/cluster.secret
+client-cert-auth: true
+auto-compaction-retention: 168h
+listen-client-urls: https://$2:2379
+advertise-client-urls: https://$2:2379
+listen-peer-urls: https://$2:2380
+listen-metrics-urls: http://127.0.0.1:2381
+initial-advertise-peer-urls: https://$2:2380
+initial-cluster: $3
+initial-cluster-state: $4$settings"
+  put $etc/cluster.secret 400 keelson "$5"
+}
+
+# Otherwise the first member would start a second, empty store if it ever lost its data.
+end_founding() {
+  lock
+  put $etc/kvd.yaml 644 root "$(sed 's/^initial-cluster-state: new$/initial-cluster-state: existing/' $etc/kvd.yaml)"
+}
+
+start_member() { systemctl --quiet enable kvd; systemctl --no-block start kvd; }
+
+# REQUIRES: the store does not list this machine as a member.
+retire_member() {
+  lock
+  stop kvd
+  systemctl reset-failed kvd 2>/dev/null || true
+  if [ -e $data ]; then
+    rm -rf $data.removed $data/admin.token
+    mv $data $data.removed
+  fi
+  rm -f $etc/copied.jaas $etc/cluster.secret
+}

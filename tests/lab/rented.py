@@ -1,7 +1,6 @@
-"""Machines as a provider hands them over: Debian 12 with systemd and sshd, and nothing of ours."""
+"""Machines as a provider hands them over: a system with systemd and sshd, and nothing of ours."""
 
 import contextlib
-import hashlib
 import json
 import shutil
 import tempfile
@@ -9,51 +8,19 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from lab.cache import cached
 from lab.commands import Done, Word, require, run, wait_until
-from lab.debian import SOURCE
 from lab.engines import DEBIAN_12
 from lab.host import REGISTRY, DockerHost
 from lab.namespaces import Switch, child_of
 from lab.nat import PRIVATE_ADDRESS, ROUTER_ADDRESS, router
 from lab.platforms import Platform
-
-INSTALLED = ("systemd-sysv", "dbus", "apt", "mount", "iproute2", "procps", "openssh-server", "sudo")
-# The machines have no route out, so apt finds these packages and their dependencies on a disk.
-AVAILABLE = (
-    "docker.io", "nftables", "iptables", "apparmor", "ca-certificates", "drbd-utils", "e2fsprogs", "kmod",
-    "rsync", "restic", "libgrpc++1.51", "librocksdb7.8", "libcurl4", "libarchive13", "libyaml-0-2",
-    "libmicrohttpd12", "libtsm4",
-    "libjemalloc2", "liburing2", "tzdata", "haproxy", "wireguard-tools", "wireguard-go")
-SETUP = """
-rm -f /var/lib/dbus/machine-id
-echo 'deb [trusted=yes] file:/srv/archive ./' >/etc/apt/sources.list
-rm -rf /var/lib/apt/lists/* /etc/apt/sources.list.d/*
-# The last four would change the kernel, which belongs to the real machine.
-systemctl mask getty.target timers.target systemd-sysctl systemd-binfmt systemd-modules-load apparmor
-"""
-
-
-def system_image() -> Path:
-    version = hashlib.sha256(repr((INSTALLED, AVAILABLE, SETUP)).encode()).hexdigest()[:12]
-    return cached(f"rented-{version}", "making the system of rented machines", _make_image)
-
-
-def _make_image(_: Path, target: Path) -> None:
-    root, archive = target / "root", target / "archive"
-    run("mmdebstrap", "--variant=essential", f"--include={','.join(INSTALLED)}", "--dpkgopt=force-unsafe-io",
-        '--customize-hook=APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get install --yes --download-only '
-        + " ".join(AVAILABLE), "--skip=cleanup/apt/cache", "bookworm", root, SOURCE.format(suite="bookworm"),
-        timeout=1800)
-    (root / "var/cache/apt/archives").rename(archive)
-    (archive / "Packages").write_text(
-        run("env", f"--chdir={archive}", "dpkg-scanpackages", ".", timeout=300).stdout)
-    run("chroot", root, "sh", "-ec", SETUP)
+from lab.systems import BOOKWORM, System
 
 
 class RentedMachine(DockerHost):
     """Once it is on, commands and paths are those of its own Debian system."""
 
+    system = BOOKWORM
     _systemd: int | None = None
 
     @property
@@ -63,7 +30,7 @@ class RentedMachine(DockerHost):
     def power_on(self) -> None:
         self.boot()
         self.start("systemd", "unshare", "--mount", "--pid", "--fork", "--mount-proc",
-                   Path(__file__).with_name("system.sh"), system_image().resolve(), self._cgroup)
+                   Path(__file__).with_name("system.sh"), self.system.image(), self._cgroup)
         wait_until(f"systemd starts on {self.name}", self._find_systemd, 60)
         wait_until(f"sshd runs on {self.name}",
                    lambda: self.run("systemctl", "is-active", "ssh", check=False).returncode == 0, 120)
@@ -112,15 +79,16 @@ class Provider(Platform):
         self.user.install(programs / "kvctl")
         self.user.write("/root/.ssh/config", "StrictHostKeyChecking accept-new\n", 0o600)
         self.user.run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", "/root/.ssh/id_ed25519")
-        packages = list((programs.parent / "packages").glob("keelson-*.deb"))
+        packages = [file for file in (programs.parent / "packages").glob("keelson-*")
+                    if file.suffix in (".deb", ".rpm", ".gz")]
         require(packages, f"{programs.parent / 'packages'} has no packages: run ./dev package")
         for package in packages:
             shutil.copy(package, directory)
 
-    def rent(self) -> RentedMachine:
+    def rent(self, system: System = BOOKWORM) -> RentedMachine:
         number = len(self.machines) + 1
-        machine = RentedMachine(self._switch, self._root / f"h{number}", 10 + number, DEBIAN_12,
-                                [system_image().resolve()])
+        machine = RentedMachine(self._switch, self._root / f"h{number}", 10 + number, DEBIAN_12, [system.image()])
+        machine.system = system
         self._add(machine)
         return machine
 
@@ -129,8 +97,7 @@ class Provider(Platform):
         number = len(self.machines) + 1
         network = self._cleanup.enter_context(router(self._switch, self._root / f"router{number}", 30 + number))
         self.user.connect(network, "eth1", "192.168.1.2")
-        machine = RentedMachine(network, self._root / f"h{number}", 10 + number, DEBIAN_12,
-                                [system_image().resolve()])
+        machine = RentedMachine(network, self._root / f"h{number}", 10 + number, DEBIAN_12, [BOOKWORM.image()])
         machine.address = PRIVATE_ADDRESS
         self._add(machine)
         machine.run("ip", "route", "add", "default", "via", ROUTER_ADDRESS)
@@ -148,6 +115,7 @@ class Provider(Platform):
         machine.power_on()
         machine.write("/root/.ssh/authorized_keys", self.user.path("/root/.ssh/id_ed25519.pub").read_text())
         machine.write("/etc/docker/daemon.json", json.dumps({"insecure-registries": [REGISTRY]}))
+        machine.run("sh", "-ec", machine.system.first_boot, timeout=900)
 
     def run(self, project: Path, *words: str, check: bool = True) -> Done:
         return self.user.run("env", f"--chdir={project}", "kvctl", *words, check=check, timeout=1200)

@@ -1,7 +1,7 @@
 keelson_library(keelson_base
   SRCS atomic_file.cc bounded_read.cc certificate_chain.cc certificate_names.cc check.cc
        crc32c.cc escape.cc files.cc glob.cc hmac.cc json.cc json_value.cc md5.cc nearest.cc
-       sealed_text.cc sha1.cc sha256.cc output_queue.cc text_file.cc utf8.cc
+       sealed_text.cc sha1.cc sha256.cc output_queue.cc system_cas.cc text_file.cc utf8.cc
   DEPS OpenSSL::Crypto absl::status absl::statusor absl::strings absl::str_format)
 
 if(NOT PROJECT_IS_TOP_LEVEL)

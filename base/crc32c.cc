@@ -5,6 +5,9 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__) && defined(__linux__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 namespace keelson {
@@ -43,6 +46,16 @@ __attribute__((target("sse4.2"))) uint32_t ExtendBySse42(uint32_t crc, std::stri
   for (; left > 0; --left, ++p) crc = _mm_crc32_u8(crc, static_cast<uint8_t>(*p));
   return crc;
 }
+#elif defined(__aarch64__) && defined(__linux__)
+__attribute__((target("+crc"))) uint32_t ExtendByArmCrc(uint32_t crc, std::string_view data) {
+  for (; data.size() >= 8; data.remove_prefix(8)) {
+    uint64_t word = 0;
+    std::memcpy(&word, data.data(), 8);
+    crc = __crc32cd(crc, word);
+  }
+  for (const char byte : data) crc = __crc32cb(crc, static_cast<uint8_t>(byte));
+  return crc;
+}
 #endif
 
 }  // namespace
@@ -52,6 +65,9 @@ uint32_t Crc32c(std::string_view data, uint32_t crc) {
 #if defined(__x86_64__)
   static const bool kHaveSse42 = __builtin_cpu_supports("sse4.2");
   if (kHaveSse42) return ~ExtendBySse42(crc, data);
+#elif defined(__aarch64__) && defined(__linux__)
+  static const bool kHaveCrc = (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  if (kHaveCrc) return ~ExtendByArmCrc(crc, data);
 #endif
   return ~ExtendByTable(crc, data);
 }

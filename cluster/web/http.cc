@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/owned_fd.h"
 #include "base/ssl_handles.h"
+#include "base/system_cas.h"
 
 namespace keelson::web {
 namespace {
@@ -65,7 +66,11 @@ absl::StatusOr<Response> Fetch(const Request& request) {
   }
   std::string ca = request.ca.value_or("");
   curl_blob blob{ca.data(), ca.size(), CURL_BLOB_COPY};
-  if (request.ca) curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
+  if (request.ca) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
+  } else if (const auto bundle = SystemCaFile()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, bundle->c_str());
+  }
   CurlList target;
   if (const auto& address = request.address) {
     const std::string host = absl::StrContains(*address, ':') ? "[" + *address + "]" : *address;

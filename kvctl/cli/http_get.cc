@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/certificate_chain.h"
+#include "base/system_cas.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -130,7 +131,7 @@ class CurlRequest {
   static CURLcode OnTlsContext(CURL* /*handle*/, void* ssl_context, void* self) {
     const auto* const request = static_cast<const CurlRequest*>(self);
     auto* const context = static_cast<SSL_CTX*>(ssl_context);
-    if (request->tls_.ca_file.empty()) SSL_CTX_set_default_verify_paths(context);
+    if (request->tls_.ca_file.empty()) TrustSystemCas(SSL_CTX_get_cert_store(context));
     SSL_CTX_set_cert_verify_callback(context, &VerifyServer, self);
     return CURLE_OK;
   }

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/certificate_chain.h"
 #include "base/check.h"
+#include "base/system_cas.h"
 #include "base/view.h"
 #include "server/tls/certificate.h"
 #include "server/tls/expiry.h"
@@ -186,7 +187,7 @@ absl::Status TlsMaterial::Trust(SSL_CTX* context, const TlsSettings& settings,
   // An authority that is itself vouched for by another one is enough, as for Go's programs.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   if (settings.ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(context);
+    TrustSystemCas(store);
     return absl::OkStatus();
   }
   auto authorities = CertificatesOf(ca);

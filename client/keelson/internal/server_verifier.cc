@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/certificate_chain.h"
+#include "base/system_cas.h"
 
 namespace keelson::client::internal {
 namespace {
@@ -67,9 +68,10 @@ class ServerVerifier final : public grpc::experimental::ExternalCertificateVerif
     const std::lock_guard lock(mutex_);
     if (ca_file_.empty() && trusted_ != nullptr) return trusted_;
     CertificateStorePtr store(X509_STORE_new());
-    const int loaded = ca_file_.empty() ? X509_STORE_set_default_paths(store.get())
-                                        : X509_STORE_load_file(store.get(), ca_file_.c_str());
-    if (loaded == 1 || trusted_ == nullptr) trusted_ = std::move(store);
+    if (ca_file_.empty()) TrustSystemCas(store.get());
+    const bool loaded =
+        ca_file_.empty() || X509_STORE_load_file(store.get(), ca_file_.c_str()) == 1;
+    if (loaded || trusted_ == nullptr) trusted_ = std::move(store);
     return trusted_;
   }
 

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/system_cas.h"
 #include "base/try.h"
 #include "cluster/drivers/engine/image_name.h"
 
@@ -144,6 +145,8 @@ class RegistryClient {
     const std::string authority = absl::StrCat("/etc/docker/certs.d/", name_.registry, "/ca.crt");
     if (::access(authority.c_str(), R_OK) == 0) {
       curl_easy_setopt(curl, CURLOPT_CAINFO, authority.c_str());
+    } else if (const auto bundle = SystemCaFile()) {
+      curl_easy_setopt(curl, CURLOPT_CAINFO, bundle->c_str());
     }
   }
 

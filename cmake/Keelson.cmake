@@ -2,7 +2,11 @@
 
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
-find_package(Protobuf REQUIRED)
+# Since version 22 protobuf needs Abseil, which only its own CMake package knows. Debian has none.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf REQUIRED)
+endif()
 find_package(OpenSSL REQUIRED)
 if(KEELSON_WITH_GRPC)
   find_package(gRPC CONFIG REQUIRED)
@@ -19,6 +23,11 @@ if(PROJECT_IS_TOP_LEVEL)
   if(KEELSON_WITH_GRPC)
     pkg_check_modules(ARCHIVE REQUIRED IMPORTED_TARGET libarchive)
   endif()
+  # These libraries have no package for CMake on every system. A missing one should not stop the
+  # build only after minutes.
+  foreach(header asio.hpp rocksdb/db.h snappy.h xxhash.h zlib.h kainjow/mustache.hpp)
+    find_file(KEELSON_HEADER_${header} ${header} REQUIRED)
+  endforeach()
   # GCC would look for memory that it can free, which takes a twentieth of the time.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     string(APPEND CMAKE_CXX_FLAGS " --param=ggc-min-heapsize=4000000")
@@ -39,7 +48,16 @@ if(KEELSON_MUTANTS)
   target_compile_definitions(keelson_options INTERFACE KEELSON_MUTANTS)
 endif()
 if(PROJECT_IS_TOP_LEVEL)
-  target_compile_options(keelson_options INTERFACE -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Werror)
+  target_compile_options(keelson_options INTERFACE -Wall -Wextra -Wshadow -Wnon-virtual-dtor)
+  # The presets turn it on. A build directory that is older than the option keeps its flags.
+  set(was_configured OFF)
+  if(EXISTS ${PROJECT_BINARY_DIR}/build.ninja)
+    set(was_configured ON)
+  endif()
+  option(KEELSON_WERROR "Treat warnings as errors" ${was_configured})
+  if(KEELSON_WERROR)
+    target_compile_options(keelson_options INTERFACE -Werror)
+  endif()
 endif()
 # GCC 12 warns wrongly about moved-from optionals and inlined string copies at -O2.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -72,7 +90,11 @@ target_link_libraries(keelson_asio INTERFACE Threads::Threads)
 # link fast; a target with the property KEELSON_STATIC_ROCKSDB gets the archive, whose
 # thread-local counters cost a register instead of a call at every comparison of keys.
 add_library(keelson_rocksdb INTERFACE)
-set(static_rocksdb "$<BOOL:$<TARGET_PROPERTY:KEELSON_STATIC_ROCKSDB>>")
+# Other systems lack the archive, or build it with other dependencies.
+set(static_rocksdb 0)
+if(EXISTS /etc/debian_version)
+  set(static_rocksdb "$<BOOL:$<TARGET_PROPERTY:KEELSON_STATIC_ROCKSDB>>")
+endif()
 target_link_libraries(keelson_rocksdb INTERFACE
   "$<IF:${static_rocksdb},-l:librocksdb.a,rocksdb>"
   "$<${static_rocksdb}:lz4;snappy;z;bz2;zstd;gflags>")
@@ -85,9 +107,18 @@ set(KEELSON_TSAN_OPTIONS ignore_noninstrumented_modules=1:halt_on_error=1)
 # way has absolute paths in what it makes, so that another clone finds nothing in the cache.)
 set(KEELSON_BATCH 28 CACHE STRING "How many sources are compiled as one, at most")
 
+# ./dev lists the sources that differ from HEAD here. Each leaves its batch and is compiled alone.
+set(edited_list ${PROJECT_BINARY_DIR}/edited_sources.txt)
+if(NOT EXISTS ${edited_list})
+  file(TOUCH ${edited_list})
+endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${edited_list})
+file(STRINGS ${edited_list} KEELSON_EDITED_SOURCES)
+
 # keelson_batches(OUT NAME a.cc ...): files that include the sources of the target NAME.
 function(keelson_batches out name)
   set(files)
+  set(alone)
   set(count 0)
   list(LENGTH ARGN all)
   math(EXPR batches "(${all} + ${KEELSON_BATCH} - 1) / ${KEELSON_BATCH}")
@@ -101,13 +132,17 @@ function(keelson_batches out name)
     endif()
     get_filename_component(path ${source} ABSOLUTE)
     file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${path})
-    string(APPEND text_${number} "#include \"${path}\"\n")
+    if(path IN_LIST KEELSON_EDITED_SOURCES)
+      list(APPEND alone ${PROJECT_SOURCE_DIR}/${path})
+    else()
+      string(APPEND text_${number} "#include \"${path}\"\n")
+    endif()
   endforeach()
   foreach(file ${files})
     list(FIND files ${file} number)
     file(CONFIGURE OUTPUT ${file} CONTENT "${text_${number}}" @ONLY)
   endforeach()
-  set(${out} ${files} PARENT_SCOPE)
+  set(${out} ${files} ${alone} PARENT_SCOPE)
 endfunction()
 
 # For folders whose code waits for others more than it computes: it is as fast, and compiled a third

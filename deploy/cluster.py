@@ -288,19 +288,46 @@ def follow(member, stop, color):
                 time.sleep(0.1)
 
 
+@contextlib.contextmanager
+def building_kvctl():
+    """Builds kvctl in the background, and reports the result. Leaving the block ends the build."""
+    def report():
+        output, _ = build.communicate()
+        if build.returncode == 0:
+            print("\nkvctl is ready.\n", flush=True)
+        elif build.returncode > 0:
+            print(f"{output[-4000:]}\nkvctl could not be built. The store keeps serving.", file=sys.stderr)
+
+    build = subprocess.Popen(["nice", "./dev", "build", "release", "--target", "kvctl"],
+                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                             text=True, errors="replace", start_new_session=True)
+    reporter = threading.Thread(target=report)
+    reporter.start()
+    try:
+        yield
+    finally:
+        if reporter.is_alive():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(build.pid, signal.SIGTERM)
+        reporter.join()
+
+
 def interactive(cluster):
     cluster.wait_healthy()
     kvctl = os.path.relpath(os.path.join(cluster.bin, "kvctl"))
     endpoints = cluster.endpoints()
+    note = "" if os.path.exists(kvctl) else (
+        "\nkvctl is still being built, which takes some minutes. After the line 'kvctl is ready', try:\n\n")
     print(f"""
 Three members serve on {endpoints} (data in {cluster.directory}).
 In another terminal, try:
 
-  {kvctl} --endpoints {endpoints} put hello world
+  ETCDCTL_API=3 etcdctl --endpoints {endpoints} put greeting hello
+  ETCDCTL_API=3 etcdctl --endpoints {endpoints} member list
+{note}  {kvctl} --endpoints {endpoints} put hello world
   {kvctl} --endpoints {endpoints} get hello
   {kvctl} --endpoints {endpoints} watch --prefix ''
   {kvctl} --endpoints {endpoints} endpoint status
-  ETCDCTL_API=3 etcdctl --endpoints {endpoints} member list
   kill -9 {cluster.members[0].process.pid}    # {cluster.members[0].name}; the others go on
 
 Ctrl-C stops all three and removes their data. Their logs follow.
@@ -324,13 +351,15 @@ def main():
     parser = argparse.ArgumentParser(prog="./dev cluster", description=__doc__)
     parser.add_argument("--bin", required=True, help="directory of kvd and kvctl")
     parser.add_argument("--smoke", action="store_true", help="test unattended, then stop")
+    parser.add_argument("--build-kvctl", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     for end in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(end, lambda number, _: sys.exit(128 + number))
     cluster = Cluster(arguments.bin)
     try:
         cluster.start()
-        smoke(cluster) if arguments.smoke else interactive(cluster)
+        with building_kvctl() if arguments.build_kvctl else contextlib.nullcontext():
+            smoke(cluster) if arguments.smoke else interactive(cluster)
     except BaseException:
         if arguments.smoke:
             for member in cluster.members:

@@ -1,0 +1,256 @@
+# shellcheck shell=bash
+# Part of ./dev: the test suites and the simulators.
+
+need_browser() { need chromium chromium-driver python3-selenium fonts-dejavu-core; }
+
+# The tests compare kvd with etcd 3.4, so other systems get the programs of Debian 12.
+need_peers() {
+  need python3-etcd3
+  if is_debian_12 || ! has_apt; then
+    need etcd-server etcd-client
+    return
+  fi
+  need debian-archive-keyring
+  PYTHONPATH=tests python3 -B -c \
+    'from lab.debian import unpacked; unpacked("etcd", "bookworm", ["etcd-server", "etcd-client"])'
+  PATH=$PWD/build/lab/etcd-bookworm/usr/bin:$PATH
+}
+
+# run_ctest PRESET LABEL [OPTIONS]
+run_ctest() {
+  local preset=$1 label=$2; shift 2
+  say "$label tests of $preset"
+  # RocksDB, Abseil and protobuf come uninstrumented: what they put into a vector is unmarked.
+  ASAN_OPTIONS=detect_container_overflow=0:${ASAN_OPTIONS:-} \
+    ASAN_SYMBOLIZER_PATH=/usr/bin/llvm-symbolizer$clang_suffix \
+    ctest --test-dir "build/$preset" -L "$label" --output-on-failure --no-tests=error \
+    --output-log "build/$preset/ctest-$label.log" -j "$jobs" "$@"
+}
+
+test_fast() { need zsh fish rsync restic; build release --target fast_tests; run_ctest release fast; }
+# They wait more than they compute.
+test_servers() { need_peers; need_browser; need python3-kazoo curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
+test_versions() { need openssh-client; build release --target rsync_test restic_test; python3 -B tests/versions.py build/release/bin "$@"; }
+test_etcd() { need_peers; build release --target etcd_tests; run_ctest release etcd -j 2; }
+test_process() { test_servers; test_etcd; }
+test_outside() { need zstd make; build release --target outside_tests; run_ctest release outside "$@"; }
+test_sim() { test_raft_bugs; run_sim --ci; run_hosts_sim --ci; }
+test_raft_bugs() { build release --target mutant_tests; run_ctest release mutant; }
+
+# start_seeds STORE_OPTIONS HOSTS_OPTIONS: the simulators use the processor time that the next parts
+# leave. They also run seeds that derive from the commit, so that each commit tries new ones.
+# await_seeds reports their result.
+readonly seeds=build/seeds
+start_seeds() {
+  mkdir -p build
+  rm -f $seeds.passed
+  local commit store=build/release/bin/keelson_sim hosts=build/release/bin/keelson_hosts_sim
+  commit=$(git rev-parse HEAD)
+  local fresh="--first $((0x${commit:0:7} + 100000)) --seeds"
+  # A job in the background would ignore Ctrl-C.
+  env --default-signal=INT chrt --idle 0 sh -ec \
+    "$store $1; $store $fresh 50; $hosts $2; $hosts $fresh 25; touch $seeds.passed" \
+    >$seeds.log 2>&1 &
+  seeds_job=$!
+}
+await_seeds() {
+  say "waiting for the simulators ($seeds.log)"
+  tail --pid="$seeds_job" -f /dev/null
+  [ -f $seeds.passed ] || { cat $seeds.log; return 1; }
+  grep ^passed $seeds.log
+}
+
+test_asan() { build asan --target fast_tests kvd net_process; run_ctest asan fast; sanitized_server asan; }
+
+# These suites take most of the sanitizers' time. CI runs them in the release build only.
+readonly slow_suites='^(control_test|mvcc_test|node_test|raft_randomized_test|schedule_test|sim_s.*|snapshot_test|trash_cases_test|wal_crash_test)$'
+build_quick_asan() {
+  local name targets=()
+  build asan --target kvd net_process fuzzers
+  for name in $(ctest --test-dir build/asan -N -L fast -E "$slow_suites" | awk '/Test +#/ { print $3 }'); do
+    [ ! -f "build/asan/bin/$name" ] || targets+=("$name")
+  done
+  build asan --target "${targets[@]}"
+}
+test_quick_asan() { run_ctest asan fast -E "$slow_suites"; sanitized_server asan; }
+test_slow_asan() { build asan --target fast_tests; run_ctest asan fast -R "$slow_suites"; }
+test_tsan() { build tsan --target thread_tests kvd net_process; run_ctest tsan thread; sanitized_server tsan; }
+
+# test_containers OPTIONS: in a shell of its own, because cmd_containers never returns.
+test_containers() { (cmd_containers "$@"); }
+
+# Toolchains of other languages are not installed: what lacks its own is skipped, and says so.
+test_clients() {
+  need postgresql prometheus python3-venv busybox-static \
+    python3-etcd python3-openssl golang-github-docker-libkv-dev golang-etcd-server-dev
+  ! is_debian_12 || need clickhouse-server python3-nose  # Debian 13 has neither.
+  need_peers
+  build release --target kvd kvctl kvd_next
+  say 'clients of other languages'
+  python3 tests/clients/clients_test.py "$@"
+}
+
+test_sources() {
+  max_edited_sources=0
+  need mmdebstrap debian-archive-keyring
+  build release
+  PYTHONPATH=tests python3 -B -u tests/building/sources.py --jobs "$jobs" --packages "${build_packages[*]}" "$@"
+}
+
+test_readme() {
+  need mmdebstrap debian-archive-keyring git python3
+  PYTHONPATH=tests python3 -B -u tests/building/readme.py
+}
+
+# A whole server of $1: gRPC, the client's side, is not instrumented and comes from the release build.
+sanitized_server() {
+  build release --target client_wire_test kvctl_wire_test kill_test
+  run_ctest "$1" process -j 1
+}
+
+# Each fuzz target for $1 seconds, some at a time.
+test_fuzz() {
+  local seconds=${1:-30}
+  [[ $seconds =~ ^[1-9][0-9]*$ ]] || die "test --fuzz: '$seconds' is no number of seconds"
+  build asan --target fuzzers
+  say "fuzzing, $seconds s each"
+  printf '%s\n' build/asan/bin/fuzz_* | xargs -P "$jobs" -I{} tests/fuzz/run.sh {} "$seconds"
+}
+
+run_sim() { build release --target keelson_sim; build/release/bin/keelson_sim "$@"; }
+run_hosts_sim() {
+  build release --target keelson_hosts_sim
+  build/release/bin/keelson_hosts_sim "$@"
+}
+
+# All deliberate bugs in one build; each must be caught by the simulator $1.
+run_mutants() {
+  need_build
+  [ -f build/mutants/build.ninja ] ||
+    cmake --preset release -B build/mutants -DKEELSON_MUTANTS=ON >/dev/null
+  say "building mutants"
+  cmake --build build/mutants -j "$jobs" --target "$1"
+  tests/sim/mutants.sh "build/mutants/bin/$1" "${@:2}"
+}
+
+cmd_sim() {
+  case "${1:-}" in
+    --mutants) run_mutants keelson_sim "${@:2}" ;;
+    --hosts)
+      shift
+      if [ "${1:-}" = --mutants ]; then
+        run_mutants keelson_hosts_sim "${@:2}"
+        return
+      fi
+      run_hosts_sim "${@:---ci}" ;;
+    *) run_sim "${@:---ci}" ;;
+  esac
+}
+
+# part NAME COMMAND...: one part of the whole test. A failed one does not keep the next from running.
+# Its last lines are told once more at the end: logs of hours are often kept by their end alone.
+summary=() endings=() failed=0
+part() {
+  local name=$1 begin=$SECONDS result=passed status said; shift
+  said=$(mktemp)
+  # A condition would turn `set -e` off inside the command.
+  set +e
+  if [ -t 1 ]; then
+    (set -e; "$@")
+    status=$?
+  else
+    (set -e; "$@") 2>&1 | tee "$said"
+    status=${PIPESTATUS[0]}
+  fi
+  set -e
+  if [ $status -ne 0 ]; then
+    result=FAILED failed=1
+    [ ! -s "$said" ] || endings+=("$(say "how '$name' ended" 2>&1; tail -n 40 "$said")")
+  fi
+  rm -f "$said"
+  summary+=("$(printf '%-28s %5d s  %s' "$name" $((SECONDS - begin)) "$result")")
+}
+
+# test_usual STORE_OPTIONS HOSTS_OPTIONS: leaves the simulators running.
+test_usual() {
+  max_edited_sources=0  # As in CI: two sources of a batch may define the same name.
+  need lld
+  rm -f build/*/ctest-*.log
+  part 'style' check_style
+  part 'build release' build release --target fast_tests process_tests keelson_sim keelson_hosts_sim
+  part 'fast tests' test_fast
+  start_seeds "$@"
+  part 'process tests' test_servers
+}
+
+test_the_rest() {
+  part 'new code' check_new_code
+  part 'reference' cmd_docs
+  part 'build the rest' build release
+  part 'oldest rsync' test_versions --quick
+  part 'against etcd' test_etcd
+  part 'library from outside' test_outside -E fetch_content
+  part 'containers' test_containers --brief --checks "$(IFS=,; echo "${ci_checks[*]}")"
+  part 'packages' cmd_package
+  part 'build ASan, UBSan, fuzzers' build_quick_asan
+  part 'sanitized tests' test_quick_asan
+  part 'fuzz targets' test_fuzz 5
+  part 'the rest of the seeds' await_seeds
+}
+
+# Everything that test_usual and test_the_rest leave out, or run only briefly.
+test_long() {
+  max_edited_sources=0
+  need lld
+  rm -f build/*/ctest-*.log
+  part 'build release' build release --target kvd kvctl kvagent keelson_sim keelson_hosts_sim
+  start_seeds --ci --ci
+  part 'all container checks' test_containers --checks
+  part 'versions of rsync, restic' test_versions
+  part 'upgrade and rollback' python3 tests/released/rollback_test.py build/release/bin
+  part 'packages and manual' cmd_package --test
+  part 'library by FetchContent' test_outside -R fetch_content
+  part 'clients of other languages' test_clients
+  part 'the rest of the seeds' await_seeds
+  part 'deliberate bugs of Raft' test_raft_bugs
+  part 'deliberate bugs of the store' run_mutants keelson_sim
+  part 'deliberate bugs of hosts' run_mutants keelson_hosts_sim
+  part 'slow suites under ASan' test_slow_asan
+  part 'TSan' test_tsan
+  part 'sources on other systems' test_sources
+  part 'README on Debian 13' test_readme
+  part 'fuzz targets' test_fuzz 30
+}
+
+summarize() {
+  [ ${#endings[@]} -eq 0 ] || printf '%s\n' "${endings[@]}"
+  say "$((SECONDS / 60)) min $((SECONDS % 60)) s"
+  printf '  %s\n' "${summary[@]}"
+  { cat build/*/ctest-*.log 2>/dev/null || true; } | awk '
+    /^[0-9]+% tests passed, / { failed += $4; all += $NF }
+    /\*\*\*Skipped/ { skipped += 1 }
+    END { printf "%d tests passed, %d failed, %d skipped\n",
+                 all - failed - skipped, failed, skipped }'
+  return $failed
+}
+
+cmd_test() {
+  export KEELSON_ABORT_ON_FAILED_CHECK=1  # Otherwise kvd would end only the connection.
+  case "${1:-}" in
+    --fast) test_fast ;;
+    --process) test_process ;;
+    --outside) test_outside ;;
+    --versions) test_versions ;;
+    --sim) test_sim ;;
+    --asan) test_asan ;;
+    --tsan) test_tsan ;;
+    --fuzz) test_fuzz "${2:-30}" ;;
+    --clients) test_clients "${@:2}" ;;
+    --sources) test_sources "${@:2}" ;;
+    --readme) test_readme ;;
+    --all) test_usual '--seeds 200' '--seeds 200'; test_the_rest; summarize ;;
+    --long) test_long; summarize ;;
+    "") test_usual '--seeds 200' '--seeds 50'; part 'the rest of the seeds' await_seeds; summarize ;;
+    *) die "test: unknown option '$1' (see ./dev --help)" ;;
+  esac
+}

@@ -21,62 +21,25 @@ void ClusterReader::ReportUnreadable(const std::string& key, const absl::Status&
 }
 
 void ClusterReader::Apply(const client::KeyValue& pair) {
-  if (round_ > 0) known_[pair.key] = {pair.mod_revision, round_};
   snapshot_ = nullptr;
-  // After a restore, Refresh meets revisions that are lower than those of its view.
-  const int64_t lowest = round_ > 0 ? view_.RevisionOf(pair.key) + 1 : 0;
-  const absl::Status applied =
-      view_.Apply(pair.key, &pair.value, std::max(pair.mod_revision, lowest));
+  const absl::Status applied = view_.Apply(pair.key, &pair.value, pair.mod_revision);
   if (!applied.ok()) ReportUnreadable(pair.key, applied);
 }
 
 void ClusterReader::Apply(const client::WatchEvent& event) {
   if (event.type == client::WatchEvent::Type::kPut) return Apply(event.kv);
+  snapshot_ = nullptr;
   view_.Apply(event.kv.key, nullptr, event.kv.mod_revision).IgnoreError();
 }
 
 Future<Done> ClusterReader::ReadRange(KeyRange range) {
-  return round_ > 1 ? ReadChanges(std::move(range)) : ReadValues(std::move(range));
-}
-
-Future<Done> ClusterReader::ReadChanges(KeyRange range) {
-  constexpr size_t kMaxSingleReads = 500;
-  client::RangeReader reader(context_.client.kv(), range,
-                             {.revision = revision_, .keys_only = true}, call_);
-  std::vector<std::string> changed;
-  while (!reader.done()) {
-    KEELSON_AWAIT_VALUE(page, reader.NextAsync());
-    for (const client::KeyValue& pair : page) {
-      KnownKey& known = known_[pair.key];
-      known.seen_in_round = round_;
-      if (known.revision != pair.mod_revision) changed.push_back(pair.key);
-    }
-  }
-  revision_ = reader.revision();
-  if (changed.size() > kMaxSingleReads) {
-    KEELSON_AWAIT_OK(ReadValues(range));
-    co_return Done();
-  }
-  std::vector<Future<client::GetResult>> reads;
-  reads.reserve(changed.size());
-  for (const std::string& key : changed)
-    reads.push_back(
-        context_.client.kv().GetAsync(KeyRange::Key(key), {.revision = revision_}, call_));
-  for (Future<client::GetResult>& read : reads) {
-    KEELSON_AWAIT_VALUE(found, std::move(read));
-    for (const client::KeyValue& pair : found.kvs) Apply(pair);
-  }
-  co_return Done();
-}
-
-Future<Done> ClusterReader::ReadValues(KeyRange range) {
   client::RangeReader reader(context_.client.kv(), range, {.revision = revision_}, call_);
   while (!reader.done()) {
     KEELSON_AWAIT_VALUE(page, reader.NextAsync());
     for (const client::KeyValue& pair : page) Apply(pair);
   }
   KEELSON_CHECK(revision_ == 0 || revision_ == reader.revision(), "a view has one revision");
-  if (round_ == 0) ranges_.push_back(range);
+  ranges_.push_back(range);
   revision_ = reader.revision();
   co_return Done();
 }
@@ -93,11 +56,7 @@ Future<Done> ClusterReader::ReadAllocations() {
   co_return Done();
 }
 
-Future<Done> ClusterReader::ReadApplications() {
-  if (!restricted_) {
-    KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kApps)));
-    co_return Done();
-  }
+Future<Done> ClusterReader::AddPermittedApplications() {
   hidden_.clear();
   std::set<AppId> apps;
   if (app_) apps.insert(*app_);
@@ -105,9 +64,10 @@ Future<Done> ClusterReader::ReadApplications() {
     if (task.slot() != nullptr) apps.insert(task.slot()->app());
   }
   for (const AppId& app : apps) {
+    if (permitted_.contains(app)) continue;
     KEELSON_AWAIT_RESULT(read, ReadRange(KeyRange::Prefix(model::AppPrefix(app))));
     if (!read.ok() && (app == app_ || !absl::IsPermissionDenied(read.status()))) co_return read;
-    if (!read.ok()) hidden_.insert(app);
+    (read.ok() ? permitted_ : hidden_).insert(app);
   }
   co_return Done();
 }
@@ -130,6 +90,8 @@ Future<Done> ClusterReader::Load(Extent extent, client::ReadOptions options) {
   view_ = model::ClusterView();
   revision_ = 0;
   ranges_.clear();
+  permitted_.clear();
+  snapshot_ = nullptr;
   call_.read = options;
   return extent == Extent::kApp ? ReadApp() : ReadAll();
 }
@@ -166,19 +128,11 @@ Future<Done> ClusterReader::ReadApp() {
   co_return all;
 }
 
-Future<std::shared_ptr<const ClusterSnapshot>> ClusterReader::Refresh() {
-  ++round_;
-  revision_ = 0;
-  KEELSON_AWAIT_OK(ReadAll());
-  const size_t removed = std::erase_if(known_, [this](const auto& entry) {
-    if (entry.second.seen_in_round == round_) return false;
-    view_.Apply(entry.first, nullptr, std::max(revision_, view_.revision())).IgnoreError();
-    return true;
-  });
-  if (removed > 0 || snapshot_ == nullptr)
+std::shared_ptr<const ClusterSnapshot> ClusterReader::Snapshot() {
+  if (snapshot_ == nullptr)
     snapshot_ =
         std::make_shared<const ClusterSnapshot>(ClusterSnapshot{view_, restricted_, hidden_});
-  co_return snapshot_;
+  return snapshot_;
 }
 
 Future<model::ClusterView> ClusterReader::ReadIntact() {
@@ -202,7 +156,8 @@ Future<Done> ClusterReader::ReadAll() {
   KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kSettings)));
   KEELSON_AWAIT_OK(ReadRange(KeyRange::Prefix(cluster_keys::kSubnets)));
   KEELSON_AWAIT_OK(ReadAllocations());
-  KEELSON_AWAIT_OK(ReadApplications());
+  KEELSON_AWAIT_OK(restricted_ ? AddPermittedApplications()
+                               : ReadRange(KeyRange::Prefix(cluster_keys::kApps)));
   co_return Done();
 }
 

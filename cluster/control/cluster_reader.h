@@ -45,12 +45,15 @@ class ClusterReader {
   Future<Done> Add(std::vector<client::KeyRange> ranges);
   // Keeps view() current, if it gets all events of ranges() after revision().
   void Apply(const client::WatchEvent& event);
+  // Declares that all events up to `revision` have been applied.
+  void set_revision(int64_t revision) { revision_ = revision; }
+  // Adds the applications that have tasks, and that a restricted user may read by now.
+  Future<Done> AddPermittedApplications();
   const model::ClusterView& view() const { return view_; }
   const std::vector<client::KeyRange>& ranges() const { return ranges_; }
 
-  // As Read, but fetches only the records that have changed since the last call.
-  // REQUIRES: Read is never called on this reader.
-  Future<std::shared_ptr<const ClusterSnapshot>> Refresh();
+  // Returns a copy of view(), which is shared until the view changes.
+  std::shared_ptr<const ClusterSnapshot> Snapshot();
 
   // The store's revision at the last read. Unlike ClusterView::revision(), it counts deletions.
   int64_t revision() const { return revision_; }
@@ -63,30 +66,20 @@ class ClusterReader {
   Future<Done> ReadAll();
   Future<Done> ReadApp();
   Future<Done> ReadRange(client::KeyRange range);
-  Future<Done> ReadValues(client::KeyRange range);
-  Future<Done> ReadChanges(client::KeyRange range);
   void Apply(const client::KeyValue& pair);
   void ReportUnreadable(const std::string& key, const absl::Status& cause);
   Future<Done> ReadAllocations();
-  Future<Done> ReadApplications();
 
   const Context& context_;
   const std::optional<AppId> app_;
   bool restricted_ = false;         // the user may not read allocations
   std::set<std::string> reported_;  // keys of unreadable records
   std::set<AppId> hidden_;
+  std::set<AppId> permitted_;  // Those that AddPermittedApplications has added.
   client::CallOptions call_ = {.read = {.stale_ok = true}};
   std::vector<client::KeyRange> ranges_;
   model::ClusterView view_;  // of the read in progress
   int64_t revision_ = 0;     // of the read in progress; 0 before its first response
-
-  // Only Refresh uses these.
-  struct KnownKey {
-    int64_t revision = 0;
-    uint64_t seen_in_round = 0;
-  };
-  std::map<std::string, KnownKey> known_;
-  uint64_t round_ = 0;
   std::shared_ptr<const ClusterSnapshot> snapshot_;  // Null if view_ has changed since.
 };
 

@@ -1,7 +1,6 @@
 #include "kvctl/ui/snapshot_cache.h"
 
 #include "absl/time/clock.h"
-#include "base/try.h"
 
 namespace keelson::kvctl::ui {
 
@@ -23,22 +22,14 @@ absl::StatusOr<SnapshotCache::Cached> SnapshotCache::Get() {
   return result;
 }
 
-absl::StatusOr<SnapshotCache::Cached> SnapshotCache::Read() {
-  KEELSON_TRY_VALUE(freshness, control::ReadFreshness(context_).Get());
-  KEELSON_TRY_VALUE(snapshot, reader_.Refresh().Get());
-  if (freshness.linearizable) freshness.age = absl::ZeroDuration();
-  // Another member may have served the second read.
-  if (reader_.revision() < freshness.revision) freshness = {};
-  return Cached{std::move(snapshot), freshness};
-}
-
 void SnapshotCache::Refresh() {
   const absl::Time began = absl::Now();
-  absl::StatusOr<Cached> read = Read();
+  const absl::StatusOr<client::Freshness> read = watch_.Refresh().Get();
   const std::lock_guard lock(mutex_);
   error_ = read.status();
   if (read.ok()) {
-    last_ = *std::move(read);
+    last_ = {watch_.Snapshot(), *read};
+    if (read->linearizable) last_.freshness.age = absl::ZeroDuration();
     last_read_ = began;
   } else if (!absl::IsUnavailable(error_) && !absl::IsDeadlineExceeded(error_) &&
              !absl::IsOutOfRange(error_)) {

@@ -6,11 +6,11 @@
 #include <mutex>
 
 #include "base/worker_pool.h"
-#include "cluster/control/cluster_reader.h"
+#include "cluster/control/waits/cluster_watch.h"
 
 namespace keelson::kvctl::ui {
 
-// Thread-safe. It reads the store only while pages ask for the state.
+// Thread-safe. It updates the state only while pages ask for it.
 class SnapshotCache {
  public:
   struct Cached {
@@ -18,17 +18,15 @@ class SnapshotCache {
     client::Freshness freshness = {};
   };
 
-  explicit SnapshotCache(const control::Context& context) : context_(context), reader_(context) {}
+  explicit SnapshotCache(const control::Context& context) : watch_(context) {}
 
   // Returns the last state, with its age, if the store is slow or unavailable.
   absl::StatusOr<Cached> Get();
 
  private:
-  absl::StatusOr<Cached> Read();
   void Refresh();
 
-  const control::Context& context_;
-  control::ClusterReader reader_;  // Only the worker uses it.
+  control::ClusterWatch watch_;  // Only the worker uses it.
   std::condition_variable refreshed_;
   std::mutex mutex_;  // guards what follows
   Cached last_;

@@ -6,6 +6,7 @@
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/containers/attachment.h"
 #include "cluster/control/containers/stats.h"
+#include "cluster/control/waits/cluster_watch.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -329,12 +330,13 @@ TEST_F(ServicesTest, TheUsageHistorySumsTheHostsAndNamesThoseThatAreMissing) {
 }
 
 TEST_F(ServicesTest, ARefreshedSnapshotHasNewChangedAndDeletedRecords) {
-  ClusterReader reader(context_);
+  ClusterWatch watch(context_);
   for (const int replicas : {2, 5, 1}) {
     Up(Web("good:1", replicas));
     RunUntil([&] { return std::ssize(Running()) == replicas; });
     Context reading = context_;
-    reading.snapshot = Value(reader.Refresh());
+    EXPECT_TRUE(Value(watch.Refresh()).linearizable);
+    reading.snapshot = watch.Snapshot();
     const auto apps = Value(ListApplications(reading));
     EXPECT_EQ(apps.at(0).tasks, replicas);
     EXPECT_EQ(apps.at(0).status, Value(ListApplications(context_)).at(0).status);

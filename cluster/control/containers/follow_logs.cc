@@ -10,8 +10,8 @@
 #include "absl/time/time.h"
 #include "base/await.h"
 #include "base/check.h"
-#include "cluster/control/cluster_reader.h"
 #include "cluster/control/containers/logs.h"
+#include "cluster/control/waits/cluster_watch.h"
 
 namespace keelson::control {
 namespace {
@@ -109,15 +109,15 @@ Future<Done> FollowLogs(const Context& context, AppId app, std::vector<std::stri
   if (!context.agents.ok()) co_return context.agents.status();
   const auto sink = std::make_shared<LogSink>(std::move(on_line), std::move(on_missing));
   std::map<std::pair<std::string, std::string>, FollowedLog> logs;  // by host and container
-  ClusterReader reader(context, app);
+  ClusterWatch watch(context, app);
   options.follow = true;
   while (true) {
-    KEELSON_AWAIT_RESULT(view, reader.Read());
+    KEELSON_AWAIT_RESULT(refreshed, watch.Refresh());
     // Open streams do not need the store, so they outlast its failure.
-    if (!view.ok() && logs.empty()) co_return view.status();
-    if (view.ok()) {
-      for (const TaskLocation& task : LocateTasks(*view, app, services)) {
-        const auto& status = view->tasks().at({task.host.name, task.allocation}).status;
+    if (!refreshed.ok() && logs.empty()) co_return refreshed.status();
+    if (refreshed.ok()) {
+      for (const TaskLocation& task : LocateTasks(watch.view(), app, services)) {
+        const auto& status = watch.view().tasks().at({task.host.name, task.allocation}).status;
         KEELSON_CHECK(status.has_value(), "a located task has a status");
         FollowedLog& log =
             logs.try_emplace({task.host.name, task.container}, sink, options).first->second;

@@ -10,6 +10,8 @@
 namespace keelson::control {
 namespace {
 
+using Extent = ClusterReader::Extent;
+
 // Members and managers elect a leader within seconds, but a process may be restarting.
 constexpr absl::Duration kOutageTimeout = absl::Seconds(20);
 constexpr absl::Duration kWatchRetry = absl::Milliseconds(200);
@@ -85,7 +87,7 @@ void ClusterWatch::Widen() {
 }
 
 Future<Done> ClusterWatch::Load(absl::Duration quorum_timeout, OnStep on_step) {
-  const auto extent = is_narrow_ ? ClusterReader::Extent::kApp : ClusterReader::Extent::kCluster;
+  const auto extent = is_narrow_ ? Extent::kApp : Extent::kCluster;
   const Instant begun = loop_.Now();
   Instant member_seen_at = begun;
   while (true) {
@@ -102,6 +104,11 @@ Future<Done> ClusterWatch::Load(absl::Duration quorum_timeout, OnStep on_step) {
     if (on_step) std::exchange(on_step, nullptr)("waiting for a quorum of the store");
     KEELSON_AWAIT_OK(loop_.Sleep(kWatchRetry));
   }
+  StartWatch();
+  co_return Done();
+}
+
+void ClusterWatch::StartWatch() {
   std::vector<client::WatchTarget> targets;
   for (const client::KeyRange& range : reader_.ranges())
     targets.push_back({range, reader_.revision() + 1});
@@ -111,6 +118,35 @@ Future<Done> ClusterWatch::Load(absl::Duration quorum_timeout, OnStep on_step) {
   };
   watcher_ = context_.client.Watch(std::move(targets), std::move(options));
   changed_at_ = loop_.Now();
+}
+
+Future<client::Freshness> ClusterWatch::Refresh() {
+  KEELSON_AWAIT_VALUE(freshness, ReadFreshness(context_));
+  // After a long pause, a new read costs less than the backlog of events.
+  if (loop_.Now() - changed_at_ > absl::Minutes(1)) watcher_ = nullptr;
+  if (watcher_ != nullptr && freshness.linearizable) {
+    KEELSON_AWAIT_RESULT(caught_up, CatchUp(freshness.revision));
+    if (caught_up.ok()) co_return freshness;
+  } else if (watcher_ != nullptr && freshness.revision == reader_.revision()) {
+    co_return freshness;
+  }
+  watcher_ = nullptr;
+  KEELSON_AWAIT_OK(reader_.Load(is_narrow_ ? Extent::kApp : Extent::kCluster));
+  StartWatch();
+  // Another member may have served the second read.
+  if (reader_.revision() < freshness.revision) freshness = {};
+  co_return freshness;
+}
+
+// It advances at least once, because a revoked permission ends the watch without a new revision.
+Future<Done> ClusterWatch::CatchUp(int64_t revision) {
+  changed_at_ = loop_.Now();
+  do {
+    KEELSON_AWAIT_OK(Advance());
+  } while (reader_.revision() < revision);
+  const size_t watched = reader_.ranges().size();
+  if (reader_.is_restricted()) KEELSON_AWAIT_OK(reader_.AddPermittedApplications());
+  if (reader_.ranges().size() != watched) StartWatch();
   co_return Done();
 }
 
@@ -126,7 +162,10 @@ Future<Done> ClusterWatch::Advance() {
   while (true) {
     const auto batch = watcher_->Next(absl::ZeroDuration());
     if (batch.ok()) {
-      if (batch->is_progress()) co_return Done();
+      if (batch->is_progress()) {
+        reader_.set_revision(batch->header.revision);
+        co_return Done();
+      }
       for (const client::WatchEvent& event : batch->events) reader_.Apply(event);
       heard_at = changed_at_ = loop_.Now();
       if (!has_asked) ask_at = heard_at;

@@ -48,8 +48,13 @@ class ClusterWatch {
   Future<Done> WaitFor(Goal goal, WaitOptions options = {});
   Future<Done> WaitFor(AsyncGoal goal, WaitOptions options = {});
 
-  // The last view that a goal has seen. REQUIRES: the store has not failed the wait.
+  // Brings view() up to date, and returns how current it is. Without a quorum, the view is that of
+  // one member. REQUIRES: WaitFor is never called on this watch.
+  Future<client::Freshness> Refresh();
+
+  // The view of the last goal or Refresh. REQUIRES: the store has not failed that call.
   const model::ClusterView& view() const { return reader_.view(); }
+  std::shared_ptr<const ClusterSnapshot> Snapshot() { return reader_.Snapshot(); }
 
   // Makes later views cover the whole cluster.
   void Widen();
@@ -59,6 +64,8 @@ class ClusterWatch {
   using Instant = client::EventLoop::Instant;
 
   Future<Done> Load(absl::Duration quorum_timeout, OnStep on_step);
+  void StartWatch();
+  Future<Done> CatchUp(int64_t revision);
   Future<Done> Advance();
   Future<Done> SleepUntilNews(Instant until);
   absl::Status CheckScheduler();

@@ -110,37 +110,25 @@ std::vector<FlagSpec> RangeFlags() {
       {.name = "from-key", .help = "every key from KEY on, in byte order", .fallback = "false"}};
 }
 
-Command RoleCommand(const char* name, const char* arguments, int count, const char* summary,
-                    ExitCode (*run)(Invocation&)) {
-  return {.name = name,
-          .arguments = arguments,
-          .summary = summary,
-          .details = {},
-          .examples = {},
-          .min_arguments = count,
-          .max_arguments = count,
-          .run = run};
-}
-
 }  // namespace
 
 std::vector<Command> RoleCommands() {
-  Command add = RoleCommand("role add", "ROLE", 1,
-                            "Create a role, which is a named set of permissions", RunRoleAdd);
+  Command add = FixedCommand("role add", "ROLE", 1,
+                             "Create a role, which is a named set of permissions", RunRoleAdd);
   add.details = "It allows nothing until it has permissions. The role root allows everything.\n";
   add.examples = R"(  kvctl role add apps
   kvctl role grant-permission apps readwrite /app/ --prefix
   kvctl user grant-role app apps
 )";
-  Command remove = RoleCommand("role delete", "ROLE", 1, "Delete a role", RunRoleDelete);
+  Command remove = FixedCommand("role delete", "ROLE", 1, "Delete a role", RunRoleDelete);
   remove.details = "Its users lose it, too.\n";
   remove.examples = "  kvctl role delete apps\n";
-  Command get = RoleCommand("role get", "ROLE", 1, "Show the permissions of a role", RunRoleGet);
+  Command get = FixedCommand("role get", "ROLE", 1, "Show the permissions of a role", RunRoleGet);
   get.examples = "  kvctl role get apps\n";
-  Command list = RoleCommand("role list", "", 0, "List the roles", RunRoleList);
+  Command list = FixedCommand("role list", "", 0, "List the roles", RunRoleList);
   list.examples = "  kvctl role list\n";
-  Command grant = RoleCommand("role grant-permission", "ROLE read|write|readwrite KEY [RANGE_END]",
-                              3, "Let the users of a role read or write keys", RunRoleGrant);
+  Command grant = FixedCommand("role grant-permission", "ROLE read|write|readwrite KEY [RANGE_END]",
+                               3, "Let the users of a role read or write keys", RunRoleGrant);
   grant.details =
       R"(read allows get and watch, and write allows put and del. A transaction needs the
 permissions of all its parts. The permission replaces an existing one for the same range.
@@ -151,8 +139,8 @@ permissions of all its parts. The permission replaces an existing one for the sa
 )";
   grant.flags = RangeFlags();
   grant.max_arguments = 4;
-  Command revoke = RoleCommand("role revoke-permission", "ROLE KEY [RANGE_END]", 2,
-                               "Revoke a permission from a role", RunRoleRevoke);
+  Command revoke = FixedCommand("role revoke-permission", "ROLE KEY [RANGE_END]", 2,
+                                "Revoke a permission from a role", RunRoleRevoke);
   revoke.details = "Name the range as it was granted: `kvctl role get` shows them.\n";
   revoke.examples = "  kvctl role revoke-permission apps /app/ --prefix\n";
   revoke.flags = RangeFlags();

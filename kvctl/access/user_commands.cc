@@ -140,42 +140,30 @@ With --no-password, the user needs a certificate whose CN is NAME, and the membe
           .run = RunUserAdd};
 }
 
-Command UserCommand(const char* name, const char* arguments, int count, const char* summary,
-                    ExitCode (*run)(Invocation&)) {
-  return {.name = name,
-          .arguments = arguments,
-          .summary = summary,
-          .details = {},
-          .examples = {},
-          .min_arguments = count,
-          .max_arguments = count,
-          .run = run};
-}
-
 }  // namespace
 
 std::vector<Command> UserCommands() {
-  Command remove = UserCommand("user delete", "NAME", 1, "Delete a user", RunUserDelete);
+  Command remove = FixedCommand("user delete", "NAME", 1, "Delete a user", RunUserDelete);
   remove.details = "Clients that are logged in as NAME are refused from then on.\n";
   remove.examples = "  kvctl user delete app\n";
-  Command get = UserCommand("user get", "NAME", 1, "Show the roles of a user", RunUserGet);
+  Command get = FixedCommand("user get", "NAME", 1, "Show the roles of a user", RunUserGet);
   get.examples = "  kvctl user get app --detail                with what they allow\n";
   get.flags = {
       {.name = "detail", .help = "also show the permissions of each role", .fallback = "false"}};
-  Command list = UserCommand("user list", "", 0, "List the users", RunUserList);
+  Command list = FixedCommand("user list", "", 0, "List the users", RunUserList);
   list.examples = "  kvctl user list\n";
-  Command passwd = UserCommand("user passwd", "NAME", 1, "Change a user's password", RunPasswd);
+  Command passwd = FixedCommand("user passwd", "NAME", 1, "Change a user's password", RunPasswd);
   passwd.details = "Logins made with the old password end.\n";
   passwd.examples = R"(  kvctl user passwd app
   kvctl user passwd app --interactive=false < password.txt
 )";
   passwd.flags = {InteractiveFlag()};
   Command grant =
-      UserCommand("user grant-role", "NAME ROLE", 2, "Grant a role to a user", RunGrantRole);
+      FixedCommand("user grant-role", "NAME ROLE", 2, "Grant a role to a user", RunGrantRole);
   grant.details = "With several roles a user may do what any of them allows.\n";
   grant.examples = "  kvctl user grant-role app apps\n";
   Command revoke =
-      UserCommand("user revoke-role", "NAME ROLE", 2, "Revoke a role from a user", RunRevokeRole);
+      FixedCommand("user revoke-role", "NAME ROLE", 2, "Revoke a role from a user", RunRevokeRole);
   revoke.examples = "  kvctl user revoke-role app apps\n";
   return {AddCommand(), remove, get, list, passwd, grant, revoke};
 }

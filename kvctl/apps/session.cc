@@ -65,6 +65,12 @@ void Session::WarnIfStale() const {
                     << (age ? "up to " + HumanDuration(*age) + " old" : "of unknown age") << "\n";
 }
 
+ExitCode Session::ShowListing(const Answer& answer) const {
+  invocation_.writer().Show(answer);
+  WarnIfStale();
+  return ListingExitCode();
+}
+
 ExitCode Session::ReportFailedChange(const absl::Status& status) const {
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)) {
     const std::vector<MemberFacts> members = Survey(invocation_, {});

@@ -50,6 +50,9 @@ class Session {
   // The exit code of a listing: kFailed if it may be incomplete because a record cannot be read.
   ExitCode ListingExitCode() const { return printer_.saw_unreadable_record() ? kFailed : kOk; }
 
+  // Shows the answer, warns if it is stale, and returns ListingExitCode().
+  ExitCode ShowListing(const Answer& answer) const;
+
   // Reports a failed change. Without a quorum, it also names the missing members and the remedy.
   ExitCode ReportFailedChange(const absl::Status& status) const;
 

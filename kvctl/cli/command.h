@@ -92,12 +92,31 @@ class Invocation {
   Stop nobody_;
 };
 
+// The counterparts of base/try.h for a function that returns an ExitCode. The TRY macros pass an
+// error to Invocation::Report, and KVCTL_PARSE_VALUE passes it to Invocation::Misused.
+#define KVCTL_TRY(invocation, ...)                                  \
+  do {                                                              \
+    const absl::Status kvctl_tried = (__VA_ARGS__);                 \
+    if (!kvctl_tried.ok()) return (invocation).Report(kvctl_tried); \
+  } while (false)
+
+#define KVCTL_TRY_VALUE(invocation, name, ...)                                 \
+  auto name##_result = (__VA_ARGS__);                                          \
+  if (!name##_result.ok()) return (invocation).Report(name##_result.status()); \
+  auto name = *std::move(name##_result)
+
+#define KVCTL_PARSE_VALUE(invocation, name, ...)                                \
+  auto name##_result = (__VA_ARGS__);                                           \
+  if (!name##_result.ok())                                                      \
+    return (invocation).Misused(std::string(name##_result.status().message())); \
+  auto name = *std::move(name##_result)
+
 struct Command {
-  std::string name;       // "get", or "lease grant" for a member of a group
-  std::string arguments;  // "KEY [RANGE_END]"
-  std::string summary;    // one line, for lists
-  std::string details;    // paragraphs, for its own help
-  std::string examples;   // runnable lines with what they do
+  std::string name;            // "get", or "lease grant" for a member of a group
+  std::string arguments = {};  // "KEY [RANGE_END]"
+  std::string summary;         // one line, for lists
+  std::string details = {};    // paragraphs, for its own help
+  std::string examples = {};   // runnable lines with what they do
   std::vector<FlagSpec> flags = {};
   int min_arguments = 0;
   int max_arguments = 0;  // -1: any number
@@ -106,6 +125,17 @@ struct Command {
   ExitCode (*run)(Invocation&) = nullptr;
   bool asks_members = true;
 };
+
+// Returns a command that takes exactly `count` arguments.
+inline Command FixedCommand(const char* name, const char* arguments, int count, const char* summary,
+                            ExitCode (*run)(Invocation&)) {
+  return {.name = name,
+          .arguments = arguments,
+          .summary = summary,
+          .min_arguments = count,
+          .max_arguments = count,
+          .run = run};
+}
 
 // Every command, in the order of the help.
 const std::vector<Command>& AllCommands();

@@ -116,23 +116,10 @@ ExitCode RunKeepAlive(Invocation& invocation) {
                                          : KeepAlive(invocation, *id);
 }
 
-Command LeaseCommand(const char* name, const char* arguments, const char* summary,
-                     ExitCode (*run)(Invocation&)) {
-  const int count = *arguments == '\0' ? 0 : 1;
-  return {.name = name,
-          .arguments = arguments,
-          .summary = summary,
-          .details = {},
-          .examples = {},
-          .min_arguments = count,
-          .max_arguments = count,
-          .run = run};
-}
-
 }  // namespace
 
 std::vector<Command> LeaseCommands() {
-  Command grant = LeaseCommand("lease grant", "SECONDS", "Create a lease", RunGrant);
+  Command grant = FixedCommand("lease grant", "SECONDS", 1, "Create a lease", RunGrant);
   grant.details =
       "Keys attached to it are deleted when it is not renewed for SECONDS. The cluster has a "
       "minimum,\n"
@@ -140,17 +127,18 @@ std::vector<Command> LeaseCommands() {
   grant.examples =
       "  kvctl lease grant 60\n"
       "  ID=$(kvctl lease grant 60 | cut -d' ' -f2); kvctl put job me --lease \"$ID\"\n";
-  Command revoke = LeaseCommand("lease revoke", "ID", "End a lease and delete its keys", RunRevoke);
+  Command revoke =
+      FixedCommand("lease revoke", "ID", 1, "End a lease and delete its keys", RunRevoke);
   revoke.examples = "  kvctl lease revoke 694d77aa9e38260f\n";
-  Command ttl =
-      LeaseCommand("lease timetolive", "ID", "Show the remaining time of a lease", RunTimeToLive);
+  Command ttl = FixedCommand("lease timetolive", "ID", 1, "Show the remaining time of a lease",
+                             RunTimeToLive);
   ttl.details = "Exits with 3 if there is no such lease (any more).\n";
   ttl.examples = "  kvctl lease timetolive 694d77aa9e38260f --keys\n";
   ttl.flags = {{.name = "keys", .help = "list the attached keys, too", .fallback = "false"}};
-  Command list = LeaseCommand("lease list", "", "List the active leases", RunList);
+  Command list = FixedCommand("lease list", "", 0, "List the active leases", RunList);
   list.examples = "  kvctl lease list -o json\n";
   Command keep =
-      LeaseCommand("lease keep-alive", "ID", "Renew a lease until stopped", RunKeepAlive);
+      FixedCommand("lease keep-alive", "ID", 1, "Renew a lease until stopped", RunKeepAlive);
   keep.details =
       "The exit code is 3 if the lease is gone, and 4 if it could not be renewed in time.\n";
   keep.examples =

@@ -152,20 +152,9 @@ FlagSpec PeerUrlsFlag() {
           .help = "URLs at which the other members reach it, separated by commas"};
 }
 
-Command MemberCommand(const char* name, const char* arguments, const char* summary,
-                      ExitCode (*run)(Invocation&)) {
-  return {.name = name,
-          .arguments = arguments,
-          .summary = summary,
-          .details = {},
-          .examples = {},
-          .min_arguments = 1,
-          .max_arguments = 1,
-          .run = run};
-}
-
 Command ListCommand() {
-  Command list = MemberCommand("member list", "", "List the members of the cluster", RunMemberList);
+  Command list =
+      FixedCommand("member list", "", 0, "List the members of the cluster", RunMemberList);
   list.examples = R"(  kvctl member list
   kvctl member list --serializable            also works without a quorum
 )";
@@ -178,14 +167,13 @@ Command ListCommand() {
                  .help = "linearizable or serializable, as etcdctl spells it",
                  .fallback = "l",
                  .choices = {"l", "s"}}};
-  list.min_arguments = list.max_arguments = 0;
   list.default_output = OutputFormat::kTable;
   return list;
 }
 
 Command MoveLeaderCommand() {
-  Command move = MemberCommand("move-leader", "MEMBER", "Transfer the leadership to another member",
-                               RunMoveLeader);
+  Command move = FixedCommand("move-leader", "MEMBER", 1,
+                              "Transfer the leadership to another member", RunMoveLeader);
   move.details =
       R"(Use it before you stop the leader's machine. The command finds the leader by
 itself. Writes pause for some milliseconds, and none is lost.
@@ -199,8 +187,8 @@ itself. Writes pause for some milliseconds, and none is lost.
 }  // namespace
 
 std::vector<Command> MemberCommands() {
-  Command add = MemberCommand("member add", "NAME",
-                              "Add a member, and print the settings that start it", RunMemberAdd);
+  Command add = FixedCommand("member add", "NAME", 1,
+                             "Add a member, and print the settings that start it", RunMemberAdd);
   add.details =
       R"(The command prints the environment variables for the new kvd. A voting member
 counts towards the quorum at once, so add a learner if the store is large, and promote it later. A
@@ -214,7 +202,7 @@ voting member is refused if the healthy members alone would then have no quorum.
                 .fallback = "false"},
                YesFlag()};
   Command remove =
-      MemberCommand("member remove", "MEMBER", "Remove a member permanently", RunMemberRemove);
+      FixedCommand("member remove", "MEMBER", 1, "Remove a member permanently", RunMemberRemove);
   remove.details =
       R"(MEMBER is a name or an id. Its process exits. To return, the member must be added
 again with an empty data directory. The removal is refused if the remaining healthy members would
@@ -225,12 +213,12 @@ have no quorum. On a terminal the command asks first, unless --yes is given.
 )";
   remove.flags = {YesFlag()};
   Command update =
-      MemberCommand("member update", "MEMBER", "Change a member's peer URLs", RunMemberUpdate);
+      FixedCommand("member update", "MEMBER", 1, "Change a member's peer URLs", RunMemberUpdate);
   update.details = "Then start the member with these as its --initial-advertise-peer-urls.\n";
   update.examples = "  kvctl member update m3 --peer-urls http://10.0.0.9:2380\n";
   update.flags = {PeerUrlsFlag()};
-  Command promote = MemberCommand("member promote", "MEMBER",
-                                  "Promote a learner to a voting member", RunMemberPromote);
+  Command promote = FixedCommand("member promote", "MEMBER", 1,
+                                 "Promote a learner to a voting member", RunMemberPromote);
   promote.details = "The promotion is refused until the learner has caught up with the leader.\n";
   promote.examples = "  kvctl member promote m3\n";
   return {ListCommand(), add, remove, update, promote, MemberReplaceCommand(), MoveLeaderCommand()};

@@ -12,7 +12,8 @@ if(KEELSON_WITH_GRPC)
     "namespace keelson::setup { const char* MachineScript() { return R\"script(@script@)script\"; } }\n")
   add_library(keelson_machine_script ${CMAKE_CURRENT_BINARY_DIR}/machine_script.cc)
   keelson_library(keelson_setup
-    SRCS agents.cc checks.cc destination.cc facts.cc fleet.cc init.cc inventory.cc member_plan.cc
+    SRCS agents.cc capabilities.cc checks.cc destination.cc facts.cc firewall.cc
+         fleet.cc init.cc inventory.cc member_plan.cc
          members.cc nodes.cc packages.cc preflight.cc protocols.cc ssh.cc store.cc upgrade.cc
     DEPS keelson_client keelson_control keelson_machine_script keelson_net_core keelson_subprocess
          keelson_targets keelson_yaml)

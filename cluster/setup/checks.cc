@@ -147,14 +147,6 @@ void CheckFacts(const Machine& machine, const JoinSettings& settings, Findings* 
                       "Keelson was set up here by hand. To give that up, stop kvd and kvagent, and "
                       "move /etc/keelson, /var/lib/keelson and /var/lib/kvagent away");
   }
-  if (facts.system != "debian 12" && !settings.skipped.contains(Check::kSystem)) {
-    AddProblem(findings, machine, "the system is ", facts.system,
-               ", and the packages are for Debian 12 (--skip-checks system)");
-  }
-  if (facts.has_other_docker) {
-    AddProblem(findings, machine,
-               "its Docker is not from the package docker.io or docker-ce; remove it first");
-  }
   if (facts.free_bytes < kMinFree && !settings.skipped.contains(Check::kDisk)) {
     AddProblem(findings, machine, "/var/lib has ", facts.free_bytes >> 20,
                " MiB free, and needs 2 GiB (--skip-checks disk)");

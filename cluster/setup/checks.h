@@ -18,6 +18,7 @@ struct JoinSettings {
   std::optional<net::Subnet> address_range = {};  // Chooses among the addresses of a machine.
   std::set<Check> skipped = {};
   bool behind_nat = false;  // The machines that the command line names.
+  bool open_firewall = false;
 };
 
 // Each is a sentence that names its machine.

@@ -32,12 +32,12 @@ Facts ParseFacts(const std::string& output) {
     std::vector<std::string> words = absl::StrSplit(line, ' ', absl::SkipEmpty());
     words.resize(5);
     const std::string& key = words[0];
-    if (key == "system") facts.system = words[1] + " " + words[2];
+    if (line == "installer dnf") facts.installer = Installer::kDnf;
+    if (line == "installer files") facts.installer = Installer::kFiles;
     if (key == "hostname") facts.hostname = absl::AsciiStrToLower(words[1]);
     if (key == "architecture") facts.architecture = words[1];
     if (key == "free" && !absl::SimpleAtoi(words[1], &facts.free_bytes)) facts.free_bytes = 0;
     if (key == "package" && !words[2].empty()) facts.packages[words[1]] = words[2];
-    facts.has_other_docker |= key == "other-docker";
     facts.has_secret |= key == "secret";
     facts.has_member_data |= key == "member-data";
     facts.has_identity |= key == "identity";

@@ -1,4 +1,4 @@
-// What the step `survey` of machine.sh reports.
+// What the step `survey` of machine/survey.sh reports.
 #pragma once
 
 #include <cstdint>
@@ -26,10 +26,12 @@ struct Enrolment {
   friend bool operator==(const Enrolment&, const Enrolment&) = default;
 };
 
+enum class Installer { kApt, kDnf, kFiles };
+
 struct Facts {
-  std::string system = {};  // "debian 12"
+  Installer installer = Installer::kApt;
   std::string hostname = {};
-  std::string architecture = {};
+  std::string architecture = {};  // As the installer calls it: amd64 or x86_64.
   int64_t free_bytes = 0;
   std::vector<net::Ipv4> addresses = {};
   std::optional<net::Ipv4> default_source = {};
@@ -37,7 +39,6 @@ struct Facts {
   std::map<Port, std::string> listeners = {};        // With the name of the program.
   std::map<std::string, std::string> packages = {};  // Ours, with their versions.
   std::optional<Enrolment> enrolment = {};
-  bool has_other_docker = false;  // From a snap, a tarball or Podman.
   bool has_secret = false;
   bool has_member_data = false;
   bool has_identity = false;

@@ -1,4 +1,4 @@
-// Keelson's Debian packages on the user's computer, and their way to a machine.
+// Keelson's packages and tarballs on the user's computer, and their way to a machine.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-# The steps that kvctl runs on a machine, as root. kvctl sends this text to `bash -s`, followed by
-# one call. The arguments therefore reach no command line, unless a step passes them to a program.
+# The steps that kvctl runs on a machine, as root. kvctl sends all files of this folder to `bash -s`,
+# followed by one call. The arguments therefore reach no command line, unless a step passes them to a program.
 # Every step can be repeated, also after it was interrupted.
 set -euo pipefail
 export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -11,6 +11,7 @@ data=/var/lib/keelson/data
 identity=/var/lib/kvagent/identity
 cache=/var/cache/keelson
 log=/var/log/keelson-setup.log
+datagrams=/run/keelson-probe.senders
 drop_in=/etc/systemd/system/kvd.service.d/member.conf
 
 # kvctl reports the last line of the standard error.
@@ -32,12 +33,7 @@ put() {
   sync "${1%/*}"
 }
 
-version_of() {
-  dpkg-query --show --showformat='${db:Status-Status} ${Version}\n' "$1" 2>/dev/null |
-    sed -E -e '/^(not-installed|config-files) /d' -e 's/^[^ ]* //' || true
-}
-
-is_installed() { [[ $(dpkg-query --show --showformat='${db:Status-Status} ${Version}' "$1" 2>&1) = "installed "$2 ]]; }
+has() { command -v "$1" >/dev/null; }
 main_pid() { systemctl show --property MainPID --value "$1"; }
 runs_replaced() { [[ $(readlink "/proc/$(main_pid "$1")/exe") = *' (deleted)' ]]; }
 stop() { systemctl stop "$1" 2>/dev/null || [ "$(main_pid "$1")" = 0 ] || fail "cannot stop $1"; }

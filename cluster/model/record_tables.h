@@ -40,6 +40,7 @@ struct RecordList {
 };
 
 using TabledRecords =
+    // NOLINTNEXTLINE(bugprone-forward-declaration-namespace): schedule::Move is another type.
     RecordList<struct CopyState, struct Mirror, struct MirrorHost, struct Move, struct MoveReport,
                struct BackupSetting, struct BackupStatus, struct BackupRequest, struct BackupOrder,
                struct BackupReport, struct BackupTarget, struct TargetTest, struct TargetTestResult,

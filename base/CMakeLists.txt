@@ -9,13 +9,18 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 # Parts of programs. libkeelson contains keelson_base alone.
+if(APPLE)
+  keelson_library(keelson_os SRCS os_macos.cc)
+else()
+  keelson_library(keelson_os SRCS os_linux.cc)
+endif()
 keelson_library(keelson_command_line SRCS flag_reader.cc DEPS keelson_base)
 keelson_library(keelson_logger SRCS logger.cc DEPS keelson_base)
 keelson_library(keelson_metrics_text SRCS metrics_text.cc DEPS keelson_base)
 keelson_library(keelson_point_in_time SRCS point_in_time.cc DEPS keelson_base absl::time)
 keelson_library(keelson_record_file SRCS record_file.cc DEPS keelson_base)
-keelson_library(keelson_subprocess SRCS spawn.cc subprocess.cc DEPS keelson_base absl::time)
-keelson_library(keelson_worker_pool SRCS worker_pool.cc DEPS keelson_base Threads::Threads)
+keelson_library(keelson_subprocess SRCS spawn.cc subprocess.cc DEPS keelson_base keelson_os absl::time)
+keelson_library(keelson_worker_pool SRCS worker_pool.cc DEPS keelson_base keelson_os Threads::Threads)
 
 # The one place that uses libyaml.
 keelson_library(keelson_yaml SRCS yaml.cc yaml_scalar.cc DEPS keelson_base PkgConfig::LIBYAML)

@@ -122,7 +122,7 @@ PURE = ["raft", "server/seams", "server/apply", "server/lease", "server/watch", 
         "cluster/mirror/controllers", "cluster/status"]
 # The headers of base/ that reach files, processes or threads. No pure folder includes them.
 IMPURE_HEADERS = ["base/atomic_file.h", "base/bounded_read.h", "base/files.h", "base/owned_fd.h",
-                  "base/spawn.h", "base/subprocess.h", "base/worker_pool.h"]
+                  "base/os.h", "base/spawn.h", "base/subprocess.h", "base/worker_pool.h"]
 
 CALL = r"(?<![\w.>])(?:std::|::)?"
 BANNED_IN_PURE = {

@@ -54,17 +54,14 @@ std::vector<Target> TargetsOf(const model::ClusterView& view, const model::Route
   return reachable.empty() ? others : reachable;
 }
 
-std::vector<haproxy::Server> StartingServersOn(const model::ClusterView& view,
-                                               const model::Route& route, const std::string& host) {
-  std::vector<haproxy::Server> servers;
+std::set<std::string> ProbeIdsOn(const model::ClusterView& view, const model::Route& route,
+                                 const std::string& host) {
+  std::set<std::string> ids;
   for (const auto* const entry : view.TasksOf(route.app)) {
-    const auto& [id, task] = *entry;
-    if (id.host != host || !task.allocation || !task.status) continue;
-    if (task.allocation->service() == route.service && task.status->running &&
-        !task.status->ready() && net::Ipv4::Parse(task.status->address))
-      servers.push_back({.address = task.status->address, .port = route.spec.port});
+    if (entry->first.host != host) continue;
+    if (const auto id = ProbeIdOf(route, entry->second)) ids.insert(*id);
   }
-  return servers;
+  return ids;
 }
 
 // The share holds from the first ready container of a new release until the leader's verdict.
@@ -124,7 +121,7 @@ HostPlan PlanFor(const model::ClusterView& view, const std::string& host) {
   for (const auto& [key, record] : view.records().Of<model::Route>()) {
     PlannedRoute& route = plan.routes.emplace_back(PlannedRoute{record});
     std::vector<Target> targets = TargetsOf(view, record, host);
-    route.starting = StartingServersOn(view, record, host);
+    route.probe_ids = ProbeIdsOn(view, record, host);
     if (!targets.empty()) WeighCanaries(view, targets, &route);
     std::set<std::string> names;  // An outdated status may repeat an address.
     for (const Target& target : targets) {

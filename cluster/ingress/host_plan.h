@@ -14,9 +14,9 @@ namespace keelson::ingress {
 struct PlannedRoute {
   model::Route record = {};
   std::vector<haproxy::Server> servers = {};
-  std::set<std::string> canaries = {};         // The names of the servers that a new release has.
-  std::vector<haproxy::Server> own = {};       // The servers on this host.
-  std::vector<haproxy::Server> starting = {};  // Those of this host that run, but are not ready.
+  std::set<std::string> canaries = {};    // The names of the servers that a new release has.
+  std::vector<haproxy::Server> own = {};  // The servers on this host.
+  std::set<std::string> probe_ids = {};   // Of the containers behind `own`.
   friend bool operator==(const PlannedRoute&, const PlannedRoute&) = default;
 };
 

@@ -88,7 +88,7 @@ absl::StatusOr<haproxy::Traffic> Serve(const client::Kv& kv, const HostPlan& pla
   OpenedValues values(kv, ProxyDirectory(options) + "/opened");
   haproxy::Desired desired{.thumbprints = plan.thumbprints};
   absl::Status status;
-  for (const auto& [record, servers, canaries, own, starting] : plan.routes) {
+  for (const auto& [record, servers, canaries, own, probe_ids] : plan.routes) {
     haproxy::Backend backend{record.spec, !record.users_digest.empty(), servers};
     if (record.for_hosts) {
       backend.route.users = absl::StrSplit(
@@ -194,6 +194,9 @@ void HostProxy::Report(const HostPlan& plan, int64_t revision,
   report_.outdated = failed_update_ ? std::optional(failed_update_->message) : std::nullopt;
   report_.outdated_since = StartOfFailure(report_.outdated, report_.outdated_since);
   report_.revision = revision;
+  std::set<std::string>& probed = report_.probed.emplace();
+  for (const PlannedRoute& route : plan.routes)
+    probed.insert(route.probe_ids.begin(), route.probe_ids.end());
   const model::ClusterView& view = host_.cache().view();
   if (result.ok())
     CountCanaries(view, plan, std::exchange(traffic_, *result), *result, &report_.canaries);

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -28,18 +29,16 @@ int ConnectTo(const haproxy::Server& server) {
 
 std::set<std::string> PortProbe::RefusedRoutes(const HostPlan& plan) {
   const std::set<std::string> known = std::exchange(listening_, {});
+  const std::set<std::string> known_ids = std::exchange(probe_ids_, {});
   std::set<std::string> refused;
-  const auto refuses = [&](const haproxy::Server& server) {
-    const int error = known.contains(server.name()) ? 0 : ConnectTo(server);
-    if (error == 0) listening_.insert(server.name());
-    return error == ECONNREFUSED;
-  };
   for (const PlannedRoute& route : plan.routes) {
+    // A new container may have the address of a former one.
+    const bool is_unchanged = std::ranges::includes(known_ids, route.probe_ids);
+    probe_ids_.insert(route.probe_ids.begin(), route.probe_ids.end());
     for (const haproxy::Server& server : route.own) {
-      if (refuses(server)) refused.insert(route.record.spec.name());
-    }
-    for (const haproxy::Server& server : route.starting) {
-      if (refuses(server)) refused.insert(route.record.spec.name() + " " + server.address);
+      const int error = is_unchanged && known.contains(server.name()) ? 0 : ConnectTo(server);
+      if (error == 0) listening_.insert(server.name());
+      if (error == ECONNREFUSED) refused.insert(route.record.spec.name());
     }
   }
   return refused;

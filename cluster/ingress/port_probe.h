@@ -10,15 +10,13 @@ namespace keelson::ingress {
 
 class PortProbe {
  public:
-  // Blocks. A server that has accepted a connection once is not asked again, since some servers
-  // log a connection without a request.
-  //
-  // A starting server that refuses is listed as "ROUTE ADDRESS". That entry counts once the server
-  // is ready, so that `up` cannot end before the next probe.
+  // Blocks. A server that has accepted a connection once is asked again only if its route has a
+  // new container here, since some servers log a connection without a request.
   std::set<std::string> RefusedRoutes(const HostPlan& plan);
 
  private:
   std::set<std::string> listening_;  // By Server::name().
+  std::set<std::string> probe_ids_;  // Of the last plan.
 };
 
 }  // namespace keelson::ingress

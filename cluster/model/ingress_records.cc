@@ -78,6 +78,7 @@ void Describe(Fields<IngressReport>& field) {
   field("error_since", &IngressReport::error_since);
   field("outdated", &IngressReport::outdated);
   field("outdated_since", &IngressReport::outdated_since);
+  field("probed", &IngressReport::probed);
 }
 
 }  // namespace keelson::model

@@ -119,6 +119,8 @@ struct IngressReport {
   // Why the installed program cannot take over from the replaced one, which keeps serving.
   std::optional<std::string> outdated = {};
   std::optional<Millis> outdated_since = {};
+  // The ProbeIdOf each container that `refused` covers. An older agent reports none.
+  std::optional<std::set<std::string>> probed = {};
 };
 void Describe(Fields<IngressReport>& field);
 

@@ -42,16 +42,19 @@ std::optional<RouteProblem> ProblemOfProxies(const ClusterView& view, int64_t re
   return pending;
 }
 
-// The last probe of a ready container may be from its start (cluster/ingress/port_probe.h).
-bool HasClosedPort(const ClusterView& view, const Route& route, const IngressReport& report) {
-  if (report.refused.empty()) return false;
-  const auto was_closed = [&](const auto* task) {
-    const std::optional<TaskStatus>& status = task->second.status;
-    return status && status->ready() &&
-           report.refused.contains(route.spec.name() + " " + status->address);
-  };
-  return report.refused.contains(route.spec.name()) ||
-         std::ranges::any_of(view.TasksOf(route.app), was_closed);
+// A report without a refusal proves nothing about a container that became ready after it.
+std::optional<RouteProblem> MissingProbe(const ClusterView& view, const Route& route) {
+  for (const auto* const entry : view.TasksOf(route.app)) {
+    const std::string& host = entry->first.host;
+    const auto* const report = view.records().Find<IngressReport>({.scope = host});
+    if (!view.IsLive(host) || report == nullptr || !report->probed) continue;
+    const std::optional<std::string> id = ProbeIdOf(route, entry->second);
+    if (!id || report->probed->contains(*id)) continue;
+    return RouteProblem{RouteTrouble::kPending,
+                        absl::StrCat("the agent of ", host, " has not checked port ",
+                                     route.spec.port, " of ", route.service, " yet")};
+  }
+  return std::nullopt;
 }
 
 // Only the hosts can tell that a route's port is wrong, or that an outdated route is served.
@@ -60,7 +63,7 @@ std::optional<RouteProblem> ProblemOnHosts(const ClusterView& view, const Route&
   std::optional<RouteProblem> warning;
   for (const auto& [name, host] : view.hosts()) {
     const auto* const report = view.records().Find<IngressReport>({.scope = name});
-    if (host.live && report != nullptr && HasClosedPort(view, route, *report)) {
+    if (host.live && report != nullptr && report->refused.contains(route.spec.name())) {
       return RouteProblem{RouteTrouble::kPending,
                           absl::StrCat(route.service, " on ", name, " does not listen on port ",
                                        route.spec.port, ", or only on its loopback address")};
@@ -73,6 +76,7 @@ std::optional<RouteProblem> ProblemOnHosts(const ClusterView& view, const Route&
                                            " is not live; if its proxy still runs, it may serve "
                                            "the route with former logins and allowed addresses"};
   }
+  if (auto missing = MissingProbe(view, route)) return missing;
   return warning;
 }
 
@@ -93,8 +97,12 @@ std::optional<RouteProblem> ProblemOfRoute(const ClusterView& view, const Route&
     return task->second.slot()->service.name == route.service &&
            IsServing(view, task->first, task->second);
   };
+  if (tls && tls->kind != RouteTrouble::kWarning) return tls;
+  if (std::ranges::any_of(view.TasksOf(route.app), serves)) {
+    auto hosts = ProblemOnHosts(view, route);
+    if (!tls || (hosts && hosts->kind != RouteTrouble::kWarning)) return hosts;
+  }
   if (tls) return tls;
-  if (std::ranges::any_of(view.TasksOf(route.app), serves)) return ProblemOnHosts(view, route);
   // A user may have stopped the service, or scaled it to zero.
   const auto should_serve = [&](const auto* task) {
     const std::optional<Allocation>& allocation = task->second.allocation;
@@ -141,6 +149,15 @@ Route RouteRecordOf(const ServiceId& service, RouteSpec spec) {
   if (users.empty()) return route;
   route.users_digest = HexDigest(absl::StrJoin(users, "\n"));
   return route;
+}
+
+std::optional<std::string> ProbeIdOf(const Route& route, const Task& task) {
+  constexpr size_t kDigits = 8;
+  if (!task.allocation || !task.status || !task.status->ready()) return std::nullopt;
+  const std::vector<RouteSpec>& routes = task.allocation->spec->routes;
+  const auto own = std::ranges::find(routes, route.spec.name(), &RouteSpec::name);
+  if (own == routes.end()) return std::nullopt;
+  return HexDigest(absl::StrCat(task.allocation->id.str(), ":", own->port)).substr(0, kDigits);
 }
 
 std::optional<RouteProblem> ProblemOfCertificate(const Certificate* certificate, Millis now) {

@@ -25,6 +25,10 @@ const PortClaim* ClaimOfWebPorts(const ClusterView& view);
 // The record that the route of a service needs, without its sealed users.
 Route RouteRecordOf(const ServiceId& service, RouteSpec spec);
 
+// Identifies a container and its port for `route`. Absent unless the task is ready and has that
+// route. The id is short, because every deployment downloads those of all applications.
+std::optional<std::string> ProbeIdOf(const Route& route, const Task& task);
+
 struct RouteProblem {
   enum class Kind {
     kBroken,   // Visitors get an error.

@@ -26,7 +26,7 @@ bool HasEarlierScheduler(const model::ClusterView& view) {
          !host->second.info->features.contains(model::kTrashFeature);
 }
 
-// An agent without this feature probes a route's port only after the container has become ready.
+// An agent without this feature does not report which containers it has probed for their routes.
 bool HasLateProbes(const model::ClusterView& view) {
   return absl::c_any_of(view.hosts(), [](const auto& entry) {
     const auto& host = entry.second;

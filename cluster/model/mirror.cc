@@ -147,9 +147,11 @@ std::optional<std::string> MirroringProblemOf(const ClusterView& view, const std
 
 std::map<std::string, Volume> VolumesOfMirror(const ClusterView& view, const std::string& name) {
   std::map<std::string, Volume> volumes;
-  for (const auto& entry : view.resources().volumes()) {
-    if (entry.second.mirror == name && !entry.second.removed) volumes.insert(entry);
-  }
+  const ResourceView& resources = view.resources();
+  const auto listed = resources.volumes_by_mirror().find(name);
+  if (listed == resources.volumes_by_mirror().end()) return volumes;
+  for (const std::string& volume : listed->second)
+    volumes.emplace(volume, resources.volumes().at(volume));
   return volumes;
 }
 

@@ -4,9 +4,19 @@
 
 namespace keelson::model {
 
+void ResourceView::UnlistFromMirror(const std::string& name) {
+  const auto old = volumes_.find(name);
+  if (old == volumes_.end()) return;
+  const std::optional<std::string>& mirror = old->second.mirror;
+  if (!mirror) return;
+  volumes_by_mirror_[*mirror].erase(name);
+  if (volumes_by_mirror_[*mirror].empty()) volumes_by_mirror_.erase(*mirror);
+}
+
 absl::Status ResourceView::ApplyVolume(const std::string& name, const std::string* value) {
   unreadable_volumes_.erase(name);
   if (value == nullptr) {
+    UnlistFromMirror(name);
     volumes_.erase(name);
     return absl::OkStatus();
   }
@@ -15,6 +25,8 @@ absl::Status ResourceView::ApplyVolume(const std::string& name, const std::strin
     unreadable_volumes_.insert(name);
     return volume.status();
   }
+  UnlistFromMirror(name);
+  if (volume->mirror && !volume->removed) volumes_by_mirror_[*volume->mirror].insert(name);
   volumes_.insert_or_assign(name, *std::move(volume));
   return absl::OkStatus();
 }

@@ -28,6 +28,10 @@ class ResourceView {
                             const std::function<void(const AppId&)>& concerns);
 
   const std::map<std::string, Volume>& volumes() const { return volumes_; }
+  // The names of the volumes that are not removed, by their mirror.
+  const std::map<std::string, std::set<std::string>>& volumes_by_mirror() const {
+    return volumes_by_mirror_;
+  }
   // The volumes whose records cannot be read. No container that needs one of them is placed.
   const std::set<std::string>& unreadable_volumes() const { return unreadable_volumes_; }
 
@@ -46,7 +50,10 @@ class ResourceView {
   std::vector<AddressNumber> AddressesOf(const AppId& app) const;
 
  private:
+  void UnlistFromMirror(const std::string& name);
+
   std::map<std::string, Volume> volumes_;
+  std::map<std::string, std::set<std::string>> volumes_by_mirror_;
   std::set<std::string> unreadable_volumes_;
   std::map<ClusterPort, PortClaim> ports_;
   std::map<AppId, std::set<ClusterPort>> ports_by_app_;

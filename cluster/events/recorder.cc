@@ -33,7 +33,7 @@ std::optional<model::StoredEvent> EventOfChange(const client::WatchEvent& change
   };
   const auto before = read(change.prev_kv ? &change.prev_kv->value : nullptr);
   auto after = read(change.type == client::WatchEvent::Type::kPut ? &change.kv.value : nullptr);
-  if (!after || before == after) return std::nullopt;
+  if (!after || (before && Repeats(*before, *after))) return std::nullopt;
   if (auto* const task = std::get_if<model::TaskEvent>(&*after);
       task != nullptr && task->observed) {
     model::TaskStatus status{.slot = task->observed->slot, .message = task->observed->message};

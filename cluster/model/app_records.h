@@ -126,6 +126,10 @@ struct RolloutStatus {
   // The failure of each service that the rollout has not changed, and so has not awaited.
   std::map<std::string, std::string> failing = {};
   Origin origin = {};
+
+  // The release has been ready, but a later `start`, `restart` or `scale` has failed. The stored
+  // step is kFailed, which ends the waits of every version.
+  bool is_degraded() const { return step == Step::kFailed && good == release; }
   friend bool operator==(const RolloutStatus&, const RolloutStatus&) = default;
 };
 // The stored name, which `-o json` prints.

@@ -19,8 +19,22 @@ std::optional<Event> EventOf(const ClusterView& view, const RecordKey& key) {
   if (found != view.apps().end() && found->second.status) {
     const RolloutStatus& status = *found->second.status;
     event.progress = {status.release, status.step, status.message};
+    if (status.step == RolloutStatus::Step::kFailed)
+      event.progress->failed_attempt = status.attempt;
+    event.progress->degraded = status.is_degraded();
   }
   return event;
+}
+
+bool Repeats(const Event& before, const Event& after) {
+  const auto* const first = std::get_if<RolloutEvent>(&before);
+  const auto* const second = std::get_if<RolloutEvent>(&after);
+  if (first == nullptr || second == nullptr || !first->progress || !second->progress ||
+      !first->progress->failed_attempt)
+    return before == after;
+  // An attempt fails once, although its message follows each restart of a container.
+  return first->progress->release == second->progress->release &&
+         first->progress->failed_attempt == second->progress->failed_attempt;
 }
 
 }  // namespace keelson::model

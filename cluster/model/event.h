@@ -33,6 +33,8 @@ struct RolloutEvent {
     int64_t release = 0;
     RolloutStatus::Step step = RolloutStatus::Step::kRolling;
     std::string message = {};
+    std::optional<int64_t> failed_attempt = {};  // Set if the step is kFailed.
+    bool degraded = false;                       // See RolloutStatus::is_degraded.
     friend bool operator==(const Progress&, const Progress&) = default;
   };
   AppId app = {};
@@ -44,5 +46,8 @@ using Event = std::variant<HostEvent, TaskEvent, RolloutEvent>;
 
 // The event for `key`, after `view` has applied its change. Other kinds of records have none.
 std::optional<Event> EventOf(const ClusterView& view, const RecordKey& key);
+
+// Whether `after` adds nothing to `before`, the previous event of the same key.
+bool Repeats(const Event& before, const Event& after);
 
 }  // namespace keelson::model

@@ -23,7 +23,7 @@ StoredEvent TextOfEvent(const RolloutEvent& event) {
   const std::string subject = "application " + event.app.str();
   if (!event.progress) return {.subject = subject, .what = "is gone"};
   return {.subject = absl::StrCat(subject, ", release ", event.progress->release),
-          .what = StepName(event.progress->step),
+          .what = event.progress->degraded ? "degraded" : StepName(event.progress->step),
           .why = event.progress->message};
 }
 

@@ -56,7 +56,7 @@ Future<std::vector<model::Event>> EventStream::Next() {
       std::optional<model::Event> event = Apply(change);
       if (!event) continue;
       const auto [latest, is_first] = latest_.try_emplace(change.kv.key, *event);
-      if (!is_first && std::exchange(latest->second, *event) == *event) continue;
+      if (!is_first && Repeats(std::exchange(latest->second, *event), *event)) continue;
       // The initial state is no event.
       if (batch.kind == client::WatchBatch::Kind::kChanges) events.push_back(*std::move(event));
     }

@@ -7,6 +7,7 @@
 namespace keelson::setup {
 
 // Gives the named machines their places, and reports warnings. An error lists every problem.
+// With `open_firewall`, it adds the rules before it probes the ports.
 // REQUIRES: Connect has run.
 absl::Status Preflight(Fleet& fleet, const JoinSettings& settings, const Packages& packages,
                        const Progress& progress);

@@ -42,6 +42,11 @@ absl::StatusOr<setup::JoinSettings> ReadJoinSettings(const ParsedFlags& flags) {
   KEELSON_TRY_VALUE(address_range, ReadRange(flags, "address-range"));
   setup::JoinSettings settings{network, address_range};
   settings.behind_nat = flags.Has("behind-nat") && flags.Bool("behind-nat");
+  settings.open_firewall = flags.Has("open-firewall") && flags.Bool("open-firewall");
+  if (settings.open_firewall && flags.Bool("dry-run")) {
+    return absl::InvalidArgumentError(
+        "--dry-run changes no firewall; without --open-firewall, it prints the rules");
+  }
   if (!flags.Has("skip-checks")) return settings;
   for (const std::string& name : flags.List("skip-checks")) {
     if (!checks.contains(name))
@@ -182,7 +187,7 @@ ExitCode RunUpgrade(Invocation& invocation) {
 
 std::vector<FlagSpec> PackageFlags(std::vector<FlagSpec> flags = {}) {
   flags.push_back({"packages", FlagSpec::Kind::kString, "DIRECTORY",
-                   "Has Keelson's .deb files; the newest version is used", "."});
+                   "Has Keelson's packages or tarballs; the newest version is used", "."});
   flags.push_back(
       {"dry-run", FlagSpec::Kind::kBool, "", "Check the machines, and change nothing", "false"});
   for (FlagSpec& flag : SshFlags()) flags.push_back(std::move(flag));
@@ -194,6 +199,8 @@ std::vector<FlagSpec> JoinFlags(std::vector<FlagSpec> flags = {}) {
                    "Use each machine's address in this range, not the one of SSH"});
   flags.push_back(
       {"skip-checks", FlagSpec::Kind::kList, "NAMES", "Any of system, ports, clock and disk"});
+  flags.push_back({"open-firewall", FlagSpec::Kind::kBool, "",
+                   "Open the cluster's ports, 80 and 443 in ufw or firewalld", "false"});
   return PackageFlags(std::move(flags));
 }
 
@@ -203,7 +210,7 @@ Command InitCommand() {
       .arguments = "MACHINE...",
       .summary = "Set up a cluster on machines that SSH reaches",
       .details =
-          R"(A machine is [NAME=][USER@]HOST[:PORT], with Debian 12. The user is root, or may use sudo.
+          R"(A machine is [NAME=][USER@]HOST[:PORT], with systemd. The user is root, or may use sudo.
 The command checks all machines before it changes any. It then installs Docker and Keelson, starts
 the store with TLS and permissions, connects the hosts by WireGuard, and logs you in as an admin.
 One machine is enough; three survive the loss of one. After an error or an interruption, run the

@@ -1,5 +1,10 @@
 // The decisions of `kvctl init`. The scenarios init-* of tests/lab run it on machines.
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
 #include "absl/strings/str_join.h"
+#include "cluster/setup/capabilities.h"
 #include "cluster/setup/checks.h"
 #include "cluster/setup/member_plan.h"
 #include "cluster/setup/packages.h"
@@ -48,6 +53,47 @@ TEST(SetupTest, ADestinationIsNeverAnOptionOrACommand) {
 }
 
 TEST(SetupTest, VersionsCompareByTheirNumbers) { EXPECT_TRUE(IsOlder("0.1.999", "0.1.1000")); }
+
+TEST(SetupTest, EachMachineNeedsTheNewestFileOfItsInstallerAndArchitecture) {
+  std::string directory = ::testing::TempDir() + "packages-XXXXXX";
+  ASSERT_NE(mkdtemp(directory.data()), nullptr);
+  for (const char* name : {"/keelson-server_0.1.9_amd64.deb", "/keelson-agent-0.1.8-1.x86_64.rpm",
+                           "/keelson-0.1.10-linux-aarch64.tar.gz", "/keelson-0.1.11-image.tar"}) {
+    std::ofstream(directory + name) << "content";
+  }
+  const Packages packages = Packages::Find(directory).value();
+  const auto check = [&](const char* facts) {
+    return packages.CheckFor(ParseFacts(facts)).ToString();
+  };
+  EXPECT_EQ(check("installer files\narchitecture aarch64"), "OK");
+  EXPECT_THAT(check("installer files\narchitecture x86_64"),
+              HasSubstr("keelson-0.1.10-linux-x86_64.tar.gz is missing"));
+  EXPECT_THAT(check("installer dnf\narchitecture x86_64"),
+              HasSubstr("keelson-server-0.1.10-1.x86_64.rpm is missing"));
+  EXPECT_THAT(check("installer apt\narchitecture arm64"),
+              HasSubstr("keelson-server_0.1.10_arm64.deb is missing"));
+  std::filesystem::remove_all(directory);
+}
+
+std::vector<std::string> ProblemsOfCapabilities(const std::string& report) {
+  Findings findings;
+  CheckCapabilities({}, report, &findings);
+  return findings.problems;
+}
+
+TEST(SetupTest, AnyWorkingDockerIsAccepted) {
+  for (const std::string engine : {"", "engine", "engine 20.10.24+dfsg1", "engine dev"}) {
+    EXPECT_THAT(ProblemsOfCapabilities("glibc 2.34\n" + engine), ElementsAre()) << engine;
+  }
+}
+
+TEST(SetupTest, ARefusalNamesEachMissingCapability) {
+  EXPECT_THAT(ProblemsOfCapabilities("glibc 2.31\nengine 19.03.8\nlacks nftables\nlacks tar"),
+              ElementsAre(HasSubstr("has 2.31"), HasSubstr("install nftables, tar first"),
+                          HasSubstr("has 19.03.8")));
+  EXPECT_THAT(ProblemsOfCapabilities("engine podman"),
+              ElementsAre(HasSubstr("another C library"), HasSubstr("is Podman")));
+}
 
 TEST(SetupTest, TheAddressRangeChoosesThePrivateAddress) {
   Fleet fleet = NamedMachines({{"a"}, {"b"}});

@@ -231,7 +231,10 @@ absl::StatusOr<std::string> ClusterAuthority::CheckToken(const std::string& toke
       continue;
     }
     if (said.expires() <= Now()) return BadToken("has ended");
-    if (said.revocations() < Current()->keys.revocations) {
+    // A host may have kept its own token and a member's admin.token, but never gets a user's.
+    const Keys current = keys();
+    const uint32_t harmless = said.role().starts_with(kUserRole) ? current.host_revocations : 0;
+    if (said.revocations() + harmless < current.revocations) {
       return BadToken("is no longer valid, because revoking an identity ends all earlier tokens");
     }
     return said.role();

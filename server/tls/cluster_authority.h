@@ -54,8 +54,10 @@ class ClusterAuthority {
   struct Keys {
     uint32_t generation = 1;
     std::vector<FormerKey> former = {};
-    uint32_t revocations = 0;     // so far; each ends all tokens made before it
+    uint32_t revocations = 0;     // so far; each ends the tokens made before it
     int64_t longest_seconds = 0;  // for which any member has ever issued certificates
+    // How many of the latest revocations were those of hosts, which spare the tokens of users.
+    uint32_t host_revocations = 0;
     friend bool operator==(const Keys&, const Keys&) = default;
   };
 

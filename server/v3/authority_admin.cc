@@ -92,6 +92,9 @@ void AuthorityService::Revoke(const CallPtr& call, const std::string& name) {
     }
     ClusterAuthority::Keys keys = state_->keys();
     ++keys.revocations;
+    const std::string& role = (*known)->identity.role();
+    keys.host_revocations =
+        role == kHostRole || role == kManagerRole ? keys.host_revocations + 1 : 0;
     etcdserverpb::TxnRequest transaction;
     AuthorityState::Expect(name, (*known)->mod_revision, &transaction);
     state_->Replace(keys, &transaction);

@@ -266,7 +266,10 @@ std::optional<etcdserverpb::TxnRequest> AuthorityService::Admission(Call& call,
         absl::StrCat("keelson: ", identity.name(), " is the name of a ", (*former)->identity.role(),
                      "; choose another name, or revoke that identity first")));
   }
-  if (*former && !HasKey((*former)->identity, identity.key()) && request.only_new()) {
+  // A user's token names its user, so a further login with it is no namesake's.
+  const bool same_user =
+      *former && identity.role() == kUserRole && (*former)->identity.token() == identity.token();
+  if (*former && !same_user && !HasKey((*former)->identity, identity.key()) && request.only_new()) {
     return refuse(absl::AlreadyExistsError(
         absl::StrCat("keelson: another user or host has joined as ", identity.name(), "; --name ",
                      identity.name(), " replaces it, and another --name keeps both")));

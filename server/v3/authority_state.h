@@ -2,6 +2,7 @@
 // are revoked. Values are JSON, so that people can read them.
 //
 //   /keelson/authority          AuthorityKeys (proto/keelson/authority.proto)
+//   /keelson/authority/hosts    {"revocations":N,"of_hosts":K}: the last K of N concerned hosts
 //   /keelson/identities/NAME    JoinedIdentity
 //   /keelson/revoked/KEY        RevokedKey
 #pragma once

@@ -292,6 +292,34 @@ TEST_F(AuthorityServiceTest, ARevocationEndsAllTokensAlsoThoseOfWhoWasRevoked) {
   EXPECT_GT(members_[0]->tokens_ended, ended);
 }
 
+TEST_F(AuthorityServiceTest, OnlyAUsersTokenOutlastsTheRevocationOfHosts) {
+  std::vector<std::string> tokens;
+  for (const char* role : {"user:ci", "admin", "host"}) {
+    tokens.push_back(members_[0]->authority.MakeToken(role, now_ + 600));
+  }
+  for (const char* name : {"h1", "h2", "h3"}) ASSERT_TRUE(Join(0, name, NewPrivateKey()).ok());
+  ASSERT_TRUE(Join(0, "anna", key_, "admin").ok());
+  const auto valid_after = [&](const std::string& name) {
+    EXPECT_EQ(Revoke(name), absl::OkStatus());
+    cluster_.RunFor(std::chrono::milliseconds(1100));
+    std::string roles;
+    for (const auto& token : tokens) roles += members_[2]->authority.CheckToken(token).value_or("");
+    return roles;
+  };
+  EXPECT_EQ(valid_after("h1"), "user:ci");
+  EXPECT_EQ(valid_after("h2"), "user:ci");
+  EXPECT_EQ(valid_after("anna"), "");
+  EXPECT_EQ(valid_after("h3"), "");
+}
+
+TEST_F(AuthorityServiceTest, AUserLogsInTwiceWithOneTokenAndReplacesNobody) {
+  ASSERT_TRUE(Join(0, "ci", key_, "user:ci", true).ok());
+  EXPECT_FALSE(Join(1, "ci", NewPrivateKey(), "user:ci", true).value().replaced());
+  ++now_;  // for another token
+  EXPECT_EQ(Join(1, "ci", NewPrivateKey(), "user:ci", true).status().code(),
+            absl::StatusCode::kAlreadyExists);
+}
+
 TEST_F(AuthorityServiceTest, AKeyIsRefusedUntilItsLongestCertificateHasEnded) {
   const CallerCertificate host = Shown(*Join(2, "h1", key_));  // for 5000 seconds
   ASSERT_EQ(Revoke("h1"), absl::OkStatus());                   // by a member that gives 1000

@@ -56,6 +56,7 @@ bool RemoveAttribute(const char* path, const char* name);
 // Processes and threads.
 
 char** Environment();
+const char* Variable(const char* name);  // null if it is not set
 std::string PathOfThisProgram();
 // The program that shows a URL in the user's browser.
 extern const char* const kUrlOpener;

@@ -117,6 +117,8 @@ bool RemoveAttribute(const char* path, const char* name) { return removexattr(pa
 
 char** Environment() { return environ; }
 
+const char* Variable(const char* name) { return secure_getenv(name); }
+
 std::string PathOfThisProgram() {
   std::error_code ignored;
   return std::filesystem::read_symlink("/proc/self/exe", ignored);

@@ -155,6 +155,8 @@ bool RemoveAttribute(const char* path, const char* name) { return removexattr(pa
 
 char** Environment() { return *_NSGetEnviron(); }
 
+const char* Variable(const char* name) { return issetugid() != 0 ? nullptr : getenv(name); }
+
 std::string PathOfThisProgram() {
   char path[MAXPATHLEN] = {};
   uint32_t size = sizeof path;

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/os.h"
 
 namespace keelson {
 namespace {
@@ -26,7 +27,7 @@ std::vector<char*> NullTerminated(std::vector<std::string>& words) {
 std::vector<std::string> EnvironmentOf(const SpawnOptions& options) {
   std::vector<std::string> result = options.variables;
   if (!options.inherit_environment) return result;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
+  for (char** entry = os::Environment(); *entry != nullptr; ++entry) {
     const std::string_view inherited = *entry;
     const std::string_view prefix = inherited.substr(0, inherited.find('=') + 1);
     const bool replaced =
@@ -45,8 +46,7 @@ int AddFileActions(const SpawnOptions& options, posix_spawn_file_actions_t* acti
     const int error = posix_spawn_file_actions_adddup2(actions, *streams[stream], stream);
     if (error != 0) return error;
   }
-  if (options.inherit_descriptors) return 0;
-  return posix_spawn_file_actions_addclosefrom_np(actions, STDERR_FILENO + 1);
+  return 0;
 }
 
 void SetAttributes(SpawnOptions::Group group, posix_spawnattr_t* attributes) {
@@ -72,6 +72,8 @@ Spawner::Spawner(std::vector<std::string> words, const SpawnOptions& options)
   posix_spawnattr_init(&attributes_);
   error_ = AddFileActions(options, &actions_);
   SetAttributes(options.group, &attributes_);
+  if (error_ == 0 && !options.inherit_descriptors)
+    error_ = os::InheritOnlyStreams(&actions_, &attributes_);
 }
 
 Spawner::~Spawner() {

@@ -3,8 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/mman.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +14,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/os.h"
 #include "base/owned_fd.h"
 #include "base/spawn.h"
 
@@ -24,7 +23,7 @@ namespace {
 
 // Unlike a pipe, a file in memory needs no reader or writer while the program runs.
 OwnedFd MemoryFile(std::string_view content) {
-  OwnedFd file(memfd_create("keelson", MFD_CLOEXEC));
+  OwnedFd file = os::MemoryFile();
   if (!file.ok() || !file.WriteAll(content)) return OwnedFd();
   lseek(file.get(), 0, SEEK_SET);
   return file;
@@ -74,7 +73,7 @@ bool PassOutput(const OwnedFd& output, const SubprocessOptions& options, absl::T
 
 // A program may close its output and keep running. Returns false if it runs at the deadline.
 bool AwaitExit(pid_t child, absl::Time deadline) {
-  const OwnedFd process(static_cast<int>(syscall(SYS_pidfd_open, child, 0)));
+  const OwnedFd process = os::WatchExit(child);
   // Linux before 5.3 lacks the call. The deadline then covers the output only.
   return !process.ok() || AwaitReadable(process, deadline);
 }
@@ -99,7 +98,7 @@ absl::StatusOr<SubprocessResult> RunSubprocess(const std::vector<std::string>& w
   const OwnedFd input = MemoryFile(options.input);
   const OwnedFd errors = MemoryFile("");
   int ends[2] = {-1, -1};
-  if (!input.ok() || !errors.ok() || pipe2(ends, O_CLOEXEC) != 0) {
+  if (!input.ok() || !errors.ok() || !os::Pipe(ends)) {
     return absl::ResourceExhaustedError(absl::StrCat("can't open the streams of ", words[0], ": ",
                                                      std::generic_category().message(errno)));
   }

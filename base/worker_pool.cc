@@ -1,28 +1,12 @@
 #include "base/worker_pool.h"
 
-#include <pthread.h>
-#include <sys/resource.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <utility>
 #include <vector>
 
 #include "base/check.h"
+#include "base/os.h"
 
 namespace keelson {
-namespace {
-
-void LowerPriorityOfThisThread() {
-  constexpr int kNice = 10;
-  constexpr int kIoprioWhoProcess = 1;
-  constexpr int kIoprioBestEffortLowest = (2 << 13) | 7;  // class best effort, level 7
-  const auto thread = static_cast<id_t>(syscall(SYS_gettid));
-  (void)setpriority(PRIO_PROCESS, thread, kNice);
-  (void)syscall(SYS_ioprio_set, kIoprioWhoProcess, thread, kIoprioBestEffortLowest);
-}
-
-}  // namespace
 
 WorkerPool::WorkerPool(WorkerPoolOptions options) : options_(std::move(options)) {
   KEELSON_CHECK(options_.max_threads > 0 && options_.min_threads <= options_.max_threads,
@@ -75,8 +59,8 @@ void WorkerPool::StartThread() {
 }
 
 void WorkerPool::Work(Threads::iterator self) {
-  if (!options_.name.empty()) pthread_setname_np(pthread_self(), options_.name.c_str());
-  if (options_.low_priority) LowerPriorityOfThisThread();
+  if (!options_.name.empty()) os::NameThisThread(options_.name.c_str());
+  if (options_.low_priority) os::LowerPriorityOfThisThread();
   std::unique_lock lock(mutex_);
   while (AwaitTask(lock)) {
     std::function<void()> task = std::move(tasks_.front());

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "base/os.h"
 #include "kvctl/run.h"
 
 namespace {
@@ -35,7 +36,7 @@ void HearSignals(const sigset_t& signals, Stop& stop) {
 }
 
 void ReadVariables(Environment& environment) {
-  for (char** entry = environ; *entry != nullptr; ++entry) {
+  for (char** entry = keelson::os::Environment(); *entry != nullptr; ++entry) {
     const std::string text = *entry;
     const size_t equals = text.find('=');
     if (equals == std::string::npos) continue;

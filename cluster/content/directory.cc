@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/check.h"
+#include "base/os.h"
 #include "base/try.h"
 
 namespace keelson::content {
@@ -29,8 +30,8 @@ Found FoundOf(const struct stat& facts) {
   found.entry.kind = S_ISLNK(facts.st_mode) ? Entry::Kind::kLink : Entry::Kind::kFile;
   if (S_ISREG(facts.st_mode)) found.entry.size = static_cast<uint64_t>(facts.st_size);
   if (S_ISREG(facts.st_mode) || S_ISLNK(facts.st_mode)) {
-    found.version = absl::StrCat(facts.st_ino, " ", facts.st_size, " ", facts.st_ctim.tv_sec, " ",
-                                 facts.st_ctim.tv_nsec);
+    found.version = absl::StrCat(facts.st_ino, " ", facts.st_size, " ", os::ChangedAt(facts).tv_sec,
+                                 " ", os::ChangedAt(facts).tv_nsec);
   }
   return found;
 }
@@ -43,10 +44,10 @@ absl::Status ChangedMeanwhile(const std::string& path) {
 
 OwnedFd Directory::OpenDirectory(const std::string& path) const {
   KEELSON_CHECK(IsInnerPath(path), "a path is validated where it enters the program");
-  constexpr int kFlags = O_PATH | O_DIRECTORY | O_CLOEXEC;
-  OwnedFd at(open(root_.c_str(), kFlags));
+  const int flags = os::kPathOnly | O_DIRECTORY | O_CLOEXEC;
+  OwnedFd at(open(root_.c_str(), flags));
   for (const absl::string_view name : absl::StrSplit(path, '/', absl::SkipEmpty())) {
-    if (at.ok()) at = OwnedFd(openat(at.get(), std::string(name).c_str(), kFlags | O_NOFOLLOW));
+    if (at.ok()) at = OwnedFd(openat(at.get(), std::string(name).c_str(), flags | O_NOFOLLOW));
   }
   return at;
 }
@@ -59,14 +60,18 @@ OwnedFd Directory::Open(const std::string& path, int flags) const {
 }
 
 absl::StatusOr<std::optional<Found>> Directory::Stat(const std::string& path) const {
-  const OwnedFd file = Open(path, O_PATH);
-  if (!file.ok() && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP)) return std::nullopt;
+  const OwnedFd parent = OpenDirectory(ParentOf(path));
   struct stat facts {};
-  if (!file.ok() || fstat(file.get(), &facts) != 0) return Error(path);
+  if (!parent.ok() ||
+      fstatat(parent.get(), LastName(path).c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
+    if (errno == ENOENT || errno == ENOTDIR || errno == ELOOP) return std::nullopt;
+    return Error(path);
+  }
   Found found = FoundOf(facts);
   if (found.entry.kind != Entry::Kind::kLink) return found;
   std::array<char, PATH_MAX> target{};
-  const ssize_t size = readlinkat(file.get(), "", target.data(), target.size());
+  const ssize_t size =
+      readlinkat(parent.get(), LastName(path).c_str(), target.data(), target.size());
   if (size < 0) return Error(path);
   found.entry.value.assign(target.data(), static_cast<size_t>(size));
   return found;
@@ -154,8 +159,9 @@ absl::Status Directory::Put(const std::string& path, const Entry& entry,
   absl::Status status = Make(partial, entry, source);
   if (status.ok()) status = SetOwner(partial, entry);
   if (status.ok() && before) status = CheckUnchanged(path, *before);
-  if (status.ok() && renameat2(parent.get(), kPartialName, parent.get(), NameOf(path).c_str(),
-                               before ? 0 : RENAME_NOREPLACE) != 0) {
+  const std::string name = NameOf(path);
+  if (status.ok() && (before ? renameat(parent.get(), kPartialName, parent.get(), name.c_str()) != 0
+                             : !os::RenameToNew(parent.get(), kPartialName, name.c_str()))) {
     status = errno == EEXIST ? ChangedMeanwhile(Join(root_, path)) : Error(path);
   }
   if (!status.ok()) discard();
@@ -181,12 +187,17 @@ absl::Status Directory::Remove(const std::string& path, const Found& before) con
 
 // The owner comes first, because a new owner clears the set-user-ID bit.
 absl::Status Directory::SetOwner(const std::string& path, const Entry& entry) const {
-  const bool is_link = entry.kind == Entry::Kind::kLink;
-  const OwnedFd file = Open(path, is_link ? O_PATH : O_RDONLY);
-  const bool done = file.ok() &&
-                    fchownat(file.get(), "", static_cast<uid_t>(entry.owner.uid),
-                             static_cast<gid_t>(entry.owner.gid), AT_EMPTY_PATH) == 0 &&
-                    (is_link || fchmod(file.get(), static_cast<mode_t>(entry.owner.mode)) == 0);
+  const auto user = static_cast<uid_t>(entry.owner.uid);
+  const auto group = static_cast<gid_t>(entry.owner.gid);
+  if (entry.kind == Entry::Kind::kLink) {
+    const OwnedFd parent = OpenDirectory(ParentOf(path));
+    const bool done = parent.ok() && fchownat(parent.get(), LastName(path).c_str(), user, group,
+                                              AT_SYMLINK_NOFOLLOW) == 0;
+    return done ? absl::OkStatus() : Error(path);
+  }
+  const OwnedFd file = Open(path, O_RDONLY);
+  const bool done = file.ok() && fchown(file.get(), user, group) == 0 &&
+                    fchmod(file.get(), static_cast<mode_t>(entry.owner.mode)) == 0;
   return done ? absl::OkStatus() : Error(path);
 }
 

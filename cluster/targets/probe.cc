@@ -1,8 +1,6 @@
 #include "cluster/targets/probe.h"
 
-#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 
 #include <filesystem>
 #include <set>
@@ -11,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/atomic_file.h"
+#include "base/os.h"
 #include "base/try.h"
 #include "cluster/drivers/restic/repository.h"
 #include "cluster/targets/definition.h"
@@ -27,26 +26,16 @@ std::string MarkerPath(const model::BackupTarget& target) {
 }
 
 TargetStorage StorageOf(const std::string& directory, const std::string& data_directory) {
-  constexpr uint32_t kZfs = 0x2fc12fc1;
-  const std::set<uint32_t> disks = {EXT4_SUPER_MAGIC,
-                                    XFS_SUPER_MAGIC,
-                                    BTRFS_SUPER_MAGIC,
-                                    F2FS_SUPER_MAGIC,
-                                    MSDOS_SUPER_MAGIC,
-                                    OVERLAYFS_SUPER_MAGIC,
-                                    kZfs};
-  struct statfs system {};
+  const std::optional<os::FileSystem> system = os::FileSystemOf(directory);
   struct stat own {};
-  if (statfs(directory.c_str(), &system) != 0 || stat(directory.c_str(), &own) != 0 ||
-      system.f_type == TMPFS_MAGIC) {
+  if (!system || stat(directory.c_str(), &own) != 0 || system == os::FileSystem::kMemory) {
     return TargetStorage::kAgentDisk;
   }
   for (const char* path : {"/", data_directory.c_str()}) {
     struct stat other {};
     if (stat(path, &other) == 0 && other.st_dev == own.st_dev) return TargetStorage::kAgentDisk;
   }
-  return disks.contains(static_cast<uint32_t>(system.f_type)) ? TargetStorage::kOtherDisk
-                                                              : TargetStorage::kRemote;
+  return system == os::FileSystem::kLocalDisk ? TargetStorage::kOtherDisk : TargetStorage::kRemote;
 }
 
 absl::Status PrepareTarget(const model::TargetTest& test, const restic::Repository& tests) {

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 #include "base/owned_fd.h"
 #include "base/ssl_handles.h"
 #include "base/system_cas.h"
@@ -110,7 +111,7 @@ absl::StatusOr<std::vector<std::string>> Resolve(const std::string& name) {
 bool HasRouteTo(const std::string& address) {
   const auto list = Lookup(address);
   if (!list.ok()) return false;
-  const OwnedFd probe(socket((*list)->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  const OwnedFd probe = os::Socket((*list)->ai_family, SOCK_DGRAM);
   return connect(probe.get(), (*list)->ai_addr, (*list)->ai_addrlen) == 0;
 }
 

@@ -1,11 +1,11 @@
 #include "kvctl/apps/former_name.h"
 
 #include <sys/stat.h>
-#include <sys/xattr.h>
 
 #include <array>
 
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -21,20 +21,20 @@ std::string NameAttributeOf(const std::string& directory) {
 
 std::optional<std::string> ReadFormerName(const std::string& directory) {
   std::array<char, 256> name{};
-  const ssize_t size =
-      getxattr(directory.c_str(), NameAttributeOf(directory).c_str(), name.data(), name.size());
+  const ssize_t size = os::GetAttribute(directory.c_str(), NameAttributeOf(directory).c_str(), name,
+                                        os::Links::kFollow);
   if (size <= 0) return std::nullopt;
   return std::string(name.data(), static_cast<size_t>(size));
 }
 
 void RememberName(const std::string& directory, const std::string& app) {
   if (ReadFormerName(directory) == app) return;
-  setxattr(directory.c_str(), NameAttributeOf(directory).c_str(), app.data(), app.size(), 0);
+  os::SetAttribute(directory.c_str(), NameAttributeOf(directory).c_str(), app);
 }
 
 void ForgetName(const std::string& directory, const std::string& app) {
   if (ReadFormerName(directory) != app) return;
-  removexattr(directory.c_str(), NameAttributeOf(directory).c_str());
+  os::RemoveAttribute(directory.c_str(), NameAttributeOf(directory).c_str());
 }
 
 }  // namespace keelson::kvctl

@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <optional>
 
+#include "base/os.h"
 #include "base/spawn.h"
 #include "kvctl/locks/program_keeper.h"
 #include "kvctl/locks/terminal_job.h"
@@ -20,7 +21,7 @@ std::optional<KeeperReport> Hear(int channel) {
   KeeperReport report = {};
   ssize_t got = 0;
   do {
-    got = recv(channel, &report, sizeof(report), 0);
+    got = recv(channel, &report, sizeof(report), MSG_WAITALL);
   } while (got < 0 && errno == EINTR);
   if (got != sizeof(report)) return std::nullopt;
   return report;
@@ -38,11 +39,10 @@ absl::StatusOr<std::unique_ptr<Program>> Program::Start(const std::vector<std::s
                            .end_leftovers = options.end_leftovers,
                            .patience_ms = absl::ToInt64Milliseconds(options.patience)};
   int ends[2] = {-1, -1};
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
+  if (!os::SocketPair(ends)) {
     return SpawnError(words[0], errno);
   }
-  // Without the handlers of fork(): they belong to threads that the child does not have.
-  const pid_t keeper = _Fork();
+  const pid_t keeper = os::ForkAlone();
   if (keeper == 0) KeepProgram(ends[1], task);
   const int error = errno;
   close(ends[1]);

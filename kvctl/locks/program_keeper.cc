@@ -2,8 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -11,6 +9,8 @@
 
 #include <algorithm>
 #include <cerrno>
+
+#include "base/os.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -22,6 +22,9 @@ constexpr int kChildren = 1;
 // What poll takes, and what can be added to a clock.
 constexpr int64_t kLongestWait = 1 << 30;
 constexpr int64_t kMostPatience = int64_t{1} << 50;
+
+// A system that lets no process adopt orphans sends no signal when one ends.
+constexpr int64_t kOrphanPollMs = 100;
 
 int64_t NowMs() {
   timespec now = {};
@@ -37,8 +40,9 @@ class Keeper {
     while (true) {
       pollfd files[] = {{.fd = kvctl_lives_ ? kChannel : -1, .events = POLLIN, .revents = 0},
                         {.fd = kChildren, .events = POLLIN, .revents = 0}};
+      const int64_t longest = program_ended_ ? kOrphanPollMs : kLongestWait;
       const int64_t wait =
-          ending() && !killed_ ? std::clamp<int64_t>(kill_at_ - NowMs(), 0, kLongestWait) : -1;
+          ending() && !killed_ ? std::clamp<int64_t>(kill_at_ - NowMs(), 0, longest) : longest;
       poll(files, 2, static_cast<int>(wait));
       if (files[0].revents != 0) TakeOrder();
       if (files[1].revents != 0) Reap();
@@ -65,7 +69,7 @@ class Keeper {
 
   void TakeOrder() {
     KeeperOrder order = {};
-    kvctl_lives_ = recv(kChannel, &order, sizeof(order), 0) == sizeof(order);
+    kvctl_lives_ = recv(kChannel, &order, sizeof(order), MSG_WAITALL) == sizeof(order);
     End(kvctl_lives_ ? order.patience_ms : task_.patience_ms);
   }
 
@@ -82,7 +86,7 @@ class Keeper {
 
   // Takes notice of all children that have ended or stopped, also of adopted ones.
   void Reap() {
-    signalfd_siginfo ignored[8];
+    char ignored[1024];
     while (read(kChildren, ignored, sizeof(ignored)) > 0) {
     }
     int status = 0;
@@ -111,8 +115,8 @@ class Keeper {
 
 void KeepProgram(int channel, const KeeperTask& task) {
   setpgid(0, 0);  // what is sent to kvctl's group is not for the keeper
-  prctl(PR_SET_NAME, "program-keeper");
-  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  os::NameThisProcess("program-keeper");
+  os::AdoptOrphans();
   signal(SIGCHLD, SIG_DFL);
   sigset_t all;
   sigfillset(&all);
@@ -120,11 +124,8 @@ void KeepProgram(int channel, const KeeperTask& task) {
   pid_t pid = -1;
   const int error = task.spawner->Start(&pid);
   dup2(channel, kChannel);
-  sigset_t children;
-  sigemptyset(&children);
-  sigaddset(&children, SIGCHLD);
-  dup2(signalfd(-1, &children, SFD_NONBLOCK), kChildren);
-  close_range(kChildren + 1, ~0U, 0);
+  os::CloseFrom(kChildren);
+  os::SendChildSignalsTo(kChildren);
   if (error != 0) {
     Keeper::Report({KeeperReport::Kind::kNotStarted, error});
     _exit(0);

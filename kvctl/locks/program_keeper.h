@@ -40,7 +40,7 @@ struct KeeperTask {
 };
 
 // The keeper's whole life. It is forked off a process with other threads, so it does only what a
-// signal handler may do. `channel` is a packet socket to kvctl.
+// signal handler may do. `channel` is a socket to kvctl.
 [[noreturn]] void KeepProgram(int channel, const KeeperTask& task);
 
 }  // namespace keelson::kvctl

@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/time/clock.h"
+#include "base/os.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -26,7 +27,7 @@ Ambassador::Ambassador(api::HostClient& agents, OwnedFd listener, std::vector<Ba
 Ambassador::~Ambassador() {
   const std::lock_guard lock(mutex_);
   stopping_ = true;
-  ::shutdown(listener_.get(), SHUT_RDWR);
+  os::StopAccepting(listener_.get());
   for (const Client& client : clients_) {
     if (client.connection) client.connection->Cancel();
     if (client.socket.ok()) api::ResetConnection(client.socket.get());
@@ -60,7 +61,7 @@ void Ambassador::Sweep() {
 
 void Ambassador::AcceptClients() {
   while (true) {
-    OwnedFd socket(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC));
+    OwnedFd socket = os::Accept(listener_.get());
     std::unique_lock lock(mutex_);
     if (stopping_) return;
     clients_.remove_if([](const Client& client) { return client.ended; });

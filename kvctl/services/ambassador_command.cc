@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/escape.h"
+#include "base/os.h"
 #include "base/try.h"
 #include "cluster/control/containers/tasks.h"
 #include "kvctl/apps/project_flags.h"
@@ -72,7 +73,7 @@ absl::StatusOr<OwnedFd> ListenFor(const Forwarding& forwarding) {
                       .sin_addr = {},
                       .sin_zero = {}};
   ::inet_pton(AF_INET, forwarding.ip.c_str(), &address.sin_addr);
-  OwnedFd socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  OwnedFd socket = os::Socket(AF_INET, SOCK_STREAM);
   ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &kOn, sizeof kOn);
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &kOn, sizeof kOn);
   if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&

@@ -11,6 +11,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 #include "base/record_file.h"
 #include "kvctl/transfer/save_file.h"
 #include "proto/keelson/backup_files.h"
@@ -37,7 +38,7 @@ absl::StatusOr<std::unique_ptr<ChangeFile>> ChangeFile::Resume(const std::string
     return absl::DataLossError(absl::StrCat(file->path(), ": ", status.message()));
   }
   const int fd = file->file_.get();
-  if (ftruncate(fd, static_cast<off_t>(file->size_)) != 0 || fdatasync(fd) != 0) {
+  if (ftruncate(fd, static_cast<off_t>(file->size_)) != 0 || !os::SyncData(fd)) {
     return file->SystemError(absl::StatusCode::kDataLoss, "truncate");
   }
   return file;
@@ -104,7 +105,7 @@ absl::Status ChangeFile::Append(const v1::ChangeRecord& record) {
     if (ftruncate(file_.get(), static_cast<off_t>(size_)) == 0) return status;
     return SystemError(absl::StatusCode::kDataLoss, "truncate");
   }
-  if (fdatasync(file_.get()) != 0) return SystemError(absl::StatusCode::kDataLoss, "sync");
+  if (!os::SyncData(file_.get())) return SystemError(absl::StatusCode::kDataLoss, "sync");
   size_ += bytes.size();
   Note(record);
   return absl::OkStatus();

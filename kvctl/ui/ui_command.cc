@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/atomic_file.h"
+#include "base/os.h"
 #include "base/spawn.h"
 #include "base/try.h"
 #include "kvctl/ui/console.h"
@@ -35,7 +36,7 @@ class BrowserLauncher {
         *file_,
         absl::StrCat("<!doctype html><meta http-equiv=refresh content=\"0;url=", url, "\">\n"),
         {.durable = false}));
-    const std::string program = Variable("BROWSER").value_or("xdg-open");
+    const std::string program = Variable("BROWSER").value_or(os::kUrlOpener);
     // In a session of its own, the browser survives Ctrl-C.
     const Spawner spawner({program, *file_},
                           {.output = STDERR_FILENO, .group = SpawnOptions::Group::kNewSession});

@@ -210,8 +210,12 @@ RenewalTurn::~RenewalTurn() {
 
 absl::Time WrittenAt(const std::string& path) {
   struct stat facts {};
-  return stat(path.c_str(), &facts) == 0 ? absl::TimeFromTimespec(facts.st_mtim)
-                                         : absl::InfinitePast();
+  if (stat(path.c_str(), &facts) != 0) return absl::InfinitePast();
+#ifdef __APPLE__
+  return absl::TimeFromTimespec(facts.st_mtimespec);
+#else
+  return absl::TimeFromTimespec(facts.st_mtim);
+#endif
 }
 
 }  // namespace keelson::client::internal

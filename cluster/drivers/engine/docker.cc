@@ -17,6 +17,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "base/os.h"
 #include "base/try.h"
 
 namespace keelson::engine {
@@ -246,7 +247,7 @@ absl::StatusOr<Docker::Stream> Docker::Hijack(const Request& request) const {
   if (socket_.size() >= sizeof(address.sun_path))
     return Unreachable(socket_, "the path is too long");
   std::memcpy(address.sun_path, socket_.data(), socket_.size());
-  Stream stream{.descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+  Stream stream{.descriptor = os::Socket(AF_UNIX, SOCK_STREAM).Release()};
   const auto fail = [&](const absl::Status& status) {
     close(stream.descriptor);
     return status;

@@ -18,6 +18,7 @@
 #include "absl/time/clock.h"
 #include "base/atomic_file.h"
 #include "base/files.h"
+#include "base/os.h"
 #include "base/subprocess.h"
 #include "base/try.h"
 #include "cluster/web/x509.h"
@@ -27,7 +28,7 @@ namespace {
 
 // Identifies the file that the shell in Load would run.
 std::string InstalledProgram() {
-  const char* const variable = ::secure_getenv("PATH");
+  const char* const variable = os::Variable("PATH");
   const char* const path =
       variable != nullptr ? variable : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
   for (const absl::string_view directory : absl::StrSplit(path, ':')) {

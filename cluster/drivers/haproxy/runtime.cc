@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/os.h"
 #include "base/owned_fd.h"
 #include "base/try.h"
 
@@ -52,7 +53,7 @@ ServerState StateIn(const Row& head, const Row& row) {
 }  // namespace
 
 absl::StatusOr<std::string> Runtime::Ask(const std::string& command) const {
-  const OwnedFd link(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const OwnedFd link = os::Socket(AF_UNIX, SOCK_STREAM);
   const timeval timeout{.tv_sec = 5, .tv_usec = 0};
   for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO})
     setsockopt(link.get(), SOL_SOCKET, option, &timeout, sizeof timeout);

@@ -1,8 +1,6 @@
 #include "cluster/drivers/restic/attributes.h"
 
 #include <fts.h>
-#include <linux/limits.h>
-#include <sys/xattr.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -17,6 +15,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/os.h"
 #include "base/try.h"
 #include "base/utf8.h"
 
@@ -29,14 +28,16 @@ bool IsOfApplication(const std::string& name) {
 }
 
 bool SupportsAttribute(const std::string& path, const char* name) {
-  return getxattr(path.c_str(), name, nullptr, 0) >= 0 || errno != ENOTSUP;
+  return os::GetAttribute(path.c_str(), name, {}, os::Links::kFollow) >= 0 || errno != ENOTSUP;
 }
 
 // Every user can read the report of a host, so the error does not name the file.
 absl::Status CheckAttribute(const std::string& directory, const std::string& path,
                             const std::string& name) {
   const std::string file = absl::StrCat(directory, "/", path);
-  if (!IsOfApplication(name) || lgetxattr(file.c_str(), name.c_str(), nullptr, 0) >= 0) return {};
+  if (!IsOfApplication(name) ||
+      os::GetAttribute(file.c_str(), name.c_str(), {}, os::Links::kKeep) >= 0)
+    return {};
   return absl::DataLossError(absl::StrCat(
       "the file system of ", directory, " has refused the extended attribute ", name,
       " of a restored file; restore on another host, or mount a file system there that keeps it"));
@@ -141,13 +142,14 @@ TreeSurvey SurveyTree(std::string tree) {
       fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, nullptr), fts_close);
   if (walk == nullptr) return {};
   TreeSurvey survey;
-  std::string list(XATTR_LIST_MAX, '\0');
+  constexpr size_t kMaxListBytes = 64 << 10;  // the limit of Linux
+  std::string list(kMaxListBytes, '\0');
   while (const FTSENT* const entry = fts_read(walk.get())) {
     if (entry->fts_info == FTS_DP) continue;
     std::error_code is_no_link;
     if (!IsUtf8(std::filesystem::read_symlink(entry->fts_path, is_no_link).native()))
       ++survey.binary_links;
-    const ssize_t size = llistxattr(entry->fts_path, list.data(), list.size());
+    const ssize_t size = os::ListAttributes(entry->fts_path, list);
     if (size <= 0) continue;
     const std::vector<std::string> names =
         absl::StrSplit(absl::string_view(list.data(), static_cast<size_t>(size)), '\0');

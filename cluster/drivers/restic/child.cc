@@ -2,7 +2,6 @@
 
 #include <sched.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "base/os.h"
 #include "base/spawn.h"
 
 namespace keelson::restic {
@@ -30,22 +30,23 @@ std::vector<char*> PointersTo(std::vector<std::string>& texts) {
 }
 
 std::string MarkedHostName() {
-  char name[HOST_NAME_MAX + 1] = {};
+  constexpr size_t kMaxHostName = 64;  // the limit of Linux
+  char name[kMaxHostName + 1] = {};
   if (gethostname(name, sizeof name) != 0) name[0] = '\0';
-  return absl::StrCat(kOwnHostPrefix, name).substr(0, HOST_NAME_MAX);
+  return absl::StrCat(kOwnHostPrefix, name).substr(0, kMaxHostName);
 }
 
 // Runs between fork and exec, so it must not allocate.
 bool PrepareChild(pid_t parent, const std::array<OwnedFd, 3>& streams, const char* directory,
                   const std::string& host) {
-  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent || setsid() < 0) return false;
+  os::DieWithParent();
+  if (getppid() != parent || setsid() < 0) return false;
   for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; ++stream) {
     if (dup2(streams[stream].get(), stream) < 0) return false;
   }
   // Without the privilege, the child's locks count as a user's, and expire after 30 minutes.
-  [[maybe_unused]] const bool renamed =
-      unshare(CLONE_NEWUTS) == 0 && sethostname(host.data(), host.size()) == 0;
-  closefrom(STDERR_FILENO + 1);
+  os::UseOwnHostName(host);
+  os::CloseFrom(STDERR_FILENO + 1);
   sigset_t none;
   sigemptyset(&none);
   return pthread_sigmask(SIG_SETMASK, &none, nullptr) == 0 && chdir(directory) == 0;
@@ -57,7 +58,7 @@ std::optional<std::string> FindProgram(const std::string& name) {
   if (name.find('/') != std::string::npos) {
     return access(name.c_str(), X_OK) == 0 ? std::optional(name) : std::nullopt;
   }
-  const char* const path = secure_getenv("PATH");
+  const char* const path = os::Variable("PATH");
   for (const auto directory : absl::StrSplit(path != nullptr ? path : "/usr/bin:/bin", ':')) {
     std::string file = absl::StrCat(directory, "/", name);
     if (file[0] == '/' && access(file.c_str(), X_OK) == 0) return file;
@@ -71,7 +72,7 @@ absl::Status Child::Start(std::vector<std::string> words, std::vector<std::strin
   std::array<OwnedFd, 3> theirs;
   for (size_t i = 0; i < ours.size(); ++i) {
     int ends[2] = {-1, -1};
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+    if (!os::SocketPair(ends)) {
       return SpawnError(words[0], errno);
     }
     *ours[i] = OwnedFd(ends[0]);

@@ -1,7 +1,6 @@
 #include "cluster/drivers/restic/command.h"
 
 #include <poll.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 #include "base/spawn.h"
 #include "cluster/drivers/restic/child.h"
 #include "cluster/drivers/restic/errors.h"
@@ -49,8 +49,7 @@ std::vector<std::string> VariablesFor(const Access& access) {
                                         "RESTIC_PROGRESS_FPS=1", "TZ=UTC"};
   for (const char* name : {"PATH", "TMPDIR", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy",
                            "https_proxy", "no_proxy"}) {
-    if (const char* value = secure_getenv(name))
-      variables.push_back(absl::StrCat(name, "=", value));
+    if (const char* value = os::Variable(name)) variables.push_back(absl::StrCat(name, "=", value));
   }
   if (access.location.kind == Location::Kind::kS3) {
     variables.push_back("AWS_ACCESS_KEY_ID=" + access.credentials.s3_key_id);
@@ -90,11 +89,11 @@ class Execution {
 
   // Returns the path of a file in memory. It names this process, since ssh closes what it inherits.
   std::string Share(const std::string& content) {
-    const OwnedFd& file = files_.emplace_back(memfd_create("keelson", MFD_CLOEXEC));
+    const OwnedFd& file = files_.emplace_back(os::MemoryFile());
     if (!file.ok() || fchmod(file.get(), 0600) != 0 || !file.WriteAll(content + "\n")) {
       status_.Update(SpawnError("restic", errno));
     }
-    return absl::StrCat("/proc/", getpid(), "/fd/", file.get());
+    return os::PathOf(file.get());
   }
 
   std::string SshCommand() {

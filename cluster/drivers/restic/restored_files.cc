@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 #include "base/try.h"
 #include "cluster/drivers/restic/attributes.h"
 #include "cluster/drivers/restic/command.h"
@@ -18,7 +19,7 @@ bool HasTime(const struct stat& file, const std::string& text) {
   if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return true;
   // File systems differ in the range and the precision of times.
   return time < absl::UnixEpoch() || time > absl::FromUnixSeconds(INT32_MAX) ||
-         absl::AbsDuration(absl::TimeFromTimespec(file.st_mtim) - time) <= absl::Seconds(2);
+         absl::AbsDuration(absl::TimeFromTimespec(os::ModifiedAt(file)) - time) <= absl::Seconds(2);
 }
 
 // `node` is a line of `restic ls --json`.

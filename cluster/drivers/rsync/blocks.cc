@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/os.h"
 #include "base/try.h"
 
 namespace keelson::rsync {
@@ -73,9 +74,8 @@ absl::StatusOr<Ranges> CompareBlocks(const TreePair& trees, const Ranges& batch)
 
 // Zeros become a hole if the file system allows that, because the source may have one there.
 bool WriteBlock(const OwnedFd& file, int64_t offset, std::string_view bytes) {
-  constexpr int kHole = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
   if (bytes.find_first_not_of('\0') == std::string_view::npos &&
-      fallocate(file.get(), kHole, offset, std::ssize(bytes)) == 0)
+      os::PunchHole(file.get(), offset, std::ssize(bytes)))
     return true;
   return lseek(file.get(), offset, SEEK_SET) == offset && file.WriteAll(bytes);
 }

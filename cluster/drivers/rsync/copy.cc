@@ -13,6 +13,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/os.h"
 #include "base/try.h"
 
 namespace keelson::rsync {
@@ -48,7 +49,7 @@ absl::Status CheckRoomForRewrite(const std::string& target, const Listing& befor
   int64_t largest = 0;
   for (const auto& [path, stamp] : now.files) {
     if (before.IsCurrent(path, stamp)) continue;
-    const auto file = OpenFileBelow(target, path, O_PATH);
+    const auto file = OpenFileBelow(target, path, os::kPathOnly);
     if (struct stat facts{}; file.ok() && fstat(file->get(), &facts) == 0)
       largest = std::max<int64_t>(largest, facts.st_blocks * S_BLKSIZE);
   }
@@ -130,7 +131,7 @@ absl::Status Copy::RunRsync(const Listing& listing, Writers writers, const Owned
   // rsync is much slower if it looks for holes.
   const bool sparse = absl::c_any_of(listing.files, [&](const auto& file) {
     if (!file.second.has_holes) return false;
-    return is_updated ? !OpenFileBelow(options_.target, file.first, O_PATH).ok()
+    return is_updated ? !OpenFileBelow(options_.target, file.first, os::kPathOnly).ok()
                       : !copied_.IsCurrent(file.first, file.second);
   });
   if (sparse && !is_updated) KEELSON_TRY(CheckRoomForRewrite(options_.target, copied_, listing));

@@ -2,9 +2,8 @@
 
 #include <fcntl.h>
 #include <fts.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
+#include <sys/statvfs.h>
 
 #include <cstdio>
 #include <filesystem>
@@ -16,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/disk_shortage.h"
+#include "base/os.h"
 #include "base/owned_fd.h"
 #include "cluster/drivers/rsync/ranges.h"
 
@@ -54,14 +54,14 @@ absl::Status Walk(std::string root, const Visitor& visit) {
 
 // Pages of such a file system never become clean.
 bool IsInMemory(const std::string& path) {
-  struct statfs system {};
-  return statfs(path.c_str(), &system) == 0 && system.f_type == TMPFS_MAGIC;
+  return os::FileSystemOf(path) == os::FileSystem::kMemory;
 }
 
 FileStamp StampOf(const struct stat& file, absl::Time flushed) {
   // The kernel's clock for files lags by a tick. Some file systems keep only whole seconds.
-  const absl::Duration lag = file.st_ctim.tv_nsec == 0 ? absl::Seconds(3) : absl::Milliseconds(50);
-  const absl::Time changed = absl::TimeFromTimespec(file.st_ctim);
+  const absl::Duration lag =
+      os::ChangedAt(file).tv_nsec == 0 ? absl::Seconds(3) : absl::Milliseconds(50);
+  const absl::Time changed = absl::TimeFromTimespec(os::ChangedAt(file));
   return {.inode = file.st_ino,
           .changed = absl::ToUnixNanos(changed),
           .recent = changed + lag >= flushed,
@@ -85,7 +85,7 @@ void RenameInDirectory(const FTSENT& entry, const std::filesystem::path& from,
                        const std::filesystem::path& to) {
   if (from.parent_path() != to.parent_path()) return;
   const auto next = std::filesystem::path(entry.fts_path).replace_filename(to.filename());
-  renameat2(AT_FDCWD, entry.fts_path, AT_FDCWD, next.c_str(), RENAME_NOREPLACE);
+  os::RenameToNew(AT_FDCWD, entry.fts_path, next.c_str());
 }
 
 }  // namespace
@@ -152,15 +152,15 @@ absl::Status MarkChanged(const std::string& copy, const Listing& before, const L
 absl::Status CheckRoom(const std::string& path, int64_t bytes, int64_t inodes) {
   constexpr int64_t kMiB = 1 << 20;
   std::filesystem::path existing = path;
-  struct statfs system {};
-  while (statfs(existing.c_str(), &system) != 0) {
+  struct statvfs system {};
+  while (statvfs(existing.c_str(), &system) != 0) {
     if (errno != ENOENT || !existing.has_relative_path()) return FileError("read", path, errno);
     existing = existing.parent_path();
   }
   // The data grows while it is copied. The reserve keeps the host from counting as full afterwards.
-  const int64_t size = static_cast<int64_t>(system.f_blocks) * system.f_frsize;
+  const int64_t size = static_cast<int64_t>(system.f_blocks * system.f_frsize);
   const int64_t needed = bytes + bytes / 10 + std::clamp(size / 100 * 3, 16 * kMiB, 768 * kMiB);
-  const int64_t available = static_cast<int64_t>(system.f_bavail) * system.f_frsize;
+  const int64_t available = static_cast<int64_t>(system.f_bavail * system.f_frsize);
   if (available < needed) {
     return ShortageError(
         {existing.string(), needed - available},
@@ -183,7 +183,8 @@ uint64_t DeviceOf(const std::string& path) {
 
 absl::Status Flush(const std::string& path) {
   const OwnedFd file(open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
-  return file.ok() && syncfs(file.get()) == 0 ? absl::OkStatus() : FileError("flush", path, errno);
+  return file.ok() && os::SyncFileSystem(file.get()) ? absl::OkStatus()
+                                                     : FileError("flush", path, errno);
 }
 
 }  // namespace keelson::rsync

@@ -1,6 +1,5 @@
 #include "cluster/drivers/rsync/process.h"
 
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -12,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/os.h"
 #include "base/spawn.h"
 #include "base/subprocess.h"
 
@@ -108,10 +108,9 @@ absl::StatusOr<std::unique_ptr<Process>> Process::StartReceiver(const std::strin
 absl::StatusOr<std::unique_ptr<Process>> Process::Start(std::vector<std::string> words,
                                                         std::optional<int> output) {
   std::unique_ptr<Process> process(new Process);
-  process->errors_ = OwnedFd(memfd_create("rsync", MFD_CLOEXEC));
+  process->errors_ = os::MemoryFile();
   int ends[2];
-  if (!process->errors_.ok() || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-    return SpawnError("rsync", errno);
+  if (!process->errors_.ok() || !os::SocketPair(ends)) return SpawnError("rsync", errno);
   process->socket_ = OwnedFd(ends[0]);
   const OwnedFd other(ends[1]);
   const Spawner spawner(std::move(words), {.variables = {"LC_ALL=C"},

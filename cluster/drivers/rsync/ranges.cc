@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/os.h"
 #include "base/try.h"
 
 namespace keelson::rsync {
@@ -79,19 +80,19 @@ absl::StatusOr<OwnedFd> OpenFileBelow(const std::string& root, const std::string
     return absl::ErrnoToStatus(error == ENOTDIR ? ENOENT : error,
                                absl::StrCat("can't open ", root, "/", path));
   };
-  // O_PATH has no effect on a device or a pipe.
-  OwnedFd entry(open(root.c_str(), O_PATH | O_CLOEXEC));
+  // This way of opening has no effect on a device or a pipe.
+  OwnedFd entry(open(root.c_str(), os::kPathOnly | O_CLOEXEC));
   if (!entry.ok()) return failure(errno);
   for (const absl::string_view name : absl::StrSplit(path, '/', absl::SkipEmpty())) {
     if (name == ".." || name.find('\0') != absl::string_view::npos) return failure(EINVAL);
-    entry =
-        OwnedFd(openat(entry.get(), std::string(name).c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+    entry = OwnedFd(
+        openat(entry.get(), std::string(name).c_str(), os::kPathOnly | O_NOFOLLOW | O_CLOEXEC));
     if (!entry.ok()) return failure(errno);
   }
   struct stat facts {};
   if (fstat(entry.get(), &facts) != 0) return failure(errno);
   if (!S_ISREG(facts.st_mode)) return failure(ENOENT);
-  OwnedFd file(open(absl::StrCat("/proc/self/fd/", entry.get()).c_str(), flags | O_CLOEXEC));
+  OwnedFd file = os::Reopen(entry.get(), flags);
   if (!file.ok()) return failure(errno);
   return file;
 }

@@ -14,6 +14,7 @@
 #include "cluster/api/layer_archive.h"
 #include "cluster/drivers/engine/image_name.h"
 #include "cluster/drivers/engine/logins.h"
+#include "cluster/drivers/engine/proxy_login.h"
 #include "cluster/drivers/engine/registry.h"
 
 namespace keelson::api {
@@ -33,6 +34,9 @@ absl::StatusOr<engine::RegistryLookup> LookUp(const engine::Docker& docker,
   if (!request.expected_digest().empty()) {
     const std::string registry = engine::ReadImageName(request.name()).registry;
     KEELSON_TRY_VALUE(access, docker.Run(engine::InspectRegistryAccess(registry)));
+    if (engine::HasMaskedLogin(access.proxy)) {
+      access.proxy = engine::UnmaskedProxy(access.proxy, engine::ReadEngineSettings());
+    }
     const auto digest = engine::HeadManifest(request.name(), login, access);
     if (digest.ok() && *digest == request.expected_digest()) {
       return engine::RegistryLookup{engine::RegistryLookup::Outcome::kFound, *digest};

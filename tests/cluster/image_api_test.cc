@@ -2,6 +2,7 @@
 #include "cluster/drivers/engine/image_api.h"
 
 #include "absl/strings/str_cat.h"
+#include "cluster/drivers/engine/proxy_login.h"
 #include "cluster/drivers/engine/registry.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -70,6 +71,23 @@ TEST(ImageApiTest, APullFailsIfOnlyTheDetailReportsAnError) {
   const auto pull = PullImage("web", {}, nullptr);
   pull.request.take(R"({"errorDetail":{"message":"no space left"}})");
   EXPECT_EQ(pull.read({200, ""}).status(), absl::UnknownError("no space left"));
+}
+
+TEST(ImageApiTest, ALayerThatAnOldEngineCannotUnpackNamesTheVersionThatCan) {
+  const auto pull = PullImage("web", {}, nullptr);
+  pull.request.take(R"({"error":"failed to register layer: archive/tar: invalid tar header"})");
+  EXPECT_THAT(pull.read({200, ""}).status().ToString(), ::testing::HasSubstr("needs Docker 23"));
+}
+
+TEST(ImageApiTest, TheMaskedLoginOfAProxyComesFromTheEnginesSettings) {
+  const std::string masked = "http://xxxxx:xxxxx@proxy:3128";
+  const std::string variables = std::string("A=1") + '\0' + "https_proxy=http://a:b@proxy:3128";
+  EXPECT_TRUE(HasMaskedLogin(masked));
+  EXPECT_EQ(UnmaskedProxy(masked, {"", variables}), "http://a:b@proxy:3128");
+  EXPECT_EQ(
+      UnmaskedProxy(masked, {R"({"proxies":{"https-proxy":"http://c:d@proxy:3128"}})", variables}),
+      "http://c:d@proxy:3128");
+  EXPECT_EQ(UnmaskedProxy(masked, {"", "HTTPS_PROXY=http://a:b@other:3128"}), masked);
 }
 
 TEST(ImageApiTest, ARegistryIsInsecureOnlyIfTheEngineSaysSo) {

@@ -105,6 +105,18 @@ const model::Shared<ServiceSpec>* FindStored(const model::Release* current,
   return found != current->application.services.end() ? &found->second : nullptr;
 }
 
+// Returns "HOST with Docker VERSION".
+std::optional<std::string> HostWithEngineBefore(const model::ClusterView& view, int min_major) {
+  for (const auto& [name, host] : view.hosts()) {
+    const std::string version = host.info && host.info->engine ? host.info->engine->version : "";
+    int major = 0;
+    if (absl::SimpleAtoi(version.substr(0, version.find('.')), &major) && major < min_major) {
+      return absl::StrCat(name, " with Docker ", version);
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& view,
@@ -140,20 +152,21 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
 void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,
                        const model::ApplicationSpec& application) {
   constexpr int kHasAnnotations = 24;
-  const auto old = absl::c_find_if(view.hosts(), [](const auto& entry) {
-    const std::optional<model::HostInfo>& info = entry.second.info;
-    const std::string version = info && info->engine ? info->engine->version : "";
-    int major = 0;
-    return absl::SimpleAtoi(version.substr(0, version.find('.')), &major) &&
-           major < kHasAnnotations;
-  });
-  if (old == view.hosts().end()) return;
+  constexpr int kHasStartInterval = 25;
+  const auto without_annotations = HostWithEngineBefore(view, kHasAnnotations);
+  const auto without_start_interval = HostWithEngineBefore(view, kHasStartInterval);
   for (const auto& [name, spec] : application.services) {
-    if (spec->annotations.empty()) continue;
-    context.Report(
-        KeyIgnored{name, absl::StrCat("`annotations` need Docker ", kHasAnnotations,
-                                      " or later, and have no effect on ", old->first,
-                                      " with Docker ", old->second.info->engine->version)});
+    if (without_annotations && !spec->annotations.empty()) {
+      context.Report(KeyIgnored{
+          name, absl::StrCat("`annotations` need Docker ", kHasAnnotations,
+                             " or later, and have no effect on ", *without_annotations)});
+    }
+    if (without_start_interval && spec->healthcheck && spec->healthcheck->start_interval) {
+      context.Report(
+          KeyIgnored{name, absl::StrCat("`start_interval` needs Docker ", kHasStartInterval,
+                                        " or later; on ", *without_start_interval,
+                                        ", the first check comes after a whole `interval`")});
+    }
   }
 }
 

@@ -71,6 +71,13 @@ class PullReader {
   std::map<std::string, std::pair<int64_t, int64_t>> layers_;  // bytes done and in total
 };
 
+absl::Status PullFailure(const std::string& error) {
+  // An engine that does not know a layer's compression takes the layer for a plain archive.
+  if (!absl::StrContains(error, "invalid tar header")) return absl::UnknownError(error);
+  return absl::UnknownError(
+      error + "; if the image is compressed with zstd, this host needs Docker 23 or later");
+}
+
 absl::Time TimeOrEpoch(const std::string& text) {
   absl::Time time;
   if (!absl::ParseTime(absl::RFC3339_full, text, &time, nullptr)) return absl::UnixEpoch();
@@ -218,7 +225,7 @@ Operation<client::Done> PullImage(const std::string& image, const PullOptions& o
   request.take = [reader](std::string_view part) { reader->Add(part); };
   return {std::move(request), [reader](const Reply& reply) -> absl::StatusOr<client::Done> {
             KEELSON_TRY(StatusOf(reply));
-            if (!reader->error().empty()) return absl::UnknownError(reader->error());
+            if (!reader->error().empty()) return PullFailure(reader->error());
             return client::Done();
           }};
 }

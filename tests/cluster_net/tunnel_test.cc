@@ -44,6 +44,11 @@ class TunnelTest : public ::testing::Test {
   NetworkState state_ = ExampleState();
 };
 
+TEST_F(TunnelTest, WgReadsThePrivateKeyFromItsInput) {
+  state_.tunnel->own->public_key = KeyOfHost('4');
+  EXPECT_EQ(ChangesAt(1000), "private-key /dev/stdin");
+}
+
 TEST_F(TunnelTest, TheEndpointOfANatStaysForAsLongAsTheSessionLasts) {
   EXPECT_EQ(ChangesAt(1179), "");
   EXPECT_EQ(ChangesAt(1180), "peer H3 endpoint 192.168.1.10:7700 persistent-keepalive 25");

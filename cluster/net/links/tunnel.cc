@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "base/files.h"
 #include "base/json_value.h"
 #include "base/try.h"
 #include "base/view.h"
@@ -106,8 +107,11 @@ absl::Status ConfigureTunnel(Commands& commands, const Interfaces& interfaces,
   if (!lines.empty()) status = commands.Run({"ip", "-force", "-batch", "-"}, lines).status();
   std::vector<std::string> words = WireGuardChanges(state, device, absl::Now());
   if (words.empty()) return status;
+  absl::StatusOr<std::string> private_key = std::string();
+  if (words[0] == "private-key") private_key = ReadFileContent(state.tunnel->key_file);
+  KEELSON_TRY(private_key.status());
   words.insert(words.begin(), {"wg", "set", name});
-  const absl::Status set = commands.Run(words, "").status();
+  const absl::Status set = commands.Run(words, *private_key).status();
   if (set.ok()) return status;
   if (absl::StrContains(set.message(), "Address already in use")) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -147,7 +151,8 @@ std::vector<std::string> WireGuardChanges(const NetworkState& state, const Tunne
   const auto add = [&words](std::initializer_list<std::string> more) {
     words.insert(words.end(), more);
   };
-  if (device.public_key != own.public_key) add({"private-key", state.tunnel->key_file});
+  // AppArmor's profile for wg allows no file outside /etc/wireguard.
+  if (device.public_key != own.public_key) add({"private-key", "/dev/stdin"});
   if (device.port != absl::StrCat(own.port)) add({"listen-port", absl::StrCat(own.port)});
   const std::map<std::string, TunnelDevice::Peer> desired = DesiredPeers(state);
   for (const auto& [key, peer] : device.peers) {

@@ -228,6 +228,20 @@ void AddFailedRelease(const model::AppId& app, const model::RolloutStatus& rollo
                  .why = rollout.message});
 }
 
+// The release is not at fault, and the problems of its services normally have the cause. The alert
+// waits, because the status is still the old one just after the services have recovered.
+Problem FailedChange(const model::AppId& app, const model::RolloutStatus& rollout) {
+  return {.kind = Kind::kReleaseFailed,
+          .app = app,
+          .subject = absl::StrCat("application ", app.str(), ", release ", rollout.release),
+          .cause = absl::StrCat("the last change of ", app.str(), " has failed: ", rollout.message),
+          .advice = "Remove the cause, and repeat the change.",
+          .occurrence = rollout.attempt,
+          .what = "has a change that failed",
+          .why = rollout.message,
+          .alert_after = InfoOf(Kind::kServiceDown).alert_after};
+}
+
 void AddFailedJobs(const model::ClusterView& view, Problems& out) {
   for (const auto& [key, job] : view.records().Of<model::ScheduleStatus>()) {
     const model::JobRun* const run = job.LastFailure();
@@ -284,10 +298,10 @@ Problems ServiceProblemsOf(const model::ClusterView& view, const model::AppId& a
   if (found == view.apps().end() || !found->second.desired) return problems;
   const model::AppView& records = found->second;
   const model::RolloutStatus rollout = records.status.value_or(model::RolloutStatus());
-  AddFailedRelease(app, rollout, problems);
+  const model::Release* const active = ActiveReleaseOf(records);
+  if (!rollout.is_degraded() || active == nullptr) AddFailedRelease(app, rollout, problems);
   if (kMutantReadyReleaseTrusted && rollout.step == RolloutStep::kReady) return problems;
 
-  const model::Release* const active = ActiveReleaseOf(records);
   const auto* const application = active != nullptr ? &active->application : records.application();
   if (application == nullptr) return problems;
   auto slots = SlotsByService(view, app);
@@ -304,6 +318,7 @@ Problems ServiceProblemsOf(const model::ClusterView& view, const model::AppId& a
     if (problems.size() > before || spec->create_only) continue;
     if (auto down = check.Down()) problems.push_back(*std::move(down));
   }
+  if (rollout.is_degraded() && problems.empty()) problems.push_back(FailedChange(app, rollout));
   return problems;
 }
 

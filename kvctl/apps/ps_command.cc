@@ -146,6 +146,7 @@ void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answe
   if (status && status->step == model::RolloutStatus::Step::kReady && health.degraded()) {
     step = "degraded";
   }
+  if (status && status->is_degraded()) step = "degraded";
   const int64_t release = status ? status->release : 0;
   std::string counts = absl::StrCat(health.serving, " of ", health.expected, " ready");
   if (health.completed > 0) absl::StrAppend(&counts, ", ", health.completed, " completed");

@@ -27,7 +27,8 @@ Answer ReleasesTable(const control::ReleaseHistory& history) {
     std::string text = number == status.good ? "was good" : "";
     if (never_ready && number != history.latest.release) text = "never ready";
     if (number == status.good && number > status.release) text = "partial rollback";
-    if (number == status.release) text = model::StepName(status.step);
+    if (number == status.release)
+      text = status.is_degraded() ? "degraded" : model::StepName(status.step);
     answer.rows.push_back(
         {std::to_string(number), AgeOf(created), author, text, ShortCommit(commit.value_or(""))});
     releases.Raw(JsonObject()

@@ -100,6 +100,7 @@ JsonObject AppJson(const model::ClusterView& view, const model::AppId& app,
   if (!view.apps().contains(app)) return object.Text("step", "orphaned");
   const auto status = view.apps().at(app).status.value_or(model::RolloutStatus());
   return object.Text("step", model::StepName(status.step))
+      .Bool("degraded", status.is_degraded())
       .Int("release", status.release)
       .SomeInt("good", status.good.value_or(0))
       .SomeInt("since", status.since)

@@ -2,6 +2,7 @@
 #include "cluster/events/alerts.h"
 #include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/event.h"
 #include "cluster/status/problem.h"
 #include "tests/schedule/data_fixture.h"
 
@@ -291,6 +292,31 @@ TEST_F(ProblemsTest, AdviceKeepsADamagedVolumeRecordAndQuotesItsKey) {
   cluster_.PutUnreadable(model::VolumeKey("a b;c"), "{");
   EXPECT_THAT(status::ProblemsOf(cluster_.view(), 0).at(0).advice,
               HasSubstr("do not delete it. `kvctl get '" + model::VolumeKey("a b;c") + "' --rev"));
+}
+
+TEST_F(ProblemsTest, AStartThatFailsBesideALostHostDoesNotBlameTheRelease) {
+  Up(Service("api", "", On("h1")) + "," + Service("db", "", On("h2")));
+  Lose("h2");
+  Edit([](model::DesiredState&) {});
+  Report({.health = model::Health::kFailing});
+  cluster_.Step();
+  ASSERT_TRUE(cluster_.StatusOf("shop").is_degraded());
+  EXPECT_THAT(Ids(), ElementsAre("host-lost/host h2", "service-failing/service shop/api",
+                                 "service-unplaced/service shop/db"));
+}
+
+TEST_F(ProblemsTest, AFailedFirstReleaseIsOneEventForEachAttempt) {
+  const std::string key = RolloutStatusKey(model::AppId("shop"));
+  const auto fail = [&](int64_t attempt, const std::string& message) {
+    cluster_.Put(key, ToJson(model::RolloutStatus{.step = model::RolloutStatus::Step::kFailed,
+                                                  .release = 1,
+                                                  .attempt = attempt,
+                                                  .message = message}));
+    return EventOf(cluster_.view(), model::ParseKey(key).value()).value();
+  };
+  const model::Event first = fail(0, "exited 4 times");
+  EXPECT_TRUE(Repeats(first, fail(0, "exited with code 3, restarting")));
+  EXPECT_FALSE(Repeats(first, fail(1, "exited 4 times")));
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ export function dots(tasks) {
 // Returns the level and its text.
 export function appStatus(app) {
   const isDegraded = app.serving < app.expected && ["ready", "undone"].includes(app.step);
-  return isDegraded ? ["bad", "degraded"] : STEPS[app.step];
+  return isDegraded || app.degraded ? ["bad", "degraded"] : STEPS[app.step];
 }
 
 export function groupBy(items, keyOf) {

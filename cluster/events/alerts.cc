@@ -18,7 +18,9 @@ bool MayStillHold(const model::StoredEvent& alert, const model::ClusterView& vie
   if (alert.alert == InfoOf(status::Kind::kMemberDown).name) return !observed.members;
   if (alert.subject.starts_with(kHostSubject)) {
     const auto host = view.hosts().find(alert.subject.substr(kHostSubject.size()));
-    if (host == view.hosts().end() || host->second.drained()) return false;
+    const bool outlasts_drain = alert.alert == InfoOf(status::Kind::kDiskLow).name ||
+                                alert.alert == InfoOf(status::Kind::kProxyDown).name;
+    if (host == view.hosts().end() || (host->second.drained() && !outlasts_drain)) return false;
     return !host->second.unreadable.empty() || (host->second.info && !host->second.live);
   }
   const auto app = view.apps().find(alert.app.value_or(model::AppId()));

@@ -104,8 +104,9 @@ void AddHostProblems(const model::ClusterView& view, model::Millis now, Problems
       out.push_back(OnHost(Kind::kTunnel, name, message, "`kvctl tunnel status` lists all hosts."));
       if (mode == model::TunnelMode::kOn) out.back().severity = Severity::kFailure;
     }
-    // A drained host is expected to go down.
-    for (size_t i = first; i < out.size(); ++i) out[i].quiet |= host.drained();
+    // A drained host is expected to go down. While it runs, it keeps data and serves routes.
+    for (size_t i = first; i < out.size() && host.drained(); ++i)
+      out[i].quiet |= out[i].kind != Kind::kDiskLow && out[i].kind != Kind::kProxyDown;
   }
 }
 

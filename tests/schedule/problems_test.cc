@@ -319,5 +319,15 @@ TEST_F(ProblemsTest, AFailedFirstReleaseIsOneEventForEachAttempt) {
   EXPECT_FALSE(Repeats(first, fail(1, "exited 4 times")));
 }
 
+TEST_F(ProblemsTest, ADrainedHostAlertsForItsDiskAndProxyButNotForItsShutdown) {
+  cluster_.Settings("h2", {.availability = model::Availability::kDrained});
+  SetDiskLow(true);
+  cluster_.Put(model::KeyFor<model::IngressReport>({.scope = "h2"}),
+               model::EncodeText(model::IngressReport{.error = "no program"}));
+  EXPECT_THAT(AlertsWithin(40), ElementsAre("+disk-low/host h2", "+proxy-down/host h2"));
+  cluster_.Lose("h2");
+  EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
 }  // namespace
 }  // namespace keelson::testing

@@ -95,6 +95,10 @@ std::string AdviceOnUnknownOutcome(absl::string_view text) {
     return "The agent did not receive this request; any earlier steps of the command remain in "
            "effect. `kvctl node ls` shows the hosts' status.";
   }
+  if (absl::StartsWith(text, "no quorum of the store responds")) {
+    return "Only the wait has failed. A stored change continues once the quorum returns; `kvctl "
+           "doctor` shows which members respond.";
+  }
   if (IsAboutHost(text)) {
     return "The host may have received the request. Check `kvctl node ls` and `kvctl ps` before "
            "you repeat a change.";

@@ -2,7 +2,10 @@
 #include "cluster/control/waits/cluster_watch.h"
 
 #include "client/keelson/internal/core.h"
+#include "cluster/control/apps/schedules.h"
 #include "cluster/control/hosts/drain.h"
+#include "cluster/control/hosts/tunnel.h"
+#include "cluster/control/routes/certificates.h"
 #include "tests/control/control_fixture.h"
 
 namespace keelson::control {
@@ -101,6 +104,19 @@ TEST_F(ClusterWatchTest, ADrainHasNoTimeoutWhileAReplacementStarts) {
   Value(DrainHost(context_, host, Force::kNo));
   RunUntil([this] { return rules_.truth().TasksOf(shop_).size() == 2; });
   EXPECT_TRUE(status::Drained(rules_.truth(), host, context_.now()) == GoalState(UnderWay()));
+}
+
+TEST_F(ClusterWatchTest, AChangeThatWasNeverSentHasFailedForCertain) {
+  for (const size_t member : {1U, 2U}) cluster_.members()[member]->Pause();
+  Pass(5);
+  for (const absl::Status& error : {Await(StartRun(context_, {shop_, "job"})).status(),
+                                    Await(RenewCertificate(context_, "shop.test")).status(),
+                                    Await(EnableTunnel(context_, {})).status()}) {
+    EXPECT_THAT(error.ToString(), HasSubstr("no quorum"));
+    EXPECT_EQ(client::OutcomeOf(error), client::Outcome::kFailed);
+  }
+  for (const size_t member : {1U, 2U}) cluster_.members()[member]->Resume();
+  Pass(30);
 }
 
 }  // namespace

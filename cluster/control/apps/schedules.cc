@@ -24,16 +24,19 @@ absl::StatusOr<model::JobRun> FindRun(const model::ClusterView& view, const AppI
 
 Future<std::string> StartRun(const Context& context, ServiceId service) {
   std::string name;
+  bool has_written = false;
   const auto stored = [&](const model::ClusterView& view) -> Future<GoalState> {
     const auto change = jobs::StartNow(view, service, context.now());
     if (absl::IsAborted(change.status())) co_return UnderWay();  // The last run is stopping.
     if (!change.ok()) co_return Refused(change.status());
     name = change->status.value().runs.back().name;
+    has_written = true;
     KEELSON_AWAIT_VALUE(result, context.client.kv().CommitAsync(jobs::TxnOf(*change, view)));
     co_return ReachedIf(result.succeeded);
   };
   ClusterWatch watch(context, service.app);
-  KEELSON_AWAIT_OK(watch.WaitFor(stored));
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(stored));
+  if (!waited.ok()) co_return has_written ? waited.status() : Refused(waited.status());
   co_return name;
 }
 

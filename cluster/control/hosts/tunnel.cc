@@ -28,6 +28,7 @@ Future<TunnelState> SwitchTunnel(const Context& context, TunnelMode goal, Tunnel
   const client::EventLoop::Instant deadline = loop.Now() + wait.timeout;
   const std::string key = model::TunnelSetting::kKeys;
   std::optional<TunnelState> reported;
+  bool has_written = false;
   const auto switched = [&](const model::ClusterView& view) -> Future<GoalState> {
     TunnelState state = TunnelStateOf(view);
     if (const std::optional<TunnelMode> next = NextTunnelMode(view, state, goal)) {
@@ -35,6 +36,7 @@ Future<TunnelState> SwitchTunnel(const Context& context, TunnelMode goal, Tunnel
       client::Txn txn;
       txn.If(client::Compare::ModRevision(key).Equals(view.RevisionOf(key)))
           .Then(client::Op::Put(key, value));
+      has_written = true;
       KEELSON_AWAIT_OK(context.client.kv().CommitAsync(txn));
       co_return UnderWay();
     }
@@ -43,7 +45,8 @@ Future<TunnelState> SwitchTunnel(const Context& context, TunnelMode goal, Tunnel
     co_return UnderWay{.timeout = wait.timeout};
   };
   ClusterWatch watch(context);
-  KEELSON_AWAIT_OK(watch.WaitFor(switched, {.needs_scheduler = false}));
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(switched, {.needs_scheduler = false}));
+  if (!waited.ok()) co_return has_written ? waited.status() : Refused(waited.status());
   co_return TunnelStateOf(watch.view());
 }
 

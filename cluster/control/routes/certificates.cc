@@ -59,6 +59,7 @@ Future<Done> RemoveCertificate(const Context& context, std::string name) {
 Future<model::Certificate> RenewCertificate(const Context& context, std::string name) {
   int64_t asked_at = 0;
   model::Certificate record;
+  bool has_written = false;
   const auto renewed = [&](const model::ClusterView& view) -> Future<GoalState> {
     const auto* const stored =
         view.records().Find<model::Certificate>({CertificateNameFor(view, name)});
@@ -70,6 +71,7 @@ Future<model::Certificate> RenewCertificate(const Context& context, std::string 
     if (asked_at != 0 && stored->error) co_return absl::FailedPreconditionError(*stored->error);
     record = *stored;
     if (asked_at != 0) co_return ReachedIf(!record.renew);
+    has_written = true;
     record.renew = true;
     record.retry_at = 0;
     record.error.reset();
@@ -79,7 +81,8 @@ Future<model::Certificate> RenewCertificate(const Context& context, std::string 
     co_return UnderWay();
   };
   ClusterWatch watch(context);
-  KEELSON_AWAIT_OK(watch.WaitFor(renewed));
+  KEELSON_AWAIT_RESULT(waited, watch.WaitFor(renewed));
+  if (!waited.ok()) co_return has_written ? waited.status() : Refused(waited.status());
   co_return record;
 }
 

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/app_ranges.h"
+#include "cluster/control/data/project_data.h"
 #include "cluster/control/deploy/port_assignment.h"
 #include "cluster/ingress/labels.h"
 #include "cluster/ingress/routes.h"
@@ -36,15 +38,24 @@ bool NeedsFreePort(const model::ClusterView& view, const model::ApplicationSpec&
   });
 }
 
-// Such a service is down until its next host has the image, so the forecast must be exact.
-bool StopsFirstAndMayMove(const model::ClusterView& view,
-                          const model::ApplicationSpec& application) {
-  return absl::c_any_of(application.services, [&](const auto& service) {
-    const ServiceId id{application.name, service.first};
-    return DesiredService(view, id) != nullptr &&
-           schedule::ServiceOf(id.name, service.second).stop_first &&
-           model::DataOf({id, 1}, *service.second, application.volumes).empty();
-  });
+// After a wrong forecast, the right host fetches the image while the old container still serves.
+// That is not enough for a service that stops first, or for the first copy of a project's data.
+bool NeedsExactForecast(const model::ClusterView& view, const model::ApplicationSpec& application) {
+  const auto ties_to_host = [&view](const model::DataMount& mount) {
+    return !mount.ephemeral && ValidRecordOf(view, mount.name).has_value();
+  };
+  const auto is_uploaded = [](const model::DataMount& mount) {
+    return mount.kind == model::DataKind::kProjectDirectory;
+  };
+  for (const auto& [name, spec] : application.services) {
+    const ServiceId id{application.name, name};
+    const std::vector<model::DataMount> data = model::DataOf({id, 1}, *spec, application.volumes);
+    if (IsGlobal(*spec) || absl::c_any_of(data, ties_to_host)) continue;
+    if (absl::c_any_of(data, is_uploaded)) return true;
+    if (DesiredService(view, id) != nullptr && schedule::ServiceOf(name, spec).stop_first)
+      return true;
+  }
+  return false;
 }
 
 // The resources that the application has not been granted, and the volumes of its new mounts.
@@ -80,6 +91,62 @@ bool MayHaveOtherUsers(const model::ClusterView& view, const AppId& app,
          absl::c_any_of(view.records().Of<model::Share>(), shares);
 }
 
+// Whether nothing suggests that another application has claimed the resource.
+bool SeemsUnclaimed(const model::ClusterView& view, const AppId& app, const model::ResourceId& id) {
+  using Kind = model::ResourceId::Kind;
+  const auto has_volume = [&id](const auto& host) {
+    return host.second.info && host.second.info->HasVolume(id.name);
+  };
+  const auto has_domain = [&id](const auto& route) { return route.second.spec.host == id.name; };
+  switch (id.kind) {
+    case Kind::kVolume:
+      return id.name.starts_with(app.str() + "_") &&
+             !view.resources().volumes().contains(id.name) &&
+             absl::c_none_of(view.hosts(), has_volume);
+    case Kind::kNetwork:  // A guest inherits any other network after a `down` of its owner.
+      return id.name == app.str() + "_default";
+    case Kind::kDomain:
+      return absl::c_none_of(view.records().Of<model::Route>(), has_domain);
+    case Kind::kService:
+      break;
+  }
+  return id.name.starts_with(app.str() + "-");
+}
+
+// If this misses a claim, no share is stored, and the scheduler refuses the release. The next
+// deployment then reads all claims.
+Future<bool> NeedsAllClaims(const Context& context, const model::ClusterView& view,
+                            const AppId& app, const model::ResourceIds& uses) {
+  const model::Release* const current = DesiredRelease(view, app);
+  model::ResourceIds asked;
+  if (current != nullptr) asked = ResourcesOf(app, current->application);
+  const client::GetOptions count{.count_only = true};
+  for (const model::ResourceId& id : uses) {
+    if (asked.contains(id) || !SeemsUnclaimed(view, app, id)) co_return true;
+    if (id.kind != model::ResourceId::Kind::kVolume) continue;
+    // With an existing share, the scheduler would admit a second writer.
+    const KeyRange range = KeyRange::Glob(absl::StrCat(model::Share::kKeys, id.ToString(), "/*"));
+    KEELSON_AWAIT_RESULT(shares, context.client.kv().GetAsync(range, count));
+    if (!shares.ok() || shares->count > 0) co_return true;
+  }
+  co_return false;
+}
+
+// Both `shop` and `shop-eu` may have a service that is listed as `shop-eu-web`.
+std::vector<KeyRange> ClaimsOfNamesakes(const AppId& app, const model::ResourceIds& uses) {
+  std::set<std::string> seen = {app.str()};
+  std::vector<KeyRange> ranges;
+  for (const model::ResourceId& id : uses) {
+    for (size_t end = 1; end < id.name.size(); ++end) {
+      if (id.name[end] != '-' && id.name[end] != '_') continue;
+      const std::string other = id.name.substr(0, end);
+      if (seen.insert(other).second)
+        ranges.push_back(KeyRange::Key(model::KeyFor<model::Claims>({other})));
+    }
+  }
+  return ranges;
+}
+
 // The claims lack the deployments that the scheduler has not seen, which are normally the newest.
 // If an older one is missed, no share is stored for it, and the scheduler refuses one of the two.
 Future<bool> AreClaimsCurrent(const Context& context, int64_t revision) {
@@ -109,7 +176,7 @@ Future<bool> LoadWithoutOthers(const Context& context, model::ApplicationSpec ap
   KEELSON_AWAIT_OK(reader->Load(ClusterReader::Extent::kApp));
   const model::ClusterView& view = reader->view();
   if (view.records().Find<model::OwnershipState>({}) == nullptr ||
-      NeedsFreePort(view, application) || StopsFirstAndMayMove(view, application))
+      NeedsFreePort(view, application) || NeedsExactForecast(view, application))
     co_return false;
   if (IngressSettingOf(view).labels && !ingress::AddRoutesOfLabels(&application).ok())
     co_return false;
@@ -118,9 +185,13 @@ Future<bool> LoadWithoutOthers(const Context& context, model::ApplicationSpec ap
   std::vector<KeyRange> ranges = RangesNamedBy({&application});
   if (ingress::PublishesWebPort(application))
     ranges.push_back(KeyRange::Prefix(cluster_keys::kRoutes));
-  if (!uses.empty()) ranges.push_back(KeyRange::Prefix(model::Claims::kKeys));
   KEELSON_AWAIT_OK(reader->Add(std::move(ranges)));
   if (uses.empty()) co_return true;
+
+  std::vector<KeyRange> claims = ClaimsOfNamesakes(application.name, uses);
+  KEELSON_AWAIT_VALUE(needs_all, NeedsAllClaims(context, view, application.name, uses));
+  if (needs_all) claims.assign(1, KeyRange::Prefix(model::Claims::kKeys));
+  KEELSON_AWAIT_OK(reader->Add(std::move(claims)));
   for (const model::ResourceId& id : uses) {
     if (id.kind == model::ResourceId::Kind::kVolume &&
         MayHaveOtherUsers(view, application.name, id))

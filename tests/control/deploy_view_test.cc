@@ -105,5 +105,34 @@ TEST_F(DeployViewTest, TheViewHasOnlyTheRoutesOfThePackagesDomains) {
   EXPECT_EQ(view.records().Find<model::Route>({"blog.test"}), nullptr);
 }
 
+TEST_F(DeployViewTest, AFirstDeploymentWithItsOwnNamesDownloadsAtMostTwiceAsMuch) {
+  const size_t alone = BytesOfUp(Database("shop", "shop_rows"));
+  AddIdleApplications(200);
+  EXPECT_LE(BytesOfUp(Database("blog", "blog_rows")), 2 * alone);
+}
+
+TEST_F(DeployViewTest, AWriterOfAVolumeThatIsNamedAfterTheNewApplicationCounts) {
+  Up(Database("shop", "blog_rows"));
+  AddIdleApplications(25);
+  EXPECT_THAT(RefusalOf(Database("blog", "blog_rows")), HasSubstr("shop/db writes to the volume"));
+}
+
+TEST_F(DeployViewTest, TheFirstCopyOfAProjectsDataGetsAnExactForecast) {
+  AddIdleApplications(25);
+  compose::Package package = Database("shop", "shop_rows");
+  ASSERT_FALSE(Value(ReadForDeployment(context_, package)).apps().contains(AppId("idle0")));
+  model::ServiceSpec db = *package.application.services.at("db");
+  db.mounts.at(0).type = model::MountType::kData;
+  package.application.services["db"] = db;
+  EXPECT_TRUE(Value(ReadForDeployment(context_, package)).apps().contains(AppId("idle0")));
+}
+
+TEST_F(DeployViewTest, AServiceThatStopsFirstAndLeavesItsDataGetsAnExactForecast) {
+  Up(Database("shop", "shop_rows"));
+  AddIdleApplications(25);
+  const compose::Package package = Database("shop", "shop_new");
+  EXPECT_TRUE(Value(ReadForDeployment(context_, package)).apps().contains(AppId("idle0")));
+}
+
 }  // namespace
 }  // namespace keelson::control

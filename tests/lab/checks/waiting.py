@@ -44,9 +44,20 @@ def add_idle_applications(lab: Lab) -> None:
     wait_until("the scheduler has admitted all", lambda: len(lab.kvctl(*claims).stdout.split()) == 200, 60, 1)
 
 
-@check("download-bound", "beside 200 applications, `up` downloads at most twice as much as alone", spoils=True)
+def add_foreign_volumes(lab: Lab) -> None:
+    """Gives each of the three hosts 17 volumes."""
+    names = [f"rows{number}" for number in range(17)]
+    mounts = json.dumps([f"{name}:/{name}" for name in names])
+    volumes = json.dumps({name: {} for name in names})
+    for host in lab.hosts:
+        services = f"  db: {{<<: *base, volumes: {mounts}, {on(host.name)}}}\nvolumes: {volumes}\n"
+        Project(lab, f"data{host.name}", services).up()
+
+
+@check("download-bound", "beside 200 applications and 51 volumes, `up` downloads at most twice as much", spoils=True)
 def download_bound(lab: Lab, _: int) -> str:
     alone = downloads(lab, "shop", 8080)
+    add_foreign_volumes(lab)
     add_idle_applications(lab)
     beside = downloads(lab, "blog", 8081)
     result = f"bytes of a first up and an update: {alone} alone, {beside} beside the others"

@@ -137,8 +137,10 @@ std::string CertificateNameFor(const ClusterView& view, const std::string& host)
 }
 
 const PortClaim* ClaimOfWebPorts(const ClusterView& view) {
-  for (const auto& [port, claim] : view.resources().ports()) {
-    if (port.id.protocol == "tcp" && (port.id.number == 80 || port.id.number == 443)) return &claim;
+  const auto& ports = view.resources().ports();
+  for (const PortId& id : {PortId{80}, PortId{443}}) {
+    const auto first = ports.lower_bound(ClusterPort{id, ""});
+    if (first != ports.end() && first->first.id == id) return &first->second;
   }
   return nullptr;
 }

@@ -1,6 +1,6 @@
 // The problems of routes and certificates.
 #include <algorithm>
-#include <span>
+#include <map>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/model/route_health.h"
@@ -10,24 +10,45 @@ namespace keelson::status {
 namespace {
 
 // The alert of a route follows that of its service or of the proxies, if either has a problem.
-void FollowCause(std::span<const Problem> causes, Problem& route) {
-  for (const Problem& cause : causes) {
-    if (cause.kind == Kind::kProxyDown) {
-      route.group = "routes through " + cause.host;
-      route.alert_after = InfoOf(route.kind).alert_after;
-    } else if (cause.service == route.service && cause.app == route.app) {
-      if (cause.group) route.group = "routes to " + *cause.group;
-      route.alert_after = std::max(route.alert_after, cause.alert_after);
+class RouteCauses {
+ public:
+  explicit RouteCauses(const Problems& problems) {
+    for (const Problem& cause : problems) {
+      if (cause.kind == Kind::kProxyDown) failed_proxy_ = cause.host;
+      if (!cause.app) continue;
+      OfService& known = services_[{*cause.app, cause.service}];
+      if (cause.group) known.group = cause.group;
+      known.alert_after = std::max(known.alert_after, cause.alert_after);
     }
   }
-}
+
+  void Follow(const model::ServiceId& service, Problem& route) const {
+    if (failed_proxy_) {
+      route.group = "routes through " + *failed_proxy_;
+      route.alert_after = InfoOf(route.kind).alert_after;
+    }
+    const auto found = services_.find(service);
+    if (found == services_.end()) return;
+    const OfService& cause = found->second;
+    if (cause.group) route.group = "routes to " + *cause.group;
+    route.alert_after = std::max(route.alert_after, cause.alert_after);
+  }
+
+ private:
+  struct OfService {
+    std::optional<std::string> group;
+    model::Millis alert_after = 0;
+  };
+  std::optional<std::string> failed_proxy_;
+  std::map<model::ServiceId, OfService> services_;
+};
 
 }  // namespace
 
 void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problems& out) {
   using Trouble = model::RouteProblem::Kind;
   constexpr model::Millis kDay = 86'400'000;
-  const size_t causes = out.size();
+  const RouteCauses causes(out);
   for (const model::RouteState& state : RouteStatesOf(view, std::nullopt, now)) {
     if (!state.problem) continue;
     out.push_back(
@@ -42,7 +63,7 @@ void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problem
              state.problem->kind == Trouble::kBroken ? Severity::kFailure : Severity::kWarning,
          .why = state.problem->message});
     if (state.problem->kind == Trouble::kPending) out.back().alert_after = kSlowWorkAlertAfter;
-    FollowCause({out.data(), causes}, out.back());
+    causes.Follow({state.route.app, state.route.service}, out.back());
   }
 
   std::set<std::string> names;  // A wildcard serves several routes.

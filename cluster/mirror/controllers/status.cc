@@ -65,8 +65,10 @@ MirrorStatus StateOf(const model::ClusterView& view, const std::string& name,
 
 class MirrorWarnings {
  public:
-  MirrorWarnings(const model::ClusterView& view, const std::string& name, std::vector<Warning>& out)
+  MirrorWarnings(const model::ClusterView& view, const std::string& name,
+                 const std::vector<Conversion>& conversions, std::vector<Warning>& out)
       : view_(view),
+        conversions_(conversions),
         name_(name),
         mirror_(*FindMirror(view, name)),
         primary_(FindMirrorReport(view, name, mirror_.primary)),
@@ -108,8 +110,9 @@ class MirrorWarnings {
   }
 
   bool AwaitsVolumes() const {
-    return absl::c_any_of(PendingConversions(view_), [this](const Conversion& one) {
-      return one.into_mirror && !one.error && OpenMirrorOf(view_, one.app, one.host) == name_;
+    return absl::c_any_of(conversions_, [this](const Conversion& one) {
+      return one.app == mirror_.app && one.into_mirror && !one.error &&
+             OpenMirrorOf(view_, one.app, one.host) == name_;
     });
   }
 
@@ -221,6 +224,7 @@ class MirrorWarnings {
   }
 
   const model::ClusterView& view_;
+  const std::vector<Conversion>& conversions_;
   const std::string& name_;
   const model::Mirror& mirror_;
   const model::MirrorReport* const primary_;
@@ -317,11 +321,12 @@ std::optional<model::Verification> LastVerification(const model::ClusterView& vi
 
 std::vector<Warning> WarningsIn(const model::ClusterView& view) {
   std::vector<Warning> warnings;
+  const std::vector<Conversion> conversions = PendingConversions(view);
   for (const auto& [key, mirror] : view.records().Of<model::Mirror>()) {
-    if (mirror.formatted && !mirror.removed) MirrorWarnings(view, key.name, warnings).AddAll();
+    if (mirror.formatted && !mirror.removed)
+      MirrorWarnings(view, key.name, conversions, warnings).AddAll();
   }
-  for (const Conversion& conversion : PendingConversions(view))
-    warnings.push_back(WarningOf(view, conversion));
+  for (const Conversion& conversion : conversions) warnings.push_back(WarningOf(view, conversion));
   for (const auto& [id, app] : view.apps()) {
     if (app.desired && app.desired->copies == 2) AddUnmirrored(view, id, warnings);
   }

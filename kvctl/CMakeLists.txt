@@ -6,7 +6,7 @@ if(KEELSON_WITH_GRPC)
     SRCS
       cli/addresses.cc cli/discovery.cc cli/flags.cc cli/http_get.cc cli/limits.cc
       cli/password.cc cli/profile.cc cli/profile_edit.cc cli/progress.cc cli/report.cc
-      cli/settings.cc cli/stop.cc cli/text_input.cc
+      cli/settings.cc cli/ssh_route.cc cli/stop.cc cli/text_input.cc
       output/table.cc output/text.cc output/writer_fields.cc output/writer_json.cc
       output/writer_simple.cc output/writer_table.cc output/yaml.cc
       keys/delete_in_parts.cc keys/diff_command.cc keys/history_command.cc keys/kv_arguments.cc keys/kv_commands.cc
@@ -31,7 +31,7 @@ if(KEELSON_WITH_GRPC)
       compose/command_line.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
       compose/project_verbs.cc compose/records.cc compose/reference.cc compose/verbs.cc
     DEPS kvctl_store)
-  keelson_library(kvctl_setup SRCS setup/commands.cc setup/session.cc DEPS kvctl_store keelson_setup)
+  keelson_library(kvctl_setup SRCS setup/commands.cc setup/gateway.cc setup/session.cc DEPS kvctl_store keelson_setup)
   add_subdirectory(apps)
   keelson_library(kvctl_services
     SRCS services/ambassador.cc services/ambassador_command.cc services/live_sources.cc services/network_commands.cc

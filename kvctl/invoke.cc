@@ -4,13 +4,16 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_replace.h"
 #include "base/escape.h"
+#include "client/keelson/detour.h"
 #include "client/keelson/identity.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/cluster_choice.h"
 #include "kvctl/output/text.h"
+#include "kvctl/setup/gateway.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -45,6 +48,14 @@ std::string InFlags(const std::string& message) {
                                        {"tls.key_file", "--key"}});
 }
 
+ExitCode ReportNoConnection(const Environment& environment, const absl::Status& status,
+                            const char* advice) {
+  const std::string what(status.message());
+  if (absl::IsInvalidArgument(status)) return UsageError(environment, what, "help flags");
+  *environment.err << "kvctl: " << EscapeMessage(what) << "\n" << advice << "\n";
+  return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
+}
+
 }  // namespace
 
 ExitCode UsageError(const Environment& environment, const std::string& what,
@@ -57,14 +68,16 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
                     const Environment& environment) {
   const auto endpoints = ResolveEndpoints(flags);
   if (!endpoints.ok()) {
-    const std::string what(endpoints.status().message());
-    if (absl::IsInvalidArgument(endpoints.status()))
-      return UsageError(environment, what, "help flags");
-    *environment.err << "kvctl: " << EscapeMessage(what)
-                     << "\nName the members with --endpoints instead.\n";
-    return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
+    return ReportNoConnection(environment, endpoints.status(),
+                              "Name the members with --endpoints instead.");
   }
   AnnounceCluster(command, flags, *endpoints, environment);
+  const absl::Cleanup end_detour = [] { client::SetDetour(nullptr); };
+  if (const absl::Status opened = OpenGatewayFor(command, flags, environment); !opened.ok()) {
+    return ReportNoConnection(environment, opened,
+                              "kvctl reaches this cluster through SSH. --via USER@HOST names "
+                              "another machine, and --via none connects directly.");
+  }
   if (command.asks_members) RenewIdentity(flags, *endpoints, environment);
   const client::TlsOptions tls = command.asks_members ? TlsOf(flags) : client::TlsOptions();
   if (tls.skip_verify) {

@@ -64,7 +64,7 @@ keelson_library(keelson_client_core
 if(KEELSON_WITH_GRPC)
   # The library: libkeelson.a
   keelson_library(keelson_client
-    SRCS create.cc identity.cc internal/grpc_transport.cc internal/host_credentials.cc
+    SRCS create.cc detour.cc identity.cc internal/grpc_transport.cc internal/host_credentials.cc
          internal/server_verifier.cc internal/tls_credentials.cc
     DEPS keelson_client_core gRPC::grpc++)
   add_subdirectory(package)

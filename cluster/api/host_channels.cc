@@ -7,6 +7,7 @@
 #include <chrono>
 
 #include "absl/strings/str_cat.h"
+#include "client/keelson/detour.h"
 #include "client/keelson/host_credentials.h"
 
 namespace keelson::api {
@@ -22,6 +23,12 @@ grpc::ChannelArguments ArgumentsFor(const HostAddress& host) {
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetSslTargetNameOverride(client::HostServerName(host.name));
   return arguments;
+}
+
+std::string TargetFor(const HostAddress& host) {
+  const auto detour =
+      client::DetourTo(host.address, {.server_name = client::HostServerName(host.name)});
+  return detour ? "unix:" + *detour : host.address;
 }
 
 // Returns the first channel that connects, or null if all fail or the deadline passes. Each round
@@ -57,11 +64,22 @@ HostChannels::Channel HostChannels::To(const HostAddress& host, absl::Duration t
   const SteadyClock::time_point deadline = SteadyClock::now() + absl::ToChronoMilliseconds(timeout);
   if (FirstReady({direct}, std::min(SteadyClock::now() + kHeadStart, deadline))) return direct;
   std::vector<Channel> candidates = {direct};
+  Channel at_public_address;
   for (const HostAddress& other : Gateways()) {
-    if (other.name != host.name) candidates.push_back(Direct(other));
+    if (other.name != host.name) {
+      candidates.push_back(Direct(other));
+    } else if (other.address != host.address) {
+      at_public_address = Direct(other);
+      candidates.insert(candidates.begin() + 1, at_public_address);
+    }
   }
   Channel gateway = FirstReady(candidates, deadline);
   if (gateway == nullptr || gateway == direct) return direct;
+  if (gateway == at_public_address) {
+    const std::lock_guard lock(mutex_);
+    relayed_[host.name].channel = gateway;
+    return gateway;
+  }
   Channel relayed = FirstReady({NewRelayed(host, std::move(gateway))}, deadline);
   return relayed != nullptr ? relayed : direct;
 }
@@ -70,7 +88,7 @@ HostChannels::Channel HostChannels::Direct(const HostAddress& host) {
   const std::lock_guard lock(mutex_);
   auto& [incarnation, channel] = direct_[absl::StrCat(host.name, "@", host.address)];
   if (std::exchange(incarnation, host.incarnation) != host.incarnation || channel == nullptr) {
-    channel = grpc::CreateCustomChannel(host.address, credentials_, ArgumentsFor(host));
+    channel = grpc::CreateCustomChannel(TargetFor(host), credentials_, ArgumentsFor(host));
   }
   return channel;
 }
@@ -110,7 +128,7 @@ HostChannels::Channel HostChannels::NewWatched(const HostAddress& host) const {
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 5000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 10000);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  return grpc::CreateCustomChannel(host.address, credentials_, arguments);
+  return grpc::CreateCustomChannel(TargetFor(host), credentials_, arguments);
 }
 
 }  // namespace keelson::api

@@ -10,6 +10,7 @@
 #include "cluster/ingress/renewals.h"
 #include "cluster/ingress/routes.h"
 #include "cluster/model/codec.h"
+#include "cluster/model/public_address.h"
 #include "cluster/targets/definition.h"
 
 namespace keelson::ingress {
@@ -107,6 +108,13 @@ Attempt Leader::AttemptFor(const std::string& name, const agent::Leadership& lea
     attempt.record = *stored;
   for (const auto& [host_name, host] : view.hosts()) {
     if (!host.live && host.info) attempt.lost_addresses.insert(host.info->address);
+    const auto public_address = model::PublicAddressOf(host.settings);
+    if (!public_address || !host.info) continue;
+    if (host.live) {
+      attempt.private_addresses[*public_address] = host.info->address;
+    } else {
+      attempt.lost_addresses.insert(*public_address);
+    }
   }
   const std::string key = model::KeyFor<model::Certificate>({name});
   attempt.save = [key, leader,

@@ -22,10 +22,33 @@ absl::StatusOr<web::Key> OpenKey(const client::Kv& kv, const model::SealedValue&
   return web::Key::Read(pem);
 }
 
+std::string PublicAddressesText(const Attempt& attempt) {
+  std::string text;
+  for (const auto& [address, private_address] : attempt.private_addresses) {
+    absl::StrAppend(&text, text.empty() ? "; the hosts' public addresses are " : ", ", address);
+  }
+  return text;
+}
+
+// Many NATs do not let a host reach the public addresses of its own network.
+auto FetchChallenge(const Attempt& attempt, const std::string& address, const std::string& token) {
+  const auto fetch = [&](const std::string& from) {
+    return web::Fetch(
+        {.url = absl::StrCat("http://", attempt.name, "/.well-known/acme-challenge/", token),
+         .address = from,
+         .timeout = absl::Seconds(5)});
+  };
+  auto response = fetch(address);
+  const auto host = attempt.private_addresses.find(address);
+  if (!response.ok() && host != attempt.private_addresses.end()) response = fetch(host->second);
+  return response;
+}
+
 // Asks as the CA will. The CA may choose any of the name's addresses.
 absl::Status Probe(const Attempt& attempt) {
   const auto fault = [&attempt](const auto&... parts) {
-    return absl::FailedPreconditionError(absl::StrCat(attempt.name, parts...));
+    return absl::FailedPreconditionError(
+        absl::StrCat(attempt.name, parts..., PublicAddressesText(attempt)));
   };
   const auto addresses = web::Resolve(attempt.name);
   if (!addresses.ok())
@@ -37,10 +60,7 @@ absl::Status Probe(const Attempt& attempt) {
     if (!web::HasRouteTo(address))
       return fault(" points to ", address,
                    ", to which the hosts have no route; correct that DNS record");
-    const auto response = web::Fetch(
-        {.url = absl::StrCat("http://", attempt.name, "/.well-known/acme-challenge/", token),
-         .address = address,
-         .timeout = absl::Seconds(5)});
+    const auto response = FetchChallenge(attempt, address, token);
     if (!response.ok() && attempt.lost_addresses.contains(address)) continue;
     if (!response.ok())
       return fault(" points to ", address,

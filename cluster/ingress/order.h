@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 
@@ -16,6 +17,8 @@ struct Attempt {
   model::Issuer issuer = {};
   model::IngressSetting setting = {};
   std::set<std::string> lost_addresses = {};  // Of lost hosts, which may still be in the DNS.
+  // The addresses of live hosts, by their public ones.
+  std::map<std::string, std::string> private_addresses = {};
   std::function<model::Millis()> now = {};
   // Fails if this agent no longer leads, or if a user has changed the record.
   std::function<absl::Status(const model::Certificate&)> save = {};

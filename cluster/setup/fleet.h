@@ -25,6 +25,7 @@ struct Machine {
   std::unique_ptr<Ssh> ssh = {};  // Null if it cannot be reached.
   absl::Status error = {};        // The reason for that.
   Facts facts = {};
+  std::optional<bool> reached_directly = {};  // By this computer, if the checks have probed that.
 
   const std::string& label() const { return place.name.empty() ? destination.ssh : place.name; }
   std::string client_url() const { return "https://" + place.address.Text() + ":2379"; }

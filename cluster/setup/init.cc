@@ -12,6 +12,7 @@
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/member_plan.h"
 #include "cluster/setup/preflight.h"
+#include "cluster/setup/reachability.h"
 #include "cluster/targets/records.h"
 #include "cluster/targets/recovery_file.h"
 
@@ -131,6 +132,7 @@ absl::StatusOr<Nodes> Init(const Context& context, const InitRequest& request) {
   KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress));
   KEELSON_TRY(RefuseOtherCluster(request, fleet));
   if (join.dry_run) return Forecast(fleet);
+  KEELSON_TRY(ChooseRoute(context, fleet));
   KEELSON_TRY_VALUE(store, StartStore(context, request, fleet));
   KEELSON_TRY_VALUE(others, ReadInventory(*store));
   if (others.empty()) {

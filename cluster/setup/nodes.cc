@@ -8,6 +8,7 @@
 #include "cluster/setup/agents.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/preflight.h"
+#include "cluster/setup/reachability.h"
 
 namespace keelson::setup {
 namespace {
@@ -26,6 +27,7 @@ Nodes NodesOf(const Fleet& fleet, const Members& members) {
 // No member that works is removed before the user and the agents know the remaining ones.
 absl::StatusOr<Store> Reconcile(const Context& context, const client::Client& client,
                                 const Fleet& fleet, Members& members) {
+  KEELSON_TRY(ChooseRoute(context, fleet));
   KEELSON_TRY(members.Grow(client));
   KEELSON_TRY(context.save_endpoints(members.endpoints()));
   KEELSON_TRY_VALUE(store, OpenStore(context, members.endpoints()));
@@ -100,6 +102,7 @@ absl::StatusOr<Nodes> JoinNamed(const Context& context, const client::Client& cl
   }
   KEELSON_TRY_VALUE(store, Reconcile(context, client, fleet, members));
   KEELSON_TRY(CheckMembersOfNamed(context, *store, fleet));
+  KEELSON_TRY(LabelPublicAddresses(context, *store, fleet));
   return NodesOf(fleet, members);
 }
 

@@ -1,8 +1,5 @@
 #include "cluster/setup/preflight.h"
 
-#include <arpa/inet.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <mutex>
 
@@ -11,22 +8,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "base/owned_fd.h"
 #include "base/try.h"
+#include "cluster/setup/reachability.h"
 #include "cluster/targets/recovery_file.h"
 
 namespace keelson::setup {
 namespace {
 
 bool IsNew(const Machine& machine) { return machine.ssh != nullptr && !machine.facts.enrolment; }
-
-bool AcceptsFromHere(net::Ipv4 address, uint16_t port) {
-  const OwnedFd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const timeval timeout{.tv_sec = 5, .tv_usec = 0};
-  setsockopt(probe.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-  const sockaddr_in target{AF_INET, htons(port), {htonl(address.bits)}, {}};
-  return connect(probe.get(), reinterpret_cast<const sockaddr*>(&target), sizeof target) == 0;
-}
 
 absl::Status ListenOnFreePorts(const Machine& machine) {
   std::vector<std::string> words = {"listen", machine.place.address.Text()};
@@ -69,17 +58,6 @@ absl::Status ProbeFrom(const Machine& from, const Fleet& fleet) {
       from.label(), " cannot reach ", absl::StrJoin(ports, ", nor ", absl::PairFormatter(" on ")),
       "; open the ports in the firewalls, choose other addresses with --address-range, or use "
       "`kvctl node add --behind-nat`"));
-}
-
-absl::Status ProbeFromHere(const Machine& to) {
-  std::vector<uint16_t> closed = {2379, 7600};
-  std::erase_if(closed, [&](uint16_t port) {
-    return !IsNew(to) || to.behind_nat || AcceptsFromHere(to.place.address, port);
-  });
-  if (closed.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "this computer cannot reach ", to.label(), " (", to.place.address.Text(), ") on TCP ",
-      absl::StrJoin(closed, " and "), "; open the ports, or run kvctl in the machines' network"));
 }
 
 void AddErrors(const absl::Status& status, Findings* findings) {

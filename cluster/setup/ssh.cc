@@ -1,8 +1,10 @@
 #include "cluster/setup/ssh.h"
 
+#include <arpa/inet.h>
+#include <netdb.h>
+
 #include <algorithm>
-#include <cstdlib>
-#include <filesystem>
+#include <map>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -19,6 +21,7 @@ namespace {
 
 // Separates the output of a step from that of the login scripts.
 constexpr char kOutputMark[] = "keelson-output-follows\n";
+constexpr char kEndConnection[] = R"(ssh -F /dev/null -S "$1/socket" -O exit machine; rm -rf "$1")";
 constexpr size_t kMaxOutput = 16 << 20;
 
 std::string SshAdvice(const std::string& error) {
@@ -31,45 +34,48 @@ std::string SshAdvice(const std::string& error) {
   return "";
 }
 
+std::optional<net::Ipv4> ResolveIpv4(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_family = AF_INET;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return std::nullopt;
+  const uint32_t bits = ntohl(reinterpret_cast<sockaddr_in*>(found->ai_addr)->sin_addr.s_addr);
+  freeaddrinfo(found);
+  return net::Ipv4{bits};
+}
+
 }  // namespace
 
-Ssh::Ssh(std::string destination, std::string directory, const SshOptions& options)
-    : destination_(std::move(destination)), directory_(std::move(directory)) {
+Ssh::Ssh(std::string destination, const std::string& directory, const SshOptions& options)
+    : destination_(std::move(destination)) {
   // Of two values for one option, ssh takes the first.
   ssh_ = {"ssh",
           "-T",
           "-oControlMaster=auto",
           "-oControlPersist=20m",
-          "-oControlPath=" + directory_ + "/socket",
+          "-oControlPath=" + directory + "/socket",
           "-oRemoteCommand=none",
           "-oClearAllForwardings=yes"};
   for (const std::string& option : options.options) ssh_.insert(ssh_.end(), {"-o", option});
   ssh_.insert(ssh_.end(), {"-oConnectTimeout=15", "-oServerAliveInterval=15", "-oLogLevel=error"});
 }
 
-Ssh::~Ssh() {
-  ssh_.insert(ssh_.end(), {"-O", "exit", "--", destination_});
-  RunSubprocess(ssh_, {.timeout = absl::Seconds(5)}).IgnoreError();
-  std::error_code ignored;
-  std::filesystem::remove_all(directory_, ignored);
-}
-
 absl::StatusOr<std::unique_ptr<Ssh>> Ssh::Connect(const std::string& destination,
                                                   const SshOptions& options,
                                                   std::optional<std::string>* password) {
-  std::string directory = "/tmp/kvctl-XXXXXX";  // $TMPDIR may be too long for a socket.
-  if (mkdtemp(directory.data()) == nullptr) {
-    return absl::FailedPreconditionError("cannot create a directory in /tmp of this computer");
-  }
+  KEELSON_TRY_VALUE(directory, CreateSocketDirectory());
+  KEELSON_TRY_VALUE(cleanup,
+                    CleanupShell::Start({.cleanup = kEndConnection, .arguments = {directory}}));
   std::unique_ptr<Ssh> ssh(new Ssh(destination, directory, options));
+  ssh->cleanup_ = std::move(cleanup);
   KEELSON_TRY_VALUE(login, ssh->Execute("echo $UID $SSH_CONNECTION\n"));
   const std::vector<std::string> words = absl::StrSplit(login, ' ');
   if (words.size() > 3) ssh->address_ = net::Ipv4::Parse(words[3]);
 
   const absl::Time before = absl::Now();
-  KEELSON_TRY_VALUE(clock, ssh->Execute("date +%s%3N\n"));
-  if (int64_t millis = 0; absl::SimpleAtoi(clock, &millis)) {
-    const absl::Time there = absl::FromUnixMillis(millis);
+  KEELSON_TRY_VALUE(clock, ssh->Execute("date +%s.%N\n"));
+  if (double seconds = 0; absl::SimpleAtod(clock, &seconds)) {
+    const absl::Time there = absl::UnixEpoch() + absl::Seconds(seconds);
     ssh->clock_ahead_ = there - std::max(before, std::min(there, absl::Now()));
   }
   if (words[0] != "0") KEELSON_TRY(ssh->FindSudo(options, password));
@@ -80,7 +86,9 @@ absl::Status Ssh::FindSudo(const SshOptions& options, std::optional<std::string>
   shell_ = "env LC_ALL=C sudo -k -n bash -s";
   const absl::Status status = Execute("").status();
   if (status.ok()) return absl::OkStatus();
-  if (!absl::StrContains(status.message(), "password is required")) {
+  // The second text is that of sudo-rs.
+  if (!absl::StrContains(status.message(), "password is required") &&
+      !absl::StrContains(status.message(), "authentication is required")) {
     return absl::FailedPreconditionError(
         absl::StrCat("the user is not root and cannot use sudo: ", status.message()));
   }
@@ -134,6 +142,31 @@ absl::StatusOr<std::string> Ssh::Call(const std::vector<std::string>& words,
     absl::StrAppend(&script, " '", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
   }
   return Execute(script.append(" 3<&0 </dev/null; exit; }\n").append(input));
+}
+
+bool Ssh::ForwardsTo(const std::string& target) const {
+  std::vector<std::string> words = ssh_;
+  words.insert(words.end(), {"-W", target, "--", destination_});
+  const auto result = RunSubprocess(words, {.timeout = absl::Seconds(10)});
+  return result.ok() && result->end == SubprocessResult::End::kSucceeded;
+}
+
+std::optional<net::Ipv4> Ssh::DialedAddress() const {
+  std::vector<std::string> words = ssh_;
+  words.insert(words.end(), {"-G", "--", destination_});
+  std::string output;
+  const auto collect = [&output](std::string_view part) {
+    return output.append(part).size() < kMaxOutput;
+  };
+  RunSubprocess(words, {.on_output = collect, .timeout = absl::Seconds(10)}).IgnoreError();
+  std::map<std::string, std::string> settings;
+  for (const absl::string_view line : absl::StrSplit(output, '\n')) {
+    const size_t blank = line.find(' ');
+    settings.emplace(line.substr(0, blank), line.substr(blank + 1));
+  }
+  const bool proxied = settings.contains("proxyjump") || settings.contains("proxycommand");
+  return proxied || !settings.contains("hostname") ? std::nullopt
+                                                   : ResolveIpv4(settings["hostname"]);
 }
 
 }  // namespace keelson::setup

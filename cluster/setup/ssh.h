@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "cluster/net/ipv4.h"
+#include "cluster/setup/cleanup_shell.h"
 
 namespace keelson::setup {
 
@@ -32,7 +33,7 @@ class Ssh {
   static absl::StatusOr<std::unique_ptr<Ssh>> Connect(const std::string& destination,
                                                       const SshOptions& options,
                                                       std::optional<std::string>* password);
-  ~Ssh();
+  ~Ssh() = default;
   Ssh(const Ssh&) = delete;
   Ssh& operator=(const Ssh&) = delete;
 
@@ -41,18 +42,23 @@ class Ssh {
                                    std::string_view input = {}) const;
   absl::Status Run(const std::vector<std::string>& words) const { return Call(words).status(); }
 
+  // Whether the machine's sshd forwards a connection to "host:port".
+  bool ForwardsTo(const std::string& target) const;
+  // The address to which ssh connects. It is unknown if a proxy makes the connection.
+  std::optional<net::Ipv4> DialedAddress() const;
+
   // The machine's own end of the connection.
   const std::optional<net::Ipv4>& address() const { return address_; }
   // How far the machine's clock is at least ahead of this one's. It is negative if it is behind.
   absl::Duration clock_ahead() const { return clock_ahead_; }
 
  private:
-  Ssh(std::string destination, std::string directory, const SshOptions& options);
+  Ssh(std::string destination, const std::string& directory, const SshOptions& options);
   absl::Status FindSudo(const SshOptions& options, std::optional<std::string>* password);
   absl::StatusOr<std::string> Execute(const std::string& script) const;
 
   const std::string destination_;
-  const std::string directory_;  // Has the socket of the shared connection.
+  std::unique_ptr<CleanupShell> cleanup_;  // Ends the shared connection.
   std::vector<std::string> ssh_;
   std::string shell_ = "bash -s";
   std::string password_line_;

@@ -15,6 +15,7 @@
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/profile_edit.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/cli/ssh_route.h"
 #include "kvctl/cli/text_input.h"
 #include "kvctl/output/text.h"
 
@@ -90,6 +91,9 @@ ExitCode RunLogin(Invocation& invocation) {
   options.timeout = flags.Duration("command-timeout");
   const auto identity = client::JoinCluster(options);
   if (!identity.ok()) return invocation.Report(identity.status());
+  const auto route = SshRouteOfLogin(flags);
+  const absl::Status routed = route.ok() ? SaveSshRoute(directory, *route) : route.status();
+  if (!routed.ok()) return invocation.Report(routed);
   std::string used = absl::StrCat("use it with --identity ", directory);
   if (flags.String("directory").empty()) {
     const absl::Status saved = SaveProfile(

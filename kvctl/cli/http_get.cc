@@ -14,6 +14,7 @@
 #include "absl/strings/strip.h"
 #include "base/certificate_chain.h"
 #include "base/system_cas.h"
+#include "client/keelson/detour.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -104,6 +105,8 @@ class CurlRequest {
     const std::string url = absl::StrCat(address_.tls ? "https://" : "http://",
                                          HostAndPort(name_, address_.port), path);
     Set(CURLOPT_URL, url.c_str());
+    detour_ = client::DetourTo(endpoint, tls_);
+    if (detour_) Set(CURLOPT_UNIX_SOCKET_PATH, detour_->c_str());
     if (name_ == address_.host) return;
     connect_to_.reset(curl_slist_append(nullptr, ("::" + endpoint).c_str()));
     headers_.reset(curl_slist_append(nullptr, ("Host: " + endpoint).c_str()));
@@ -161,6 +164,15 @@ class CurlRequest {
 
   absl::Status Failure() const {
     const absl::string_view message = error_[0] != '\0' ? error_ : curl_easy_strerror(code_);
+    // ssh accepts every connection, and closes it if the other end cannot connect.
+    const bool closed = absl::StrContains(message, "SSL_ERROR_SYSCALL") ||
+                        absl::StrContains(message, "unexpected eof") ||
+                        absl::StrContains(message, "reset by peer") ||
+                        absl::StrContains(message, "Broken pipe");
+    if (detour_ &&
+        (code_ == CURLE_COULDNT_CONNECT || (code_ == CURLE_SSL_CONNECT_ERROR && closed))) {
+      return absl::UnavailableError("can't connect through SSH");
+    }
     switch (code_) {
       case CURLE_OPERATION_TIMEDOUT:
         return absl::DeadlineExceededError("timeout: no response");
@@ -187,6 +199,7 @@ class CurlRequest {
   const HttpAddress address_;
   const client::TlsOptions& tls_;
   const std::string name_;  // that the server's certificate must have
+  std::optional<std::string> detour_;
   HttpAnswer answer_;
   char error_[CURL_ERROR_SIZE] = {};
   List connect_to_{nullptr, &curl_slist_free_all};

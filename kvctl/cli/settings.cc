@@ -92,7 +92,8 @@ absl::StatusOr<std::string> AskedProfile(const Command& command, const ParsedFla
 
 // Variables that are left over from another cluster must not redirect --context.
 void DropOtherCluster(const Settings& profile, Environment* environment) {
-  for (const char* name : {"KVCTL_ENDPOINTS", "KVCTL_DISCOVERY_SRV", "KVCTL_DISCOVERY_SRV_NAME"})
+  for (const char* name :
+       {"KVCTL_ENDPOINTS", "KVCTL_DISCOVERY_SRV", "KVCTL_DISCOVERY_SRV_NAME", "KVCTL_VIA"})
     environment->variables.erase(name);
   if (profile.contains("identity")) environment->variables.erase("KVCTL_IDENTITY");
 }
@@ -130,6 +131,13 @@ FlagSpec ProfileFlag() {
           .kind = Kind::kString,
           .aliases = {"cluster-profile", "leading-profile"},
           .hidden = true};
+}
+
+FlagSpec ViaFlag() {
+  return {.name = "via",
+          .kind = Kind::kString,
+          .value_name = "MACHINE,...",
+          .help = "connect through SSH to the first [USER@]HOST that responds, or `none`"};
 }
 
 FlagSpec UserFlag() {
@@ -254,6 +262,7 @@ const std::vector<FlagSpec>& GlobalFlags() {
        .kind = Kind::kString,
        .value_name = "DIRECTORY",
        .help = "use the certificate that `kvctl login` saved in DIRECTORY"},
+      ViaFlag(),
       UserFlag(),
       PasswordFlag(),
       {.name = "insecure-skip-tls-verify",

@@ -1,6 +1,7 @@
 #include "kvctl/setup/session.h"
 
 #include <algorithm>
+#include <functional>
 #include <mutex>
 #include <ostream>
 
@@ -10,6 +11,8 @@
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/profile_edit.h"
 #include "kvctl/cli/settings.h"
+#include "kvctl/cli/ssh_route.h"
+#include "kvctl/setup/gateway.h"
 
 namespace keelson::kvctl {
 
@@ -34,7 +37,9 @@ Settings ProfileOf(const Invocation& invocation) {
 setup::Context SetupContextOf(Invocation& invocation) {
   setup::Context context{.identity = IdentityOf(invocation.flags()),
                          .timeout = invocation.flags().Duration("wait-timeout")};
-  context.ssh.options = invocation.flags().List("ssh-option");
+  const auto route = ReadSshRoute(invocation.flags(), context.identity);
+  context.ssh.options = route.ok() ? route->options : invocation.flags().List("ssh-option");
+  context.use_route = std::bind_front(UseRoute, std::cref(invocation));
   context.ssh.ask_password = [&invocation](const std::string& destination) {
     return AskPassword("Password for sudo on " + destination, invocation.environment());
   };

@@ -42,6 +42,7 @@ if(KEELSON_WITH_GRPC)
       kvctl_context_test.cc
       kvctl_text_test.cc
       kvctl_transfer_test.cc
+      kvctl_via_test.cc
       kvctl_txn_text_test.cc
     DEPS kvctl_lib keelson_harness keelson_tls)
 

@@ -9,6 +9,7 @@
 #include "cluster/setup/member_plan.h"
 #include "cluster/setup/packages.h"
 #include "cluster/setup/protocols.h"
+#include "cluster/setup/reachability.h"
 #include "gmock/gmock.h"
 
 namespace keelson::setup {
@@ -148,6 +149,18 @@ listen-zookeeper-urls: "tls://10.0.0.2:2281,tcp://127.0.0.1:2181"
 zookeeper-require-sasl: "true")");
   EXPECT_EQ(settings->jaas_file, "/etc/jaas.conf");
   EXPECT_THAT(settings->omitted_urls, ElementsAre("tcp://10.0.0.11:2181"));
+}
+
+TEST(PublicAddressTest, IsTheDialedOneUnlessThatBelongsToAPrivateNetworkOfTheMachine) {
+  const auto parse = [](const char* text) { return net::Ipv4::Parse(text).value_or(net::Ipv4()); };
+  Machine machine;
+  machine.place.address = parse("10.0.0.1");
+  machine.facts.addresses = {parse("10.0.0.1"), parse("100.64.0.1"), parse("203.0.113.1")};
+  EXPECT_TRUE(IsPublicAddress(machine, parse("203.0.113.1")));
+  EXPECT_TRUE(IsPublicAddress(machine, parse("198.51.100.1")));
+  EXPECT_FALSE(IsPublicAddress(machine, parse("10.0.0.1")));
+  EXPECT_FALSE(IsPublicAddress(machine, parse("100.64.0.1")));
+  EXPECT_FALSE(IsPublicAddress(machine, parse("127.0.0.1")));
 }
 
 }  // namespace

@@ -24,10 +24,11 @@ def echo_project(lab: Lab, name: str, services: dict[str, str], **variables: str
     return project
 
 
-def visit(user: Machine, host: Machine, url: str, *flags: str) -> dict[str, Any]:
+def visit(user: Machine, host: Machine | str, url: str, *flags: str) -> dict[str, Any]:
     """Returns what the server echoes, and what curl knows. The status 0 means that there was no response."""
+    address = host if isinstance(host, str) else host.address
     done = user.run("curl", "--silent", "--max-time", "50", "--path-as-is", "--cacert", TRUSTED,
-                    "--connect-to", f"::{host.address}:", "--write-out",
+                    "--connect-to", f"::{address}:", "--write-out",
                     "%{stderr}%{http_code}|%{http_version}|%{redirect_url}|%{errormsg}", *flags, url, check=False)
     status, version, location, error = done.stderr.split("|")
     return {**(json.loads(done.stdout) if done.stdout.startswith("{") else {}),

@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/certificate_names.h"
+#include "client/keelson/detour.h"
 #include "client/keelson/internal/endpoint_set.h"
 #include "client/keelson/internal/outcome_rules.h"
 #include "client/keelson/internal/tls_credentials.h"
@@ -143,9 +144,10 @@ class Channels {
     std::string address = endpoint;
     const bool tls = TakeTlsMark(&address);
     if (tls && secure_ == nullptr) secure_ = MakeTlsCredentials(tls_);
+    const std::optional<std::string> detour = DetourTo(address, tls_);
     stub = std::make_shared<grpc::GenericStub>(grpc::CreateCustomChannel(
-        TargetOf(address), tls ? secure_ : grpc::InsecureChannelCredentials(),
-        ArgumentsFor(address)));
+        detour ? "unix:" + *detour : TargetOf(address),
+        tls ? secure_ : grpc::InsecureChannelCredentials(), ArgumentsFor(address)));
     return stub;
   }
 

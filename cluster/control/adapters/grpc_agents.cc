@@ -10,11 +10,13 @@
 #include "cluster/drivers/engine/image_name.h"
 #include "cluster/drivers/engine/logins.h"
 #include "cluster/drivers/engine/tool.h"
+#include "cluster/model/public_address.h"
 #include "proto/keelson/cluster_keys.h"
 
 namespace keelson::control {
 namespace {
 
+// A host with a public address is listed with both of its addresses.
 std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client) {
   const client::CallOptions call{.read = {.stale_ok = true}};
   // The pattern leaves out the tasks. Members of release 8a4b631 refuse it.
@@ -26,7 +28,18 @@ std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client) {
   for (const client::KeyValue& pair : records->kvs) {
     view.Apply(pair.key, &pair.value, pair.mod_revision).IgnoreError();
   }
-  return LiveAgents(view);
+  std::vector<api::HostAddress> agents = LiveAgents(view);
+  const auto settings = client.kv().Get(client::KeyRange::Prefix(model::SettingsKey("")), {}, call);
+  if (!settings.ok()) return agents;
+  for (const client::KeyValue& pair : settings->kvs) {
+    view.Apply(pair.key, &pair.value, pair.mod_revision).IgnoreError();
+  }
+  for (const auto& [name, host] : view.hosts()) {
+    const auto address = model::PublicAddressOf(host.settings);
+    if (!address || !host.live || !host.info) continue;
+    agents.push_back({.name = name, .address = absl::StrCat(*address, ":", host.info->port)});
+  }
+  return agents;
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/images/image_tags.h"
+#include "cluster/model/public_address.h"
 
 namespace keelson::control {
 namespace {
@@ -51,6 +52,10 @@ Container DescribeTask(const model::ClusterView& view, const TaskLocation& locat
                       .status = *task.status,
                       .host_address = address.substr(0, address.rfind(':')),
                       .report = ReportFromStore(*task.status)};
+  if (const auto host = view.hosts().find(location.host.name); host != view.hosts().end()) {
+    container.host_address =
+        model::PublicAddressOf(host->second.settings).value_or(container.host_address);
+  }
   if (container.name.empty()) {
     container.name = absl::StrCat(allocation.app().str(), "-", allocation.service());
     const std::string replica =

@@ -6,8 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "base/ip_address.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/model/keys.h"
+#include "cluster/model/public_address.h"
 
 namespace keelson::control {
 namespace {
@@ -97,13 +99,20 @@ Future<Done> EditHostSettings(const Context& context, std::string host,
 }
 
 Future<Done> LabelHost(const Context& context, std::string host, std::vector<KeyChange> changes) {
+  for (const KeyChange& change : changes) {
+    if (change.key != model::kPublicAddressLabel || !change.value) continue;
+    if (BitsOfIpAddress(*change.value) == 32U) continue;
+    co_return absl::InvalidArgumentError(change.key +
+                                         " takes an IPv4 address, such as 203.0.113.7");
+  }
   auto edit = [changes = std::move(changes)](model::HostSettings& settings) {
     for (const KeyChange& change : changes) {
       settings.labels.erase(change.key);
       if (change.value) settings.labels[change.key] = *change.value;
     }
   };
-  return EditHostSettings(context, std::move(host), std::move(edit));
+  KEELSON_AWAIT_OK(EditHostSettings(context, std::move(host), std::move(edit)));
+  co_return Done();
 }
 
 Future<Done> TaintHost(const Context& context, std::string host, std::vector<KeyChange> changes) {

@@ -1,0 +1,92 @@
+#include "kvctl/cli/ssh_route.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "base/atomic_file.h"
+#include "base/files.h"
+#include "base/try.h"
+#include "kvctl/cli/settings.h"
+
+namespace keelson::kvctl {
+namespace {
+
+std::string SshRouteFile(const std::string& identity) { return identity + "/via"; }
+
+absl::Status AppendSavedRoute(const std::string& path, setup::SshRoute* route) {
+  if (std::error_code error; !std::filesystem::exists(path, error)) return absl::OkStatus();
+  KEELSON_TRY_VALUE(text, ReadFileContent(path));
+  for (absl::string_view line : absl::StrSplit(text, '\n', absl::SkipWhitespace())) {
+    line = absl::StripAsciiWhitespace(line);
+    if (absl::ConsumePrefix(&line, "machine ")) {
+      route->machines.emplace_back(line);
+    } else if (absl::ConsumePrefix(&line, "option ")) {
+      if (std::ranges::count(route->options, std::string(line)) == 0)
+        route->options.emplace_back(line);
+    } else {
+      return absl::InvalidArgumentError(absl::StrCat(
+          path, ": '", line, "' is neither `machine [USER@]HOST[:PORT]` nor `option NAME=VALUE`"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Later commands run in other directories. ssh itself expands ~, % and $.
+std::string WithAbsoluteFile(const std::string& option) {
+  const std::pair<std::string, std::string> parts = absl::StrSplit(option, absl::MaxSplits('=', 1));
+  const auto& [name, value] = parts;
+  if (!absl::EndsWithIgnoreCase(name, "File") || value.empty() || value == "none" ||
+      absl::StrContains("/~%$\"", value[0])) {
+    return option;
+  }
+  std::error_code error;
+  const std::string path = std::filesystem::absolute(value, error).string();
+  return error ? option : absl::StrCat(name, "=\"", path, "\"");
+}
+
+}  // namespace
+
+absl::StatusOr<setup::SshRoute> ReadSshRoute(const ParsedFlags& flags,
+                                             const std::string& identity) {
+  setup::SshRoute route;
+  if (flags.Has("ssh-option")) {
+    for (const std::string& option : flags.List("ssh-option"))
+      route.options.push_back(WithAbsoluteFile(option));
+  }
+  if (!identity.empty()) KEELSON_TRY(AppendSavedRoute(SshRouteFile(identity), &route));
+  const std::string& via = flags.String("via");
+  if (via.empty()) return route;
+  route.machines.clear();
+  if (via == "none") return route;
+  for (const absl::string_view machine : absl::StrSplit(via, ','))
+    route.machines.emplace_back(machine);
+  return route;
+}
+
+absl::StatusOr<setup::SshRoute> SshRouteOfLogin(const ParsedFlags& flags) {
+  return ReadSshRoute(flags, flags.Given("endpoints") ? "" : IdentityOf(flags));
+}
+
+absl::Status SaveSshRoute(const std::string& identity, const setup::SshRoute& route) {
+  const std::string path = SshRouteFile(identity);
+  if (route.machines.empty()) {
+    std::error_code error;
+    if (std::filesystem::exists(path, error)) std::filesystem::remove(path, error);
+    if (!error) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat("cannot remove ", path, ": ", error.message()));
+  }
+  std::string text;
+  for (const std::string& machine : route.machines)
+    absl::StrAppend(&text, "machine ", machine, "\n");
+  for (const std::string& option : route.options) absl::StrAppend(&text, "option ", option, "\n");
+  KEELSON_TRY(CreatePrivateDirectory(identity));
+  return WriteFileAtomically(path, text);
+}
+
+}  // namespace keelson::kvctl

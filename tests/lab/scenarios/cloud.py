@@ -1,0 +1,117 @@
+"""A cluster behind one-to-one NAT, used from a computer that reaches only SSH."""
+
+import json
+import re
+import time
+from pathlib import Path
+
+from lab.check import scenario
+from lab.cloud import Cloud, CloudProvider, cloud, public_address
+from lab.commands import require, say, wait_until
+from lab.machine import Machine, python_module
+from lab.problems.reports import CONSOLE
+
+
+def leftovers(user: Machine) -> str:
+    return user.sh("ls -d /tmp/kvctl-*; pgrep --list-full --exact --runstates R,S,D,T ssh", check=False).stdout
+
+
+def require_container_commands(made: Cloud, *flags: str) -> None:
+    shop = made.shop
+    (shop.directory / "sent").write_text(text := f"{time.time()}\n" * 100_000)
+    shop.run(*flags, "cp", "sent", "db:/tmp/sent")
+    require(shop.run(*flags, "exec", "-T", "db", "cat", "/tmp/sent").stdout == text, "cp or exec changed the file")
+    require("ready to accept" in shop.run(*flags, "logs", "db").stdout, "the database's log is missing")
+
+
+def require_public_addresses(made: Cloud) -> None:
+    public = [public_address(machine) for machine in made.site.machines]
+    labels = [one["settings"]["labels"]["keelson.public-address"] for one in made.site.json("node", "ls")["nodes"]]
+    require(labels == public, f"the public addresses are {labels}")
+    printed = made.shop.run("port", "proxy", "80").stdout
+    require(printed.split(":")[0] in public, f"`kvctl port` prints {printed}")
+    made.site.require_refusal(["node", "label", "h1", "keelson.public-address=h1.example.com"], "IPv4 address")
+
+
+def require_further_logins(made: Cloud) -> None:
+    site, first = made.site, made.site.machines[0]
+
+    def log_in(name: str, address: str, *flags: str) -> None:
+        token = site.kvctl("token", "create", "--role", "admin").stdout.strip()
+        site.kvctl("login", "--context", name, "--name", name, "--token", token,
+                   "--endpoints", f"https://{address}:2379", *flags)
+        require_container_commands(made, "--context", name)
+
+    log_in("colleague", first.address, "--via", first.login)
+    with site.opened("2379, 7600"):
+        log_in("without-ssh", public_address(first))
+
+
+def require_health(site: CloudProvider) -> None:
+    site.kvctl("doctor")
+    with site.opened("2379"):
+        for machine in site.machines:
+            page = site.user.run("curl", "--insecure", f"https://{public_address(machine)}:2379/health").stdout
+            require(json.loads(page)["health"] == "true", f"/health of {machine.name} is {page}")
+
+
+def call_console(user: Machine, name: str, secret: str, body: dict[str, object]) -> str:
+    return user.run("curl", "--silent", "--header", f"Origin: {CONSOLE}", "--header",
+                    f"Authorization: Bearer {secret}", "--json", json.dumps(body), f"{CONSOLE}/api/{name}").stdout
+
+
+def start_console(user: Machine, via: str) -> str:
+    """Returns the secret of a session."""
+    listeners = set(user.run("ss", "-Hltn").stdout.split())
+    user.start("console", "kvctl", "ui", "--no-browser", "--port=8700", "--via", via)
+    wait_until("the console prints its address", lambda: "token=" in user.news("console"), 30)
+    new = {word for word in set(user.run("ss", "-Hltn").stdout.split()) - listeners if re.search(r":\d+$", word)}
+    require(new == {"127.0.0.1:8700"}, f"kvctl listens on {new}")
+    require(user.sh("stat --format %a /tmp/kvctl-*").stdout == "700\n", "other users can enter the sockets' directory")
+    token = re.findall(r"token=(\w+)", user.news("console"))[0]
+    return str(json.loads(call_console(user, "sign-in", token, {}))["secret"])
+
+
+def lose_the_gateway(made: Cloud) -> None:
+    site, user = made.site, made.site.user
+    user.start("receiver", *python_module("echo_server"), PORT="8000")
+    wait_until("the receiver listens", lambda: user.run("curl", "127.0.0.1:8000", check=False).returncode == 0, 30)
+    user.run("kvctl", "webhook", "add", "ops", stdin=f"http://{user.address}:8000/record")
+    lost = next(one for one in site.machines if "postgres" not in one.run("ps", "-e").stdout)
+    via = ",".join(one.login for one in sorted(site.machines, key=lambda one: one is not lost))
+    secret = start_console(user, via)
+
+    lost.power_off()
+    wait_until("the alert arrives", lambda: "host-lost" in user.news("receiver"), 180, 1)
+    wait_until("the console shows the loss", lambda: "host-lost" in call_console(
+        user, "table", secret, {"command": "doctor", "json": True}), 60, 1)
+    require_container_commands(made, "--via", via)
+    site.kvctl("put", "greeting", "hello")
+
+    user.kill("console")
+    wait_until("a killed kvctl leaves nothing behind", lambda: not leftovers(user), 10)
+    lost.power_on()
+    wait_until("the shop is ready", lambda: made.shop.up(check=False).returncode == 0, 180, 2)
+    made.require_https()
+
+
+@scenario("init-cloud", "Debian 12 and 13 behind one-to-one NAT serve the shop, and kvctl needs only SSH")
+def init_cloud(programs: Path) -> str:
+    with cloud(programs) as made:
+        site = made.site
+        site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+        require(site.kvctl("node", "ls", "--via", "none", check=False).returncode != 0, "the firewall is open")
+        began = time.monotonic()
+        site.kvctl("node", "ls")
+        seconds = time.monotonic() - began
+        require_public_addresses(made)
+        require_container_commands(made)
+        require_health(site)
+        site.kvctl("upgrade")
+        require(not leftovers(site.user), f"kvctl has left behind: {leftovers(site.user)}")
+        say("losing the machine through which the console connects")
+        lose_the_gateway(made)
+        site.kvctl("node", "add", site.rent().login)
+        site.require_cluster(hosts="h1 h2 h3 h4", members="h1 h2 h3")
+        require_further_logins(made)
+        return f"node ls takes {seconds:.2f} s"

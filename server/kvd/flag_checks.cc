@@ -16,6 +16,7 @@
 #include "base/logger.h"
 #include "base/utf8.h"
 #include "base/view.h"
+#include "server/kvd/auto_join_rules.h"
 #include "server/kvd/flag_table.h"
 #include "server/kvd/flag_urls.h"
 #include "server/kvd/initial_cluster.h"
@@ -175,6 +176,7 @@ void CheckFlags(const KvdFlags& flags, const GivenFlags& given, Problems* proble
   if (!problems->empty() && readable && given.contains("initial-cluster")) {
     problems->Add(CheckNewCluster(flags));
   }
+  if (problems->empty()) problems->Add(ListedMembersOf(flags).status());
 }
 
 absl::Status CheckNewCluster(const KvdFlags& flags) {

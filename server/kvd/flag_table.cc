@@ -53,6 +53,12 @@ constexpr Flag kCluster[] = {
     {"max-learners", &KvdFlags::max_learners, "maximum number of learners", true},
     {"auto-promote", &KvdFlags::auto_promote,
      "as leader, make learners voters once they have caught up"},
+    {"auto-join", &KvdFlags::auto_join,
+     "add or replace listed members that start with an empty directory; set it on all members"},
+    {"optional-members", &KvdFlags::optional_members,
+     "further members that may come and go with --auto-join: NAME=PEER-URL,..."},
+    {"optional-member-timeout", &KvdFlags::optional_member_timeout,
+     "time after which the leader removes an absent optional member"},
     {"force-new-cluster", &KvdFlags::force_new_cluster,
      "disaster recovery: keep the data, be the only member"},
 };

@@ -39,6 +39,9 @@ struct KvdFlags {
   bool strict_reconfig_check = true;
   int64_t max_learners = 1;
   bool auto_promote = false;
+  bool auto_join = false;
+  std::string optional_members;
+  Time optional_member_timeout = std::chrono::minutes(1);
 
   int64_t heartbeat_interval = 100;  // ms
   int64_t election_timeout = 1000;   // ms

@@ -16,6 +16,7 @@
 #include "server/budget/budget.h"
 #include "server/call/call_times.h"
 #include "server/kvd/admin_token.h"
+#include "server/kvd/auto_join.h"
 #include "server/kvd/call_check_log.h"
 #include "server/kvd/certificates.h"
 #include "server/kvd/client_port.h"
@@ -28,6 +29,7 @@
 #include "server/kvd/log_caller.h"
 #include "server/kvd/lookout.h"
 #include "server/kvd/loop_ring.h"
+#include "server/kvd/member_reconciler.h"
 #include "server/kvd/metrics.h"
 #include "server/kvd/observed.h"
 #include "server/kvd/other_protocols.h"
@@ -148,6 +150,7 @@ class Kvd::Impl {
  private:
   // A member that joins has to know who it is before it opens its directory.
   absl::Status JoinIfFresh(NodeOptions* options) {
+    if (flags_.auto_join) return AutoJoin(flags_, PeerOptions(*options), fs_, logger_, *options);
     if (!options->initial_cluster_existing) return absl::OkStatus();
     const auto known = HasIdentity(fs_, *options);
     if (!known.ok() || *known) return known.status();
@@ -291,7 +294,7 @@ class Kvd::Impl {
     };
   }
 
-  PeerTransportOptions PeerOptions() {
+  PeerTransportOptions PeerOptions(const NodeOptions& node) {
     PeerTransportOptions options;
     options.connect_timeout = Scaled(options.connect_timeout);
     options.handshake_timeout = Scaled(options.handshake_timeout);
@@ -302,7 +305,7 @@ class Kvd::Impl {
     tls->run_beside = HandshakeLane(peer_handshakes_);
     tls->any_host = TakesAnyHost(flags_);
     options.tls = tls;
-    for (const auto& [name, urls] : node_->options().initial_cluster) {
+    for (const auto& [name, urls] : node.initial_cluster) {
       options.first_urls.insert(options.first_urls.end(), urls.begin(), urls.end());
     }
     return options;
@@ -317,7 +320,7 @@ class Kvd::Impl {
     self.process_nonce = node_->boot_id();
     self.entry_version = entry_version_;
     self.peer_urls = SplitUrls(flags_.initial_advertise_peer_urls);
-    PeerTransportOptions transport = PeerOptions();
+    PeerTransportOptions transport = PeerOptions(node_->options());
     founder_guard_ =
         std::make_unique<FounderGuard>(loop_, *node_, logger_, transport.tls,
                                        [this](const absl::Status& status) { Quit(status); });
@@ -338,6 +341,11 @@ class Kvd::Impl {
     recent_ = std::make_unique<RecentHealth>(loop_, [this] {
       return RecentHealth::Totals{node_->times().log_sync, node_->status().leader_changes};
     });
+    if (!flags_.auto_join) return absl::OkStatus();
+    KEELSON_TRY_VALUE(listed, ListedMembersOf(flags_));
+    reconciler_ = std::make_unique<MemberReconciler>(
+        loop_, *node_, *peers_, logger_,
+        MemberReconciler::Options{std::move(listed), flags_.optional_member_timeout, transport});
     return absl::OkStatus();
   }
 
@@ -415,7 +423,9 @@ class Kvd::Impl {
     signals_.add(SIGINT);
     signals_.add(SIGTERM);
     signals_.async_wait([this](const asio::error_code& error, int signal) {
-      if (!error) Leave(signal);
+      if (error) return;
+      if (reconciler_ == nullptr) return Leave(signal);
+      reconciler_->WhenSafeToStop([this, signal] { Leave(signal); });
     });
   }
 
@@ -444,6 +454,7 @@ class Kvd::Impl {
     lookout_.reset();
     recent_.reset();
     node_->Stop(errors::Stopped());
+    reconciler_.reset();
     services_->Shutdown();
     front_end_->Shutdown(std::chrono::milliseconds(1000), [this] { loop_.Stop(); });
     // Shutdown's own grace bounds it; this bounds a client that does not read.
@@ -477,6 +488,7 @@ class Kvd::Impl {
   std::unique_ptr<Node> node_;
   std::unique_ptr<FounderGuard> founder_guard_;
   std::unique_ptr<AsioPeerNetwork> peers_;
+  std::unique_ptr<MemberReconciler> reconciler_;  // only with --auto-join
   std::unique_ptr<Lookout> lookout_;
   std::unique_ptr<RecentHealth> recent_;
   std::unique_ptr<RequestStats> stats_;  // only where it is wanted

@@ -23,6 +23,7 @@ class Kvd {
   Kvd& operator=(const Kvd&) = delete;
 
   // Opens the data directory and the ports. Errors name the flag or file and what to do.
+  // Cancelled: a signal ended the wait of --auto-join.
   absl::Status Open();
 
   // Serves until a signal or a fatal error; returns the latter, or OK. REQUIRES: Open was OK.

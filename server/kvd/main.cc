@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "base/escape.h"
+#include "base/try.h"
 #include "base/version.h"
+#include "server/kvd/auto_join.h"
 #include "server/kvd/flags.h"
 #include "server/kvd/inspect_command.h"
 #include "server/kvd/kvd.h"
@@ -40,7 +42,17 @@ absl::Status RunMember(const keelson::server::KvdFlags& flags) {
   keelson::server::Kvd kvd(flags, keelson::server::kEntryVersion,
                            {keelson::BuildVersion(), keelson::BuildCommit()});
   const absl::Status status = kvd.Open();
+  if (absl::IsCancelled(status)) return absl::OkStatus();
   return status.ok() ? kvd.Run() : status;
+}
+
+// With --auto-join, a removed member starts again as a new one.
+absl::Status RunAndRejoin(const keelson::server::KvdFlags& flags) {
+  while (true) {
+    absl::Status status = RunMember(flags);
+    if (!flags.auto_join || !keelson::server::IsMemberRemoved(status)) return status;
+    KEELSON_TRY(keelson::server::MoveRemovedMemberAside(flags.data_dir));
+  }
 }
 
 void PrintVersion() {
@@ -81,7 +93,7 @@ int main(int argc, char** argv) {
   }
   std::signal(SIGPIPE, SIG_IGN);
   keelson::server::RaiseOpenFileLimit();
-  if (const absl::Status status = RunMember(*flags); !status.ok()) {
+  if (const absl::Status status = RunAndRejoin(*flags); !status.ok()) {
     PrintError(status);
     return keelson::server::IsMemberRemoved(status) ? 3 : 1;
   }

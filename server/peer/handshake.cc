@@ -160,6 +160,10 @@ HandshakeVerdict JudgeOffer(const PeerIdentity& self, const v1::PeerHandshake& o
   if (IsMalformed(offer)) {
     return Refuse(std::move(verdict), PeerRefusal::kMalformed, "malformed peer handshake");
   }
+  if (self.cluster_id == 0) {
+    return Refuse(std::move(verdict), PeerRefusal::kOtherCluster,
+                  "the member has an empty data directory, and waits to join (--auto-join)");
+  }
   const bool same_cluster = offer.cluster_id() == self.cluster_id;
   if (same_cluster && offer.from() == self.id.value()) {
     const bool itself = offer.process_nonce() == self.process_nonce;
@@ -168,7 +172,9 @@ HandshakeVerdict JudgeOffer(const PeerIdentity& self, const v1::PeerHandshake& o
                          : "another process runs under this member's id: was a data directory "
                            "copied?");
   }
-  if (same_cluster && offer.to() != self.id.value()) {
+  // A removed member must learn of its removal even if all members that it knew were replaced.
+  if (same_cluster && offer.to() != self.id.value() &&
+      admit(verdict.hello) != PeerRefusal::kRemovedMember) {
     return Refuse(
         std::move(verdict), PeerRefusal::kWrongMember,
         absl::StrCat("member ", Hex(offer.from()), " looks for member ", Hex(offer.to()),

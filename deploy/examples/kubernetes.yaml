@@ -1,4 +1,5 @@
 # Three members of a store in Kubernetes, from the image of `./dev image`. Pods reach it at keelson:2379.
+# docs/kubernetes.md has the commands, and describes the Helm chart, which adds TLS.
 apiVersion: v1
 kind: Service
 metadata:
@@ -37,13 +38,19 @@ spec:
   serviceName: keelson-members
   replicas: 3
   podManagementPolicy: Parallel
+  minReadySeconds: 30  # DNS caches may return a pod's former address for this long.
   selector:
     matchLabels: {app: keelson}
   template:
     metadata:
       labels: {app: keelson}
     spec:
-      securityContext: {runAsNonRoot: true, runAsUser: 65532, fsGroup: 65532}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      terminationGracePeriodSeconds: 90
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -56,6 +63,12 @@ spec:
         - name: kvd
           image: keelson:latest
           imagePullPolicy: IfNotPresent
+          args: [--auto-join]
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          envFrom:
+            - configMapRef: {name: keelson-initialized, optional: true}
           env:
             - name: ETCD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -68,6 +81,8 @@ spec:
             - name: ETCD_INITIAL_CLUSTER
               value: "keelson-0=http://keelson-0.keelson-members:2380,keelson-1=http://keelson-1.keelson-members:2380,\
                 keelson-2=http://keelson-2.keelson-members:2380"
+            - name: ETCD_OPTIONAL_MEMBERS
+              value: keelson-3=http://keelson-3.keelson-members:2380,keelson-4=http://keelson-4.keelson-members:2380
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}

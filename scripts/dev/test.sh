@@ -199,6 +199,13 @@ test_the_rest() {
 }
 
 # Everything that test_usual and test_the_rest leave out, or run only briefly.
+test_kubernetes() {
+  [ "$(id -u)" -eq 0 ] || die 'the kubelet needs root: sudo ./dev test --kubernetes'
+  need containerd runc tini iptables iproute2 util-linux openssl debian-archive-keyring
+  cmd_image
+  python3 -Bu tests/helm_chart.py build/release/bin "$(ls -t build/release/packages/*-image.tar | head -n 1)"
+}
+
 test_long() {
   max_edited_sources=0
   need lld
@@ -207,6 +214,7 @@ test_long() {
   start_seeds --ci --ci
   part 'all container checks' test_containers --checks
   part 'versions of rsync, restic' test_versions
+  part 'Helm chart' test_kubernetes
   part 'upgrade and rollback' python3 tests/released/rollback_test.py build/release/bin
   part 'packages and manual' cmd_package --test
   part 'library by FetchContent' test_outside -R fetch_content
@@ -241,6 +249,7 @@ cmd_test() {
     --process) test_process ;;
     --outside) test_outside ;;
     --versions) test_versions ;;
+    --kubernetes) test_kubernetes ;;
     --sim) test_sim ;;
     --asan) test_asan ;;
     --tsan) test_tsan ;;

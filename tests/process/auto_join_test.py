@@ -1,0 +1,177 @@
+"""Members with --auto-join start, join and replace themselves: auto_join_test.py BIN, from the root."""
+
+import json
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+from tls_members import DEADLINE, TlsMembers, deploy
+
+FIRST = ["m1", "m2", "m3"]
+OPTIONAL = ["m4", "m5"]
+NO_QUORUM = "has not added this member yet"
+NO_DATA = "may not start a new cluster"
+
+
+class AutoJoinTest(TlsMembers):
+    def setUp(self):
+        super().setUp()
+        ports = deploy.free_ports(range(31206, 31210))
+        self.clients |= dict(zip(OPTIONAL, ports[:2]))
+        self.peers |= dict(zip(OPTIONAL, ports[2:]))
+        self.peer_scheme = "http"
+        self.flags = {"auto-join": "true", "heartbeat-interval": "30", "election-timeout": "300",
+                      "optional-member-timeout": "2s"}
+        self.login = []
+
+    def launch(self, *names, flags=None):
+        def listed(members):
+            return ",".join(f"{one}={self.peer_scheme}://127.0.0.1:{self.peers[one]}" for one in members)
+        lists = {"initial-cluster": listed(FIRST), "optional-members": listed(OPTIONAL)}
+        for name in names:
+            (self.dir / f"{name}.log").unlink(missing_ok=True)
+            self.start(name, "http", self.peer_scheme, self.peer_scheme, lists | self.flags | (flags or {}))
+
+    def kvctl(self, *arguments, at="m1"):
+        return self.run_kvctl(f"--endpoints={self.endpoints('http', [at])}", *self.login, *arguments)
+
+    def members(self):
+        return json.loads(self.kvctl("member", "list", "-o", "json").stdout or "{}").get("members", [])
+
+    def id_of(self, name):
+        return next(one["ID"] for one in self.members() if one.get("name") == name)
+
+    def expect_voters(self, names):
+        for name in names:
+            self.wait(f"{name} serves the key", lambda at=name: "kept" in self.kvctl("get", "k", at=at).stdout)
+        self.wait(f"the members are {names}", lambda: names == sorted(
+            "learner" if one.get("isLearner") else one.get("name", "") for one in self.members()))
+
+    def write_key(self):
+        self.wait("a write succeeds", lambda: self.kvctl("put", "k", "kept").returncode == 0)
+
+    def start_cluster(self, names=FIRST):
+        self.launch(*names)
+        self.write_key()
+        self.expect_voters(names)
+
+    def lose(self, *names):
+        for name in names:
+            self.end(name, signal.SIGKILL)
+            shutil.rmtree(self.dir / name)
+
+    def expect_waiting(self, name, *texts):
+        self.wait(f"{name} logs {texts}", lambda: any(
+            all(text in line for text in texts) for line in (self.dir / f"{name}.log").read_text().splitlines()))
+        self.assertFalse((self.dir / name / "member/identity").exists())
+
+    def test_a_first_start_waits_for_a_member_that_is_cut_off(self):
+        self.launch("m3")
+        self.expect_waiting("m3", "start m1")
+        self.processes["m3"].send_signal(signal.SIGSTOP)
+        self.launch("m1", "m2")
+        self.expect_waiting("m1", "start m3", "m2 is empty")
+        self.processes["m3"].send_signal(signal.SIGCONT)
+        self.write_key()
+        self.expect_voters(FIRST)
+
+    def test_a_lost_directory_is_replaced_with_authentication_and_peer_tls(self):
+        (self.dir / "secret").write_text("a-secret-that-all-members-of-a-test-share\n")
+        self.peer_scheme = "https"
+        self.flags |= {"cluster-secret-file": "secret", "bcrypt-cost": "4"}
+        self.start_cluster()
+        for command in ("user add root:password", "user grant-role root root", "auth enable"):
+            done = self.kvctl(*command.split())
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.login = ["--user=root:password"]
+        former = self.id_of("m1")
+        self.lose("m1")
+        self.launch("m1")
+        self.expect_voters(FIRST)
+        self.assertNotEqual(self.id_of("m1"), former)
+
+    def test_two_empty_members_wait_until_the_survivor_is_forced(self):
+        self.start_cluster()
+        self.lose("m1", "m2")
+        self.end("m3", signal.SIGKILL)
+        self.launch("m1", "m2")
+        self.expect_waiting("m1", "start m3", "m2 is empty")
+        self.launch("m3")
+        self.expect_waiting("m1", NO_QUORUM, "m2 is empty", "m3 has data")
+        self.end("m3")
+        self.launch("m3", flags={"force-new-cluster": "true"})
+        self.expect_voters(FIRST)
+
+    def test_three_empty_members_of_an_existing_cluster_wait_for_a_restore(self):
+        self.start_cluster()
+        self.kvctl("snapshot", "save", "backup.db").check_returncode()
+        self.lose(*FIRST)
+        self.flags["initial-cluster-state"] = "existing"
+        self.launch(*FIRST)
+        self.expect_waiting("m1", NO_DATA, "m2 is empty", "m3 is empty")
+        self.end("m1")
+        url = f"http://127.0.0.1:{self.peers['m1']}"
+        subprocess.run([self.binaries / "kvd", "snapshot", "restore", "backup.db", "--name=m1", "--data-dir=m1",
+                        f"--initial-cluster=m1={url}", f"--initial-advertise-peer-urls={url}"],
+                       cwd=self.dir, check=True, capture_output=True)
+        self.launch("m1")
+        self.expect_voters(FIRST)
+
+    def test_an_optional_member_with_data_prevents_a_second_cluster(self):
+        self.start_cluster([*FIRST, "m4"])
+        self.lose(*FIRST)
+        self.launch(*FIRST)
+        self.expect_waiting("m1", NO_QUORUM, "m2 is empty", "m3 is empty", "m4 has data")
+
+    def test_a_replacement_continues_after_a_crash_between_removal_and_addition(self):
+        self.start_cluster()
+        self.lose("m3")
+        self.write_key()
+        self.kvctl("member", "remove", "m3").check_returncode()
+        self.kill_all()
+        self.launch(*FIRST)
+        self.expect_voters(FIRST)
+
+    def test_absent_optional_members_are_removed_and_return_on_their_stale_directories(self):
+        self.start_cluster(FIRST + OPTIONAL)
+        for name in OPTIONAL:
+            self.end(name)
+        self.expect_voters(FIRST)
+        for name in FIRST:  # The stale directories then know no current member.
+            self.lose(name)
+            self.launch(name)
+            self.expect_voters(FIRST)
+        self.launch(*OPTIONAL)
+        self.expect_voters(FIRST + OPTIONAL)
+        self.assertTrue((self.dir / "m4/member.removed/identity").exists())
+
+    def test_a_member_that_stops_right_after_scaling_down_leaves_a_quorum(self):
+        self.start_cluster(FIRST + OPTIONAL)
+        for name in ("m5", "m4", "m3"):
+            self.end(name)
+        self.write_key()
+        self.assertEqual(sorted(one["name"] for one in self.members()), FIRST)
+
+    def test_an_unlisted_member_waits_and_exits_with_0_on_sigterm(self):
+        self.launch("m4", flags={"optional-members": ""})
+        self.expect_waiting("m4", "is in neither")
+        self.processes["m4"].terminate()
+        self.assertEqual(self.processes["m4"].wait(DEADLINE), 0)
+
+    def test_contradicting_flags_are_refused(self):
+        for flag, value, error in (("auto-join", "false", "need --auto-join"),
+                                   ("wal-dir", "log", "leave out --wal-dir"),
+                                   ("optional-members", "m4", "--optional-members: "),
+                                   ("initial-cluster", "", "at least three")):
+            with self.subTest(flag):
+                self.launch("m1", flags={flag: value})
+                self.assertEqual(self.processes["m1"].wait(DEADLINE), 2)
+                self.assertIn(error, (self.dir / "m1.log").read_text())
+
+
+if __name__ == "__main__":
+    TlsMembers.binaries = Path(sys.argv.pop(1)).resolve()
+    unittest.main()

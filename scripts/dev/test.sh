@@ -198,7 +198,6 @@ test_the_rest() {
   part 'the rest of the seeds' await_seeds
 }
 
-# Everything that test_usual and test_the_rest leave out, or run only briefly.
 test_kubernetes() {
   [ "$(id -u)" -eq 0 ] || die 'the kubelet needs root: sudo ./dev test --kubernetes'
   need containerd runc tini iptables iproute2 util-linux openssl debian-archive-keyring
@@ -206,6 +205,7 @@ test_kubernetes() {
   python3 -Bu tests/helm_chart.py build/release/bin "$(ls -t build/release/packages/*-image.tar | head -n 1)"
 }
 
+# Everything that test_usual and test_the_rest leave out, or run only briefly.
 test_long() {
   max_edited_sources=0
   need lld

@@ -81,15 +81,15 @@ def init_checks(programs: Path) -> str:
         h1.run("ip", "route", "add", "10.210.7.0/24", "dev", "eth0")
         h1.write("/usr/local/bin/date", '#!/bin/sh\nexec /bin/date --date "+5 minutes" "$@"\n', 0o755)
         h2.run("systemd-run", "--service-type=notify", "/usr/sbin/sshd", "-D", "-p", "2379")
-        h2.write("/usr/lib/os-release", "ID=ubuntu\nVERSION_ID=24.04\n")
+        h2.write("/usr/local/bin/getconf", "#!/bin/sh\necho glibc 2.31\n", 0o755)
         h3.filter_packets(FIREWALL)
         h3.sh("echo AllowTcpForwarding no >>/etc/ssh/sshd_config; systemctl restart ssh")
         site.require_refusal(
-            ["init", *logins(site)], "10.210.7.0/24 overlaps", "ahead of this computer", "ubuntu 24.04",
+            ["init", *logins(site)], "10.210.7.0/24 overlaps", "ahead of this computer", "needs glibc 2.34",
             "TCP port 2379 is in use by sshd", f"this computer cannot reach h3 ({h3.address}) on TCP 2379",
             f"h1 cannot reach h3 ({h3.address}) on TCP 2380, TCP 7600, UDP 7600")
         for machine in site.machines:
-            require(machine.is_untouched() and "perl" not in machine.run("ss", "-lntup").stdout,
+            require(machine.is_untouched() and ":7600" not in machine.run("ss", "-lntup").stdout,
                     f"the checks have changed {machine.name}")
         return ""
 

@@ -1,0 +1,71 @@
+"""kvctl init on machines with other installers, other tools and firewalls."""
+
+import re
+from pathlib import Path
+
+from lab.check import scenario
+from lab.commands import require
+from lab.rented import provider
+from lab.systems import BOOKWORM, INSTALL, TRIXIE, WITHOUT_APT
+
+
+def withheld(package: str) -> str:
+    return f"Package: {package}\nPin: version *\nPin-Priority: -1\n"
+
+
+@scenario("init-without-apt", "a machine without a package manager and Perl gets the tarball, and returns after a power loss")
+def init_without_apt(programs: Path) -> str:
+    with provider(programs, 0) as site:
+        machine = site.rent(WITHOUT_APT)
+        machine.run("mv", "/usr/bin/wg", "/root")
+        site.require_refusal(["init", machine.login], "install wireguard-tools first")
+        machine.run("mv", "/root/wg", "/usr/bin")
+        printed = site.kvctl("init", machine.login).stderr
+        require("backups do not work on h1 until you install restic" in printed, f"init does not warn:\n{printed}")
+        site.power_cycle()
+        require("installing" not in site.kvctl("init", machine.login).stderr, "a repeated init installs again")
+        site.require_cluster(hosts="h1", members="h1")
+        return ""
+
+
+@scenario("init-after-failure", "a failed installation leaves no file of ours, and the next run needs no optional tool")
+def init_after_failure(programs: Path) -> str:
+    with provider(programs, 0) as site:
+        machine = site.rent(TRIXIE)
+        machine.write("/etc/apt/preferences", withheld("nftables") + "\n" + withheld("restic"))
+        site.require_refusal(["init", machine.login], "apt failed", "nftables")
+        for path in ("/var/cache/keelson", "/etc/systemd/system/kvd.service.d/member.conf"):
+            require(not machine.path(path).exists(), f"the failed run has left {path}")
+        machine.write("/etc/apt/preferences", withheld("restic"))
+        require("install restic" in site.kvctl("init", machine.login).stderr, "init does not name the missing tool")
+        site.require_cluster(hosts="h1", members="h1")
+        machine.run("docker", "ps")
+        return ""
+
+
+@scenario("init-firewalls", "init prints the rules for ufw and firewalld, and adds them on request")
+def init_firewalls(programs: Path) -> str:
+    with provider(programs, 0) as site:
+        h1, h2 = site.rent(BOOKWORM), site.rent(TRIXIE)
+        h1.run("sh", "-ec", f"{INSTALL} ufw; ufw allow 22/tcp; ufw --force enable", timeout=900)
+        h2.run("sh", "-ec", f"{INSTALL} firewalld; systemctl enable --now firewalld", timeout=900)
+        words = ["init", h1.login, h2.login]
+        site.require_refusal(words, "ufw allow 2380/tcp", "--add-port=7600/udp", "h1 cannot reach", "h2 cannot reach")
+        site.kvctl(*words, "--open-firewall")
+        site.power_cycle()
+        require(not re.search("ufw|firewall-cmd", site.kvctl(*words).stderr), "a rule has not outlasted the restart")
+        site.require_cluster(hosts="h1 h2", members="h1")
+        return ""
+
+
+@scenario("init-sudo-rs", "init asks for the password that sudo-rs needs")
+def init_sudo_rs(programs: Path) -> str:
+    with provider(programs, 0) as site:
+        machine = site.rent(TRIXIE)
+        machine.run("sh", "-ec", f"{INSTALL} sudo-rs; ln -s /usr/bin/sudo-rs /usr/local/bin/sudo", timeout=900)
+        machine.sh("useradd -m -G sudo ann; cp -r /root/.ssh ~ann; chown -R ann ~ann; echo ann:secret | chpasswd")
+        machine.write("/etc/sudoers", "%sudo ALL=(ALL) ALL\n", 0o440)
+        words = ["init", "--dry-run", f"ann@{machine.address}"]
+        site.require_refusal(words, "sudo needs a password")
+        site.user.run("kvctl", *words, "--packages", site.directory, stdin="secret\n", timeout=300)
+        return ""

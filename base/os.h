@@ -14,6 +14,14 @@
 
 namespace keelson::os {
 
+// Repeats a call for as long as a signal interrupts it.
+template <typename Call>
+auto Uninterrupted(const Call& call) {
+  while (true) {
+    if (const auto result = call(); result >= 0 || errno != EINTR) return result;
+  }
+}
+
 // Sockets and pipes.
 
 OwnedFd Socket(int domain, int type);

@@ -90,6 +90,8 @@ test_clients() {
   python3 tests/clients/clients_test.py "$@"
 }
 
+test_macos() { need python3-venv; build release --target kvctl; PYTHONPATH=tests python3 -B -u tests/building/macos.py --jobs "$jobs" "$@"; }
+
 test_sources() {
   max_edited_sources=0
   need mmdebstrap debian-archive-keyring
@@ -226,6 +228,7 @@ test_long() {
   part 'slow suites under ASan' test_slow_asan
   part 'TSan' test_tsan
   part 'sources on other systems' test_sources
+  part 'sources for macOS' test_macos
   part 'README on Debian 13' test_readme
   part 'fuzz targets' test_fuzz 30
 }
@@ -256,6 +259,7 @@ cmd_test() {
     --fuzz) test_fuzz "${2:-30}" ;;
     --clients) test_clients "${@:2}" ;;
     --sources) test_sources "${@:2}" ;;
+    --macos) test_macos "${@:2}" ;;
     --readme) test_readme ;;
     --all) test_usual '--seeds 200' '--seeds 200'; test_the_rest; summarize ;;
     --long) test_long; summarize ;;

@@ -132,14 +132,15 @@ Process::~Process() {
 
 std::string Process::Read() const {
   char buffer[256 << 10];
-  const ssize_t size = TEMP_FAILURE_RETRY(recv(socket_.get(), buffer, sizeof buffer, 0));
+  const ssize_t size =
+      os::Uninterrupted([&] { return recv(socket_.get(), buffer, sizeof buffer, 0); });
   return {buffer, static_cast<size_t>(std::max<ssize_t>(size, 0))};
 }
 
 bool Process::Write(std::string_view bytes) const {
   while (!bytes.empty()) {
-    const ssize_t sent =
-        TEMP_FAILURE_RETRY(send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL));
+    const ssize_t sent = os::Uninterrupted(
+        [&] { return send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL); });
     if (sent <= 0) return false;
     bytes.remove_prefix(static_cast<size_t>(sent));
   }
@@ -153,7 +154,7 @@ absl::Status Process::Wait() {
   KEELSON_CHECK(pid_.has_value(), "a process is awaited once");
   const pid_t pid = *std::exchange(pid_, std::nullopt);
   int state = 0;
-  if (TEMP_FAILURE_RETRY(waitpid(pid, &state, 0)) != pid)
+  if (os::Uninterrupted([&] { return waitpid(pid, &state, 0); }) != pid)
     return absl::UnknownError("the exit code of rsync is unknown");
   char errors[4096];
   const ssize_t size = std::max<ssize_t>(pread(errors_.get(), errors, sizeof errors, 0), 0);

@@ -31,8 +31,10 @@ absl::Status CheckRangeLimits(const Ranges& ranges, Form form) {
 int64_t ReadFully(const OwnedFd& file, char* buffer, int64_t wanted, int64_t offset) {
   int64_t filled = 0;
   while (filled < wanted) {
-    const ssize_t got = TEMP_FAILURE_RETRY(
-        pread(file.get(), buffer + filled, static_cast<size_t>(wanted - filled), offset + filled));
+    const ssize_t got = os::Uninterrupted([&] {
+      return pread(file.get(), buffer + filled, static_cast<size_t>(wanted - filled),
+                   offset + filled);
+    });
     if (got < 0) return -1;
     if (got == 0) break;
     filled += got;

@@ -14,6 +14,7 @@
 #include "cluster/model/codec.h"
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
+#include "cluster/model/public_address.h"
 #include "cluster/model/tunnel.h"
 #include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/app_recovery.h"
@@ -254,13 +255,15 @@ class ClusterRecovery {
   absl::Status RestoreHostSettings() const {
     KEELSON_TRY_VALUE(view, control::ReadCluster(context_).Get());
     for (const auto& [name, former] : saved().hosts()) {
-      if (former.settings.labels.empty() && former.settings.taints.empty()) continue;
+      auto labels = former.settings.labels;
+      labels.erase(model::kPublicAddressLabel);  // It belongs to the former machine.
+      if (labels.empty() && former.settings.taints.empty()) continue;
       if (!view.hosts().contains(name)) {
         Report("warning: no host is called ", name, ", so its labels and taints are not restored");
         continue;
       }
       model::HostSettings settings = view.hosts().at(name).settings;
-      settings.labels.insert(former.settings.labels.begin(), former.settings.labels.end());
+      settings.labels.merge(labels);
       if (settings.taints.empty()) settings.taints = former.settings.taints;
       const auto put = kv_.Put(model::SettingsKey(name), ToJson(settings));
       if (!put.ok()) return put.status();

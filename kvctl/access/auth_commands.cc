@@ -153,7 +153,6 @@ for yes and 1 for no.
 
 std::vector<Command> AuthCommands() {
   return {{.name = "auth enable",
-           .arguments = "",
            .summary = "Enable authentication, so that every client needs a user",
            .details =
                R"(The user root must exist. It gets the role root, which has all permissions. Give
@@ -166,13 +165,11 @@ can-i` checks a user's permissions, and docs/users.md describes all steps.
 )",
            .run = RunEnable},
           {.name = "auth disable",
-           .arguments = "",
            .summary = "Disable authentication and the permissions of users",
            .details = "Users, roles and passwords stay.\n",
            .examples = "  kvctl --user root auth disable\n",
            .run = RunDisable},
           {.name = "auth status",
-           .arguments = "",
            .summary = "Show whether authentication is enabled",
            .details = "The revision grows with every change of users and roles.\n",
            .examples = "  kvctl auth status\n",

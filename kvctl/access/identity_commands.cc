@@ -203,7 +203,6 @@ ExitCode RunRotate(Invocation& invocation) {
 
 Command LoginCommand() {
   return {.name = "login",
-          .arguments = "",
           .summary = "Log in with a token, and save the certificate in a profile",
           .details =
               R"(The command creates a private key, gets a certificate for it, and writes a profile
@@ -240,7 +239,6 @@ log in any more. A host can log in the same way, with --directory.
 
 Command TokenCommand() {
   return {.name = "token create",
-          .arguments = "",
           .summary = "Create a token with which a host or a user can join",
           .details =
               R"(Anyone who has the token can join until it expires, so treat it as a password. The
@@ -272,14 +270,12 @@ std::vector<Command> IdentityCommands() {
       LoginCommand(),
       TokenCommand(),
       {.name = "identity list",
-       .arguments = "",
        .summary = "List the hosts and users that have a certificate",
        .details = "Hosts, managers and admins, with the time when they joined.\n",
        .examples = "  kvctl identity list\n",
        .default_output = OutputFormat::kTable,
        .run = RunIdentityList},
       {.name = "identity renew",
-       .arguments = "",
        .summary = "Renew the certificate now",
        .details =
            R"(kvctl and the agents renew a certificate automatically after half of its lifetime.
@@ -303,7 +299,6 @@ of a host. NAME can join again with a new token.
        .max_arguments = 1,
        .run = RunIdentityRevoke},
       {.name = "ca rotate",
-       .arguments = "",
        .summary = "Replace the key of the cluster's CA",
        .details =
            R"(Existing certificates stay valid until they expire, and renewals use the new key.

@@ -44,7 +44,6 @@ ExitCode RunProfileList(Invocation& invocation) {
 
 std::vector<Command> ProfileCommands() {
   return {{.name = "profile list",
-           .arguments = "",
            .summary = "List your profiles, which hold the settings for each cluster",
            .details =
                R"(The file is $XDG_CONFIG_HOME/keelson/kvctl.conf, or ~/.config/keelson/kvctl.conf:

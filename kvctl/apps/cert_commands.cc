@@ -47,9 +47,7 @@ ExitCode RunCertLs(Invocation& invocation) {
                   .Done());
   }
   answer.json = JsonObject().Raw("certificates", array.Done()).Done();
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 ExitCode RunCertCa(Invocation& invocation) {
@@ -107,14 +105,12 @@ ExitCode RunCertRm(Invocation& invocation) {
 std::vector<Command> CertCommands() {
   return {
       {.name = "cert ls",
-       .arguments = "",
        .summary = "List the certificates of routes",
        .details = "STATUS names the cause if a certificate is missing or is not renewed.\n",
        .examples = "  kvctl cert ls\n",
        .default_output = OutputFormat::kTable,
        .run = RunCertLs},
       {.name = "cert ca",
-       .arguments = "",
        .summary = "Print the CA of private names, such as those under .internal",
        .details = "Install it in browsers and other clients. It cannot certify a public name.\n",
        .examples = "  kvctl cert ca > keelson-ca.crt\n",

@@ -87,7 +87,6 @@ ExitCode RunEvents(Invocation& invocation) {
 std::vector<Command> EventsCommands() {
   return {
       {.name = "events",
-       .arguments = "",
        .summary = "Print the events of containers, applications and hosts, until Ctrl-C",
        .details =
            R"(Covers all applications, unless -p selects one. With --since or --until, the command prints the

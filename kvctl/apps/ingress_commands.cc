@@ -31,9 +31,7 @@ ExitCode RunIngressLs(Invocation& invocation) {
                            state.problem ? state.problem->message : ""});
     absl::StrAppend(&answer.plain, state.url(), "\n");
   }
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 ExitCode RunIngressSet(Invocation& invocation) {
@@ -79,14 +77,12 @@ std::vector<Command> IngressCommands() {
   constexpr auto kBool = FlagSpec::Kind::kBool;
   return {
       {.name = "ingress ls",
-       .arguments = "",
        .summary = "List the routes that ports 80 and 443 serve",
        .details = "`x-ports: [\"shop.example.com:8000/https\"]` gives a service a route.\n",
        .examples = "  kvctl ingress ls\n",
        .default_output = OutputFormat::kTable,
        .run = RunIngressLs},
       {.name = "ingress set",
-       .arguments = "",
        .summary = "Change the settings for routes and their certificates",
        .details = "The command prints all settings. A change of --labels applies to each "
                   "application at its next\n`kvctl up`. A change of --acme-url orders all "

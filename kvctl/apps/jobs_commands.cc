@@ -96,9 +96,7 @@ ExitCode RunJobs(Invocation& invocation) {
     job.Set("service", JsonValue::Text(key.name));
   }
   answer.json = JsonObject().Raw("jobs", ToJson(list)).Done();
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 ExitCode RunJobsRun(Invocation& invocation) {

@@ -140,7 +140,6 @@ A volume with two copies moves to the host of its second copy with only a stop a
 std::vector<Command> MoveCommands() {
   return {VolumeMoveCommand(),
           {.name = "volume moves",
-           .arguments = "",
            .summary = "List the moves of the last day, with their progress",
            .details =
                "A move is copying, stopping, switched or starting, and ends as done or undone.\n",

@@ -113,9 +113,7 @@ ExitCode RunNodeInspect(Invocation& invocation) {
   const Session session(invocation);
   const auto host = control::InspectHost(session.context(), invocation.arguments()[0]).Get();
   if (!host.ok()) return invocation.Report(host.status());
-  invocation.writer().Show({.json = HostJson(*host)});
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing({.json = HostJson(*host)});
 }
 
 // Parses KEY=VALUE, KEY and KEY- after the host's name.
@@ -158,7 +156,6 @@ ExitCode RunNodeUncordon(Invocation& invocation) {
 
 std::vector<Command> HostInfoCommands() {
   return {{.name = "node ls",
-           .arguments = "",
            .summary = "List the hosts that run containers",
            .details = "A star marks the scheduler leader. VERSION is that of the host's kvagent. "
                       "The problems of a host\n"

@@ -176,9 +176,7 @@ ExitCode RunLs(Invocation& invocation) {
   JsonArray array;
   for (const control::ApplicationSummary& app : *apps) AddApplicationRow(app, &answer, &array);
   answer.json = JsonObject().Raw("applications", array.Done()).Done();
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 }  // namespace
@@ -200,7 +198,6 @@ std::vector<Command> PsCommands() {
        .default_output = OutputFormat::kTable,
        .run = RunPs},
       {.name = "ls",
-       .arguments = "",
        .summary = "List the applications of the cluster",
        .details =
            "Shows the status of each last rollout. The status `forgotten` marks an orphaned "

@@ -83,7 +83,6 @@ ExitCode RunRebalance(Invocation& invocation) {
 
 std::vector<Command> RebalanceCommands() {
   return {{.name = "rebalance",
-           .arguments = "",
            .summary = "Move containers so that all hosts are used again",
            .details =
                "A host that has returned stays empty, because containers do not move by "

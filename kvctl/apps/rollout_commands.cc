@@ -125,7 +125,6 @@ ExitCode RunResume(Invocation& invocation) {
 std::vector<Command> RolloutCommands() {
   return {
       {.name = "rollout status",
-       .arguments = "",
        .summary = "List the releases of an application, and the status of its rollout",
        .details =
            "Each `kvctl up` that changes something adds a release. The last eleven are kept.\n",
@@ -137,7 +136,6 @@ std::vector<Command> RolloutCommands() {
        .default_output = OutputFormat::kTable,
        .run = RunRolloutStatus},
       {.name = "rollout undo",
-       .arguments = "",
        .summary = "Roll back to an earlier release, with all its services and files",
        .details = "The default is the newest release before the current one that has been ready.\n",
        .examples = "  kvctl rollout undo\n  kvctl rollout undo --to 3\n",
@@ -154,16 +152,13 @@ std::vector<Command> RolloutCommands() {
                               .short_name = "y"}}),
        .run = RunUndo},
       {.name = "rollout pause",
-       .arguments = "",
        .summary = "Pause a rollout",
        .details = "The containers of both the old and the new release keep running.\n",
        .examples = "  kvctl rollout pause\n",
        .flags = WithProjectFlags({}),
        .run = RunPause},
       {.name = "rollout resume",
-       .arguments = "",
        .summary = "Resume a paused rollout",
-       .details = "",
        .examples = "  kvctl rollout resume\n",
        .flags = WithProjectFlags({}),
        .run = RunResume}};

@@ -65,9 +65,7 @@ ExitCode RunShareLs(Invocation& invocation) {
                   .Done());
   }
   answer.json = JsonObject().Raw("shares", array.Done()).Done();
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 }  // namespace
@@ -88,7 +86,6 @@ This command needs the permission to deploy that owner. '*' as APP stands for al
        .max_arguments = 3,
        .run = RunShareAdd},
       {.name = "share ls",
-       .arguments = "",
        .summary = "List what applications share",
        .details = "\"found in use\" marks a share that the cluster added at an upgrade, or after a "
                   "restore.\n",

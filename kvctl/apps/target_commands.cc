@@ -197,7 +197,6 @@ std::vector<Command> TargetCommands() {
   return {TargetAddCommand(),
           TargetDefaultCommand(),
           {.name = "backup-target ls",
-           .arguments = "",
            .summary = "List the backup targets, with the age of the store's last backup",
            .details = "`kvctl volume backups` lists the backups of an application.\n",
            .examples = "  kvctl backup-target ls\n",

@@ -124,7 +124,6 @@ std::vector<Command> TunnelCommands() {
                             "How long the hosts may take", "1m"};
   return {
       {.name = "tunnel status",
-       .arguments = "",
        .summary = "Show whether the traffic between hosts is encrypted",
        .details = "RELAYED lists the hosts that a host reaches only through a third one. The "
                   "command exits with 1 if\na host has a problem with the tunnel.\n",
@@ -132,7 +131,6 @@ std::vector<Command> TunnelCommands() {
        .default_output = OutputFormat::kTable,
        .run = RunTunnelStatus},
       {.name = "tunnel enable",
-       .arguments = "",
        .summary = "Encrypt the traffic between hosts with WireGuard",
        .details =
            R"(`kvctl init` does this for a new cluster. Each host needs the package wireguard-tools, and UDP port
@@ -143,7 +141,6 @@ open connections continue. The command needs an admin.
        .flags = {timeout},
        .run = RunTunnelEnable},
       {.name = "tunnel disable",
-       .arguments = "",
        .summary = "Send the traffic between hosts without encryption",
        .details = "The hosts then use VXLAN, which needs UDP port 8472 open between all of them. "
                   "The command needs\nan admin.\n",

@@ -74,10 +74,7 @@ Command CommandOfComposeVerb(const ComposeVerb& verb) {
   const std::string& name = verb.name;
   return {
       .name = name,
-      .arguments = "",
       .summary = verb.summary,
-      .details = "",
-      .examples = "",
       .flags = FlagsOfComposeLine(verb),
       .min_arguments = verb.min_arguments,
       .max_arguments = verb.max_arguments,

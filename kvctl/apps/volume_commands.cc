@@ -255,7 +255,6 @@ std::vector<Command> VolumeCommands() {
   return {
       VolumeCreateCommand(),
       {.name = "volume ls",
-       .arguments = "",
        .summary = "List the volumes of applications, and which host has each",
        .details = "The list includes the directories of projects and the host paths that "
                   "containers write to.\n"

@@ -96,9 +96,7 @@ ExitCode RunWebhookLs(Invocation& invocation) {
                   .Done());
   }
   answer.json = JsonObject().Raw("webhooks", array.Done()).Done();
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 }  // namespace
@@ -127,7 +125,6 @@ alerts, but a request every minute while the cluster works.
        .max_arguments = 2,
        .run = RunWebhookAdd},
       {.name = "webhook ls",
-       .arguments = "",
        .summary = "List the webhooks",
        .details = "The list has the result of each webhook's last delivery.\n",
        .examples = "  kvctl webhook ls\n",

@@ -45,9 +45,7 @@ ExitCode RunWhy(Invocation& invocation) {
   const Session session(invocation);
   const auto explanation = control::ExplainService(session.context(), service).Get();
   if (!explanation.ok()) return invocation.Report(explanation.status());
-  invocation.writer().Show(ExplanationTable(service, *explanation));
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(ExplanationTable(service, *explanation));
 }
 
 }  // namespace

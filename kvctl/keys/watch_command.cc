@@ -55,7 +55,6 @@ With -i, each line "watch [FLAGS] KEY [RANGE_END]" of the input starts a watch, 
   printf 'watch a\nwatch --prefix b/\n' | kvctl watch -i
 )",
            .flags = std::move(flags),
-           .min_arguments = 0,
            .max_arguments = -1,
            .run = RunWatch}};
 }

@@ -31,7 +31,6 @@ ExitCode RunAlarmDisarm(Invocation& invocation) {
 std::vector<Command> AlarmCommands() {
   return {
       {.name = "alarm list",
-       .arguments = "",
        .summary = "List the alarms that members have raised",
        .details =
            R"(NOSPACE means that the store has reached its quota, and refuses writes that add
@@ -40,7 +39,6 @@ data. CORRUPT means that a member's data differs from that of the others.
        .examples = "  kvctl alarm list\n",
        .run = RunAlarmList},
       {.name = "alarm disarm",
-       .arguments = "",
        .summary = "Clear all alarms",
        .details = "Remove the cause first. The command prints the alarms that it has cleared.\n",
        .examples = "  kvctl alarm disarm\n",

@@ -99,7 +99,6 @@ ExitCode RunPerf(Invocation& invocation) {
 
 std::vector<Command> CheckCommands() {
   return {{.name = "check perf",
-           .arguments = "",
            .summary = "Check the throughput and the latency under a write load",
            .details =
                R"(The command writes values of 1 KiB at a steady rate, and deletes them afterwards.

@@ -123,7 +123,6 @@ ExitCode RunDatascale(Invocation& invocation) {
 
 Command DatascaleCommand() {
   return {.name = "check datascale",
-          .arguments = "",
           .summary = "Store many keys, and report how much memory they use",
           .details =
               R"(The command writes values of 1 KiB as fast as possible, and deletes them

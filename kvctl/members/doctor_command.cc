@@ -114,7 +114,6 @@ ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocati
 
 Command DoctorCommand(ExitCode (*run)(Invocation&)) {
   return {.name = "doctor",
-          .arguments = "",
           .summary = "Diagnose the cluster, and print the evidence for each problem",
           .details =
               R"(The command requests the status, the metrics and a linearizable read from every

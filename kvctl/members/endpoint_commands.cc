@@ -142,7 +142,6 @@ ExitCode RunHealth(Invocation& invocation) {
 std::vector<Command> EndpointCommands() {
   return {
       {.name = "endpoint status",
-       .arguments = "",
        .summary = "Show the status of each member",
        .details =
            R"(The status has the version, size, role, term and log position, and needs no quorum.
@@ -155,7 +154,6 @@ The exit code is 1 if some members do not respond, and 4 if none does.
        .default_output = OutputFormat::kTable,
        .run = RunStatus},
       {.name = "endpoint health",
-       .arguments = "",
        .summary = "Check the health of each member",
        .details =
            R"(A member is healthy if it serves a linearizable read, which needs a quorum, and its
@@ -166,7 +164,6 @@ The exit code is 1 if some members do not respond, and 4 if none does.
        .default_output = OutputFormat::kTable,
        .run = RunHealth},
       {.name = "endpoint hashkv",
-       .arguments = "",
        .summary = "Show each member's hash of the keys and their history",
        .details =
            R"(If members have the same REVISION and COMPACTED but different hashes, one of them
@@ -185,7 +182,6 @@ is damaged. Use --rev while clients write, because the members are asked in turn
        .default_output = OutputFormat::kTable,
        .run = RunHashKv},
       {.name = "defrag",
-       .arguments = "",
        .summary = "Return unused space to the members' disks",
        .details =
            R"(A Keelson member does this automatically, and responds at once. An etcd member

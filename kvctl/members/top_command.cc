@@ -206,7 +206,6 @@ ExitCode RunTop(Invocation& invocation) {
 std::vector<Command> TopCommands() {
   return {
       {.name = "top",
-       .arguments = "",
        .summary = "Show the load and the latency of the members continuously",
        .details =
            R"(Rates cover the last interval, and come from /metrics on each member's client port;

@@ -74,9 +74,7 @@ ExitCode RunNetworkLs(Invocation& invocation) {
                   .Done());
   }
   answer.json = JsonObject().Raw("networks", array.Done()).Done();
-  invocation.writer().Show(answer);
-  session.WarnIfStale();
-  return session.ListingExitCode();
+  return session.ShowListing(answer);
 }
 
 absl::Status CheckAttachable(const model::ClusterView& view, const model::Guest& guest) {
@@ -185,7 +183,6 @@ std::vector<Command> NetworkCommands() {
                       "The container's host (default: search all)"};
   return {
       {.name = "network ls",
-       .arguments = "",
        .summary = "List the networks of the applications",
        .details =
            "The list includes the containers that were attached, or that use the driver keelson.\n",

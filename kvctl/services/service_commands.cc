@@ -156,7 +156,6 @@ Command ServiceConfigCommand() {
   using Kind = FlagSpec::Kind;
   return {
       .name = "service config",
-      .arguments = "",
       .summary = "Export the registry as keys, for CoreDNS and confd",
       .details =
           R"(An export keeps one key for each healthy instance, and deletes only the keys that it has written.
@@ -177,7 +176,6 @@ Without flags, the command prints the setting. A change needs an admin.
 std::vector<Command> ServiceCommands() {
   return {
       {.name = "service ls",
-       .arguments = "",
        .summary = "List the services of the registry",
        .details =
            R"(The registry has the services of applications, containers that were started with SERVICE_NAME, and

@@ -100,7 +100,6 @@ ExitCode RunUi(Invocation& invocation) {
 std::vector<Command> UiCommands() {
   return {
       {.name = "ui",
-       .arguments = "",
        .summary = "Open the web console in a browser",
        .details =
            R"(The console shows hosts, applications, logs, volumes, routes and keys. It listens on 127.0.0.1,

@@ -16,6 +16,12 @@ bool MayStillHold(const model::StoredEvent& alert, const model::ClusterView& vie
   constexpr std::string_view kHostSubject = "host ";
   if (!observed.failed_reads.empty() || observed.no_quorum) return true;
   if (alert.alert == InfoOf(status::Kind::kMemberDown).name) return !observed.members;
+  if (alert.alert == InfoOf(status::Kind::kMemberSlow).name ||
+      alert.alert == InfoOf(status::Kind::kMemberProblem).name) {
+    return !observed.members || absl::c_any_of(*observed.members, [&alert](const auto& member) {
+      return !member.figures && alert.subject.ends_with(" member " + member.name);
+    });
+  }
   if (alert.subject.starts_with(kHostSubject)) {
     const auto host = view.hosts().find(alert.subject.substr(kHostSubject.size()));
     const bool outlasts_drain = alert.alert == InfoOf(status::Kind::kDiskLow).name ||

@@ -113,7 +113,7 @@ void OutageReporter::Start() {
   urls_.Start();
   scope_.Spawn(RunStoreProbes(
       client_, host_.cache().view(), options_.name,
-      [this] { return is_sender() || MayBecomeWitness(); },
+      [this] { return is_sender() || MayBecomeWitness(); }, options_.read_page,
       [this](const StoreProbe& probe) { OnProbe(probe); }));
 }
 

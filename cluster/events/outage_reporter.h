@@ -37,6 +37,7 @@ class OutageReporter {
     // As Post, but it needs no member.
     std::function<client::Future<client::Done>(const Receiver& receiver, const std::string& body)>
         send = {};
+    ReadMemberPage read_page = {};  // Optional.
   };
 
   // `host` outlives it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -74,6 +75,32 @@ bool ExportsOutsideOwnKeys(const model::ClusterView& view) {
   return setting != nullptr && (is_outside(setting->registrator) || is_outside(setting->skydns));
 }
 
+// Reads the pages beside the probes, so that a slow page cannot delay the report of an outage.
+class MemberPages {
+ public:
+  MemberPages(const client::Client& client, ReadMemberPage read)
+      : loop_(client), read_(std::move(read)) {}
+
+  const MemberPage& Latest(const std::string& url) {
+    if (read_ && paused_.insert(url).second) scope_.Spawn(ReadAndPause(url));
+    return pages_[url];
+  }
+
+ private:
+  agent::Background ReadAndPause(std::string url) {
+    KEELSON_AWAIT_RESULT(page, read_(url));
+    if (page.ok()) pages_[url] = *std::move(page);
+    KEELSON_AWAIT(loop_.Sleep(absl::Minutes(1)));
+    paused_.erase(url);
+  }
+
+  const client::EventLoop loop_;
+  const ReadMemberPage read_;
+  std::map<std::string, MemberPage> pages_;
+  std::set<std::string> paused_;
+  agent::Scope scope_;
+};
+
 }  // namespace
 
 int64_t StoreProbe::CountResponses() const {
@@ -82,10 +109,12 @@ int64_t StoreProbe::CountResponses() const {
 
 agent::Background RunStoreProbes(const client::Client& client, const model::ClusterView& view,
                                  std::string host, std::function<bool()> is_wanted,
+                                 ReadMemberPage read_page,
                                  std::function<void(const StoreProbe&)> report) {
   const client::EventLoop loop(client);
   const client::CallOptions call{.timeout = absl::Seconds(4)};
   std::vector<client::Member> members;
+  MemberPages pages(client, std::move(read_page));
   while (true) {
     KEELSON_AWAIT(loop.Sleep(absl::Seconds(5)));
     if (!is_wanted()) continue;
@@ -103,7 +132,9 @@ agent::Background RunStoreProbes(const client::Client& client, const model::Clus
     }
     for (auto& request : requests) {
       KEELSON_AWAIT_RESULT(response, std::move(request.second));
-      probe.members[request.first].response = std::move(response);
+      StoreProbe::Member& asked = probe.members[request.first];
+      if (response.ok()) asked.page = pages.Latest(asked.listed.client_urls[0]);
+      asked.response = std::move(response);
     }
     KEELSON_AWAIT_RESULT(read, std::move(reading));
     probe.read = read.status();
@@ -126,7 +157,7 @@ agent::Background RunStoreProbes(const client::Client& client, const model::Clus
 
 status::Observations ObservationsOf(const StoreProbe& probe, const std::string& host,
                                     const status::Observations& before, model::Millis now) {
-  status::Observations observed{.access_control = probe.access_control};
+  status::Observations observed{.access_control = probe.access_control, .observer = host};
   // The store refuses a host that was removed, which proves nothing about the store's health.
   if (absl::IsUnauthenticated(probe.read) || absl::IsPermissionDenied(probe.read)) {
     observed.failed_reads.emplace_back(probe.read.message());
@@ -140,6 +171,8 @@ status::Observations ObservationsOf(const StoreProbe& probe, const std::string& 
   for (const StoreProbe::Member& member : probe.members) {
     status::MemberHealth health{NameOfMember(member.listed), FaultOfMember(probe, member)};
     if (health.error) health.since = FaultySince(before, health.name, now);
+    if (member.response.ok())
+      health.figures = FiguresOf(*member.response, member.page.metrics, member.page.clock_ahead);
     observed.members->push_back(std::move(health));
   }
   return observed;

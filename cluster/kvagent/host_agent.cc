@@ -102,7 +102,8 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
       meters_(MeterParts()),
       duties_({client, link_, workers_, disk_, sensors_}, host_,
               {flags.name, flags.data_directory, flags.run_directory, identity.role == "manager",
-               Now, ProcessLog()}),
+               Now, ProcessLog()},
+              tls_),
       discovery_(flags_, {client, link_, workers_, disk_, sensors_}, host_, HostEvents(), docker_,
                  network_) {}
 

@@ -1,11 +1,15 @@
 #include "cluster/kvagent/leader_duties.h"
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/clock.h"
+#include "base/files.h"
 #include "base/try.h"
 #include "cluster/events/alerter.h"
 #include "cluster/events/recorder.h"
 #include "cluster/events/webhooks.h"
 #include "cluster/jobs/leader.h"
+#include "cluster/kvagent/log.h"
 #include "cluster/targets/definition.h"
 #include "cluster/web/http.h"
 
@@ -38,23 +42,58 @@ absl::Status PostToWebhook(const client::Kv& kv, const model::Webhook& webhook,
   return SendToReceiver({webhook, url}, body);
 }
 
+absl::StatusOr<events::MemberPage> FetchMemberPage(const std::string& url,
+                                                   const client::TlsOptions& tls) {
+  const std::optional<std::string> host = web::HostOfUrl(url);
+  if (!host) return absl::InvalidArgumentError("its client URL is neither http nor https");
+  web::Request request{.url = url + "/metrics",
+                       .address = absl::StrReplaceAll(*host, {{"[", ""}, {"]", ""}}),
+                       .timeout = absl::Seconds(4)};
+  if (!tls.server_name.empty())
+    absl::StrReplaceAll({{"//" + *host, "//" + tls.server_name}}, &request.url);
+  if (!tls.cert_file.empty())
+    request.identity = web::Request::Identity{tls.cert_file, tls.key_file};
+  if (!tls.ca_file.empty()) {
+    KEELSON_TRY_VALUE(ca, ReadFileContent(tls.ca_file));
+    request.ca = std::move(ca);
+  }
+
+  const absl::Time asked = absl::Now();
+  KEELSON_TRY_VALUE(response, web::Fetch(request));
+  if (response.status != 200)
+    return absl::UnavailableError(absl::StrCat("it responds with ", response.status));
+  return events::MemberPage{status::Metrics::Parse(response.body),
+                            status::ClockAhead(response.headers["date"], asked, absl::Now())};
+}
+
 }  // namespace
 
 LeaderDuties::LeaderDuties(const Host::Parts& parts, Host& host,
-                           events::OutageReporter::Options outages)
+                           events::OutageReporter::Options outages, const client::TlsOptions& tls)
     : context_(host.leader_context()),
       observations_(host.observations()),
       senders_(client::EventLoop(parts.client)),
       ingress_(context_),
-      outages_(parts, host, WithNetwork(std::move(outages))) {}
+      outages_(parts, host, WithNetwork(std::move(outages), tls)) {}
 
-events::OutageReporter::Options LeaderDuties::WithNetwork(events::OutageReporter::Options options) {
+events::OutageReporter::Options LeaderDuties::WithNetwork(events::OutageReporter::Options options,
+                                                          const client::TlsOptions& tls) {
   options.open = [this](const model::Webhook& webhook) {
     return senders_.Run(
         [kv = context_.client.kv(), webhook] { return OpenWebhookUrl(kv, webhook); });
   };
   options.send = [this](const events::Receiver& receiver, const std::string& body) {
     return senders_.Run([receiver, body] { return SendToReceiver(receiver, body); });
+  };
+  if (!options.is_manager) return options;
+  options.read_page = [this, tls](const std::string& url) {
+    return senders_.Run([url, tls] {
+      auto page = FetchMemberPage(url, tls);
+      if (!page.ok())
+        ProcessLog().Warn("can't read a member's metrics", page.status(),
+                          JsonObject().Text("member", url));
+      return page;
+    });
   };
   return options;
 }

@@ -10,12 +10,14 @@ namespace keelson::agent {
 class LeaderDuties {
  public:
   // The constructor completes `outages` with its functions for the network.
-  LeaderDuties(const Host::Parts& parts, Host& host, events::OutageReporter::Options outages);
+  LeaderDuties(const Host::Parts& parts, Host& host, events::OutageReporter::Options outages,
+               const client::TlsOptions& tls);
 
   void Start();
 
  private:
-  events::OutageReporter::Options WithNetwork(events::OutageReporter::Options options);
+  events::OutageReporter::Options WithNetwork(events::OutageReporter::Options options,
+                                              const client::TlsOptions& tls);
 
   const LeaderContext context_;
   const status::Observations& observations_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cluster/model/cluster_view.h"
+#include "cluster/status/member_figures.h"
 
 namespace keelson::status {
 
@@ -17,6 +18,8 @@ enum class Kind {
   kNoQuorum,
   kStoreFull,
   kMemberDown,
+  kMemberSlow,
+  kMemberProblem,
   kNoScheduler,
   kUnreadable,
   kHostLost,
@@ -88,6 +91,7 @@ struct MemberHealth {
   std::string name = {};
   std::optional<std::string> error = {};  // Set if the member is down.
   std::optional<model::Millis> since = {};
+  std::optional<MemberFigures> figures = {};  // Absent if it does not respond.
 };
 
 // The facts that the view does not hold.
@@ -101,6 +105,7 @@ struct Observations {
   bool access_control = false;  // The store checks permissions.
   // The result of mirror::FindBlockedFailovers, which runs the scheduler and is therefore slow.
   std::map<model::ServiceId, std::string> blocked_failovers = {};
+  std::string observer = {};  // The host that has measured `members`.
 };
 
 // Sorted by kind.
@@ -111,5 +116,9 @@ Problems ProblemsOf(const model::ClusterView& view, model::Millis now,
 // records of the hosts and of this application.
 Problems ServiceProblemsOf(const model::ClusterView& view, const model::AppId& app,
                            model::Millis now);
+
+// The part of that list that follows from the members' figures. It needs no record, so `doctor`
+// also reports it for a store without agents or without a quorum.
+Problems MemberProblemsOf(const std::vector<MemberHealth>& members, const std::string& observer);
 
 }  // namespace keelson::status

@@ -25,6 +25,8 @@ void AddMemberProblems(const model::ClusterView& view, const Observations& obser
                              "keys and run `kvctl compact REVISION`."});
   }
   if (!observed.members) return;
+  for (const Problem& problem : MemberProblemsOf(*observed.members, observed.observer))
+    out.push_back(problem);
   for (const MemberHealth& member : *observed.members) {
     if (!member.error) continue;
     out.push_back({.kind = Kind::kMemberDown,

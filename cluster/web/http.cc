@@ -72,6 +72,10 @@ absl::StatusOr<Response> Fetch(const Request& request) {
   } else if (const auto bundle = SystemCaFile()) {
     curl_easy_setopt(curl, CURLOPT_CAINFO, bundle->c_str());
   }
+  if (request.identity) {
+    curl_easy_setopt(curl, CURLOPT_SSLCERT, request.identity->certificate_file.c_str());
+    curl_easy_setopt(curl, CURLOPT_SSLKEY, request.identity->key_file.c_str());
+  }
   CurlList target;
   if (const auto& address = request.address) {
     const std::string host = absl::StrContains(*address, ':') ? "[" + *address + "]" : *address;

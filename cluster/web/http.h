@@ -1,4 +1,4 @@
-// Requests to servers outside the cluster, by libcurl. Every function blocks. Any thread.
+// HTTP requests of the agents, by libcurl. Every function blocks. Any thread.
 #pragma once
 
 #include <map>
@@ -18,6 +18,11 @@ struct Request {
   std::optional<std::string> ca = {};       // PEM, in place of the system's CAs.
   std::optional<std::string> address = {};  // Connects there, without DNS and without a proxy.
   absl::Duration timeout = absl::Seconds(15);
+  struct Identity {
+    std::string certificate_file;
+    std::string key_file;
+  };
+  std::optional<Identity> identity = {};  // For a server that asks for a client certificate.
 };
 
 struct Response {

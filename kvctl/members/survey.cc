@@ -2,23 +2,13 @@
 
 #include "absl/time/clock.h"
 #include "base/worker_pool.h"
+#include "cluster/status/member_figures.h"
 #include "kvctl/cli/http_get.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
 namespace {
-
-// An HTTP date is whole seconds, and is cut, not rounded.
-std::optional<absl::Duration> ClockAhead(const std::string& date, absl::Time asked,
-                                         absl::Time answered) {
-  absl::Time theirs;
-  std::string error;
-  if (!absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", date, &theirs, &error)) return std::nullopt;
-  if (theirs > answered) return theirs - answered;
-  if (theirs + absl::Seconds(1) < asked) return theirs + absl::Seconds(1) - asked;
-  return absl::ZeroDuration();
-}
 
 void Ask(const Invocation& invocation, const SurveyOptions& options, MemberFacts& facts) {
   const client::Maintenance maintenance = invocation.client().maintenance();
@@ -34,8 +24,8 @@ void Ask(const Invocation& invocation, const SurveyOptions& options, MemberFacts
   const absl::Time asked = absl::Now();
   const auto page = HttpGet(facts.endpoint, "/metrics", call.timeout, TlsOf(invocation.flags()));
   if (!page.ok() || page->status != 200) return;
-  facts.metrics = Metrics::Parse(page->body);
-  facts.clock_ahead = ClockAhead(page->date, asked, absl::Now());
+  facts.metrics = status::Metrics::Parse(page->body);
+  facts.clock_ahead = status::ClockAhead(page->date, asked, absl::Now());
 }
 
 }  // namespace

@@ -8,8 +8,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/keelson/client.h"
+#include "cluster/status/metrics.h"
 #include "kvctl/cli/command.h"
-#include "kvctl/members/metrics.h"
 
 namespace keelson::kvctl {
 
@@ -19,7 +19,7 @@ struct MemberFacts {
   std::optional<client::MemberStatus> status = {};
   std::string error = {};                          // why there is no status
   client::MemberHealth health = {};                // only if asked for
-  std::optional<Metrics> metrics = {};             // not every member serves them there
+  std::optional<status::Metrics> metrics = {};     // not every member serves them there
   std::optional<absl::Duration> clock_ahead = {};  // its clock less ours, if it tells the time
   // What it is called where it has to be told from others: in doubt its id.
   std::string name() const;

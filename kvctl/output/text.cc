@@ -95,18 +95,6 @@ std::string FailureBeside(const std::string& member, std::string_view message) {
                                                      {absl::StrCat(" from ", address, " "), " "}});
 }
 
-std::string HumanBytes(int64_t bytes) {
-  constexpr const char* kUnits[] = {"B", "kB", "MB", "GB", "TB", "PB", "EB"};
-  double amount = static_cast<double>(bytes);
-  size_t unit = 0;
-  while (amount >= 1000 && unit + 1 < std::size(kUnits)) {
-    amount /= 1000;
-    ++unit;
-  }
-  if (unit == 0 || amount >= 10) return absl::StrFormat("%.0f %s", amount, kUnits[unit]);
-  return absl::StrFormat("%.1f %s", amount, kUnits[unit]);
-}
-
 std::string HumanDuration(absl::Duration duration) {
   return absl::FormatDuration(absl::Trunc(duration, absl::Microseconds(1)));
 }

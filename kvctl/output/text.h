@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "base/human_bytes.h"
 
 namespace keelson::kvctl {
 
@@ -38,9 +39,6 @@ std::string PlainFailure(std::string_view message);
 std::string FailureOf(const std::string& member, std::string_view message);
 // The message alone, for a table that has the member in a column of its own.
 std::string FailureBeside(const std::string& member, std::string_view message);
-
-// "25 kB", "1.3 GB"
-std::string HumanBytes(int64_t bytes);
 
 // "1.402638ms", "5.2s"
 std::string HumanDuration(absl::Duration duration);

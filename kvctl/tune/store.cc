@@ -34,7 +34,7 @@ struct Latency {
   double mean_ms = 0;
   double p99_ms = 0;  // The upper bound of a bucket.
 
-  static Latency Of(const Metrics& metrics, const std::string& histogram) {
+  static Latency Of(const status::Metrics& metrics, const std::string& histogram) {
     return {1000 * metrics.Sum(histogram + "_sum").value_or(0) /
                 std::max(metrics.Sum(histogram + "_count").value_or(0), 1.0),
             1000 * std::min(metrics.Quantile(histogram, 0.99).value_or(0), 10.0)};

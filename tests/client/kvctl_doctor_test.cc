@@ -5,8 +5,8 @@
 #include <cmath>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/status/metrics.h"
 #include "kvctl/members/doctor.h"
-#include "kvctl/members/metrics.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -25,7 +25,7 @@ MemberFacts Healthy(uint64_t id, const std::string& name) {
                                       .raft_applied_index = 90};
   facts.health = {
       .endpoint = facts.endpoint, .healthy = true, .took = absl::Milliseconds(2), .error = ""};
-  facts.metrics = Metrics::Parse(
+  facts.metrics = status::Metrics::Parse(
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"0.002\"} 100\n"
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"+Inf\"} 100\n"
       "etcd_disk_wal_fsync_duration_seconds_count 100\n"
@@ -38,7 +38,7 @@ std::vector<MemberFacts> Three() { return {Healthy(1, "m1"), Healthy(2, "m2"), H
 
 MemberFacts WithCertificate(int64_t days_left, int64_t days_in_all = 365) {
   MemberFacts facts = Healthy(1, "m1");
-  facts.metrics = Metrics::Parse(absl::StrCat(
+  facts.metrics = status::Metrics::Parse(absl::StrCat(
       "keelson_certificate_ends_in_seconds{port=\"client\"} ", days_left * 86400, "\n",
       "keelson_certificate_ends_in_seconds{port=\"peer\"} ", int64_t{300} * 86400, "\n",
       "keelson_certificate_lifetime_seconds{port=\"client\"} ", days_in_all * 86400, "\n"));
@@ -111,7 +111,7 @@ TEST(DoctorTest, OneDownIsAWarningForTheQuorumAndTwoAreItsEnd) {
 
 TEST(DoctorTest, ASlowDiskIsNamedWithItsTimes) {
   std::vector<MemberFacts> members = Three();
-  members[2].metrics = Metrics::Parse(
+  members[2].metrics = status::Metrics::Parse(
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"0.016\"} 90\n"
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"0.256\"} 99\n"
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"+Inf\"} 100\n"
@@ -124,7 +124,7 @@ TEST(DoctorTest, ASlowDiskIsNamedWithItsTimes) {
 
 TEST(DoctorTest, SlowSyncsAndElectionsOfThePastCauseNoWarning) {
   std::vector<MemberFacts> members = Three();
-  members[2].metrics = Metrics::Parse(
+  members[2].metrics = status::Metrics::Parse(
       "etcd_disk_wal_fsync_duration_seconds_bucket{le=\"+Inf\"} 100\n"
       "etcd_disk_wal_fsync_duration_seconds_count 100\n"
       "etcd_server_leader_changes_seen_total 40\n"
@@ -140,12 +140,13 @@ TEST(DoctorTest, LagQuotaAlarmsVersionsClocksAndElectionsAreFound) {
   members[2].status->db_size = 900;
   members[2].status->version = "3.5.0";
   members[2].clock_ahead = absl::Seconds(-90);
-  members[2].metrics = Metrics::Parse("etcd_server_leader_changes_seen_total 40\n");
+  members[2].metrics = status::Metrics::Parse("etcd_server_leader_changes_seen_total 40\n");
   const std::vector<Finding> findings =
       Diagnose(members, {{.member_id = 2, .type = client::AlarmType::kNoSpace}});
   EXPECT_EQ(Of(findings, "lag").level, Level::kFailure);
   EXPECT_EQ(Of(findings, "lag").evidence, "it is 29910 entries behind");
   EXPECT_EQ(Of(findings, "quota").level, Level::kWarning);
+  EXPECT_EQ(Of(findings, "quota").kind, "member-problem");
   EXPECT_EQ(Of(findings, "quota").evidence, "900 B of 1.0 kB are used (90 %)");
   EXPECT_EQ(Of(findings, "alarm").member, "m2");
   EXPECT_EQ(Of(findings, "version").evidence, "3.5.0: m3; 3.6.0: m1, m2");
@@ -162,7 +163,7 @@ TEST(DoctorTest, OneVoterOrAnEvenNumberIsAHint) {
 }
 
 TEST(MetricsTest, SamplesAreSummedAndQuantilesAreBounds) {
-  const Metrics metrics = Metrics::Parse(
+  const status::Metrics metrics = status::Metrics::Parse(
       "# HELP x\nx 1\nx{a=\"b c\",d=\"}\"} 2.5\nbad\nx{open\nnan NaN\n"
       "h_bucket{le=\"0.5\"} 3\nh_bucket{le=\"+Inf\"} 4\nh_count 4\n");
   EXPECT_EQ(metrics.Sum("x"), 3.5);
@@ -193,7 +194,7 @@ TEST(DoctorTest, ACertificateIsToldOfAMonthBeforeItEnds) {
 TEST(DoctorRepairTest, ARepairIsAFailureWhileItLastsAndAWarningAfterwards) {
   const auto diagnose = [](const char* metrics) {
     std::vector<MemberFacts> members = Three();
-    members[1].metrics = Metrics::Parse(metrics);
+    members[1].metrics = status::Metrics::Parse(metrics);
     return Of(Diagnose(members, {}), "repair");
   };
   EXPECT_EQ(diagnose("keelson_store_damaged 1\n").level, Level::kFailure);

@@ -1,5 +1,6 @@
 // The problems that the scheduler's records show, and the alerts that follow from them.
 #include "cluster/events/alerts.h"
+#include "cluster/events/store_probe.h"
 #include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/event.h"
@@ -327,6 +328,46 @@ TEST_F(ProblemsTest, ADrainedHostAlertsForItsDiskAndProxyButNotForItsShutdown) {
   EXPECT_THAT(AlertsWithin(40), ElementsAre("+disk-low/host h2", "+proxy-down/host h2"));
   cluster_.Lose("h2");
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
+class MemberProblemsTest : public ProblemsTest {
+ protected:
+  void Observe(const absl::StatusOr<client::MemberStatus>& response,
+               const std::string& metrics = "", absl::Duration clock_ahead = {}) {
+    events::StoreProbe probe;
+    probe.members.push_back(
+        {{.name = "m1"}, response, {status::Metrics::Parse(metrics), clock_ahead}});
+    probe.members.push_back({{.name = "m2"}, client::MemberStatus()});
+    observed_ = ObservationsOf(probe, "h1", observed_, cluster_.now());
+  }
+};
+
+TEST_F(MemberProblemsTest, AQuotaAndACertificateAlertBeforeTheyRunOut) {
+  Observe(client::MemberStatus{.db_size = 900, .db_size_quota = 1000},
+          R"(keelson_certificate_ends_in_seconds{port="peer"} 200000)");
+  EXPECT_THAT(AlertsWithin(62), ElementsAre("+member-problem/peer certificate of member m1",
+                                            "+member-problem/quota of member m1"));
+  Observe(absl::UnavailableError("refused"));
+  EXPECT_THAT(AlertsWithin(100), ElementsAre("+member-down/member m1"));
+  Observe(client::MemberStatus());
+  EXPECT_EQ(AlertsWithin(62).size(), 3U);
+  EXPECT_THAT(open_, IsEmpty());
+}
+
+TEST_F(MemberProblemsTest, LagSlowSyncsAndAWrongClockAlertAfterFifteenMinutes) {
+  Observe(client::MemberStatus{.raft_applied_index = 10'000},
+          "keelson_recent_log_sync_seconds 0.128", absl::Seconds(90));
+  EXPECT_THAT(AlertsWithin(899), IsEmpty());
+  ASSERT_THAT(AlertsWithin(3),
+              ElementsAre("+member-problem/clock of member m1", "+member-slow/disk of member m1",
+                          "+member-slow/lag of member m2"));
+  EXPECT_EQ(open_.begin()->second.why, "its clock is 1m30s ahead of h1's");
+}
+
+TEST_F(MemberProblemsTest, SlightlySlowSyncsAreListedWithoutAnAlert) {
+  Observe(client::MemberStatus(), "keelson_recent_log_sync_seconds 0.032");
+  EXPECT_THAT(Ids(), ElementsAre("member-slow/disk of member m1"));
+  EXPECT_THAT(AlertsWithin(1000), IsEmpty());
 }
 
 }  // namespace

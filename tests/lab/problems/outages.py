@@ -1,5 +1,7 @@
-"""Faults that stop the whole cluster. Each needs a round of its own."""
+"""Faults that stop or threaten the whole cluster. Each needs a round of its own."""
 
+import re
+import secrets
 import signal
 from collections.abc import Iterator
 
@@ -28,6 +30,21 @@ def full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
     try:
         advice.follow("store-full", REVISION=str(lab.json("del", "/filler")["header"]["revision"]))
         lab.on_all_hosts(Host.wait_for_member)
+    finally:
+        restart_members(lab)
+
+
+@fault({"member-problem": "quota"})
+def nearly_full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
+    def is_nearly_full() -> bool:
+        lab.kvctl("put", "/filler", stdin=secrets.token_urlsafe(700_000))
+        return bool(re.search(r"are used \((8[5-9]|9\d) %", lab.kvctl("doctor", check=False).stdout))
+
+    restart_members(lab, "--quota-backend-bytes", str(16 << 20))
+    wait_until("85 % of the quota are used", is_nearly_full, 90)
+    yield
+    try:
+        advice.follow("member-problem", REVISION=str(lab.json("del", "/filler")["header"]["revision"]))
     finally:
         restart_members(lab)
 

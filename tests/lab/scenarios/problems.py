@@ -18,6 +18,7 @@ from lab.problems.walk import Fault, Walk
 # Within a round, a fault may hinder the causes and repairs of those before it. The last round removes h4.
 ROUNDS = {
     "store-full": [outages.full_quota],
+    "member-problem": [outages.nearly_full_quota],
     "no-quorum": [outages.two_dead_members],
     "no-scheduler": [outages.dead_managers],
     "applications": [

@@ -1,4 +1,4 @@
-#include "kvctl/members/metrics.h"
+#include "cluster/status/metrics.h"
 
 #include <limits>
 
@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 
-namespace keelson::kvctl {
+namespace keelson::status {
 
 Metrics Metrics::Parse(std::string_view text) {
   Metrics metrics;
@@ -66,4 +66,4 @@ std::optional<double> Metrics::Quantile(const std::string& histogram, double sha
   return std::numeric_limits<double>::infinity();
 }
 
-}  // namespace keelson::kvctl
+}  // namespace keelson::status

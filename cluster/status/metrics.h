@@ -1,4 +1,4 @@
-// What a member says of itself in Prometheus' text format, as far as kvctl asks.
+// Reads a member's metrics from Prometheus' text format.
 #pragma once
 
 #include <map>
@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-namespace keelson::kvctl {
+namespace keelson::status {
 
 class Metrics {
  public:
@@ -30,4 +30,4 @@ class Metrics {
   std::multimap<std::string, Sample> samples_;
 };
 
-}  // namespace keelson::kvctl
+}  // namespace keelson::status

@@ -13,7 +13,7 @@ if(KEELSON_WITH_GRPC)
       keys/lease_commands.cc keys/pages.cc keys/tree_command.cc keys/txn_command.cc keys/txn_text.cc
       keys/at_time.cc keys/revert_command.cc
       keys/watch_command.cc keys/watch_interactive.cc keys/watching.cc keys/znodes.cc keys/zookeeper_commands.cc
-      transfer/backup_directory.cc transfer/backup_follower.cc transfer/backup_verify_command.cc
+      transfer/backup_directory.cc transfer/backup_follower.cc
       transfer/change_file.cc transfer/log_poller.cc
       transfer/backup_command.cc transfer/mirror_command.cc transfer/preflight.cc transfer/save_file.cc
       transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
@@ -31,7 +31,10 @@ if(KEELSON_WITH_GRPC)
       compose/command_line.cc compose/container_verbs.cc compose/lifecycle_verbs.cc
       compose/project_verbs.cc compose/records.cc compose/reference.cc compose/verbs.cc
     DEPS kvctl_store)
-  keelson_library(kvctl_setup SRCS setup/commands.cc setup/gateway.cc setup/session.cc DEPS kvctl_store keelson_setup)
+  keelson_library(kvctl_setup
+    SRCS setup/backup_verify_command.cc setup/quorum_command.cc setup/upgrade_command.cc
+      setup/commands.cc setup/gateway.cc setup/session.cc
+    DEPS kvctl_store keelson_setup)
   add_subdirectory(apps)
   keelson_library(kvctl_services
     SRCS services/ambassador.cc services/ambassador_command.cc services/live_sources.cc services/network_commands.cc

@@ -6,6 +6,7 @@
 #include "kvctl/cli/command.h"
 #include "kvctl/run.h"
 #include "kvctl/services/commands.h"
+#include "kvctl/setup/backup_verify_command.h"
 #include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
@@ -32,28 +33,24 @@ Command VersionCommand() {
 const std::vector<Command>& AllCommands() {
   static const auto* commands = [] {
     auto* all = new std::vector<Command>;
-    for (const auto family : {KvCommands,           TreeCommands,     DiffCommands,
-                              HistoryCommands,      RevertCommands,   TxnCommands,
-                              WatchCommands,        LeaseCommands,    ZooKeeperCommands,
-                              ClaimCommands,        MemberCommands,   EndpointCommands,
-                              TopCommands,          DoctorCommands,   CheckCommands,
-                              AlarmCommands,        SnapshotCommands, BackupCommands,
-                              TransferCommands,     PlanCommands,     UpCommands,
-                              DownCommands,         ImageCommands,    ConfigCommands,
-                              ChangeCommands,       RolloutCommands,  PsCommands,
-                              RebalanceCommands,    WhyCommands,      EventsCommands,
-                              LogsCommands,         ExecCommands,     RunCommands,
-                              CopyCommands,         StatsCommands,    ComposeCommands,
-                              JobsCommands,         IngressCommands,  CertCommands,
-                              WebhookCommands,      ServiceCommands,  RegisterCommands,
-                              AmbassadorCommands,   NetworkCommands,  TemplateCommands,
-                              ConvertCommands,      TuneCommands,     VolumeCommands,
-                              VolumeBackupCommands, MoveCommands,     MirroredVolumeCommands,
-                              TargetCommands,       ClusterCommands,  SetupCommands,
-                              NodeCommands,         TunnelCommands,   MirrorCommands,
-                              IdentityCommands,     AuthCommands,     UserCommands,
-                              RoleCommands,         AppRoleCommands,  ShareCommands,
-                              ProfileCommands,      UiCommands,       CompletionCommands}) {
+    for (const auto family :
+         {KvCommands,        TreeCommands,         DiffCommands,         HistoryCommands,
+          RevertCommands,    TxnCommands,          WatchCommands,        LeaseCommands,
+          ZooKeeperCommands, ClaimCommands,        MemberCommands,       EndpointCommands,
+          TopCommands,       DoctorCommands,       CheckCommands,        AlarmCommands,
+          SnapshotCommands,  BackupCommands,       BackupVerifyCommands, TransferCommands,
+          PlanCommands,      UpCommands,           DownCommands,         ImageCommands,
+          ConfigCommands,    ChangeCommands,       RolloutCommands,      PsCommands,
+          RebalanceCommands, WhyCommands,          EventsCommands,       LogsCommands,
+          ExecCommands,      RunCommands,          CopyCommands,         StatsCommands,
+          ComposeCommands,   JobsCommands,         IngressCommands,      CertCommands,
+          WebhookCommands,   ServiceCommands,      RegisterCommands,     AmbassadorCommands,
+          NetworkCommands,   TemplateCommands,     ConvertCommands,      TuneCommands,
+          VolumeCommands,    VolumeBackupCommands, MoveCommands,         MirroredVolumeCommands,
+          TargetCommands,    ClusterCommands,      SetupCommands,        NodeCommands,
+          TunnelCommands,    MirrorCommands,       IdentityCommands,     AuthCommands,
+          UserCommands,      RoleCommands,         AppRoleCommands,      ShareCommands,
+          ProfileCommands,   UiCommands,           CompletionCommands}) {
       auto part = family();
       all->insert(all->end(), std::make_move_iterator(part.begin()),
                   std::make_move_iterator(part.end()));

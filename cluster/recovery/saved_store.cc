@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 #include "base/subprocess.h"
 #include "client/keelson/recovery.h"
 #include "cluster/recovery/sealed_records.h"
@@ -111,7 +112,7 @@ absl::Status SavedStore::ForEachLine(const Visitor& visit) const {
     pending.append(part);
     return status.ok();
   };
-  const std::string path = absl::StrCat("/proc/", getpid(), "/fd/", file_.get());
+  const std::string path = os::PathOf(file_.get());
   const auto ran = RunSubprocess({kvd_, "snapshot", "dump", path}, {.on_output = read});
   if (!ran.ok() || ran->first_error_line.ends_with("not \"dump\"")) {
     return absl::FailedPreconditionError(

@@ -42,8 +42,10 @@ std::optional<Machine> DecodeMachine(const std::string& text) {
 
 }  // namespace
 
-absl::StatusOr<Fleet> ReadInventory(const client::Client& client) {
-  KEELSON_TRY_VALUE(range, client.kv().Get(client::KeyRange::Prefix(cluster_keys::kMachines)));
+absl::StatusOr<Fleet> ReadInventory(const client::Client& client, InventoryRead read) {
+  KEELSON_TRY_VALUE(range,
+                    client.kv().Get(client::KeyRange::Prefix(cluster_keys::kMachines),
+                                    {.serializable = read == InventoryRead::kWithoutQuorum}));
   Fleet fleet;
   for (const auto& pair : range.kvs) {
     auto machine = DecodeMachine(pair.value);

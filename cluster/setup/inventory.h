@@ -6,8 +6,11 @@
 
 namespace keelson::setup {
 
+enum class InventoryRead { kCurrent, kWithoutQuorum };
+
 // The machines have no connection yet. A cluster that was set up by hand has none.
-absl::StatusOr<Fleet> ReadInventory(const client::Client& client);
+absl::StatusOr<Fleet> ReadInventory(const client::Client& client,
+                                    InventoryRead read = InventoryRead::kCurrent);
 absl::Status RecordMachine(const client::Client& client, const Machine& machine);
 absl::Status ForgetMachine(const client::Client& client, const Machine& machine);
 

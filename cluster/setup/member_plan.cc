@@ -11,7 +11,16 @@ absl::StatusOr<std::set<std::string>> ChooseMembers(std::vector<Candidate> candi
   if (candidates.empty())
     return absl::FailedPreconditionError("a cluster needs at least one machine");
   std::ranges::stable_sort(candidates, {}, &Candidate::state);
-  candidates.resize(std::min<size_t>((candidates.size() - 1) | 1, 5));
+  const auto count_up_to = [&candidates](Candidate::State state) {
+    return std::ranges::upper_bound(candidates, state, {}, &Candidate::state) - candidates.begin();
+  };
+  const auto members_for = [](ptrdiff_t machines) {
+    return std::clamp<ptrdiff_t>((machines - 1) | 1, 1, 5);
+  };
+  ptrdiff_t size = members_for(count_up_to(Candidate::State::kReachable));
+  if (size < count_up_to(Candidate::State::kSilentVoter))
+    size = members_for(std::ssize(candidates));
+  candidates.resize(static_cast<size_t>(size));
   std::set<std::string> chosen;
   std::vector<std::string> silent;
   for (const auto& [name, state] : candidates) {
@@ -19,8 +28,7 @@ absl::StatusOr<std::set<std::string>> ChooseMembers(std::vector<Candidate> candi
       return absl::FailedPreconditionError(absl::StrCat(
           name,
           " has to become a member of the store, but SSH does not reach it; bring it back, or "
-          "run `kvctl node rm ",
-          name, "` first"));
+          "add another machine with `kvctl node add`"));
     }
     if (state == Candidate::State::kSilentVoter) silent.push_back(name);
     chosen.insert(name);

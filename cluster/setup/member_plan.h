@@ -22,8 +22,9 @@ struct Candidate {
   State state = State::kUnreachable;
 };
 
-// Returns one name for 1 or 2 candidates, three for 3 or 4, and five for more. It fails rather than
-// choose fewer, or a set without a quorum.
+// Returns one name for 1 or 2 candidates, three for 3 or 4, and five for more. Unreachable ones
+// do not count, unless the store would then shrink. It fails rather than choose a set without a
+// quorum.
 absl::StatusOr<std::set<std::string>> ChooseMembers(std::vector<Candidate> candidates);
 
 }  // namespace keelson::setup

@@ -79,6 +79,13 @@ absl::Status Enrol(const Machine& machine) {
       {"enrol", place.cluster, place.name, place.address.Text(), place.network.Text()});
 }
 
+absl::StatusOr<Nodes> ReconcileNodes(const Context& context, const client::Client& client,
+                                     Fleet& fleet) {
+  KEELSON_TRY_VALUE(members, Members::Plan(context, client, fleet));
+  KEELSON_TRY(Reconcile(context, client, fleet, members).status());
+  return NodesOf(fleet, members);
+}
+
 absl::Status InstallNamed(const Context& context, Fleet& fleet, const Packages& packages) {
   return ForEach(fleet, [&](Machine& machine) {
     if (!machine.named) return absl::OkStatus();

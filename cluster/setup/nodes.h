@@ -35,6 +35,10 @@ absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& c
                                  const std::string& name,
                                  const std::function<absl::Status()>& remove_host);
 
+// Chooses the members among the connected machines, and updates the agents and the profile.
+absl::StatusOr<Nodes> ReconcileNodes(const Context& context, const client::Client& client,
+                                     Fleet& fleet);
+
 // The two parts of AddNodes that Init shares. REQUIRES: Preflight has passed.
 absl::Status InstallNamed(const Context& context, Fleet& fleet, const Packages& packages);
 absl::StatusOr<Nodes> JoinNamed(const Context& context, const client::Client& client, Fleet& fleet,

@@ -2,160 +2,154 @@
 
 #include <algorithm>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "base/try.h"
-#include "cluster/control/cluster_reader.h"
-#include "cluster/setup/inventory.h"
-#include "cluster/status/app_health.h"
+#include "client/keelson/upgrade.h"
+#include "cluster/setup/replacer.h"
+#include "cluster/setup/saved_packages.h"
 
 namespace keelson::setup {
 namespace {
 
-// A program that crashes soon after its start must not pass as healthy.
-constexpr absl::Duration kStableFor = absl::Seconds(5);
+absl::StatusOr<uint32_t> FormatOfStore(const client::Client& client) {
+  constexpr uint32_t kLastWithoutFinalize = 6;
+  const auto status = client::Upgrade(client.kv().core()).Status();
+  if (absl::IsUnimplemented(status.status())) return kLastWithoutFinalize;
+  if (!status.ok()) return status.status();
+  return std::max(status->cluster_version, kLastWithoutFinalize);
+}
 
-bool IsAddressOf(const std::string& url, const Machine& machine) {
-  return absl::StrContains(url, "//" + machine.facts.hostname + ":") ||
-         absl::StrContains(url, "//" + machine.facts.hostname + ".") ||
-         std::ranges::any_of(machine.facts.addresses, [&url](net::Ipv4 address) {
-           return absl::StrContains(url, "//" + address.Text() + ":");
-         });
+absl::Status StoppedAt(const char* action, const Machine& machine, const std::string& package,
+                       const absl::Status& cause) {
+  if (cause.ok()) return cause;
+  return absl::FailedPreconditionError(absl::StrCat("the ", action, " stopped at ", package, " on ",
+                                                    machine.label(), ": ", cause.message()));
 }
 
 class Upgrader {
  public:
   Upgrader(const Context& context, const client::Client& client, const UpgradeRequest& request,
-           std::vector<client::Member> members, model::ClusterView view)
-      : context_(context),
-        client_(client),
-        request_(request),
-        members_(std::move(members)),
-        before_(std::move(view)) {}
+           const Replacer& replacer)
+      : context_(context), client_(client), request_(request), replacer_(replacer) {}
 
-  absl::StatusOr<std::vector<UpgradeStep>> Run(Fleet& fleet) {
-    KEELSON_TRY(ForEach(fleet, [this](Machine& machine) { return Identify(machine); }));
-    WarnOfOthers(fleet);
-    std::set<const Machine*> broken;
-    for (const Machine& machine : fleet) {
-      const client::Member* const member = MemberOf(machine);
-      if ((member != nullptr && !CheckMember(client_, *member).ok()) ||
-          (IsHost(machine) && !before_.IsLive(machine.label()))) {
-        broken.insert(&machine);
-      }
+  absl::StatusOr<std::vector<UpgradeStep>> Forward() {
+    for (const Machine& machine : replacer_.fleet()) {
+      const absl::Status status = request_.packages.CheckFor(machine.facts);
+      if (status.ok()) continue;
+      return absl::FailedPreconditionError(absl::StrCat(machine.label(), ": ", status.message()));
     }
-    // The new version may be the repair of a machine that an earlier upgrade has broken.
-    fleet.sort(
-        [&](const Machine& a, const Machine& b) { return broken.count(&a) > broken.count(&b); });
     for (const char* const package : {kServerPackage, kAgentPackage, kClientPackage}) {
-      for (const Machine& machine : fleet) {
-        const absl::Status status = Replace(machine, package);
-        if (status.ok()) continue;
-        return absl::FailedPreconditionError(absl::StrCat(
-            "the upgrade stopped at ", package, " on ", machine.label(), ": ", status.message()));
-      }
+      for (const Machine& machine : replacer_.fleet())
+        KEELSON_TRY(StoppedAt("upgrade", machine, package, InstallNew(machine, package)));
     }
     return steps_;
   }
 
+  absl::StatusOr<Rollback> Back() {
+    std::map<std::string, MachinePackages> machines;
+    for (const Machine& machine : replacer_.fleet()) {
+      KEELSON_TRY_VALUE(packages, ListPackages(machine));
+      machines[machine.label()] = std::move(packages);
+    }
+    KEELSON_TRY_VALUE(format, FormatOfStore(client_));
+    KEELSON_TRY_VALUE(plan, PlanRollback(machines, format));
+    if (!request_.dry_run) KEELSON_TRY(Prepare(plan, machines));
+    for (const RollbackPlan::Copy& copy : plan.copies)
+      machines[copy.to].saved.push_back(copy.package);
+    for (const char* const package : {kClientPackage, kAgentPackage, kServerPackage}) {
+      for (const Machine& machine : replacer_.fleet()) {
+        const SavedPackage* const saved = machines[machine.label()].Find(package, plan.version);
+        if (saved == nullptr || !machine.facts.packages.contains(package)) continue;
+        KEELSON_TRY(StoppedAt("rollback", machine, package, TakeBack(machine, *saved, format)));
+      }
+    }
+    return Rollback{plan.version, steps_};
+  }
+
  private:
-  const client::Member* MemberOf(const Machine& machine) const {
-    for (const client::Member& member : members_) {
-      if (IsAddressOf(member.peer_urls.at(0), machine)) return &member;
-    }
-    return nullptr;
+  const Machine& MachineCalled(const std::string& label) const {
+    return *std::ranges::find(replacer_.fleet(), label, &Machine::label);
   }
 
-  bool IsHost(const Machine& machine) const { return before_.hosts().contains(machine.place.name); }
-
-  absl::Status Identify(Machine& machine) const {
-    const auto refusal = [&machine](absl::string_view text) {
-      return absl::FailedPreconditionError(absl::StrCat(machine.label(), ": ", text));
-    };
-    if (!machine.ssh)
-      return refusal(
-          absl::StrCat(machine.error.message(), " (to leave it out, name the other machines)"));
-    // Machines behind NAT may share an address, so a machine that knows its name keeps it.
-    const std::optional<Enrolment>& enrolment = machine.facts.enrolment;
-    for (const auto& [name, host] : before_.hosts()) {
-      if (enrolment && enrolment->name != name) continue;
-      if (host.info && IsAddressOf("//" + host.info->address + ":", machine))
-        machine.place.name = name;
-    }
-    const bool member = MemberOf(machine) != nullptr;
-    if (!member && !IsHost(machine)) return refusal("the machine does not belong to this cluster");
-    if ((member && !machine.facts.packages.contains(kServerPackage)) ||
-        (IsHost(machine) && !machine.facts.packages.contains(kAgentPackage))) {
-      return refusal("Keelson was not installed from its packages there, so upgrade it by hand");
-    }
-    const absl::Status status = request_.packages.CheckFor(machine.facts);
-    return status.ok() ? status : refusal(status.message());
-  }
-
-  void WarnOfOthers(const Fleet& fleet) const {
-    std::set<std::string> others;
-    for (const auto& [name, host] : before_.hosts()) {
-      if (std::ranges::count(fleet, name, &Machine::label) == 0) others.insert(name);
-    }
-    for (const client::Member& member : members_) {
-      const auto runs_it = [&](const Machine& one) { return MemberOf(one) == &member; };
-      if (std::ranges::none_of(fleet, runs_it)) others.insert(member.name);
-    }
-    for (const std::string& name : others)
-      context_.progress("Warning: this upgrade leaves out " + name);
-  }
-
-  absl::Status Replace(const Machine& machine, const std::string& package) {
+  absl::Status InstallNew(const Machine& machine, const std::string& package) {
     const auto installed = machine.facts.packages.find(package);
     if (installed == machine.facts.packages.end()) return absl::OkStatus();
-    if (installed->second != request_.packages.version) {
+    const std::string& version = request_.packages.version;
+    if (installed->second != version)
       steps_.push_back({machine.label(), package, installed->second});
-    }
     if (request_.dry_run) return absl::OkStatus();
-    const client::Member* const member = package == kServerPackage ? MemberOf(machine) : nullptr;
-    for (const client::Member& other : members_) {
-      if (member != nullptr && &other != member) KEELSON_TRY(CheckMember(client_, other));
-    }
-    KEELSON_TRY(request_.packages.Install(machine, {package}, context_.progress));
-    if (member != nullptr)
-      return AwaitStable(machine, "kvd", [&] { return CheckMember(client_, *member); });
-    if (package != kAgentPackage || !IsHost(machine)) return absl::OkStatus();
-    return AwaitStable(machine, "kvagent", [&] { return CheckAgent(machine.label()); });
-  }
 
-  absl::Status AwaitStable(const Machine& machine, const std::string& unit,
-                           const std::function<absl::Status()>& check) const {
-    KEELSON_TRY(machine.Run({"run_installed", unit}));
-    const absl::Status status = context_.Wait([&] {
-      KEELSON_TRY(check());
-      return machine.Run({"has_run_for", unit, absl::StrCat(absl::ToInt64Seconds(kStableFor))});
-    });
-    if (status.ok()) context_.progress(absl::StrCat(machine.label(), ": ", unit, " is healthy"));
-    return WithLog(status, machine, unit);
-  }
+    KEELSON_TRY(replacer_.CheckMayRestart(machine, package));
+    KEELSON_TRY_VALUE(format, FormatOfStore(client_));
+    if (installed->second != version) KEELSON_TRY(SavePackage(machine, package, format));
+    absl::Status status = request_.packages.Install(machine, {package}, context_.progress);
+    if (status.ok()) status = replacer_.AwaitHealthy(machine, package, version);
+    if (status.ok()) return status;
 
-  absl::Status CheckAgent(const std::string& host) const {
-    KEELSON_TRY_VALUE(view, ReadCurrentView(client_));
-    KEELSON_TRY(CheckHost(view, host));
-    const auto& info = view.hosts().at(host).info;
-    if (!info || info->version != request_.packages.version) {
-      return absl::FailedPreconditionError(host + " has not reported the new version");
-    }
-    for (const auto& [app, records] : before_.apps()) {
-      if (status::HealthOf(before_, app).degraded() || !status::HealthOf(view, app).degraded())
-        continue;
+    const auto restored = RestoreAfterFailure(machine, package, format);
+    if (!restored.ok()) {
       return absl::FailedPreconditionError(absl::StrCat(
-          "the application ", app.str(), " is no longer ready; see `kvctl ps -p ", app.str(), "`"));
+          status.message(), "\nThe machine was not restored: ", restored.status().message()));
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        status.message(), "\n", machine.label(), " runs ", package, " ", *restored, " again.",
+        steps_.size() > 1 ? " `kvctl upgrade --rollback` takes the earlier steps back." : ""));
+  }
+
+  // Returns the restored version. It needs no quorum, because the broken member may be the only
+  // one.
+  absl::StatusOr<std::string> RestoreAfterFailure(const Machine& machine,
+                                                  const std::string& package,
+                                                  uint32_t format) const {
+    KEELSON_TRY_VALUE(packages, ListPackages(machine));
+    const auto saved = std::ranges::find_if(packages.saved, [&](const SavedPackage& one) {
+      return one.name == package && IsOlder(one.version, request_.packages.version);
+    });
+    if (saved == packages.saved.end() || saved->format < FormatOfStore(client_).value_or(format))
+      return absl::FailedPreconditionError(
+          "it has no former version that reads the store's format");
+    KEELSON_TRY(InstallSaved(machine, *saved));
+    // Otherwise this failed attempt would hide the upgrade before it from a rollback.
+    KEELSON_TRY(machine.Run({"forget_saved", saved->file()}));
+    return saved->version;
+  }
+
+  // Afterwards every machine has the planned version as its newest, so a repeated run chooses it.
+  absl::Status Prepare(const RollbackPlan& plan,
+                       const std::map<std::string, MachinePackages>& machines) const {
+    for (const RollbackPlan::Copy& copy : plan.copies)
+      KEELSON_TRY(CopyPackage(MachineCalled(copy.from), MachineCalled(copy.to), copy.package));
+    for (const auto& [label, packages] : machines) {
+      for (const SavedPackage& saved : packages.saved) {
+        if (!IsOlder(plan.version, saved.version)) continue;
+        KEELSON_TRY(MachineCalled(label).Run({"forget_saved", saved.file()}));
+      }
     }
     return absl::OkStatus();
+  }
+
+  absl::Status TakeBack(const Machine& machine, const SavedPackage& saved, uint32_t format) {
+    const std::string& installed = machine.facts.packages.at(saved.name);
+    if (installed != saved.version) steps_.push_back({machine.label(), saved.name, installed});
+    if (request_.dry_run) return absl::OkStatus();
+    KEELSON_TRY(replacer_.CheckMayRestart(machine, saved.name));
+    KEELSON_TRY_VALUE(present, FormatOfStore(client_));
+    if (present > format)
+      return absl::FailedPreconditionError("the upgrade was finalized meanwhile");
+    return InstallSaved(machine, saved);
+  }
+
+  absl::Status InstallSaved(const Machine& machine, const SavedPackage& saved) const {
+    context_.progress(
+        absl::StrCat(machine.label(), ": returning to ", saved.name, " ", saved.version));
+    KEELSON_TRY(machine.Run({"install_saved", saved.name, saved.version, saved.file()}));
+    return replacer_.AwaitHealthy(machine, saved.name, saved.version);
   }
 
   const Context& context_;
   const client::Client& client_;
   const UpgradeRequest& request_;
-  const std::vector<client::Member> members_;
-  const model::ClusterView before_;
+  const Replacer& replacer_;
   std::vector<UpgradeStep> steps_;
 };
 
@@ -164,18 +158,14 @@ class Upgrader {
 absl::StatusOr<std::vector<UpgradeStep>> Upgrade(const Context& context,
                                                  const client::Client& client,
                                                  const UpgradeRequest& request) {
-  KEELSON_TRY_VALUE(fleet, ReadInventory(client));
-  fleet.remove_if([](const Machine& machine) { return machine.leaving; });
-  if (!request.destinations.empty()) fleet = NamedMachines(request.destinations);
-  if (fleet.empty()) {
-    return absl::FailedPreconditionError(
-        "`kvctl init` has not set up this cluster, so name its machines: kvctl upgrade "
-        "USER@HOST...");
-  }
-  Connect(fleet, context.ssh, context.progress);
-  KEELSON_TRY_VALUE(list, client.cluster().List());
-  KEELSON_TRY_VALUE(view, ReadCurrentView(client));
-  return Upgrader(context, client, request, std::move(list.members), std::move(view)).Run(fleet);
+  KEELSON_TRY_VALUE(replacer, Replacer::Open(context, client, request.destinations));
+  return Upgrader(context, client, request, replacer).Forward();
+}
+
+absl::StatusOr<Rollback> RollBack(const Context& context, const client::Client& client,
+                                  const UpgradeRequest& request) {
+  KEELSON_TRY_VALUE(replacer, Replacer::Open(context, client, request.destinations));
+  return Upgrader(context, client, request, replacer).Back();
 }
 
 }  // namespace keelson::setup

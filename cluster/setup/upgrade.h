@@ -1,4 +1,5 @@
 // Installs a later version: on the members one by one, and then on the agents one by one.
+// A rollback takes the opposite order.
 #pragma once
 
 #include <string>
@@ -21,10 +22,20 @@ struct UpgradeStep {
   std::string former_version = {};
 };
 
-// Blocks, and stops at the first machine that does not become healthy. Returns the replaced
-// packages. A repeated call continues with the machine that is not healthy.
+// Blocks, and stops at the first machine that does not become healthy. That machine gets its former
+// package back. Returns the replaced packages. A repeated call continues.
 absl::StatusOr<std::vector<UpgradeStep>> Upgrade(const Context& context,
                                                  const client::Client& client,
                                                  const UpgradeRequest& request);
+
+struct Rollback {
+  std::string version = {};
+  std::vector<UpgradeStep> steps = {};
+};
+
+// Installs the packages that Upgrade has saved on the machines, so `request` needs none. Refuses
+// after a finalize. Blocks. A repeated call continues.
+absl::StatusOr<Rollback> RollBack(const Context& context, const client::Client& client,
+                                  const UpgradeRequest& request);
 
 }  // namespace keelson::setup

@@ -48,13 +48,17 @@ absl::StatusOr<RecoveryFile> ReadRecoveryFile(const std::string& path) {
   return absl::InvalidArgumentError(path + " was written by a later version; upgrade kvctl");
 }
 
-absl::Status WriteRecoveryFile(const std::string& path, const RecoveryFile& file) {
+std::string TextOfRecoveryFile(const RecoveryFile& file) {
   std::string text;
   AppendIndented(model::Encode(file), "", &text);
+  return text + "\n";
+}
+
+absl::Status WriteRecoveryFile(const std::string& path, const RecoveryFile& file) {
   // A link may lead to the safe place in which the user keeps the file.
   std::error_code error;
   const std::string real = std::filesystem::canonical(path, error);
-  return WriteFileAtomically(error ? path : real, text + "\n");
+  return WriteFileAtomically(error ? path : real, TextOfRecoveryFile(file));
 }
 
 std::string NewPassword() {

@@ -19,6 +19,7 @@ struct RecoveryFile {
 absl::StatusOr<RecoveryFile> ReadRecoveryFile(const std::string& path);
 // With mode 0600.
 absl::Status WriteRecoveryFile(const std::string& path, const RecoveryFile& file);
+std::string TextOfRecoveryFile(const RecoveryFile& file);
 
 // 64 random hexadecimal digits.
 std::string NewPassword();

@@ -6,12 +6,15 @@
 #include "base/json.h"
 #include "base/point_in_time.h"
 #include "base/try.h"
+#include "cluster/drivers/restic/child.h"
 #include "cluster/recovery/full_backup.h"
 #include "cluster/recovery/recover.h"
+#include "cluster/setup/remote_backups.h"
 #include "cluster/targets/recovery_file.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/session.h"
-#include "kvctl/transfer/backup_verify_command.h"
+#include "kvctl/setup/backup_verify_command.h"
+#include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -61,7 +64,7 @@ absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& 
   recovery::RecoveryRequest request{.skipped = set_of("skip"),
                                     .new_volumes = set_of("new-volume"),
                                     .dry_run = flags.Bool("dry-run"),
-                                    .kvd = FindKvd(invocation),
+                                    .kvd = FindKvd(invocation).value_or("kvd"),
                                     .report = ReportToStderr(invocation)};
   if (!flags.Given("target")) request.targets = file.targets;
   for (const std::string& name : flags.List("target")) {
@@ -79,9 +82,33 @@ absl::StatusOr<recovery::RecoveryRequest> ReadRecoveryRequest(const Invocation& 
   return request;
 }
 
+ExitCode RecoverOnMachine(Invocation& invocation, const recovery::RecoveryRequest& request,
+                          const std::string& lacking) {
+  const auto machine = MachineInPlaceOf(invocation, lacking);
+  if (!machine.ok()) return ReportSetupFailure(invocation, machine.status());
+  setup::RemoteRecovery remote{targets::TextOfRecoveryFile({.targets = request.targets})};
+  if (request.dry_run) remote.flags.emplace_back("--dry-run");
+  // The machine may be in another time zone.
+  if (request.at)
+    remote.flags.push_back("--at=" + FormatPointInTime(absl::FromUnixMillis(*request.at)));
+  for (const std::string& app : request.skipped) remote.flags.push_back("--skip=" + app);
+  for (const std::string& name : request.new_volumes)
+    remote.flags.push_back("--new-volume=" + name);
+  const std::string& format = invocation.flags().String("output");
+  if (!format.empty()) remote.flags.push_back("--output=" + format);
+  const auto code = setup::RecoverOn(*machine, remote, invocation.out(), invocation.err());
+  if (!code.ok()) return ReportSetupFailure(invocation, code.status());
+  if (*code <= kUnknown) return static_cast<ExitCode>(*code);
+  invocation.err() << "kvctl: the recovery was ended on " << machine->label() << "; run it again\n";
+  return kUnknown;
+}
+
 ExitCode RunClusterRecover(Invocation& invocation) {
   const auto request = ReadRecoveryRequest(invocation);
   if (!request.ok()) return invocation.Misused(std::string(request.status().message()));
+  if (!FindKvd(invocation)) return RecoverOnMachine(invocation, *request, "kvd");
+  if (!invocation.flags().Given("kvd") && !restic::FindProgram("restic"))
+    return RecoverOnMachine(invocation, *request, "restic");
   Session session(invocation);
   const auto agents = session.Hosts();
   if (!agents.ok() && !request->dry_run) return invocation.Report(agents.status());
@@ -102,25 +129,27 @@ Command ClusterRecoverCommand() {
       .arguments = "RECOVERY-FILE",
       .summary = "Bring a lost cluster back from its backups",
       .details =
-          R"(Set up a new cluster first: start kvd, log in as an admin, and let the hosts join. The command then
+          R"(Set up a new cluster first, with `kvctl init` or by hand, and log in as an admin. The command then
 restores keys, users, roles, settings and all applications with their data. It exits with 0 once
 every application is ready. No service starts on empty data unless you pass --new-volume.
 After an error or an interruption, run it again.
 
-This machine needs restic and kvd, and must reach the targets. The new cluster writes its backups
-to the same targets, so the former one must no longer run.
+If this computer has restic and kvd, it reads the targets itself. Otherwise the command runs over
+SSH on a machine that `kvctl init` has set up. The new cluster writes its backups to the same
+targets, so the former one must no longer run.
 )",
       .examples = R"(  kvctl cluster recover recovery.json --dry-run
   kvctl cluster recover recovery.json
   kvctl cluster recover recovery.json --at "2030-01-02 03:00" --skip staging
 )",
-      .flags = {{"dry-run", Kind::kBool, "", "Only show what would come back; needs no cluster"},
+      .flags = {{"dry-run", Kind::kBool, "", "Only show what would come back"},
                 {"at", Kind::kString, "TIME", "Use no backup that is newer"},
                 {"skip", Kind::kList, "APP", "Leave an application out"},
                 {"new-volume", Kind::kWords, "NAME", "Start with this volume empty"},
                 {"target", Kind::kList, "NAME", "Use only these targets of the file"},
                 {"kvd", Kind::kString, "PROGRAM",
-                 "Path of kvd (default: beside kvctl, or in PATH)"}},
+                 "Path of kvd (default: beside kvctl, or in PATH)"},
+                SshFlags().front()},
       .min_arguments = 1,
       .max_arguments = 1,
       .default_output = OutputFormat::kTable,

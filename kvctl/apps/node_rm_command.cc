@@ -52,7 +52,9 @@ ExitCode RemoveMachine(const Session& session, const model::ClusterView& view, s
     return invocation.Misused(
         absl::StrCat(host, " is in use; run `kvctl node drain ", host, " --wait` first"));
   }
-  if (!view.IsLive(host) && LeavesOneMember(fleet, host) &&
+  const auto list = invocation.client().cluster().List();
+  if (!list.ok()) return invocation.Report(list.status());
+  if (!view.IsLive(host) && list->members.size() > 1 && LeavesOneMember(fleet, host) &&
       ForceOf(invocation) == control::Force::kNo) {
     return invocation.Misused(absl::StrCat("without ", host,
                                            ", the store would shrink to one member; add a machine "

@@ -131,9 +131,11 @@ class Doctor {
       if (newest == nullptr || one.status->raft_index > newest->status->raft_index) newest = &one;
     }
     if (newest == nullptr) return "`kvd snapshot restore` makes a new cluster of a backup";
-    return absl::StrCat("restart ", newest->name(),
-                        ", which has the newest data, once with --force-new-cluster, then add new "
-                        "members; a backup is older");
+    return absl::StrCat(
+        "run `kvctl cluster restore-quorum`. In a cluster that was set up by hand, restart ",
+        newest->name(),
+        ", which has the newest data, once with --force-new-cluster, then add new "
+        "members; a backup is older");
   }
 
   void Leader() {

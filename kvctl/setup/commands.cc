@@ -1,4 +1,4 @@
-// init, node add, upgrade: the commands that set up machines over SSH.
+// init, node add: the commands that set up machines over SSH.
 #include <unistd.h>
 
 #include <array>
@@ -8,15 +8,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/json.h"
 #include "base/try.h"
 #include "cluster/setup/init.h"
-#include "cluster/setup/upgrade.h"
 #include "cluster/targets/recovery_file.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/profile_edit.h"
 #include "kvctl/cli/settings.h"
-#include "kvctl/members/finalize.h"
 #include "kvctl/setup/session.h"
 
 namespace keelson::kvctl {
@@ -57,11 +54,7 @@ absl::StatusOr<setup::JoinSettings> ReadJoinSettings(const ParsedFlags& flags) {
 }
 
 absl::StatusOr<setup::JoinRequest> ReadJoinRequest(const ParsedFlags& flags) {
-  std::vector<setup::Destination> destinations;
-  for (const std::string& argument : flags.arguments()) {
-    KEELSON_TRY_VALUE(destination, setup::ParseDestination(argument));
-    destinations.push_back(std::move(destination));
-  }
+  KEELSON_TRY_VALUE(destinations, ReadDestinations(flags));
   KEELSON_TRY_VALUE(settings, ReadJoinSettings(flags));
   KEELSON_TRY_VALUE(packages, setup::Packages::Find(flags.String("packages")));
   return setup::JoinRequest{destinations, packages, settings, flags.Bool("dry-run")};
@@ -76,25 +69,6 @@ std::string AdminName(std::map<std::string, std::string> variables) {
     return setup::IsHostName(text) ? text : fallback;
   };
   return label(variables["USER"], "admin") + "." + label(computer.data(), "computer");
-}
-
-void ShowNodes(Invocation& invocation, const setup::Nodes& nodes) {
-  Answer answer{.columns = {"NAME", "ADDRESS", "SSH", "MEMBER OF THE STORE"}};
-  JsonArray array;
-  for (const auto& [name, address, ssh, member] : nodes) {
-    answer.rows.push_back({name, address, ssh, member ? "yes" : "no"});
-    absl::StrAppend(&answer.plain, name, "\n");
-    array.Raw(JsonObject()
-                  .Text("name", name)
-                  .Text("address", address)
-                  .Text("ssh", ssh)
-                  .Bool("member", member)
-                  .Done());
-  }
-  answer.json = JsonObject().Raw("nodes", array.Done()).Done();
-  invocation.writer().Show(answer);
-  if (!invocation.flags().Bool("dry-run")) return WarnOfSingleMember(invocation, nodes);
-  invocation.err() << "The checks have passed. Nothing was changed.\n";
 }
 
 // A file that exists may be the only key to the backups of a former cluster.
@@ -151,49 +125,6 @@ ExitCode RunNodeAdd(Invocation& invocation) {
   return kOk;
 }
 
-ExitCode RunUpgrade(Invocation& invocation) {
-  if (const ParsedFlags& flags = invocation.flags(); flags.Bool("finalize")) {
-    if (flags.arguments().empty() && !flags.Given("packages") && !flags.Given("ssh-option") &&
-        !flags.Given("wait-timeout")) {
-      return RunFinalize(invocation);
-    }
-    return invocation.Misused(
-        "--finalize installs nothing, so it takes no machine, --packages, --ssh-option or "
-        "--wait-timeout; run it after the upgrade");
-  }
-  const auto request = ReadJoinRequest(invocation.flags());
-  if (!request.ok()) return invocation.Misused(std::string(request.status().message()));
-  const auto steps = setup::Upgrade(SetupContextOf(invocation), invocation.client(),
-                                    {request->destinations, request->packages, request->dry_run});
-  if (!steps.ok()) return ReportSetupFailure(invocation, steps.status());
-  const std::string& version = request->packages.version;
-  Answer answer{.columns = {"MACHINE", "PACKAGE", "FROM", "TO"}};
-  JsonArray array;
-  for (const auto& [machine, package, former] : *steps) {
-    answer.rows.push_back({machine, package, former, version});
-    absl::StrAppend(&answer.plain, machine, " ", package, "\n");
-    array.Raw(
-        JsonObject().Text("machine", machine).Text("package", package).Text("from", former).Done());
-  }
-  answer.json = JsonObject().Text("version", version).Raw("upgraded", array.Done()).Done();
-  invocation.writer().Show(answer);
-  invocation.err() << (request->dry_run ? "Nothing was changed"
-                                        : "These machines have version " + version)
-                   << ".\n";
-  if (const auto held = FindHeldUpgrade(invocation.client()))
-    invocation.err() << "Note: " << held->evidence << ". " << held->advice << "\n";
-  return kOk;
-}
-
-std::vector<FlagSpec> PackageFlags(std::vector<FlagSpec> flags = {}) {
-  flags.push_back({"packages", FlagSpec::Kind::kString, "DIRECTORY",
-                   "Has Keelson's packages or tarballs; the newest version is used", "."});
-  flags.push_back(
-      {"dry-run", FlagSpec::Kind::kBool, "", "Check the machines, and change nothing", "false"});
-  for (FlagSpec& flag : SshFlags()) flags.push_back(std::move(flag));
-  return flags;
-}
-
 std::vector<FlagSpec> JoinFlags(std::vector<FlagSpec> flags = {}) {
   flags.push_back({"address-range", FlagSpec::Kind::kString, "RANGE",
                    "Use each machine's address in this range, not the one of SSH"});
@@ -233,26 +164,9 @@ same command again.
 
 std::vector<Command> SetupCommands() {
   return {
+      RestoreQuorumCommand(),
       InitCommand(),
-      {.name = "upgrade",
-       .arguments = "[MACHINE...]",
-       .summary = "Install a later version of Keelson, machine by machine",
-       .details =
-           R"(The command upgrades the members of the store and then the agents, over SSH. It stops at the first
-one that does not become healthy, and a later run continues there. Containers keep running.
-Name the machines if the cluster was set up by hand.
-
-The store keeps writing the formats of the previous release, so you can install that release again.
---finalize ends this period, and cannot be undone. It needs no SSH, and refuses unless all members
-are upgraded and healthy.
-)",
-       .examples = "  kvctl upgrade --packages ~/Downloads\n  kvctl upgrade root@10.0.0.1 "
-                   "root@10.0.0.2 root@10.0.0.3\n  kvctl upgrade --finalize\n",
-       .flags = PackageFlags({{"finalize", FlagSpec::Kind::kBool, "",
-                               "Switch to the new formats, and give up the way back", "false"}}),
-       .max_arguments = -1,
-       .default_output = OutputFormat::kTable,
-       .run = RunUpgrade},
+      UpgradeCommand(),
       {.name = "node add",
        .arguments = "MACHINE...",
        .summary = "Add machines to a cluster that `kvctl init` has set up",

@@ -5,9 +5,13 @@
 #include <mutex>
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/escape.h"
+#include "base/json.h"
+#include "base/try.h"
+#include "cluster/setup/remote_backups.h"
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/profile_edit.h"
 #include "kvctl/cli/settings.h"
@@ -23,6 +27,24 @@ std::vector<FlagSpec> SshFlags() {
            "How long a member or a host may take to become healthy", "2m"}};
 }
 
+std::vector<FlagSpec> PackageFlags(std::vector<FlagSpec> flags) {
+  flags.push_back({"packages", FlagSpec::Kind::kString, "DIRECTORY",
+                   "Has Keelson's packages or tarballs; the newest version is used", "."});
+  flags.push_back(
+      {"dry-run", FlagSpec::Kind::kBool, "", "Check the machines, and change nothing", "false"});
+  for (FlagSpec& flag : SshFlags()) flags.push_back(std::move(flag));
+  return flags;
+}
+
+absl::StatusOr<std::vector<setup::Destination>> ReadDestinations(const ParsedFlags& flags) {
+  std::vector<setup::Destination> destinations;
+  for (const std::string& argument : flags.arguments()) {
+    KEELSON_TRY_VALUE(destination, setup::ParseDestination(argument));
+    destinations.push_back(std::move(destination));
+  }
+  return destinations;
+}
+
 std::string ProfileNameOf(const Invocation& invocation) {
   const std::string& name = invocation.flags().String("profile");
   return name.empty() ? "default" : name;
@@ -35,8 +57,11 @@ Settings ProfileOf(const Invocation& invocation) {
 }
 
 setup::Context SetupContextOf(Invocation& invocation) {
-  setup::Context context{.identity = IdentityOf(invocation.flags()),
-                         .timeout = invocation.flags().Duration("wait-timeout")};
+  setup::Context context{
+      .identity = IdentityOf(invocation.flags()),
+  };
+  if (invocation.flags().Has("wait-timeout"))
+    context.timeout = invocation.flags().Duration("wait-timeout");
   const auto route = ReadSshRoute(invocation.flags(), context.identity);
   context.ssh.options = route.ok() ? route->options : invocation.flags().List("ssh-option");
   context.use_route = std::bind_front(UseRoute, std::cref(invocation));
@@ -74,6 +99,40 @@ ExitCode ReportSetupFailure(Invocation& invocation, const absl::Status& status) 
   }
   invocation.err() << "Once the cause is removed, you can run the command again.\n";
   return code;
+}
+
+void ShowNodes(Invocation& invocation, const setup::Nodes& nodes) {
+  Answer answer{.columns = {"NAME", "ADDRESS", "SSH", "MEMBER OF THE STORE"}};
+  JsonArray array;
+  for (const auto& [name, address, ssh, member] : nodes) {
+    answer.rows.push_back({name, address, ssh, member ? "yes" : "no"});
+    absl::StrAppend(&answer.plain, name, "\n");
+    array.Raw(JsonObject()
+                  .Text("name", name)
+                  .Text("address", address)
+                  .Text("ssh", ssh)
+                  .Bool("member", member)
+                  .Done());
+  }
+  answer.json = JsonObject().Raw("nodes", array.Done()).Done();
+  invocation.writer().Show(answer);
+  if (!invocation.flags().IsOn("dry-run")) return WarnOfSingleMember(invocation, nodes);
+  invocation.err() << "The checks have passed. Nothing was changed.\n";
+}
+
+absl::StatusOr<setup::Machine> MachineInPlaceOf(Invocation& invocation,
+                                                const std::string& program) {
+  const setup::Context context = SetupContextOf(invocation);
+  auto machine = context.identity.empty() ? absl::FailedPreconditionError("you are not logged in")
+                                          : setup::ConnectToMember(context, invocation.client());
+  if (!machine.ok()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "this computer lacks ", program, ", and no machine of the cluster can run it instead (",
+        machine.status().message(), "); install ", program, ", or run `kvctl init` first"));
+  }
+  context.progress(absl::StrCat("This computer lacks ", program, ", so ", machine->label(),
+                                " reads the backups"));
+  return machine;
 }
 
 void WarnOfSingleMember(Invocation& invocation, const setup::Nodes& nodes) {

@@ -12,6 +12,10 @@ namespace keelson::kvctl {
 
 // The flags of every command that logs in to machines.
 std::vector<FlagSpec> SshFlags();
+// Adds those of every command that installs packages.
+std::vector<FlagSpec> PackageFlags(std::vector<FlagSpec> flags);
+
+absl::StatusOr<std::vector<setup::Destination>> ReadDestinations(const ParsedFlags& flags);
 
 std::string ProfileNameOf(const Invocation& invocation);
 // The settings of that profile; none if it does not exist.
@@ -28,10 +32,17 @@ setup::Context SetupContextOf(Invocation& invocation);
 // Prints the error, and how to continue.
 ExitCode ReportSetupFailure(Invocation& invocation, const absl::Status& status);
 
+void ShowNodes(Invocation& invocation, const setup::Nodes& nodes);
+
+// Logs in to a member's machine, which runs a program that this computer lacks.
+absl::StatusOr<setup::Machine> MachineInPlaceOf(Invocation& invocation, const std::string& program);
+
 // Warns if the store does not survive the loss of a machine.
 void WarnOfSingleMember(Invocation& invocation, const setup::Nodes& nodes);
 
-// init, node add and upgrade.
+Command UpgradeCommand();
+Command RestoreQuorumCommand();
+// These two, init and node add.
 std::vector<Command> SetupCommands();
 
 }  // namespace keelson::kvctl

@@ -11,7 +11,6 @@
 #include "kvctl/output/text.h"
 #include "kvctl/transfer/backup_directory.h"
 #include "kvctl/transfer/backup_follower.h"
-#include "kvctl/transfer/backup_verify_command.h"
 #include "kvctl/transfer/save_file.h"
 
 namespace keelson::kvctl {
@@ -146,8 +145,7 @@ since. `kvctl backup verify DIRECTORY` tests the backups.
                   .fallback = "0"}},
        .min_arguments = 1,
        .max_arguments = 1,
-       .run = RunBackup},
-      BackupVerifyCommand()};
+       .run = RunBackup}};
 }
 
 }  // namespace keelson::kvctl

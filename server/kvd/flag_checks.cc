@@ -167,11 +167,6 @@ void CheckFlags(const KvdFlags& flags, const GivenFlags& given, Problems* proble
   CheckLimits(flags, problems);
   const bool readable = CheckShared(flags, problems);
   if (readable) CheckUrls(flags, problems);
-  if (flags.force_new_cluster && flags.initial_cluster_state == "existing") {
-    problems->Add(absl::FailedPreconditionError(
-        "--force-new-cluster makes this member a cluster of its own; it can't join one at the "
-        "same time (--initial-cluster-state=existing)"));
-  }
   // By itself it is no reason not to start: a member with data doesn't need it.
   if (!problems->empty() && readable && given.contains("initial-cluster")) {
     problems->Add(CheckNewCluster(flags));

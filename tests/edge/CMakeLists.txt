@@ -2,5 +2,5 @@ keelson_test(edge_test SRCS cron_test.cc keys_test.cc problems_cost_test.cc rout
   schedule_year_test.cc tunnel_test.cc
   DEPS keelson_agent keelson_compose keelson_ingress keelson_jobs)
 if(KEELSON_WITH_GRPC)
-  keelson_test(setup_test SRCS setup_test.cc DEPS keelson_setup)
+  keelson_test(setup_test SRCS emergency_test.cc setup_test.cc DEPS keelson_setup)
 endif()

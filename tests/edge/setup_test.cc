@@ -44,6 +44,12 @@ TEST(SetupTest, TheStoreDoesNotShrinkOrLoseItsQuorumBecauseAMachineIsDown) {
   for (const char* states : {"hhu", "hss", "s", ""}) EXPECT_EQ(Chosen(states), "refused") << states;
 }
 
+TEST(SetupTest, LostMachinesThatAreNoMembersDoNotKeepOthersFromJoining) {
+  EXPECT_EQ(Chosen("huu"), "1");
+  EXPECT_EQ(Chosen("huur"), "1");
+  EXPECT_EQ(Chosen("huurr"), "145");
+}
+
 TEST(SetupTest, ADestinationIsNeverAnOptionOrACommand) {
   for (const char* text :
        {"-oProxyCommand=x", "a=-F", "ssh://-x", "me@-x", "a;b", "$(a)", "a,b", "root@", "a_b=c"}) {

@@ -83,21 +83,24 @@ class Cloud:
 
     def __init__(self, site: CloudProvider) -> None:
         self.site = site
+        self.outsiders: list[RentedMachine] = []  # These machines do not belong to the cluster.
         start_registry(site.user)
         site.user.start_engine()
         self.ca = Pebble(site.user)
         self.shop = Shop(site)
         self.shop.configure(COMPOSE_FILE="compose.yaml:https.yaml", DOMAIN=DOMAIN)
 
+    def serving(self) -> list[RentedMachine]:
+        return [one for one in self.site.machines if one.is_on and one not in self.outsiders]
+
     def point_dns(self) -> None:
         """Points the shop's domain to the machines that are on."""
-        self.ca.point(DOMAIN, *(public_address(one) for one in self.site.machines if one.is_on))
+        self.ca.point(DOMAIN, *map(public_address, self.serving()))
 
     def require_https(self) -> None:
-        for machine in self.site.machines:
-            if machine.is_on:
-                page = visit(self.site.user, public_address(machine), f"https://{DOMAIN}/orders")
-                require(page["status"] == 200, f"{machine.name} does not serve the shop: {page}")
+        for machine in self.serving():
+            page = visit(self.site.user, public_address(machine), f"https://{DOMAIN}/orders")
+            require(page["status"] == 200, f"{machine.name} does not serve the shop: {page}")
 
 
 @contextlib.contextmanager

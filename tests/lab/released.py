@@ -22,6 +22,19 @@ def released_programs(commit: str = RELEASED) -> Path:
     return cached(f"released-{commit}", f"building the programs of {commit}", partial(build, commit))
 
 
+def released_packages() -> Path:
+    """Returns $KEELSON_RELEASED_BIN/COMMIT/packages of the newest release, or builds them once."""
+    if os.environ.get(PREBUILT):
+        return released_programs(PREVIOUS) / "packages"
+    return cached(f"packages-{PREVIOUS}", f"building the packages of {PREVIOUS}", build_packages)
+
+
+def build_packages(scratch: Path, target: Path) -> None:
+    build(PREVIOUS, scratch, scratch)
+    run(scratch / "source/dev", "package", timeout=3600)
+    run("cp", *(scratch / "source/build/release/packages").glob("keelson-*.deb"), target)
+
+
 def build(commit: str, scratch: Path, target: Path) -> None:
     require(run("git", "-C", REPOSITORY, "cat-file", "-e", commit, check=False).returncode == 0,
             f"this clone lacks commit {commit}: run `git fetch --unshallow`, or set {PREBUILT}")

@@ -35,7 +35,7 @@ LAYERS = {
                ["apply", "peer"], ["etcd", "lease", "watch"], ["node"], ["backup"], ["api"],
                ["v2", "v3", "zookeeper"], ["audit"], ["kvd"]],
     "kvctl": [["output"], ["cli"], ["compose", "locks", "members"], ["keys"],
-              ["access", "setup", "transfer"], ["apps"], ["convert", "services", "tune"], ["ui"], ["."]],
+              ["access", "transfer"], ["setup"], ["apps"], ["convert", "services", "tune"], ["ui"], ["."]],
     "cluster": [["model", "net", "drivers/restic", "drivers/rsync", "web"],
                 ["compose", "content", "drivers/engine", "drivers/haproxy", "registry", "schedule", "targets"],
                 ["mirror/controllers"], ["status"], ["agent", "api"],

@@ -1,16 +1,21 @@
 // backup verify: lets kvd restore each backup into a scratch directory, and compares hashes.
-#include "kvctl/transfer/backup_verify_command.h"
+#include "kvctl/setup/backup_verify_command.h"
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <ostream>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "base/json_value.h"
+#include "base/os.h"
 #include "base/subprocess.h"
-#include "kvctl/cli/command.h"
+#include "base/try.h"
+#include "cluster/drivers/restic/child.h"
+#include "cluster/setup/remote_backups.h"
 #include "kvctl/output/table.h"
+#include "kvctl/setup/session.h"
 #include "kvctl/transfer/backup_directory.h"
 #include "proto/keelson/backup_files.h"
 
@@ -23,10 +28,10 @@ struct VerifiedBackup {
   absl::Status status = {};
 };
 
-absl::StatusOr<JsonValue> RestoreIntoScratch(const Invocation& invocation,
+absl::StatusOr<JsonValue> RestoreIntoScratch(const Invocation& invocation, const std::string& kvd,
                                              const std::string& path) {
   std::error_code error;
-  std::vector<std::string> words = {FindKvd(invocation), "snapshot", "verify",
+  std::vector<std::string> words = {kvd, "snapshot", "verify",
                                     std::filesystem::absolute(path, error)};
   if (invocation.flags().Given("scratch-dir")) {
     words.push_back("--scratch-dir=" + invocation.flags().String("scratch-dir"));
@@ -49,6 +54,21 @@ absl::StatusOr<JsonValue> RestoreIntoScratch(const Invocation& invocation,
                                                            : ran->first_error_line);
 }
 
+using BackupRestorer = std::function<absl::StatusOr<JsonValue>(const std::string& path)>;
+
+absl::StatusOr<BackupRestorer> ChooseRestorer(Invocation& invocation) {
+  if (const auto kvd = FindKvd(invocation))
+    return BackupRestorer(std::bind_front(RestoreIntoScratch, std::cref(invocation), *kvd));
+  KEELSON_TRY_VALUE(found, MachineInPlaceOf(invocation, "kvd"));
+  const auto machine = std::make_shared<setup::Machine>(std::move(found));
+  const ParsedFlags& flags = invocation.flags();
+  const std::string scratch = flags.Given("scratch-dir") ? flags.String("scratch-dir") : "/var/tmp";
+  return BackupRestorer([machine, scratch](const std::string& path) -> absl::StatusOr<JsonValue> {
+    KEELSON_TRY_VALUE(report, setup::VerifyBackupOn(*machine, path, scratch));
+    return ParseJson(report);
+  });
+}
+
 // For a backup without a recorded hash. A member's hash is comparable while it still has that
 // revision and has not compacted since.
 absl::Status CompareWithCluster(const Invocation& invocation, JsonValue* report) {
@@ -67,8 +87,9 @@ absl::Status CompareWithCluster(const Invocation& invocation, JsonValue* report)
   return absl::OkStatus();
 }
 
-VerifiedBackup VerifyOneBackup(const Invocation& invocation, const std::string& path) {
-  auto report = RestoreIntoScratch(invocation, path);
+VerifiedBackup VerifyOneBackup(const Invocation& invocation, const BackupRestorer& restore,
+                               const std::string& path) {
+  auto report = restore(path);
   if (!report.ok()) return {.path = path, .status = report.status()};
   VerifiedBackup verified{.path = path, .report = *std::move(report)};
   if (verified.report.Find("compared_revision") == nullptr) {
@@ -111,10 +132,12 @@ ExitCode RunBackupVerify(Invocation& invocation) {
   const bool is_directory = std::filesystem::is_directory(named, error);
   const auto paths = is_directory ? ListBackupsWithMissing(named) : std::vector<std::string>{named};
   if (!paths.ok()) return invocation.Report(paths.status());
+  const auto restore = ChooseRestorer(invocation);
+  if (!restore.ok()) return ReportSetupFailure(invocation, restore.status());
   std::vector<VerifiedBackup> backups;
   for (const std::string& path : *paths) {
     if (invocation.err_is_terminal()) invocation.err() << "verifying " << path << std::endl;
-    backups.push_back(VerifyOneBackup(invocation, path));
+    backups.push_back(VerifyOneBackup(invocation, *restore, path));
     // --keep may have removed it meanwhile.
     const bool exists = std::filesystem::exists(path, error) ||
                         std::filesystem::exists(path + backup_files::kChangesSuffix, error);
@@ -131,37 +154,40 @@ ExitCode RunBackupVerify(Invocation& invocation) {
 
 }  // namespace
 
-std::string FindKvd(const Invocation& invocation) {
+std::optional<std::string> FindKvd(const Invocation& invocation) {
   if (invocation.flags().Given("kvd")) return invocation.flags().String("kvd");
   std::error_code error;
-  const auto beside = std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "kvd";
-  return !error && std::filesystem::exists(beside, error) ? beside.string() : "kvd";
+  const auto beside = std::filesystem::path(os::PathOfThisProgram()).parent_path() / "kvd";
+  if (beside.is_absolute() && std::filesystem::exists(beside, error)) return beside.string();
+  return restic::FindProgram("kvd");
 }
 
-Command BackupVerifyCommand() {
+std::vector<Command> BackupVerifyCommands() {
   return {
-      .name = "backup verify",
-      .arguments = "DIRECTORY|FILE",
-      .summary = "Restore backups into a scratch directory and compare hashes",
-      .details =
-          R"(Restores each backup with all its changes, and prints the revisions and times that it covers. The
+      {.name = "backup verify",
+       .arguments = "DIRECTORY|FILE",
+       .summary = "Restore backups into a scratch directory and compare hashes",
+       .details =
+           R"(Restores each backup with all its changes, and prints the revisions and times that it covers. The
 result is compared with the last hash of keys, leases, users and roles that --follow has recorded.
 Without one, the keys are compared with the cluster's, unless the cluster has compacted since. The
-command runs kvd, and exits with 1 if a backup is damaged or differs.
+command runs kvd, and exits with 1 if a backup is damaged or differs. If this computer has no kvd,
+the backups are sent by SSH to a machine that `kvctl init` has set up.
 )",
-      .examples = R"(  kvctl backup verify /var/backups/keelson
+       .examples = R"(  kvctl backup verify /var/backups/keelson
 )",
-      .flags = {{.name = "scratch-dir",
-                 .kind = FlagSpec::Kind::kString,
-                 .value_name = "DIR",
-                 .help = "restore below this directory (default: $TMPDIR or /var/tmp)"},
-                {.name = "kvd",
-                 .kind = FlagSpec::Kind::kString,
-                 .value_name = "PROGRAM",
-                 .help = "path of kvd (default: beside kvctl, or in PATH)"}},
-      .min_arguments = 1,
-      .max_arguments = 1,
-      .run = RunBackupVerify};
+       .flags = {{.name = "scratch-dir",
+                  .kind = FlagSpec::Kind::kString,
+                  .value_name = "DIR",
+                  .help = "restore below this directory (default: $TMPDIR or /var/tmp)"},
+                 {.name = "kvd",
+                  .kind = FlagSpec::Kind::kString,
+                  .value_name = "PROGRAM",
+                  .help = "path of kvd (default: beside kvctl, or in PATH)"},
+                 SshFlags().front()},
+       .min_arguments = 1,
+       .max_arguments = 1,
+       .run = RunBackupVerify}};
 }
 
 }  // namespace keelson::kvctl

@@ -1,0 +1,62 @@
+# Lets one member continue after the loss of the majority, for quorum.cc.
+
+# Prints "quorum" if the member has one, and "chosen" between continue_alone and end_restore.
+quorum_state() {
+  lock
+  [ ! -f $data.restoring ] || echo chosen
+  timeout 15 bash -c 'exec 4<>/dev/tcp/127.0.0.1/2381
+    printf "GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n" >&4
+    read -r _ code _ <&4 && [ "$code" = 200 ] && echo quorum' || true
+}
+
+# peer_listens HOST PORT: prints "yes" or "no".
+peer_listens() {
+  if timeout 5 bash -c 'exec 4<>"/dev/tcp/$0/$1"' "$1" "$2"; then echo yes; else echo no; fi
+}
+
+# Prints the JSON of `kvd inspect`, or its error. A member that ran runs again afterwards.
+inspect_member() {
+  lock
+  ! systemctl --quiet is-active kvd || trap 'timeout 60 systemctl start kvd || true' EXIT
+  stop kvd
+  runuser -u keelson -- kvd inspect $data -o json 2>&1 || true
+}
+
+keep_copy_of_data() {
+  [ ! -d "$1" ] || return 0
+  rm -rf $data.partial
+  if ! cp -a --reflink=auto $data $data.partial; then
+    rm -rf $data.partial
+    fail "cannot copy $data, which needs $(du -sh $data | cut -f 1) of free space beside it"
+  fi
+  rm -f $data.partial/admin.token
+  sync -f $data.partial
+  mv $data.partial "$1"
+}
+
+end_forcing() {
+  rm -f /run/systemd/system/kvd.service.d/zz-force.conf /run/keelson-force.yaml
+  systemctl daemon-reload
+  systemctl --quiet enable kvd
+  timeout 60 systemctl restart kvd || true
+}
+
+# continue_alone COPY: the setting is only in /run, so a start after a power loss never has it.
+continue_alone() {
+  lock
+  trap end_forcing EXIT
+  stop kvd
+  keep_copy_of_data "$1"
+  put $data.restoring 644 root "$1"
+  # The kvd of 0.1.1090 refuses force-new-cluster beside initial-cluster-state.
+  put /run/keelson-force.yaml 600 keelson "$(sed -E '/^(initial-cluster-state|force-new-cluster):/d' $etc/kvd.yaml)
+force-new-cluster: true"
+  put /run/systemd/system/kvd.service.d/zz-force.conf 644 root "[Service]
+ExecStart=
+ExecStart=$(command -v kvd) --config-file /run/keelson-force.yaml
+Restart=no"
+  systemctl daemon-reload
+  timeout 600 systemctl start kvd || fail "kvd does not continue alone: $(last_message kvd)"
+}
+
+end_restore() { lock; rm -f $data.restoring; }

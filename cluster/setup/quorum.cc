@@ -1,0 +1,207 @@
+#include "cluster/setup/quorum.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/logger.h"
+#include "base/try.h"
+#include "client/keelson/identity.h"
+#include "cluster/setup/inventory.h"
+#include "cluster/setup/quorum_plan.h"
+
+namespace keelson::setup {
+namespace {
+
+absl::Status QuorumLives() {
+  return absl::FailedPreconditionError(
+      "the store has a quorum, so nothing was changed; `kvctl node add` and `kvctl node rm` "
+      "replace "
+      "lost machines");
+}
+
+std::string KeptCopyOf(const Survivor& survivor) {
+  return absl::StrCat("/var/lib/keelson/data.before-", survivor.term, "-", survivor.index);
+}
+
+class QuorumRestorer {
+ public:
+  QuorumRestorer(const Context& context, const client::Client& client, const QuorumRequest& request)
+      : context_(context), client_(client), request_(request) {}
+
+  absl::StatusOr<Nodes> Run() {
+    KEELSON_TRY(FindMachines());
+    KEELSON_TRY_VALUE(continuing, CheckQuorumIsLost());
+    if (continuing != nullptr) return Finish(*continuing);
+
+    KEELSON_TRY_VALUE(survivors, InspectMembers());
+    KEELSON_TRY_VALUE(plan, PlanQuorum(survivors));
+    const Machine& chosen = *std::ranges::find(fleet_, plan.chosen.machine, &Machine::label);
+    KEELSON_TRY(CheckLostAreSilent(plan, chosen));
+    if (!request_.confirm(Consequences(plan))) return absl::CancelledError("no data was changed");
+
+    // The lost machines may have returned while the user was reading.
+    KEELSON_TRY(CheckQuorumIsLost().status());
+    KEELSON_TRY(CheckLostAreSilent(plan, chosen));
+    context_.progress(chosen.label() + ": continuing as the only member");
+    KEELSON_TRY(chosen.Run({"continue_alone", KeptCopyOf(plan.chosen)}));
+    return Finish(chosen);
+  }
+
+ private:
+  absl::Status FindMachines() {
+    fleet_ = NamedMachines(request_.destinations);
+    Connect(fleet_, context_.ssh, context_.progress);
+    for (Machine& machine : fleet_) {
+      if (!machine.facts.enrolment) {
+        return absl::FailedPreconditionError(absl::StrCat(
+            machine.label(), ": ",
+            machine.ssh ? "`kvctl init` has not set up this machine" : machine.error.message()));
+      }
+      const Enrolment& place = *machine.facts.enrolment;
+      if (std::ranges::count(fleet_, place, &Machine::place) > 0)
+        return absl::FailedPreconditionError(place.name + " is named twice");
+      machine.place = place;
+      machine.named = false;  // It does not join, so its host need not be ready.
+    }
+    auto recorded = ReadInventory(client_, InventoryRead::kWithoutQuorum);
+    if (recorded.ok() && recorded->empty()) {
+      return absl::FailedPreconditionError(
+          "`kvctl init` has not set up this cluster; start its newest member once with "
+          "--force-new-cluster, as `kvctl doctor` advises");
+    }
+    if (recorded.ok()) return AddRecorded(*std::move(recorded));
+    if (!fleet_.empty()) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat("no member lists the machines (", recorded.status().message(),
+                     "), so name all that are left: kvctl cluster restore-quorum USER@HOST..."));
+  }
+
+  absl::Status AddRecorded(Fleet recorded) {
+    for (Machine& machine : fleet_) {
+      const auto record = std::ranges::find(recorded, machine.place, &Machine::place);
+      if (record == recorded.end()) {
+        return absl::FailedPreconditionError(machine.destination.ssh +
+                                             " does not belong to the cluster of your profile");
+      }
+      machine.leaving = record->leaving;
+      machine.behind_nat = record->behind_nat;
+      recorded.erase(record);
+    }
+    fleet_.splice(fleet_.end(), recorded);
+    Connect(fleet_, context_.ssh, context_.progress);
+    return absl::OkStatus();
+  }
+
+  // Returns the machine on which an interrupted run has restored the quorum, or null.
+  absl::StatusOr<const Machine*> CheckQuorumIsLost() const {
+    bool lives = false;
+    for (const Machine& machine : fleet_) {
+      if (!machine.facts.has_member_data) continue;
+      KEELSON_TRY_VALUE(state, machine.Call({"quorum_state"}));
+      if (!absl::StrContains(state, "quorum")) continue;
+      if (absl::StrContains(state, "chosen")) return &machine;
+      lives = true;
+    }
+    // This computer may reach a majority that neither SSH nor the survivors reach.
+    if (lives || client_.cluster().List().ok()) return QuorumLives();
+    return nullptr;
+  }
+
+  absl::StatusOr<std::vector<Survivor>> InspectMembers() const {
+    std::vector<Survivor> survivors;
+    for (const Machine& machine : fleet_) {
+      if (!machine.facts.has_member_data) continue;
+      KEELSON_TRY_VALUE(json, machine.Call({"inspect_member"}));
+      auto survivor = ParseSurvivor(machine.label(), json);
+      if (!survivor.ok()) {
+        context_.progress(absl::StrCat("Warning: the data of ", machine.label(),
+                                       " cannot be used: ", survivor.status().message()));
+        continue;
+      }
+      context_.progress(absl::StrCat(machine.label(), ": the log ends at entry ", survivor->index,
+                                     " of term ", survivor->term));
+      if (survivor->voters.empty())
+        KEELSON_TRY(
+            WithLog(context_.Wait([&] { return AskForVoters(*survivor); }), machine, "kvd"));
+      survivors.push_back(*std::move(survivor));
+    }
+    return survivors;
+  }
+
+  absl::Status AskForVoters(Survivor& survivor) const {
+    KEELSON_TRY_VALUE(list, client_.cluster().List({.linearizable = false}));
+    for (const client::Member& member : list.members) {
+      if (member.is_learner) continue;
+      survivor.voters.push_back({Hex(member.id), member.name, member.peer_urls.at(0)});
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckLostAreSilent(const QuorumPlan& plan, const Machine& chosen) const {
+    for (const Survivor::Voter& voter : plan.lost) {
+      const auto machine = std::ranges::find(fleet_, voter.peer_url, &Machine::peer_url);
+      if (machine != fleet_.end() && machine->ssh) continue;
+      const std::pair<std::string, std::string> address =
+          absl::StrSplit(voter.peer_url.substr(voter.peer_url.find("//") + 2), ':');
+      KEELSON_TRY_VALUE(listens, chosen.Call({"peer_listens", address.first, address.second}));
+      if (listens == "no") continue;
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the member ", voter.name, " still responds at ", voter.peer_url,
+          ", and may have newer data; name its machine as SSH reaches it, or switch it off"));
+    }
+    return absl::OkStatus();
+  }
+
+  std::vector<std::string> Consequences(const QuorumPlan& plan) const {
+    std::vector<std::string> lines;
+    for (const Survivor::Voter& voter : plan.lost) {
+      const auto machine = std::ranges::find(fleet_, voter.peer_url, &Machine::peer_url);
+      std::string cause = "you have not named its machine";
+      if (machine != fleet_.end())
+        cause = machine->ssh ? "it has no usable data" : std::string(machine->error.message());
+      lines.push_back(absl::StrCat("The member ", voter.name, " counts as lost: ", cause));
+    }
+    lines.push_back(absl::StrCat("The store will continue on ", plan.chosen.machine,
+                                 ", which has the newest data. A copy of that data stays in ",
+                                 KeptCopyOf(plan.chosen), "."));
+    lines.push_back(
+        absl::StrCat("Writes after revision ", plan.chosen.revision,
+                     " may be lost, including deployments, revocations and failovers of volumes."));
+    lines.emplace_back(
+        "Make sure that the lost machines are off. If they are only cut off, they keep running "
+        "your services.");
+    return lines;
+  }
+
+  absl::StatusOr<Nodes> Finish(const Machine& chosen) {
+    const std::vector<std::string> endpoints = {chosen.client_url()};
+    // The user's certificate may have expired while no member could renew it.
+    KEELSON_TRY(context_.Wait(
+        [&] { return client::RenewIdentity(context_.identity, endpoints).status(); }));
+    KEELSON_TRY_VALUE(store, OpenStore(context_, endpoints));
+    const auto serves = [&] { return store->cluster().List().status(); };
+    KEELSON_TRY(WithLog(context_.Wait(serves), chosen, "kvd"));
+    context_.progress(chosen.label() + ": the store accepts writes again");
+    KEELSON_TRY_VALUE(recorded, ReadInventory(*store));
+    KEELSON_TRY(AddRecorded(std::move(recorded)));
+    KEELSON_TRY_VALUE(nodes, ReconcileNodes(context_, *store, fleet_));
+    KEELSON_TRY(chosen.Run({"end_restore"}));
+    return nodes;
+  }
+
+  const Context& context_;
+  const client::Client& client_;
+  const QuorumRequest& request_;
+  Fleet fleet_;
+};
+
+}  // namespace
+
+absl::StatusOr<Nodes> RestoreQuorum(const Context& context, const client::Client& client,
+                                    const QuorumRequest& request) {
+  return QuorumRestorer(context, client, request).Run();
+}
+
+}  // namespace keelson::setup

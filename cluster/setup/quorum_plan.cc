@@ -1,0 +1,70 @@
+#include "cluster/setup/quorum_plan.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/json_value.h"
+
+namespace keelson::setup {
+
+absl::StatusOr<Survivor> ParseSurvivor(const std::string& machine, const std::string& json) {
+  const auto report = ParseJson(json);
+  const JsonValue* const log = report.ok() ? report->Find("log") : nullptr;
+  if (log == nullptr) return absl::DataLossError(json);
+  // The kvd of 0.1.1090 reports neither "lastTerm" nor a "revision" outside of "store".
+  const JsonValue* const store = report->Find("store");
+  Survivor survivor{
+      .machine = machine,
+      .cluster_id = report->TextOf("clusterId"),
+      .member_id = report->TextOf("memberId"),
+      .term = log->IntOf("lastTerm", log->IntOf("term")),
+      .index = log->IntOf("lastIndex"),
+      .committed = log->IntOf("commitIndex"),
+      .revision = report->IntOf("revision", store != nullptr ? store->IntOf("revision") : 0)};
+  // That version also ignores the changes of members that are only in the log.
+  if (log->Find("lastTerm") == nullptr) return survivor;
+  for (const JsonValue& member : report->ItemsOf("members")) {
+    const std::vector<std::string> urls = member.TextsOf("peerURLs");
+    if (member.TextOf("kind") != "voter" || urls.empty()) continue;
+    survivor.voters.push_back({member.TextOf("id"), member.TextOf("name"), urls.front()});
+  }
+  return survivor;
+}
+
+absl::StatusOr<QuorumPlan> PlanQuorum(const std::vector<Survivor>& survivors) {
+  if (survivors.empty()) {
+    return absl::FailedPreconditionError(
+        "SSH reaches no machine with readable data of the store; if none is left, see `kvctl help "
+        "cluster recover`");
+  }
+  // Raft thesis, section 3.6.1: the term of the last entry decides, and then its index. For a kvd
+  // that reports only its current term, the commit index rules out a log that lags.
+  const int64_t committed = std::ranges::max(survivors, {}, &Survivor::committed).committed;
+  const auto recency = [committed](const Survivor& one) {
+    return std::tuple(one.index >= committed, one.term, one.index);
+  };
+  QuorumPlan plan{.chosen = std::ranges::max(survivors, {}, recency)};
+  for (const Survivor& other : survivors) {
+    if (other.cluster_id == plan.chosen.cluster_id) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(plan.chosen.machine, " and ", other.machine,
+                     " have the data of different stores; move /var/lib/keelson/data away on the "
+                     "machine that has the wrong one"));
+  }
+  std::vector<std::string> present;
+  for (const Survivor::Voter& voter : plan.chosen.voters) {
+    if (std::ranges::count(survivors, voter.id, &Survivor::member_id) > 0) {
+      present.push_back(voter.name);
+    } else {
+      plan.lost.push_back(voter);
+    }
+  }
+  if (present.size() <= plan.lost.size()) return plan;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the majority is not lost: the data is intact on ", absl::StrJoin(present, ", "),
+      ". Run `systemctl start kvd` there; `journalctl -u kvd` says why a member does not serve"));
+}
+
+}  // namespace keelson::setup

@@ -1,0 +1,39 @@
+// Chooses the member that continues after the loss of the majority.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace keelson::setup {
+
+// What `kvd inspect` reports of a member's data.
+struct Survivor {
+  struct Voter {
+    std::string id = {};
+    std::string name = {};
+    std::string peer_url = {};
+  };
+  std::string machine = {};
+  std::string cluster_id = {};
+  std::string member_id = {};
+  int64_t term = 0;  // Of the last entry.
+  int64_t index = 0;
+  int64_t committed = 0;
+  int64_t revision = 0;            // The log may hold later ones.
+  std::vector<Voter> voters = {};  // Empty if they are not known.
+};
+
+absl::StatusOr<Survivor> ParseSurvivor(const std::string& machine, const std::string& json);
+
+struct QuorumPlan {
+  Survivor chosen = {};
+  std::vector<Survivor::Voter> lost = {};
+};
+
+// Refuses if the survivors are a majority, since they can then continue without any loss.
+absl::StatusOr<QuorumPlan> PlanQuorum(const std::vector<Survivor>& survivors);
+
+}  // namespace keelson::setup

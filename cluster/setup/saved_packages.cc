@@ -1,0 +1,50 @@
+#include "cluster/setup/saved_packages.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "base/try.h"
+#include "cluster/model/digest.h"
+#include "cluster/setup/packages.h"
+
+namespace keelson::setup {
+
+absl::StatusOr<MachinePackages> ListPackages(const Machine& machine) {
+  KEELSON_TRY_VALUE(output, machine.Call({"list_saved"}));
+  MachinePackages packages = MachinePackages::Parse(output);
+  packages.installed = machine.facts.packages;
+  return packages;
+}
+
+absl::Status SavePackage(const Machine& machine, const std::string& name, uint32_t format) {
+  KEELSON_TRY_VALUE(before, ListPackages(machine));
+  const SavedPackage package{name, before.installed.at(name), format, before.kind};
+  if (package.version == kBrokenVersion) return absl::OkStatus();
+  // After an interrupted installation, the installed files may be of two versions.
+  const SavedPackage* const earlier = before.Find(name, package.version);
+  if (earlier == nullptr || earlier->format != format)
+    KEELSON_TRY(machine.Run({"save_package", name, package.version, package.file()}));
+  bool has_older = false;
+  for (const SavedPackage& other : before.saved) {
+    if (other.name != name || other.file() == package.file()) continue;
+    if (IsOlder(other.version, package.version) && !std::exchange(has_older, true)) continue;
+    KEELSON_TRY(machine.Run({"forget_saved", other.file()}));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CopyPackage(const Machine& from, const Machine& to, const SavedPackage& package) {
+  std::string content;
+  for (int number = 0;; ++number) {
+    KEELSON_TRY_VALUE(encoded, from.Call({"read_saved", package.file(), absl::StrCat(number)}));
+    if (encoded.empty()) break;
+    std::string part;
+    if (!absl::Base64Unescape(encoded, &part))
+      return absl::FailedPreconditionError(from.label() + ": cannot read " + package.file());
+    content += part;
+  }
+  return to.Call({"receive_saved", package.file(), model::HexDigest(content)}, content).status();
+}
+
+}  // namespace keelson::setup

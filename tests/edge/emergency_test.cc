@@ -1,0 +1,76 @@
+// The decisions of `kvctl cluster restore-quorum` and `kvctl upgrade --rollback`.
+#include "cluster/setup/quorum_plan.h"
+#include "cluster/setup/rollback_plan.h"
+#include "gmock/gmock.h"
+
+namespace keelson::setup {
+namespace {
+
+using ::testing::HasSubstr;
+
+Survivor OneOfFive(const std::string& name, int64_t term, int64_t index) {
+  Survivor survivor{.machine = name, .member_id = name, .term = term, .index = index};
+  for (const char* const id : {"a", "b", "c", "d", "e"}) survivor.voters.push_back({id, id});
+  return survivor;
+}
+
+TEST(QuorumPlanTest, ALaterTermWinsOverALongerLog) {
+  const QuorumPlan plan = PlanQuorum({OneOfFive("a", 2, 90), OneOfFive("b", 3, 50)}).value();
+  EXPECT_EQ(plan.chosen.machine, "b");
+  EXPECT_EQ(plan.lost.size(), 3U);
+}
+
+TEST(QuorumPlanTest, ALogThatLacksCommittedEntriesIsNotChosen) {
+  Survivor complete = OneOfFive("a", 2, 90);
+  complete.committed = 80;
+  EXPECT_EQ(PlanQuorum({OneOfFive("b", 3, 50), complete}).value().chosen.machine, "a");
+}
+
+TEST(QuorumPlanTest, ASurvivingMajorityIsRefused) {
+  const auto plan = PlanQuorum({OneOfFive("a", 1, 1), OneOfFive("b", 1, 1), OneOfFive("c", 1, 1)});
+  EXPECT_THAT(plan.status().ToString(), HasSubstr("intact on a, b, c"));
+}
+
+TEST(QuorumPlanTest, TheLogsOfTwoStoresAreNotCompared) {
+  Survivor other = OneOfFive("b", 9, 9);
+  other.cluster_id = "other";
+  EXPECT_THAT(PlanQuorum({OneOfFive("a", 1, 1), other}).status().ToString(),
+              HasSubstr("different stores"));
+}
+
+// The machine runs 3.0. Each of `saved` is PART_VERSION_FORMAT.
+MachinePackages Upgraded(const std::vector<std::string>& saved,
+                         const std::string& kind = "x86_64.deb") {
+  std::string listing = kind;
+  for (const std::string& one : saved) listing.append("\nkeelson-").append(one).append("_" + kind);
+  MachinePackages packages = MachinePackages::Parse(listing);
+  packages.installed = {{"keelson-server", "3.0"}, {"keelson-agent", "3.0"}};
+  return packages;
+}
+
+TEST(RollbackPlanTest, AFinalizeEndsTheWayBackEvenIfAnAgentWasUpgradedLater) {
+  const MachinePackages machine = Upgraded({"server_2.0_6", "agent_2.0_7"});
+  EXPECT_THAT(PlanRollback({{"a", machine}}, 7).status().ToString(), HasSubstr("is finalized"));
+}
+
+TEST(RollbackPlanTest, ARepeatedRollbackGoesNoFurtherBack) {
+  MachinePackages machine =
+      Upgraded({"server_1.0_6", "agent_1.0_6", "server_2.0_6", "agent_2.0_6"});
+  for (auto& [name, version] : machine.installed) version = "2.0";
+  EXPECT_EQ(PlanRollback({{"a", machine}}, 6).value().version, "2.0");
+}
+
+TEST(RollbackPlanTest, AVersionThatNoAgentHasHadIsSkipped) {
+  const MachinePackages machine = Upgraded({"server_1.0_6", "agent_1.0_6", "server_2.0_6"});
+  EXPECT_EQ(PlanRollback({{"a", machine}}, 6).value().version, "1.0");
+}
+
+TEST(RollbackPlanTest, ANewMachineGetsThePackagesOnlyFromOneOfItsKind) {
+  const MachinePackages old = Upgraded({"server_2.0_6", "agent_2.0_6"});
+  EXPECT_EQ(PlanRollback({{"a", old}, {"b", Upgraded({})}}, 6).value().copies.size(), 2U);
+  EXPECT_THAT(PlanRollback({{"a", old}, {"b", Upgraded({}, "aarch64.deb")}}, 6).status().ToString(),
+              HasSubstr("b: no machine of its kind"));
+}
+
+}  // namespace
+}  // namespace keelson::setup

@@ -1,0 +1,200 @@
+"""The procedures of docs/emergencies.md, as printed, from a computer that has only kvctl and SSH."""
+
+import re
+from pathlib import Path
+
+from manual import Page
+
+from lab.check import scenario
+from lab.cloud import Cloud, cloud
+from lab.commands import REPOSITORY, Done, require, say, wait_until
+from lab.rented import Provider, RentedMachine, provider
+from lab.scenarios.setup import INTERRUPTING_SSH, logins
+from lab.scenarios.setup_by_hand import repack
+
+RESTORE_QUORUM = ["cluster", "restore-quorum"]
+
+
+def require_members(site: Provider, *machines: RentedMachine) -> None:
+    names = " ".join(sorted(machine.name for machine in machines))
+    wait_until(f"{names} are ready",
+               lambda: site.kvctl("node", "ls", check=False).stdout.count(" ready ") == len(machines), 120, 2)
+    site.require_cluster(hosts=names, members=names)
+
+
+def await_lost(site: Provider, count: int) -> None:
+    wait_until(f"{count} hosts are lost",
+               lambda: site.kvctl("node", "ls", check=False).stdout.count(" lost ") == count, 120, 2)
+
+
+def break_agent(part: str, root: Path) -> None:
+    if part == "agent":
+        (root / "usr/bin/kvagent").write_text("#!/bin/sh\necho this build is broken\nexit 1\n")
+
+
+class Drill:
+    def __init__(self, made: Cloud) -> None:
+        self.cloud, self.site, self.shop = made, made.site, made.shop
+        self.page = Page(str(REPOSITORY / "docs/emergencies.md"))
+        self.members = list(self.site.machines)
+
+    def enter(self, beginning: str, machine: RentedMachine | None = None, check: bool = True) -> Done:
+        """Runs a line of the page, with `machine` in place of the one that it names."""
+        line = self.page.line(beginning)
+        if machine:
+            line = re.sub(r"root@\w", machine.login, line).replace("rm a", f"rm {machine.name}")
+        return self.shell(line, check)
+
+    def shell(self, line: str, check: bool = True) -> Done:
+        say(line)
+        return self.site.user.run("env", f"--chdir={self.site.directory}", "bash", "-c", line,
+                                  check=check, timeout=1200)
+
+    def back_up(self) -> None:
+        """Only the machines reach the target, and the user's restic does not work."""
+        with self.shop.ledger.ordering():
+            self.shop.ledger.wait_for_orders()
+        self.shop.verify_ledger()
+        nas = self.site.rent()
+        self.site.user.write("/usr/local/sbin/restic", "#!/bin/sh\nexit 1\n", 0o755)
+        self.site.user.write("/root/nas.keys", self.members[0].run("ssh-keyscan", nas.address).stdout)
+        self.site.kvctl("backup-target", "add", "nas", f"sftp:root@{nas.address}:/srv/backups",
+                        "--ssh-key", "/root/.ssh/id_ed25519", "--known-hosts", "/root/nas.keys")
+        self.site.kvctl("backup-target", "default", "nas")
+        self.site.kvctl("cluster", "backup")
+        self.cloud.outsiders.append(nas)
+
+    def require_well(self) -> None:
+        require_members(self.site, *self.members)
+        self.cloud.point_dns()
+        wait_until("the shop is ready", lambda: self.shop.up(check=False).returncode == 0, 240, 2)
+        self.cloud.require_https()
+        self.shop.verify_ledger()
+
+    def hosts_of_volumes(self) -> dict[str, str]:
+        return {one["volume"]: one["host"] for one in self.site.json("volume", "ls")["volumes"]
+                if one["volume"] in ("shop_orders", "shop_queue") and one["state"] == "valid"}
+
+    def replace(self, lost: list[RentedMachine], volumes: dict[str, str]) -> None:
+        await_lost(self.site, len(lost))
+        self.cloud.point_dns()
+        report = self.enter("kvctl doctor", check=False).stdout
+        if names := [name for name, host in volumes.items() if host in {one.name for one in lost}]:
+            require(all(name in report for name in names), f"doctor does not name {names}:\n{report}")
+            self.shell(self.page.line("kvctl volume restore").replace("shop_orders", " ".join(names)))
+        for machine in lost:
+            self.members.remove(machine)
+            self.members.append(self.site.rent())
+            self.enter("kvctl node add root@d", self.members[-1])
+            self.enter("kvctl node rm", machine)
+
+    def lose_a_machine(self) -> None:
+        volumes = self.hosts_of_volumes()
+        (lost,) = (one for one in self.members if one.name == volumes["shop_orders"])
+        lost.power_off()
+        self.replace([lost], volumes)
+
+    def lose_the_majority(self) -> None:
+        volumes, lost = self.hosts_of_volumes(), self.members[:2]
+        for machine in lost:
+            machine.power_off()
+        self.shell(f"echo y | script -qec '{self.page.line('kvctl cluster restore-quorum')}' /dev/null")
+        self.replace(lost, volumes)
+
+    def lose_a_members_data(self) -> None:
+        self.enter("ssh root@b", self.members[1])
+        self.enter("kvctl node add root@b", self.members[1])
+
+    def fail_an_upgrade(self) -> None:
+        before = self.site.containers()
+        broken = repack(self.site, "9.0.0", break_agent)
+        self.site.require_refusal(["upgrade", "--packages", str(broken), "--wait-timeout", "40s"],
+                                  "this build is broken", "runs keelson-agent", "--rollback")
+        self.enter("kvctl upgrade --rollback")
+        require(not any("9.0.0" in one.run("dpkg-query", "--show", "keelson-*").stdout for one in self.members),
+                "a machine has kept a package of the broken build")
+        require(self.site.containers() == before, "a container was replaced")
+
+    def lose_the_login(self) -> None:
+        self.site.user.sh("rm /root/.config/keelson/default/*.pem")
+        self.enter("kvctl init root@b", self.members[1])
+
+    def return_to_a_snapshot(self) -> None:
+        self.site.kvctl("snapshot", "save", "backup.db")
+        self.site.kvctl("backup", "verify", "backup.db")
+        self.shell("head -c -100 backup.db >short.db; kvctl backup verify short.db | grep FAILED")
+        self.site.kvctl("put", "mistake", "x")
+        peers = ",".join(f"{one.name}=https://{one.address}:2380" for one in self.members)
+        script = " && ".join(map(self.page.line, ("read", "mv", "kvd snapshot", "chown", "systemctl --no-block")))
+        for machine in self.members:
+            self.shell(f"scp backup.db {machine.login}:")
+            machine.sh(self.page.line("systemctl stop"))
+        for machine in self.members:
+            machine.sh("cd /root; " + re.sub(r"a=https\S*", peers, script))
+        wait_until("the mistake is gone", lambda: self.site.kvctl("get", "mistake", check=False).returncode == 3, 60)
+
+    def lose_everything(self) -> None:
+        for machine in self.members:
+            machine.power_off()
+        self.enter("kvctl init --context", self.site.rent())
+        self.cloud.point_dns()
+        self.enter("kvctl cluster recover")
+        self.cloud.require_https()
+        rows = self.shop.run("exec", "--context", "new", "-T", "db", "psql", "-U", "shop", "-Atc",
+                             "SELECT id FROM orders").stdout.split()
+        require({order.id for order in self.shop.ledger.acknowledged()} <= set(rows), "orders are lost")
+        require(not self.site.machines[-1].path("/run/keelson-recovery").exists(), "the recovery file has stayed")
+
+
+@scenario("init-emergencies", "every procedure of the page on emergencies works as printed, behind one-to-one NAT")
+def emergencies(programs: Path) -> str:
+    with cloud(programs) as made:
+        drill = Drill(made)
+        drill.fail_an_upgrade()
+        drill.back_up()
+        for emergency in (drill.lose_the_login, drill.lose_a_members_data, drill.return_to_a_snapshot,
+                          drill.lose_a_machine, drill.lose_the_majority):
+            emergency()
+            drill.require_well()
+        drill.lose_everything()
+        drill.page.require_all_taken()
+        return ""
+
+
+def restore_despite_interruptions(site: Provider) -> int:
+    # After the last step, a further run would rightly refuse.
+    site.user.write("/usr/local/sbin/ssh", INTERRUPTING_SSH.replace("*survey*", "*@(survey|end_restore)*"), 0o755)
+    kills = 0
+    while (done := site.kvctl(*RESTORE_QUORUM, "--yes", check=False)).returncode != 0:
+        require(done.returncode in (-9, 137), f"after {kills} interruptions, the command fails:\n{done.stderr}")
+        kills += 1
+    site.user.run("rm", "/usr/local/sbin/ssh")
+    require(kills > 5, f"the command was interrupted only {kills} times")
+    return kills
+
+
+@scenario("init-quorum", "restore-quorum chooses the newest survivor, and the lost majority returns without a store")
+def quorum(programs: Path) -> str:
+    with provider(programs, 5) as site:
+        lagging, newest, *lost = site.machines
+        site.kvctl("init", *logins(site))
+        site.require_refusal([*RESTORE_QUORUM, "--yes"], "has a quorum")
+        lagging.run("systemctl", "stop", "kvd")
+        lost[0].run("systemctl", "stop", "kvd")
+        site.kvctl("put", "greeting", "hello")
+        lost[1].power_off()
+        lost[2].power_off()
+        site.require_refusal([*RESTORE_QUORUM, "--yes"], "the majority is not lost")
+        lost[0].power_off()
+        site.require_refusal(RESTORE_QUORUM, "will continue on h2", "may be lost", "no data was changed")
+        kills = restore_despite_interruptions(site)
+        require("hello" in site.kvctl("get", "greeting").stdout, "the newest write is lost")
+        newest.sh("kvd inspect /var/lib/keelson/data.before-*")
+        lagging.run("kvd", "inspect", "/var/lib/keelson/data.removed")
+        for machine in lost:
+            machine.power_on()
+        wait_until("the former members are off for good", lambda: all(
+            one.sh("systemctl is-enabled kvd || systemctl is-active kvd", check=False).returncode for one in lost), 60)
+        site.kvctl("node", "add", *(machine.login for machine in lost))
+        require_members(site, *site.machines)
+        return f"{kills} interruptions"

@@ -17,7 +17,7 @@ spec:
       containers:
         - name: kvctl
           {{- include "keelson.container" . | nindent 10 }}
-          command: [kvctl, endpoint, health, --dial-timeout=1m, --command-timeout=1m]
+          command: [kvctl, member, list, --command-timeout=1m]
           env:
             - {name: KVCTL_ENDPOINTS, value: "https://{{ .Release.Name }}-0.{{ include "keelson.domain" . }}:2379"}
             {{- include "keelson.clientEnv" . | nindent 12 }}

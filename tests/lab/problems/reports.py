@@ -11,6 +11,8 @@ from lab.machine import python_module
 
 CONSOLE = "http://127.0.0.1:8700"
 PLACES = ("doctor", "console", "alert", "metric")
+# This kind depends on the disk of the machine that runs the lab, and its alert takes 15 minutes.
+UNWALKED = "member-slow"
 
 Entry = dict[str, Any]  # Each has a "kind".
 
@@ -53,7 +55,7 @@ class Reports:
     def read(self, place: str) -> Report:
         readers = {"doctor": self._doctor, "console": self._console, "alert": self._alerts, "metric": self._metrics}
         try:
-            return Report(place, [one for one in readers[place]() if one.get("kind")])
+            return Report(place, [one for one in readers[place]() if one.get("kind") not in (None, "", UNWALKED)])
         except (Failure, ValueError, KeyError) as error:
             return Report(place, error=repr(error))
 
@@ -88,5 +90,5 @@ class Reports:
                 samples += [{"kind": kind, "agent": host.name, "count": float(count)} for kind, count in
                             re.findall(r'^keelson_cluster_problems\{kind="(.+?)"\} (\S+)', page, re.MULTILINE)]
         require(samples, "no agent has the metric")
-        self.known_kinds |= {one["kind"] for one in samples}
+        self.known_kinds |= {one["kind"] for one in samples} - {UNWALKED}
         return [one for one in samples if one["count"] > 0]

@@ -40,11 +40,10 @@ absl::Status CopyVolume(const engine::Docker& docker, const engine::ActualMount&
       return absl::AlreadyExistsError(absl::StrCat("the host has an earlier volume ", volume.name,
                                                    "; remove it with `kvctl volume rm`"));
     }
-    const auto removed = docker.Run(engine::RemoveVolume(volume.name));
-    if (!removed.ok()) return removed.status();
+    KEELSON_TRY(docker.Run(engine::RemoveVolume(volume.name)).status());
   }
   volume.labels[kCopyLabel] = *source.volume;
-  if (const auto made = docker.Run(engine::CreateVolume(volume)); !made.ok()) return made.status();
+  KEELSON_TRY(docker.Run(engine::CreateVolume(volume)).status());
   const auto copy = docker.Run(engine::InspectVolume(volume.name));
   absl::Status status = copy.status();
   if (status.ok()) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "base/view.h"
 #include "cluster/compose/paths.h"
 #include "cluster/model/digest.h"
@@ -89,10 +90,9 @@ absl::Status Shipper::AddEntries(const std::string& path, const std::string& nam
       line.Set("mode", JsonValue::Int(PlainMode(entry)));
     }
     if (entry.kind == Entry::Kind::kFile) {
-      const auto hash = AddFile(inner);
-      if (!hash.ok()) return hash.status();
-      line.Set("file", JsonValue::Text(*hash));
-      manifests->files.push_back(*hash);
+      KEELSON_TRY_VALUE(hash, AddFile(inner));
+      line.Set("file", JsonValue::Text(hash));
+      manifests->files.push_back(hash);
     }
     manifests->plain.items.push_back(line);
     line.Set("mode", JsonValue::Int(entry.mode));
@@ -100,9 +100,7 @@ absl::Status Shipper::AddEntries(const std::string& path, const std::string& nam
     line.Set("gid", JsonValue::Int(entry.gid));
     manifests->owned.items.push_back(std::move(line));
     if (entry.kind != Entry::Kind::kDirectory) continue;
-    if (auto status = AddEntries(inner, inner_name, depth + 1, manifests); !status.ok()) {
-      return status;
-    }
+    KEELSON_TRY(AddEntries(inner, inner_name, depth + 1, manifests));
   }
   return absl::OkStatus();
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 
 namespace keelson::content {
 namespace {
@@ -16,16 +17,15 @@ absl::Status SaveFormerContent(const Change& change, const Directory& volume, co
   const bool loses_file =
       change.kind != Change::Kind::kSetOwner && change.before && change.before->entry.is_file();
   if (!loses_file || blobs.Claim(change.before->entry.value)) return absl::OkStatus();
-  auto blob = blobs.Create(change.before->entry.value);
-  if (!blob.ok()) return blob.status();
+  KEELSON_TRY_VALUE(blob, blobs.Create(change.before->entry.value));
   const auto read =
-      volume.Look(change.path, [&blob](std::string_view part) { return blob->Append(part); });
-  return read.ok() ? blob->Commit() : read.status();
+      volume.Look(change.path, [&blob](std::string_view part) { return blob.Append(part); });
+  return read.ok() ? blob.Commit() : read.status();
 }
 
 absl::Status ApplyChange(const Change& change, const Directory& volume, const Blobs& blobs,
                          const ApplyOptions& options) {
-  if (absl::Status saved = SaveFormerContent(change, volume, blobs); !saved.ok()) return saved;
+  KEELSON_TRY(SaveFormerContent(change, volume, blobs));
   if (change.kind == Change::Kind::kRemove) return volume.Remove(change.path, *change.before);
   // Prepare has created the volume's own directory since the changes were planned.
   if (change.kind == Change::Kind::kSetOwner || change.path.empty())
@@ -55,20 +55,19 @@ absl::Status ApplyChanges(const std::vector<Change>& changes, const Directory& v
     directories.insert(ParentOf(change.path));
   }
   for (const Change& change : changes) {
-    if (absl::Status status = ApplyChange(change, volume, blobs, options); !status.ok())
-      return status;
+    KEELSON_TRY(ApplyChange(change, volume, blobs, options));
     if (options.consumes_blobs && WritesFile(change) && --uses[change.entry.value] == 0)
       blobs.Remove(change.entry.value);
   }
   for (const std::string& path : directories) {
-    if (absl::Status synced = volume.Sync(path); !synced.ok()) return synced;
+    KEELSON_TRY(volume.Sync(path));
   }
   return absl::OkStatus();
 }
 
 absl::Status MakeDirectories(const Directory& root, const std::string& path) {
   if (path.empty()) return absl::OkStatus();
-  if (absl::Status parents = MakeDirectories(root, ParentOf(path)); !parents.ok()) return parents;
+  KEELSON_TRY(MakeDirectories(root, ParentOf(path)));
   const auto found = root.Stat(path);
   if (!found.ok() || (*found && (*found)->entry.is_directory())) return found.status();
   if (*found) return absl::FailedPreconditionError(path + " is no longer a directory");

@@ -113,25 +113,24 @@ absl::Status AllowEmptyVolumes(const control::Context& context, const AppPlan& p
     txn.If(client::Compare::ModRevision(key).IsLessThan(view.revision() + 1))
         .Then(client::Op::Delete(client::KeyRange::Key(key)));
     if (HasData(view, name)) continue;
-    if (const auto freed = context.client.kv().Commit(txn); !freed.ok()) return freed.status();
+    KEELSON_TRY(context.client.kv().Commit(txn).status());
   }
   return absl::OkStatus();
 }
 
 absl::Status StartApplication(const control::Context& context, const AppPlan& plan) {
-  const auto view = control::ReadCluster(context).Get();
-  if (!view.ok()) return view.status();
+  KEELSON_TRY_VALUE(view, control::ReadCluster(context).Get());
   std::set<std::string> lacking = plan.volumes.lacking;
-  std::erase_if(lacking, [&view](const std::string& name) { return HasData(*view, name); });
+  std::erase_if(lacking, [&view](const std::string& name) { return HasData(view, name); });
   if (!lacking.empty() || plan.desired.stopped) return CheckNoneLacks(lacking);
-  const model::Release* const release = control::DesiredRelease(*view, plan.app());
+  const model::Release* const release = control::DesiredRelease(view, plan.app());
   if (release == nullptr) return control::NoSuchApplication(plan.app());
-  const absl::Status valid = control::CheckRelease(*view, release->application, plan.desired.scale);
+  const absl::Status valid = control::CheckRelease(view, release->application, plan.desired.scale);
   if (!valid.ok()) {
     return absl::FailedPreconditionError(
         absl::StrCat("it is restored, but stays stopped: ", valid.message()));
   }
-  KEELSON_TRY(control::DeliverImages(context, *view, plan.app(), release->application,
+  KEELSON_TRY(control::DeliverImages(context, view, plan.app(), release->application,
                                      control::Delivery::kAll)
                   .Get()
                   .status());

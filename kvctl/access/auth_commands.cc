@@ -52,8 +52,7 @@ absl::Status CheckExportsCanContinue(const client::Client& client) {
 }
 
 ExitCode RunEnable(Invocation& invocation) {
-  if (const absl::Status status = CheckExportsCanContinue(invocation.client()); !status.ok())
-    return invocation.Report(status);
+  KVCTL_TRY(invocation, CheckExportsCanContinue(invocation.client()));
   const auto enabled = EnableWithRootRole(invocation.client().access());
   const ExitCode code = ShowChange(invocation, enabled, "Authentication Enabled");
   if (enabled.ok() && invocation.err_is_terminal()) {
@@ -67,18 +66,17 @@ ExitCode RunDisable(Invocation& invocation) {
 }
 
 ExitCode RunAuthStatus(Invocation& invocation) {
-  const auto status = invocation.client().access().Status();
-  if (!status.ok()) return invocation.Report(status.status());
-  const std::string revision = absl::StrCat(status->revision);
+  KVCTL_TRY_VALUE(invocation, status, invocation.client().access().Status());
+  const std::string revision = absl::StrCat(status.revision);
   invocation.writer().Show(
-      {.plain = absl::StrCat("Authentication Status: ", status->enabled ? "true" : "false",
+      {.plain = absl::StrCat("Authentication Status: ", status.enabled ? "true" : "false",
                              "\nAuthRevision: ", revision, "\n"),
        .columns = {"ENABLED", "REVISION"},
-       .rows = {{status->enabled ? "yes" : "no", revision}},
+       .rows = {{status.enabled ? "yes" : "no", revision}},
        .json = JsonObject()
-                   .Raw("header", HeaderJson(status->header))
-                   .SomeBool("enabled", status->enabled)
-                   .SomeUint("authRevision", status->revision)
+                   .Raw("header", HeaderJson(status.header))
+                   .SomeBool("enabled", status.enabled)
+                   .SomeUint("authRevision", status.revision)
                    .Done()});
   return kOk;
 }
@@ -112,18 +110,18 @@ ExitCode RunCanI(Invocation& invocation) {
   if (verb == nullptr) {
     return invocation.Misused("name an operation (get, watch, put or del) and a KEY");
   }
-  const auto range = ReadRange({words.begin() + 1, words.end()}, invocation.flags().Bool("prefix"),
-                               invocation.flags().Bool("from-key"));
-  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
-  const auto may = invocation.client().access().May(user, {.right = verb->right, .range = *range});
-  if (!may.ok()) return invocation.Report(may.status());
-  const std::string word = may->allowed ? "yes" : "no";
+  KVCTL_PARSE_VALUE(invocation, range,
+                    ReadRange({words.begin() + 1, words.end()}, invocation.flags().Bool("prefix"),
+                              invocation.flags().Bool("from-key")));
+  KVCTL_TRY_VALUE(invocation, may,
+                  invocation.client().access().May(user, {.right = verb->right, .range = range}));
+  const std::string word = may.allowed ? "yes" : "no";
   invocation.writer().Show(
-      {.plain = absl::StrCat(word, ": ", may->reason, "\n"),
+      {.plain = absl::StrCat(word, ": ", may.reason, "\n"),
        .columns = {"ALLOWED", "WHY"},
-       .rows = {{word, may->reason}},
-       .json = JsonObject().Bool("allowed", may->allowed).Text("reason", may->reason).Done()});
-  return may->allowed ? kOk : kFailed;
+       .rows = {{word, may.reason}},
+       .json = JsonObject().Bool("allowed", may.allowed).Text("reason", may.reason).Done()});
+  return may.allowed ? kOk : kFailed;
 }
 
 Command CanICommand() {

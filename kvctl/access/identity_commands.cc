@@ -70,9 +70,8 @@ absl::StatusOr<std::string> TokenOf(const Invocation& invocation) {
 
 ExitCode RunLogin(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  const auto token = TokenOf(invocation);
-  if (!token.ok()) return invocation.Misused(std::string(token.status().message()));
-  if (token->empty()) {
+  KVCTL_PARSE_VALUE(invocation, token, TokenOf(invocation));
+  if (token.empty()) {
     return invocation.Misused(
         "--token or --token-file is required; `kvctl token create` prints one");
   }
@@ -84,64 +83,59 @@ ExitCode RunLogin(Invocation& invocation) {
       return invocation.Misused("--directory is required, because $HOME is not set");
     directory = absl::StrCat(profiles.substr(0, profiles.rfind('/')), "/", profile);
   }
-  client::JoinOptions options = WhoJoins(flags, *token, directory);
+  client::JoinOptions options = WhoJoins(flags, token, directory);
   options.endpoints = invocation.endpoints();
-  options.token = *token;
+  options.token = token;
   options.directory = directory;
   options.timeout = flags.Duration("command-timeout");
-  const auto identity = client::JoinCluster(options);
-  if (!identity.ok()) return invocation.Report(identity.status());
+  KVCTL_TRY_VALUE(invocation, identity, client::JoinCluster(options));
   const auto route = SshRouteOfLogin(flags);
-  const absl::Status routed = route.ok() ? SaveSshRoute(directory, *route) : route.status();
-  if (!routed.ok()) return invocation.Report(routed);
+  KVCTL_TRY(invocation, route.ok() ? SaveSshRoute(directory, *route) : route.status());
   std::string used = absl::StrCat("use it with --identity ", directory);
   if (flags.String("directory").empty()) {
-    const absl::Status saved = SaveProfile(
-        profiles, profile,
-        {{"endpoints", absl::StrJoin(invocation.endpoints(), ",")}, {"identity", directory}});
-    if (!saved.ok()) return invocation.Report(saved);
+    KVCTL_TRY(invocation, SaveProfile(profiles, profile,
+                                      {{"endpoints", absl::StrJoin(invocation.endpoints(), ",")},
+                                       {"identity", directory}}));
     used = absl::StrCat("[", profile, "] of ", profiles, " uses it");
-    WarnOfSingleEndpoint(invocation, identity->tls);
+    WarnOfSingleEndpoint(invocation, identity.tls);
   }
   invocation.writer().Show(
       {.plain =
-           absl::StrCat("you are ", identity->name, ", ", identity->role, "; ", used, "\n",
-                        identity->replaced ? "you took the place of the former " : "",
-                        identity->replaced ? identity->name + ", whose key is refused now\n" : ""),
+           absl::StrCat("you are ", identity.name, ", ", identity.role, "; ", used, "\n",
+                        identity.replaced ? "you took the place of the former " : "",
+                        identity.replaced ? identity.name + ", whose key is refused now\n" : ""),
        .columns = {"NAME", "ROLE", "CERTIFICATE UNTIL", "DIRECTORY"},
-       .rows = {{identity->name, identity->role, TimeText(identity->expires), directory}},
+       .rows = {{identity.name, identity.role, TimeText(identity.expires), directory}},
        .json = JsonObject()
-                   .Text("name", identity->name)
-                   .Text("role", identity->role)
-                   .Text("expires", JsonTime(identity->expires))
+                   .Text("name", identity.name)
+                   .Text("role", identity.role)
+                   .Text("expires", JsonTime(identity.expires))
                    .Text("directory", directory)
                    .Done()});
   return kOk;
 }
 
 ExitCode RunTokenCreate(Invocation& invocation) {
-  const auto made = invocation.client().authority().CreateToken(invocation.flags().String("role"),
-                                                                invocation.flags().Duration("ttl"));
-  if (!made.ok()) return invocation.Report(made.status());
+  KVCTL_TRY_VALUE(invocation, made,
+                  invocation.client().authority().CreateToken(invocation.flags().String("role"),
+                                                              invocation.flags().Duration("ttl")));
   if (invocation.err_is_terminal()) {
-    invocation.err() << "good until " << TimeText(made->expires) << "; keep it like a password\n";
+    invocation.err() << "good until " << TimeText(made.expires) << "; keep it like a password\n";
   }
-  invocation.writer().Show({.plain = absl::StrCat(made->token, "\n"),
-                            .columns = {"TOKEN", "UNTIL"},
-                            .rows = {{made->token, TimeText(made->expires)}},
-                            .json = JsonObject()
-                                        .Text("token", made->token)
-                                        .Text("expires", JsonTime(made->expires))
-                                        .Done()});
+  invocation.writer().Show(
+      {.plain = absl::StrCat(made.token, "\n"),
+       .columns = {"TOKEN", "UNTIL"},
+       .rows = {{made.token, TimeText(made.expires)}},
+       .json =
+           JsonObject().Text("token", made.token).Text("expires", JsonTime(made.expires)).Done()});
   return kOk;
 }
 
 ExitCode RunIdentityList(Invocation& invocation) {
-  const auto listed = invocation.client().authority().List();
-  if (!listed.ok()) return invocation.Report(listed.status());
+  KVCTL_TRY_VALUE(invocation, listed, invocation.client().authority().List());
   Answer answer{.columns = {"NAME", "ROLE", "JOINED"}};
   JsonArray array;
-  for (const client::JoinedIdentity& one : *listed) {
+  for (const client::JoinedIdentity& one : listed) {
     absl::StrAppend(&answer.plain, one.name, " ", one.role, "\n");
     answer.rows.push_back({one.name, one.role, TimeText(one.joined)});
     array.Raw(JsonObject()
@@ -161,18 +155,18 @@ ExitCode RunRenew(Invocation& invocation) {
     return invocation.Misused(
         "no certificate is selected; pass --identity, or use a profile of `kvctl login`");
   }
-  const auto renewed = client::RenewIdentity(
-      directory, invocation.endpoints(),
-      {.timeout = invocation.flags().Duration("command-timeout"), .early = true});
-  if (!renewed.ok()) return invocation.Report(renewed.status());
-  const std::string until = TimeText(renewed->expires);
+  KVCTL_TRY_VALUE(invocation, renewed,
+                  client::RenewIdentity(
+                      directory, invocation.endpoints(),
+                      {.timeout = invocation.flags().Duration("command-timeout"), .early = true}));
+  const std::string until = TimeText(renewed.expires);
   invocation.writer().Show(
-      {.plain = absl::StrCat(renewed->name, " has a certificate until ", until, "\n"),
+      {.plain = absl::StrCat(renewed.name, " has a certificate until ", until, "\n"),
        .columns = {"NAME", "CERTIFICATE UNTIL", "DIRECTORY"},
-       .rows = {{renewed->name, until, directory}},
+       .rows = {{renewed.name, until, directory}},
        .json = JsonObject()
-                   .Text("name", renewed->name)
-                   .Text("expires", JsonTime(renewed->expires))
+                   .Text("name", renewed.name)
+                   .Text("expires", JsonTime(renewed.expires))
                    .Text("directory", directory)
                    .Done()});
   return kOk;
@@ -180,8 +174,7 @@ ExitCode RunRenew(Invocation& invocation) {
 
 ExitCode RunIdentityRevoke(Invocation& invocation) {
   const std::string name = absl::AsciiStrToLower(invocation.arguments()[0]);
-  const absl::Status status = invocation.client().authority().Revoke(name);
-  if (!status.ok()) return invocation.Report(status);
+  KVCTL_TRY(invocation, invocation.client().authority().Revoke(name));
   invocation.writer().Show({.plain = absl::StrCat(name, " is revoked\n"),
                             .columns = {"REVOKED"},
                             .rows = {{name}},
@@ -190,14 +183,14 @@ ExitCode RunIdentityRevoke(Invocation& invocation) {
 }
 
 ExitCode RunRotate(Invocation& invocation) {
-  const auto generation =
-      invocation.client().authority().Rotate(invocation.flags().Bool("distrust-former"));
-  if (!generation.ok()) return invocation.Report(generation.status());
-  const std::string number = absl::StrCat(*generation);
+  KVCTL_TRY_VALUE(
+      invocation, generation,
+      invocation.client().authority().Rotate(invocation.flags().Bool("distrust-former")));
+  const std::string number = absl::StrCat(generation);
   invocation.writer().Show({.plain = absl::StrCat("key ", number, " is in force\n"),
                             .columns = {"KEY IN FORCE"},
                             .rows = {{number}},
-                            .json = JsonObject().Int("generation", *generation).Done()});
+                            .json = JsonObject().Int("generation", generation).Done()});
   return kOk;
 }
 

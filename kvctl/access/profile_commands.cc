@@ -24,18 +24,17 @@ std::string SettingsText(const Settings& settings) {
 }
 
 ExitCode RunProfileList(Invocation& invocation) {
-  const auto profiles = LoadProfiles(invocation.environment());
-  if (!profiles.ok()) return invocation.Misused(std::string(profiles.status().message()));
+  KVCTL_PARSE_VALUE(invocation, profiles, LoadProfiles(invocation.environment()));
   Answer answer{.columns = {"PROFILE", "FLAGS"}};
   JsonArray array;
-  for (const auto& [name, settings] : profiles->named) {
+  for (const auto& [name, settings] : profiles.named) {
     absl::StrAppend(&answer.plain, name, " ", SettingsText(settings), "\n");
     answer.rows.push_back({name, SettingsText(settings)});
     JsonObject set;
     for (const auto& [flag, value] : settings) set.Text(flag, Shown(flag, value));
     array.Raw(JsonObject().Text("name", name).Raw("flags", set.Done()).Done());
   }
-  answer.json = JsonObject().Text("file", profiles->path).Raw("profiles", array.Done()).Done();
+  answer.json = JsonObject().Text("file", profiles.path).Raw("profiles", array.Done()).Done();
   invocation.writer().Show(answer);
   return kOk;
 }

@@ -63,30 +63,27 @@ ConfinedApps ConfinedAppsOf(Invocation& invocation, const client::RoleResult& ro
 
 ExitCode RunRoleGet(Invocation& invocation) {
   const std::string& role = invocation.arguments()[0];
-  const auto found = invocation.client().access().GetRole(role);
-  if (!found.ok()) return invocation.Report(found.status());
-  invocation.writer().Show(RoleAnswer(role, *found, ConfinedAppsOf(invocation, *found)));
+  KVCTL_TRY_VALUE(invocation, found, invocation.client().access().GetRole(role));
+  invocation.writer().Show(RoleAnswer(role, found, ConfinedAppsOf(invocation, found)));
   return kOk;
 }
 
 ExitCode RunRoleList(Invocation& invocation) {
-  const auto roles = invocation.client().access().ListRoles();
-  if (!roles.ok()) return invocation.Report(roles.status());
-  invocation.writer().Show(NamesAnswer(*roles, "roles"));
+  KVCTL_TRY_VALUE(invocation, roles, invocation.client().access().ListRoles());
+  invocation.writer().Show(NamesAnswer(roles, "roles"));
   return kOk;
 }
 
 ExitCode RunRoleGrant(Invocation& invocation) {
   const std::string& role = invocation.arguments()[0];
   const std::string right = absl::AsciiStrToLower(invocation.arguments()[1]);
-  const auto range = GrantedRange(invocation, 2);
-  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  KVCTL_PARSE_VALUE(invocation, range, GrantedRange(invocation, 2));
   for (const client::Right one :
        {client::Right::kRead, client::Right::kWrite, client::Right::kReadWrite}) {
     if (right != client::RightName(one)) continue;
     return ShowChange(
         invocation,
-        invocation.client().access().GrantPermission(role, {.right = one, .range = *range}),
+        invocation.client().access().GrantPermission(role, {.right = one, .range = range}),
         absl::StrCat("Role ", role, " updated"));
   }
   return invocation.Misused(
@@ -95,11 +92,10 @@ ExitCode RunRoleGrant(Invocation& invocation) {
 
 ExitCode RunRoleRevoke(Invocation& invocation) {
   const std::string& role = invocation.arguments()[0];
-  const auto range = GrantedRange(invocation, 1);
-  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  KVCTL_PARSE_VALUE(invocation, range, GrantedRange(invocation, 1));
   return ShowChange(
-      invocation, invocation.client().access().RevokePermission(role, *range),
-      absl::StrCat("Permission of ", RevokedRange(*range), " is revoked from role ", role));
+      invocation, invocation.client().access().RevokePermission(role, range),
+      absl::StrCat("Permission of ", RevokedRange(range), " is revoked from role ", role));
 }
 
 std::vector<FlagSpec> RangeFlags() {

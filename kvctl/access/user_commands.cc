@@ -32,9 +32,8 @@ ExitCode RunUserAdd(Invocation& invocation) {
     return invocation.Misused("--no-password and a password exclude each other");
   }
   if (password.empty()) {
-    auto asked = NewPassword(invocation, user);
-    if (!asked.ok()) return invocation.Misused(std::string(asked.status().message()));
-    password = *std::move(asked);
+    KVCTL_PARSE_VALUE(invocation, asked, NewPassword(invocation, user));
+    password = std::move(asked);
   }
   return ShowChange(invocation, access.AddUser(user, password), created);
 }
@@ -48,29 +47,27 @@ ExitCode RunUserDelete(Invocation& invocation) {
 ExitCode RunUserGet(Invocation& invocation) {
   const std::string& user = invocation.arguments()[0];
   const client::Access access = invocation.client().access();
-  const auto found = access.GetUser(user);
-  if (!found.ok()) return invocation.Report(found.status());
+  KVCTL_TRY_VALUE(invocation, found, access.GetUser(user));
   Answer answer{.plain = absl::StrCat("User: ", user, "\n"), .columns = {"USER", "ROLES"}};
-  answer.rows.push_back({user, absl::StrJoin(found->roles, ", ")});
+  answer.rows.push_back({user, absl::StrJoin(found.roles, ", ")});
   JsonArray names;
   JsonArray details;
-  for (const std::string& role : found->roles) names.Raw(JsonString(role));
+  for (const std::string& role : found.roles) names.Raw(JsonString(role));
   JsonObject object;
-  object.Raw("header", HeaderJson(found->header));
+  object.Raw("header", HeaderJson(found.header));
   if (!names.empty()) object.Raw("roles", names.Done());
   if (!invocation.flags().Bool("detail")) {
-    absl::StrAppend(&answer.plain, "Roles:", found->roles.empty() ? "" : " ",
-                    absl::StrJoin(found->roles, " "), "\n");
+    absl::StrAppend(&answer.plain, "Roles:", found.roles.empty() ? "" : " ",
+                    absl::StrJoin(found.roles, " "), "\n");
     answer.json = object.Done();
     invocation.writer().Show(answer);
     return kOk;
   }
-  for (const std::string& role : found->roles) {
-    const auto rights = access.GetRole(role);
-    if (!rights.ok()) return invocation.Report(rights.status());
-    absl::StrAppend(&answer.plain, "\n", RoleLines(role, rights->permissions));
+  for (const std::string& role : found.roles) {
+    KVCTL_TRY_VALUE(invocation, rights, access.GetRole(role));
+    absl::StrAppend(&answer.plain, "\n", RoleLines(role, rights.permissions));
     details.Raw(
-        JsonObject().Text("role", role).Raw("perm", PermissionsJson(rights->permissions)).Done());
+        JsonObject().Text("role", role).Raw("perm", PermissionsJson(rights.permissions)).Done());
   }
   answer.columns.clear();
   answer.json = object.Raw("detail", details.Done()).Done();
@@ -79,17 +76,15 @@ ExitCode RunUserGet(Invocation& invocation) {
 }
 
 ExitCode RunUserList(Invocation& invocation) {
-  const auto users = invocation.client().access().ListUsers();
-  if (!users.ok()) return invocation.Report(users.status());
-  invocation.writer().Show(NamesAnswer(*users, "users"));
+  KVCTL_TRY_VALUE(invocation, users, invocation.client().access().ListUsers());
+  invocation.writer().Show(NamesAnswer(users, "users"));
   return kOk;
 }
 
 ExitCode RunPasswd(Invocation& invocation) {
   const std::string& user = invocation.arguments()[0];
-  const auto password = NewPassword(invocation, user);
-  if (!password.ok()) return invocation.Misused(std::string(password.status().message()));
-  return ShowChange(invocation, invocation.client().access().ChangePassword(user, *password),
+  KVCTL_PARSE_VALUE(invocation, password, NewPassword(invocation, user));
+  return ShowChange(invocation, invocation.client().access().ChangePassword(user, password),
                     "Password updated");
 }
 

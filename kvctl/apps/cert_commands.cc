@@ -16,14 +16,13 @@ namespace {
 ExitCode RunCertLs(Invocation& invocation) {
   using model::Certificate;
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  auto all = view->records().Of<Certificate>();
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  auto all = view.records().Of<Certificate>();
   std::set<std::string> used;
-  for (const std::string& host : TlsNamesOf(*view)) {
+  for (const std::string& host : TlsNamesOf(view)) {
     const auto source =
         model::IsPrivateName(host) ? Certificate::Source::kCluster : Certificate::Source::kAcme;
-    all.insert({{*used.insert(CertificateNameFor(*view, host)).first}, {source}});
+    all.insert({{*used.insert(CertificateNameFor(view, host)).first}, {source}});
   }
   Answer answer{.columns = {"NAME", "SOURCE", "ISSUER", "EXPIRES", "STATUS"}};
   JsonArray array;
@@ -52,9 +51,8 @@ ExitCode RunCertLs(Invocation& invocation) {
 
 ExitCode RunCertCa(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto* const issuer = view->records().Find<model::Issuer>({model::Issuer::kCluster});
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const auto* const issuer = view.records().Find<model::Issuer>({model::Issuer::kCluster});
   if (issuer == nullptr)
     return invocation.Report(absl::NotFoundError(
         "the CA is created with the first route under a private name, such as shop.internal"));
@@ -67,9 +65,8 @@ ExitCode RunCertCa(Invocation& invocation) {
 ExitCode RunCertAdd(Invocation& invocation) {
   std::string pem;
   for (const std::string& file : invocation.arguments()) {
-    const auto text = ReadTextInput(file, invocation.in());
-    if (!text.ok()) return invocation.Report(text.status());
-    absl::StrAppend(&pem, *text, "\n");
+    KVCTL_TRY_VALUE(invocation, text, ReadTextInput(file, invocation.in()));
+    absl::StrAppend(&pem, text, "\n");
   }
   const Session session(invocation);
   const auto names = control::AddCertificate(session.context(), pem).Get();
@@ -84,12 +81,12 @@ ExitCode RunCertAdd(Invocation& invocation) {
 
 ExitCode RunCertRenew(Invocation& invocation) {
   const Session session(invocation);
-  const auto renewed =
+  KVCTL_TRY_VALUE(
+      invocation, renewed,
       control::RenewCertificate(session.context(), absl::AsciiStrToLower(invocation.arguments()[0]))
-          .Get();
-  if (!renewed.ok()) return invocation.Report(renewed.status());
+          .Get());
   return ShowOutcome(invocation, absl::OkStatus(),
-                     "The new certificate expires on " + MomentText(renewed->expires) + ".");
+                     "The new certificate expires on " + MomentText(renewed.expires) + ".");
 }
 
 ExitCode RunCertRm(Invocation& invocation) {

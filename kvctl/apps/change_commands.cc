@@ -1,4 +1,5 @@
 // stop, start, restart, scale: change a deployed application without its compose file.
+#include "base/try.h"
 #include "cluster/control/apps/lifecycle.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edit_warning.h"
@@ -26,16 +27,15 @@ ExitCode RunForServices(Invocation& invocation) {
 }
 
 absl::StatusOr<int> StopAndWait(Session& session) {
-  const auto target = FindTarget(session, session.invocation().arguments());
-  if (!target.ok()) return target.status();
+  KEELSON_TRY_VALUE(target, FindTarget(session, session.invocation().arguments()));
   const control::Context& context = session.context();
-  const control::ServiceSelection& selection = target->selection;
-  const auto rollout =
-      control::StopServices(context, target->app, target->named, selection.stop_timeout).Get();
-  if (!rollout.ok()) return rollout.status();
-  if (const ExitCode code = FollowRollout(session, *rollout); code != kOk) return code;
+  const control::ServiceSelection& selection = target.selection;
+  KEELSON_TRY_VALUE(
+      rollout,
+      control::StopServices(context, target.app, target.named, selection.stop_timeout).Get());
+  if (const ExitCode code = FollowRollout(session, rollout); code != kOk) return code;
   return CodeOf(
-      Await(session, control::WaitUntilStopped(context, target->app, selection.services)).status());
+      Await(session, control::WaitUntilStopped(context, target.app, selection.services)).status());
 }
 
 std::vector<FlagSpec> RefusedRestartFlags() {
@@ -56,11 +56,10 @@ bool AgreesToSharedData(Invocation& invocation, const control::Replicas& replica
 }
 
 ExitCode RunScale(Invocation& invocation) {
-  const auto replicas = ParseScales(invocation.arguments());
-  if (!replicas.ok()) return Misused(invocation, replicas.status());
-  if (!AgreesToSharedData(invocation, *replicas)) return kFailed;
+  KVCTL_PARSE_VALUE(invocation, replicas, ParseScales(invocation.arguments()));
+  if (!AgreesToSharedData(invocation, replicas)) return kFailed;
   return ChangeAndFollow(invocation, [&](const control::Context& context, const model::AppId& app) {
-    return control::Scale(context, app, *replicas);
+    return control::Scale(context, app, replicas);
   });
 }
 

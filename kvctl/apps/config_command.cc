@@ -6,6 +6,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/try.h"
 #include "cluster/compose/applied.h"
 #include "cluster/compose/written.h"
 #include "cluster/control/apps/service_changes.h"
@@ -60,9 +61,8 @@ void DropUnusedResources(JsonValue* model) {
 
 absl::StatusOr<std::string> HashesOf(const Invocation& invocation,
                                      const compose::Project& project) {
-  const auto package = compose::Pack(project, *compose::DiskFiles(invocation.in()));
-  if (!package.ok()) return package.status();
-  const model::ApplicationSpec& application = package->application;
+  KEELSON_TRY_VALUE(package, compose::Pack(project, *compose::DiskFiles(invocation.in())));
+  const model::ApplicationSpec& application = package.application;
   std::set<std::string> names = absl::StrSplit(invocation.flags().String("hash"), ',');
   if (names.contains("*")) names = control::NamesOfServices(application);
   std::string lines;
@@ -110,25 +110,23 @@ absl::StatusOr<std::string> ConfigText(const Invocation& invocation,
 }
 
 ExitCode RunConfig(Invocation& invocation) {
-  auto project = LoadProject(invocation, invocation.arguments());
-  if (!project.ok()) return Misused(invocation, project.status());
-  PrintNotices(invocation, *project);
+  KVCTL_PARSE_VALUE(invocation, project, LoadProject(invocation, invocation.arguments()));
+  PrintNotices(invocation, project);
   const ParsedFlags& flags = invocation.flags();
-  JsonValue& model = project->model;
+  JsonValue& model = project.model;
   if (!invocation.arguments().empty()) KeepServices(invocation.arguments(), model.Find("services"));
   if (invocation.is_compose()) {
     if (!flags.Bool("all-resources")) DropUnusedResources(&model);
     for (auto& [name, section] : model.members) compose::SortMembers(&section);
   }
-  const auto text = ConfigText(invocation, *project);
-  if (!text.ok()) return Misused(invocation, text.status());
+  KVCTL_PARSE_VALUE(invocation, text, ConfigText(invocation, project));
   const std::string& name = flags.String(kOutputFileFlag);
   if (name.empty()) {
-    invocation.out() << *text;
+    invocation.out() << text;
     return kOk;
   }
   const auto file = SaveFile::Create(name, invocation.out());
-  absl::Status status = file.ok() ? (*file)->Append(*text) : file.status();
+  absl::Status status = file.ok() ? (*file)->Append(text) : file.status();
   if (status.ok()) status = (*file)->Commit();
   return status.ok() ? kOk : invocation.Report(control::Refused(status));
 }

@@ -1,5 +1,6 @@
 // cp: copy files from and to a container, on any host.
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/control/containers/containers.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/copy_files.h"
@@ -17,12 +18,11 @@ absl::StatusOr<std::vector<control::TaskLocation>> ContainersToCopy(const Sessio
   const ParsedFlags& flags = session.invocation().flags();
   const std::optional<int64_t> slot = SlotOfIndex(flags);
   const bool all = to_host && !slot && (session.invocation().is_compose() || flags.Bool("all"));
-  const auto containers =
-      control::ListContainers(session.context(), service.app, {service.name}).Get();
-  if (!containers.ok()) return containers.status();
+  KEELSON_TRY_VALUE(containers,
+                    control::ListContainers(session.context(), service.app, {service.name}).Get());
   std::vector<control::TaskLocation> tasks;
   absl::Status unreachable;
-  for (const control::Container& one : *containers) {
+  for (const control::Container& one : containers) {
     if (one.task.slot.service != service && !flags.Bool("all")) continue;
     if (slot && one.task.slot.number != *slot) continue;
     unreachable.Update(one.unreachable);
@@ -41,27 +41,22 @@ ExitCode RunCopy(Invocation& invocation) {
   if (from.owner.empty() == to.owner.empty()) {
     return invocation.Misused("one argument must be SERVICE:PATH, and the other a local path");
   }
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   Session session(invocation);
-  const auto hosts = session.Hosts();
-  if (!hosts.ok()) return invocation.Report(hosts.status());
+  KVCTL_TRY_VALUE(invocation, hosts, session.Hosts());
   const bool to_host = !to.owner.empty();
   const CopyEnd& remote = to_host ? to : from;
-  const auto tasks = ContainersToCopy(session, {*app, remote.owner}, to_host);
-  if (!tasks.ok()) return invocation.Report(tasks.status());
-  if (tasks->size() > 1 && from.path == "-") {
+  KVCTL_TRY_VALUE(invocation, tasks, ContainersToCopy(session, {app, remote.owner}, to_host));
+  if (tasks.size() > 1 && from.path == "-") {
     return invocation.Misused("the standard input can go to only one container; add --index");
   }
-  for (const control::TaskLocation& task : *tasks) {
-    const absl::Status status =
-        CopyFiles(invocation, **hosts,
-                  {.host = task.host,
-                   .place = {.container = task.container, .path = remote.path},
-                   .local = to_host ? from.path : to.path,
-                   .to_host = to_host,
-                   .archive = invocation.flags().Bool("archive")});
-    if (!status.ok()) return invocation.Report(status);
+  for (const control::TaskLocation& task : tasks) {
+    KVCTL_TRY(invocation, CopyFiles(invocation, *hosts,
+                                    {.host = task.host,
+                                     .place = {.container = task.container, .path = remote.path},
+                                     .local = to_host ? from.path : to.path,
+                                     .to_host = to_host,
+                                     .archive = invocation.flags().Bool("archive")}));
   }
   return kOk;
 }

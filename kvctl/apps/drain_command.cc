@@ -52,9 +52,8 @@ ExitCode FollowDrain(Session& session, const std::string& host, const Evacuation
 
 ExitCode RunNodeDrain(Invocation& invocation) {
   const bool with_data = !invocation.flags().Bool("without-data");
-  const auto limit = BandwidthOf(invocation);
-  if (!limit.ok()) return invocation.Misused(std::string(limit.status().message()));
-  if (*limit && !with_data)
+  KVCTL_PARSE_VALUE(invocation, limit, BandwidthOf(invocation));
+  if (limit && !with_data)
     return invocation.Misused("--bandwidth has no effect with --without-data");
   const std::string& host = invocation.arguments()[0];
   Session session(invocation);

@@ -121,8 +121,7 @@ absl::Status RunInForeground(Session& session, const compose::Project& project,
                      << container.status.exit_code << std::endl;
   };
   control::Attachment attachment(session.context(), std::move(options));
-  if (const auto skipped = attachment.SkipEarlierOutput().Get(); !skipped.ok())
-    return skipped.status();
+  KEELSON_TRY(attachment.SkipEarlierOutput().Get().status());
   KEELSON_TRY_VALUE(rollout, control::Deploy(session.context(), std::move(request)).Get());
   EndProcess(invocation, Conclude(session, FollowAndStop(session, rollout, selection, attachment)));
 }

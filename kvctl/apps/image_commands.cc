@@ -4,6 +4,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "cluster/control/apps/service_changes.h"
 #include "cluster/control/deploy/service_selection.h"
 #include "cluster/control/images/images.h"
@@ -19,9 +20,8 @@ using Kind = FlagSpec::Kind;
 
 // Unlike LoadPackage, it prints no notices: they concern the deployment.
 absl::StatusOr<compose::Package> LoadPackageQuietly(const Invocation& invocation) {
-  const auto project = LoadProject(invocation, invocation.arguments());
-  if (!project.ok()) return project.status();
-  return compose::Pack(*project, *compose::DiskFiles(invocation.in()));
+  KEELSON_TRY_VALUE(project, LoadProject(invocation, invocation.arguments()));
+  return compose::Pack(project, *compose::DiskFiles(invocation.in()));
 }
 
 // Returns the named services, or all. `dependencies` is the switch that adds theirs.
@@ -52,13 +52,11 @@ std::vector<std::vector<std::string>> PullGroups(const Invocation& invocation,
 
 ExitCode RunPull(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  auto package = LoadPackageQuietly(invocation);
-  if (!package.ok()) return Misused(invocation, package.status());
-  control::PullRequest request{.package = *std::move(package)};
+  KVCTL_PARSE_VALUE(invocation, package, LoadPackageQuietly(invocation));
+  control::PullRequest request{.package = std::move(package)};
   if (const std::string& text = flags.String("policy"); !text.empty()) {
-    const auto policy = control::ParsePullPolicy(text);
-    if (!policy.ok()) return Misused(invocation, policy.status());
-    request.policy = *policy;
+    KVCTL_PARSE_VALUE(invocation, policy, control::ParsePullPolicy(text));
+    request.policy = policy;
   }
   const Session session(invocation);
   bool any = false;
@@ -94,19 +92,17 @@ control::BuildOptions BuildOptionsOf(const ParsedFlags& flags) {
 }
 
 ExitCode RunBuild(Invocation& invocation) {
-  const auto package = LoadPackageQuietly(invocation);
-  if (!package.ok()) return Misused(invocation, package.status());
+  KVCTL_PARSE_VALUE(invocation, package, LoadPackageQuietly(invocation));
   const ParsedFlags& flags = invocation.flags();
   const control::BuildRequest request{
-      .builds = package->builds,
-      .services = ServicesOf(invocation, *package, "with-dependencies"),
+      .builds = package.builds,
+      .services = ServicesOf(invocation, package, "with-dependencies"),
       .options = BuildOptionsOf(flags),
       .push = flags.Bool("push"),
-      .app = package->application.name};
+      .app = package.application.name};
   const Session session(invocation);
-  const auto count = control::BuildImages(session.context(), request).Get();
-  if (!count.ok()) return invocation.Report(count.status());
-  if (*count == 0) invocation.err() << "No selected service has a `build`.\n";
+  KVCTL_TRY_VALUE(invocation, count, control::BuildImages(session.context(), request).Get());
+  if (count == 0) invocation.err() << "No selected service has a `build`.\n";
   return kOk;
 }
 

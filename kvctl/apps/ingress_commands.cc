@@ -15,10 +15,9 @@ namespace {
 
 ExitCode RunIngressLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   const std::vector<model::RouteState> states =
-      RouteStatesOf(*view, std::nullopt, session.context().now());
+      RouteStatesOf(view, std::nullopt, session.context().now());
   Answer answer{.columns = {"URL", "APPLICATION", "SERVICE", "ACCESS", "PROBLEM"},
                 .json = JsonObject().Raw("routes", RoutesJson(states)).Done()};
   for (const model::RouteState& state : states) {

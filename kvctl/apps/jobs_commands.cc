@@ -73,16 +73,14 @@ ExitCode RunJobs(Invocation& invocation) {
   const std::vector<std::string>& named = invocation.arguments();
   std::optional<model::AppId> app;
   if (!named.empty() || SelectsProject(invocation.flags())) {
-    const auto project = ProjectName(invocation);
-    if (!project.ok()) return Misused(invocation, project.status());
-    app = *project;
+    KVCTL_PARSE_VALUE(invocation, project, ProjectName(invocation));
+    app = project;
   }
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context(), app).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  if (app && !view->apps().contains(*app))
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context(), app).Get());
+  if (app && !view.apps().contains(*app))
     return invocation.Report(control::NoSuchApplication(*app));
-  Schedules all = SchedulesIn(*view, app);
+  Schedules all = SchedulesIn(view, app);
   std::erase_if(all, [&](const auto& one) { return !named.empty() && one.first.name != named[0]; });
   if (!named.empty() && all.empty())
     return invocation.Report(
@@ -100,10 +98,9 @@ ExitCode RunJobs(Invocation& invocation) {
 }
 
 ExitCode RunJobsRun(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   Session session(invocation);
-  const model::ServiceId service{*app, invocation.arguments()[0]};
+  const model::ServiceId service{app, invocation.arguments()[0]};
   const auto name = control::StartRun(session.context(), service).Get();
   if (!name.ok()) return session.ReportFailedChange(name.status());
   if (invocation.flags().Bool("detach")) {
@@ -111,12 +108,12 @@ ExitCode RunJobsRun(Invocation& invocation) {
         Answer{.plain = *name + "\n", .json = JsonObject().Text("name", *name).Done()});
     return kOk;
   }
-  invocation.err() << "Started. `kvctl jobs logs -p " << app->str() << " " << *name
+  invocation.err() << "Started. `kvctl jobs logs -p " << app.str() << " " << *name
                    << "` prints its output.\n";
   const auto waited =
       session.WaitInterruptibly(control::WaitForRun(session.context(), service, *name));
   if (!waited) {
-    invocation.err() << "\nThe run continues; `kvctl rm -p " << app->str() << " " << *name
+    invocation.err() << "\nThe run continues; `kvctl rm -p " << app.str() << " " << *name
                      << "` cancels it.\n";
     return kUnknown;
   }
@@ -130,22 +127,20 @@ ExitCode RunJobsRun(Invocation& invocation) {
 }
 
 ExitCode RunJobsLogs(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   const Session session(invocation);
-  const auto found = control::FindRunLog(session.context(), *app, invocation.arguments()[0]).Get();
-  if (!found.ok()) return invocation.Report(found.status());
-  const auto& [run, source] = *found;
+  KVCTL_TRY_VALUE(invocation, found,
+                  control::FindRunLog(session.context(), app, invocation.arguments()[0]).Get());
+  const auto& [run, source] = found;
   invocation.err() << run.name << " " << EscapeMessage(ResultOfRun(run)) << "\n";
   if (!source)
     return invocation.Report(
         absl::NotFoundError("the run has printed nothing, or its host no longer keeps the log"));
-  const auto logs = control::ReadLogs(session.context(), {*source}, {}).Get();
-  if (!logs.ok()) return invocation.Report(logs.status());
+  KVCTL_TRY_VALUE(invocation, logs, control::ReadLogs(session.context(), {*source}, {}).Get());
   LogPrinter printer(invocation, {.prefix = false});
-  for (const control::LogLine& line : logs->lines)
+  for (const control::LogLine& line : logs.lines)
     printer.Print(*source, line.entry, invocation.out());
-  return logs->missing.empty() ? kOk : invocation.Report(logs->missing[0].cause);
+  return logs.missing.empty() ? kOk : invocation.Report(logs.missing[0].cause);
 }
 
 }  // namespace

@@ -32,18 +32,17 @@ ExitCode PrintMerged(const Session& session, std::vector<TaskLocation> tasks,
                      const api::LogOptions& options, const LogStyle& style) {
   const Invocation& invocation = session.invocation();
   std::erase_if(tasks, [&style](const TaskLocation& task) { return !style.Selects(task); });
-  const auto logs = control::ReadLogs(session.context(), tasks, options).Get();
-  if (!logs.ok()) return invocation.Report(logs.status());
-  for (const auto& [index, cause] : logs->missing) {
+  KVCTL_TRY_VALUE(invocation, logs, control::ReadLogs(session.context(), tasks, options).Get());
+  for (const auto& [index, cause] : logs.missing) {
     const TaskLocation& task = tasks[index];
     // The host keeps no empty log.
     if (!task.removed || !absl::IsNotFound(cause)) ReportMissingLog(invocation, task, cause);
   }
   LogPrinter printer(invocation, style);
   for (const TaskLocation& task : tasks) printer.Reserve(task);
-  for (const control::LogLine& line : logs->lines)
+  for (const control::LogLine& line : logs.lines)
     printer.Print(tasks[line.task], line.entry, invocation.out());
-  return logs->IsComplete() ? kOk : kFailed;
+  return logs.IsComplete() ? kOk : kFailed;
 }
 
 }  // namespace
@@ -93,11 +92,11 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
                   const std::vector<std::string>& services, const api::LogOptions& options,
                   const LogStyle& style) {
   const Invocation& invocation = session.invocation();
-  const auto tasks = control::FindLogSources(session.context(), app, services).Get();
-  if (!tasks.ok()) return invocation.Report(tasks.status());
+  KVCTL_TRY_VALUE(invocation, tasks,
+                  control::FindLogSources(session.context(), app, services).Get());
   if (options.follow) {
     LogPrinter printer(invocation, style);
-    for (const TaskLocation& task : *tasks) printer.Reserve(task);
+    for (const TaskLocation& task : tasks) printer.Reserve(task);
     const auto print = [&](const TaskLocation& task, const api::LogEntry& entry) {
       printer.Print(task, entry, invocation.out());
       invocation.out().flush();
@@ -111,23 +110,23 @@ ExitCode ShowLogs(Session& session, const model::AppId& app,
     // The streams from the agents cannot be cancelled, and they use the session.
     EndProcess(invocation, invocation.is_compose() ? kComposeInterrupted : kOk);
   }
-  return PrintMerged(session, *tasks, options, style);
+  return PrintMerged(session, tasks, options, style);
 }
 
 ExitCode ShowPreviousLogs(Session& session, const model::AppId& app,
                           const std::vector<std::string>& services, const api::LogOptions& options,
                           const LogStyle& style) {
   const Invocation& invocation = session.invocation();
-  const auto removed = control::FindPreviousLogSources(session.context(), app, services).Get();
-  if (!removed.ok()) return invocation.Report(removed.status());
-  for (const auto& [host, cause] : removed->silent_hosts) {
+  KVCTL_TRY_VALUE(invocation, removed,
+                  control::FindPreviousLogSources(session.context(), app, services).Get());
+  for (const auto& [host, cause] : removed.silent_hosts) {
     invocation.err() << "the logs on " << host << " are missing: " << cause.message() << "\n";
   }
   std::vector<TaskLocation> tasks;
-  for (const auto& container : removed->containers) tasks.push_back(container.task);
+  for (const auto& container : removed.containers) tasks.push_back(container.task);
   if (tasks.empty()) invocation.err() << "No log of a removed container was found.\n";
   const ExitCode code = PrintMerged(session, tasks, options, style);
-  return code == kOk && !removed->silent_hosts.empty() ? kFailed : code;
+  return code == kOk && !removed.silent_hosts.empty() ? kFailed : code;
 }
 
 }  // namespace keelson::kvctl

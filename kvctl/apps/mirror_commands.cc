@@ -42,19 +42,17 @@ ExitCode RunDefaultCopies(Invocation& invocation) {
     const auto set = control::SetDefaultCopies(session.context(), word == "2" ? 2 : 1).Get();
     if (!set.ok()) return invocation.Report(set.status());
   }
-  const auto count = control::ReadDefaultCopies(session.context()).Get();
-  if (!count.ok()) return invocation.Report(count.status());
+  KVCTL_TRY_VALUE(invocation, count, control::ReadDefaultCopies(session.context()).Get());
   invocation.writer().Show(
-      {.plain = absl::StrCat(*count, "\n"), .json = JsonObject().Int("copies", *count).Done()});
+      {.plain = absl::StrCat(count, "\n"), .json = JsonObject().Int("copies", count).Done()});
   return kOk;
 }
 
 ExitCode RunVolumeVerify(Invocation& invocation) {
   Session session(invocation);
   const std::string& volume = invocation.arguments()[0];
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto mirror = control::MirrorNamedBy(*view, volume);
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const auto mirror = control::MirrorNamedBy(view, volume);
   if (!mirror)
     return invocation.Misused(volume + " is not a mirrored volume; see `kvctl volume ls`");
   invocation.err() << "both hosts read their whole image\n";
@@ -75,12 +73,11 @@ ExitCode RunVolumeVerify(Invocation& invocation) {
 
 std::optional<ExitCode> MoveIfMirrored(Session& session) {
   const Invocation& invocation = session.invocation();
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   const std::vector<std::string>& words = invocation.arguments();
   std::optional<std::string> mirror;
   for (size_t i = 0; i + 1 < words.size() && !mirror; ++i)
-    mirror = control::MirrorNamedBy(*view, words[i]);
+    mirror = control::MirrorNamedBy(view, words[i]);
   if (!mirror) return std::nullopt;
   if (words.size() != 2)
     return invocation.Misused("name one mirrored volume; the others of its mirror move with it");
@@ -88,9 +85,8 @@ std::optional<ExitCode> MoveIfMirrored(Session& session) {
     if (invocation.flags().Given(flag))
       return invocation.Misused(absl::StrCat("--", flag, " does not apply to a mirrored volume"));
   }
-  const auto asked = control::MoveMirror(session.context(), *mirror, words[1]).Get();
-  if (!asked.ok()) return invocation.Report(asked.status());
-  const model::Mirror* const record = FindMirror(*view, *mirror);
+  KVCTL_TRY(invocation, control::MoveMirror(session.context(), *mirror, words[1]).Get().status());
+  const model::Mirror* const record = FindMirror(view, *mirror);
   if (record != nullptr && record->copy && !record->hosts().contains(words[1])) {
     invocation.err() << words[1] << " first replaces the copy on " << *record->copy
                      << "; the services cannot fail over until it is current\n";
@@ -101,13 +97,12 @@ std::optional<ExitCode> MoveIfMirrored(Session& session) {
 std::optional<ExitCode> CancelIfMirrorMoves(const Session& session) {
   const Invocation& invocation = session.invocation();
   const std::string& volume = invocation.arguments()[0];
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto mirror = control::MirrorNamedBy(*view, volume);
-  const model::Mirror* const record = mirror ? FindMirror(*view, *mirror) : nullptr;
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const auto mirror = control::MirrorNamedBy(view, volume);
+  const model::Mirror* const record = mirror ? FindMirror(view, *mirror) : nullptr;
   if (record == nullptr || !record->move_to) return std::nullopt;
-  const auto asked = control::MoveMirror(session.context(), *mirror, record->primary).Get();
-  if (!asked.ok()) return invocation.Report(asked.status());
+  KVCTL_TRY(invocation,
+            control::MoveMirror(session.context(), *mirror, record->primary).Get().status());
   invocation.writer().Show(
       {.plain = absl::StrCat(volume, " stays on ", record->primary, "\n"),
        .json = JsonObject().Text("mirror", *mirror).Text("to", record->primary).Done()});
@@ -117,35 +112,34 @@ std::optional<ExitCode> CancelIfMirrorMoves(const Session& session) {
 std::optional<ExitCode> UseIfMirrored(Session& session) {
   const Invocation& invocation = session.invocation();
   const std::string& host = invocation.arguments()[1];
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto mirror = control::MirrorNamedBy(*view, invocation.arguments()[0]);
-  const model::Mirror* const record = mirror ? FindMirror(*view, *mirror) : nullptr;
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const auto mirror = control::MirrorNamedBy(view, invocation.arguments()[0]);
+  const model::Mirror* const record = mirror ? FindMirror(view, *mirror) : nullptr;
   if (record == nullptr || !record->hosts().contains(host)) return std::nullopt;
   const auto lost = invocation.flags().Bool("force") ? control::LostWrites::kAccept
                                                      : control::LostWrites::kRefuse;
-  const auto loss = control::UseMirrorCopy(session.context(), *mirror, host, lost).Get();
-  if (!loss.ok()) return invocation.Report(loss.status());
-  if (*loss) invocation.err() << **loss << "\n";
+  KVCTL_TRY_VALUE(invocation, loss,
+                  control::UseMirrorCopy(session.context(), *mirror, host, lost).Get());
+  if (loss) invocation.err() << *loss << "\n";
   return FollowMirror(session, *mirror);
 }
 
 std::optional<ExitCode> RemoveIfMirrorCopy(const Session& session,
                                            const std::optional<std::string>& host) {
   const Invocation& invocation = session.invocation();
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   for (const std::string& name : invocation.arguments()) {
-    const auto mirror = control::MirrorNamedBy(*view, name);
-    const model::Mirror* const record = mirror ? FindMirror(*view, *mirror) : nullptr;
+    const auto mirror = control::MirrorNamedBy(view, name);
+    const model::Mirror* const record = mirror ? FindMirror(view, *mirror) : nullptr;
     if (record == nullptr) continue;
     const bool names_copy = host && host != record->primary && record->hosts().contains(*host);
     if (!names_copy && name != mirror) continue;
     if (invocation.arguments().size() > 1)
       return invocation.Misused("name only " + name + ": a copy has all volumes of its mirror");
-    const auto discarded =
-        control::DiscardMirrorCopy(session.context(), *mirror, host, DisposalOf(invocation)).Get();
-    if (!discarded.ok()) return invocation.Report(discarded.status());
+    KVCTL_TRY(invocation,
+              control::DiscardMirrorCopy(session.context(), *mirror, host, DisposalOf(invocation))
+                  .Get()
+                  .status());
     invocation.out() << (host ? *host + " deletes its image once another copy is current\n"
                               : "the hosts delete their images\n");
     return kOk;
@@ -155,18 +149,17 @@ std::optional<ExitCode> RemoveIfMirrorCopy(const Session& session,
 
 ExitCode DrainMirrors(Session& session, const std::string& host) {
   const Invocation& invocation = session.invocation();
-  const auto targets = control::EvacuateMirrors(session.context(), host).Get();
-  if (!targets.ok()) return invocation.Report(targets.status());
-  for (const auto& [name, target] : *targets) {
+  KVCTL_TRY_VALUE(invocation, targets, control::EvacuateMirrors(session.context(), host).Get());
+  for (const auto& [name, target] : targets) {
     if (!target.ok())
       invocation.err() << "the mirror " << name << " stays on " << host << ": "
                        << target.status().message() << "\n";
   }
-  if (!targets->empty() && invocation.flags().Given("bandwidth"))
+  if (!targets.empty() && invocation.flags().Given("bandwidth"))
     invocation.err() << "--bandwidth does not limit the resync of mirrored volumes\n";
   if (!invocation.flags().Bool("wait")) return kOk;
   const auto waited = session.WaitInterruptibly(control::WaitForEvacuation(
-      session.context(), host, *targets,
+      session.context(), host, targets,
       [&](const std::string& text) { invocation.err() << text << "\n"; }));
   if (!waited) return kUnknown;
   return waited->ok() ? kOk : invocation.Report(waited->status());

@@ -37,9 +37,8 @@ ExitCode CheckUsersOf(const model::ClusterView& view, const std::set<std::string
 
 // Shows all moves, or those of `ids`.
 ExitCode ShowMoves(const Session& session, const std::optional<std::vector<std::string>>& ids) {
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return session.invocation().Report(view.status());
-  std::vector<control::MoveStatus> moves = control::MovesIn(*view);
+  KVCTL_TRY_VALUE(session.invocation(), view, control::ReadCluster(session.context()).Get());
+  std::vector<control::MoveStatus> moves = control::MovesIn(view);
   std::erase_if(moves,
                 [&ids](const auto& one) { return ids && !absl::c_linear_search(*ids, one.id); });
   session.invocation().writer().Show(VolumeMovesTable(moves));
@@ -53,20 +52,19 @@ ExitCode RunVolumeMove(Invocation& invocation) {
   std::set<std::string> names(invocation.arguments().begin(), invocation.arguments().end() - 1);
   Session session(invocation);
   if (const auto code = MoveIfMirrored(session)) return *code;
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   const std::set<std::string> all = names;
   std::erase_if(names, [&](const std::string& name) {
-    return IsSettledOn(*view, name, to) && invocation.err()
-                                               << name << " is on " << to << " already\n";
+    return IsSettledOn(view, name, to) && invocation.err()
+                                              << name << " is on " << to << " already\n";
   });
   if (names.empty()) {
     const ExitCode shown = ShowMoves(session, std::vector<std::string>());
     const bool waits = !invocation.flags().Bool("detach") && !invocation.flags().Bool("dry-run");
-    return shown == kOk && waits ? CheckUsersOf(*view, all, to, invocation.err()) : shown;
+    return shown == kOk && waits ? CheckUsersOf(view, all, to, invocation.err()) : shown;
   }
-  auto move = schedule::GatherMove(*view, names, schedule::Named::kByUser, session.context().now());
-  if (move.ok()) move = schedule::AimMove(*view, *move, to);
+  auto move = schedule::GatherMove(view, names, schedule::Named::kByUser, session.context().now());
+  if (move.ok()) move = schedule::AimMove(view, *move, to);
   if (!move.ok()) return invocation.Report(control::Refused(move.status()));
   move->keep_old = invocation.flags().Bool("keep-old");
   if (invocation.flags().Bool("dry-run")) {

@@ -75,16 +75,15 @@ void PrintMissingFeatures(const std::vector<control::HostSummary>& hosts, std::o
 
 ExitCode RunNodeLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto list = control::ListHosts(session.context()).Get();
-  if (!list.ok()) return invocation.Report(list.status());
+  KVCTL_TRY_VALUE(invocation, list, control::ListHosts(session.context()).Get());
   Answer answer{.columns = {"NAME", "STATUS", "ADDRESS", "VERSION", "ENGINE", "CPUS", "MEMORY",
                             "CONTAINERS", "LABELS"}};
   JsonArray array;
-  for (const control::HostSummary& summary : list->hosts) {
+  for (const control::HostSummary& summary : list.hosts) {
     const auto& [name, host, containers, problems] = summary;
     const model::HostInfo info = host.info.value_or(model::HostInfo());
     answer.rows.push_back(
-        {name + (list->scheduler_leader == name ? " *" : ""), HostStatusText(summary), info.address,
+        {name + (list.scheduler_leader == name ? " *" : ""), HostStatusText(summary), info.address,
          info.version.empty() ? "-" : info.version, info.engine ? info.engine->version : "-",
          absl::StrCat(info.cpus), HumanBytes(info.memory), absl::StrCat(containers),
          LabelsText(host.settings)});
@@ -93,16 +92,16 @@ ExitCode RunNodeLs(Invocation& invocation) {
   }
   answer.json = JsonObject()
                     .Raw("nodes", array.Done())
-                    .Text("scheduler", list->scheduler_leader.value_or(""))
+                    .Text("scheduler", list.scheduler_leader.value_or(""))
                     .Done();
   invocation.writer().Show(answer);
   session.WarnIfStale();
-  for (const control::HostSummary& summary : list->hosts) {
+  for (const control::HostSummary& summary : list.hosts) {
     for (const model::HostProblem& problem : summary.problems)
       invocation.err() << summary.name << " " << WithAge(problem.message, problem.since) << "\n";
   }
-  PrintMissingFeatures(list->hosts, invocation.err());
-  if (list->hosts.empty()) {
+  PrintMissingFeatures(list.hosts, invocation.err());
+  if (list.hosts.empty()) {
     invocation.err() << "No host has joined. Run `kvctl token create --role manager`, and then "
                         "`kvagent --join ENDPOINTS --token TOKEN` on the host.\n";
   }
@@ -111,9 +110,9 @@ ExitCode RunNodeLs(Invocation& invocation) {
 
 ExitCode RunNodeInspect(Invocation& invocation) {
   const Session session(invocation);
-  const auto host = control::InspectHost(session.context(), invocation.arguments()[0]).Get();
-  if (!host.ok()) return invocation.Report(host.status());
-  return session.ShowListing({.json = HostJson(*host)});
+  KVCTL_TRY_VALUE(invocation, host,
+                  control::InspectHost(session.context(), invocation.arguments()[0]).Get());
+  return session.ShowListing({.json = HostJson(host)});
 }
 
 // Parses KEY=VALUE, KEY and KEY- after the host's name.

@@ -185,27 +185,24 @@ void PrintPlanNotes(const control::Plan& plan, const std::vector<compose::Mount>
 }
 
 ExitCode RunPlan(Invocation& invocation) {
-  auto package = LoadPackage(invocation);
-  if (!package.ok()) return Misused(invocation, package.status());
-  ApplyCopiesFlag(invocation.flags(), &*package);
+  KVCTL_PARSE_VALUE(invocation, package, LoadPackage(invocation));
+  ApplyCopiesFlag(invocation.flags(), &package);
   const Session session(invocation);
-  return ShowPlan(session, {.package = *package, .services = invocation.arguments()});
+  return ShowPlan(session, {.package = package, .services = invocation.arguments()});
 }
 
 }  // namespace
 
 ExitCode ShowPlan(const Session& session, const control::DeployRequest& request) {
   const Invocation& invocation = session.invocation();
-  const auto plan = control::PlanDeployment(session.context(), request).Get();
-  if (!plan.ok()) return invocation.Report(plan.status());
-  for (const absl::Status& one : plan->obstacles) invocation.err() << one.message() << "\n";
-  if (!plan->compose_containers.ok())
-    invocation.err() << plan->compose_containers.message() << "\n";
-  invocation.writer().Show(PlanTable(request.package.application.name, *plan));
-  PrintPlanNotes(*plan, request.package.mounts, invocation.err());
-  PrintRoutes(plan->routes, invocation.err());
+  KVCTL_TRY_VALUE(invocation, plan, control::PlanDeployment(session.context(), request).Get());
+  for (const absl::Status& one : plan.obstacles) invocation.err() << one.message() << "\n";
+  if (!plan.compose_containers.ok()) invocation.err() << plan.compose_containers.message() << "\n";
+  invocation.writer().Show(PlanTable(request.package.application.name, plan));
+  PrintPlanNotes(plan, request.package.mounts, invocation.err());
+  PrintRoutes(plan.routes, invocation.err());
   session.WarnIfStale();
-  return plan->CanRun() ? kOk : kFailed;
+  return plan.CanRun() ? kOk : kFailed;
 }
 
 std::vector<Command> PlanCommands() {

@@ -94,36 +94,34 @@ void SortByServiceAndSlot(Answer* answer) {
 }
 
 ExitCode RunPs(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   const Session session(invocation);
-  auto list = control::ListTasks(session.context(), *app).Get();
-  if (!list.ok()) return invocation.Report(list.status());
+  KVCTL_TRY_VALUE(invocation, list, control::ListTasks(session.context(), app).Get());
   if (const std::vector<std::string>& named = invocation.arguments(); !named.empty()) {
     const auto target = FindTarget(session, named);
     if (!target.ok()) return Conclude(session, target.status());
-    KeepTasksOf(target->selection.services, &*list);
+    KeepTasksOf(target->selection.services, &list);
   }
   Answer answer{.columns = {"SERVICE", "NO", "HOST", "STATUS", "PORTS", "IMAGE"}};
   JsonArray containers;
-  for (const control::TaskSummary& task : list->tasks) AddTaskRow(task, &answer, &containers);
-  const auto status = list->status.value_or(model::RolloutStatus{.message = kOrphanedMessage});
+  for (const control::TaskSummary& task : list.tasks) AddTaskRow(task, &answer, &containers);
+  const auto status = list.status.value_or(model::RolloutStatus{.message = kOrphanedMessage});
   for (const model::Waiting& waiting : status.waiting) {
     answer.rows.push_back(
         {waiting.service, std::to_string(waiting.slot), "-", "waits: " + waiting.reason, "", ""});
   }
   SortByServiceAndSlot(&answer);
   answer.json = JsonObject()
-                    .Text("application", app->str())
+                    .Text("application", app.str())
                     .Raw("rollout", model::ToJson(status))
                     .Raw("containers", containers.Done())
                     .Done();
   invocation.writer().Show(answer);
   session.WarnIfStale();
-  if (!status.message.empty()) invocation.err() << app->str() << ": " << status.message << "\n";
-  PrintLostData(*list, invocation.err());
-  PrintRoutesAndJobs(session, *app);
-  CopiesListing(session, *app).PrintWarnings(invocation.err());
+  if (!status.message.empty()) invocation.err() << app.str() << ": " << status.message << "\n";
+  PrintLostData(list, invocation.err());
+  PrintRoutesAndJobs(session, app);
+  CopiesListing(session, app).PrintWarnings(invocation.err());
   return session.ListingExitCode();
 }
 
@@ -170,11 +168,10 @@ void AddApplicationRow(const control::ApplicationSummary& summary, Answer* answe
 
 ExitCode RunLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto apps = control::ListApplications(session.context()).Get();
-  if (!apps.ok()) return invocation.Report(apps.status());
+  KVCTL_TRY_VALUE(invocation, apps, control::ListApplications(session.context()).Get());
   Answer answer{.columns = {"APPLICATION", "STATUS", "RELEASE", "CONTAINERS", "BACKUP", "PROBLEM"}};
   JsonArray array;
-  for (const control::ApplicationSummary& app : *apps) AddApplicationRow(app, &answer, &array);
+  for (const control::ApplicationSummary& app : apps) AddApplicationRow(app, &answer, &array);
   answer.json = JsonObject().Raw("applications", array.Done()).Done();
   return session.ShowListing(answer);
 }

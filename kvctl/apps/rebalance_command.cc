@@ -58,24 +58,23 @@ ExitCode RunRebalance(Invocation& invocation) {
   if (max_moves < 1) return invocation.Misused("--most must be at least 1");
   const auto with_data =
       invocation.flags().Bool("with-data") ? control::WithData::kYes : control::WithData::kNo;
-  const auto limit = BandwidthOf(invocation);
-  if (!limit.ok()) return invocation.Misused(std::string(limit.status().message()));
-  if (*limit && with_data == control::WithData::kNo)
+  KVCTL_PARSE_VALUE(invocation, limit, BandwidthOf(invocation));
+  if (limit && with_data == control::WithData::kNo)
     return invocation.Misused("--bandwidth needs --with-data");
   Session session(invocation);
-  const auto plan =
-      control::PlanRebalance(session.context(), static_cast<size_t>(max_moves), with_data).Get();
-  if (!plan.ok()) return invocation.Report(plan.status());
-  invocation.writer().Show(MovesTable(*plan));
-  if (plan->moves.empty() && plan->data.empty()) {
+  KVCTL_TRY_VALUE(
+      invocation, plan,
+      control::PlanRebalance(session.context(), static_cast<size_t>(max_moves), with_data).Get());
+  invocation.writer().Show(MovesTable(plan));
+  if (plan.moves.empty() && plan.data.empty()) {
     invocation.err() << "No move would improve the balance of the cluster.\n";
     return kOk;
   }
   if (invocation.flags().Bool("dry-run")) return kOk;
-  const auto started = control::StartRebalance(session.context(), *plan).Get();
+  const auto started = control::StartRebalance(session.context(), plan).Get();
   if (!started.ok()) return session.ReportFailedChange(started.status());
-  if (const ExitCode code = FollowRebalance(session, *plan); code != kOk) return code;
-  const auto ids = StartMoves(session, plan->data);
+  if (const ExitCode code = FollowRebalance(session, plan); code != kOk) return code;
+  const auto ids = StartMoves(session, plan.data);
   return ids.ok() ? FollowMoves(session, *ids) : session.ReportFailedChange(ids.status());
 }
 

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "client/keelson/upgrade.h"
 #include "cluster/control/access/app_permissions.h"
 #include "cluster/control/access/confine.h"
@@ -41,14 +42,12 @@ absl::Status SetConfinement(Invocation& invocation, const std::string& role,
                             const model::AppId& app) {
   constexpr uint32_t kConfinementVersion = 7;
   const ParsedFlags& flags = invocation.flags();
-  if (const auto found = invocation.client().access().GetRole(role); !found.ok())
-    return found.status();
+  KEELSON_TRY(invocation.client().access().GetRole(role).status());
   const Session session(invocation);
   if (!flags.Bool("confined"))
     return control::LiftConfinement(session.context(), app).Get().status();
-  const auto upgrade = client::Upgrade(invocation.client().kv().core()).Status();
-  if (!upgrade.ok()) return upgrade.status();
-  if (upgrade->cluster_version < kConfinementVersion) {
+  KEELSON_TRY_VALUE(upgrade, client::Upgrade(invocation.client().kv().core()).Status());
+  if (upgrade.cluster_version < kConfinementVersion) {
     return control::Refused(absl::FailedPreconditionError(
         "the previous release would ignore --confined; run `kvctl upgrade --finalize` first"));
   }
@@ -74,8 +73,7 @@ ExitCode RunGrantApp(Invocation& invocation) {
   if (invocation.flags().Given("confined")) {
     if (!model::AppId::Parse(app.str()))
       return invocation.Misused("APP must be the name of an application");
-    if (const absl::Status set = SetConfinement(invocation, role, app); !set.ok())
-      return invocation.Report(set);
+    KVCTL_TRY(invocation, SetConfinement(invocation, role, app));
   }
   const auto change =
       control::GrantAppAccess(invocation.client().access(), role, app, levels.at(level));

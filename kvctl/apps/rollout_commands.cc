@@ -49,10 +49,9 @@ Answer ReleasesTable(const control::ReleaseHistory& history) {
 
 // The rollout may have succeeded long ago. A replica that is merely starting is no failure.
 ExitCode ReportServiceProblems(const Session& session, const model::AppId& app) {
-  const auto view = control::ReadAppView(session.context(), app).Get();
-  if (!view.ok()) return session.invocation().Report(view.status());
+  KVCTL_TRY_VALUE(session.invocation(), view, control::ReadAppView(session.context(), app).Get());
   ExitCode code = kOk;
-  for (const auto& problem : status::ServiceProblemsOf(*view, app, session.context().now())) {
+  for (const auto& problem : status::ServiceProblemsOf(view, app, session.context().now())) {
     // A group names the faulty host of a replica, also under a scheduler that marks none unplaced.
     const bool fails = problem.kind == status::Kind::kServiceFailing ||
                        problem.kind == status::Kind::kServiceUnplaced || problem.group;
@@ -64,18 +63,16 @@ ExitCode ReportServiceProblems(const Session& session, const model::AppId& app) 
 }
 
 ExitCode RunRolloutStatus(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   Session session(invocation);
-  const auto history = control::ListReleases(session.context(), *app).Get();
-  if (!history.ok()) return invocation.Report(history.status());
-  invocation.writer().Show(ReleasesTable(*history));
+  KVCTL_TRY_VALUE(invocation, history, control::ListReleases(session.context(), app).Get());
+  invocation.writer().Show(ReleasesTable(history));
   session.WarnIfStale();
-  const std::string& message = history->status.message;
-  if (!message.empty()) invocation.err() << app->str() << ": " << message << "\n";
+  const std::string& message = history.status.message;
+  if (!message.empty()) invocation.err() << app.str() << ": " << message << "\n";
   if (!invocation.flags().Bool("wait")) return kOk;
-  const ExitCode code = FollowDeployment(session, history->latest);
-  return code == kOk ? ReportServiceProblems(session, *app) : code;
+  const ExitCode code = FollowDeployment(session, history.latest);
+  return code == kOk ? ReportServiceProblems(session, app) : code;
 }
 
 // A script gets only the warning.
@@ -90,23 +87,22 @@ bool AgreesToDowngrades(const Invocation& invocation, const control::RollbackPre
 }
 
 ExitCode RunUndo(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   const int64_t to = invocation.flags().Int("to");
   Session session(invocation);
   const auto preview =
-      control::PreviewRollback(session.context(), *app, to != 0 ? std::optional(to) : std::nullopt)
+      control::PreviewRollback(session.context(), app, to != 0 ? std::optional(to) : std::nullopt)
           .Get();
   if (!preview.ok()) return session.ReportFailedChange(preview.status());
   if (!AgreesToDowngrades(invocation, *preview)) return kFailed;
-  const auto rollback = control::RollBack(session.context(), *app, preview->release).Get();
+  const auto rollback = control::RollBack(session.context(), app, preview->release).Get();
   if (!rollback.ok()) return session.ReportFailedChange(rollback.status());
   if (rollback->never_ready) {
     invocation.err() << "Warning: release " << rollback->restored << " has never been ready\n";
   }
   const ExitCode code = FollowDeployment(session, rollback->rollout);
   if (code == kOk) {
-    invocation.out() << app->str() << ": release " << rollback->restored
+    invocation.out() << app.str() << ": release " << rollback->restored
                      << " runs again, as release " << rollback->rollout.release << "\n";
   }
   return code;

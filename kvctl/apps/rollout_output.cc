@@ -122,10 +122,9 @@ ExitCode FollowStart(Session& session, const control::Rollout& rollout,
 }
 
 ExitCode ChangeAndFollow(Invocation& invocation, const StartChange& start) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   Session session(invocation);
-  const auto rollout = start(session.context(), *app).Get();
+  const auto rollout = start(session.context(), app).Get();
   if (!rollout.ok()) return session.ReportFailedChange(rollout.status());
   return FollowRollout(session, *rollout);
 }

@@ -47,12 +47,10 @@ absl::StatusOr<int> AttachToJob(Session& session, const control::JobRequest& req
 }
 
 ExitCode RunRemove(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   const Session session(invocation);
   for (const std::string& name : invocation.arguments()) {
-    const auto removed = control::RemoveJob(session.context(), {*app, name}).Get();
-    if (!removed.ok()) return invocation.Report(removed.status());
+    KVCTL_TRY(invocation, control::RemoveJob(session.context(), {app, name}).Get().status());
   }
   return kOk;
 }
@@ -87,7 +85,7 @@ absl::StatusOr<int> RunJob(Session& session) {
     EndProcess(invocation, Conclude(session, code));
   }
   if (invocation.is_compose()) {
-    if (const auto task = AwaitJobStart(session, request, job); !task.ok()) return task.status();
+    KEELSON_TRY(AwaitJobStart(session, request, job).status());
   }
   const std::string& name = job.id.name;
   invocation.out() << name << "\n";

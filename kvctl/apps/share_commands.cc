@@ -33,9 +33,9 @@ ExitCode RunShareRm(Invocation& invocation) {
   const std::optional<model::Share> share = ShareOfArguments(invocation);
   if (!share) return invocation.Misused(absl::StrCat("give ", kShareArguments));
   const Session session(invocation);
-  const auto users = control::RemoveShare(session.context(), share->resource, share->app).Get();
-  if (!users.ok()) return invocation.Report(users.status());
-  for (const std::string& app : *users) {
+  KVCTL_TRY_VALUE(invocation, users,
+                  control::RemoveShare(session.context(), share->resource, share->app).Get());
+  for (const std::string& app : users) {
     invocation.err() << "Warning: " << app << " keeps using " << share->resource.name
                      << " until it is deployed without it, or removed.\n";
   }
@@ -44,11 +44,10 @@ ExitCode RunShareRm(Invocation& invocation) {
 
 ExitCode RunShareLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   Answer answer{.columns = {"KIND", "NAME", "OWNER", "APPLICATION", "IN USE", "NOTE"}};
   JsonArray array;
-  for (const auto& [share, is_shared, is_used] : control::SharedResourcesIn(*view)) {
+  for (const auto& [share, is_shared, is_used] : control::SharedResourcesIn(view)) {
     const std::string kind = share.resource.kind_name();
     const char* const origin = share.existing ? "found in use" : "";
     answer.rows.push_back({kind, share.resource.name, share.owner.str(), share.app.str(),

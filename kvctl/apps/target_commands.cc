@@ -30,20 +30,19 @@ void NoteAppendOnly(const Session& session, const std::string& name) {
 }
 
 ExitCode RunTargetAdd(Invocation& invocation) {
-  const auto target = ReadNewTarget(invocation);
-  if (!target.ok()) return invocation.Misused(std::string(target.status().message()));
+  KVCTL_PARSE_VALUE(invocation, target, ReadNewTarget(invocation));
   const Session session(invocation);
   invocation.err() << "Testing the target from every live host\n";
-  const absl::Status added = recovery::AddTarget(session.context(), *target);
-  if (added.ok()) NoteAppendOnly(session, target->name);
+  const absl::Status added = recovery::AddTarget(session.context(), target);
+  if (added.ok()) NoteAppendOnly(session, target.name);
   return ShowOutcome(
       invocation, added,
       absl::StrCat(
-          "Target ", target->name,
+          "Target ", target.name,
           " stored. The managers can now read the whole store, in order to back it up.\n", "Keep ",
-          target->recovery_file,
+          target.recovery_file,
           " outside the cluster: nothing else opens the backups once the cluster is lost.\n",
-          "To back up every application: kvctl backup-target default ", target->name));
+          "To back up every application: kvctl backup-target default ", target.name));
 }
 
 std::string RetentionText(const model::Retention& keep) {
@@ -56,13 +55,12 @@ std::string RetentionText(const model::Retention& keep) {
 
 ExitCode RunTargetLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const auto* const setting = view->records().Find<model::BackupSetting>({});
-  auto plans = recovery::PlanBackups(*view);
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const auto* const setting = view.records().Find<model::BackupSetting>({});
+  auto plans = recovery::PlanBackups(view);
   Answer answer{.columns = {"TARGET", "LOCATION", "DEFAULT", "STORE SAVED"}};
   JsonArray array;
-  for (const auto& [key, target] : view->records().Of<model::BackupTarget>()) {
+  for (const auto& [key, target] : view.records().Of<model::BackupTarget>()) {
     const bool is_default = setting != nullptr && setting->target == key.name;
     const char* const unsaved = plans.contains(key.name) ? "never" : "not in use";
     const recovery::BackupPlan& plan = plans[key.name];
@@ -82,7 +80,7 @@ ExitCode RunTargetLs(Invocation& invocation) {
   }
   answer.json = JsonObject().Raw("targets", array.Done()).Done();
   invocation.writer().Show(answer);
-  for (const status::Problem& problem : status::ProblemsOf(*view, session.context().now())) {
+  for (const status::Problem& problem : status::ProblemsOf(view, session.context().now())) {
     if (problem.app || !problem.IsOfBackup()) continue;
     invocation.err() << "Warning: " << EscapeMessage(problem.cause) << ". " << problem.advice
                      << "\n";
@@ -93,11 +91,11 @@ ExitCode RunTargetLs(Invocation& invocation) {
 
 ExitCode RunTargetTest(Invocation& invocation) {
   const Session session(invocation);
-  const auto results = recovery::TestTarget(session.context(), invocation.arguments()[0]);
-  if (!results.ok()) return invocation.Report(results.status());
+  KVCTL_TRY_VALUE(invocation, results,
+                  recovery::TestTarget(session.context(), invocation.arguments()[0]));
   Answer answer{.columns = {"HOST", "RESULT"}};
   JsonArray array;
-  for (const auto& [host, result] : *results) {
+  for (const auto& [host, result] : results) {
     answer.rows.push_back({host, result.error ? "failed" : "ok"});
     absl::StrAppend(&answer.plain, absl::StrJoin(answer.rows.back(), " "), "\n");
     array.Raw(JsonObject()
@@ -108,7 +106,7 @@ ExitCode RunTargetTest(Invocation& invocation) {
   }
   answer.json = JsonObject().Raw("hosts", array.Done()).Done();
   invocation.writer().Show(answer);
-  const absl::Status passed = targets::Evaluate(*results);
+  const absl::Status passed = targets::Evaluate(results);
   return passed.ok() ? kOk : invocation.Report(passed);
 }
 
@@ -121,9 +119,8 @@ ExitCode RunTargetRm(Invocation& invocation) {
 }
 
 ExitCode RunTargetDefault(Invocation& invocation) {
-  const auto read = ReadBackupSetting(invocation.flags());
-  if (!read.ok()) return invocation.Misused(std::string(read.status().message()));
-  const std::optional<model::BackupSetting>& setting = *read;
+  KVCTL_PARSE_VALUE(invocation, read, ReadBackupSetting(invocation.flags()));
+  const std::optional<model::BackupSetting>& setting = read;
   const Session session(invocation);
   std::string message = "Only applications whose x-backup names a target are backed up now.";
   if (setting) {

@@ -34,11 +34,10 @@ control::Disposal DisposalOf(const Invocation& invocation) {
 
 ExitCode ListDeletedVolumes(const Session& session) {
   Invocation& invocation = session.invocation();
-  const auto listing = control::ListTrash(session.context(), std::nullopt).Get();
-  if (!listing.ok()) return invocation.Report(listing.status());
+  KVCTL_TRY_VALUE(invocation, listing, control::ListTrash(session.context(), std::nullopt).Get());
   Answer answer{.columns = {"ID", "APPLICATION", "HOST", "CAUSE", "SIZE", "KEPT UNTIL"}};
   JsonArray array;
-  for (const control::TrashedCopy& entry : listing->entries) {
+  for (const control::TrashedCopy& entry : listing.entries) {
     const std::string cause(NamesOf(entry.cause)[static_cast<size_t>(entry.cause)]);
     const int64_t bytes = entry.bytes.value_or(0);
     answer.rows.push_back({entry.id(), entry.app, entry.host.name, cause, HumanBytes(bytes),
@@ -57,10 +56,10 @@ ExitCode ListDeletedVolumes(const Session& session) {
   }
   answer.json = JsonObject().Raw("deleted", array.Done()).Done();
   invocation.writer().Show(answer);
-  for (const auto& [host, error] : listing->unreachable)
+  for (const auto& [host, error] : listing.unreachable)
     invocation.err() << "the list lacks the trash of " << host << ": " << error.message() << "\n";
   session.WarnIfStale();
-  return listing->unreachable.empty() ? session.ListingExitCode() : kFailed;
+  return listing.unreachable.empty() ? session.ListingExitCode() : kFailed;
 }
 
 ExitCode UndeleteVolumes(const Session& session, const std::optional<std::string>& host) {
@@ -71,14 +70,14 @@ ExitCode UndeleteVolumes(const Session& session, const std::optional<std::string
     if (!is_new) return invocation.Misused("name only one entry of " + *name);
   }
   for (const std::string& word : invocation.arguments()) {
-    const auto undeleted = control::UndeleteVolume(session.context(), word, host).Get();
-    if (!undeleted.ok()) return invocation.Report(undeleted.status());
-    for (const control::TrashedCopy& entry : undeleted->entries) {
+    KVCTL_TRY_VALUE(invocation, undeleted,
+                    control::UndeleteVolume(session.context(), word, host).Get());
+    for (const control::TrashedCopy& entry : undeleted.entries) {
       invocation.out() << entry.name << " is back on " << entry.host.name << " with the "
                        << HumanBytes(entry.bytes.value_or(0)) << " that were deleted at "
                        << TrashTime(entry.deleted) << "\n";
     }
-    if (undeleted->others > 0)
+    if (undeleted.others > 0)
       invocation.err() << "the trash also has older data of " << word
                        << "; see `kvctl volume ls --deleted`\n";
   }

@@ -62,13 +62,12 @@ void AddTunnelRow(const model::ClusterView& view, const std::string& host, Answe
 
 ExitCode RunTunnelStatus(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  const control::TunnelState state = control::TunnelStateOf(*view);
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const control::TunnelState state = control::TunnelStateOf(view);
   const std::string mode = model::Encode(state.mode).text;
   Answer answer{.columns = {"HOST", "ENCRYPTS", "WIREGUARD", "BEHIND NAT", "RELAYED"}};
   JsonArray hosts;
-  for (const auto& [name, host] : view->hosts()) AddTunnelRow(*view, name, answer, hosts);
+  for (const auto& [name, host] : view.hosts()) AddTunnelRow(view, name, answer, hosts);
   answer.plain = mode + "\n";
   answer.json = JsonObject().Text("mode", mode).Raw("hosts", hosts.Done()).Done();
   invocation.writer().Show(answer);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "base/json.h"
 #include "base/json_value.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/volumes/mirrors.h"
 #include "cluster/control/volumes/volume_creation.h"
@@ -52,12 +53,11 @@ std::string HostText(const control::VolumeCopy& volume) {
 ExitCode RunVolumeLs(Invocation& invocation) {
   const Session session(invocation);
   if (invocation.flags().Bool("deleted")) return ListDeletedVolumes(session);
-  const auto volumes = control::ListVolumes(session.context()).Get();
-  if (!volumes.ok()) return invocation.Report(volumes.status());
+  KVCTL_TRY_VALUE(invocation, volumes, control::ListVolumes(session.context()).Get());
   Answer answer{.columns = {"VOLUME", "HOST", "USED BY", "KIND", "STATE", "SECOND COPY"}};
   const CopiesListing mirrors(session);
   JsonArray array;
-  for (const control::VolumeCopy& volume : *volumes) {
+  for (const control::VolumeCopy& volume : volumes) {
     const std::string kind(
         volume.record ? NamesOf(volume.record->kind)[static_cast<size_t>(volume.record->kind)]
                       : "");
@@ -84,19 +84,18 @@ ExitCode RunVolumeLs(Invocation& invocation) {
 ExitCode RunVolumeRm(Invocation& invocation) {
   const Session session(invocation);
   if (const auto code = RemoveIfMirrorCopy(session, SelectedHost(invocation))) return *code;
-  const auto targets = FindRemovalTargets(session, SelectedHost(invocation));
-  if (!targets.ok()) return invocation.Report(targets.status());
-  const auto result = control::RemoveVolumes(session.context(), targets->volumes,
-                                             SelectedHost(invocation), DisposalOf(invocation))
-                          .Get();
-  if (!result.ok()) return invocation.Report(result.status());
-  if (!result->in_use) {
-    const auto purged = control::PurgeFromTrash(session.context(), targets->deleted).Get();
+  KVCTL_TRY_VALUE(invocation, targets, FindRemovalTargets(session, SelectedHost(invocation)));
+  KVCTL_TRY_VALUE(invocation, result,
+                  control::RemoveVolumes(session.context(), targets.volumes,
+                                         SelectedHost(invocation), DisposalOf(invocation))
+                      .Get());
+  if (!result.in_use) {
+    const auto purged = control::PurgeFromTrash(session.context(), targets.deleted).Get();
     if (purged.ok()) NoteUnpurgedEntries(session, std::nullopt);
     return purged.ok() ? kOk : invocation.Report(purged.status());
   }
-  return invocation.Misused(absl::StrCat(result->in_use->name, " is used by ",
-                                         absl::StrJoin(UserNames(*result->in_use), ", "),
+  return invocation.Misused(absl::StrCat(result.in_use->name, " is used by ",
+                                         absl::StrJoin(UserNames(*result.in_use), ", "),
                                          "; run `kvctl down` first"));
 }
 
@@ -114,17 +113,16 @@ ExitCode RunVolumeUse(Invocation& invocation) {
 
 ExitCode RunVolumeCreate(Invocation& invocation) {
   const auto project = LoadProject(invocation);
-  auto package = project.ok() ? compose::Pack(*project, *compose::DiskFiles(invocation.in()))
-                              : project.status();
-  if (!package.ok()) return Misused(invocation, package.status());
+  KVCTL_PARSE_VALUE(invocation, package,
+                    project.ok() ? compose::Pack(*project, *compose::DiskFiles(invocation.in()))
+                                 : project.status());
   const Session session(invocation);
-  const auto created =
-      control::CreateVolume(session.context(),
-                            {*std::move(package), invocation.arguments()[0],
-                             SlotOfIndex(invocation.flags()), SelectedHost(invocation)})
-          .Get();
-  if (!created.ok()) return invocation.Report(created.status());
-  const auto& [name, host, valid_on] = *created;
+  KVCTL_TRY_VALUE(invocation, created,
+                  control::CreateVolume(session.context(),
+                                        {std::move(package), invocation.arguments()[0],
+                                         SlotOfIndex(invocation.flags()), SelectedHost(invocation)})
+                      .Get());
+  const auto& [name, host, valid_on] = created;
   invocation.out() << name << "\n";
   invocation.err() << "created on " << host << "; fill it with `kvctl volume cp --archive --host "
                    << host << " BACKUP/. " << name << ":.`\n";
@@ -149,10 +147,9 @@ absl::StatusOr<control::VolumeCopy> FindCopyForCp(const Session& session, const 
   const std::optional<std::string> host = SelectedHost(session.invocation());
   auto listed = control::FindVolume(session.context(), name, host).Get();
   if (!host || !absl::IsNotFound(listed.status())) return listed;
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return view.status();
+  KEELSON_TRY_VALUE(view, control::ReadCluster(session.context()).Get());
   control::VolumeCopy kept;
-  kept.agent = control::AgentWithKeptImage(*view, *host);
+  kept.agent = control::AgentWithKeptImage(view, *host);
   if (!kept.agent) return listed;
   kept.name = name;
   kept.changeable = control::Refused(
@@ -169,18 +166,16 @@ ExitCode RunVolumeCp(Invocation& invocation) {
   const bool to_host = !to.owner.empty();
   const CopyEnd& remote = to_host ? to : from;
   Session session(invocation);
-  const auto volume = FindCopyForCp(session, remote.owner);
-  if (!volume.ok()) return invocation.Report(volume.status());
-  if (volume->state == model::VolumeCopy::State::kMissing) {
+  KVCTL_TRY_VALUE(invocation, volume, FindCopyForCp(session, remote.owner));
+  if (volume.state == model::VolumeCopy::State::kMissing) {
     return invocation.Report(control::Refused(
-        absl::NotFoundError(absl::StrCat(HostText(*volume), " no longer has ", volume->name))));
+        absl::NotFoundError(absl::StrCat(HostText(volume), " no longer has ", volume.name))));
   }
-  if (to_host && !volume->changeable.ok()) return invocation.Report(volume->changeable);
-  const auto hosts = session.Hosts();
-  if (!hosts.ok()) return invocation.Report(hosts.status());
-  const absl::Status status = CopyFiles(invocation, **hosts,
-                                        {.host = volume->agent.value(),
-                                         .place = {.volume = volume->name, .path = remote.path},
+  if (to_host && !volume.changeable.ok()) return invocation.Report(volume.changeable);
+  KVCTL_TRY_VALUE(invocation, hosts, session.Hosts());
+  const absl::Status status = CopyFiles(invocation, *hosts,
+                                        {.host = volume.agent.value(),
+                                         .place = {.volume = volume.name, .path = remote.path},
                                          .local = to_host ? from.path : to.path,
                                          .to_host = to_host,
                                          .archive = invocation.flags().Bool("archive")});

@@ -54,14 +54,13 @@ ExitCode RunWebhookAdd(Invocation& invocation) {
       invocation.in_is_terminal() ? AskPassword("URL", invocation.environment()).value_or("")
                                   : ReadTextInput("-", invocation.in());
   if (!url.ok()) return invocation.Report(url.status());
-  const auto options = WebhookOptionsOf(invocation);
-  if (!options.ok()) return invocation.Report(options.status());
+  KVCTL_TRY_VALUE(invocation, options, WebhookOptionsOf(invocation));
   const Session session(invocation);
-  const auto stored = control::SetWebhook(session.context(), invocation.arguments()[0],
-                                          std::string(absl::StripAsciiWhitespace(*url)), *options)
-                          .Get();
-  if (!stored.ok()) return invocation.Report(stored.status());
-  invocation.err() << "The webhook is stored with the type " << WebhookTypeName(*stored)
+  KVCTL_TRY_VALUE(invocation, stored,
+                  control::SetWebhook(session.context(), invocation.arguments()[0],
+                                      std::string(absl::StripAsciiWhitespace(*url)), options)
+                      .Get());
+  invocation.err() << "The webhook is stored with the type " << WebhookTypeName(stored)
                    << ". Sending a test message\n";
   return RunWebhookTest(invocation);
 }
@@ -76,12 +75,11 @@ ExitCode RunWebhookRm(Invocation& invocation) {
 
 ExitCode RunWebhookLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   Answer answer{.columns = {"NAME", "HOST", "TYPE", "LAST ATTEMPT", "PROBLEM"}};
   JsonArray array;
-  for (const auto& [key, webhook] : view->records().Of<model::Webhook>()) {
-    const auto* const found = view->records().Find<model::WebhookStatus>(key);
+  for (const auto& [key, webhook] : view.records().Of<model::Webhook>()) {
+    const auto* const found = view.records().Find<model::WebhookStatus>(key);
     const model::WebhookStatus status = found != nullptr ? *found : model::WebhookStatus();
     answer.rows.push_back({key.name, webhook.host, WebhookTypeName(webhook.type),
                            found != nullptr ? MomentText(status.attempted) : "-",

@@ -39,13 +39,12 @@ Answer ExplanationTable(const model::ServiceId& service, const control::Explanat
 }
 
 ExitCode RunWhy(Invocation& invocation) {
-  const auto app = ProjectName(invocation);
-  if (!app.ok()) return Misused(invocation, app.status());
-  const model::ServiceId service{*app, invocation.arguments()[0]};
+  KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
+  const model::ServiceId service{app, invocation.arguments()[0]};
   const Session session(invocation);
-  const auto explanation = control::ExplainService(session.context(), service).Get();
-  if (!explanation.ok()) return invocation.Report(explanation.status());
-  return session.ShowListing(ExplanationTable(service, *explanation));
+  KVCTL_TRY_VALUE(invocation, explanation,
+                  control::ExplainService(session.context(), service).Get());
+  return session.ShowListing(ExplanationTable(service, explanation));
 }
 
 }  // namespace

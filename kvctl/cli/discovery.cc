@@ -14,6 +14,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -107,16 +108,14 @@ absl::StatusOr<std::vector<Record>> ParseAnswer(const std::string& bytes) {
 // The endpoints of one service: the lowest priority first, within one the highest weight.
 absl::StatusOr<std::vector<std::string>> EndpointsOf(Resolver& resolver, const std::string& name,
                                                      const std::string& scheme) {
-  const auto answer = resolver.Query(name);
-  if (!answer.ok()) return answer.status();
-  auto records = ParseAnswer(*answer);
-  if (!records.ok()) return records.status();
-  std::sort(records->begin(), records->end(), [](const Record& a, const Record& b) {
+  KEELSON_TRY_VALUE(answer, resolver.Query(name));
+  KEELSON_TRY_VALUE(records, ParseAnswer(answer));
+  std::sort(records.begin(), records.end(), [](const Record& a, const Record& b) {
     return std::tie(a.priority, b.weight, a.host, a.port) <
            std::tie(b.priority, a.weight, b.host, b.port);
   });
   std::vector<std::string> endpoints;
-  for (const Record& record : *records) {
+  for (const Record& record : records) {
     // A lone "." says that the service is decidedly not there (RFC 2782).
     if (!record.host.empty() && record.host != ".") {
       endpoints.push_back(absl::StrCat(scheme, record.host, ":", record.port));
@@ -132,7 +131,7 @@ absl::StatusOr<std::vector<std::string>> DiscoverEndpoints(const SrvQuery& query
   const std::string suffix = absl::StrCat(
       query.service_name.empty() ? "" : "-" + query.service_name, "._tcp.", query.domain);
   Resolver resolver;
-  if (auto status = resolver.Configure(query); !status.ok()) return status;
+  KEELSON_TRY(resolver.Configure(query));
   auto secure = EndpointsOf(resolver, "_etcd-client-ssl" + suffix, "https://");
   if (!secure.ok() && !absl::IsNotFound(secure.status())) return secure;
   auto plain = EndpointsOf(resolver, "_etcd-client" + suffix, "");

@@ -12,6 +12,7 @@
 #include "base/atomic_file.h"
 #include "base/files.h"
 #include "base/text_file.h"
+#include "base/try.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -66,13 +67,11 @@ std::string WithProfile(const std::string& text, const std::string& name,
 
 absl::Status SaveProfile(const std::string& path, const std::string& name,
                          const Settings& settings) {
-  const absl::Status made = CreatePrivateDirectory(path.substr(0, path.rfind('/')));
-  if (!made.ok()) return made;
+  KEELSON_TRY(CreatePrivateDirectory(path.substr(0, path.rfind('/'))));
   auto bytes = ReadFileContent(path);
   if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
-  const auto text = TextOfFile(bytes.ok() ? *std::move(bytes) : "");
-  if (!text.ok()) return text.status();
-  return WriteFileAtomically(path, WithProfile(*text, name, settings));
+  KEELSON_TRY_VALUE(text, TextOfFile(bytes.ok() ? *std::move(bytes) : ""));
+  return WriteFileAtomically(path, WithProfile(text, name, settings));
 }
 
 }  // namespace keelson::kvctl

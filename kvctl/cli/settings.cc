@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/try.h"
 #include "client/keelson/identity.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/discovery.h"
@@ -55,16 +56,15 @@ absl::StatusOr<std::vector<FlagSpec>> GlobalFlagsWith(const Settings& profile,
 
 // The settings of the profile that is asked for; none where nobody asks and there is no default.
 absl::StatusOr<Settings> ChosenProfile(const std::string& asked, const Environment& environment) {
-  const auto profiles = LoadProfiles(environment);
-  if (!profiles.ok()) return profiles.status();
-  const auto found = profiles->named.find(asked.empty() ? kDefaultProfile : asked);
-  if (found != profiles->named.end()) return found->second;
+  KEELSON_TRY_VALUE(profiles, LoadProfiles(environment));
+  const auto found = profiles.named.find(asked.empty() ? kDefaultProfile : asked);
+  if (found != profiles.named.end()) return found->second;
   if (asked.empty()) return Settings{};
   std::vector<std::string> names;
-  for (const auto& [name, settings] : profiles->named) names.push_back(name);
+  for (const auto& [name, settings] : profiles.named) names.push_back(name);
   return absl::NotFoundError(
       absl::StrCat("there is no profile \"", asked, "\" in ",
-                   profiles->path.empty() ? "any file ($HOME is not set)" : profiles->path,
+                   profiles.path.empty() ? "any file ($HOME is not set)" : profiles.path,
                    names.empty() ? "" : "; there are: ", absl::StrJoin(names, ", ")));
 }
 
@@ -190,9 +190,8 @@ absl::Status CheckOneContext(const Command& command, std::vector<FlagSpec> globa
   for (FlagSpec& flag : globals) {
     if (flag.name == kContext) flag.kind = Kind::kWords;
   }
-  const auto flags = ParseWith(command, std::move(globals), words);
-  if (!flags.ok()) return flags.status();
-  const std::vector<std::string>& names = flags->List(kContext);
+  KEELSON_TRY_VALUE(flags, ParseWith(command, std::move(globals), words));
+  const std::vector<std::string>& names = flags.List(kContext);
   for (const std::string& name : names) {
     if (name == names.front()) continue;
     return absl::InvalidArgumentError(absl::StrCat("--context ", names.front(), " and --context ",
@@ -307,13 +306,12 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
   if (!globals.ok()) return globals.status();
   auto first = ParseWith(command, *globals, words);
   if (!first.ok()) return first;
-  if (auto one = CheckOneContext(command, *globals, words); !one.ok()) return one;
-  const auto asked = AskedProfile(command, *first, environment);
-  if (!asked.ok()) return asked.status();
-  auto profile = ChosenProfile(*asked, environment);
+  KEELSON_TRY(CheckOneContext(command, *globals, words));
+  KEELSON_TRY_VALUE(asked, AskedProfile(command, *first, environment));
+  auto profile = ChosenProfile(asked, environment);
   // Commands find the name under both flags.
   Environment resolved = environment;
-  resolved.variables["KVCTL_CONTEXT"] = resolved.variables["KVCTL_PROFILE"] = *asked;
+  resolved.variables["KVCTL_CONTEXT"] = resolved.variables["KVCTL_PROFILE"] = asked;
   // These commands make the profile.
   const bool makes_it =
       (command.name == "login" || command.name == "init") && absl::IsNotFound(profile.status());
@@ -324,7 +322,7 @@ absl::StatusOr<ParsedFlags> ResolveFlags(const Command& command,
     if (command.asks_members && command.name != "login" &&
         first->Given(NameOfGlobal(command, kProfile)) && !first->Given("endpoints") &&
         !first->Given("discovery-srv")) {
-      if (auto same = CheckNotRedirected(*asked, *profile, resolved); !same.ok()) return same;
+      KEELSON_TRY(CheckNotRedirected(asked, *profile, resolved));
     }
   }
   globals = GlobalFlagsWith(makes_it ? Settings{} : *profile, resolved);

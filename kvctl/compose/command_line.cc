@@ -7,6 +7,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/nearest.h"
+#include "base/try.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -94,7 +95,7 @@ class PartReader {
       const std::string tail = word.substr(at + 1);
       if (tail.starts_with("=")) return Add(*spec, tail.substr(1));
       if (spec->kind != FlagSpec::Kind::kBool && !tail.empty()) return Add(*spec, tail);
-      if (absl::Status status = Add(*spec, {}); !status.ok()) return status;
+      KEELSON_TRY(Add(*spec, {}));
     }
     return absl::OkStatus();
   }
@@ -117,20 +118,19 @@ bool ConcernsVerb(const FlagSpec& global) {
 }
 
 absl::Status CheckLine(const ComposeVerb& verb, const std::vector<std::string>& words) {
-  const auto flags = ParseFlags(WithContextFlag(FlagsOfComposeLine(verb)), words);
-  if (!flags.ok()) return flags.status();
-  const auto count = static_cast<int>(flags->arguments().size());
+  KEELSON_TRY_VALUE(flags, ParseFlags(WithContextFlag(FlagsOfComposeLine(verb)), words));
+  const auto count = static_cast<int>(flags.arguments().size());
   if (count < verb.min_arguments || (verb.max_arguments >= 0 && count > verb.max_arguments)) {
     return absl::InvalidArgumentError(absl::StrCat(
         "`", verb.name, "` takes ", verb.arguments.empty() ? "no arguments" : verb.arguments));
   }
-  if (flags->Bool("dry-run") && verb.dry_run == ComposeVerb::DryRun::kRefused) {
+  if (flags.Bool("dry-run") && verb.dry_run == ComposeVerb::DryRun::kRefused) {
     return absl::InvalidArgumentError(
         absl::StrCat("--dry-run: `", verb.name,
                      "` has no plan to show; `ps` lists the containers, and `up --dry-run` shows "
                      "what a deployment would do"));
   }
-  if (flags->Bool("all-resources") && verb.name != "config") {
+  if (flags.Bool("all-resources") && verb.name != "config") {
     return absl::InvalidArgumentError(
         "--all-resources: a host creates a network or volume when a container needs it; use "
         "`kvctl volume create` for a volume");
@@ -157,7 +157,7 @@ absl::StatusOr<ComposeLine> ReadVerb(ComposeLine line, std::deque<std::string> r
   line.words.emplace_back("--");
   line.words.insert(line.words.end(), own.arguments.begin(), own.arguments.end());
   line.words.insert(line.words.end(), rest.begin(), rest.end());
-  if (const absl::Status checked = CheckLine(verb, line.words); !checked.ok()) return checked;
+  KEELSON_TRY(CheckLine(verb, line.words));
   return line;
 }
 
@@ -178,9 +178,7 @@ std::vector<FlagSpec> FlagsOfComposeLine(const ComposeVerb& verb) {
 absl::StatusOr<ComposeLine> ReadComposeLine(const std::vector<std::string>& words) {
   std::deque<std::string> rest(words.begin(), words.end());
   PartReader globals(ComposeGlobalFlags(), &rest);
-  if (const absl::Status status = globals.Read(/*stop_at_argument=*/true); !status.ok()) {
-    return status;
-  }
+  KEELSON_TRY(globals.Read(/*stop_at_argument=*/true));
   ComposeLine line{.asks_for_help = globals.asks_for_help};
   if (absl::c_linear_search(globals.flags, "--version=true")) rest = {"version"};
   if (!rest.empty() && rest.front() == "help") {

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/try.h"
 #include "kvctl/output/table.h"
 
 namespace keelson::kvctl {
@@ -56,8 +57,7 @@ absl::StatusOr<Template> ReadTemplate(const std::string& text) {
     if (open == std::string::npos) return parts;
     const size_t close = text.find("}}", open);
     if (close == std::string::npos) return absl::InvalidArgumentError("--format: }} is missing");
-    const absl::Status status = ReadAction(text.substr(open + 2, close - open - 2), &parts.back());
-    if (!status.ok()) return status;
+    KEELSON_TRY(ReadAction(text.substr(open + 2, close - open - 2), &parts.back()));
     at = close + 2;
   }
 }
@@ -97,9 +97,8 @@ absl::StatusOr<std::vector<std::string>> Render(const Template& parts, const Rec
                           : absl::AsciiStrToUpper(part.label.value_or(*part.field));
       continue;
     }
-    const auto value = ValueOfPart(part, *record);
-    if (!value.ok()) return value.status();
-    cells.back() += *value;
+    KEELSON_TRY_VALUE(value, ValueOfPart(part, *record));
+    cells.back() += value;
   }
   return cells;
 }
@@ -122,15 +121,13 @@ absl::Status PrintRecords(const std::vector<Record>& records, const RecordLayout
   if (text.empty() || text == "table") text = "table " + layout.table;
   const bool is_table = text.starts_with("table");
   if (is_table) text = std::string(absl::StripAsciiWhitespace(text.substr(sizeof("table") - 1)));
-  const auto parts = ReadTemplate(absl::StrReplaceAll(text, {{"\\t", "\t"}, {"\\n", "\n"}}));
-  if (!parts.ok()) return parts.status();
-  Table table(*Render(*parts, nullptr, layout));
+  KEELSON_TRY_VALUE(parts, ReadTemplate(absl::StrReplaceAll(text, {{"\\t", "\t"}, {"\\n", "\n"}})));
+  Table table(*Render(parts, nullptr, layout));
   std::string lines;
   for (const Record& record : records) {
-    auto cells = Render(*parts, &record, layout);
-    if (!cells.ok()) return cells.status();
-    absl::StrAppend(&lines, absl::StrJoin(*cells, "\t"), "\n");
-    table.Row(*std::move(cells));
+    KEELSON_TRY_VALUE(cells, Render(parts, &record, layout));
+    absl::StrAppend(&lines, absl::StrJoin(cells, "\t"), "\n");
+    table.Row(std::move(cells));
   }
   if (is_table) table.Print(/*colour=*/false, out);
   if (!is_table) out << lines;

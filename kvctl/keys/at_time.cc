@@ -18,9 +18,8 @@ RevisionOrExit RevisionAtTime(Invocation& invocation, const std::string& text, b
   const auto time = ParsePointInTime(text, absl::Now(), absl::LocalTimeZone());
   if (!time.ok()) return invocation.Misused(absl::StrCat("--at: ", time.status().message()));
   const client::History history(invocation.client().kv().core());
-  const auto revision = history.RevisionAt(*time, serializable);
-  if (!revision.ok()) return invocation.Report(revision.status());
-  return *revision;
+  KVCTL_TRY_VALUE(invocation, revision, history.RevisionAt(*time, serializable));
+  return revision;
 }
 
 RevisionOrExit ChosenRevision(Invocation& invocation, bool serializable) {

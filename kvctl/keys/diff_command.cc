@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "base/try.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/keys/at_time.h"
 #include "kvctl/keys/kv_arguments.h"
@@ -60,8 +61,8 @@ absl::StatusOr<std::vector<Change>> Compare(const client::Kv& kv, const client::
                                             const Revisions& revisions) {
   PairReader before(kv, range, {.revision = revisions.from, .keys_only = true});
   PairReader after(kv, range, {.revision = revisions.to, .keys_only = true});
-  if (auto status = before.Advance(); !status.ok()) return status;
-  if (auto status = after.Advance(); !status.ok()) return status;
+  KEELSON_TRY(before.Advance());
+  KEELSON_TRY(after.Advance());
   std::vector<Change> changes;
   while (before.current() != nullptr || after.current() != nullptr) {
     const client::KeyValue* old_pair = before.current();
@@ -76,10 +77,10 @@ absl::StatusOr<std::vector<Change>> Compare(const client::Kv& kv, const client::
     const bool same = has_old && has_new && old_pair->mod_revision == new_pair->mod_revision;
     if (!same) changes.push_back(std::move(change));
     if (has_old) {
-      if (auto status = before.Advance(); !status.ok()) return status;
+      KEELSON_TRY(before.Advance());
     }
     if (has_new) {
-      if (auto status = after.Advance(); !status.ok()) return status;
+      KEELSON_TRY(after.Advance());
     }
   }
   return changes;
@@ -89,9 +90,8 @@ absl::StatusOr<std::vector<Change>> Compare(const client::Kv& kv, const client::
 absl::Status ReadValue(const client::Kv& kv, int64_t revision,
                        std::optional<client::KeyValue>& pair) {
   if (!pair) return absl::OkStatus();
-  const auto got = kv.Get(client::KeyRange::Key(pair->key), {.revision = revision});
-  if (!got.ok()) return got.status();
-  if (!got->kvs.empty()) pair->value = got->kvs[0].value;
+  KEELSON_TRY_VALUE(got, kv.Get(client::KeyRange::Key(pair->key), {.revision = revision}));
+  if (!got.kvs.empty()) pair->value = got.kvs[0].value;
   return absl::OkStatus();
 }
 
@@ -140,33 +140,29 @@ Answer ToAnswer(const std::vector<Change>& changes, const Revisions& revisions, 
 
 ExitCode RunDiff(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  auto revisions = ReadRevisions(flags);
-  if (!revisions.ok()) return invocation.Misused(std::string(revisions.status().message()));
+  KVCTL_PARSE_VALUE(invocation, revisions, ReadRevisions(flags));
   const bool all = flags.arguments().empty();
-  const auto range = ReadRange(all ? std::vector<std::string>{""} : flags.arguments(),
-                               all || flags.Bool("prefix"), /*from_key=*/false);
-  if (!range.ok()) return invocation.Misused(std::string(range.status().message()));
+  KVCTL_PARSE_VALUE(invocation, range,
+                    ReadRange(all ? std::vector<std::string>{""} : flags.arguments(),
+                              all || flags.Bool("prefix"), /*from_key=*/false));
   for (const std::string& time : flags.List("at")) {
     const RevisionOrExit revision = RevisionAtTime(invocation, time);
     if (const auto* code = std::get_if<ExitCode>(&revision)) return *code;
-    (revisions->from == 0 ? revisions->from : revisions->to) = std::get<int64_t>(revision);
+    (revisions.from == 0 ? revisions.from : revisions.to) = std::get<int64_t>(revision);
   }
   const client::Kv kv = invocation.client().kv();
-  if (revisions->to == 0) {
-    const auto now = kv.Get(*range, {.count_only = true});
-    if (!now.ok()) return invocation.Report(now.status());
-    revisions->to = now->header.revision;
+  if (revisions.to == 0) {
+    KVCTL_TRY_VALUE(invocation, now, kv.Get(range, {.count_only = true}));
+    revisions.to = now.header.revision;
   }
-  auto changes = Compare(kv, *range, *revisions);
-  if (!changes.ok()) return invocation.Report(changes.status());
+  KVCTL_TRY_VALUE(invocation, changes, Compare(kv, range, revisions));
   const bool values = flags.Bool("values");
-  for (Change& change : *changes) {
+  for (Change& change : changes) {
     if (!values) break;
-    auto status = ReadValue(kv, revisions->from, change.from);
-    if (status.ok()) status = ReadValue(kv, revisions->to, change.to);
-    if (!status.ok()) return invocation.Report(status);
+    KVCTL_TRY(invocation, ReadValue(kv, revisions.from, change.from));
+    KVCTL_TRY(invocation, ReadValue(kv, revisions.to, change.to));
   }
-  invocation.writer().Show(ToAnswer(*changes, *revisions, values, flags.Bool("hex")));
+  invocation.writer().Show(ToAnswer(changes, revisions, values, flags.Bool("hex")));
   return kOk;
 }
 

@@ -7,6 +7,7 @@
 #include "absl/time/clock.h"
 #include "base/json.h"
 #include "base/point_in_time.h"
+#include "base/try.h"
 #include "client/keelson/history.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/keys/authors.h"
@@ -39,13 +40,11 @@ absl::StatusOr<client::WatchBatch> NextOf(client::Watcher& watcher, absl::Time d
 absl::Status Collect(const client::GetResult& now, absl::Duration timeout, size_t limit,
                      client::Watcher& watcher, History& history) {
   const int64_t last = now.kvs.empty() ? now.header.revision : now.kvs[0].mod_revision;
-  const auto ready = watcher.WaitReady(timeout);
-  if (!ready.ok()) return ready.status();
+  KEELSON_TRY(watcher.WaitReady(timeout).status());
   while (true) {
-    auto batch = NextOf(watcher, absl::Now() + timeout);
-    if (!batch.ok()) return batch.status();
-    if (batch->is_progress() && batch->header.revision >= last) return absl::OkStatus();
-    for (client::WatchEvent& event : batch->events) {
+    KEELSON_TRY_VALUE(batch, NextOf(watcher, absl::Now() + timeout));
+    if (batch.is_progress() && batch.header.revision >= last) return absl::OkStatus();
+    for (client::WatchEvent& event : batch.events) {
       if (event.kv.mod_revision > last) return absl::OkStatus();
       history.events.push_back(std::move(event));
       if (limit > 0 && history.events.size() > limit + 1) history.events.pop_front();
@@ -59,12 +58,11 @@ absl::Status Collect(const client::GetResult& now, absl::Duration timeout, size_
 // The pair that a compacted history begins with is no event any more.
 absl::Status AddFirst(const client::Kv& kv, const std::string& key, History& history) {
   if (history.begins <= 1) return absl::OkStatus();
-  const auto first = kv.Get(client::KeyRange::Key(key), {.revision = history.begins});
-  if (!first.ok()) return first.status();
-  const bool known = !history.events.empty() && !first->kvs.empty() &&
-                     history.events[0].kv.mod_revision <= first->kvs[0].mod_revision;
-  if (!first->kvs.empty() && !known) {
-    history.events.push_front({.kv = first->kvs[0]});
+  KEELSON_TRY_VALUE(first, kv.Get(client::KeyRange::Key(key), {.revision = history.begins}));
+  const bool known = !history.events.empty() && !first.kvs.empty() &&
+                     history.events[0].kv.mod_revision <= first.kvs[0].mod_revision;
+  if (!first.kvs.empty() && !known) {
+    history.events.push_front({.kv = first.kvs[0]});
   }
   return absl::OkStatus();
 }
@@ -74,15 +72,14 @@ absl::StatusOr<History> ReadHistory(Invocation& invocation, const std::string& k
   const bool prefix = invocation.flags().Bool("prefix");
   const auto limit = static_cast<size_t>(invocation.flags().Int("limit"));
   const auto range = prefix ? client::KeyRange::Prefix(key) : client::KeyRange::Key(key);
-  const auto now = kv.Get(range, {.count_only = prefix});
-  if (!now.ok()) return now.status();
+  KEELSON_TRY_VALUE(now, kv.Get(range, {.count_only = prefix}));
   // Where the beginning is, only the refusal of an earlier one says; it may move on meanwhile.
   History history;
   while (true) {
     history.events.clear();
     const auto watcher = invocation.client().Watch(range, history.begins);
     const absl::Status status =
-        Collect(*now, invocation.flags().Duration("command-timeout"), limit, *watcher, history);
+        Collect(now, invocation.flags().Duration("command-timeout"), limit, *watcher, history);
     const int64_t compacted = watcher->compact_revision();
     if (absl::IsOutOfRange(status) && compacted >= history.begins) {
       history.begins = std::max(compacted, history.begins + 1);
@@ -90,7 +87,7 @@ absl::StatusOr<History> ReadHistory(Invocation& invocation, const std::string& k
     }
     if (!status.ok()) return client::WithOutcome(status, client::Outcome::kFailed);
     if (prefix) return history;
-    if (auto first = AddFirst(kv, key, history); !first.ok()) return first;
+    KEELSON_TRY(AddFirst(kv, key, history));
     return history;
   }
 }
@@ -164,23 +161,20 @@ ExitCode RunHistory(Invocation& invocation) {
   const std::string& key = invocation.arguments()[0];
   const int64_t limit = invocation.flags().Int("limit");
   if (limit < 0) return invocation.Misused("--limit must not be negative");
-  auto history = ReadHistory(invocation, key);
-  if (!history.ok()) return invocation.Report(history.status());
-  const auto size = static_cast<int64_t>(history->events.size());
+  KVCTL_TRY_VALUE(invocation, history, ReadHistory(invocation, key));
+  const auto size = static_cast<int64_t>(history.events.size());
   if (limit > 0 && size > limit) {
-    history->events.erase(history->events.begin(), history->events.end() - limit);
-  } else if (history->begins > 1) {
-    invocation.err() << "kvctl: the history before revision " << history->begins
+    history.events.erase(history.events.begin(), history.events.end() - limit);
+  } else if (history.begins > 1) {
+    invocation.err() << "kvctl: the history before revision " << history.begins
                      << " has been compacted away\n";
   }
-  if (auto status = AddStamps(invocation, *history); !status.ok()) {
-    return invocation.Report(status);
-  }
-  invocation.writer().Show(ToAnswer(*history, key, invocation.flags()));
-  if (history->events.empty() && key.ends_with('/') && !invocation.flags().Bool("prefix")) {
+  KVCTL_TRY(invocation, AddStamps(invocation, history));
+  invocation.writer().Show(ToAnswer(history, key, invocation.flags()));
+  if (history.events.empty() && key.ends_with('/') && !invocation.flags().Bool("prefix")) {
     invocation.err() << "kvctl: this key has no history; --prefix shows the keys below it\n";
   }
-  return history->events.empty() ? kNotFound : kOk;
+  return history.events.empty() ? kNotFound : kOk;
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "base/glob.h"
+#include "base/try.h"
 #include "kvctl/output/text.h"
 
 namespace keelson::kvctl {
@@ -68,8 +69,7 @@ absl::StatusOr<KeyRange> ReadPattern(const ParsedFlags& flags) {
     return absl::InvalidArgumentError(
         "--glob takes one pattern; put it in quotes, so that the shell does not expand it");
   }
-  const auto glob = Glob::Parse(flags.arguments()[0]);
-  if (!glob.ok()) return glob.status();
+  KEELSON_TRY(Glob::Parse(flags.arguments()[0]).status());
   return KeyRange::Glob(flags.arguments()[0]);
 }
 
@@ -149,25 +149,21 @@ absl::StatusOr<KeyRange> ReadRange(const std::vector<std::string>& arguments, bo
 }
 
 absl::StatusOr<GetArguments> ReadGetArguments(const ParsedFlags& flags) {
-  const auto range = ReadKeys(flags);
-  if (!range.ok()) return range.status();
-  const auto order = ReadOrder(flags.String("order"));
-  if (!order.ok()) return order.status();
-  const auto target = ReadSortTarget(flags.String("sort-by"));
-  if (!target.ok()) return target.status();
-  const auto serializable = ReadSerializable(flags);
-  if (!serializable.ok()) return serializable.status();
+  KEELSON_TRY_VALUE(range, ReadKeys(flags));
+  KEELSON_TRY_VALUE(order, ReadOrder(flags.String("order")));
+  KEELSON_TRY_VALUE(target, ReadSortTarget(flags.String("sort-by")));
+  KEELSON_TRY_VALUE(serializable, ReadSerializable(flags));
   if (flags.Bool("keys-only") && flags.Bool("count-only")) {
     return absl::InvalidArgumentError("--keys-only and --count-only exclude each other");
   }
-  GetArguments result{.range = *range};
+  GetArguments result{.range = range};
   result.options.revision = flags.Int("rev");
   result.options.limit = flags.Int("limit");
-  result.options.sort_by = *target;
+  result.options.sort_by = target;
   // Keys come in ascending order by themselves; another target needs an order to be sorted by.
-  const bool needs_order = flags.Given("sort-by") && *order == SortOrder::kNone;
-  result.options.order = needs_order ? SortOrder::kAscending : *order;
-  result.options.serializable = *serializable;
+  const bool needs_order = flags.Given("sort-by") && order == SortOrder::kNone;
+  result.options.order = needs_order ? SortOrder::kAscending : order;
+  result.options.serializable = serializable;
   result.options.keys_only = flags.Bool("keys-only");
   result.options.count_only = flags.Bool("count-only");
   return result;
@@ -187,17 +183,15 @@ absl::StatusOr<PutArguments> ReadPutArguments(const ParsedFlags& flags) {
     result.value = "";
   }
   if (flags.Given("lease")) {
-    const auto lease = ParseLeaseId(flags.String("lease"));
-    if (!lease.ok()) return lease.status();
-    result.options.lease = *lease;
+    KEELSON_TRY_VALUE(lease, ParseLeaseId(flags.String("lease")));
+    result.options.lease = lease;
   }
   return result;
 }
 
 absl::StatusOr<DeleteArguments> ReadDeleteArguments(const ParsedFlags& flags) {
-  const auto range = ReadKeys(flags);
-  if (!range.ok()) return range.status();
-  return DeleteArguments{.range = *range, .options = {.prev_kv = flags.Bool("prev-kv")}};
+  KEELSON_TRY_VALUE(range, ReadKeys(flags));
+  return DeleteArguments{.range = range, .options = {.prev_kv = flags.Bool("prev-kv")}};
 }
 
 }  // namespace keelson::kvctl

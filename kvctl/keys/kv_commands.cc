@@ -49,38 +49,36 @@ void TellOfMissing(const Invocation& invocation, const GetArguments& arguments,
 
 ExitCode RunGet(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  auto arguments = ReadGetArguments(flags);
-  if (!arguments.ok()) return invocation.Misused(std::string(arguments.status().message()));
+  KVCTL_PARSE_VALUE(invocation, arguments, ReadGetArguments(flags));
   client::CallOptions call;
   call.read.min_revision = flags.Int("min-revision");
   call.read.stale_ok = flags.Bool("stale-ok");
   if (flags.Given("max-age")) {
     call.read.max_age = flags.Duration("max-age");
     // A newest answer has no age: without a fall-back it is the asked member's that is meant.
-    if (!call.read.stale_ok) arguments->options.serializable = true;
+    if (!call.read.stale_ok) arguments.options.serializable = true;
   }
-  const RevisionOrExit revision = ChosenRevision(invocation, arguments->options.serializable);
+  const RevisionOrExit revision = ChosenRevision(invocation, arguments.options.serializable);
   if (const auto* code = std::get_if<ExitCode>(&revision)) return *code;
-  arguments->options.revision = std::get<int64_t>(revision);
-  const auto result = invocation.client().kv().Get(arguments->range, arguments->options, call);
+  arguments.options.revision = std::get<int64_t>(revision);
+  const auto result = invocation.client().kv().Get(arguments.range, arguments.options, call);
   if (!result.ok())
-    return invocation.Report(ExplainPatternRefusal(result.status(), arguments->range));
+    return invocation.Report(ExplainPatternRefusal(result.status(), arguments.range));
   const bool told = call.read.stale_ok || call.read.max_age || call.read.min_revision > 0;
   if (told) invocation.err() << "kvctl: " << AgeText(result->freshness) << "\n";
   invocation.writer().Get(*result, {.value_only = flags.Bool("print-value-only"),
-                                    .count_only = arguments->options.count_only,
+                                    .count_only = arguments.options.count_only,
                                     .freshness = told});
   const bool missing =
-      arguments->range.is_single_key() && result->count == 0 && !arguments->options.count_only;
+      arguments.range.is_single_key() && result->count == 0 && !arguments.options.count_only;
   if (!missing) return kOk;
-  TellOfMissing(invocation, *arguments, call);
+  TellOfMissing(invocation, arguments, call);
   return kNotFound;
 }
 
 ExitCode RunPut(Invocation& invocation) {
-  auto arguments = ReadPutArguments(invocation.flags());
-  if (!arguments.ok()) return invocation.Misused(std::string(arguments.status().message()));
-  if (!arguments->value) {
+  KVCTL_PARSE_VALUE(invocation, arguments, ReadPutArguments(invocation.flags()));
+  if (!arguments.value) {
     if (invocation.in_is_terminal()) {
       return invocation.Misused(
           "no value was given; write it after the key, or send it: kvctl put KEY < FILE");
@@ -91,18 +89,17 @@ ExitCode RunPut(Invocation& invocation) {
     if (!value.ok())
       return invocation.Report(client::WithOutcome(
           absl::InvalidArgumentError(value.status().message()), client::Outcome::kFailed));
-    arguments->value = *std::move(value);
-    if (arguments->value->empty()) {
+    arguments.value = *std::move(value);
+    if (arguments.value->empty()) {
       // More often a variable that was not set, or a command that failed, than what is meant.
       return invocation.Misused(
           "no value was given, and the input is empty; to store an empty value: kvctl put KEY "
           "\"\"");
     }
   }
-  const auto result =
-      invocation.client().kv().Put(arguments->key, *arguments->value, arguments->options);
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().Put(*result);
+  KVCTL_TRY_VALUE(invocation, result,
+                  invocation.client().kv().Put(arguments.key, *arguments.value, arguments.options));
+  invocation.writer().Put(result);
   return kOk;
 }
 
@@ -136,22 +133,20 @@ absl::StatusOr<bool> Confirmed(Invocation& invocation, const client::KeyRange& r
 }
 
 ExitCode RunDelete(Invocation& invocation) {
-  const auto arguments = ReadDeleteArguments(invocation.flags());
-  if (!arguments.ok()) return invocation.Misused(std::string(arguments.status().message()));
+  KVCTL_PARSE_VALUE(invocation, arguments, ReadDeleteArguments(invocation.flags()));
   const bool in_parts = invocation.flags().Bool("in-parts");
   if (in_parts && (invocation.flags().Bool("prev-kv") || invocation.flags().Bool("glob")))
     return invocation.Misused("--in-parts works neither with --prev-kv nor with --glob");
-  if (invocation.flags().Bool("dry-run")) return ShowDeletion(invocation, arguments->range);
-  const auto confirmed = Confirmed(invocation, arguments->range);
-  if (!confirmed.ok()) return invocation.Report(confirmed.status());
-  if (!*confirmed) {
+  if (invocation.flags().Bool("dry-run")) return ShowDeletion(invocation, arguments.range);
+  KVCTL_TRY_VALUE(invocation, confirmed, Confirmed(invocation, arguments.range));
+  if (!confirmed) {
     invocation.err() << "kvctl: nothing was deleted\n";
     return kFailed;
   }
-  if (in_parts) return DeleteInParts(invocation, arguments->range);
-  const auto result = invocation.client().kv().Delete(arguments->range, arguments->options);
+  if (in_parts) return DeleteInParts(invocation, arguments.range);
+  const auto result = invocation.client().kv().Delete(arguments.range, arguments.options);
   if (!result.ok())
-    return invocation.Report(ExplainPatternRefusal(result.status(), arguments->range));
+    return invocation.Report(ExplainPatternRefusal(result.status(), arguments.range));
   invocation.writer().Delete(*result);
   return kOk;
 }
@@ -161,10 +156,10 @@ ExitCode RunCompact(Invocation& invocation) {
   if (!absl::SimpleAtoi(invocation.arguments()[0], &revision)) {
     return invocation.Misused("\"" + invocation.arguments()[0] + "\" is not a revision");
   }
-  const auto result =
-      invocation.client().kv().Compact(revision, {.physical = invocation.flags().Bool("physical")});
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().Compact(revision, *result);
+  KVCTL_TRY_VALUE(invocation, result,
+                  invocation.client().kv().Compact(
+                      revision, {.physical = invocation.flags().Bool("physical")}));
+  invocation.writer().Compact(revision, result);
   return kOk;
 }
 

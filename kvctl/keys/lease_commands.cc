@@ -18,35 +18,30 @@ ExitCode RunGrant(Invocation& invocation) {
   if (!absl::SimpleAtoi(invocation.arguments()[0], &ttl) || ttl <= 0) {
     return invocation.Misused("\"" + invocation.arguments()[0] + "\" is not a number of seconds");
   }
-  const auto result = invocation.client().leases().Grant(ttl);
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().LeaseGrant(*result);
+  KVCTL_TRY_VALUE(invocation, result, invocation.client().leases().Grant(ttl));
+  invocation.writer().LeaseGrant(result);
   return kOk;
 }
 
 ExitCode RunRevoke(Invocation& invocation) {
-  const auto id = ParseLeaseId(invocation.arguments()[0]);
-  if (!id.ok()) return invocation.Misused(std::string(id.status().message()));
-  const auto result = invocation.client().leases().Revoke(*id);
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().LeaseRevoke(*id, *result);
+  KVCTL_PARSE_VALUE(invocation, id, ParseLeaseId(invocation.arguments()[0]));
+  KVCTL_TRY_VALUE(invocation, result, invocation.client().leases().Revoke(id));
+  invocation.writer().LeaseRevoke(id, result);
   return kOk;
 }
 
 ExitCode RunTimeToLive(Invocation& invocation) {
-  const auto id = ParseLeaseId(invocation.arguments()[0]);
-  if (!id.ok()) return invocation.Misused(std::string(id.status().message()));
-  const auto result =
-      invocation.client().leases().TimeToLive(*id, {.keys = invocation.flags().Bool("keys")});
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().LeaseTtl(*result);
-  return result->ttl < 0 ? kNotFound : kOk;
+  KVCTL_PARSE_VALUE(invocation, id, ParseLeaseId(invocation.arguments()[0]));
+  KVCTL_TRY_VALUE(
+      invocation, result,
+      invocation.client().leases().TimeToLive(id, {.keys = invocation.flags().Bool("keys")}));
+  invocation.writer().LeaseTtl(result);
+  return result.ttl < 0 ? kNotFound : kOk;
 }
 
 ExitCode RunList(Invocation& invocation) {
-  const auto result = invocation.client().leases().List();
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().LeaseList(*result);
+  KVCTL_TRY_VALUE(invocation, result, invocation.client().leases().List());
+  invocation.writer().LeaseList(result);
   return kOk;
 }
 
@@ -56,10 +51,9 @@ ExitCode ExpiredLease(Invocation& invocation, int64_t id) {
 }
 
 ExitCode KeepAliveOnce(Invocation& invocation, int64_t id) {
-  const auto result = invocation.client().leases().RenewOnce(id);
-  if (!result.ok()) return invocation.Report(result.status());
-  if (result->ttl <= 0) return ExpiredLease(invocation, id);
-  invocation.writer().LeaseRenew(*result);
+  KVCTL_TRY_VALUE(invocation, result, invocation.client().leases().RenewOnce(id));
+  if (result.ttl <= 0) return ExpiredLease(invocation, id);
+  invocation.writer().LeaseRenew(result);
   return kOk;
 }
 
@@ -110,10 +104,9 @@ ExitCode KeepAlive(Invocation& invocation, int64_t id) {
 }
 
 ExitCode RunKeepAlive(Invocation& invocation) {
-  const auto id = ParseLeaseId(invocation.arguments()[0]);
-  if (!id.ok()) return invocation.Misused(std::string(id.status().message()));
-  return invocation.flags().Bool("once") ? KeepAliveOnce(invocation, *id)
-                                         : KeepAlive(invocation, *id);
+  KVCTL_PARSE_VALUE(invocation, id, ParseLeaseId(invocation.arguments()[0]));
+  return invocation.flags().Bool("once") ? KeepAliveOnce(invocation, id)
+                                         : KeepAlive(invocation, id);
 }
 
 }  // namespace

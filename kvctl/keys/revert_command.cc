@@ -83,18 +83,16 @@ ExitCode RunRevert(Invocation& invocation) {
   if (!flags.Given("to")) return invocation.Misused("revert: give --to REVISION or --to TIME");
   const auto to = ParseNumberOrTime(flags.String("to"), absl::Now(), absl::LocalTimeZone());
   if (!to.ok()) return invocation.Misused(absl::StrCat("--to: ", to.status().message()));
-  const auto options = ReadRevertOptions(flags);
-  if (!options.ok()) return invocation.Misused(std::string(options.status().message()));
+  KVCTL_PARSE_VALUE(invocation, options, ReadRevertOptions(flags));
   const client::History history(invocation.client().kv().core());
   const absl::Time* const time = std::get_if<absl::Time>(&*to);
   const absl::StatusOr<int64_t> target =
       time != nullptr ? history.RevisionAt(*time) : absl::StatusOr<int64_t>(std::get<int64_t>(*to));
   if (!target.ok()) return invocation.Report(target.status());
-  const auto result = history.Revert(invocation.arguments()[0], *target, *options);
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().Show(RevertAnswer(*result, *target, flags));
-  invocation.err() << "kvctl: " << RevertSummary(*result, *target, flags) << "\n";
-  return result->refused ? kFailed : kOk;
+  KVCTL_TRY_VALUE(invocation, result, history.Revert(invocation.arguments()[0], *target, options));
+  invocation.writer().Show(RevertAnswer(result, *target, flags));
+  invocation.err() << "kvctl: " << RevertSummary(result, *target, flags) << "\n";
+  return result.refused ? kFailed : kOk;
 }
 
 }  // namespace

@@ -120,10 +120,9 @@ ExitCode RunTree(Invocation& invocation) {
   {
     ProgressLine line(invocation, ProgressLine::Unit::kKeys);
     while (true) {
-      const auto page = pages.Next();
-      if (!page.ok()) return invocation.Report(page.status());
-      if (page->empty()) break;
-      for (const client::KeyValue& pair : *page) Add(pair, prefix.size(), options, root);
+      KVCTL_TRY_VALUE(invocation, page, pages.Next());
+      if (page.empty()) break;
+      for (const client::KeyValue& pair : page) Add(pair, prefix.size(), options, root);
       line.Show(static_cast<uint64_t>(root.keys), static_cast<uint64_t>(pages.count()));
     }
   }

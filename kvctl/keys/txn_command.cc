@@ -44,12 +44,11 @@ ExitCode RunTxn(Invocation& invocation) {
   const std::vector<std::string>& files = invocation.arguments();
   const bool asks =
       files.empty() && (invocation.flags().Bool("interactive") || invocation.in_is_terminal());
-  const auto txn =
-      asks ? ReadFromPerson(invocation) : ReadFromFile(invocation, files.empty() ? "-" : files[0]);
-  if (!txn.ok()) return invocation.Misused(std::string(txn.status().message()));
-  const auto result = invocation.client().kv().Commit(*txn);
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().Txn(*result);
+  KVCTL_PARSE_VALUE(
+      invocation, txn,
+      asks ? ReadFromPerson(invocation) : ReadFromFile(invocation, files.empty() ? "-" : files[0]));
+  KVCTL_TRY_VALUE(invocation, result, invocation.client().kv().Commit(txn));
+  invocation.writer().Txn(result);
   return kOk;
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/bounded_read.h"
+#include "base/try.h"
 #include "kvctl/keys/kv_arguments.h"
 #include "kvctl/output/text.h"
 
@@ -56,26 +57,20 @@ absl::StatusOr<int64_t> ParseOperand(Target target, const std::string& text) {
 
 absl::StatusOr<Op> OpFromWords(const std::string& verb, std::vector<std::string> words) {
   if (verb == "get") {
-    const auto flags = ParseFlags(GetFlags(), words);
-    if (!flags.ok()) return flags.status();
-    const auto get = ReadGetArguments(*flags);
-    if (!get.ok()) return get.status();
-    return Op::Get(get->range, get->options);
+    KEELSON_TRY_VALUE(flags, ParseFlags(GetFlags(), words));
+    KEELSON_TRY_VALUE(get, ReadGetArguments(flags));
+    return Op::Get(get.range, get.options);
   }
   if (verb == "put") {
-    const auto flags = ParseFlags(PutFlags(), words);
-    if (!flags.ok()) return flags.status();
-    const auto put = ReadPutArguments(*flags);
-    if (!put.ok()) return put.status();
-    if (!put->value) return absl::InvalidArgumentError("put needs a value here");
-    return Op::Put(put->key, *put->value, put->options);
+    KEELSON_TRY_VALUE(flags, ParseFlags(PutFlags(), words));
+    KEELSON_TRY_VALUE(put, ReadPutArguments(flags));
+    if (!put.value) return absl::InvalidArgumentError("put needs a value here");
+    return Op::Put(put.key, *put.value, put.options);
   }
   if (verb == "del") {
-    const auto flags = ParseFlags(DeleteFlags(), words);
-    if (!flags.ok()) return flags.status();
-    const auto del = ReadDeleteArguments(*flags);
-    if (!del.ok()) return del.status();
-    return Op::Delete(del->range, del->options);
+    KEELSON_TRY_VALUE(flags, ParseFlags(DeleteFlags(), words));
+    KEELSON_TRY_VALUE(del, ReadDeleteArguments(flags));
+    return Op::Delete(del.range, del.options);
   }
   return absl::InvalidArgumentError(
       absl::StrCat("\"", verb, "\" is not an operation; give get, put or del"));
@@ -113,38 +108,32 @@ absl::StatusOr<Compare> ParseCompare(std::string_view line) {
   if (open == std::string_view::npos) {
     return absl::InvalidArgumentError("a comparison looks like: mod(\"key\") > \"0\"");
   }
-  const auto target = ParseTarget(Stripped(line.substr(0, open)));
-  if (!target.ok()) return target.status();
+  KEELSON_TRY_VALUE(target, ParseTarget(Stripped(line.substr(0, open))));
   std::string_view rest = Stripped(line.substr(open + 1));
-  const auto key = TakeQuoted(rest);
-  if (!key.ok()) return key.status();
+  KEELSON_TRY_VALUE(key, TakeQuoted(rest));
   rest = Stripped(rest);
   if (rest.empty() || rest[0] != ')') {
     return absl::InvalidArgumentError("no ) after the key");
   }
   rest = Stripped(rest.substr(1));
-  const auto relation = TakeRelation(rest);
-  if (!relation.ok()) return relation.status();
+  KEELSON_TRY_VALUE(relation, TakeRelation(rest));
   rest = Stripped(rest);
-  const auto operand = TakeQuoted(rest);
-  if (!operand.ok()) return operand.status();
+  KEELSON_TRY_VALUE(operand, TakeQuoted(rest));
   if (!Stripped(rest).empty()) {
     return absl::InvalidArgumentError(
         absl::StrCat("unexpected text after the value: ", View(rest)));
   }
-  if (*target == Target::kValue) return Compare::Make(*target, *key, *relation, *operand);
-  const auto number = ParseOperand(*target, *operand);
-  if (!number.ok()) return number.status();
-  return Compare::Make(*target, *key, *relation, *number);
+  if (target == Target::kValue) return Compare::Make(target, key, relation, operand);
+  KEELSON_TRY_VALUE(number, ParseOperand(target, operand));
+  return Compare::Make(target, key, relation, number);
 }
 
 absl::StatusOr<Op> ParseOp(std::string_view line) {
-  auto words = SplitWords(line);
-  if (!words.ok()) return words.status();
-  if (words->empty()) return absl::InvalidArgumentError("no operation");
-  const std::string verb = words->front();
-  words->erase(words->begin());
-  return OpFromWords(verb, *std::move(words));
+  KEELSON_TRY_VALUE(words, SplitWords(line));
+  if (words.empty()) return absl::InvalidArgumentError("no operation");
+  const std::string verb = words.front();
+  words.erase(words.begin());
+  return OpFromWords(verb, std::move(words));
 }
 
 absl::StatusOr<client::Txn> ReadTxn(std::istream& in, std::ostream* prompts) {

@@ -15,9 +15,8 @@ ExitCode RunWatch(Invocation& invocation) {
     return invocation.Misused("watch needs a key, or -i\nTry: kvctl help watch");
   }
   const auto output = std::make_shared<WatchOutput>(invocation);
-  const auto watching = Watching::Open(invocation, invocation.flags(), output);
-  if (!watching.ok()) return invocation.Misused(std::string(watching.status().message()));
-  return (*watching)->Follow();
+  KVCTL_PARSE_VALUE(invocation, watching, Watching::Open(invocation, invocation.flags(), output));
+  return watching->Follow();
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "kvctl/keys/kv_arguments.h"
 #include "kvctl/locks/program.h"
 #include "kvctl/output/text.h"
@@ -16,10 +17,9 @@ absl::StatusOr<std::vector<client::WatchTarget>> ReadTargets(const ParsedFlags& 
   const bool prefix = flags.Bool("prefix");
   const int64_t revision = flags.Int("rev");
   const bool glob = flags.Bool("glob");
-  const auto first =
-      glob ? ReadPattern(flags) : ReadRange(flags.arguments(), prefix, /*from_key=*/false);
-  if (!first.ok()) return first.status();
-  std::vector<client::WatchTarget> targets = {{.range = *first, .start_revision = revision}};
+  KEELSON_TRY_VALUE(
+      first, glob ? ReadPattern(flags) : ReadRange(flags.arguments(), prefix, /*from_key=*/false));
+  std::vector<client::WatchTarget> targets = {{.range = first, .start_revision = revision}};
   for (const std::string& key : flags.List("also")) {
     targets.push_back({.range = glob     ? client::KeyRange::Glob(key)
                                 : prefix ? client::KeyRange::Prefix(key)
@@ -106,17 +106,15 @@ void WatchOutput::Interrupted(const absl::Status& status) {
 absl::StatusOr<std::unique_ptr<Watching>> Watching::Open(const Invocation& invocation,
                                                          ParsedFlags flags,
                                                          std::shared_ptr<WatchOutput> output) {
-  auto program = flags.TakeProgram();
-  if (!program.ok()) return program.status();
+  KEELSON_TRY_VALUE(program, flags.TakeProgram());
   if (flags.arguments().empty() || flags.arguments().size() > 2) {
     return absl::InvalidArgumentError("watch takes a key and a range end");
   }
-  auto targets = ReadTargets(flags);
-  if (!targets.ok()) return targets.status();
-  const client::KeyRange first = targets->front().range;
+  KEELSON_TRY_VALUE(targets, ReadTargets(flags));
+  const client::KeyRange first = targets.front().range;
   // The output outlives the watcher, which the client's thread may be telling of an interruption.
   std::unique_ptr<Watching> watching(new Watching(
-      output, invocation.client().Watch(*std::move(targets),
+      output, invocation.client().Watch(std::move(targets),
                                         {.prev_kv = flags.Bool("prev-kv"),
                                          .progress_notify = flags.Bool("progress-notify"),
                                          .on_interrupted = [output](const absl::Status& status) {
@@ -125,7 +123,7 @@ absl::StatusOr<std::unique_ptr<Watching>> Watching::Open(const Invocation& invoc
   watching->patience_ = invocation.flags().Duration("command-timeout");
   watching->first_ = first;
   watching->wanted_ = flags.Int("events");
-  watching->program_ = *std::move(program);
+  watching->program_ = std::move(program);
   return watching;
 }
 

@@ -21,22 +21,21 @@ using ShowZnode =
     absl::FunctionRef<absl::StatusOr<Answer>(const std::string& path, const ZnodeAt& node)>;
 
 ExitCode WithZnode(Invocation& invocation, ShowZnode show) {
-  const auto path = ReadZnodePath(invocation.arguments().empty() ? "/" : invocation.arguments()[0]);
-  if (!path.ok()) return invocation.Misused(std::string(path.status().message()));
-  const auto node = GetZnode(invocation.client().kv(), *path);
-  if (!node.ok()) return invocation.Report(node.status());
-  if (!node->has_value()) {
+  KVCTL_PARSE_VALUE(
+      invocation, path,
+      ReadZnodePath(invocation.arguments().empty() ? "/" : invocation.arguments()[0]));
+  KVCTL_TRY_VALUE(invocation, node, GetZnode(invocation.client().kv(), path));
+  if (!node.has_value()) {
     const auto root = GetZnode(invocation.client().kv(), "/");
-    invocation.err() << "kvctl: there is no znode " << Quoted(*path)
+    invocation.err() << "kvctl: there is no znode " << Quoted(path)
                      << (root.ok() && !root->has_value()
                              ? "; the tree is created when the first client connects to "
                                "--listen-zookeeper-urls\n"
                              : "\n");
     return kNotFound;
   }
-  const absl::StatusOr<Answer> answer = show(*path, **node);
-  if (!answer.ok()) return invocation.Report(answer.status());
-  invocation.writer().Show(*answer);
+  KVCTL_TRY_VALUE(invocation, answer, show(path, *node));
+  invocation.writer().Show(answer);
   return kOk;
 }
 
@@ -167,22 +166,19 @@ client::KeyRange RecordsToWatch(const std::string& path, bool recursive) {
 
 ExitCode RunZkWatch(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  const auto path = ReadZnodePath(invocation.arguments()[0]);
-  if (!path.ok()) return invocation.Misused(std::string(path.status().message()));
+  KVCTL_PARSE_VALUE(invocation, path, ReadZnodePath(invocation.arguments()[0]));
   const bool recursive = flags.Bool("recursive");
   const auto watcher = invocation.client().Watch(
-      {client::WatchTarget{RecordsToWatch(*path, recursive), flags.Int("rev")}}, {.prev_kv = true});
+      {client::WatchTarget{RecordsToWatch(path, recursive), flags.Int("rev")}}, {.prev_kv = true});
   const auto ready = watcher->WaitReady(flags.Duration("command-timeout"));
   if (!ready.ok())
     return invocation.Report(client::WithOutcome(ready.status(), client::Outcome::kFailed));
   for (int64_t shown = 0; invocation.out().good();) {
-    const auto batch = watcher->Next();
-    if (!batch.ok()) return invocation.Report(batch.status());
-    for (const client::WatchEvent& event : batch->events) {
-      const auto answer = DescribeZnodeChange(event, *path, recursive);
-      if (!answer.ok()) return invocation.Report(answer.status());
-      if (!answer->has_value()) continue;
-      invocation.writer().Show(**answer);
+    KVCTL_TRY_VALUE(invocation, batch, watcher->Next());
+    for (const client::WatchEvent& event : batch.events) {
+      KVCTL_TRY_VALUE(invocation, answer, DescribeZnodeChange(event, path, recursive));
+      if (!answer.has_value()) continue;
+      invocation.writer().Show(*answer);
       invocation.out().flush();
       if (++shown == flags.Int("events")) return kOk;
     }

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
+#include "base/try.h"
 #include "client/keelson/recipes/election.h"
 #include "client/keelson/recipes/fence.h"
 #include "client/keelson/recipes/lease_session.h"
@@ -43,15 +44,15 @@ class Ending {
   absl::StatusOr<int> Run(const std::vector<std::string>& words,
                           const std::vector<std::string>& variables) {
     // If kvctl dies, the last renewal was at most a third of the TTL ago.
-    auto started = Program::Start(
-        words, {.variables = variables, .end_leftovers = true, .patience = ttl_ / 2});
-    if (!started.ok()) return started.status();
+    KEELSON_TRY_VALUE(
+        started, Program::Start(
+                     words, {.variables = variables, .end_leftovers = true, .patience = ttl_ / 2}));
     {
       const std::lock_guard lock(mutex_);
-      program_ = started->get();
+      program_ = started.get();
       if (over_.IsSet()) program_->End(patience_);
     }
-    const int code = (*started)->Wait();
+    const int code = started->Wait();
     const std::lock_guard lock(mutex_);
     program_ = nullptr;
     return code;
@@ -120,13 +121,13 @@ ExitCode WithSession(Invocation& invocation, const std::vector<std::string>& pro
   if (ttl <= 0) return invocation.Misused("--ttl: give a number of seconds");
   Ending ending(absl::Seconds(ttl));
   const Stop::Listener listener(invocation.stop(), [&ending] { ending.Stop(); });
-  auto session = LeaseSession::Start(invocation.client(),
-                                     {.ttl = ttl, .on_lost = [&ending] { ending.Lose(); }});
-  if (!session.ok()) return invocation.Report(session.status());
-  Claiming claiming{invocation, ending, **session, program};
+  KVCTL_TRY_VALUE(invocation, session,
+                  LeaseSession::Start(invocation.client(),
+                                      {.ttl = ttl, .on_lost = [&ending] { ending.Lose(); }}));
+  Claiming claiming{invocation, ending, *session, program};
   const ExitCode code = run(claiming);
-  const absl::Status closed = (*session)->Lost().ok() ? (*session)->Close() : absl::OkStatus();
-  session->reset();
+  const absl::Status closed = session->Lost().ok() ? session->Close() : absl::OkStatus();
+  session.reset();
   if (closed.ok()) return code;
   invocation.err() << "kvctl: the lease could not be revoked, and expires in " << ttl
                    << " s: " << std::string(closed.message()) << "\n";
@@ -173,16 +174,15 @@ ExitCode HoldLock(Claiming& claiming) {
 }
 
 ExitCode RunLock(Invocation& invocation) {
-  auto program = invocation.TakeProgram();
-  if (!program.ok()) return invocation.Misused(std::string(program.status().message()));
+  KVCTL_PARSE_VALUE(invocation, program, invocation.TakeProgram());
   const std::vector<std::string>& arguments = invocation.arguments();
-  if (program->empty()) {
+  if (program.empty()) {
     // etcdctl's way: without a --, where no word of the program looks like a flag.
-    program->assign(arguments.begin() + 1, arguments.end());
+    program.assign(arguments.begin() + 1, arguments.end());
   } else if (arguments.size() != 1) {
     return invocation.Misused("lock takes one name, and a program after --");
   }
-  return WithSession(invocation, *program, HoldLock);
+  return WithSession(invocation, program, HoldLock);
 }
 
 void ShowLeader(Invocation& invocation, const std::string& key,
@@ -226,15 +226,14 @@ ExitCode Listen(Invocation& invocation) {
 }
 
 ExitCode RunElect(Invocation& invocation) {
-  const auto program = invocation.TakeProgram();
-  if (!program.ok()) return invocation.Misused(std::string(program.status().message()));
+  KVCTL_PARSE_VALUE(invocation, program, invocation.TakeProgram());
   const bool listens = invocation.flags().Bool("listen");
   if (invocation.arguments().size() != (listens ? 1 : 2)) {
     return invocation.Misused(
         listens ? "elect --listen takes one name"
                 : "elect takes the name of the election and this candidate's value");
   }
-  return listens ? Listen(invocation) : WithSession(invocation, *program, HoldOffice);
+  return listens ? Listen(invocation) : WithSession(invocation, program, HoldOffice);
 }
 
 std::vector<FlagSpec> ClaimFlags() {

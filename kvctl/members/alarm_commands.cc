@@ -5,22 +5,19 @@ namespace keelson::kvctl {
 namespace {
 
 ExitCode RunAlarmList(Invocation& invocation) {
-  const auto result = invocation.client().maintenance().Alarms();
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().Alarms(*result);
+  KVCTL_TRY_VALUE(invocation, result, invocation.client().maintenance().Alarms());
+  invocation.writer().Alarms(result);
   return kOk;
 }
 
 ExitCode RunAlarmDisarm(Invocation& invocation) {
   const client::Maintenance maintenance = invocation.client().maintenance();
-  const auto raised = maintenance.Alarms();
-  if (!raised.ok()) return invocation.Report(raised.status());
-  client::AlarmResult disarmed{.header = raised->header};
-  for (const client::Alarm& alarm : raised->alarms) {
-    const auto result = maintenance.Disarm(alarm);
-    if (!result.ok()) return invocation.Report(result.status());
-    disarmed.header = result->header;
-    disarmed.alarms.insert(disarmed.alarms.end(), result->alarms.begin(), result->alarms.end());
+  KVCTL_TRY_VALUE(invocation, raised, maintenance.Alarms());
+  client::AlarmResult disarmed{.header = raised.header};
+  for (const client::Alarm& alarm : raised.alarms) {
+    KVCTL_TRY_VALUE(invocation, result, maintenance.Disarm(alarm));
+    disarmed.header = result.header;
+    disarmed.alarms.insert(disarmed.alarms.end(), result.alarms.begin(), result.alarms.end());
   }
   invocation.writer().Alarms(disarmed);
   return kOk;

@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "kvctl/members/load.h"
 
 namespace keelson::kvctl {
@@ -41,8 +42,7 @@ FlagSpec AutoDefragFlag() {
 
 absl::Status Defragment(const Invocation& invocation) {
   for (const std::string& endpoint : invocation.endpoints()) {
-    const absl::Status status = invocation.client().maintenance().Defragment(endpoint);
-    if (!status.ok()) return status;
+    KEELSON_TRY(invocation.client().maintenance().Defragment(endpoint));
   }
   return absl::OkStatus();
 }
@@ -53,11 +53,11 @@ ExitCode ToldOfStop(const Invocation& invocation) {
 }
 
 std::optional<ExitCode> RefuseUsedPrefix(const Invocation& invocation, const std::string& prefix) {
-  const auto present =
-      invocation.client().kv().Get(client::KeyRange::Prefix(prefix), {.count_only = true});
-  if (!present.ok()) return invocation.Report(present.status());
-  if (present->count == 0) return std::nullopt;
-  invocation.err() << "kvctl: there are " << present->count << " keys below " << prefix
+  KVCTL_TRY_VALUE(
+      invocation, present,
+      invocation.client().kv().Get(client::KeyRange::Prefix(prefix), {.count_only = true}));
+  if (present.count == 0) return std::nullopt;
+  invocation.err() << "kvctl: there are " << present.count << " keys below " << prefix
                    << "; they would be deleted. Delete them, or give another --prefix.\n";
   return kFailed;
 }
@@ -67,14 +67,13 @@ absl::Status CleanUp(const Invocation& invocation, const std::string& prefix, in
   constexpr int64_t kAtATime = 10'000;
   const client::Kv kv = invocation.client().kv();
   for (int64_t begin = 0; begin + kAtATime < puts; begin += kAtATime) {
-    const auto some = kv.Delete(
-        client::KeyRange::Between(LoadKey(prefix, begin), LoadKey(prefix, begin + kAtATime)));
-    if (!some.ok()) return some.status();
+    KEELSON_TRY(kv.Delete(client::KeyRange::Between(LoadKey(prefix, begin),
+                                                    LoadKey(prefix, begin + kAtATime)))
+                    .status());
   }
-  const auto rest = kv.Delete(client::KeyRange::Prefix(prefix));
-  if (!rest.ok()) return rest.status();
+  KEELSON_TRY_VALUE(rest, kv.Delete(client::KeyRange::Prefix(prefix)));
   if (!invocation.flags().Bool("auto-compact")) return absl::OkStatus();
-  return kv.Compact(rest->header.revision).status();
+  return kv.Compact(rest.header.revision).status();
 }
 
 ExitCode ShowVerdicts(const Invocation& invocation, const std::vector<Verdict>& verdicts,

@@ -4,6 +4,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "base/json_value.h"
+#include "base/try.h"
 #include "base/worker_pool.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/http_get.h"
@@ -22,10 +23,9 @@ FlagSpec ClusterFlag() {
 // Which endpoints are meant: those named, or with --cluster those of all members.
 absl::StatusOr<std::vector<std::string>> Endpoints(Invocation& invocation) {
   if (!invocation.flags().Bool("cluster")) return invocation.endpoints();
-  const auto members = invocation.client().cluster().List({.linearizable = false});
-  if (!members.ok()) return members.status();
+  KEELSON_TRY_VALUE(members, invocation.client().cluster().List({.linearizable = false}));
   std::vector<std::string> endpoints;
-  for (const client::Member& member : members->members) {
+  for (const client::Member& member : members.members) {
     endpoints.insert(endpoints.end(), member.client_urls.begin(), member.client_urls.end());
   }
   return endpoints;
@@ -58,15 +58,14 @@ ExitCode AskEach(Invocation& invocation, const std::vector<std::string>& endpoin
 }
 
 ExitCode RunStatus(Invocation& invocation) {
-  const auto endpoints = Endpoints(invocation);
-  if (!endpoints.ok()) return invocation.Report(endpoints.status());
+  KVCTL_TRY_VALUE(invocation, endpoints, Endpoints(invocation));
   using Answer = absl::StatusOr<client::MemberStatus>;
-  const auto answers = AskTogether<Answer>(*endpoints, [&](const std::string& endpoint) {
+  const auto answers = AskTogether<Answer>(endpoints, [&](const std::string& endpoint) {
     return invocation.client().maintenance().Status(endpoint);
   });
   std::vector<EndpointStatus> statuses;
   size_t next = 0;
-  const ExitCode code = AskEach(invocation, *endpoints, [&](const std::string& endpoint) {
+  const ExitCode code = AskEach(invocation, endpoints, [&](const std::string& endpoint) {
     const Answer& status = answers[next++];
     if (status.ok()) statuses.push_back({.endpoint = endpoint, .status = *status});
     return status.status();
@@ -76,11 +75,10 @@ ExitCode RunStatus(Invocation& invocation) {
 }
 
 ExitCode RunHashKv(Invocation& invocation) {
-  const auto endpoints = Endpoints(invocation);
-  if (!endpoints.ok()) return invocation.Report(endpoints.status());
+  KVCTL_TRY_VALUE(invocation, endpoints, Endpoints(invocation));
   const int64_t revision = invocation.flags().Int("rev");
   std::vector<EndpointHash> hashes;
-  const ExitCode code = AskEach(invocation, *endpoints, [&](const std::string& endpoint) {
+  const ExitCode code = AskEach(invocation, endpoints, [&](const std::string& endpoint) {
     const auto hash = invocation.client().maintenance().HashKv(endpoint, revision);
     if (hash.ok()) hashes.push_back({.endpoint = endpoint, .hash = *hash});
     return hash.status();
@@ -90,10 +88,9 @@ ExitCode RunHashKv(Invocation& invocation) {
 }
 
 ExitCode RunDefrag(Invocation& invocation) {
-  const auto endpoints = Endpoints(invocation);
-  if (!endpoints.ok()) return invocation.Report(endpoints.status());
+  KVCTL_TRY_VALUE(invocation, endpoints, Endpoints(invocation));
   std::vector<EndpointDefrag> reports;
-  const ExitCode code = AskEach(invocation, *endpoints, [&](const std::string& endpoint) {
+  const ExitCode code = AskEach(invocation, endpoints, [&](const std::string& endpoint) {
     const absl::Status status = invocation.client().maintenance().Defragment(endpoint);
     reports.push_back({.endpoint = endpoint, .error = std::string(status.message())});
     return status;
@@ -127,10 +124,9 @@ client::MemberHealth HealthOf(const Invocation& invocation, const std::string& e
 }
 
 ExitCode RunHealth(Invocation& invocation) {
-  const auto endpoints = Endpoints(invocation);
-  if (!endpoints.ok()) return invocation.Report(endpoints.status());
+  KVCTL_TRY_VALUE(invocation, endpoints, Endpoints(invocation));
   const auto reports = AskTogether<client::MemberHealth>(
-      *endpoints, [&](const std::string& endpoint) { return HealthOf(invocation, endpoint); });
+      endpoints, [&](const std::string& endpoint) { return HealthOf(invocation, endpoint); });
   invocation.writer().EndpointHealth(reports);
   const bool all = std::all_of(reports.begin(), reports.end(),
                                [](const client::MemberHealth& report) { return report.healthy; });

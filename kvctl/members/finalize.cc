@@ -44,20 +44,18 @@ ExitCode ShowFormatVersion(Invocation& invocation, const client::UpgradeStatus& 
 
 ExitCode RunFinalize(Invocation& invocation) {
   const client::Upgrade upgrade(invocation.client().kv().core());
-  const auto before = upgrade.Status();
-  if (!before.ok()) return invocation.Report(before.status());
-  if (before->finalized())
-    return ShowFormatVersion(invocation, *before, "There is no upgrade to finalize.");
-  if (const auto obstacle = FindObstacle(invocation, *before)) {
+  KVCTL_TRY_VALUE(invocation, before, upgrade.Status());
+  if (before.finalized())
+    return ShowFormatVersion(invocation, before, "There is no upgrade to finalize.");
+  if (const auto obstacle = FindObstacle(invocation, before)) {
     return invocation.Report(client::WithOutcome(
         absl::FailedPreconditionError("the upgrade was not finalized, because " + *obstacle),
         client::Outcome::kFailed));
   }
   if (invocation.flags().Bool("dry-run"))
-    return ShowFormatVersion(invocation, *before, "The upgrade can be finalized.");
-  const auto after = upgrade.Finalize();
-  if (!after.ok()) return invocation.Report(after.status());
-  return ShowFormatVersion(invocation, *after, "The upgrade is finalized.");
+    return ShowFormatVersion(invocation, before, "The upgrade can be finalized.");
+  KVCTL_TRY_VALUE(invocation, after, upgrade.Finalize());
+  return ShowFormatVersion(invocation, after, "The upgrade is finalized.");
 }
 
 std::optional<Finding> FindHeldUpgrade(const client::Client& client) {

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/members/member_names.h"
@@ -15,9 +16,9 @@ namespace {
 ExitCode RunMemberList(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
   const bool serializable = flags.Bool("serializable") || flags.String("consistency") == "s";
-  const auto result = invocation.client().cluster().List({.linearizable = !serializable});
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().MemberList(*result);
+  KVCTL_TRY_VALUE(invocation, result,
+                  invocation.client().cluster().List({.linearizable = !serializable}));
+  invocation.writer().MemberList(result);
   return kOk;
 }
 
@@ -52,9 +53,8 @@ absl::StatusOr<Leader> FindLeader(Invocation& invocation) {
     if (status->leader != 0) id = status->leader;
   }
   if (id == 0) return failure;
-  const auto members = invocation.client().cluster().List({.linearizable = false});
-  if (!members.ok()) return members.status();
-  for (const client::Member& member : members->members) {
+  KEELSON_TRY_VALUE(members, invocation.client().cluster().List({.linearizable = false}));
+  for (const client::Member& member : members.members) {
     if (member.id != id || member.client_urls.empty()) continue;
     return Leader{.id = id, .endpoint = member.client_urls.front()};
   }
@@ -65,14 +65,10 @@ absl::StatusOr<Leader> FindLeader(Invocation& invocation) {
 }
 
 ExitCode RunMoveLeader(Invocation& invocation) {
-  const auto target = FindMember(invocation, invocation.arguments()[0]);
-  if (!target.ok()) return invocation.Report(target.status());
-  const auto leader = FindLeader(invocation);
-  if (!leader.ok()) return invocation.Report(leader.status());
-  const absl::Status moved =
-      invocation.client().maintenance().MoveLeader(leader->endpoint, target->id);
-  if (!moved.ok()) return invocation.Report(moved);
-  invocation.writer().MoveLeader(leader->id, target->id);
+  KVCTL_TRY_VALUE(invocation, target, FindMember(invocation, invocation.arguments()[0]));
+  KVCTL_TRY_VALUE(invocation, leader, FindLeader(invocation));
+  KVCTL_TRY(invocation, invocation.client().maintenance().MoveLeader(leader.endpoint, target.id));
+  invocation.writer().MoveLeader(leader.id, target.id);
   return kOk;
 }
 
@@ -98,11 +94,11 @@ ExitCode RunMemberAdd(Invocation& invocation) {
                      << " runs and has caught up; with --learner they continue\n";
     if (!Agreed(invocation, "Add it as a voter?")) return NothingDone(invocation);
   }
-  const auto result = invocation.client().cluster().Add(urls, {.learner = learner});
-  if (!result.ok()) return invocation.Report(result.status());
-  invocation.writer().MemberAdded({.name = name, .result = *result});
+  KVCTL_TRY_VALUE(invocation, result,
+                  invocation.client().cluster().Add(urls, {.learner = learner}));
+  invocation.writer().MemberAdded({.name = name, .result = result});
   invocation.out().flush();
-  PrintProtocolFlags({.id = result->member.id, .name = name, .peer_urls = urls}, invocation);
+  PrintProtocolFlags({.id = result.member.id, .name = name, .peer_urls = urls}, invocation);
   return kOk;
 }
 
@@ -114,13 +110,12 @@ ExitCode Tell(Invocation& invocation, MemberVerb verb, uint64_t id,
 }
 
 ExitCode RunMemberRemove(Invocation& invocation) {
-  const auto member = FindMember(invocation, invocation.arguments()[0]);
-  if (!member.ok()) return invocation.Report(member.status());
-  if (!Agreed(invocation, absl::StrCat("Remove ", NameAndId(*member), " for good?"))) {
+  KVCTL_TRY_VALUE(invocation, member, FindMember(invocation, invocation.arguments()[0]));
+  if (!Agreed(invocation, absl::StrCat("Remove ", NameAndId(member), " for good?"))) {
     return NothingDone(invocation);
   }
-  return Tell(invocation, MemberVerb::kRemoved, member->id,
-              invocation.client().cluster().Remove(member->id));
+  return Tell(invocation, MemberVerb::kRemoved, member.id,
+              invocation.client().cluster().Remove(member.id));
 }
 
 ExitCode RunMemberUpdate(Invocation& invocation) {
@@ -128,17 +123,15 @@ ExitCode RunMemberUpdate(Invocation& invocation) {
   if (urls.empty())
     return invocation.Misused(
         "--peer-urls is required; it is the address at which other members reach this one");
-  const auto member = FindMember(invocation, invocation.arguments()[0]);
-  if (!member.ok()) return invocation.Report(member.status());
-  return Tell(invocation, MemberVerb::kUpdated, member->id,
-              invocation.client().cluster().Update(member->id, urls));
+  KVCTL_TRY_VALUE(invocation, member, FindMember(invocation, invocation.arguments()[0]));
+  return Tell(invocation, MemberVerb::kUpdated, member.id,
+              invocation.client().cluster().Update(member.id, urls));
 }
 
 ExitCode RunMemberPromote(Invocation& invocation) {
-  const auto member = FindMember(invocation, invocation.arguments()[0]);
-  if (!member.ok()) return invocation.Report(member.status());
-  return Tell(invocation, MemberVerb::kPromoted, member->id,
-              invocation.client().cluster().Promote(member->id));
+  KVCTL_TRY_VALUE(invocation, member, FindMember(invocation, invocation.arguments()[0]));
+  return Tell(invocation, MemberVerb::kPromoted, member.id,
+              invocation.client().cluster().Promote(member.id));
 }
 
 FlagSpec YesFlag() {

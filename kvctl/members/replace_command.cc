@@ -12,6 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "base/json.h"
+#include "base/try.h"
 #include "cluster/setup/protocols.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/members/member_names.h"
@@ -93,18 +94,16 @@ class Replacement {
                    .client_urls = SplitAddresses(invocation.flags().List("client-urls"))} {}
 
   absl::Status Run() {
-    auto listed = cluster().List();
-    if (!listed.ok()) return listed.status();
-    members_ = std::move(listed->members);
-    if (auto status = Plan(); !status.ok()) return status;
+    KEELSON_TRY_VALUE(listed, cluster().List());
+    members_ = std::move(listed.members);
+    KEELSON_TRY(Plan());
     if (lost_) {
-      if (auto status = Remove(); !status.ok()) return status;
+      KEELSON_TRY(Remove());
     }
     if (successor_.id == 0) {
-      auto added = cluster().Add(successor_.peer_urls, {.learner = true});
-      if (!added.ok()) return added.status();
-      successor_.id = added->member.id;
-      members_ = std::move(added->members);
+      KEELSON_TRY_VALUE(added, cluster().Add(successor_.peer_urls, {.learner = true}));
+      successor_.id = added.member.id;
+      members_ = std::move(added.members);
     }
     Print();
     return invocation_.flags().Bool("no-wait") ? absl::OkStatus() : Promote();

@@ -125,9 +125,8 @@ ExitCode RunAmbassador(Invocation& invocation) {
   Session session(invocation);
   std::vector<Forwarding> forwardings;
   for (const std::string& text : invocation.arguments()) {
-    auto parsed = ParseForwarding(text);
-    if (!parsed.ok()) return Misused(invocation, parsed.status());
-    forwardings.push_back(*std::move(parsed));
+    KVCTL_PARSE_VALUE(invocation, parsed, ParseForwarding(text));
+    forwardings.push_back(std::move(parsed));
   }
   LiveSources sources(invocation, {{}, registry::WatchedKeys::Registry::kWith});
   if (const absl::Status started = sources.Start(); !started.ok()) return sources.Conclude(started);

@@ -50,18 +50,17 @@ std::map<std::string, NetworkFacts> NetworksIn(const model::ClusterView& view) {
 
 ExitCode RunNetworkLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   Answer answer{.columns = {"NETWORK", "SERVICES", "OTHER CONTAINERS"}};
   JsonArray array;
-  for (const auto& [name, network] : NetworksIn(*view)) {
+  for (const auto& [name, network] : NetworksIn(view)) {
     std::vector<std::string> texts;
     JsonValue guests = JsonValue::Array();
     for (const auto& [host, guest] : network.guests) {
       const bool is_renamed = !guest.names.empty() && guest.names != std::vector{guest.container};
       texts.push_back(absl::StrCat(guest.container,
                                    is_renamed ? " as " + absl::StrJoin(guest.names, "/") : "", " (",
-                                   host, ", ", view->IsLive(host) ? guest.address : "lost", ")"));
+                                   host, ", ", view.IsLive(host) ? guest.address : "lost", ")"));
       guests.items.emplace_back(model::Encode(guest)).Set("host", JsonValue::Text(host));
     }
     answer.rows.push_back(

@@ -76,13 +76,12 @@ absl::Status StayRegistered(Invocation& invocation, const ServiceInstance& insta
 }
 
 ExitCode RunRegister(Invocation& invocation) {
-  const auto instance = ReadInstance(invocation);
-  if (!instance.ok()) return Misused(invocation, instance.status());
+  KVCTL_PARSE_VALUE(invocation, instance, ReadInstance(invocation));
   const std::string message =
-      absl::StrCat("The instance ", *instance->id, " of ", instance->service, " is registered.");
+      absl::StrCat("The instance ", *instance.id, " of ", instance.service, " is registered.");
   const bool stays = invocation.flags().Given("ttl");
-  const absl::Status status = stays ? StayRegistered(invocation, *instance, message)
-                                    : RegisterService(invocation.client().kv(), *instance);
+  const absl::Status status = stays ? StayRegistered(invocation, instance, message)
+                                    : RegisterService(invocation.client().kv(), instance);
   if (absl::IsInvalidArgument(status)) return Misused(invocation, status);
   return stays && status.ok() ? kOk : ShowOutcome(invocation, status, message);
 }

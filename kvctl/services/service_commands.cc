@@ -25,11 +25,10 @@ std::string HealthText(const Instance& instance) {
 
 ExitCode RunServiceLs(Invocation& invocation) {
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
   Answer answer{.columns = {"SERVICE", "HEALTHY", "SOURCE", "TAGS"}};
   JsonArray array;
-  for (const auto& [service, instances] : registry::CatalogOf(*view)) {
+  for (const auto& [service, instances] : registry::CatalogOf(view)) {
     std::set<std::string> sources, tags;
     int64_t healthy = 0;
     for (const Instance& one : instances) {
@@ -50,7 +49,7 @@ ExitCode RunServiceLs(Invocation& invocation) {
   }
   answer.json = JsonObject().Raw("services", array.Done()).Done();
   invocation.writer().Show(answer);
-  for (const auto& [key, report] : view->records().Of<model::ForeignReport>()) {
+  for (const auto& [key, report] : view.records().Of<model::ForeignReport>()) {
     for (const std::string& problem : report.problems)
       invocation.err() << key.scope << ": " << EscapeMessage(problem) << "\n";
   }
@@ -59,16 +58,14 @@ ExitCode RunServiceLs(Invocation& invocation) {
 }
 
 ExitCode RunServiceInspect(Invocation& invocation) {
-  const auto selector = registry::Selector::Parse(invocation.arguments()[0]);
-  if (!selector.ok()) return Misused(invocation, selector.status());
+  KVCTL_PARSE_VALUE(invocation, selector, registry::Selector::Parse(invocation.arguments()[0]));
   const Session session(invocation);
-  const auto view = control::ReadCluster(session.context()).Get();
-  if (!view.ok()) return invocation.Report(view.status());
-  registry::Catalog catalog = registry::CatalogOf(*view);
+  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  registry::Catalog catalog = registry::CatalogOf(view);
   Answer answer{.columns = {"ID", "ADDRESS", "PUBLISHED", "HOST", "TAGS", "META", "HEALTH"},
-                .json = InstancesJson(catalog, *selector)};
-  for (const Instance& one : catalog[selector->service]) {
-    if (!selector->Matches(one)) continue;
+                .json = InstancesJson(catalog, selector)};
+  for (const Instance& one : catalog[selector.service]) {
+    if (!selector.Matches(one)) continue;
     answer.rows.push_back(
         {one.id, one.address.ToString(), one.published ? one.published->ToString() : "-",
          one.host.value_or("-"), absl::StrJoin(one.tags, ", "),
@@ -109,9 +106,8 @@ void ShowInstanceChanges(Invocation& invocation, const InstancesById& before,
 ExitCode RunServiceWatch(Invocation& invocation) {
   std::optional<registry::Selector> selector;
   if (!invocation.arguments().empty()) {
-    const auto parsed = registry::Selector::Parse(invocation.arguments()[0]);
-    if (!parsed.ok()) return Misused(invocation, parsed.status());
-    selector = *parsed;
+    KVCTL_PARSE_VALUE(invocation, parsed, registry::Selector::Parse(invocation.arguments()[0]));
+    selector = parsed;
   }
   LiveSources sources(invocation, {{}, registry::WatchedKeys::Registry::kWith});
   if (const absl::Status started = sources.Start(); !started.ok()) return sources.Conclude(started);
@@ -138,17 +134,17 @@ ExitCode RunServiceConfig(Invocation& invocation) {
     if (flags.Given(layout.name)) change.exports[layout.name] = flags.String(layout.name);
   }
   if (flags.Given("meta-variables")) change.meta_variables = flags.Bool("meta-variables");
-  const auto access =
-      change.exports.empty() ? client::AccessStatus() : invocation.client().access().Status();
-  if (!access.ok()) return invocation.Report(access.status());
+  KVCTL_TRY_VALUE(
+      invocation, access,
+      change.exports.empty() ? client::AccessStatus() : invocation.client().access().Status());
   const Session session(invocation);
-  const auto setting = control::ConfigureRegistry(session.context(), change, access->enabled).Get();
-  if (!setting.ok()) return invocation.Report(setting.status());
+  KVCTL_TRY_VALUE(invocation, setting,
+                  control::ConfigureRegistry(session.context(), change, access.enabled).Get());
   invocation.writer().Show(
-      {.plain = absl::StrCat("registrator: ", setting->registrator.value_or("off"),
-                             "\nskydns: ", setting->skydns.value_or("off"), "\nmeta-variables: ",
-                             setting->meta_variables ? "true" : "false", "\n"),
-       .json = model::EncodeText(*setting)});
+      {.plain = absl::StrCat("registrator: ", setting.registrator.value_or("off"),
+                             "\nskydns: ", setting.skydns.value_or("off"),
+                             "\nmeta-variables: ", setting.meta_variables ? "true" : "false", "\n"),
+       .json = model::EncodeText(setting)});
   return kOk;
 }
 

@@ -131,21 +131,19 @@ ExitCode KeepFile(Invocation& invocation, const registry::Template& source,
 
 ExitCode RunTemplate(Invocation& invocation) {
   using Registry = registry::WatchedKeys::Registry;
-  const auto source = ReadTemplate(invocation);
-  if (!source.ok()) return Misused(invocation, source.status());
+  KVCTL_PARSE_VALUE(invocation, source, ReadTemplate(invocation));
   const bool prints = invocation.arguments().size() == 1;
   for (const char* flag : {"check", "reload", "signal", "pid-file", "mode", "wait"}) {
     if (prints && invocation.flags().Given(flag))
       return invocation.Misused(absl::StrCat("--", flag, " needs a FILE to write"));
   }
-  const auto file = prints ? registry::LiveFile() : ReadLiveFile(invocation.flags());
-  if (!file.ok()) return Misused(invocation, file.status());
-  LiveSources sources(
-      invocation, {source->ranges, source->uses_registry ? Registry::kWith : Registry::kWithout});
-  if (const absl::Status started = sources.Start(); !started.ok())
-    return invocation.Report(started);
-  if (!prints) return KeepFile(invocation, *source, *file, sources);
-  const auto content = RenderFrom(*source, sources);
+  KVCTL_PARSE_VALUE(invocation, file,
+                    prints ? registry::LiveFile() : ReadLiveFile(invocation.flags()));
+  LiveSources sources(invocation,
+                      {source.ranges, source.uses_registry ? Registry::kWith : Registry::kWithout});
+  KVCTL_TRY(invocation, sources.Start());
+  if (!prints) return KeepFile(invocation, source, file, sources);
+  const auto content = RenderFrom(source, sources);
   if (!content.ok())
     return invocation.Report(client::WithOutcome(content.status(), client::Outcome::kFailed));
   invocation.out() << *content;

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "base/try.h"
 #include "kvctl/transfer/backup_directory.h"
 #include "kvctl/transfer/change_file.h"
 #include "kvctl/transfer/log_poller.h"
@@ -54,14 +55,13 @@ class NextBackup {
  private:
   absl::StatusOr<std::string> Download(const client::Maintenance& maintenance,
                                        const std::string& endpoint, const std::string& path) {
-    const auto file = SaveFile::Create(path);
-    if (!file.ok()) return file.status();
+    KEELSON_TRY_VALUE(file, SaveFile::Create(path));
     std::string last;  // the last part is the checksum
     absl::Status status = maintenance.Snapshot(endpoint, [&](std::string_view bytes, uint64_t) {
       last.assign(bytes);
-      return cancelled_.IsSet() ? absl::CancelledError("stopped") : (*file)->Append(bytes);
+      return cancelled_.IsSet() ? absl::CancelledError("stopped") : file->Append(bytes);
     });
-    if (status.ok()) status = (*file)->Commit();
+    if (status.ok()) status = file->Commit();
     if (!status.ok()) return status;
     return last;
   }
@@ -100,17 +100,15 @@ class BackupFollower {
     const bool downloaded = next_ != nullptr && next_->has_ended();
     const bool hashed = hash_ && hash_->IsReady();
     const ChangeFile* const file = next_ != nullptr ? next_->changes.get() : current_.get();
-    auto response = poller_.Poll(file != nullptr ? &file->cursor() : nullptr);
-    if (!response.ok()) return response.status();
-    if (response->result() != v1::ReadLogResponse::PAGE) {
-      BreakAt(response->result());
+    KEELSON_TRY_VALUE(response, poller_.Poll(file != nullptr ? &file->cursor() : nullptr));
+    if (response.result() != v1::ReadLogResponse::PAGE) {
+      BreakAt(response.result());
       return false;
     }
-    const v1::LogCursor cursor = response->page().next();
-    const bool is_complete = response->page().revision() != 0;
+    const v1::LogCursor cursor = response.page().next();
+    const bool is_complete = response.page().revision() != 0;
     if (file != nullptr) {
-      if (auto status = StorePage(response->mutable_page(), downloaded); !status.ok())
-        return status;
+      KEELSON_TRY(StorePage(response.mutable_page(), downloaded));
     }
     if (is_complete && downloaded) FinishFullBackup();
     if (is_complete && hashed) StoreHash();
@@ -150,7 +148,7 @@ class BackupFollower {
     if (page->entries_size() == 0 && !mark_is_due && !must_mark) return absl::OkStatus();
     v1::ChangeRecord record;
     record.mutable_page()->Swap(page);
-    if (auto status = AppendToCurrent(record); !status.ok()) return status;
+    KEELSON_TRY(AppendToCurrent(record));
     mark_due_ = now + kIdleMarkEvery;
     if (next_ == nullptr) return absl::OkStatus();
     absl::Status status = next_->changes->Append(record);

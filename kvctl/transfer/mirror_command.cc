@@ -15,6 +15,7 @@
 #include "absl/time/clock.h"
 #include "base/bounded_read.h"
 #include "base/json.h"
+#include "base/try.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
 #include "kvctl/keys/pages.h"
@@ -62,16 +63,15 @@ class Mirror {
     Pages pages(invocation_.client().kv(), client::KeyRange::Prefix(map_.prefix), {});
     uint64_t copied = 0;
     while (true) {
-      const auto page = pages.Next();
-      if (!page.ok()) return page.status();
-      if (page->empty()) break;
-      for (const client::KeyValue& pair : *page) {
-        if (auto status = putter_.Put(map_.Map(pair.key), pair.value); !status.ok()) return status;
+      KEELSON_TRY_VALUE(page, pages.Next());
+      if (page.empty()) break;
+      for (const client::KeyValue& pair : page) {
+        KEELSON_TRY(putter_.Put(map_.Map(pair.key), pair.value));
       }
-      copied += page->size();
+      copied += page.size();
       line_.Show(copied, static_cast<uint64_t>(pages.count()));
     }
-    if (auto status = putter_.Flush(); !status.ok()) return status;
+    KEELSON_TRY(putter_.Flush());
     return Reached(pages.revision(), /*now=*/true);
   }
 
@@ -82,13 +82,13 @@ class Mirror {
       auto batch = watcher.Next(absl::Milliseconds(250));
       if (absl::IsDeadlineExceeded(batch.status())) {
         // After a silence, not at once: older etcds answer too early while they read the past.
-        if (auto status = WriteState(/*now=*/false); !status.ok()) return status;
+        KEELSON_TRY(WriteState(/*now=*/false));
         watcher.RequestProgress();
         continue;
       }
       if (absl::IsCancelled(batch.status()) && stopped.IsSet()) break;
       if (!batch.ok()) return batch.status();
-      if (auto status = Apply(*batch); !status.ok()) return status;
+      KEELSON_TRY(Apply(*batch));
     }
     return absl::OkStatus();
   }
@@ -100,10 +100,9 @@ class Mirror {
     for (const client::WatchEvent& event : batch.events) {
       const std::string key = map_.Map(event.kv.key);
       const bool put = event.type == client::WatchEvent::Type::kPut;
-      const absl::Status status = put ? putter_.Put(key, event.kv.value) : putter_.Delete(key);
-      if (!status.ok()) return status;
+      KEELSON_TRY(put ? putter_.Put(key, event.kv.value) : putter_.Delete(key));
     }
-    if (auto status = putter_.Flush(); !status.ok()) return status;
+    KEELSON_TRY(putter_.Flush());
     line_.Show(static_cast<uint64_t>(putter_.done()), 0);
     // A mark of progress speaks for its own revision, events for the last of theirs.
     const int64_t reached =
@@ -119,12 +118,11 @@ class Mirror {
   absl::Status WriteState(bool now) {
     if (state_path_.empty() || written_ == revision_) return absl::OkStatus();
     if (!now && absl::Now() - written_at_ < kStateInterval) return absl::OkStatus();
-    auto file = SaveFile::Create(state_path_);
-    if (!file.ok()) return file.status();
-    if (auto s = (*file)->Append(absl::StrCat(revision_, "\n")); !s.ok()) return s;
+    KEELSON_TRY_VALUE(file, SaveFile::Create(state_path_));
+    KEELSON_TRY(file->Append(absl::StrCat(revision_, "\n")));
     written_ = revision_;
     written_at_ = absl::Now();
-    return (*file)->Commit();
+    return file->Commit();
   }
 
   Invocation& invocation_;
@@ -141,12 +139,10 @@ class Mirror {
 absl::Status CheckNotItself(Invocation& invocation, const client::Client& destination,
                             const KeyMap& map, int64_t& now) {
   const auto key = client::KeyRange::Prefix(map.prefix);
-  const auto here = invocation.client().kv().Get(key, {.count_only = true});
-  if (!here.ok()) return here.status();
-  const auto there = destination.kv().Get(key, {.count_only = true});
-  if (!there.ok()) return there.status();
-  now = here->header.revision;
-  const bool same = here->header.cluster_id == there->header.cluster_id;
+  KEELSON_TRY_VALUE(here, invocation.client().kv().Get(key, {.count_only = true}));
+  KEELSON_TRY_VALUE(there, destination.kv().Get(key, {.count_only = true}));
+  now = here.header.revision;
+  const bool same = here.header.cluster_id == there.header.cluster_id;
   if (!same || !absl::StartsWith(map.new_prefix, map.prefix)) return absl::OkStatus();
   return absl::InvalidArgumentError(
       "source and destination are the same cluster, so the copies would be mirrored again: give "
@@ -183,14 +179,13 @@ ExitCode RunMirror(Invocation& invocation) {
     const std::vector<std::string> some = absl::StrSplit(argument, ',', absl::SkipWhitespace());
     members.insert(members.end(), some.begin(), some.end());
   }
-  const auto destination = ConnectTo(invocation, members, "dest-");
-  if (!destination.ok()) return invocation.Misused(std::string(destination.status().message()));
+  KVCTL_PARSE_VALUE(invocation, destination, ConnectTo(invocation, members, "dest-"));
   absl::Status status;
   int64_t done = 0;
   int64_t revision = 0;
   {
-    Mirror mirror(invocation, **destination, *map);
-    status = Run(invocation, **destination, *map, mirror);
+    Mirror mirror(invocation, *destination, *map);
+    status = Run(invocation, *destination, *map, mirror);
     done = mirror.done();
     revision = mirror.revision();
   }

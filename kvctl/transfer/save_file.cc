@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/try.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -66,13 +67,11 @@ absl::StatusOr<std::unique_ptr<SaveFile>> SaveFile::Create(const std::string& na
   }
   const std::string path = Followed(name);
   // AtomicFile replaces the part. Its first writer would then rename an incomplete file.
-  if (const auto unused = LockForWriting(path + kPartSuffix); !unused.ok()) return unused.status();
-  auto regular = AtomicFile::Create(path, {.temporary_suffix = kPartSuffix});
-  if (!regular.ok()) return regular.status();
-  file->regular_ = *std::move(regular);
-  auto lock = LockForWriting(path + kPartSuffix);
-  if (!lock.ok()) return lock.status();
-  file->part_lock_ = *std::move(lock);
+  KEELSON_TRY(LockForWriting(path + kPartSuffix).status());
+  KEELSON_TRY_VALUE(regular, AtomicFile::Create(path, {.temporary_suffix = kPartSuffix}));
+  file->regular_ = std::move(regular);
+  KEELSON_TRY_VALUE(lock, LockForWriting(path + kPartSuffix));
+  file->part_lock_ = std::move(lock);
   return file;
 }
 

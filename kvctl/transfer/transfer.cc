@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "base/json_items.h"
+#include "base/try.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/limits.h"
 #include "kvctl/cli/password.h"
@@ -41,19 +42,16 @@ absl::StatusOr<client::KeyValue> ToPair(const JsonValue& json) {
   const JsonValue* key = json.Find("key");
   if (key == nullptr) return absl::InvalidArgumentError("a pair has no \"key\"");
   client::KeyValue pair;
-  auto bytes = Base64(*key);
-  if (!bytes.ok()) return bytes.status();
-  if (bytes->empty()) return absl::InvalidArgumentError("a pair has an empty key");
-  pair.key = *std::move(bytes);
+  KEELSON_TRY_VALUE(bytes, Base64(*key));
+  if (bytes.empty()) return absl::InvalidArgumentError("a pair has an empty key");
+  pair.key = std::move(bytes);
   if (const JsonValue* value = json.Find("value")) {
-    auto stored = Base64(*value);
-    if (!stored.ok()) return stored.status();
-    pair.value = *std::move(stored);
+    KEELSON_TRY_VALUE(stored, Base64(*value));
+    pair.value = std::move(stored);
   }
   if (const JsonValue* lease = json.Find("lease")) {
-    const auto id = Number(*lease, "lease");
-    if (!id.ok()) return id.status();
-    pair.lease = *id;
+    KEELSON_TRY_VALUE(id, Number(*lease, "lease"));
+    pair.lease = id;
   }
   return pair;
 }
@@ -66,11 +64,11 @@ class ExportReader {
   absl::Status Take(const JsonValue& json) {
     // Lines that a tool has joined.
     for (const JsonValue& item : json.items) {
-      if (auto status = Take(item); !status.ok()) return status;
+      KEELSON_TRY(Take(item));
     }
     if (json.kind == JsonValue::Kind::kArray) return absl::OkStatus();
     if (const JsonValue* format = json.Find("format")) {
-      if (auto status = TakeHeader(json, *format); !status.ok()) return status;
+      KEELSON_TRY(TakeHeader(json, *format));
       if (json.Find("kvs") == nullptr) return absl::OkStatus();
     } else if (json.Find("kvs") == nullptr && json.Find("header") == nullptr) {
       return TakePair(json);
@@ -78,7 +76,7 @@ class ExportReader {
     const JsonValue* pairs = json.Find("kvs");
     if (pairs == nullptr) return absl::OkStatus();
     for (const JsonValue& pair : pairs->items) {
-      if (auto status = TakePair(pair); !status.ok()) return status;
+      KEELSON_TRY(TakePair(pair));
     }
     return absl::OkStatus();
   }
@@ -113,9 +111,8 @@ class ExportReader {
       return absl::InvalidArgumentError("this version cannot read the file as an export");
     }
     if (count == nullptr) return absl::OkStatus();
-    const auto number = Number(*count, "count");
-    if (!number.ok()) return number.status();
-    expected_ = *number;
+    KEELSON_TRY_VALUE(number, Number(*count, "count"));
+    expected_ = number;
     return absl::OkStatus();
   }
 
@@ -175,7 +172,7 @@ absl::Status Putter::Add(const std::string& key, size_t bytes, client::Op op) {
   const bool there = std::find(keys_.begin(), keys_.end(), key) != keys_.end();
   const size_t size = key.size() + bytes;
   if (there || keys_.size() >= most_ops_ || (bytes_ > 0 && bytes_ + size > kMostBytes)) {
-    if (auto status = Flush(); !status.ok()) return status;
+    KEELSON_TRY(Flush());
   }
   ops_.push_back(std::move(op));
   keys_.push_back(key);
@@ -292,19 +289,18 @@ absl::StatusOr<std::unique_ptr<client::Client>> ConnectTo(const Invocation& invo
                                                           const std::vector<std::string>& texts,
                                                           const std::string& prefix,
                                                           bool inherit_tls) {
-  auto endpoints = ReadEndpoints(texts);
-  if (!endpoints.ok()) return endpoints.status();
+  KEELSON_TRY_VALUE(endpoints, ReadEndpoints(texts));
   const ParsedFlags& flags = invocation.flags();
-  const auto who = CredentialsOf(flags, {.user = prefix + "user", .password = prefix + "password"},
-                                 invocation.environment());
-  if (!who.ok()) return who.status();
+  KEELSON_TRY_VALUE(who,
+                    CredentialsOf(flags, {.user = prefix + "user", .password = prefix + "password"},
+                                  invocation.environment()));
   const bool has_tls = flags.Given(prefix + "cacert") || flags.Given(prefix + "cert");
-  return client::Client::Create({.endpoints = *std::move(endpoints),
+  return client::Client::Create({.endpoints = std::move(endpoints),
                                  .timeout = flags.Duration("command-timeout"),
                                  .dial_timeout = flags.Duration("dial-timeout"),
                                  .tls = TlsOf(flags, inherit_tls && !has_tls ? "" : prefix),
-                                 .user = who->user,
-                                 .password = who->password});
+                                 .user = who.user,
+                                 .password = who.password});
 }
 
 }  // namespace keelson::kvctl

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/json.h"
 #include "base/text_file.h"
+#include "base/try.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/command.h"
 #include "kvctl/cli/progress.h"
@@ -47,7 +48,7 @@ class TextSink : public Sink {
   }
   absl::Status End() override {
     if (document_) {
-      if (auto status = file_->Append("\n]}\n"); !status.ok()) return status;
+      KEELSON_TRY(file_->Append("\n]}\n"));
     }
     return file_->Commit();
   }
@@ -119,24 +120,20 @@ absl::StatusOr<Tally> CopyAll(Invocation& invocation, const client::Client& clie
   ProgressLine line(invocation, ProgressLine::Unit::kKeys);
   Tally tally;
   for (bool first = true;; first = false) {
-    const auto page = pages.Next();
-    if (!page.ok()) return page.status();
+    KEELSON_TRY_VALUE(page, pages.Next());
     if (first) {
-      const absl::Status begun =
-          target.Begin({.revision = pages.revision(), .count = pages.count()});
-      if (!begun.ok()) return begun;
+      KEELSON_TRY(target.Begin({.revision = pages.revision(), .count = pages.count()}));
     }
-    if (page->empty()) break;
-    for (const client::KeyValue& pair : *page) {
-      if (auto status = target.Add(pair); !status.ok()) return status;
+    if (page.empty()) break;
+    for (const client::KeyValue& pair : page) {
+      KEELSON_TRY(target.Add(pair));
       ++tally.pairs;
       if (pair.lease != 0) ++tally.leased;
     }
     line.Show(static_cast<uint64_t>(tally.pairs), static_cast<uint64_t>(pages.count()));
   }
   tally.revision = pages.revision();
-  const absl::Status ended = target.End();
-  if (!ended.ok()) return ended;
+  KEELSON_TRY(target.End());
   return tally;
 }
 
@@ -179,14 +176,14 @@ ExitCode ReportTransfer(Invocation& invocation, const absl::Status& status) {
 }
 
 ExitCode ExportToCluster(Invocation& invocation, const KeyMap& map, int64_t revision) {
-  const auto other = ConnectTo(invocation, invocation.flags().List("to"), "to-", true);
-  if (!other.ok()) return invocation.Misused(std::string(other.status().message()));
+  KVCTL_PARSE_VALUE(invocation, other,
+                    ConnectTo(invocation, invocation.flags().List("to"), "to-", true));
   PreflightSink preflight(map);
   const auto measured = CopyAll(invocation, invocation.client(), map.prefix, revision, preflight);
   if (!measured.ok()) return ReportTransfer(invocation, measured.status());
   const auto endpoints = ReadEndpoints(invocation.flags().List("to"));
-  if (const auto code = preflight.Refuse(invocation, **other, *endpoints, false)) return *code;
-  ClusterSink target((*other)->kv(), map);
+  if (const auto code = preflight.Refuse(invocation, *other, *endpoints, false)) return *code;
+  ClusterSink target(other->kv(), map);
   const auto tally = CopyAll(invocation, invocation.client(), map.prefix, revision, target);
   if (!tally.ok()) return ReportTransfer(invocation, tally.status());
   TellOfLeases(invocation, *tally);
@@ -197,8 +194,7 @@ ExitCode ExportToCluster(Invocation& invocation, const KeyMap& map, int64_t revi
 
 ExitCode RunExport(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  const auto map = ReadKeyMap(flags);
-  if (!map.ok()) return invocation.Misused(std::string(map.status().message()));
+  KVCTL_PARSE_VALUE(invocation, map, ReadKeyMap(flags));
   const bool to_cluster = flags.Given("to");
   if (to_cluster != flags.arguments().empty()) {
     return invocation.Misused("export: give a FILE (- for the output) or --to");
@@ -206,7 +202,7 @@ ExitCode RunExport(Invocation& invocation) {
   const RevisionOrExit chosen = ChosenRevision(invocation);
   if (const auto* code = std::get_if<ExitCode>(&chosen)) return *code;
   const int64_t revision = std::get<int64_t>(chosen);
-  if (to_cluster) return ExportToCluster(invocation, *map, revision);
+  if (to_cluster) return ExportToCluster(invocation, map, revision);
   if (flags.Given("dest-prefix") || flags.Bool("no-dest-prefix")) {
     return invocation.Misused(
         "export: keys cannot be renamed in a file; rename them with `kvctl import`");
@@ -217,7 +213,7 @@ ExitCode RunExport(Invocation& invocation) {
     return invocation.Report(client::WithOutcome(file.status(), client::Outcome::kFailed));
   }
   TextSink target(*std::move(file), flags.String("format") == "document");
-  const auto tally = CopyAll(invocation, invocation.client(), map->prefix, revision, target);
+  const auto tally = CopyAll(invocation, invocation.client(), map.prefix, revision, target);
   if (!tally.ok()) {
     const bool own = absl::IsFailedPrecondition(tally.status());
     return invocation.Report(own ? client::WithOutcome(tally.status(), client::Outcome::kFailed)
@@ -296,37 +292,35 @@ ExitCode ImportFile(Invocation& invocation, const std::string& name, const KeyMa
 
 ExitCode RunImport(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
-  const auto map = ReadKeyMap(flags);
-  if (!map.ok()) return invocation.Misused(std::string(map.status().message()));
+  KVCTL_PARSE_VALUE(invocation, map, ReadKeyMap(flags));
   const bool from_cluster = flags.Given("from");
   if (from_cluster != flags.arguments().empty()) {
     return invocation.Misused("import: give a FILE (- for the input) or --from");
   }
   if (from_cluster) {
-    const auto other = ConnectTo(invocation, flags.List("from"), "from-", true);
-    if (!other.ok()) return invocation.Misused(std::string(other.status().message()));
-    PreflightSink preflight(*map);
-    const auto measured =
-        CopyAll(invocation, **other, map->prefix, invocation.flags().Int("rev"), preflight);
-    if (!measured.ok()) return invocation.Report(measured.status());
+    KVCTL_PARSE_VALUE(invocation, other, ConnectTo(invocation, flags.List("from"), "from-", true));
+    PreflightSink preflight(map);
+    KVCTL_TRY_VALUE(
+        invocation, measured,
+        CopyAll(invocation, *other, map.prefix, invocation.flags().Int("rev"), preflight));
     const bool dry_run = invocation.flags().Bool("dry-run");
     const auto refused =
         preflight.Refuse(invocation, invocation.client(), invocation.endpoints(), dry_run);
     if (refused) return *refused;
     if (dry_run) {
-      ShowDryRun(invocation, measured->pairs);
+      ShowDryRun(invocation, measured.pairs);
       return kOk;
     }
-    ClusterSink target(invocation.client().kv(), *map);
+    ClusterSink target(invocation.client().kv(), map);
     const auto tally =
-        CopyAll(invocation, **other, map->prefix, invocation.flags().Int("rev"), target);
+        CopyAll(invocation, *other, map.prefix, invocation.flags().Int("rev"), target);
     if (!tally.ok()) return ReportTransfer(invocation, tally.status());
     TellOfLeases(invocation, *tally);
     TellOfPeople(invocation, target.left_out());
     Show(invocation, *tally, "imported");
     return kOk;
   }
-  return ImportFile(invocation, flags.arguments()[0], *map);
+  return ImportFile(invocation, flags.arguments()[0], map);
 }
 
 FlagSpec RevisionFlag() {

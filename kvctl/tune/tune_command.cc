@@ -33,14 +33,13 @@ ExitCode RunTune(Invocation& invocation) {
   const std::vector<std::string>& named = invocation.arguments();
   if (!invocation.flags().Bool("databases") && named.empty() && !SelectsProject(invocation.flags()))
     return TuneStore(invocation);
-  const auto package = LoadPackage(invocation);
-  if (!package.ok()) return Misused(invocation, package.status());
+  KVCTL_PARSE_VALUE(invocation, package, LoadPackage(invocation));
   // Databases with a stated size need no cluster.
-  auto tunings = TuneDatabases(package->application, {});
+  auto tunings = TuneDatabases(package.application, {});
   if (!tunings.ok()) {
     const Session session(invocation);
     const auto view = control::ReadCluster(session.context()).Get();
-    tunings = view.ok() ? TuneDatabases(package->application, *view) : view.status();
+    tunings = view.ok() ? TuneDatabases(package.application, *view) : view.status();
   }
   if (!tunings.ok()) return invocation.Report(control::Refused(tunings.status()));
   std::erase_if(*tunings, [&named](const auto& one) {

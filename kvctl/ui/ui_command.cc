@@ -88,10 +88,9 @@ ExitCode RunUi(Invocation& invocation) {
   ui::Console console(backend);
   ui::HttpServer server(
       [&console](const ui::HttpRequest& request) { return console.Handle(request); });
-  const auto port = server.Listen(static_cast<uint16_t>(requested));
-  if (!port.ok()) return invocation.Report(port.status());
+  KVCTL_TRY_VALUE(invocation, port, server.Listen(static_cast<uint16_t>(requested)));
   ServeUntilInterrupted(invocation,
-                        absl::StrCat("http://127.0.0.1:", *port, "/#token=", console.token()));
+                        absl::StrCat("http://127.0.0.1:", port, "/#token=", console.token()));
   return kOk;
 }
 

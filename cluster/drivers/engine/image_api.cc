@@ -242,8 +242,7 @@ bool IsRateLimit(const std::string& error) {
 }
 
 absl::Status SaveImage(const Docker& docker, const std::string& image, const ByteSink& sink) {
-  const auto known = docker.Run(InspectImage(image));
-  if (!known.ok()) return known.status();
+  KEELSON_TRY(docker.Run(InspectImage(image)).status());
   return docker.Receive(
       {.path = absl::StrCat("/images/", image, "/get"), .timeout = kTransferTimeout}, sink);
 }

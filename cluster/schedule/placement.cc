@@ -21,6 +21,13 @@ constexpr char kNoMemory[] = "has too little free memory";
 
 Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, service.memory); }
 
+std::string MemoryFigures(const HostUse& use, const Service& service) {
+  constexpr int64_t kUnitsPerMiB = 16;
+  const int64_t unreserved = std::max<int64_t>(use.capacity.memory - use.reserved.memory, 0);
+  return absl::StrCat(": the service reserves ", NeedOf(service).memory / kUnitsPerMiB,
+                      " MiB, and ", unreserved / kUnitsPerMiB, " MiB are not reserved");
+}
+
 }  // namespace
 
 Placement::Placement(const model::ClusterView& view)
@@ -258,7 +265,8 @@ std::map<std::string, std::string> Placement::Explain(const model::AppId& app,
   std::map<std::string, std::string> objections;
   auto neighbours = NeighbourObjections(usage_, app, service, {});
   for (size_t host = 0; host < usage_.table().size(); ++host) {
-    const std::string objection = Objection(host, app, service, {});
+    std::string objection = Objection(host, app, service, {});
+    if (objection == kNoMemory) objection += MemoryFigures(usage_.table().use(host), service);
     objections[usage_.NameOf(host)] = objection.empty() ? neighbours[host] : objection;
   }
   return objections;

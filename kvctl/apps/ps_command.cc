@@ -127,6 +127,11 @@ ExitCode RunPs(Invocation& invocation) {
 
 // A release that failed long ago must not hide a present outage.
 std::optional<model::TaskProblem> FirstProblem(const status::Problems& problems) {
+  // The loss of a host with a database is the likely cause of the other services' crashes.
+  for (const status::Problem& problem : problems) {
+    if (problem.group && !problem.quiet && problem.kind <= status::Kind::kServiceDown)
+      return model::TaskProblem{problem.cause, problem.since.value_or(0)};
+  }
   std::optional<model::TaskProblem> first;
   for (const status::Problem& problem : problems) {
     if (problem.quiet) continue;

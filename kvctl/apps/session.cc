@@ -62,7 +62,9 @@ void Session::WarnIfStale() const {
   if (!freshness.ok() || freshness->linearizable) return;
   const auto& age = freshness->age;
   invocation_.err() << "the store has no majority: this is "
-                    << (age ? "up to " + HumanDuration(*age) + " old" : "of unknown age") << "\n";
+                    << (age ? "up to " + HumanDuration(absl::Ceil(*age, absl::Seconds(1))) + " old"
+                            : "of unknown age")
+                    << "\n";
 }
 
 ExitCode Session::ShowListing(const Answer& answer) const {

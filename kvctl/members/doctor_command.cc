@@ -55,8 +55,10 @@ Answer ToAnswer(const std::vector<Finding>& findings) {
   for (const Finding& finding : findings) {
     const std::string level = LevelName(finding.level);
     answer.rows.push_back({level, finding.check, finding.member, finding.evidence, finding.advice});
-    absl::StrAppend(&answer.plain, level, " ", finding.check, ": ", finding.member,
-                    finding.member.empty() ? "" : ": ", finding.evidence, "\n");
+    const bool needs_name =
+        !finding.member.empty() && !finding.evidence.starts_with(finding.member + " ");
+    absl::StrAppend(&answer.plain, level, " ", finding.check, ": ",
+                    needs_name ? finding.member + ": " : "", finding.evidence, "\n");
     if (!finding.advice.empty()) absl::StrAppend(&answer.plain, "    ", finding.advice, "\n");
     array.Raw(JsonObject()
                   .Text("result", finding.level == Level::kFailure ? "failure" : level)

@@ -138,6 +138,8 @@ TEST(PlacementTest, TheReasonSaysWhatMadeTheHostTheBest) {
   EXPECT_EQ(choose("b", big), "the best of 2 that fit: its capacity is used best");
   EXPECT_EQ(choose("c", big), "the only one that fits");
   EXPECT_THAT(choose("d", big), HasSubstr("have too little free memory"));
+  EXPECT_THAT(placement.Explain(AppId("shop"), ServiceOf("d", big)).begin()->second,
+              HasSubstr("MiB are not reserved"));
 }
 
 TEST(PlacementTest, AReasonNamesOnlySomeOfManyHosts) {

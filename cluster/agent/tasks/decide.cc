@@ -83,7 +83,9 @@ void DescribeRunning(const Container& container, const Observed& observed,
                          : "no network: the container whose network it shares has restarted";
   } else if (container.health == Container::Health::kUnhealthy) {
     status.health = Health::kFailing;
-    status.message = absl::StrCat("the health check fails: ", container.last_check);
+    status.message =
+        absl::StrCat("the health check fails: ",
+                     container.last_check.empty() ? "it prints nothing" : container.last_check);
   } else if (crash_loop) {
     status.health = Health::kFailing;
     status.message = CrashLoopReason(container, observed);

@@ -20,7 +20,6 @@
 #include "cluster/api/image_calls.h"
 #include "cluster/api/log_calls.h"
 #include "cluster/api/project_calls.h"
-#include "cluster/drivers/engine/container_api.h"
 #include "proto/agents/host.grpc.pb.h"
 
 namespace keelson::api {

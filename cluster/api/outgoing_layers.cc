@@ -1,7 +1,5 @@
 #include "cluster/api/outgoing_layers.h"
 
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "cluster/api/layer_archive.h"
 #include "cluster/drivers/engine/image_name.h"

@@ -1,7 +1,5 @@
 #include "cluster/backup/metrics.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "cluster/model/backup_coverage.h"

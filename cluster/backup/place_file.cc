@@ -11,7 +11,6 @@
 #include <filesystem>
 
 #include "absl/cleanup/cleanup.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/try.h"
 #include "cluster/drivers/rsync/listing.h"

@@ -1,6 +1,5 @@
 #include "cluster/compose/circle.h"
 
-#include <algorithm>
 #include <map>
 
 #include "absl/strings/str_cat.h"

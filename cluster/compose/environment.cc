@@ -1,7 +1,5 @@
 #include "cluster/compose/environment.h"
 
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "cluster/compose/dotenv.h"
 #include "cluster/compose/paths.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "cluster/compose/scalars.h"
 #include "cluster/compose/short_forms.h"
 

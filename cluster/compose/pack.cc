@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -16,7 +15,6 @@
 #include "cluster/compose/edge_keys.h"
 #include "cluster/compose/mirror_keys.h"
 #include "cluster/compose/mounts.h"
-#include "cluster/compose/paths.h"
 
 namespace keelson::compose {
 namespace {

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include <filesystem>
-#include <set>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/escaping.h"

@@ -1,6 +1,5 @@
 #include "cluster/discovery/foreign_containers.h"
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "cluster/discovery/guests.h"

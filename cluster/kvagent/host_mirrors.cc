@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"

@@ -4,7 +4,6 @@
 
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "absl/time/clock.h"
 #include "base/spawn.h"

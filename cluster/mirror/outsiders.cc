@@ -1,7 +1,6 @@
 #include "cluster/mirror/outsiders.h"
 
 #include "absl/strings/str_cat.h"
-#include "cluster/drivers/engine/container_api.h"
 #include "cluster/drivers/engine/volume_api.h"
 
 namespace keelson::mirror {

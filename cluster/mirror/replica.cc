@@ -1,6 +1,5 @@
 #include "cluster/mirror/replica.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/algorithm/container.h"

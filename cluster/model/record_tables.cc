@@ -4,13 +4,10 @@
 #include <utility>
 
 #include "base/try.h"
-#include "cluster/model/backup_records.h"
-#include "cluster/model/backup_target.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/confinement.h"
 #include "cluster/model/endpoint_index.h"
 #include "cluster/model/event_records.h"
-#include "cluster/model/ingress_records.h"
 #include "cluster/model/job_records.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/move.h"

@@ -3,7 +3,6 @@
 #include <optional>
 #include <set>
 #include <tuple>
-#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"

@@ -1,7 +1,6 @@
 #include "cluster/schedule/forecast.h"
 
 #include <set>
-#include <string>
 #include <utility>
 
 #include "base/check.h"

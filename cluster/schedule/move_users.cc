@@ -1,5 +1,4 @@
 // The part of move_plan.h that finds the users of volumes.
-#include <map>
 
 #include "absl/algorithm/container.h"
 #include "cluster/model/inventory.h"

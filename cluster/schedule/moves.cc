@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/inventory.h"
 #include "cluster/model/task_output.h"

@@ -1,6 +1,5 @@
 #include "cluster/schedule/ports.h"
 
-#include <set>
 #include <utility>
 #include <vector>
 

@@ -1,7 +1,6 @@
 #include "cluster/schedule/preemption.h"
 
 #include <map>
-#include <utility>
 
 #include "cluster/model/inventory.h"
 #include "cluster/schedule/movable.h"

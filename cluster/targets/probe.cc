@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include <filesystem>
-#include <set>
 #include <vector>
 
 #include "absl/strings/str_cat.h"

@@ -2,7 +2,6 @@
 #include <istream>
 #include <ostream>
 
-#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"

@@ -2,7 +2,6 @@
 
 #include <ostream>
 
-#include "absl/strings/str_cat.h"
 #include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/cluster_reader.h"

@@ -1,5 +1,4 @@
 // exec: run a program in a container, on any host.
-#include <utility>
 
 #include "base/try.h"
 #include "kvctl/apps/commands.h"

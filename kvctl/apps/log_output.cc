@@ -1,7 +1,6 @@
 #include "kvctl/apps/log_output.h"
 
 #include <algorithm>
-#include <map>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"

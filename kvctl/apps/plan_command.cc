@@ -2,7 +2,6 @@
 #include <map>
 #include <ostream>
 #include <set>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"

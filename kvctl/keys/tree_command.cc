@@ -1,5 +1,4 @@
 // tree.
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <ostream>

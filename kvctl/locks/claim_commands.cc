@@ -1,6 +1,5 @@
 // lock and elect: what is held is given back at the end, and at a signal.
 #include <algorithm>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <ostream>

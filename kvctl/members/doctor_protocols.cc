@@ -1,7 +1,6 @@
 #include "kvctl/members/doctor_protocols.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "absl/strings/str_cat.h"
 

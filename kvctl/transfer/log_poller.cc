@@ -1,6 +1,5 @@
 #include "kvctl/transfer/log_poller.h"
 
-#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "kvctl/output/text.h"
 

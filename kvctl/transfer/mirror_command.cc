@@ -5,7 +5,6 @@
 //        v                                                v
 //      failed                             compacted away, refused: failed
 //                                         signal, or caught up with --once: done
-#include <memory>
 #include <ostream>
 
 #include "absl/strings/match.h"

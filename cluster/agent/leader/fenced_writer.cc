@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "cluster/agent/leader/fence.h"
-#include "cluster/model/keys.h"
 
 namespace keelson::agent {
 namespace {

@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include "cluster/model/keys.h"
 #include "cluster/model/task_output.h"
 #include "cluster/schedule/admission.h"
 #include "cluster/schedule/moves.h"

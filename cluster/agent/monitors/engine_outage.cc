@@ -1,7 +1,5 @@
 #include "cluster/agent/monitors/engine_outage.h"
 
-#include <utility>
-
 #include "cluster/agent/mutants.h"
 #include "cluster/model/task_health.h"
 

@@ -1,7 +1,6 @@
 #include "cluster/agent/tasks/pre_start.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "cluster/agent/tasks/hooks.h"

@@ -1,7 +1,5 @@
 #include "cluster/control/apps/explain.h"
 
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "base/check.h"
 #include "cluster/control/images/image_tags.h"

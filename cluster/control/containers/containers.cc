@@ -1,6 +1,5 @@
 #include "cluster/control/containers/containers.h"
 
-#include <algorithm>
 #include <map>
 #include <set>
 #include <tuple>

@@ -1,6 +1,5 @@
 #include "cluster/control/data/undelivered_edits.h"
 
-#include "absl/strings/str_cat.h"
 #include "base/await.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/control/data/project_data.h"

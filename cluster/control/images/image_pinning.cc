@@ -1,6 +1,5 @@
 #include "cluster/control/images/image_pinning.h"
 
-#include <map>
 #include <set>
 #include <utility>
 

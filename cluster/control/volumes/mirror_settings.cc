@@ -1,8 +1,5 @@
 #include "cluster/control/volumes/mirror_settings.h"
 
-#include <algorithm>
-
-#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"

@@ -1,7 +1,5 @@
 #include "cluster/control/volumes/moves.h"
 
-#include <utility>
-
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "base/await.h"

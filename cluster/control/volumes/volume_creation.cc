@@ -1,7 +1,5 @@
 #include "cluster/control/volumes/volume_creation.h"
 
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/await.h"

@@ -1,6 +1,5 @@
 #include "cluster/control/waits/reachability.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "absl/algorithm/container.h"

@@ -1,6 +1,5 @@
 #include "cluster/mirror/controllers/controller.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"

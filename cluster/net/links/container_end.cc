@@ -6,7 +6,6 @@
 #include <sstream>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 
 namespace keelson::net {
 

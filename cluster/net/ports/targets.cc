@@ -1,7 +1,6 @@
 #include "cluster/net/ports/targets.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 namespace keelson::net {

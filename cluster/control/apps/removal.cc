@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "base/await.h"
 #include "base/check.h"
+#include "cluster/control/application_store.h"
 #include "cluster/control/images/image_tags.h"
 #include "cluster/control/waits/cluster_watch.h"
 #include "cluster/control/waits/task_reporter.h"

@@ -5,8 +5,10 @@
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "base/utf8.h"
 #include "base/view.h"
 
@@ -24,6 +26,13 @@ absl::Status Malformed(const std::string& text) {
   return absl::InvalidArgumentError(ToAbsl(std::string_view(text).substr(0, text.find('\n'))));
 }
 
+// Up to version 21, only this error of the library has the URL of a type. Later versions name the
+// cause, with a varying number of spaces.
+bool IsAboutUnknownEnum(const std::string& error) {
+  return absl::StrContains(error, absl::StrCat("for type ", kUrlPrefix, "/")) ||
+         absl::StrContains(absl::StrReplaceAll(error, {{" ", ""}}), "unknownenumvalue:");
+}
+
 }  // namespace
 
 JsonCodec::JsonCodec()
@@ -34,22 +43,20 @@ JsonCodec::~JsonCodec() = default;
 
 absl::StatusOr<std::string> JsonCodec::ToProto(std::string_view type, std::string_view json) const {
   const std::string url = UrlOf(type);
-  const google::protobuf::StringPiece text(json.data(), json.size());
   std::string bytes;
   util::JsonParseOptions strict;
-  const auto status = util::JsonToBinaryString(resolver_.get(), url, text, &bytes, strict);
+  const auto status =
+      util::JsonToBinaryString(resolver_.get(), url, {json.data(), json.size()}, &bytes, strict);
   if (status.ok()) return bytes;
   // To skip unknown fields the library must also take an enum's unknown names for its first value,
-  // and a misspelled GREATER would compare for equality. So these are refused before: only their
-  // text has the URL of a type.
+  // and a misspelled GREATER would compare for equality. So these are refused before.
   const std::string refusal(status.message().data(), status.message().size());
-  if (refusal.find(absl::StrCat("for type ", kUrlPrefix, "/")) != std::string::npos) {
-    return Malformed(refusal);
-  }
+  if (IsAboutUnknownEnum(refusal)) return Malformed(refusal);
   util::JsonParseOptions lenient;
   lenient.ignore_unknown_fields = true;
   bytes.clear();
-  const auto again = util::JsonToBinaryString(resolver_.get(), url, text, &bytes, lenient);
+  const auto again =
+      util::JsonToBinaryString(resolver_.get(), url, {json.data(), json.size()}, &bytes, lenient);
   if (again.ok()) return bytes;
   return Malformed(std::string(again.message().data(), again.message().size()));
 }

@@ -1,5 +1,5 @@
 // kvd: one member of a Keelson cluster.
-#include <google/protobuf/stubs/logging.h>
+#include <google/protobuf/stubs/common.h>
 #include <jemalloc/jemalloc.h>
 #include <unistd.h>
 
@@ -20,6 +20,12 @@
 #include "server/loop/open_files.h"
 #include "server/node/node_options.h"
 #include "server/node/removed.h"
+
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+#include "absl/log/globals.h"
+#else
+#include <google/protobuf/stubs/logging.h>
+#endif
 
 // A slice of entries allocates and frees some thousand objects of one size at once. By default a
 // thread keeps 200 of them, and takes a lock for the rest. Older versions do not know the options.
@@ -67,7 +73,11 @@ void PrintVersion() {
 
 int main(int argc, char** argv) {
   // What clients send that can't be read is answered to them; standard error is for lines of JSON.
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+  absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+#else
   google::protobuf::SetLogHandler(nullptr);
+#endif
   std::vector<std::string> environment;
   for (char** pair = environ; *pair != nullptr; ++pair) environment.emplace_back(*pair);
   const std::vector<std::string> arguments(argv + 1, argv + argc);

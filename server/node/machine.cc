@@ -132,7 +132,7 @@ absl::StatusOr<bool> Machine::ApplyEntry(const raft::Entry& entry, storage::Appl
   // A small entry is parsed into memory on the stack, which saves several allocations.
   alignas(8) std::array<char, 1024> room;
   google::protobuf::Arena arena(room.data(), room.size());
-  v1::LogEntry& decoded = *google::protobuf::Arena::CreateMessage<v1::LogEntry>(&arena);
+  v1::LogEntry& decoded = *v1::LogEntry::default_instance().New(&arena);
   const std::string_view bytes = entry.bytes();
   if (!Decode(bytes, &decoded)) {
     return AtEntry(entry.index, UnknownEntry());

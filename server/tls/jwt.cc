@@ -25,9 +25,7 @@ absl::Status Wrong(const char* option, const std::string& file, const absl::Stat
 }
 
 std::string Encoded(std::string_view bytes) {
-  std::string text;
-  absl::WebSafeBase64Escape(ToAbsl(bytes), &text);  // without padding
-  return text;
+  return absl::WebSafeBase64Escape(ToAbsl(bytes));  // without padding
 }
 
 std::optional<std::string> Decoded(std::string_view text) {

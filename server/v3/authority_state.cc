@@ -1,9 +1,9 @@
 #include "server/v3/authority_state.h"
 
 #include <algorithm>
+#include <charconv>
 #include <set>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/sha256.h"
 #include "base/view.h"
@@ -12,6 +12,17 @@
 
 namespace keelson::server {
 namespace {
+
+// Old and new versions of Abseil have no common function for this that is not deprecated.
+std::string DigestFromHex(const std::string& hex) {
+  std::string digest;
+  for (size_t at = 0; at + 1 < hex.size(); at += 2) {
+    unsigned char byte = 0;
+    std::from_chars(hex.data() + at, hex.data() + at + 2, byte, 16);
+    digest.push_back(static_cast<char>(byte));
+  }
+  return digest;
+}
 
 std::string IdentityKey(const std::string& name) {
   return absl::StrCat(ToAbsl(kIdentityKeys), name);
@@ -59,7 +70,7 @@ void AuthorityState::Load(const storage::ReadView& view) {
     v1::RevokedKey revoked;
     if (!ReadStored(codec_, pair->value, &revoked)) continue;
     const std::string key = pair->key.substr(kRevokedKeys.size());
-    if (key.size() == 2 * Sha256::kDigestBytes) revoked_.insert(absl::HexStringToBytes(key));
+    if (key.size() == 2 * Sha256::kDigestBytes) revoked_.insert(DigestFromHex(key));
     revoked_until_.emplace_back(pair->key, revoked.until());
   }
 }

@@ -65,13 +65,13 @@ void ReflectionService::Load() {
     const auto* descriptor = Pool().FindMethodByName(name);
     if (descriptor == nullptr) continue;  // a service without a .proto can't be described
     served_.insert(std::move(name));
-    services_.insert(descriptor->service()->full_name());
+    services_.emplace(descriptor->service()->full_name());
   }
   for (const std::string& service : services_) AddFile(*Pool().FindServiceByName(service)->file());
 }
 
 void ReflectionService::AddFile(const FileDescriptor& file) {
-  if (files_.contains(file.name())) return;
+  if (files_.contains(std::string(file.name()))) return;
   google::protobuf::FileDescriptorProto all, shown;
   file.CopyTo(&all);
   shown = all;
@@ -86,7 +86,7 @@ void ReflectionService::AddFile(const FileDescriptor& file) {
       if (served_.contains(absl::StrCat(name, ".", method.name()))) *kept->add_method() = method;
     }
   }
-  files_[file.name()] = shown.SerializeAsString();
+  files_[std::string(file.name())] = shown.SerializeAsString();
   for (int i = 0; i < file.dependency_count(); ++i) AddFile(*file.dependency(i));
 }
 
@@ -98,7 +98,7 @@ const FileDescriptor* ReflectionService::FileOfSymbol(const std::string& symbol)
 
 // The file and all that it imports, each once.
 void ReflectionService::AnswerFile(const FileDescriptor* file, Response* response) const {
-  if (file == nullptr || !files_.contains(file->name())) {
+  if (file == nullptr || !files_.contains(std::string(file->name()))) {
     return NotFound("no such file, type, service or method is served", response);
   }
   std::vector<const FileDescriptor*> files = {file};
@@ -108,7 +108,7 @@ void ReflectionService::AnswerFile(const FileDescriptor* file, Response* respons
       if (std::find(files.begin(), files.end(), imported) == files.end()) files.push_back(imported);
     }
     response->mutable_file_descriptor_response()->add_file_descriptor_proto(
-        files_.at(files[i]->name()));
+        files_.at(std::string(files[i]->name())));
   }
 }
 

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/file_system.h"
+#include "rocksdb/version.h"
 #include "rocksdb/write_batch.h"
 #include "storage/mvcc/checkpoint_mend.h"
 #include "storage/mvcc/manifest_tail.h"
@@ -66,7 +67,11 @@ absl::Status RocksDb::OpenDatabase(bool read_only) {
     if (absl::Status status = CutTornManifest(); !status.ok()) return status;
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
+#if ROCKSDB_MAJOR >= 10
+  std::unique_ptr<rocksdb::DB> db;
+#else
   rocksdb::DB* db = nullptr;
+#endif
   rocksdb::DBOptions db_options = DatabaseOptions();
   const rocksdb::Status status =
       read_only ? rocksdb::DB::OpenForReadOnly(db_options, options_.dir, descriptors, &handles, &db)
@@ -75,7 +80,7 @@ absl::Status RocksDb::OpenDatabase(bool read_only) {
     return absl::NotFoundError(absl::StrCat("no store in ", options_.dir, ": ", status.ToString()));
   }
   if (!status.ok()) return FromRocks(status, Describe("open"));
-  db_.reset(db);
+  db_ = std::unique_ptr<rocksdb::DB>(std::exchange(db, nullptr));
   if (!options_.manual_background) {
     // Compactions give way to everything else on a small machine.
     env_->LowerThreadPoolCPUPriority(rocksdb::Env::LOW, rocksdb::CpuPriority::kLow)

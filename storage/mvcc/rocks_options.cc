@@ -10,6 +10,7 @@
 #include "rocksdb/rate_limiter.h"
 #include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
+#include "rocksdb/version.h"
 #include "storage/mvcc/mutants.h"
 #include "storage/mvcc/rocks_db.h"
 
@@ -95,7 +96,9 @@ rocksdb::DBOptions RocksDb::DatabaseOptions() const {
   db.max_open_files = 1000;  // opening a store touches a bounded number of files
   db.max_file_opening_threads = 1;
   db.skip_stats_update_on_db_open = true;
+#if ROCKSDB_MAJOR < 11
   db.skip_checking_sst_file_sizes_on_db_open = true;
+#endif
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.enable_thread_tracking = false;

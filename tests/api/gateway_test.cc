@@ -47,7 +47,8 @@ TEST(GatewayRoutesTest, EveryRpcHasAPathAndEveryPathAnRpc) {
     for (int s = 0; s < file->service_count(); ++s) {
       for (int m = 0; m < file->service(s)->method_count(); ++m) {
         const auto* method = file->service(s)->method(m);
-        const std::string rpc = "/" + method->service()->full_name() + "/" + method->name();
+        const std::string rpc =
+            "/" + std::string(method->service()->full_name()) + "/" + std::string(method->name());
         if (rpc == "/etcdserverpb.KV/RangeStream") continue;  // nor has it one in etcd
         EXPECT_TRUE(routed.erase(rpc) == 1) << rpc << " has no path in gateway_routes.cc";
         ++rpcs;

@@ -259,7 +259,11 @@ class GatewayServer : public Server {
   std::string Body(const Message& request) {
     util::JsonPrintOptions options;
     options.preserve_proto_field_names = random_.Chance(70);
+#if GOOGLE_PROTOBUF_VERSION >= 5026000
+    options.always_print_fields_with_no_presence = random_.Chance(10);
+#else
     options.always_print_primitive_fields = random_.Chance(10);
+#endif
     options.always_print_enums_as_ints = random_.Chance(20);
     options.add_whitespace = random_.Chance(10);
     std::string body;

@@ -155,7 +155,7 @@ std::string Describe(const Request& request) {
         std::string text = message.ShortDebugString();
         constexpr size_t kEnough = 1500;
         if (text.size() > kEnough) text = text.substr(0, kEnough) + "...";
-        return message.GetDescriptor()->name() + " { " + text + " }";
+        return std::string(message.GetDescriptor()->name()) + " { " + text + " }";
       },
       request);
 }

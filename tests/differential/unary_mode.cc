@@ -127,7 +127,7 @@ class Comparison {
     for (Server* server : {&reference_, &subject_}) AwaitEarlierMemberChange(*server, request);
     const Answer reference = reference_.Call(request, handle);
     if (let_through == nullptr) subject = subject_.Call(request, handle);
-    const std::string name = MessageOf(request).GetDescriptor()->name();
+    const std::string name(MessageOf(request).GetDescriptor()->name());
     report_.Count(absl::StrCat(name, reference.code == 0 ? " ok" : ": ", reference.error));
     Learn(request, reference);
     CompareAnswers(request, lacks, reference, subject);

@@ -95,7 +95,7 @@ void Question::Allow(const Permission& permission) {
 }
 
 Lacks Question::Ask(const Message& request) {
-  const auto rule = Rules().find(request.GetTypeName());
+  const auto rule = Rules().find(std::string(request.GetTypeName()));
   KEELSON_CHECK(rule != Rules().end(), "each request of etcd's has a rule");
   if (rule->second == Rule::kOpen) return {};
   if (user_ != nullptr && user_->roles.contains("root")) return {};

@@ -199,7 +199,7 @@ TxnResult ToResult(const etcdserverpb::TxnResponse& response) {
   return result;
 }
 
-absl::Status UnreadableAnswer(const std::string& message_name) {
+absl::Status UnreadableAnswer(absl::string_view message_name) {
   return WithOutcome(
       absl::InternalError(absl::StrCat("the response is not a valid ", message_name,
                                        "; is the endpoint an etcd-compatible server?")),

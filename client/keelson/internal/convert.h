@@ -38,7 +38,7 @@ template <typename Message>
 absl::StatusOr<Message> ParseAnswer(const std::string& body);
 
 // The failure of ParseAnswer: the call was answered, its effect is unknown.
-absl::Status UnreadableAnswer(const std::string& message_name);
+absl::Status UnreadableAnswer(absl::string_view message_name);
 
 template <typename Message>
 absl::StatusOr<Message> ParseAnswer(const std::string& body) {

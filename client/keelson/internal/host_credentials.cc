@@ -6,6 +6,7 @@
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <grpcpp/version_info.h>
 
 #include <utility>
 
@@ -37,11 +38,16 @@ class Gate final : public grpc::AuthMetadataProcessor {
 std::shared_ptr<grpc::ServerCredentials> ServeAsHost(
     const TlsOptions& tls, std::function<absl::Status(const HostCaller& caller)> admit) {
   constexpr unsigned kSecondsBetweenLooks = 5;
-  grpc::experimental::TlsServerCredentialsOptions options(
-      std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-          tls.key_file, tls.cert_file, tls.ca_file, kSecondsBetweenLooks));
+  const auto files = std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
+      tls.key_file, tls.cert_file, tls.ca_file, kSecondsBetweenLooks);
+#if GRPC_CPP_VERSION_MINOR >= 83
+  auto options = grpc::experimental::TlsServerCredentialsOptions::Create(files).value();
+  options.set_root_certificate_provider(files);
+#else
+  grpc::experimental::TlsServerCredentialsOptions options(files);
   options.watch_root_certs();
   options.watch_identity_key_cert_pairs();
+#endif
   options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
   auto credentials = grpc::experimental::TlsServerCredentials(options);
   if (admit) credentials->SetAuthMetadataProcessor(std::make_shared<Gate>(std::move(admit)));

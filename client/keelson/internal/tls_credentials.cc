@@ -4,6 +4,7 @@
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_certificate_verifier.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <grpcpp/version_info.h>
 
 #include <map>
 #include <string>
@@ -65,11 +66,17 @@ std::shared_ptr<grpc::ChannelCredentials> MakeTlsCredentials(const TlsOptions& o
   using grpc::experimental::FileWatcherCertificateProvider;
   grpc::experimental::TlsChannelCredentialsOptions grpc_options;
   if (!options.ca_file.empty() || !options.cert_file.empty()) {
-    grpc_options.set_certificate_provider(std::make_shared<FileWatcherCertificateProvider>(
-        options.key_file, options.cert_file, options.ca_file, kSecondsBetweenLooks));
+    const auto files = std::make_shared<FileWatcherCertificateProvider>(
+        options.key_file, options.cert_file, options.ca_file, kSecondsBetweenLooks);
+#if GRPC_CPP_VERSION_MINOR >= 83
+    if (!options.ca_file.empty()) grpc_options.set_root_certificate_provider(files);
+    if (!options.cert_file.empty()) grpc_options.set_identity_certificate_provider(files);
+#else
+    grpc_options.set_certificate_provider(files);
+    if (!options.ca_file.empty()) grpc_options.watch_root_certs();
+    if (!options.cert_file.empty()) grpc_options.watch_identity_key_cert_pairs();
+#endif
   }
-  if (!options.ca_file.empty()) grpc_options.watch_root_certs();
-  if (!options.cert_file.empty()) grpc_options.watch_identity_key_cert_pairs();
   // The verifier replaces gRPC's checks of the chain and the name, which differ from Go's.
   grpc_options.set_verify_server_certs(false);
   grpc_options.set_check_call_host(false);

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "cluster/model/tunnel.h"
 #include "cluster/setup/agents.h"
+#include "cluster/setup/capabilities.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/preflight.h"
 #include "cluster/setup/reachability.h"
@@ -104,6 +105,7 @@ absl::StatusOr<Nodes> JoinNamed(const Context& context, const client::Client& cl
   KEELSON_TRY(InstallNamed(context, fleet, request.packages));
   for (const Machine& machine : fleet) {
     if (!machine.named) continue;
+    KEELSON_TRY(WarnOfMissingTools(machine, context.progress));
     KEELSON_TRY(Enrol(machine));
     KEELSON_TRY(RecordMachine(client, machine));
   }

@@ -9,6 +9,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/try.h"
+#include "cluster/setup/capabilities.h"
+#include "cluster/setup/firewall.h"
 #include "cluster/setup/reachability.h"
 #include "cluster/targets/recovery_file.h"
 
@@ -26,32 +28,69 @@ absl::Status ListenOnFreePorts(const Machine& machine) {
   return machine.ssh != nullptr && words.size() > 2 ? machine.Run(words) : absl::OkStatus();
 }
 
-// Probes the paths from a machine that begin or end at a new one.
-absl::Status ProbeFrom(const Machine& from, const Fleet& fleet) {
-  std::vector<std::string> words = {"probe"};
-  std::map<std::string, std::pair<std::string, std::string>>
-      labels;  // Of the machine and the port.
+struct ProbedPath {
+  const Machine* to;
+  Port port;
+
+  std::string target() const { return absl::StrCat(to->place.address.Text(), "/", port.number); }
+};
+
+// For each machine, the names of those whose datagrams have arrived there.
+using Senders = std::map<const Machine*, std::set<std::string>>;
+
+// Returns the paths from a machine that begin or end at a new one.
+std::vector<ProbedPath> PathsFrom(const Machine& from, const Fleet& fleet) {
+  std::vector<ProbedPath> paths;
   for (const Machine& to : fleet) {
     if (&to == &from || !from.ssh || !to.ssh || to.behind_nat || (!IsNew(from) && !IsNew(to)))
       continue;
-    const std::string address = to.place.address.Text();
     for (const Port& port : ClusterPorts()) {
       if (from.behind_nat && port.number == 2380) continue;  // Only members call this port.
-      // A tunnel does not respond. The agents probe it once they run.
+      // A tunnel records no datagram. The agents probe it once they run.
       if (port.protocol == "udp" && to.facts.listeners.contains(port)) continue;
-      words.push_back(absl::StrCat(address, "/", port.protocol, "/", port.number));
-      labels[words.back()] = {absl::StrCat(to.label(), " (", address, ")"),
-                              absl::StrCat(absl::AsciiStrToUpper(port.protocol), " ", port.number)};
+      paths.push_back({&to, port});
     }
   }
-  if (labels.empty()) return absl::OkStatus();
+  return paths;
+}
+
+absl::StatusOr<Senders> ExchangeDatagrams(Fleet& fleet) {
+  const auto send_all = [&fleet](const Machine& from) {
+    std::vector<std::string> words = {"send_datagrams", from.label()};
+    for (const ProbedPath& path : PathsFrom(from, fleet)) {
+      if (path.port.protocol == "udp") words.push_back(path.target());
+    }
+    return words.size() > 2 ? from.Run(words) : absl::OkStatus();
+  };
+  KEELSON_TRY(ForEach(fleet, send_all));
+  Senders senders;
+  for (const Machine& to : fleet) {
+    if (!to.ssh) continue;
+    KEELSON_TRY_VALUE(output, to.Call({"senders"}));
+    senders[&to] = absl::StrSplit(output, '\n');
+  }
+  return senders;
+}
+
+absl::Status ProbeFrom(const Machine& from, const Fleet& fleet, const Senders& senders) {
+  const std::vector<ProbedPath> paths = PathsFrom(from, fleet);
+  if (paths.empty()) return absl::OkStatus();
+  std::vector<std::string> words = {"probe"};
+  for (const ProbedPath& path : paths) {
+    if (path.port.protocol == "tcp") words.push_back(path.target());
+  }
   KEELSON_TRY_VALUE(output, from.Call(words));
   const std::set<std::string> silent = absl::StrSplit(output, '\n', absl::SkipEmpty());
+
   std::map<std::string, std::string> ports;
-  for (const auto& [target, label] : labels) {
-    if (!silent.contains(target)) continue;
-    std::string& list = ports[label.first];
-    absl::StrAppend(&list, list.empty() ? "" : ", ", label.second);
+  for (const ProbedPath& path : paths) {
+    const auto& [to, port] = path;
+    const bool is_open = port.protocol == "tcp" ? !silent.contains(path.target())
+                                                : senders.at(to).contains(from.label());
+    if (is_open) continue;
+    std::string& list = ports[absl::StrCat(to->label(), " (", to->place.address.Text(), ")")];
+    absl::StrAppend(&list, list.empty() ? "" : ", ", absl::AsciiStrToUpper(port.protocol), " ",
+                    port.number);
   }
   if (ports.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
@@ -68,9 +107,11 @@ void AddErrors(const absl::Status& status, Findings* findings) {
 
 void CheckPaths(Fleet& fleet, Findings* findings) {
   const absl::Status listening = ForEach(fleet, ListenOnFreePorts);
-  AddErrors(listening, findings);
-  if (listening.ok()) {
-    AddErrors(ForEach(fleet, [&](Machine& from) { return ProbeFrom(from, fleet); }), findings);
+  const absl::StatusOr<Senders> senders = listening.ok() ? ExchangeDatagrams(fleet) : listening;
+  AddErrors(senders.status(), findings);
+  if (senders.ok()) {
+    AddErrors(ForEach(fleet, [&](Machine& from) { return ProbeFrom(from, fleet, *senders); }),
+              findings);
     AddErrors(ForEach(fleet, ProbeFromHere), findings);
   }
   const auto stop = [](Machine& one) {
@@ -81,6 +122,11 @@ void CheckPaths(Fleet& fleet, Findings* findings) {
 
 void CheckNewMachine(const Machine& machine, const JoinSettings& settings, Findings* findings) {
   CheckFacts(machine, settings, findings);
+  if (!settings.skipped.contains(Check::kSystem)) {
+    const auto report = machine.Call({"capabilities"});
+    AddErrors(report.status(), findings);
+    if (report.ok()) CheckCapabilities(machine, *report, findings);
+  }
   if (!settings.skipped.contains(Check::kClock))
     CheckClock(machine, machine.ssh->clock_ahead(), findings);
   if (settings.skipped.contains(Check::kDisk)) return;
@@ -118,13 +164,23 @@ absl::Status Preflight(Fleet& fleet, const JoinSettings& settings, const Package
     }
     if (IsNew(machine)) CheckNewMachine(machine, settings, &findings);
   }
-  if (placed && !settings.skipped.contains(Check::kPorts) && std::ranges::any_of(fleet, IsNew)) {
+
+  // The firewalls open only if all other checks have passed. Until then, the probes would fail.
+  const bool opens = settings.open_firewall && findings.problems.empty();
+  const bool probes = settings.open_firewall ? opens : placed;
+  for (const Machine& machine : fleet) {
+    if (!probes) break;
+    AddErrors(opens ? OpenFirewall(machine, progress) : WarnOfFirewall(machine, progress),
+              &findings);
+  }
+  if (probes && !settings.skipped.contains(Check::kPorts) && std::ranges::any_of(fleet, IsNew)) {
     CheckPaths(fleet, &findings);
   }
   for (const std::string& warning : findings.warnings) progress("Warning: " + warning);
   if (findings.problems.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError("the checks failed, and no machine was changed:\n  " +
-                                       absl::StrJoin(findings.problems, "\n  "));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the checks failed, and no machine was changed", opens ? " except for its firewall" : "",
+      ":\n  ", absl::StrJoin(findings.problems, "\n  ")));
 }
 
 }  // namespace keelson::setup

@@ -95,7 +95,8 @@ absl::Status Ssh::FindSudo(const SshOptions& options, std::optional<std::string>
   // With -k, sudo reads the first line every time, so the shell never takes it for a command.
   shell_ = "sudo -k -S -p '' bash -s";
   const auto accepts = [this](const std::optional<std::string>& candidate) {
-    password_line_ = candidate.value_or("") + "\n";
+    // sudo-rs 0.2.5 reads 8 KiB at once, and discards whatever follows the password in them.
+    password_line_ = candidate.value_or("") + std::string(8192, '\n');
     return candidate && Execute("").ok();
   };
   if (accepts(*password)) return absl::OkStatus();

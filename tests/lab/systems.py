@@ -54,6 +54,6 @@ TRIXIE = System("trixie")
 # It has Docker and the required tools, and lacks a package manager, Perl and the optional tools.
 WITHOUT_APT = System("trixie", f"""
 {INSTALL} docker.io docker-cli nftables iptables wireguard-tools wireguard-go
-rm -r /usr/bin/apt* /usr/bin/dpkg* /usr/bin/perl* /var/lib/dpkg /etc/apt /etc/debian_version
+rm -r /usr/bin/apt* /usr/bin/dpkg* /usr/bin/perl* /var/lib/dpkg /etc/apt /etc/debian_version /etc/init.d
 echo ID=other >/usr/lib/os-release
 """)

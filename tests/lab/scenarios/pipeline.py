@@ -6,7 +6,7 @@ from pathlib import Path
 from lab.check import scenario
 from lab.cluster import Lab
 from lab.commands import REPOSITORY, require
-from lab.demo import give_images
+from lab.demo import make_images
 from lab.project import Project
 
 
@@ -14,7 +14,7 @@ from lab.project import Project
 def pipeline(programs: Path) -> str:
     preparation, job = re.findall(r"(?s)```sh\n(.*?)```", (REPOSITORY / "docs/ci.md").read_text())
     with Lab(programs) as lab:
-        give_images(lab)
+        make_images(lab)
         lab.kvctl("user", "add", "root", "--no-password")
         lab.kvctl("auth", "enable")
         token = lab.user.run("sh", "-ec", f"cd /tmp\n{preparation}cat ci.token").stdout.split()[-1]

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "base/json_value.h"
 #include "base/sha256.h"
 #include "base/view.h"
 #include "server/apply/authority_keys.h"
@@ -26,6 +27,15 @@ std::string DigestFromHex(const std::string& hex) {
 
 std::string IdentityKey(const std::string& name) {
   return absl::StrCat(ToAbsl(kIdentityKeys), name);
+}
+
+std::string HostRevocationsKey() { return absl::StrCat(ToAbsl(kAuthorityKey), "/hosts"); }
+
+// An older member revokes without updating the record. Its revocation thus ends all tokens.
+uint32_t HostRevocationsIn(std::string_view record, uint32_t revocations) {
+  const auto json = ParseJson(record);
+  if (!json.ok() || json->IntOf("revocations") != int64_t{revocations}) return 0;
+  return static_cast<uint32_t>(json->IntOf("of_hosts"));
 }
 
 void Delete(const std::string& key, etcdserverpb::TxnRequest* transaction) {
@@ -54,13 +64,17 @@ int64_t AuthorityState::RevisionIn(const storage::ReadView& view) {
 void AuthorityState::Load(const storage::ReadView& view) {
   const auto stored = view.Get(kAuthorityKey);
   const auto all_revoked = All(view, kRevokedKeys);
-  if (!stored.ok() || !all_revoked.ok()) return;
+  const auto of_hosts = view.Get(HostRevocationsKey());
+  if (!stored.ok() || !all_revoked.ok() || !of_hosts.ok()) return;
   loaded_ = true;
   revision_ = *stored != nullptr ? (*stored)->mod_revision : 0;
   v1::AuthorityKeys keys;
   if (*stored != nullptr && ReadStored(codec_, (*stored)->value, &keys)) {
     keys_.generation = std::max<uint32_t>(keys.generation(), 1);
     keys_.revocations = keys.revocations();
+    if (*of_hosts != nullptr) {
+      keys_.host_revocations = HostRevocationsIn((*of_hosts)->value, keys.revocations());
+    }
     keys_.longest_seconds = keys.longest_seconds();
     for (const auto& former : keys.former()) {
       keys_.former.push_back({former.generation(), former.until(), former.distrusted()});
@@ -142,6 +156,11 @@ void AuthorityState::Replace(const ClusterAuthority::Keys& keys,
     former->set_distrusted(distrusted);
   }
   PutStored(codec_, std::string(kAuthorityKey), stored, transaction);
+  if (keys.host_revocations == keys_.host_revocations) return;
+  auto* const put = transaction->add_success()->mutable_request_put();
+  put->set_key(HostRevocationsKey());
+  put->set_value(absl::StrCat(R"({"revocations":)", keys.revocations, R"(,"of_hosts":)",
+                              keys.host_revocations, "}"));
 }
 
 }  // namespace keelson::server

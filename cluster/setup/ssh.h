@@ -1,4 +1,4 @@
-// Runs the steps of machine.sh on one machine, through the system's ssh.
+// Runs the steps of machine/*.sh on one machine, through the system's ssh.
 #pragma once
 
 #include <functional>
@@ -15,7 +15,7 @@
 
 namespace keelson::setup {
 
-// The text of machine.sh. The build generates this function.
+// The text of machine/*.sh. The build generates this function.
 const char* MachineScript();
 
 struct SshOptions {

@@ -23,9 +23,9 @@ Capacity NeedOf(const Service& service) { return Capacity::Needed(service.cpus, 
 
 std::string MemoryFigures(const HostUse& use, const Service& service) {
   constexpr int64_t kUnitsPerMiB = 16;
-  const int64_t unreserved = std::max<int64_t>(use.capacity.memory - use.reserved.memory, 0);
+  const int64_t available = std::max<int64_t>(use.capacity.memory - use.expected.memory, 0);
   return absl::StrCat(": the service reserves ", NeedOf(service).memory / kUnitsPerMiB,
-                      " MiB, and ", unreserved / kUnitsPerMiB, " MiB are not reserved");
+                      " MiB, and ", available / kUnitsPerMiB, " MiB are free");
 }
 
 }  // namespace

@@ -139,7 +139,7 @@ TEST(PlacementTest, TheReasonSaysWhatMadeTheHostTheBest) {
   EXPECT_EQ(choose("c", big), "the only one that fits");
   EXPECT_THAT(choose("d", big), HasSubstr("have too little free memory"));
   EXPECT_THAT(placement.Explain(AppId("shop"), ServiceOf("d", big)).begin()->second,
-              HasSubstr("MiB are not reserved"));
+              HasSubstr("MiB are free"));
 }
 
 TEST(PlacementTest, AReasonNamesOnlySomeOfManyHosts) {

@@ -19,12 +19,12 @@ if(KEELSON_WITH_GRPC)
       transfer/snapshot_command.cc transfer/transfer.cc transfer/transfer_commands.cc
       members/alarm_commands.cc members/check.cc members/check_command.cc members/check_datascale.cc
       members/doctor.cc members/doctor_repairs.cc members/doctor_command.cc members/endpoint_commands.cc members/finalize.cc members/load.cc
-      members/member_commands.cc members/member_names.cc members/metrics.cc members/survey.cc
+      members/member_commands.cc members/member_names.cc members/survey.cc
       members/doctor_protocols.cc members/replace_command.cc members/shared_flags.cc members/top_command.cc members/top_traffic.cc
       access/access_text.cc access/auth_commands.cc access/identity_commands.cc access/login_advice.cc
       access/profile_commands.cc access/role_commands.cc access/user_commands.cc
       locks/claim_commands.cc locks/program.cc locks/program_keeper.cc locks/terminal_job.cc
-    DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_registry keelson_subprocess keelson_version keelson_worker_pool
+    DEPS keelson_client keelson_command_line keelson_point_in_time keelson_record_file keelson_registry keelson_status keelson_subprocess keelson_version keelson_worker_pool
       OpenSSL::SSL PkgConfig::CURL resolv)
   keelson_library(kvctl_compose
     SRCS

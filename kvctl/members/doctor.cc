@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "cluster/status/problem.h"
 #include "kvctl/members/doctor_protocols.h"
 #include "kvctl/members/doctor_repairs.h"
 #include "kvctl/output/text.h"
@@ -19,22 +20,22 @@ namespace {
 using Level = Finding::Level;
 using Members = std::vector<MemberFacts>;
 
-// A majority's sync is in the way of every write: with etcd's own advice of 10 ms as the border.
-constexpr double kSlowSync = 0.010;
-constexpr double kBadSync = 0.100;
-constexpr uint64_t kSomeLag = 1000;
-constexpr uint64_t kMuchLag = 10000;
-constexpr double kQuotaWarning = 0.8;
 constexpr absl::Duration kSlowRead = absl::Milliseconds(500);
-constexpr absl::Duration kClockOff = absl::Seconds(2);
 constexpr double kManyElections = 10;
-// Before a certificate ends; of one that is made for a shorter time a third of that.
-constexpr absl::Duration kCertificateWarning = absl::Hours(30 * 24);
 
 class Doctor {
  public:
   Doctor(const Members& members, const std::vector<client::Alarm>& alarms)
-      : members_(members), alarms_(alarms) {}
+      : members_(members), alarms_(alarms) {
+    std::vector<status::MemberHealth> health;
+    for (const MemberFacts& one : members) {
+      if (!one.status) continue;
+      figures_.push_back(
+          status::FiguresOf(*one.status, one.metrics.value_or(status::Metrics()), one.clock_ahead));
+      health.push_back({.name = one.name(), .figures = figures_.back()});
+    }
+    problems_ = status::MemberProblemsOf(health, "this machine");
+  }
 
   std::vector<Finding> Diagnose() {
     Reach();
@@ -168,76 +169,44 @@ class Doctor {
     return HexId(id);
   }
 
-  void Lag() {
-    uint64_t newest = 0;
-    for (const MemberFacts& one : members_) {
-      if (one.status) newest = std::max(newest, one.status->raft_applied_index);
-    }
+  // Returns whether `check` has any.
+  bool AddProblems(const char* check) {
     const size_t before = findings_.size();
-    for (const MemberFacts& one : members_) {
-      if (!one.status) continue;
-      const uint64_t lag = newest - one.status->raft_applied_index;
-      if (lag < kSomeLag) continue;
-      Add(lag < kMuchLag ? Level::kWarning : Level::kFailure, "lag", one.name(),
-          absl::StrCat("it is ", lag, " entries behind"),
-          "The member has just started, or its disk or network is slow. `kvctl top` shows whether "
-          "it catches up.");
+    for (const status::Problem& problem : problems_) {
+      if (problem.check != check) continue;
+      const bool fails = problem.severity == status::Severity::kFailure;
+      Add(fails ? Level::kFailure : Level::kWarning, check, problem.host, problem.why,
+          problem.advice);
+      findings_.back().kind = InfoOf(problem.kind).name;
+      findings_.back().subject = problem.subject;
     }
-    if (Clean(before)) Fine("lag", absl::StrCat("no member is ", kSomeLag, " entries behind"));
+    return !Clean(before);
+  }
+
+  void Lag() {
+    if (AddProblems("lag")) return;
+    Fine("lag", absl::StrCat("no member is ", status::kSomeLag, " entries behind"));
   }
 
   void Disk() {
-    const size_t before = findings_.size();
-    size_t told = 0;
-    for (const MemberFacts& one : members_) {
-      if (!one.metrics) continue;
-      // etcd and older members have only the totals since their start.
-      const auto recent = one.metrics->Sum("keelson_recent_log_sync_seconds");
-      const auto p99 =
-          recent ? recent : one.metrics->Quantile("etcd_disk_wal_fsync_duration_seconds", 0.99);
-      if (!p99) continue;
-      ++told;
-      if (*p99 <= kSlowSync * 1.7)
-        continue;  // the bucket's bound, above the border by at most that
-      Add(*p99 < kBadSync ? Level::kWarning : Level::kFailure, "disk", one.name(),
-          std::isinf(*p99)
-              ? std::string("1 % of the syncs of its log exceed the range of its histogram")
-              : absl::StrFormat("1 %% of the syncs of its log %s took over %.0f ms",
-                                recent ? "in the last 10 minutes" : "since its start",
-                                *p99 * 1000 / 2),
-          "Move the data directory to a faster or a dedicated disk.");
-    }
-    if (told == 0) {
+    if (AddProblems("disk")) return;
+    const auto known = std::ranges::count_if(
+        figures_, [](const auto& one) { return one.sync_seconds.has_value(); });
+    if (known == 0) {
       Add(Level::kHint, "disk", "", "no member serves /metrics on its client port",
           "Check etcd_disk_wal_fsync_duration_seconds on the members' metrics port.");
-    } else if (Clean(before) && alarms_.empty()) {  // An alarm may mean a full or failing disk.
-      Fine("disk", absl::StrCat("99 % of the log's syncs are fast on ", told, " of ",
+    } else if (alarms_.empty()) {  // An alarm may mean a full or failing disk.
+      Fine("disk", absl::StrCat("99 % of the log's syncs are fast on ", known, " of ",
                                 members_.size(), " members"));
     }
   }
 
-  static double QuotaOf(const MemberFacts& one) {
-    if (one.status->db_size_quota > 0) return static_cast<double>(one.status->db_size_quota);
-    return one.metrics ? one.metrics->Sum("etcd_server_quota_backend_bytes").value_or(0) : 0;
-  }
-
   void Quota() {
-    const size_t before = findings_.size();
+    if (AddProblems("quota")) return;
     double fullest = 0;
-    for (const MemberFacts& one : members_) {
-      if (!one.status) continue;
-      const double quota = QuotaOf(one);
-      if (quota <= 0) continue;
-      const double share = static_cast<double>(one.status->db_size) / quota;
-      fullest = std::max(fullest, share);
-      if (share < kQuotaWarning) continue;
-      Add(share < 1 ? Level::kWarning : Level::kFailure, "quota", one.name(),
-          absl::StrFormat("%s of %s are used (%.0f %%)", HumanBytes(one.status->db_size),
-                          HumanBytes(static_cast<int64_t>(quota)), share * 100),
-          "`kvctl tree --depth 1` shows the largest prefixes. Delete keys and run `kvctl compact`, "
-          "or raise --quota-backend-bytes.");
-    }
-    if (Clean(before)) Fine("quota", absl::StrFormat("at most %.0f %% are used", fullest * 100));
+    for (const status::MemberFigures& one : figures_)
+      fullest = std::max(fullest, one.quota_share());
+    Fine("quota", absl::StrFormat("at most %.0f %% are used", fullest * 100));
   }
 
   void Alarms() {
@@ -294,52 +263,22 @@ class Doctor {
   }
 
   void Clocks() {
-    const size_t before = findings_.size();
-    size_t told = 0;
-    for (const MemberFacts& one : members_) {
-      if (!one.clock_ahead) continue;
-      ++told;
-      if (absl::AbsDuration(*one.clock_ahead) < kClockOff) continue;
-      Add(Level::kWarning, "clock", one.name(),
-          absl::StrCat("its clock is ", HumanDuration(absl::AbsDuration(*one.clock_ahead)),
-                       *one.clock_ahead > absl::ZeroDuration() ? " ahead of" : " behind",
-                       " this machine's"),
-          "Set up NTP on both machines. Certificates and logs depend on the time, although "
-          "replication does not.");
-    }
-    if (told > 0 && Clean(before)) {
-      Fine("clock",
-           absl::StrCat(told, " of ", members_.size(), " clocks agree with this machine's"));
-    }
+    const auto known = std::ranges::count_if(
+        figures_, [](const auto& one) { return one.clock_ahead.has_value(); });
+    if (AddProblems("clock") || known == 0) return;
+    Fine("clock",
+         absl::StrCat(known, " of ", members_.size(), " clocks agree with this machine's"));
   }
 
   void Certificates() {
     double first = INFINITY;
-    const size_t before = findings_.size();
-    for (const MemberFacts& one : members_) {
-      for (const char* port : {"client", "peer"}) {
-        if (!one.metrics) continue;
-        const auto left = one.metrics->Sum("keelson_certificate_ends_in_seconds",
-                                           absl::StrCat("port=\"", port, "\""));
-        if (!left) continue;
-        first = std::min(first, *left);
-        const auto whole = one.metrics->Sum("keelson_certificate_lifetime_seconds",
-                                            absl::StrCat("port=\"", port, "\""));
-        const double month = absl::ToDoubleSeconds(kCertificateWarning);
-        if (*left > std::min(month, whole.value_or(INFINITY) / 3)) continue;
-        const std::string days = absl::StrFormat("%.0f days", std::floor(std::abs(*left) / 86400));
-        Add(*left > 0 ? Level::kWarning : Level::kFailure, "certificate", one.name(),
-            *left > 0
-                ? absl::StrCat("the certificate of its ", port, " port expires in ", days)
-                : absl::StrCat("the certificate of its ", port, " port expired ", days, " ago"),
-            "Replace the certificate, intermediate or CA that expires first. No restart is "
-            "needed.");
-      }
+    for (const status::MemberFigures& one : figures_) {
+      for (const auto& certificate : one.certificates)
+        first = std::min(first, certificate.seconds_left);
     }
-    if (Clean(before) && std::isfinite(first)) {
-      Fine("certificate",
-           absl::StrFormat("the first certificate expires in %.0f days", first / 86400));
-    }
+    if (AddProblems("certificate") || !std::isfinite(first)) return;
+    Fine("certificate",
+         absl::StrFormat("the first certificate expires in %.0f days", first / 86400));
   }
 
   void Elections() {
@@ -385,6 +324,8 @@ class Doctor {
 
   const Members& members_;
   const std::vector<client::Alarm>& alarms_;
+  std::vector<status::MemberFigures> figures_;  // Of the members that respond.
+  status::Problems problems_;
   std::vector<Finding> findings_;
 };
 

@@ -49,7 +49,7 @@ struct Row {
 
 class Rates {
  public:
-  Rates(const Metrics& before, const Metrics& after, absl::Duration passed)
+  Rates(const status::Metrics& before, const status::Metrics& after, absl::Duration passed)
       : before_(before), after_(after), seconds_(absl::ToDoubleSeconds(passed)) {}
 
   std::optional<double> Rate(const std::vector<std::string>& names) const {
@@ -70,8 +70,8 @@ class Rates {
   }
 
  private:
-  const Metrics& before_;
-  const Metrics& after_;
+  const status::Metrics& before_;
+  const status::Metrics& after_;
   const double seconds_;
 };
 

@@ -82,6 +82,9 @@ class Upgrader {
     KEELSON_TRY(replacer_.CheckMayRestart(machine, package));
     KEELSON_TRY_VALUE(format, FormatOfStore(client_));
     if (installed->second != version) KEELSON_TRY(SavePackage(machine, package, format));
+    // An earlier kvctl has written an earlier version of the unit's drop-in.
+    if (package == kServerPackage && machine.facts.enrolment)
+      KEELSON_TRY(machine.Run({"hold_member"}));
     absl::Status status = request_.packages.Install(machine, {package}, context_.progress);
     if (status.ok()) status = replacer_.AwaitHealthy(machine, package, version);
     if (status.ok()) return status;

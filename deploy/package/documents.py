@@ -1,21 +1,18 @@
 """Makes what packages have beside the programs, from the programs themselves: documents.py BUILD.
 
 Man pages from --help, completions from `kvctl completion`, and the changelog that Debian asks for.
+A second argument names another directory of programs, for a build that cannot run here.
 """
 
 import gzip
 import re
-import subprocess
 import sys
 from email.utils import formatdate
 from pathlib import Path
 
+from commands import run
+
 MAINTAINER = "Keelson"
-
-
-def said(*command: object) -> str:
-    return subprocess.run([str(word) for word in command], capture_output=True, text=True,
-                          check=True).stdout
 
 
 def page(name: str, summary: str, text: str, version: str) -> str:
@@ -37,7 +34,7 @@ def write(path: Path, text: str) -> None:
         path.write_text(text)
 
 
-def commands(text: str) -> dict[str, str]:
+def listed_commands(text: str) -> dict[str, str]:
     """The commands that `kvctl help all` lists, with their summaries."""
     found = re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)*)  +(\S.*)$", text, re.MULTILINE)
     return {name: summary for name, summary in found if not name.startswith("kvctl ")}
@@ -45,27 +42,27 @@ def commands(text: str) -> dict[str, str]:
 
 def main() -> None:
     build = Path(sys.argv[1])
-    programs = build / "bin"
-    version = said(programs / "kvctl", "version").split()[2]
+    programs = Path(sys.argv[2]) if sys.argv[2:] else build / "bin"
+    version = run(programs / "kvctl", "version").split()[2]
     man = build / "man"
     write(man / "server" / "kvd.1.gz",
-          page("kvd", "one member of a Keelson store", said(programs / "kvd", "--help"), version))
+          page("kvd", "one member of a Keelson store", run(programs / "kvd", "--help"), version))
     write(man / "agent" / "kvagent.1.gz",
           page("kvagent", "runs containers of a Keelson cluster on this host",
-               said(programs / "kvagent", "--help"), version))
-    listed = said(programs / "kvctl", "help", "all")
-    help_text = "\n".join([said(programs / "kvctl", "help"), listed, said(programs / "kvctl", "help", "flags")])
+               run(programs / "kvagent", "--help"), version))
+    listed = run(programs / "kvctl", "help", "all")
+    help_text = "\n".join([run(programs / "kvctl", "help"), listed, run(programs / "kvctl", "help", "flags")])
     write(man / "kvctl" / "kvctl.1.gz",
           page("kvctl", "command line of Keelson and etcd", help_text, version))
-    for command, summary in commands(listed).items():
+    for command, summary in listed_commands(listed).items():
         name = "kvctl-" + command.replace(" ", "-")
         write(man / "kvctl" / f"{name}.1.gz",
-              page(name, summary, said(programs / "kvctl", "help", *command.split()), version))
+              page(name, summary, run(programs / "kvctl", "help", *command.split()), version))
     for shell, path in {"bash": "bash-completion/completions/kvctl",
                         "zsh": "zsh/vendor-completions/_kvctl",
                         "fish": "fish/vendor_completions.d/kvctl.fish"}.items():
-        write(build / "completion" / path, said(programs / "kvctl", "completion", shell))
-    commit = said("git", "rev-parse", "--short=12", "HEAD").strip()
+        write(build / "completion" / path, run(programs / "kvctl", "completion", shell))
+    commit = run("git", "rev-parse", "--short=12", "HEAD").strip()
     write(man / "changelog.gz",
           f"keelson ({version}) stable; urgency=medium\n\n  * Built from commit {commit}.\n\n"
           f" -- {MAINTAINER} <keelson@packages.invalid>  {formatdate(localtime=True)}\n")

@@ -1,52 +1,24 @@
-"""Programs that run on a machine without any of our packages: portable.py BUILD [--image].
+"""Packs the programs of a build into BUILD/packages: portable.py BUILD tarball|rpm|image...
 
-Makes a tarball with the programs and the libraries that they need, but for the C library: the machine needs
-glibc 2.36 or newer. With --image it makes a container image in place of that, glibc included: a file for
-`docker load`.
+The image is a file for `docker load`. SHA256SUMS is rewritten for all files of that directory.
 """
 
 import argparse
 import hashlib
 import io
 import json
-import os
 import re
 import shutil
-import subprocess
 import tarfile
 import tempfile
 from pathlib import Path
 
-# Parts of glibc: they fit the machine's loader, and no other one.
-OF_THE_SYSTEM = re.compile(r"ld-linux|lib(c|m|dl|rt|pthread|resolv|nss_\w+|anl)\.so")
+from commands import run
+from notices import library_of_package, write_notices
+from release import COMPONENTS, Release, needed_libraries
+
 USER = 65532
 CERTIFICATES = Path("/etc/ssl/certs/ca-certificates.crt")
-
-
-def run(*command: object) -> str:
-    return subprocess.run([str(word) for word in command], capture_output=True, text=True,
-                          check=True).stdout
-
-
-def libraries(program: Path) -> list[Path]:
-    """All shared libraries that a program loads, also those of its libraries."""
-    return [Path(path) for path in re.findall(r"(/\S+) \(0x", run("ldd", program))]
-
-
-def install(build: Path, components: list[str], root: Path) -> None:
-    """The programs in bin/ with their libraries in lib/keelson/, wherever both are put."""
-    for component in components:
-        run("cmake", "--install", build, "--component", component, "--prefix", root, "--strip")
-    for unit in root.glob("lib/systemd/system/*.service"):
-        unit.write_text(unit.read_text().replace(f"={root}/", "=/usr/local/"))  # where the manual unpacks it
-    own = root / "lib" / "keelson"
-    own.mkdir(parents=True)
-    for program in sorted((root / "bin").iterdir()):
-        for library in libraries(program):
-            if not OF_THE_SYSTEM.match(library.name) and not (own / library.name).exists():
-                shutil.copy(library, own / library.name)
-                run("patchelf", "--set-rpath", "$ORIGIN", own / library.name)
-        run("patchelf", "--set-rpath", "$ORIGIN/../lib/keelson", program)
 
 
 def add(archive: tarfile.TarFile, root: Path, name: str, owner: int = 0) -> None:
@@ -60,33 +32,51 @@ def add(archive: tarfile.TarFile, root: Path, name: str, owner: int = 0) -> None
             archive.addfile(info, content)
 
 
-def make_tarball(build: Path, version: str, out: Path) -> Path:
-    name = f"keelson-{version}-linux-{os.uname().machine}"
+def make_tarball(release: Release) -> None:
+    name = f"keelson-{release.version}-linux-{release.machine}"
     with tempfile.TemporaryDirectory(prefix="keelson-tarball-") as scratch:
         root = Path(scratch) / name
-        install(build, ["server", "agent", "kvctl"], root)
-        path = out / f"{name}.tar.gz"
-        with tarfile.open(path, "w:gz", compresslevel=6) as archive:
+        for program in COMPONENTS:
+            release.install(program, root)
+        for unit in root.glob("lib/systemd/system/*.service"):
+            unit.write_text(unit.read_text().replace(f"={root}/", "=/usr/local/"))  # The manual unpacks it there.
+        with tarfile.open(release.packages / f"{name}.tar.gz", "w:gz", compresslevel=4) as archive:
             add(archive, root, name)
-    return path
 
 
-def make_root(build: Path, root: Path) -> None:
-    """The file system of the image: the programs, glibc, and what both look for."""
-    install(build, ["server", "kvctl"], root / "usr")
+def make_rpms(release: Release) -> None:
+    with tempfile.TemporaryDirectory(prefix="keelson-rpm-") as scratch:
+        macros = {"_topdir": scratch, "_dbpath": scratch, "keelson_version": release.version,
+                  "keelson_glibc": release.glibc, "keelson_build": release.build}
+        run("rpmbuild", "-bb", f"--target={release.machine}-linux",
+            *(f"--define={name} {value}" for name, value in macros.items()), Path(__file__).with_name("keelson.spec"))
+        for package in Path(scratch).glob("RPMS/*/*.rpm"):
+            shutil.copy(package, release.packages)
+
+
+def copy_libraries(release: Release, file: Path, root: Path) -> None:
+    """Copies the loader and the shared libraries that `file` needs. For a release, these are parts of glibc."""
+    loader = re.findall(r"interpreter: /(.+)\]", run("readelf", "--program-headers", file))
+    for path in [*loader, *(f"lib/{release.machine}-linux-gnu/{name}" for name in needed_libraries(file))]:
+        if not (root / path).exists():
+            (root / path).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(release.sysroot / path, root / path)
+            copy_libraries(release, root / path, root)
+
+
+def make_root(release: Release, root: Path) -> None:
+    """Fills the image's file system with the programs, glibc, and the files that both read."""
     for program in ("kvd", "kvctl"):
-        for library in libraries(root / "usr" / "bin" / program):
-            if OF_THE_SYSTEM.match(library.name):
-                place = root / library.relative_to("/")
-                place.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy(library, place)
+        release.install(program, root / "usr")
+        copy_libraries(release, root / "usr/bin" / program, root)
+    write_notices([library_of_package(release.sysroot, f"libc6:{release.architecture}"),
+                   library_of_package(Path("/"), "ca-certificates")], root / "usr/share/doc/keelson-image")
     etc = root / "etc"
     (etc / "ssl" / "certs").mkdir(parents=True)
     (etc / "passwd").write_text(f"root:x:0:0::/:/sbin/nologin\nkeelson:x:{USER}:{USER}::/:/sbin/nologin\n")
     (etc / "group").write_text(f"root:x:0:\nkeelson:x:{USER}:\n")
     (etc / "nsswitch.conf").write_text("hosts: files dns\n")
-    if CERTIFICATES.exists():
-        shutil.copy(CERTIFICATES, etc / "ssl" / "certs")
+    shutil.copy(CERTIFICATES, etc / "ssl" / "certs")
     (root / "tmp").mkdir()
     (root / "tmp").chmod(0o1777)  # whatever the umask is
     # As kubeadm and compose files for etcd call them.
@@ -96,9 +86,9 @@ def make_root(build: Path, root: Path) -> None:
         (names / theirs).symlink_to(f"../../bin/{own}")
 
 
-def layer_of(build: Path, scratch: Path) -> bytes:
+def layer_of(release: Release, scratch: Path) -> bytes:
     root, data = scratch / "root", scratch / "data"
-    make_root(build, root)
+    make_root(release, root)
     data.mkdir(mode=0o700)
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as archive:
@@ -107,14 +97,13 @@ def layer_of(build: Path, scratch: Path) -> bytes:
     return layer.getvalue()
 
 
-def make_image(build: Path, version: str, out: Path) -> Path:
+def make_image(release: Release) -> None:
     with tempfile.TemporaryDirectory(prefix="keelson-image-") as scratch:
-        layer = layer_of(build, Path(scratch))
+        layer = layer_of(release, Path(scratch))
     digest = hashlib.sha256(layer).hexdigest()
-    machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(os.uname().machine, os.uname().machine)
     created = run("git", "log", "-1", "--format=%cI").strip()
     config = json.dumps({
-        "architecture": machine, "os": "linux", "created": created,
+        "architecture": release.architecture, "os": "linux", "created": created,
         "config": {
             "User": f"{USER}:{USER}",
             "Env": ["PATH=/usr/local/bin:/usr/bin", "ETCD_DATA_DIR=/var/lib/keelson/data",
@@ -130,29 +119,34 @@ def make_image(build: Path, version: str, out: Path) -> Path:
         "history": [{"created": created, "created_by": "./dev image"}]}).encode()
     config_name = hashlib.sha256(config).hexdigest() + ".json"
     manifest = json.dumps([{"Config": config_name, "Layers": [f"{digest}/layer.tar"],
-                            "RepoTags": [f"keelson:{version}", "keelson:latest"]}]).encode()
-    path = out / f"keelson-{version}-image.tar"
+                            "RepoTags": [f"keelson:{release.version}", "keelson:latest"]}]).encode()
+    path = release.packages / f"keelson-{release.version}-image.tar"
     with tarfile.open(path, "w") as archive:
         for name, content in {config_name: config, f"{digest}/layer.tar": layer,
                               "manifest.json": manifest}.items():
             info = tarfile.TarInfo(name)
             info.size = len(content)
             archive.addfile(info, io.BytesIO(content))
-    return path
+    print(path)
+
+
+def write_checksums(directory: Path) -> None:
+    names = sorted(path.name for path in directory.glob("*keelson*"))
+    (directory / "SHA256SUMS").write_text(run("sha256sum", *names, cwd=directory))
 
 
 def main() -> None:
+    makers = {"tarball": make_tarball, "rpm": make_rpms, "image": make_image}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path)
-    parser.add_argument("--image", action="store_true")
+    parser.add_argument("formats", nargs="+", choices=makers)
     options = parser.parse_args()
-    version = run(options.build / "bin" / "kvctl", "version").split()[2]
-    out = options.build / "packages"
-    out.mkdir(exist_ok=True)
-    make = make_image if options.image else make_tarball
-    path = make(options.build, version, out)
-    print(f"{path} ({path.stat().st_size / 1e6:.0f} MB)")
+    release = Release(options.build)
+    release.packages.mkdir(exist_ok=True)
+    for name in options.formats:
+        makers[name](release)
+    write_checksums(release.packages)
 
 
 if __name__ == "__main__":

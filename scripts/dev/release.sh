@@ -1,34 +1,110 @@
 # shellcheck shell=bash
-# Part of ./dev: packages and the container image.
+# Part of ./dev: portable programs, their packages, the container image, and arm64.
+
+readonly sysroot=build/sysroot-arm64 release_libraries=(libacl1-dev liblzma-dev)
+
+# The sysroot has the libraries of the native build. gRPC's CMake package also asks for its plugins.
+need_arm64() {
+  need_build g++-aarch64-linux-gnu qemu-user
+  need_portable
+  [ ! -d $sysroot ] || return 0
+  local package libraries=(protobuf-compiler-grpc "${release_libraries[@]}")
+  for package in "${build_packages[@]}"; do
+    [[ $package != *-dev ]] || libraries+=("$package")
+  done
+  say "unpacking Debian's arm64 libraries in $sysroot"
+  python3 -B deploy/package/sysroot.py $sysroot "${libraries[@]}"
+}
+
+need_portable() { need_build lld make dpkg-dev debian-archive-keyring "${release_libraries[@]}"; }
+
+# link_portably PRESET: from now on, that build directory links the programs as a release does.
+link_portably() {
+  has_apt || die "portable programs are built from Debian's libraries; use Debian 12, or a container of it"
+  local glibc=2.34
+  if ! is_debian_12; then
+    glibc=$(getconf GNU_LIBC_VERSION | cut -d' ' -f2)
+    say "programs that are built here need glibc $glibc; those built on Debian 12 need only 2.34"
+  fi
+  if [ "$1" = arm64 ]; then need_arm64; else need_portable; fi
+  configure "$1"
+  # This also updates the version, which counts the commits.
+  cmake "build/$1" -DKEELSON_PORTABLE=ON "-DKEELSON_GLIBC=$glibc" >/dev/null
+}
+
+# build_portable PRESET [TARGET...]
+build_portable() {
+  link_portably "$1"
+  build "$1" --target kvd kvagent kvctl "${@:2}"
+  python3 -B deploy/package/symbols.py "build/$1"
+  python3 -B deploy/package/notices.py "build/$1"
+}
+
+# make_packages PRESET: the manual pages always come from the native programs.
+make_packages() {
+  local directory=build/$1
+  need file rpm
+  build_portable "$1" keelson_archive
+  [ "$1" = release ] || build release --target kvd kvagent kvctl
+  python3 -B deploy/package/documents.py "$directory" build/release/bin
+  rm -rf "$directory/packages"
+  (cd "$directory" && cpack --config CPackConfig.cmake >packages.log) ||
+    { tail -20 "$directory/packages.log"; return 1; }
+  python3 -B deploy/package/portable.py "$directory" tarball rpm
+  ls -sh "$directory/packages"
+}
+
+# lint_packages [OPTIONS]: the project has no mail address yet, and embeds its libraries on purpose.
+lint_packages() {
+  need lintian
+  lintian --fail-on error --suppress-tags bogus-mail-host,embedded-library "$@" build/release/packages/*.deb
+}
 
 cmd_package() {
-  [[ ${1:---test} = --test ]] || die "package: unknown option '$1' (see ./dev --help)"
-  need_build
-  need dpkg-dev fakeroot lintian patchelf file
-  configure release
-  cmake build/release >/dev/null  # The version counts the commits.
-  build release --target kvd kvagent kvctl keelson_archive
-  python3 deploy/package/documents.py build/release
-  rm -rf build/release/packages
-  (cd build/release && cpack --config CPackConfig.cmake >packages.log) || { tail -20 build/release/packages.log; return 1; }
-  # The project has no address for mail yet.
-  lintian --fail-on error --suppress-tags bogus-mail-host build/release/packages/*.deb
-  python3 deploy/package/portable.py build/release
-  ls -sh build/release/packages
-  [ $# -eq 0 ] || test_packages "${@:2}"
+  [[ $# -le 1 || $1 = --test ]] || die "package: takes one option, not '$*' (see ./dev --help)"
+  case ${1:-} in
+    "") make_packages release ;;
+    --arm64) make_packages arm64 ;;
+    --test) test_packages "${@:2}" ;;
+    *) die "package: unknown option '$1' (see ./dev --help)" ;;
+  esac
+}
+
+cmd_image() {
+  local preset=release
+  case "$*" in
+    "") ;;
+    --arm64) preset=arm64 ;;
+    *) die "image: unknown option '$*' (see ./dev --help)" ;;
+  esac
+  build_portable $preset
+  python3 -B deploy/package/portable.py build/$preset image
+}
+
+# test_release [LINTIAN OPTIONS]
+test_release() {
+  need libarchive-tools openssl iproute2
+  make_packages release
+  python3 -B deploy/package/portable.py build/release image
+  lint_packages "$@"
+  python3 -B tests/package/release_test.py build/release
 }
 
 test_packages() {
   [ "$(id -u)" -eq 0 ] || die 'package --test: needs root, for its machines: sudo ./dev package --test'
-  need debootstrap systemd-container procps iproute2
+  need debootstrap systemd-container procps zstd
+  test_release
+  python3 -B tests/package/bare_system_test.py build/release
   need_linters
   build/lint/bin/kubernetes-validate --strict deploy/examples/kubernetes.yaml
   python3 -u tests/package/debian_test.py build/release "$@"
 }
 
-cmd_image() {
-  need_build
-  need patchelf
-  build release --target kvd kvctl
-  python3 deploy/package/portable.py build/release --image
+test_arm64() {
+  need zsh fish rsync restic
+  make_packages arm64
+  python3 -B tests/package/mixed_architectures_test.py build/release/bin \
+    qemu-aarch64 -L $sysroot build/arm64/bin/kvd
+  build arm64 --target fast_tests
+  run_ctest arm64 fast
 }

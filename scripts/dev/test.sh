@@ -193,7 +193,7 @@ test_the_rest() {
   part 'against etcd' test_etcd
   part 'library from outside' test_outside -E fetch_content
   part 'containers' test_containers --brief --checks "$(IFS=,; echo "${ci_checks[*]}")"
-  part 'packages' cmd_package
+  part 'packages' test_release --check-part fields,scripts,systemd,files/permissions,control-files,conffiles
   part 'build ASan, UBSan, fuzzers' build_quick_asan
   part 'sanitized tests' test_quick_asan
   part 'fuzz targets' test_fuzz 5
@@ -227,6 +227,7 @@ test_long() {
   part 'deliberate bugs of hosts' run_mutants keelson_hosts_sim
   part 'slow suites under ASan' test_slow_asan
   part 'TSan' test_tsan
+  part 'arm64' test_arm64
   part 'sources on other systems' test_sources
   part 'sources for macOS' test_macos
   part 'README on Debian 13' test_readme
@@ -261,8 +262,9 @@ cmd_test() {
     --sources) test_sources "${@:2}" ;;
     --macos) test_macos "${@:2}" ;;
     --readme) test_readme ;;
-    --all) test_usual '--seeds 200' '--seeds 200'; test_the_rest; summarize ;;
-    --long) test_long; summarize ;;
+    --arm64) test_arm64 ;;
+    --all) link_portably release; test_usual '--seeds 200' '--seeds 200'; test_the_rest; summarize ;;
+    --long) link_portably release; test_long; summarize ;;
     "") test_usual '--seeds 200' '--seeds 50'; part 'the rest of the seeds' await_seeds; summarize ;;
     *) die "test: unknown option '$1' (see ./dev --help)" ;;
   esac

@@ -30,7 +30,11 @@ def the_tarball_needs_no_package(machine: Machine, page: Page) -> None:
     machine.wait_for_store(10)
     machine.type("kvctl put greeting hello; kvagent --version; systemctl stop by-hand; test -d default.etcd")
     machine.run("systemd-analyze", "verify", "--man=no", "kvd.service")
-    machine.type("rm -r /usr/local/* default.etcd")
+    platforms = Page("docs/platforms.md")
+    for beginning in ("systemd-sysusers", "mkdir ", "cp ", "systemctl enable"):
+        machine.type(platforms.line(beginning))
+    machine.type("kvctl put greeting hello; systemctl disable --now kvd; userdel keelson")
+    machine.type("rm -r /usr/local/* default.etcd /etc/keelson /var/lib/keelson")
 
 
 def a_member_serves_once_it_is_installed(machine: Machine) -> None:

@@ -75,7 +75,6 @@ LIBRARIES = {
     "kainjow/": ["cluster/registry"],
     "google/protobuf/": ["storage", "server", "client", "cluster", "kvctl", *TESTING],
     "jemalloc/": ["server/kvd"],
-    "systemd/": ["server/kvd"],
     "zookeeper/": ["bench/zkbench"],
     # As programs outside of this tree name our own.
     "keelson/": ["tests/package"],

@@ -20,7 +20,7 @@ KUBEADM = ["etcd", "--name=node", "--data-dir=/tmp/etcd", "--advertise-client-ur
        "the store runs from its own image: by compose, healthy, and as kubeadm starts an etcd", calm=True)
 def the_store_in_containers(lab: Lab, _: int) -> str:
     host = lab["h1"]
-    said = run("python3", REPOSITORY / "deploy/package/portable.py", lab.programs.parent, "--image",
+    said = run("python3", REPOSITORY / "deploy/package/portable.py", lab.programs.parent, "image",
                timeout=300).stdout
     shutil.copy(said.split()[0], host.path("/tmp/keelson-image.tar"))
     host.docker("load", "--input", "/tmp/keelson-image.tar")

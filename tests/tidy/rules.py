@@ -86,7 +86,7 @@ LIBRARIES = {
 
 # Of other headers, <x.h> and those in SYSTEM_FOLDERS are the operating system's; other libraries
 # there are none.
-SYSTEM_FOLDERS = ("sys/", "netinet/", "arpa/", "net/", "linux/")
+SYSTEM_FOLDERS = ("sys/", "netinet/", "arpa/", "net/", "linux/", "mach-o/")
 SYSTEM = ["base", "storage/fs", "server/log", "server/loop", "server/peer", "server/rpc",
           "server/kvd", "client/keelson/internal", "kvctl", *CLUSTER_EDGES, *TESTING]
 

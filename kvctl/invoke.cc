@@ -73,12 +73,13 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
   }
   AnnounceCluster(command, flags, *endpoints, environment);
   const absl::Cleanup end_detour = [] { client::SetDetour(nullptr); };
-  if (const absl::Status opened = OpenGatewayFor(command, flags, environment); !opened.ok()) {
-    return ReportNoConnection(environment, opened,
+  const auto preferred = OpenGatewayFor(command, flags, *endpoints, environment);
+  if (!preferred.ok()) {
+    return ReportNoConnection(environment, preferred.status(),
                               "kvctl reaches this cluster through SSH. --via USER@HOST names "
                               "another machine, and --via none connects directly.");
   }
-  if (command.asks_members) RenewIdentity(flags, *endpoints, environment);
+  if (command.asks_members) RenewIdentity(flags, *preferred, environment);
   const client::TlsOptions tls = command.asks_members ? TlsOf(flags) : client::TlsOptions();
   if (tls.skip_verify) {
     *environment.err
@@ -92,7 +93,7 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
     }
     who = *std::move(given);
   }
-  auto client = client::Client::Create({.endpoints = *endpoints,
+  auto client = client::Client::Create({.endpoints = *preferred,
                                         .timeout = flags.Duration("command-timeout"),
                                         .dial_timeout = flags.Duration("dial-timeout"),
                                         .tls = tls,

@@ -31,7 +31,9 @@ bool HasDetour() { return CurrentDetour() != nullptr; }
 
 std::optional<std::string> DetourTo(const std::string& address, const TlsOptions& tls) {
   const Detour detour = CurrentDetour();
-  if (!detour || (tls.server_name.empty() && !tls.skip_verify)) return std::nullopt;
+  const bool joins = tls.skip_verify && tls.ca_file.empty();
+  if (!detour || (tls.server_name.empty() && !joins) || address.starts_with("unix:"))
+    return std::nullopt;
   return detour(address);
 }
 

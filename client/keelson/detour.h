@@ -21,6 +21,7 @@ bool HasDetour();
 // Returns the socket for the address, or nothing if the connection is direct. A connection takes
 // the detour only if its TLS does not depend on the address, as with TlsOfIdentity and JoinCluster.
 // Other clusters, such as the destination of a mirror, are therefore reached directly.
+// REQUIRES: the connection uses TLS.
 std::optional<std::string> DetourTo(const std::string& address, const TlsOptions& tls);
 
 }  // namespace keelson::client

@@ -1,12 +1,12 @@
 #include "cluster/setup/cleanup_shell.h"
 
-#include <fcntl.h>
 #include <sys/wait.h>
 
 #include <cstdlib>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "base/os.h"
 #include "base/spawn.h"
 #include "base/try.h"
 
@@ -14,11 +14,10 @@ namespace keelson::setup {
 
 absl::StatusOr<Pipe> OpenPipe() {
   int ends[2];
-  if (pipe(ends) != 0) {
+  if (!os::Pipe(ends)) {
     return absl::FailedPreconditionError("cannot create a pipe on this computer: " +
                                          std::generic_category().message(errno));
   }
-  for (const int end : ends) fcntl(end, F_SETFD, FD_CLOEXEC);
   return Pipe{OwnedFd(ends[0]), OwnedFd(ends[1])};
 }
 
@@ -45,8 +44,7 @@ CleanupShell::CleanupShell(pid_t shell, OwnedFd input) : shell_(shell), input_(s
 
 CleanupShell::~CleanupShell() {
   input_ = OwnedFd();
-  while (waitpid(shell_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+  os::Uninterrupted([this] { return waitpid(shell_, nullptr, 0); });
 }
 
 }  // namespace keelson::setup

@@ -10,7 +10,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "base/owned_fd.h"
+#include "base/os.h"
 #include "base/try.h"
 #include "client/keelson/detour.h"
 #include "cluster/control/hosts/hosts.h"
@@ -24,7 +24,7 @@ constexpr std::array<uint16_t, 2> kPortsForUsers = {2379, 7600};
 // Returns 0 or an errno value.
 int ConnectFromHere(net::Ipv4 address, uint16_t port) {
   constexpr int kTimeoutMillis = 3000;
-  const OwnedFd probe(socket(AF_INET, SOCK_STREAM, 0));
+  const OwnedFd probe = os::Socket(AF_INET, SOCK_STREAM);
   if (!probe.ok()) return errno;
   fcntl(probe.get(), F_SETFL, O_NONBLOCK);
   sockaddr_in target{};
@@ -107,7 +107,11 @@ absl::Status ChooseRoute(const Context& context, const Fleet& fleet) {
       }
     }
   }
-  return context.use_route(context.identity, machines);
+  std::vector<std::string> leaving;
+  for (const Machine& one : fleet) {
+    if (one.leaving) leaving.push_back(one.destination.ssh);
+  }
+  return context.use_route(context.identity, machines, leaving);
 }
 
 bool IsPublicAddress(const Machine& machine, net::Ipv4 dialed) {

@@ -2,27 +2,25 @@
 
 #include <poll.h>
 
-#include <array>
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <thread>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/subprocess.h"
+#include "absl/time/clock.h"
 #include "base/try.h"
-#include "cluster/setup/cleanup_shell.h"
 #include "cluster/setup/destination.h"
+#include "cluster/setup/ssh_forwarder.h"
 
 namespace keelson::setup {
 namespace {
 
 class SshGateway {
  public:
-  SshGateway(SshRoute route, std::function<void(const std::string&)> warn, Pipe stop)
-      : route_(std::move(route)), warn_(std::move(warn)), stop_(std::move(stop)) {}
+  SshGateway(GatewayOptions options, Pipe stop)
+      : options_(std::move(options)), stop_(std::move(stop)) {}
   SshGateway(const SshGateway&) = delete;
   SshGateway& operator=(const SshGateway&) = delete;
 
@@ -31,24 +29,19 @@ class SshGateway {
     if (supervisor_.joinable()) supervisor_.join();
   }
 
-  absl::Status Open() {
+  absl::StatusOr<OpenedGateway> Open() {
     KEELSON_TRY_VALUE(directory, CreateSocketDirectory());
     KEELSON_TRY_VALUE(remover,
                       CleanupShell::Start({.cleanup = R"(rm -rf "$1")", .arguments = {directory}}));
     directory_ = std::move(directory);
     remover_ = std::move(remover);
 
-    std::vector<std::string> failures;
-    for (; current_ < route_.machines.size(); ++current_) {
-      const absl::Status status = StartSsh(Prompts::kAllowed);
-      if (status.ok()) {
-        for (const std::string& failure : failures) warn_("cannot log in to " + failure);
-        supervisor_ = std::thread([this] { Supervise(); });
-        return absl::OkStatus();
-      }
-      failures.push_back(absl::StrCat(machine(), " (", status.message(), ")"));
-    }
-    return absl::UnavailableError("cannot log in to " + absl::StrJoin(failures, ", nor to "));
+    KEELSON_TRY(LogInToFirst());
+    std::set<std::string> responding = LeaveIfCutOff(machines().size() - current_ - 1);
+    OpenedGateway opened{.machine = current_, .responding = std::move(responding)};
+    may_prompt_ = false;  // From now on, the command owns the terminal.
+    supervisor_ = std::thread([this] { Supervise(); });
+    return opened;
   }
 
   std::string SocketFor(const std::string& address) {
@@ -60,67 +53,80 @@ class SshGateway {
   }
 
  private:
-  enum class Prompts { kAllowed, kForbidden };
+  static constexpr int kQuickLoginSeconds = 4;
+  static constexpr int kLastLoginSeconds = 15;
 
-  const std::string& machine() const { return route_.machines[current_]; }
-  std::string control_path() const { return directory_ + "/control"; }
-  bool IsLoggedIn() const { return access(control_path().c_str(), F_OK) == 0; }
+  const std::vector<std::string>& machines() const { return options_.route.machines; }
+  size_t half() const { return (options_.members.size() + 1) / 2; }
 
-  // Of two values for one option, ssh takes the first. With -N, the account needs no shell.
-  std::vector<std::string> SshArguments(Prompts prompts) const {
-    std::vector<std::string> words = {"-NTax",
-                                      "-oControlMaster=yes",
-                                      "-oControlPersist=no",
-                                      "-oControlPath=" + control_path(),
-                                      "-oRemoteCommand=none",
-                                      "-oClearAllForwardings=yes",
-                                      "-oStreamLocalBindUnlink=yes",
-                                      "-oLogLevel=info"};
-    if (prompts == Prompts::kForbidden) words.emplace_back("-oBatchMode=yes");
-    for (const std::string& option : route_.options) words.insert(words.end(), {"-o", option});
-    const bool is_last = current_ + 1 == route_.machines.size();
-    words.insert(words.end(), {is_last ? "-oConnectTimeout=15" : "-oConnectTimeout=4",
-                               "-oServerAliveInterval=3", "--", machine()});
-    return words;
+  absl::StatusOr<std::unique_ptr<SshForwarder>> LogIn(size_t machine, int seconds) const {
+    std::vector<std::string> ssh_options = options_.route.options;
+    if (!may_prompt_) ssh_options.insert(ssh_options.begin(), "BatchMode=yes");
+    ssh_options.push_back(absl::StrCat("ConnectTimeout=", seconds));
+    return SshForwarder::Start({machines()[machine], std::move(ssh_options),
+                                absl::StrCat(directory_, "/ssh", machine), stop_.read_end.get()});
   }
 
-  absl::Status StartSsh(Prompts prompts) {
-    ssh_.reset();
-    unlink(control_path().c_str());
-    messages_.clear();
-    KEELSON_TRY_VALUE(errors, OpenPipe());
-    KEELSON_TRY_VALUE(ssh, CleanupShell::Start({.start = R"(ssh "$@" </dev/null &)",
-                                                .cleanup = "kill $!; wait",
-                                                .arguments = SshArguments(prompts),
-                                                .errors = errors.write_end.get()}));
-    ssh_ = std::move(ssh);
-    errors_ = std::move(errors.read_end);
-    errors.write_end = OwnedFd();
-
-    // ssh reports a login only by creating its control socket.
-    while (!IsLoggedIn()) {
-      if (!ReadMessages(absl::Milliseconds(5))) return absl::UnavailableError(LastMessage());
-    }
+  absl::Status SwitchTo(size_t machine) {
+    const bool is_last = machine + 1 == machines().size();
+    KEELSON_TRY_VALUE(ssh, LogIn(machine, is_last ? kLastLoginSeconds : kQuickLoginSeconds));
+    Use(machine, std::move(ssh));
     return absl::OkStatus();
   }
 
-  // Returns false if ssh has ended, or if the gateway is being destroyed.
-  bool ReadMessages(absl::Duration timeout) {
-    std::array<pollfd, 2> ends = {{{stop_.read_end.get(), POLLIN, 0}, {errors_.get(), POLLIN, 0}}};
-    const int millis = static_cast<int>(absl::ToInt64Milliseconds(timeout));
-    if (poll(ends.data(), ends.size(), millis) <= 0) return true;
-    if (ends[0].revents != 0) return false;
-    std::array<char, 4096> bytes{};
-    const ssize_t count = read(errors_.get(), bytes.data(), bytes.size());
-    if (count <= 0) return false;
-    if (messages_.size() > bytes.size()) messages_.erase(0, messages_.size() - bytes.size());
-    messages_.append(bytes.data(), static_cast<size_t>(count));
-    return true;
+  absl::Status LogInToFirst() {
+    std::vector<std::string> failures;
+    for (size_t machine = 0; machine < machines().size(); ++machine) {
+      const absl::Status status = SwitchTo(machine);
+      if (status.ok()) {
+        for (const std::string& failure : failures) options_.warn("cannot log in to " + failure);
+        return absl::OkStatus();
+      }
+      failures.push_back(absl::StrCat(machines()[machine], " (", status.message(), ")"));
+    }
+    return absl::UnavailableError("cannot log in to " + absl::StrJoin(failures, ", nor to "));
   }
 
-  std::string LastMessage() const {
-    const std::string text(absl::StripAsciiWhitespace(messages_));
-    return text.empty() ? "ssh ended without a message" : text.substr(text.rfind('\n') + 1);
+  std::set<std::string> Probe(SshForwarder& ssh) const {
+    return ssh.Probe(options_.members, half(), options_.probe_timeout);
+  }
+
+  // Tries at most `candidates` of the following machines, and returns the members that respond.
+  // The members themselves may be down, so the connection stays unless another one reaches more.
+  std::set<std::string> LeaveIfCutOff(size_t candidates) {
+    std::set<std::string> reached = Probe(*ssh_);
+    const size_t first = current_;
+    for (size_t i = 1; i <= std::min(candidates, half()) && reached.size() < half(); ++i) {
+      const size_t machine = (first + i) % machines().size();
+      auto other = LogIn(machine, kQuickLoginSeconds);
+      if (!other.ok()) continue;
+      std::set<std::string> reached_by_other = Probe(**other);
+      if (reached_by_other.size() <= reached.size()) continue;
+      reached = Probe(*ssh_);  // A member may just have started.
+      if (reached_by_other.size() <= reached.size()) continue;
+
+      options_.warn(absl::StrCat(machines()[current_], " reaches ", reached.size(), " of ",
+                                 options_.members.size(), " members; connecting through ",
+                                 machines()[machine]));
+      Use(machine, *std::move(other));
+      reached = std::move(reached_by_other);
+    }
+    return reached;
+  }
+
+  void Use(size_t machine, std::unique_ptr<SshForwarder> ssh) {
+    current_ = machine;
+    const std::lock_guard lock(mutex_);
+    ssh_ = std::move(ssh);
+    for (const auto& [address, path] : sockets_) Forward(address, path);
+  }
+
+  // Without a connection, Use repeats the request. REQUIRES: mutex_ is held.
+  void Forward(const std::string& address, const std::string& path) const {
+    if (ssh_ == nullptr) return;
+    const absl::Status status = ssh_->Forward(path, address);
+    if (status.ok() || !ssh_->IsLoggedIn()) return;
+    options_.warn(absl::StrCat("ssh cannot forward to ", address, ": ", status.message()));
   }
 
   bool StopsWithin(absl::Duration timeout) const {
@@ -129,82 +135,72 @@ class SshGateway {
   }
 
   void Supervise() {
-    while (true) {
+    do {
       WatchSsh();
-      if (!FailOver()) return;
-      const std::lock_guard lock(mutex_);
-      for (const auto& [address, path] : sockets_) Forward(address, path);
-    }
+    } while (FailOver());
   }
 
   // Returns when the connection has ended. A ProxyCommand may keep the pipe open beyond that.
   void WatchSsh() {
+    constexpr absl::Duration kProbeInterval = absl::Seconds(5);
+    absl::Duration pause = kProbeInterval;
+    absl::Time probed = absl::Now();
     bool warned = false;
-    while (ReadMessages(absl::Seconds(1)) && IsLoggedIn()) {
-      if (warned || !absl::StrContains(messages_, "administratively prohibited")) continue;
-      warned = true;
-      warn_(machine() +
-            " refuses to forward connections; check AllowTcpForwarding and PermitOpen in its "
-            "sshd_config, and the options of your key");
+    while (ssh_->ReadMessages(absl::Seconds(1)) && ssh_->IsLoggedIn()) {
+      if (ssh_->RefusesToForward() && !std::exchange(warned, true)) {
+        options_.warn(machines()[current_] +
+                      " refuses to forward connections; check AllowTcpForwarding and PermitOpen in "
+                      "its sshd_config, and the options of your key");
+      }
+      if (absl::Now() < probed + pause) continue;
+      // Frequent logins may get this computer banned.
+      const bool cut_off = LeaveIfCutOff(machines().size() - 1).size() < half();
+      pause = cut_off ? std::min(2 * pause, absl::Minutes(2)) : kProbeInterval;
+      probed = absl::Now();
     }
   }
 
-  // Returns false if the gateway is being destroyed. The command owns the terminal by now.
+  // Returns false if the gateway is being destroyed.
   bool FailOver() {
     absl::Duration pause = absl::Milliseconds(100);
     if (StopsWithin(pause)) return false;
-    warn_(absl::StrCat("the SSH connection to ", machine(), " has ended; reconnecting"));
-    do {
-      current_ = (current_ + 1) % route_.machines.size();
-      if (StartSsh(Prompts::kForbidden).ok()) return true;
+    options_.warn(
+        absl::StrCat("the SSH connection to ", machines()[current_], " has ended; reconnecting"));
+    Use(current_, nullptr);
+    for (size_t next = current_ + 1; !SwitchTo(next % machines().size()).ok(); ++next) {
       pause = std::min(2 * pause, absl::Seconds(30));
-    } while (!StopsWithin(pause));
-    return false;
+      if (StopsWithin(pause)) return false;
+    }
+    return true;
   }
 
-  // Asks only the local ssh, so a lost machine does not delay it. The user's configuration would
-  // add its own forwardings to the request. Without a connection, Supervise repeats the request.
-  void Forward(const std::string& address, const std::string& path) const {
-    const auto result = RunSubprocess({"ssh", "-F", "/dev/null", "-S", control_path(), "-O",
-                                       "forward", "-L", path + ":" + address, "gateway"},
-                                      {.timeout = absl::Seconds(5)});
-    if ((result.ok() && result->end == SubprocessResult::End::kSucceeded) || !IsLoggedIn()) return;
-    warn_(absl::StrCat("ssh cannot forward to ", address, ": ",
-                       result.ok() ? result->last_error_line : result.status().ToString()));
-  }
-
-  const SshRoute route_;
-  const std::function<void(const std::string&)> warn_;
+  const GatewayOptions options_;
   Pipe stop_;
   std::string directory_;
   std::unique_ptr<CleanupShell> remover_;  // Of the directory.
 
-  // After Open, only the supervisor uses these four.
+  // After Open, only the supervisor uses these two, and only it replaces ssh_.
+  bool may_prompt_ = true;
   size_t current_ = 0;
-  OwnedFd errors_;
-  std::string messages_;
-  std::unique_ptr<CleanupShell> ssh_;
 
-  std::mutex mutex_;                            // guards sockets_
+  std::mutex mutex_;  // guards the next two
+  std::unique_ptr<SshForwarder> ssh_;
   std::map<std::string, std::string> sockets_;  // Their paths, by address.
   std::thread supervisor_;
 };
 
 }  // namespace
 
-absl::StatusOr<client::Detour> OpenSshGateway(const SshRoute& route,
-                                              std::function<void(const std::string&)> warn) {
-  SshRoute parsed{.options = route.options};
-  for (const std::string& machine : route.machines) {
+absl::StatusOr<OpenedGateway> OpenSshGateway(GatewayOptions options) {
+  for (std::string& machine : options.route.machines) {
     KEELSON_TRY_VALUE(destination, ParseDestination(machine));
-    parsed.machines.push_back(destination.ssh);
+    machine = destination.ssh;
   }
   KEELSON_TRY_VALUE(stop, OpenPipe());
-  const auto gateway =
-      std::make_shared<SshGateway>(std::move(parsed), std::move(warn), std::move(stop));
-  KEELSON_TRY(gateway->Open());
-  return client::Detour(
-      [gateway](const std::string& address) { return gateway->SocketFor(address); });
+  const auto gateway = std::make_shared<SshGateway>(std::move(options), std::move(stop));
+  KEELSON_TRY_VALUE(opened, gateway->Open());
+  opened.detour = [gateway](const std::string& address) { return gateway->SocketFor(address); };
+  return opened;
 }
 
 }  // namespace keelson::setup

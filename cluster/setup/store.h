@@ -21,7 +21,8 @@ struct Context {
   // Saves the members' client URLs in the user's profile.
   std::function<absl::Status(const std::vector<std::string>&)> save_endpoints = {};
   // Connects through SSH to these machines, and saves them for the identity. None means directly.
-  std::function<absl::Status(const std::string& identity, const std::vector<std::string>& machines)>
+  std::function<absl::Status(const std::string& identity, const std::vector<std::string>& machines,
+                             const std::vector<std::string>& leaving)>
       use_route = {};
 
   absl::Status Wait(const std::function<absl::Status()>& check) const {

@@ -89,7 +89,7 @@ ExitCode RunLogin(Invocation& invocation) {
   options.directory = directory;
   options.timeout = flags.Duration("command-timeout");
   KVCTL_TRY_VALUE(invocation, identity, client::JoinCluster(options));
-  const auto route = SshRouteOfLogin(flags);
+  const auto route = SshRouteOfLogin(flags, invocation.environment());
   KVCTL_TRY(invocation, route.ok() ? SaveSshRoute(directory, *route) : route.status());
   std::string used = absl::StrCat("use it with --identity ", directory);
   if (flags.String("directory").empty()) {

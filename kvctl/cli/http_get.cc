@@ -105,7 +105,7 @@ class CurlRequest {
     const std::string url = absl::StrCat(address_.tls ? "https://" : "http://",
                                          HostAndPort(name_, address_.port), path);
     Set(CURLOPT_URL, url.c_str());
-    detour_ = client::DetourTo(endpoint, tls_);
+    if (address_.tls) detour_ = client::DetourTo(endpoint, tls_);
     if (detour_) Set(CURLOPT_UNIX_SOCKET_PATH, detour_->c_str());
     if (name_ == address_.host) return;
     connect_to_.reset(curl_slist_append(nullptr, ("::" + endpoint).c_str()));

@@ -68,8 +68,14 @@ absl::StatusOr<setup::SshRoute> ReadSshRoute(const ParsedFlags& flags,
   return route;
 }
 
-absl::StatusOr<setup::SshRoute> SshRouteOfLogin(const ParsedFlags& flags) {
-  return ReadSshRoute(flags, flags.Given("endpoints") ? "" : IdentityOf(flags));
+absl::StatusOr<setup::SshRoute> SshRouteOfLogin(const ParsedFlags& flags,
+                                                const Environment& environment) {
+  const bool in_environment = environment.variables.contains("KVCTL_ENDPOINTS") ||
+                              environment.variables.contains("KVCTL_DISCOVERY_SRV");
+  // --context overrides those variables.
+  const bool names_members = flags.Given("endpoints") || flags.Given("discovery-srv") ||
+                             (in_environment && !flags.Given("context"));
+  return ReadSshRoute(flags, names_members ? "" : IdentityOf(flags));
 }
 
 absl::Status SaveSshRoute(const std::string& identity, const setup::SshRoute& route) {
@@ -87,6 +93,14 @@ absl::Status SaveSshRoute(const std::string& identity, const setup::SshRoute& ro
   for (const std::string& option : route.options) absl::StrAppend(&text, "option ", option, "\n");
   KEELSON_TRY(CreatePrivateDirectory(identity));
   return WriteFileAtomically(path, text);
+}
+
+absl::Status StartSavedRouteAt(const std::string& identity, const std::string& machine) {
+  setup::SshRoute route;
+  KEELSON_TRY(AppendSavedRoute(SshRouteFile(identity), &route));
+  std::rotate(route.machines.begin(), std::ranges::find(route.machines, machine),
+              route.machines.end());
+  return SaveSshRoute(identity, route);
 }
 
 }  // namespace keelson::kvctl

@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/json_items.h"
 #include "base/try.h"
+#include "client/keelson/detour.h"
 #include "kvctl/cli/addresses.h"
 #include "kvctl/cli/limits.h"
 #include "kvctl/cli/password.h"
@@ -295,10 +296,13 @@ absl::StatusOr<std::unique_ptr<client::Client>> ConnectTo(const Invocation& invo
                     CredentialsOf(flags, {.user = prefix + "user", .password = prefix + "password"},
                                   invocation.environment()));
   const bool has_tls = flags.Given(prefix + "cacert") || flags.Given(prefix + "cert");
+  client::TlsOptions tls = TlsOf(flags, inherit_tls && !has_tls ? "" : prefix);
+  // Unverified members may belong to any cluster, so they must not take this cluster's detour.
+  if (tls.skip_verify && client::HasDetour()) tls.server_name.clear();
   return client::Client::Create({.endpoints = std::move(endpoints),
                                  .timeout = flags.Duration("command-timeout"),
                                  .dial_timeout = flags.Duration("dial-timeout"),
-                                 .tls = TlsOf(flags, inherit_tls && !has_tls ? "" : prefix),
+                                 .tls = std::move(tls),
                                  .user = who.user,
                                  .password = who.password});
 }

@@ -47,6 +47,18 @@ TEST_F(ViaTest, ADirectRouteRemovesTheSavedOne) {
   EXPECT_THAT(Read({}).machines, ElementsAre());
 }
 
+TEST_F(ViaTest, AMachineThatFailedMovesToTheEnd) {
+  ASSERT_EQ(StartSavedRouteAt(identity_.path(), "ssh://b:2222"), absl::OkStatus());
+  EXPECT_THAT(Read({}).machines, ElementsAre("ssh://b:2222", "root@a"));
+  EXPECT_THAT(Read({}).options, ElementsAre("ProxyCommand=false"));
+}
+
+TEST_F(ViaTest, TheFlagIsRefusedForAStoreWithoutTls) {
+  const Ran ran = RunWith({"get", "a", "--identity", identity_.path(), "--via", "a", "--endpoints",
+                           "unix://" + identity_.path() + "/socket"});
+  EXPECT_THAT(ran.err, HasSubstr("--via needs endpoints of the form https://"));
+}
+
 TEST_F(ViaTest, ARelativeKeyFileBecomesAbsolute) {
   const std::string path = std::filesystem::absolute("key.pem").string();
   EXPECT_THAT(Read({"--ssh-option", "IdentityFile=key.pem"}).options,
@@ -79,6 +91,7 @@ TEST(DetourTest, AnotherClusterIsReachedDirectly) {
   client::SetDetour([](const std::string& address) { return "/sockets/" + address; });
   EXPECT_EQ(client::DetourTo("a:1", client::TlsOfIdentity("/identity")), "/sockets/a:1");
   EXPECT_EQ(client::DetourTo("a:1", {.ca_file = "/other.pem"}), std::nullopt);
+  EXPECT_EQ(client::DetourTo("a:1", {.ca_file = "/own.pem", .skip_verify = true}), std::nullopt);
 }
 
 }  // namespace

@@ -144,7 +144,7 @@ class Channels {
     std::string address = endpoint;
     const bool tls = TakeTlsMark(&address);
     if (tls && secure_ == nullptr) secure_ = MakeTlsCredentials(tls_);
-    const std::optional<std::string> detour = DetourTo(address, tls_);
+    const std::optional<std::string> detour = tls ? DetourTo(address, tls_) : std::nullopt;
     stub = std::make_shared<grpc::GenericStub>(grpc::CreateCustomChannel(
         detour ? "unix:" + *detour : TargetOf(address),
         tls ? secure_ : grpc::InsecureChannelCredentials(), ArgumentsFor(address)));

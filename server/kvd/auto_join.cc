@@ -47,7 +47,13 @@ std::string DescribeResponses(const MemberResponses& responses) {
   });
 }
 
+bool IsInitializer(const KvdFlags& flags) {
+  return !flags.initializer_url.empty() &&
+         flags.initializer_url == flags.initial_advertise_peer_urls;
+}
+
 // Reports an empty directory on the peer port, and polls the listed members until it may start.
+// The initializer does the same until the cluster has started.
 class EmptyMember {
  public:
   EmptyMember(const KvdFlags& flags, std::vector<ListedMember> listed,
@@ -61,6 +67,9 @@ class EmptyMember {
         probes_(loop_, transport_) {
     is_listed_ =
         std::erase_if(others_, [&](const auto& one) { return one.name == flags.name; }) > 0;
+    if (!flags.initializer_url.empty() && !IsInitializer(flags)) {
+      others_.push_back({kInitializerName, {flags.initializer_url}});
+    }
   }
 
   absl::Status Wait() {
@@ -82,7 +91,9 @@ class EmptyMember {
     asio::signal_set signals(loop_.context(), SIGINT, SIGTERM);
     signals.async_wait([this, &result](const asio::error_code& error, int) {
       if (error) return;
-      result = absl::CancelledError("received a signal");
+      result = IsInitializer(flags_)
+                   ? absl::AbortedError("the initializer was stopped before the cluster started")
+                   : absl::CancelledError("received a signal");
       loop_.Stop();
     });
     Poll();
@@ -115,26 +126,29 @@ class EmptyMember {
   }
 
   absl::Status Decide() {
+    if (IsInitializer(flags_)) {
+      if (ClusterHasStarted(responses_)) return absl::OkStatus();
+      return absl::UnavailableError("the initializer runs until the members have elected a leader");
+    }
     if (!is_listed_) {
       return absl::NotFoundError(absl::StrCat(
           flags_.name,
           " is in neither --initial-cluster nor --optional-members, so it can't join"));
     }
-    const auto id = FindUnusedId(peer_urls_, responses_);
-    if (id.ok()) {
-      options_.joined = *id;
-      options_.initial_cluster_existing = true;
-      options_.initial_cluster[flags_.name] = peer_urls_;
-      logger_.Info(kKvdCaller, "received this member's id from the cluster",
-                   {{"member-id", Hex(id->member.value())}, {"cluster-id", Hex(id->cluster_id)}});
-      return absl::OkStatus();
-    }
-    if (options_.initial_cluster_existing) return id.status();
 
-    absl::Status first_start = CheckFirstStart(options_, others_, responses_);
-    if (!absl::IsAlreadyExists(first_start)) return first_start;
-    options_.initial_cluster_existing = true;  // even if the member with data goes away again
-    return id.status();
+    const auto id = FindUnusedId(peer_urls_, responses_);
+    if (!options_.initial_cluster_existing) {
+      absl::Status first_start = CheckFirstStart(options_, others_, responses_);
+      const bool cluster_exists = id.ok() || absl::IsAlreadyExists(first_start);
+      if (first_start.ok() || !cluster_exists) return first_start;
+      options_.initial_cluster_existing = true;  // even if the members with data go away again
+    }
+    KEELSON_TRY(id.status());
+    options_.joined = *id;
+    options_.initial_cluster[flags_.name] = peer_urls_;
+    logger_.Info(kKvdCaller, "received this member's id from the cluster",
+                 {{"member-id", Hex(id->member.value())}, {"cluster-id", Hex(id->cluster_id)}});
+    return absl::OkStatus();
   }
 
   const KvdFlags& flags_;
@@ -156,6 +170,13 @@ class EmptyMember {
 absl::Status AutoJoin(const KvdFlags& flags, PeerTransportOptions transport,
                       storage::FileSystem& fs, const Logger& logger, NodeOptions& options) {
   KEELSON_TRY_VALUE(listed, ListedMembersOf(flags));
+  if (IsInitializer(flags)) {
+    EmptyMember initializer(flags, listed, transport, logger, options);
+    KEELSON_TRY(initializer.Wait());
+    logger.Info(kKvdCaller, "the cluster has started, so the initializer exits");
+    return absl::CancelledError("the cluster has started");
+  }
+
   options.auto_promote = true;
   options.first_start_error = absl::OkStatus();  // --initial-cluster lacks an optional member.
 
@@ -170,8 +191,9 @@ absl::Status AutoJoin(const KvdFlags& flags, PeerTransportOptions transport,
   KEELSON_TRY_VALUE(was_removed,
                     fs.Exists(storage::JoinPath(flags.data_dir, kRemovedMemberDirectory)));
   if (was_removed) {
-    logger.Info(kKvdCaller, "this member was removed, and joins as a new one",
-                {{"former-data", storage::JoinPath(flags.data_dir, kRemovedMemberDirectory)}});
+    logger.Info(
+        kKvdCaller, "this member was removed, and joins as a new one",
+        {{"former-data", storage::JoinPath(flags.data_dir, kRemovedMemberDirectory) + "*"}});
   }
   if (was_removed || !options.initial_cluster.contains(flags.name)) {
     options.initial_cluster_existing = true;
@@ -179,14 +201,25 @@ absl::Status AutoJoin(const KvdFlags& flags, PeerTransportOptions transport,
   return EmptyMember(flags, std::move(listed), std::move(transport), logger, options).Wait();
 }
 
-absl::Status MoveRemovedMemberAside(const std::string& data_dir) {
+absl::Status MoveRemovedMemberAside(const KvdFlags& flags) {
   storage::PosixFileSystem fs;
-  const std::string member = storage::JoinPath(data_dir, "member");
-  const std::string removed = storage::JoinPath(data_dir, kRemovedMemberDirectory);
+  const std::string member = storage::JoinPath(flags.data_dir, "member");
+  const std::string removed = storage::JoinPath(flags.data_dir, kRemovedMemberDirectory);
   KEELSON_TRY_VALUE(lock, fs.Lock(storage::JoinPath(member, "lock")));
-  KEELSON_TRY(fs.RemoveAll(removed));
-  KEELSON_TRY(fs.Rename(member, removed));
-  return fs.SyncDirectory(data_dir);
+  KEELSON_TRY_VALUE(listed, ListedMembersOf(flags));
+  const auto self = std::ranges::find(listed, flags.name, &ListedMember::name);
+  if (self != listed.end() && self->optional) {
+    KEELSON_TRY(fs.RemoveAll(removed));
+  }
+
+  std::string target = removed;
+  for (int number = 2;; ++number) {
+    KEELSON_TRY_VALUE(exists, fs.Exists(target));
+    if (!exists) break;
+    target = absl::StrCat(removed, ".", number);
+  }
+  KEELSON_TRY(fs.Rename(member, target));
+  return fs.SyncDirectory(flags.data_dir);
 }
 
 }  // namespace keelson::server

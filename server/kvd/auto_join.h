@@ -13,11 +13,12 @@
 namespace keelson::server {
 
 // Completes `options`. With an empty data directory it blocks until the member may join the cluster
-// or take part in its first start. Cancelled: SIGTERM or SIGINT ended the wait.
+// or take part in its first start. Cancelled: a signal ended the wait, or the initializer is done.
 absl::Status AutoJoin(const KvdFlags& flags, PeerTransportOptions transport,
                       storage::FileSystem& fs, const Logger& logger, NodeOptions& options);
 
-// Renames a removed member's files to `member.removed`, which replaces an earlier such directory.
-absl::Status MoveRemovedMemberAside(const std::string& data_dir);
+// Renames a removed member's files to `member.removed`. An optional member, which is removed
+// routinely, replaces an earlier such directory. Any other member appends a number to the name.
+absl::Status MoveRemovedMemberAside(const KvdFlags& flags);
 
 }  // namespace keelson::server

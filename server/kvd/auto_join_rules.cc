@@ -15,10 +15,10 @@ namespace keelson::server {
 namespace {
 
 absl::Status CheckAutoJoinFlags(const KvdFlags& flags) {
-  if (!flags.auto_join && (!flags.optional_members.empty() ||
+  if (!flags.auto_join && (!flags.optional_members.empty() || !flags.initializer_url.empty() ||
                            flags.optional_member_timeout != KvdFlags().optional_member_timeout)) {
     return absl::InvalidArgumentError(
-        "--optional-members and --optional-member-timeout need --auto-join");
+        "--initializer-url, --optional-members and --optional-member-timeout need --auto-join");
   }
   if (flags.auto_join && !flags.wal_dir.empty()) {
     return absl::InvalidArgumentError(
@@ -27,7 +27,8 @@ absl::Status CheckAutoJoinFlags(const KvdFlags& flags) {
   if (flags.optional_member_timeout < std::chrono::seconds(1)) {
     return absl::InvalidArgumentError("--optional-member-timeout must be at least 1s");
   }
-  return absl::OkStatus();
+  if (flags.initializer_url.empty()) return absl::OkStatus();
+  return CheckToldUrl("initializer-url", flags.initializer_url);
 }
 
 // Returns null if the response is an error, comes from another cluster, or lacks the member.
@@ -77,6 +78,10 @@ absl::StatusOr<std::vector<ListedMember>> ListedMembersOf(const KvdFlags& flags)
       return absl::InvalidArgumentError(
           absl::StrCat("--optional-members: ", name, " is already in --initial-cluster"));
     }
+    if (std::ranges::find(urls, flags.initializer_url) != urls.end()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("--initializer-url must differ from the peer URL of ", name));
+    }
     if (name == flags.name &&
         !std::ranges::is_permutation(urls, SplitUrls(flags.initial_advertise_peer_urls))) {
       return absl::InvalidArgumentError(absl::StrCat("--initial-advertise-peer-urls must be ",
@@ -104,16 +109,32 @@ absl::Status CheckFirstStart(const NodeOptions& options, const std::vector<Liste
     const auto& response = responses.at(member.name);
     if (response.ok() && response->cluster_id != 0) {
       const KnownMember* known = FindInResponse(response, self);
-      if (known != nullptr && known->incarnation == 0) continue;  // It was merely faster.
-      return absl::AlreadyExistsError(absl::StrCat(member.name, " belongs to a cluster"));
+      if (known == nullptr || known->incarnation != 0) {
+        return absl::AlreadyExistsError(absl::StrCat(member.name, " belongs to a cluster"));
+      }
+      if (member.name != kInitializerName) continue;  // The member was merely faster.
     }
     // A majority is not enough: the silent member may hold the last copy of the data.
-    if (!member.optional && !(response.ok() && ReportsEmpty(member, *response))) {
-      result.Update(absl::UnavailableError(absl::StrCat(
-          "a new cluster needs every member of --initial-cluster; start ", member.name)));
-    }
+    if (member.optional || (response.ok() && ReportsEmpty(member, *response))) continue;
+    result.Update(absl::UnavailableError(
+        member.name == kInitializerName
+            ? "this member may not start a new cluster unless the initializer runs "
+              "(--initializer-url). If all data is lost, restore a backup on one member (kvd "
+              "snapshot restore)"
+            : absl::StrCat("a new cluster needs every member of --initial-cluster; start ",
+                           member.name)));
   }
   return result;
+}
+
+bool ClusterHasStarted(const MemberResponses& responses) {
+  for (const auto& [name, response] : responses) {
+    if (!response.ok()) continue;
+    for (const KnownMember& member : response->members) {
+      if (member.incarnation != 0) return true;  // Only a leader records incarnations.
+    }
+  }
+  return false;
 }
 
 absl::StatusOr<NodeOptions::Joined> FindUnusedId(const std::vector<std::string>& peer_urls,

@@ -19,6 +19,9 @@ struct ListedMember {
   bool optional = false;
 };
 
+// The name under which empty members list the process at --initializer-url.
+inline constexpr char kInitializerName[] = "the initializer";
+
 // The responses of the other listed members, by name.
 using MemberResponses = std::map<std::string, absl::StatusOr<ClusterMembers>>;
 
@@ -32,6 +35,9 @@ bool ReportsEmpty(const ListedMember& member, const ClusterMembers& response);
 // otherwise AlreadyExists or Unavailable. REQUIRES: `responses` has every other listed member.
 absl::Status CheckFirstStart(const NodeOptions& options, const std::vector<ListedMember>& listed,
                              const MemberResponses& responses);
+
+// Whether a response shows a cluster that has had a leader.
+bool ClusterHasStarted(const MemberResponses& responses);
 
 // Returns the unused id that a majority of a cluster has for `peer_urls`, or the reason to wait.
 absl::StatusOr<NodeOptions::Joined> FindUnusedId(const std::vector<std::string>& peer_urls,

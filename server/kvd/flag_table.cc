@@ -55,6 +55,8 @@ constexpr Flag kCluster[] = {
      "as leader, make learners voters once they have caught up"},
     {"auto-join", &KvdFlags::auto_join,
      "add or replace listed members that start with an empty directory; set it on all members"},
+    {"initializer-url", &KvdFlags::initializer_url,
+     "with --auto-join, start a new cluster only while a kvd with this peer URL runs"},
     {"optional-members", &KvdFlags::optional_members,
      "further members that may come and go with --auto-join: NAME=PEER-URL,..."},
     {"optional-member-timeout", &KvdFlags::optional_member_timeout,

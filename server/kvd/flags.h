@@ -40,6 +40,7 @@ struct KvdFlags {
   int64_t max_learners = 1;
   bool auto_promote = false;
   bool auto_join = false;
+  std::string initializer_url;
   std::string optional_members;
   Time optional_member_timeout = std::chrono::minutes(1);
 

@@ -49,6 +49,7 @@
 #include "server/loop/thread_runner.h"
 #include "server/loop/threaded_loop.h"
 #include "server/node/node.h"
+#include "server/node/removed.h"
 #include "server/node/timeouts.h"
 #include "server/peer/asio_peer_network.h"
 #include "server/peer/tls_stream.h"
@@ -144,6 +145,8 @@ class Kvd::Impl {
       services_->EndTurn([this] { front_end_->FlushDirty(); });
       loop_.EndTurn();
     }
+    // A removed member would otherwise join again, and forget the signal.
+    if (flags_.auto_join && signalled_ && IsMemberRemoved(result_)) return absl::OkStatus();
     return result_;
   }
 
@@ -424,6 +427,7 @@ class Kvd::Impl {
     signals_.add(SIGTERM);
     signals_.async_wait([this](const asio::error_code& error, int signal) {
       if (error) return;
+      signalled_ = true;
       if (reconciler_ == nullptr) return Leave(signal);
       reconciler_->WhenSafeToStop([this, signal] { Leave(signal); });
     });
@@ -502,6 +506,7 @@ class Kvd::Impl {
   Budget budget_{loop_, runner_, {.read_threads = ClientThreadsOf(flags_)}};
   std::unique_ptr<FrontEnd> front_end_;
   asio::signal_set signals_;
+  bool signalled_ = false;
   absl::Status result_;
 };
 

@@ -48,7 +48,7 @@ absl::Status RunMember(const keelson::server::KvdFlags& flags) {
   keelson::server::Kvd kvd(flags, keelson::server::kEntryVersion,
                            {keelson::BuildVersion(), keelson::BuildCommit()});
   const absl::Status status = kvd.Open();
-  if (absl::IsCancelled(status)) return absl::OkStatus();
+  if (flags.auto_join && absl::IsCancelled(status)) return absl::OkStatus();
   return status.ok() ? kvd.Run() : status;
 }
 
@@ -57,7 +57,7 @@ absl::Status RunAndRejoin(const keelson::server::KvdFlags& flags) {
   while (true) {
     absl::Status status = RunMember(flags);
     if (!flags.auto_join || !keelson::server::IsMemberRemoved(status)) return status;
-    KEELSON_TRY(keelson::server::MoveRemovedMemberAside(flags.data_dir));
+    KEELSON_TRY(keelson::server::MoveRemovedMemberAside(flags));
   }
 }
 

@@ -28,7 +28,7 @@ void MemberReconciler::Tick() {
   for (const ListedMember& member : options_.listed) {
     if (member.name == node_.options().name) continue;
     if (node_.core().IsLeader()) Reconcile(member);
-    if (node_.configuration().members.empty()) DialClusterOf(member);
+    if (node_.core().leader().IsNone()) DialClusterOf(member);
   }
 
   if (stop_ == nullptr) return;
@@ -66,8 +66,14 @@ void MemberReconciler::Reconcile(const ListedMember& member) {
 }
 
 void MemberReconciler::OnAbsent(const ListedMember& member, raft::NodeId id) {
-  // An absent learner would keep others from joining, because of --max-learners.
-  if (id.IsNone() || !(member.optional || node_.configuration().IsLearner(id))) return;
+  // An absent learner would keep others from joining, because of --max-learners. If a first member
+  // is absent too, the cause is a fault and not scaling down, and the voter may be needed again.
+  const bool removable =
+      node_.configuration().IsLearner(id) || (member.optional && FirstMembersAreActive());
+  if (id.IsNone() || !removable) {
+    absent_since_.erase(id);
+    return;
+  }
   const Instant since = absent_since_.try_emplace(id, loop_.Now()).first->second;
   if (loop_.Now() - since < options_.absence_timeout) return;
   Change(member, {MemberChange::Kind::kRemove, id, {}}, "remove an absent member");
@@ -90,16 +96,23 @@ void MemberReconciler::Change(const ListedMember& member, MemberChange change, c
   });
 }
 
-// A new member knows no peers until the leader dials it. If it was removed before that, only a
-// handshake of its own can reveal the removal.
+// Only a handshake with a current member reveals a removal. A new member knows no peers until the
+// leader dials it, and all peers of a stale directory may have been replaced.
 void MemberReconciler::DialClusterOf(const ListedMember& member) {
   probes_.Ask(member, [this](const absl::StatusOr<ClusterMembers>& response) {
     if (!response.ok() || response->cluster_id != node_.identity().cluster_id) return;
-    if (response->members.empty() || !node_.configuration().members.empty()) return;
     // Replacing the peers could close the connection on which the first snapshot arrives.
-    if (!node_.core().leader().IsNone()) return;
+    if (response->members.empty() || !node_.core().leader().IsNone()) return;
+
+    const raft::Configuration& committed = node_.core().committed_configuration();
     std::map<raft::NodeId, std::vector<std::string>> peers;
-    for (const KnownMember& known : response->members) peers[known.id] = known.peer_urls;
+    for (const KnownMember& known : response->members) {
+      if (!committed.removed.contains(known.id)) peers[known.id] = known.peer_urls;
+    }
+    if (peers.contains(node_.identity().member) && !committed.members.empty()) return;
+    for (const raft::Configuration* own : {&committed, &node_.core().configuration()}) {
+      for (const auto& [id, info] : own->members) peers[id] = info.peer_urls;
+    }
     network_.SetPeers(peers);
   });
 }
@@ -118,6 +131,13 @@ raft::NodeSet MemberReconciler::OptionalVoters() const {
     if (member.optional && node_.core().committed_configuration().IsVoter(id)) voters.insert(id);
   }
   return voters;
+}
+
+bool MemberReconciler::FirstMembersAreActive() const {
+  const raft::NodeSet optional = OptionalVoters();
+  return std::ranges::all_of(node_.core().View().peers, [&optional](const auto& peer) {
+    return peer.recently_active || peer.learner || optional.contains(peer.id);
+  });
 }
 
 bool MemberReconciler::IsNeededForRemoval() const {

@@ -41,6 +41,7 @@ class MemberReconciler {
   void DialClusterOf(const ListedMember& member);
   raft::NodeId IdAt(const ListedMember& member) const;  // none if the cluster has no such member
   raft::NodeSet OptionalVoters() const;
+  bool FirstMembersAreActive() const;
   bool IsNeededForRemoval() const;
 
   Loop& loop_;

@@ -172,9 +172,7 @@ HandshakeVerdict JudgeOffer(const PeerIdentity& self, const v1::PeerHandshake& o
                          : "another process runs under this member's id: was a data directory "
                            "copied?");
   }
-  // A removed member must learn of its removal even if all members that it knew were replaced.
-  if (same_cluster && offer.to() != self.id.value() &&
-      admit(verdict.hello) != PeerRefusal::kRemovedMember) {
+  if (same_cluster && offer.to() != self.id.value()) {
     return Refuse(
         std::move(verdict), PeerRefusal::kWrongMember,
         absl::StrCat("member ", Hex(offer.from()), " looks for member ", Hex(offer.to()),

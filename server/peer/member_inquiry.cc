@@ -105,6 +105,8 @@ void MemberInquiry::Cancel() {
   if (std::exchange(done_, nullptr) == nullptr) return;
   loop_.Cancel(timer_);
   dialer_->Cancel();
+  // Closing posts a task, so it must not be left to the loop's destructor.
+  if (stream_ != nullptr) stream_->Close();
   // Not from inside one of their calls.
   loop_.Post([self = shared_from_this()] {
     self->stream_ = nullptr;

@@ -136,7 +136,9 @@ def lost_majority(node: KubernetesNode) -> None:
 
 
 def all_volumes_lost(node: KubernetesNode) -> None:
-    lose_volumes(node, 0, 1, 2)
+    shell(node, "kubectl scale statefulset keelson --replicas 0")
+    shell(node, "kubectl delete pvc --all")
+    shell(node, "kubectl scale statefulset keelson --replicas 3")
     wait_for_log(node, "keelson-0", "may not start a new cluster", "keelson-1 is empty", "keelson-2 is empty")
 
 
@@ -150,6 +152,8 @@ def plain_example(node: KubernetesNode) -> None:
     lose_volumes(node, 0)
     shell(node, "kubectl scale statefulset keelson --replicas 4")
     expect_voters(node, 4)
+    shell(node, "kubectl apply -f deploy/examples/kubernetes.yaml")  # The Job must not run again.
+    all_volumes_lost(node)
 
 
 STEPS = {step.__name__: step for step in (install, lost_volume, scale_with_kubectl, scale_and_upgrade_with_helm,

@@ -63,15 +63,16 @@ spec:
         - name: kvd
           image: keelson:latest
           imagePullPolicy: IfNotPresent
-          args: [--auto-join]
+          args: [--auto-join, "--initializer-url=http://keelson-init:2380"]
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
-          envFrom:
-            - configMapRef: {name: keelson-initialized, optional: true}
           env:
             - name: ETCD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Stores in different namespaces have the same URLs, and need different ids.
+            - name: ETCD_INITIAL_CLUSTER_TOKEN
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: ETCD_LISTEN_PEER_URLS
               value: http://0.0.0.0:2380
             - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
@@ -103,3 +104,43 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 8Gi}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: keelson-init
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {job-name: keelson-init}
+  ports:
+    - {name: peer, port: 2380}
+---
+# The members start a new cluster only while this Job runs. It ends when they have a leader.
+# Kubernetes does not let a Job change, so keep its image when you upgrade.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: keelson-init
+spec:
+  template:
+    spec:
+      restartPolicy: OnFailure
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: kvd
+          image: keelson:latest
+          imagePullPolicy: IfNotPresent
+          args:
+            - --auto-join
+            - --initializer-url=http://keelson-init:2380
+            - --initial-advertise-peer-urls=http://keelson-init:2380
+            - --listen-peer-urls=http://0.0.0.0:2380
+            - "--initial-cluster=keelson-0=http://keelson-0.keelson-members:2380,\
+              keelson-1=http://keelson-1.keelson-members:2380,keelson-2=http://keelson-2.keelson-members:2380"
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}

@@ -19,9 +19,9 @@ NO_DATA = "may not start a new cluster"
 class AutoJoinTest(TlsMembers):
     def setUp(self):
         super().setUp()
-        ports = deploy.free_ports(range(31206, 31210))
-        self.clients |= dict(zip(OPTIONAL, ports[:2]))
-        self.peers |= dict(zip(OPTIONAL, ports[2:]))
+        ports = deploy.free_ports(range(31206, 31212))
+        self.clients |= dict(zip([*OPTIONAL, "init"], ports[:3]))
+        self.peers |= dict(zip([*OPTIONAL, "init"], ports[3:]))
         self.peer_scheme = "http"
         self.flags = {"auto-join": "true", "heartbeat-interval": "30", "election-timeout": "300",
                       "optional-member-timeout": "2s"}
@@ -119,6 +119,38 @@ class AutoJoinTest(TlsMembers):
                        cwd=self.dir, check=True, capture_output=True)
         self.launch("m1")
         self.expect_voters(FIRST)
+
+    def test_empty_members_start_a_cluster_only_while_the_initializer_runs(self):
+        self.flags["initializer-url"] = f"http://127.0.0.1:{self.peers['init']}"
+        self.launch("init", *FIRST)
+        self.assertEqual(self.processes["init"].wait(DEADLINE), 0)
+        del self.processes["init"]
+        self.write_key()
+        self.expect_voters(FIRST)
+        self.lose(*FIRST)
+        self.launch(*FIRST)
+        self.expect_waiting("m1", NO_DATA, "m2 is empty", "m3 is empty")
+
+    def test_a_first_member_keeps_its_data_of_every_removal(self):
+        self.start_cluster()
+        for copy in ("member.removed", "member.removed.2"):
+            self.end("m3")
+            self.write_key()
+            self.kvctl("member", "remove", "m3").check_returncode()
+            self.launch("m3")
+            self.wait(f"{copy} exists", (self.dir / "m3" / copy / "identity").exists)
+            self.expect_voters(FIRST)
+        self.assertTrue((self.dir / "m3/member.removed/identity").exists())
+
+    def test_an_absent_optional_voter_stays_while_a_first_member_is_absent_too(self):
+        self.start_cluster(FIRST + OPTIONAL)
+        former = self.id_of("m4")
+        for name in ("m3", "m4"):
+            self.end(name, signal.SIGKILL)
+        self.write_key()
+        lease = self.kvctl("lease", "grant", "4").stdout.split()[1]  # twice the absence timeout
+        self.wait("the lease expires", lambda: lease not in self.kvctl("lease", "list").stdout)
+        self.assertEqual(self.id_of("m4"), former)
 
     def test_an_optional_member_with_data_prevents_a_second_cluster(self):
         self.start_cluster([*FIRST, "m4"])

@@ -3,6 +3,9 @@
 # The number of members, from 3 to 5.
 replicas: 3
 
+# Whether the installation may start an empty store. With Argo CD, set it to false afterwards.
+initialize: true
+
 image:
   repository: keelson
   tag: latest

@@ -29,6 +29,10 @@ app.kubernetes.io/component: member
 {{- div (mul $gibibytes 1024 1024 1024) 4 }}
 {{- end }}
 
+{{- define "keelson.memberSecret" -}}
+{{ .Values.tls.memberSecret | default (printf "%s-member-tls" .Release.Name) }}
+{{- end }}
+
 {{- define "keelson.clientSecret" -}}
 {{ .Values.tls.clientSecret | default (printf "%s-client-tls" .Release.Name) }}
 {{- end }}
@@ -63,8 +67,15 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end }}
 
-{{- define "keelson.clientEnv" -}}
-- {name: KVCTL_CACERT, value: /etc/keelson/client/ca.crt}
-- {name: KVCTL_CERT, value: /etc/keelson/client/tls.crt}
-- {name: KVCTL_KEY, value: /etc/keelson/client/tls.key}
+{{/* The flags that the members and the initializer share. */}}
+{{- define "keelson.peerArgs" -}}
+- --auto-join
+- --initial-cluster={{ include "keelson.peers" (list . 0 1 2) }}
+- --optional-members={{ include "keelson.peers" (list . 3 4) }}
+- --initializer-url=https://init.{{ include "keelson.domain" . }}:2380
+- --listen-peer-urls=https://0.0.0.0:2380
+- --peer-client-cert-auth
+- --peer-trusted-ca-file=/etc/keelson/member/ca.crt
+- --peer-cert-file=/etc/keelson/member/tls.crt
+- --peer-key-file=/etc/keelson/member/tls.key
 {{- end }}

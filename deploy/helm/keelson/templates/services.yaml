@@ -8,7 +8,7 @@ spec:
   ports:
     - {name: client, port: 2379}
 ---
-# Members must find each other before they are ready.
+# Members must find each other and the initializer before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -17,7 +17,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "keelson.memberLabels" . | nindent 4 }}
+  selector: {{- include "keelson.labels" . | nindent 4 }}
   ports:
     - {name: client, port: 2379}
     - {name: peer, port: 2380}

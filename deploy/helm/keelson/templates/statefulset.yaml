@@ -33,25 +33,18 @@ spec:
           {{- include "keelson.container" . | nindent 10 }}
           args:
             - --name=$(POD)
-            - --auto-join
-            - --initial-cluster={{ include "keelson.peers" (list . 0 1 2) }}
-            - --optional-members={{ include "keelson.peers" (list . 3 4) }}
             - --initial-advertise-peer-urls=https://$(POD).{{ $domain }}:2380
-            - --listen-peer-urls=https://0.0.0.0:2380
+            {{- include "keelson.peerArgs" . | nindent 12 }}
             - --listen-metrics-urls=http://0.0.0.0:2381
             - --quota-backend-bytes={{ include "keelson.quotaBytes" . }}
             - --auto-compaction-retention={{ .Values.historyRetention }}
-            {{- range list "" "peer-" }}
-            - --{{ . }}client-cert-auth
-            - --{{ . }}trusted-ca-file=/etc/keelson/member/ca.crt
-            - --{{ . }}cert-file=/etc/keelson/member/tls.crt
-            - --{{ . }}key-file=/etc/keelson/member/tls.key
-            {{- end }}
+            - --client-cert-auth
+            - --trusted-ca-file=/etc/keelson/member/ca.crt
+            - --cert-file=/etc/keelson/member/tls.crt
+            - --key-file=/etc/keelson/member/tls.key
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
-          envFrom:
-            - configMapRef: {name: {{ .Release.Name }}-initialized, optional: true}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -59,7 +52,9 @@ spec:
             - {name: ETCD_LISTEN_CLIENT_URLS, value: "https://0.0.0.0:2379"}
             - {name: ETCD_ADVERTISE_CLIENT_URLS, value: "https://$(POD).{{ $domain }}:2379"}
             - {name: KVCTL_ENDPOINTS, value: "https://$(POD).{{ $domain }}:2379"}
-            {{- include "keelson.clientEnv" . | nindent 12 }}
+            - {name: KVCTL_CACERT, value: /etc/keelson/client/ca.crt}
+            - {name: KVCTL_CERT, value: /etc/keelson/client/tls.crt}
+            - {name: KVCTL_KEY, value: /etc/keelson/client/tls.key}
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
@@ -85,7 +80,7 @@ spec:
       volumes:
         - name: member-tls
           secret:
-            secretName: {{ .Values.tls.memberSecret | default (printf "%s-member-tls" .Release.Name) }}
+            secretName: {{ include "keelson.memberSecret" . }}
             defaultMode: 0440
         - name: client-tls
           secret:

@@ -10,6 +10,13 @@
 namespace keelson::events {
 namespace {
 
+// A member's status has its lag and its quota. The other figures come from its /metrics.
+bool HasFigureFor(const model::StoredEvent& alert, const status::MemberHealth& member) {
+  if (!member.figures) return false;
+  return alert.subject.starts_with("lag ") || alert.subject.starts_with("quota ") ||
+         member.figures->sync_seconds.has_value();
+}
+
 // Whether the absence of the alert's problem proves nothing.
 bool MayStillHold(const model::StoredEvent& alert, const model::ClusterView& view,
                   const status::Observations& observed) {
@@ -19,7 +26,7 @@ bool MayStillHold(const model::StoredEvent& alert, const model::ClusterView& vie
   if (alert.alert == InfoOf(status::Kind::kMemberSlow).name ||
       alert.alert == InfoOf(status::Kind::kMemberProblem).name) {
     return !observed.members || absl::c_any_of(*observed.members, [&alert](const auto& member) {
-      return !member.figures && alert.subject.ends_with(" member " + member.name);
+      return alert.subject.ends_with(" member " + member.name) && !HasFigureFor(alert, member);
     });
   }
   if (alert.subject.starts_with(kHostSubject)) {

@@ -10,6 +10,9 @@
 namespace keelson::status {
 namespace {
 
+// One burst of slow syncs stays in the figures for 10 minutes, and NTP needs time after a boot.
+constexpr model::Millis kSettledAfter = 900'000;
+
 struct MemberCheck {
   const std::string& name;
   const MemberFigures& figures;
@@ -50,6 +53,7 @@ struct MemberCheck {
       evidence = "1 % of the syncs of its log exceed the range of its histogram";
     Problem& problem = Add(Kind::kMemberSlow, "disk", bound >= kBadSync, evidence,
                            "Move the data directory to a faster or a dedicated disk.");
+    problem.alert_after = kSettledAfter;
     problem.quiet |= !figures.syncs_are_recent;  // Such an alert would outlast its cause.
   }
 
@@ -75,7 +79,7 @@ struct MemberCheck {
                          ahead > absl::ZeroDuration() ? " ahead of " : " behind ", observer, "'s"),
             "Set up NTP on both machines. Certificates and logs depend on the time, although "
             "replication does not.");
-    problem.alert_after = InfoOf(Kind::kMemberSlow).alert_after;  // NTP needs time after a boot.
+    problem.alert_after = kSettledAfter;
   }
 
   void Certificates() const {

@@ -19,8 +19,7 @@ constexpr KindInfo kKinds[] = {
     {Kind::kNoQuorum, "no-quorum", "quorum", kFails, 0, "has no quorum in reach"},
     {Kind::kStoreFull, "store-full", "alarm", kFails, 0, "is full"},
     {Kind::kMemberDown, "member-down", "reach", kFails, 30'000, "is down"},
-    // One burst of slow syncs stays in a member's figures for 10 minutes.
-    {Kind::kMemberSlow, "member-slow", "disk", kWarns, 900'000, "needs attention"},
+    {Kind::kMemberSlow, "member-slow", "disk", kWarns, 60'000, "needs attention"},
     {Kind::kMemberProblem, "member-problem", "quota", kWarns, 60'000, "needs attention"},
     {Kind::kNoScheduler, "no-scheduler", "scheduler", kWarns, 30'000, "has no scheduler"},
     {Kind::kUnreadable, "unreadable", "records", kWarns, 30'000, "cannot be read"},

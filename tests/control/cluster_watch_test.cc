@@ -65,6 +65,30 @@ TEST_F(ClusterWatchTest, AWaitOutlastsALostQuorum) {
   EXPECT_EQ(Await(std::move(wait)).status(), absl::OkStatus());
 }
 
+TEST_F(ClusterWatchTest, ARefreshWithoutAQuorumKeepsTheViewAndLaterCatchesUp) {
+  EXPECT_TRUE(Value(watch_.Refresh()).linearizable);
+  for (const size_t member : {1U, 2U}) cluster_.members()[member]->Pause();
+  Pass(10);
+  EXPECT_FALSE(Value(watch_.Refresh()).linearizable);
+  EXPECT_TRUE(watch_.view().hosts().contains("h1"));
+  for (const size_t member : {1U, 2U}) cluster_.members()[member]->Resume();
+  Pass(30);
+  StoreHost(client_.kv());
+  EXPECT_TRUE(Value(watch_.Refresh()).linearizable);
+  EXPECT_TRUE(watch_.view().hosts().contains("h9"));
+}
+
+TEST_F(ClusterWatchTest, ARefreshSeesAChangeThatFollowedALongBacklog) {
+  Value(watch_.Refresh());
+  client::Txn txn;
+  for (int number = 100; number < 200; ++number)
+    txn.Then(client::Op::Put(model::SubnetKey(number), "h9"));
+  for (int round = 0; round < 12; ++round) Value(client_.kv().CommitAsync(txn));
+  StoreHost(client_.kv());
+  Value(watch_.Refresh());
+  EXPECT_TRUE(watch_.view().hosts().contains("h9"));
+}
+
 TEST_F(ClusterWatchTest, WithoutAnyMemberTheOutcomeIsUnknown) {
   Future<Done> wait = BeginWaitForHost();
   ++way_->cuts;

@@ -349,18 +349,20 @@ TEST_F(MemberProblemsTest, AQuotaAndACertificateAlertBeforeTheyRunOut) {
                                             "+member-problem/quota of member m1"));
   Observe(absl::UnavailableError("refused"));
   EXPECT_THAT(AlertsWithin(100), ElementsAre("+member-down/member m1"));
-  Observe(client::MemberStatus());
-  EXPECT_EQ(AlertsWithin(62).size(), 3U);
+  Observe(client::MemberStatus());  // Without its metrics, the certificate is still unknown.
+  EXPECT_EQ(AlertsWithin(62).size(), 2U);
+  Observe(client::MemberStatus(), "keelson_recent_log_sync_seconds 0.001");
+  EXPECT_THAT(AlertsWithin(62), ElementsAre("-member-problem/peer certificate of member m1"));
   EXPECT_THAT(open_, IsEmpty());
 }
 
-TEST_F(MemberProblemsTest, LagSlowSyncsAndAWrongClockAlertAfterFifteenMinutes) {
+TEST_F(MemberProblemsTest, LagAlertsAfterAMinuteAndSlowSyncsOrAWrongClockAfterFifteen) {
   Observe(client::MemberStatus{.raft_applied_index = 10'000},
           "keelson_recent_log_sync_seconds 0.128", absl::Seconds(90));
-  EXPECT_THAT(AlertsWithin(899), IsEmpty());
-  ASSERT_THAT(AlertsWithin(3),
-              ElementsAre("+member-problem/clock of member m1", "+member-slow/disk of member m1",
-                          "+member-slow/lag of member m2"));
+  EXPECT_THAT(AlertsWithin(62), ElementsAre("+member-slow/lag of member m2"));
+  EXPECT_THAT(AlertsWithin(830), IsEmpty());
+  ASSERT_THAT(AlertsWithin(12),
+              ElementsAre("+member-problem/clock of member m1", "+member-slow/disk of member m1"));
   EXPECT_EQ(open_.begin()->second.why, "its clock is 1m30s ahead of h1's");
 }
 

@@ -43,6 +43,11 @@ void ReportNewSteps(const GoalState& before, const GoalState& state, const OnSte
   }
 }
 
+// An idle console takes no events for days. Its watch then ends, and the next refresh reads again.
+client::WatchOptions WithSmallBacklog() {
+  return {.max_buffered_events = 1000, .overflow = client::WatchOptions::Overflow::kFail};
+}
+
 Future<GoalState> EvaluateGoal(const ClusterWatch::Goal& goal, const model::ClusterView& view) {
   co_return goal(view);
 }
@@ -108,11 +113,10 @@ Future<Done> ClusterWatch::Load(absl::Duration quorum_timeout, OnStep on_step) {
   co_return Done();
 }
 
-void ClusterWatch::StartWatch() {
+void ClusterWatch::StartWatch(client::WatchOptions options) {
   std::vector<client::WatchTarget> targets;
   for (const client::KeyRange& range : reader_.ranges())
     targets.push_back({range, reader_.revision() + 1});
-  client::WatchOptions options;
   options.on_available = [this] {
     if (wake_) std::exchange(wake_, nullptr)();
   };
@@ -122,17 +126,23 @@ void ClusterWatch::StartWatch() {
 
 Future<client::Freshness> ClusterWatch::Refresh() {
   KEELSON_AWAIT_VALUE(freshness, ReadFreshness(context_));
-  // After a long pause, a new read costs less than the backlog of events.
-  if (loop_.Now() - changed_at_ > absl::Minutes(1)) watcher_ = nullptr;
-  if (watcher_ != nullptr && freshness.linearizable) {
-    KEELSON_AWAIT_RESULT(caught_up, CatchUp(freshness.revision));
-    if (caught_up.ok()) co_return freshness;
-  } else if (watcher_ != nullptr && freshness.revision == reader_.revision()) {
-    co_return freshness;
+  if (!freshness.linearizable) {
+    // Each member without a leader refuses a watch, and the client would then avoid it for reads.
+    watcher_ = nullptr;
+    if (is_loaded_ && freshness.revision == reader_.revision()) co_return freshness;
   }
+  is_loaded_ = false;
+  const bool was_restored = freshness.revision < reader_.revision();
+  if (watcher_ != nullptr && !was_restored) {
+    KEELSON_AWAIT_RESULT(caught_up, CatchUp(freshness.revision));
+    is_loaded_ = caught_up.ok();
+    if (is_loaded_) co_return freshness;
+  }
+
   watcher_ = nullptr;
   KEELSON_AWAIT_OK(reader_.Load(is_narrow_ ? Extent::kApp : Extent::kCluster));
-  StartWatch();
+  is_loaded_ = true;
+  if (freshness.linearizable) StartWatch(WithSmallBacklog());
   // Another member may have served the second read.
   if (reader_.revision() < freshness.revision) freshness = {};
   co_return freshness;
@@ -146,7 +156,7 @@ Future<Done> ClusterWatch::CatchUp(int64_t revision) {
   } while (reader_.revision() < revision);
   const size_t watched = reader_.ranges().size();
   if (reader_.is_restricted()) KEELSON_AWAIT_OK(reader_.AddPermittedApplications());
-  if (reader_.ranges().size() != watched) StartWatch();
+  if (reader_.ranges().size() != watched) StartWatch(WithSmallBacklog());
   co_return Done();
 }
 

@@ -64,7 +64,7 @@ class ClusterWatch {
   using Instant = client::EventLoop::Instant;
 
   Future<Done> Load(absl::Duration quorum_timeout, OnStep on_step);
-  void StartWatch();
+  void StartWatch(client::WatchOptions options = {});
   Future<Done> CatchUp(int64_t revision);
   Future<Done> Advance();
   Future<Done> SleepUntilNews(Instant until);
@@ -74,6 +74,7 @@ class ClusterWatch {
   const client::EventLoop loop_;
   ClusterReader reader_;
   bool is_narrow_;
+  bool is_loaded_ = false;  // The last Refresh has left a complete view.
   Instant changed_at_;
   Instant scheduler_seen_at_;
   std::function<void()> wake_;                // Ends the present sleep.

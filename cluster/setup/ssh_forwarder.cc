@@ -14,6 +14,7 @@
 #include "base/os.h"
 #include "base/subprocess.h"
 #include "base/try.h"
+#include "cluster/web/client_hello.h"
 
 namespace keelson::setup {
 namespace {
@@ -33,16 +34,15 @@ std::vector<std::string> ForwarderArguments(const SshForwarder::Options& options
   return words;
 }
 
-// ssh accepts every connection, so only a response shows that the member was reached. A member's
-// TLS port responds to plain HTTP with an error page, which needs neither certificate nor quorum.
-OwnedFd SendProbe(const std::string& path) {
-  constexpr std::string_view kRequest = "GET / HTTP/1.0\r\n\r\n";
+// ssh accepts every connection, so only a response shows that a member was reached. The first
+// message of TLS gets one without a certificate or a quorum, and the member logs no warning.
+OwnedFd SendProbe(const std::string& path, const std::string& hello) {
   OwnedFd probe = os::Socket(AF_UNIX, SOCK_STREAM);
   sockaddr_un target{};
   target.sun_family = AF_UNIX;
   path.copy(target.sun_path, sizeof target.sun_path - 1);
   if (connect(probe.get(), reinterpret_cast<sockaddr*>(&target), sizeof target) != 0 ||
-      send(probe.get(), kRequest.data(), kRequest.size(), MSG_NOSIGNAL) < 0) {
+      send(probe.get(), hello.data(), hello.size(), MSG_NOSIGNAL) < 0) {
     return OwnedFd();
   }
   return probe;
@@ -103,10 +103,11 @@ std::set<std::string> SshForwarder::Probe(const std::vector<std::string>& member
     has_probe_sockets_ = Request(forwardings).ok();
   }
 
+  const std::string hello = web::NewClientHello();
   std::vector<OwnedFd> probes;
   std::vector<pollfd> ends;
   for (size_t i = 0; i < members.size(); ++i) {
-    probes.push_back(SendProbe(path(i)));
+    probes.push_back(SendProbe(path(i), hello));
     ends.push_back({probes.back().get(), POLLIN, 0});
   }
   ends.push_back({options_.stop, POLLIN, 0});

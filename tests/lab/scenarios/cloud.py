@@ -6,10 +6,11 @@ import time
 from pathlib import Path
 
 from lab.check import scenario
-from lab.cloud import Cloud, CloudProvider, cloud, public_address
+from lab.cloud import PRIVATE_NETWORK, Cloud, CloudProvider, cloud, public_address
 from lab.commands import require, say, wait_until
 from lab.machine import Machine, python_module
 from lab.problems.reports import CONSOLE
+from lab.rented import RentedMachine
 
 
 def leftovers(user: Machine) -> str:
@@ -60,10 +61,10 @@ def call_console(user: Machine, name: str, secret: str, body: dict[str, object])
                     f"Authorization: Bearer {secret}", "--json", json.dumps(body), f"{CONSOLE}/api/{name}").stdout
 
 
-def start_console(user: Machine, via: str) -> str:
+def start_console(user: Machine) -> str:
     """Returns the secret of a session."""
     listeners = set(user.run("ss", "-Hltn").stdout.split())
-    user.start("console", "kvctl", "ui", "--no-browser", "--port=8700", "--via", via)
+    user.start("console", "kvctl", "ui", "--no-browser", "--port=8700")
     wait_until("the console prints its address", lambda: "token=" in user.news("console"), 30)
     new = {word for word in set(user.run("ss", "-Hltn").stdout.split()) - listeners if re.search(r":\d+$", word)}
     require(new == {"127.0.0.1:8700"}, f"kvctl listens on {new}")
@@ -72,24 +73,69 @@ def start_console(user: Machine, via: str) -> str:
     return str(json.loads(call_console(user, "sign-in", token, {}))["secret"])
 
 
+def connect_through(site: CloudProvider, first: Machine) -> None:
+    machines = sorted(site.machines, key=lambda one: one is not first)
+    site.user.write("/root/.config/keelson/default/via", "".join(f"machine {one.login}\n" for one in machines))
+
+
+def machine_without_data(site: CloudProvider) -> RentedMachine:
+    return next(one for one in site.machines if not re.search("postgres|redis", one.run("ps", "-e").stdout))
+
+
+def require_one_warning(site: CloudProvider, warning: str) -> None:
+    """Only the first command tries the faulty machine. A wait for its member would outlast the second one."""
+    first = site.kvctl("put", "greeting", "hello", "--command-timeout=30s").stderr
+    require(warning in first, f"the first command prints: {first}")
+    second = site.kvctl("put", "greeting", "hello", "--dial-timeout=1m").stderr
+    require(not second, f"the second command prints: {second}")
+
+
+def cut_the_gateway_off(site: CloudProvider) -> None:
+    machine, user = machine_without_data(site), site.user
+    connect_through(site, machine)
+    user.start("watch", "kvctl", "watch", "greeting")
+    wait_until("the watch runs", lambda: site.kvctl("put", "greeting", "before") and "before" in user.news("watch"), 30)
+
+    machine.filter_packets(f"""table ip cut {{ chain peers {{
+      type filter hook prerouting priority raw; iifname eth0 ip saddr {PRIVATE_NETWORK}.0/24 drop; }}; }}""")
+    require_one_warning(site, f"{machine.login} reaches 1 of 3 members")
+    wait_until("the watch continues through another machine", lambda: "hello" in user.news("watch"), 60)
+    machine.filter_packets("delete table ip cut")
+    user.kill("watch")
+    wait_until("a killed kvctl leaves nothing behind", lambda: not leftovers(user), 10)
+    wait_until("the cluster is healthy", lambda: site.kvctl("doctor", check=False).returncode == 0, 180, 2)
+
+
+def require_direct_path_to_another_store(site: CloudProvider, programs: Path) -> None:
+    """Through SSH, this address would lead to a machine of the cluster."""
+    other = "http://127.0.0.1:12379"
+    site.user.start("kvd", site.user.install(programs / "kvd"), "--data-dir=/root/other",
+                    f"--listen-client-urls={other}", f"--advertise-client-urls={other}")
+    wait_until("the other store serves",
+               lambda: site.kvctl("put", "a", "b", "--endpoints", other, check=False).returncode == 0, 30)
+    site.kvctl("put", "copied/key", "value")
+    site.kvctl("export", "--prefix", "copied/", "--to", other)
+    require("value" in site.kvctl("get", "copied/key", "--endpoints", other).stdout, "the key was not copied")
+    site.user.kill("kvd")
+
+
 def lose_the_gateway(made: Cloud) -> None:
     site, user = made.site, made.site.user
     user.start("receiver", *python_module("echo_server"), PORT="8000")
     wait_until("the receiver listens", lambda: user.run("curl", "127.0.0.1:8000", check=False).returncode == 0, 30)
     user.run("kvctl", "webhook", "add", "ops", stdin=f"http://{user.address}:8000/record")
-    lost = next(one for one in site.machines if "postgres" not in one.run("ps", "-e").stdout)
-    via = ",".join(one.login for one in sorted(site.machines, key=lambda one: one is not lost))
-    secret = start_console(user, via)
+    lost = machine_without_data(site)
+    connect_through(site, lost)
+    secret = start_console(user)
 
     lost.power_off()
     wait_until("the alert arrives", lambda: "host-lost" in user.news("receiver"), 180, 1)
     wait_until("the console shows the loss", lambda: "host-lost" in call_console(
         user, "table", secret, {"command": "doctor", "json": True}), 60, 1)
-    require_container_commands(made, "--via", via)
-    site.kvctl("put", "greeting", "hello")
+    require_one_warning(site, f"cannot log in to {lost.login}")
+    require_container_commands(made)
 
     user.kill("console")
-    wait_until("a killed kvctl leaves nothing behind", lambda: not leftovers(user), 10)
     lost.power_on()
     wait_until("the shop is ready", lambda: made.shop.up(check=False).returncode == 0, 180, 2)
     made.require_https()
@@ -111,6 +157,9 @@ def init_cloud(programs: Path) -> str:
         require(not leftovers(site.user), f"kvctl has left behind: {leftovers(site.user)}")
         say("losing the machine through which the console connects")
         lose_the_gateway(made)
+        say("cutting the machine through which kvctl connects off from the others")
+        cut_the_gateway_off(site)
+        require_direct_path_to_another_store(site, programs)
         site.kvctl("node", "add", site.rent().login)
         site.require_cluster(hosts="h1 h2 h3 h4", members="h1 h2 h3")
         require_further_logins(made)

@@ -9,7 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "base/owned_fd.h"
+#include "base/os.h"
 #include "cluster/net/socket_address.h"
 
 namespace keelson::net {
@@ -21,7 +21,7 @@ inline absl::StatusOr<OwnedFd> ConnectTcp(const std::string& address, absl::Dura
   const auto target = SocketAddress::WithPort(address, 0);
   if (!target) return absl::UnavailableError("it is not an IP address with a port");
   const timeval limit = absl::ToTimeval(timeout);
-  OwnedFd socket(::socket(target->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  OwnedFd socket = os::Socket(target->any.sa_family, SOCK_STREAM);
   ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
   if (::connect(socket.get(), &target->any, target->size) != 0) {
     return absl::UnavailableError(

@@ -1,46 +1,82 @@
 #include "cluster/setup/firewall.h"
 
+#include <set>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/try.h"
-#include "cluster/setup/checks.h"
 
 namespace keelson::setup {
 namespace {
 
-absl::StatusOr<std::vector<std::string>> MissingRules(const Machine& machine) {
-  if (!machine.named || !machine.ssh) return std::vector<std::string>();
-  std::vector<std::string> words = {"missing_rules", machine.place.address.Text()};
-  if (!machine.behind_nat) {
-    for (const Port& port : ClusterPorts()) {
-      words.push_back(absl::StrCat(port.number, "/", port.protocol));
-    }
-    words.insert(words.end(), {"80/tcp", "443/tcp"});
+// Returns the other machines that are `selected`, as the sources of machine/firewall.sh.
+std::set<std::string> FirewallSources(const Machine& to, const Fleet& fleet,
+                                      const std::function<bool(const Machine&)>& selected) {
+  std::set<std::string> sources;
+  for (const Machine& from : fleet) {
+    // A new machine that cannot be reached has no address.
+    if (&from == &to || from.place.address == net::Ipv4() || !selected(from)) continue;
+    sources.insert(from.behind_nat ? "nat" : from.place.address.Text());
   }
-  KEELSON_TRY_VALUE(output, machine.Call(words));
+  return sources;
+}
+
+absl::StatusOr<std::vector<std::string>> MissingRules(const Machine& to, const Fleet& fleet) {
+  if (!to.ssh) return std::vector<std::string>();
+  std::vector<std::string> words = {"missing_rules", to.place.address.Text()};
+  if (!to.behind_nat) {
+    const std::set<std::string> sources =
+        FirewallSources(to, fleet, [&to](const Machine& from) { return from.named || to.named; });
+    words.insert(words.end(), sources.begin(), sources.end());
+    if (to.named) words.emplace_back("visitors");
+  }
+  if (to.named) words.emplace_back("tunnel");
+  KEELSON_TRY_VALUE(output, to.Call(words));
   std::vector<std::string> rules = absl::StrSplit(output, '\n', absl::SkipEmpty());
   return rules;
 }
 
 }  // namespace
 
-absl::Status WarnOfFirewall(const Machine& machine, const Progress& progress) {
-  KEELSON_TRY_VALUE(rules, MissingRules(machine));
-  if (rules.empty()) return absl::OkStatus();
-  progress(absl::StrCat("Warning: ", machine.label(),
-                        " has a firewall. Unless your own rules allow this traffic, pass "
-                        "--open-firewall, or run there:"));
-  for (const std::string& rule : rules) progress("  " + rule);
-  return absl::OkStatus();
+void WarnOfFirewalls(const Fleet& fleet, const Progress& progress) {
+  for (const Machine& machine : fleet) {
+    const auto rules = MissingRules(machine, fleet);
+    if (!rules.ok()) progress(absl::StrCat("Warning: ", rules.status().message()));
+    if (!rules.ok() || rules->empty()) continue;
+    progress(absl::StrCat("Warning: ", machine.label(),
+                          " has a firewall. Unless your own rules allow this traffic, pass "
+                          "--open-firewall, or run there:"));
+    for (const std::string& rule : *rules) progress("  " + rule);
+  }
 }
 
-absl::Status OpenFirewall(const Machine& machine, const Progress& progress) {
-  KEELSON_TRY_VALUE(rules, MissingRules(machine));
-  if (rules.empty()) return absl::OkStatus();
-  progress(absl::StrCat(machine.label(), ": ", absl::StrJoin(rules, "; ")));
-  rules.insert(rules.begin(), "add_rules");
-  return machine.Run(rules);
+absl::Status OpenFirewalls(Fleet& fleet, const Progress& progress) {
+  return ForEach(fleet, [&](const Machine& machine) -> absl::Status {
+    KEELSON_TRY_VALUE(rules, MissingRules(machine, fleet));
+    for (const std::string& rule : rules) {
+      progress(absl::StrCat(machine.label(), ": ", rule));
+      KEELSON_TRY(machine.Run({"change_firewall", rule}));
+    }
+    return absl::OkStatus();
+  });
+}
+
+void CloseFirewalls(const Fleet& fleet, const Machine& removed, const Progress& progress) {
+  for (const Machine& to : fleet) {
+    if (!to.ssh) continue;
+    // All hosts behind NAT share their rules.
+    const std::set<std::string> needed = FirewallSources(
+        to, fleet, [&](const Machine& from) { return &from != &removed && &to != &removed; });
+    std::vector<std::string> words = {"delete_rules", to.place.address.Text()};
+    for (const auto& source : FirewallSources(to, fleet, [](const Machine&) { return true; })) {
+      if (!needed.contains(source)) words.push_back(source);
+    }
+    if (const absl::Status status = to.Run(words); !status.ok()) {
+      progress(absl::StrCat("Warning: ", status.message(), ". Its firewall may still admit ",
+                            absl::StrJoin(words.begin() + 2, words.end(), ", "), "."));
+    }
+  }
 }
 
 }  // namespace keelson::setup

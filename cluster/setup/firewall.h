@@ -1,15 +1,20 @@
-// The rules that a machine with ufw or firewalld needs. Only named machines are concerned.
+// The rules that a machine with ufw or firewalld needs. The cluster's ports admit only its
+// machines.
 #pragma once
 
 #include "cluster/setup/fleet.h"
 
 namespace keelson::setup {
 
-// Prints the missing rules. They are no error, because the user may have narrower ones.
-// REQUIRES, also for the next function: the machine has its place.
-absl::Status WarnOfFirewall(const Machine& machine, const Progress& progress);
+// Prints the missing rules for the traffic from and to the named machines. A missing rule is not
+// an error, because the user may have other rules.
+// REQUIRES, also for the next function: each machine has its place.
+void WarnOfFirewalls(const Fleet& fleet, const Progress& progress);
 
-// Adds the missing rules, and prints them.
-absl::Status OpenFirewall(const Machine& machine, const Progress& progress);
+// Adds those rules, and prints them.
+absl::Status OpenFirewalls(Fleet& fleet, const Progress& progress);
+
+// Deletes our rules between `removed` and the other machines. A failure is only a warning.
+void CloseFirewalls(const Fleet& fleet, const Machine& removed, const Progress& progress);
 
 }  // namespace keelson::setup

@@ -129,8 +129,8 @@ absl::StatusOr<Nodes> Init(const Context& context, const InitRequest& request) {
   const JoinRequest& join = request.join;
   Fleet fleet = NamedMachines(join.destinations);
   Connect(fleet, context.ssh, context.progress);
-  KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress));
-  KEELSON_TRY(RefuseOtherCluster(request, fleet));
+  KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress,
+                        [&] { return RefuseOtherCluster(request, fleet); }));
   if (join.dry_run) return Forecast(fleet);
   KEELSON_TRY(ChooseRoute(context, fleet));
   KEELSON_TRY_VALUE(store, StartStore(context, request, fleet));
@@ -147,7 +147,7 @@ absl::StatusOr<Nodes> Init(const Context& context, const InitRequest& request) {
   if (!others.empty()) {
     fleet.splice(fleet.begin(), others);
     Connect(fleet, context.ssh, context.progress);
-    KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress));
+    KEELSON_TRY(Preflight(fleet, join.settings, join.packages, context.progress, absl::OkStatus));
   }
   return JoinNamed(context, *store, fleet, join);
 }

@@ -7,6 +7,7 @@
 #include "cluster/model/tunnel.h"
 #include "cluster/setup/agents.h"
 #include "cluster/setup/capabilities.h"
+#include "cluster/setup/firewall.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/preflight.h"
 #include "cluster/setup/reachability.h"
@@ -130,7 +131,8 @@ absl::StatusOr<Nodes> AddNodes(const Context& context, const client::Client& cli
   }
   fleet.splice(fleet.end(), NamedMachines(request.destinations));
   Connect(fleet, context.ssh, context.progress);
-  KEELSON_TRY(Preflight(fleet, request.settings, request.packages, context.progress));
+  KEELSON_TRY(Preflight(fleet, request.settings, request.packages, context.progress,
+                        [&] { return RefuseTakenNames(client, fleet); }));
   return JoinNamed(context, client, fleet, request);
 }
 
@@ -152,6 +154,7 @@ absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& c
                      "may keep the cluster's secret. Erase its disk before you give it away."));
   }
   KEELSON_TRY(ForgetMachine(*store, machine));
+  CloseFirewalls(fleet, machine, context.progress);
   return NodesOf(fleet, members);
 }
 

@@ -152,7 +152,7 @@ absl::Status CheckVersion(const Machine& machine, const Packages& packages) {
 }  // namespace
 
 absl::Status Preflight(Fleet& fleet, const JoinSettings& settings, const Packages& packages,
-                       const Progress& progress) {
+                       const Progress& progress, const std::function<absl::Status()>& last_check) {
   progress("Checking the machines");
   Findings findings;
   AssignPlaces(fleet, settings, targets::NewPassword().substr(0, 16), &findings);
@@ -164,15 +164,13 @@ absl::Status Preflight(Fleet& fleet, const JoinSettings& settings, const Package
     }
     if (IsNew(machine)) CheckNewMachine(machine, settings, &findings);
   }
+  if (findings.problems.empty()) KEELSON_TRY(last_check());
 
   // The firewalls open only if all other checks have passed. Until then, the probes would fail.
   const bool opens = settings.open_firewall && findings.problems.empty();
   const bool probes = settings.open_firewall ? opens : placed;
-  for (const Machine& machine : fleet) {
-    if (!probes) break;
-    AddErrors(opens ? OpenFirewall(machine, progress) : WarnOfFirewall(machine, progress),
-              &findings);
-  }
+  if (opens) AddErrors(OpenFirewalls(fleet, progress), &findings);
+  if (probes && !opens) WarnOfFirewalls(fleet, progress);
   if (probes && !settings.skipped.contains(Check::kPorts) && std::ranges::any_of(fleet, IsNew)) {
     CheckPaths(fleet, &findings);
   }

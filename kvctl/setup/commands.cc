@@ -131,7 +131,7 @@ std::vector<FlagSpec> JoinFlags(std::vector<FlagSpec> flags = {}) {
   flags.push_back(
       {"skip-checks", FlagSpec::Kind::kList, "NAMES", "Any of system, ports, clock and disk"});
   flags.push_back({"open-firewall", FlagSpec::Kind::kBool, "",
-                   "Open the cluster's ports, 80 and 443 in ufw or firewalld", "false"});
+                   "Admit the other machines and visitors in ufw or firewalld", "false"});
   return PackageFlags(std::move(flags));
 }
 

@@ -1,4 +1,4 @@
-# Probes the paths between machines, and opens the ports in ufw or firewalld.
+# Probes the paths between machines.
 
 # listen ADDRESS PROTOCOL/PORT...: for at most five minutes, accepts connections and records datagrams.
 listen() {
@@ -42,45 +42,4 @@ probe() {
     { timeout 8 bash -c ': <"/dev/tcp/$0"' "$target" 2>/dev/null || echo "$target"; } &
   done
   wait
-}
-
-# missing_rules ADDRESS PORT/PROTOCOL...: prints the commands that open these ports and the tunnel.
-missing_rules() {
-  if [[ $(ufw status 2>/dev/null) = 'Status: active'* ]]; then missing_ufw_rules "${@:2}"; fi
-  if systemctl --quiet is-active firewalld; then missing_firewalld_rules "$@"; fi
-}
-
-missing_ufw_rules() {
-  local rule added
-  added=$(ufw show added | sed 's/ comment .*//')
-  for rule in "$@" 'in on keelson-wg'; do
-    grep -qxF "ufw allow $rule" <<<"$added" || echo "ufw allow $rule"
-  done
-}
-
-zone_of() { firewall-cmd "--get-zone-of-interface=$1" 2>/dev/null || firewall-cmd --get-default-zone; }
-
-# The agent gives the tunnel its zone. A reload would drop the rules of other programs, so both configurations change.
-missing_firewalld_rules() {
-  local peers visitors zone command port open flags
-  peers=$(zone_of "$(ip -4 -oneline address show to "$1" | awk 'NR == 1 { print $2 }')")
-  visitors=$(zone_of "$(ip -4 route show default | sed -n '1s/.* dev \([^ ]*\).*/\1/p')")
-  for zone in $(printf '%s\n' "$peers" "$visitors" | sort -u); do
-    for command in "firewall-cmd --zone=$zone" "firewall-cmd --permanent --zone=$zone"; do
-      open=$($command --list-ports) || fail "cannot read the zone $zone of firewalld"
-      flags=
-      for port in "${@:2}"; do
-        case $port in 80/tcp | 443/tcp) [ "$zone" = "$visitors" ] ;; *) [ "$zone" = "$peers" ] ;; esac || continue
-        [[ " $open " = *" $port "* ]] || flags+=" --add-port=$port"
-      done
-      [ -z "$flags" ] || echo "$command$flags"
-    done
-  done
-}
-
-# add_rules COMMAND...: runs lines that missing_rules has printed.
-add_rules() {
-  local command
-  lock
-  for command in "$@"; do $command >>$log 2>&1 || fail "\`$command\` failed: $(tail -n 1 $log)"; done
 }

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from lab.check import scenario
 from lab.commands import require
-from lab.rented import provider
+from lab.rented import Provider, RentedMachine, provider
 from lab.systems import BOOKWORM, INSTALL, TRIXIE, WITHOUT_APT
 
 
@@ -43,18 +43,39 @@ def init_after_failure(programs: Path) -> str:
         return ""
 
 
-@scenario("init-firewalls", "init prints the rules for ufw and firewalld, and adds them on request")
+def rules_of(machine: RentedMachine) -> str:
+    script = "ufw show added || { firewall-cmd --list-all; firewall-cmd --permanent --list-all; }"
+    return machine.run("sh", "-ec", script, timeout=300).stdout
+
+
+def require_closed_to_user(site: Provider, machine: RentedMachine) -> None:
+    for port in (22, 2379, 2380, 7600):
+        done = site.user.run("timeout", "3", "bash", "-c", f": </dev/tcp/{machine.address}/{port}", check=False)
+        require((done.returncode == 0) == (port == 22), f"port {port} of {machine.name}:\n{rules_of(machine)}")
+
+
+@scenario("init-firewalls", "the rules for ufw and firewalld admit only the cluster's machines, as they come and go")
 def init_firewalls(programs: Path) -> str:
     with provider(programs, 0) as site:
-        h1, h2 = site.rent(BOOKWORM), site.rent(TRIXIE)
+        h1, h2, h3 = site.rent(BOOKWORM), site.rent(TRIXIE), site.rent(BOOKWORM)
         h1.run("sh", "-ec", f"{INSTALL} ufw; ufw allow 22/tcp; ufw --force enable", timeout=900)
         h2.run("sh", "-ec", f"{INSTALL} firewalld; systemctl enable --now firewalld", timeout=900)
         words = ["init", h1.login, h2.login]
-        site.require_refusal(words, "ufw allow 2380/tcp", "--add-port=7600/udp", "h1 cannot reach", "h2 cannot reach")
+        site.require_refusal(words, f"ufw allow from {h2.address}", f"source address={h1.address}",
+                             "h1 cannot reach", "h2 cannot reach")
         site.kvctl(*words, "--open-firewall")
         site.power_cycle()
         require(not re.search("ufw|firewall-cmd", site.kvctl(*words).stderr), "a rule has not outlasted the restart")
-        site.require_cluster(hosts="h1 h2", members="h1")
+
+        site.kvctl("node", "add", h3.login, "--open-firewall")
+        site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+        for machine in (h1, h2):
+            require_closed_to_user(site, machine)
+
+        site.kvctl("node", "rm", "h3", "--force")
+        for machine, peer in ((h1, h2), (h2, h1)):
+            rules = rules_of(machine)
+            require(peer.address in rules and h3.address not in rules, f"the rules of {machine.name} are:\n{rules}")
         return ""
 
 

@@ -5,6 +5,7 @@ import secrets
 import signal
 from collections.abc import Iterator
 
+from lab.checks.health import dropping
 from lab.cluster import Lab
 from lab.commands import wait_until
 from lab.host import Host
@@ -47,6 +48,20 @@ def nearly_full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
         advice.follow("member-problem", REVISION=str(lab.json("del", "/filler")["header"]["revision"]))
     finally:
         restart_members(lab)
+
+
+@fault({"member-slow": "lag of member h3"})
+def throttled_member(lab: Lab, _: Advice) -> Iterator[None]:
+    def is_far_behind() -> bool:
+        lab.kvctl("check", "perf", "--load=m", "--duration=8s", f"--endpoints={lab['h1'].client_url}", check=False)
+        lag = re.search(r"h3: it is (\d+) entries behind", lab.kvctl("doctor", "-o", "plain", check=False).stdout)
+        return lag is not None and int(lag[1]) > 14_000
+
+    lab.kvctl("move-leader", "h1")
+    with dropping(lab["h3"], "input", "tcp dport 2380 limit rate over 10 kbytes/second"):
+        wait_until("h3 is far behind", is_far_behind, 180)
+        yield
+    lab["h3"].wait_for_member()
 
 
 @fault({"no-quorum": ""})

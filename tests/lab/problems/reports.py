@@ -11,8 +11,6 @@ from lab.machine import python_module
 
 CONSOLE = "http://127.0.0.1:8700"
 PLACES = ("doctor", "console", "alert", "metric")
-# This kind depends on the disk of the machine that runs the lab, and its alert takes 15 minutes.
-UNWALKED = "member-slow"
 
 Entry = dict[str, Any]  # Each has a "kind".
 
@@ -45,6 +43,7 @@ class Reports:
     def __init__(self, lab: Lab) -> None:
         self._lab = lab
         self.known_kinds: set[str] = set()  # The metric has a series for each kind of the product.
+        self._slow_disks: set[str] = set()
         start_receiver(lab, 8000)
         lab.kvctl("webhook", "add", "ops", stdin=f"http://{lab.user.address}:8000/record")
         lab.user.start("console", "kvctl", "ui", "--no-browser", "--port=8700")
@@ -55,9 +54,21 @@ class Reports:
     def read(self, place: str) -> Report:
         readers = {"doctor": self._doctor, "console": self._console, "alert": self._alerts, "metric": self._metrics}
         try:
-            return Report(place, [one for one in readers[place]() if one.get("kind") not in (None, "", UNWALKED)])
+            return Report(place, [one for one in readers[place]() if one.get("kind")])
         except (Failure, ValueError, KeyError) as error:
             return Report(place, error=repr(error))
+
+    def is_healthy(self, report: Report) -> bool:
+        """Tolerates slow syncs, which are real on a busy machine. A metric may count those that `doctor` has named."""
+        self._slow_disks |= {one["subject"] for one in report.entries
+                             if one.get("subject", "").startswith("disk of member")}
+
+        def is_slow_disk(one: Entry) -> bool:
+            if report.place == "metric":
+                return bool(one["kind"] == "member-slow" and one["count"] <= len(self._slow_disks))
+            return one.get("subject") in self._slow_disks
+
+        return not report.error and all(map(is_slow_disk, report.entries))
 
     def _doctor(self) -> list[Entry]:
         done = self._lab.kvctl("doctor", "-o", "json", check=False)
@@ -90,5 +101,5 @@ class Reports:
                 samples += [{"kind": kind, "agent": host.name, "count": float(count)} for kind, count in
                             re.findall(r'^keelson_cluster_problems\{kind="(.+?)"\} (\S+)', page, re.MULTILINE)]
         require(samples, "no agent has the metric")
-        self.known_kinds |= {one["kind"] for one in samples} - {UNWALKED}
+        self.known_kinds |= {one["kind"] for one in samples}
         return [one for one in samples if one["count"] > 0]

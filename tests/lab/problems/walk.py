@@ -48,7 +48,7 @@ class Advice:
         text = self.by_kind.pop(kind, "")
         require(not ADVISED_COMMAND.search(text), f"the advice for {kind} was not followed: {text}")
         for command in re.findall(r"`(kvctl [^`]+)` (?:shows|lists|and)", text):
-            done = self._lab.user.sh(command, check=False)
+            done = self._lab.user.sh(command.replace("kvctl top", "kvctl top --once"), check=False)
             require(done.returncode == 0 or done.stdout, f"`{command}` fails: {done.stderr}")
 
 
@@ -106,8 +106,8 @@ class Walk:
     def _await_health(self, places: Sequence[str], when: str) -> None:
         deadline = time.monotonic() + TIMEOUT
         for place in places:
-            report = self._poll(place, deadline, lambda one: not one.error and not one.entries)
-            if report.error or report.entries:
+            report = self._poll(place, deadline, self._reports.is_healthy)
+            if not self._reports.is_healthy(report):
                 kinds = ", ".join(sorted({one["kind"] for one in report.entries}))
                 self._fail(f"{place} has {kinds or 'an error'} {when}", str(report))
 

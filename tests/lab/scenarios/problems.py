@@ -19,6 +19,7 @@ from lab.problems.walk import Fault, Walk
 ROUNDS = {
     "store-full": [outages.full_quota],
     "member-problem": [outages.nearly_full_quota],
+    "member-slow": [outages.throttled_member],
     "no-quorum": [outages.two_dead_members],
     "no-scheduler": [outages.dead_managers],
     "applications": [

@@ -4,6 +4,7 @@ import base64
 import http.client
 import json
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -307,6 +308,22 @@ class Outage(WithBrowser):
         self.page.sees("the last value")
         self.store.start()
         self.page.wait("the warning ends", lambda: not self.page.text(".stale"))
+
+
+class Reset(WithBrowser):
+    def test_the_records_of_a_store_that_was_reset_disappear(self):
+        for _ in range(3):  # The new store will have a lower revision.
+            self.kvctl("put", "/keelson/apps/former/wanted", "{")
+        self.page.go("overview")
+        self.page.sees("former")
+        for member in self.store.members:
+            member.kill()
+            shutil.rmtree(member.data_dir)
+        self.store.start()
+        self.store.wait_healthy(seconds=60)
+        self.kvctl("put", "/keelson/apps/later/wanted", "{")
+        self.page.sees("apps/later")
+        self.page.wait("the former record disappears", lambda: "former" not in self.page.text())
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 
 from lab.check import check
+from lab.checks.people import authentication
 from lab.cluster import HOSTS, Lab
 from lab.commands import Failure, require, run, wait_until
 from lab.engine_proxy import read_head
@@ -152,12 +153,27 @@ def reaches(lab: Lab, shop: Project, one: str, other: str) -> bool:
         check=False)
 
 
-def try_clock(host: Host, shift: str) -> str:
-    """Starts the agent with a wrong clock; what it says of that."""
+def start_with_wrong_clock(host: Host, seconds: int) -> None:
     library = "/tmp/wrong_clock.so"
     run("cc", "-shared", "-fPIC", "-o", host.path(library), Path(__file__).parent / "wrong_clock.c")
-    seconds, gap = WRONG[shift]
     host.start_agent(LD_PRELOAD=library, WRONG_CLOCK=str(seconds))
+
+
+@check("member-clocks", "a manager compares the members' clocks with its own, also under access control", spoils=True)
+def member_clocks(lab: Lab, _: int) -> str:
+    host = lab["h2"]
+    with authentication(lab, "shop"):
+        host.kill("kvagent")
+        start_with_wrong_clock(host, 20)
+        wait_until("the manager counts three clocks", lambda: '{kind="member-problem"} 3' in host.run(
+            "curl", "--silent", "http://127.0.0.1:7601/metrics", check=False).stdout, 100, 2)
+    return ""
+
+
+def try_clock(host: Host, shift: str) -> str:
+    """Starts the agent with a wrong clock; what it says of that."""
+    seconds, gap = WRONG[shift]
+    start_with_wrong_clock(host, seconds)
     wait_until(f"a host whose clock is off by {shift} joins or gives up",
                lambda: AGENT_JOINED in host.news("kvagent") or not host.runs("kvagent"), 60)
     joined = host.runs("kvagent")

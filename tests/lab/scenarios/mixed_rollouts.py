@@ -8,7 +8,9 @@ from lab.checks.rollbacks import version_of
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.project import Project, ids
+from lab.registry import start_registry
 from lab.released import PREVIOUS, released_programs
+from lab.web import echo_project, require_page
 
 SERVICES = """\
   db: {<<: *base, image: "demo:$DB", volumes: ["rows:/rows"]}
@@ -85,4 +87,20 @@ def mixed_rollouts(programs: Path) -> str:
         runs = project.kvctl("exec", "db", "cat", "/rows/migrations").stdout.split()
         require(runs == ["1", "2"], f"the migrations were {runs}")
         run(today, "down")
+    return ""
+
+
+@scenario("mixed-routes", f"`up` awaits a route while agents are upgraded from {PREVIOUS}, and after their rollback")
+def mixed_routes(programs: Path) -> str:
+    previous, today = released_programs(PREVIOUS), programs.resolve()
+    with Lab(previous) as lab:
+        start_registry(lab.user)
+        shop = echo_project(lab, "shop", {
+            "web": 'environment: {NAME: "$NAME"}, x-ports: ["shop.test:8000/http"], deploy: {mode: global}'})
+        for name, agent, kvctl in (("mixed", today, today), ("old", today, previous), ("back", previous, today)):
+            lab["h2"].programs = agent
+            lab["h2"].restart_agent()
+            shop.set(NAME=name)
+            lab.kvctl("up", "--file", shop.directory / "compose.yaml", programs=kvctl, timeout=300)
+            require_page(lab, "http://shop.test/", {"name": name})
     return ""

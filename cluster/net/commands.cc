@@ -11,7 +11,8 @@ namespace {
 
 // A service's PATH often lacks the folders in which these programs are.
 std::string FindProgram(const std::string& name) {
-  for (const char* const folder : {"/usr/sbin/", "/sbin/", "/usr/bin/", "/bin/"}) {
+  for (const char* const folder :
+       {"/usr/sbin/", "/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/", "/usr/local/bin/"}) {
     std::string path = folder + name;
     if (::access(path.c_str(), X_OK) == 0) return path;
   }

@@ -57,3 +57,21 @@ WITHOUT_APT = System("trixie", f"""
 rm -r /usr/bin/apt* /usr/bin/dpkg* /usr/bin/perl* /var/lib/dpkg /etc/apt /etc/debian_version /etc/init.d
 echo ID=other >/usr/lib/os-release
 """)
+# Debian's dnf, without a repository. An empty package lists the installed requirements in rpm's database.
+WITH_DNF = System("trixie", f"""
+{INSTALL} docker.io docker-cli nftables iptables wireguard-tools wireguard-go dnf rpm
+cat >/root/base.spec <<END
+Name: base
+Version: 1
+Release: 1
+Summary: The installed system
+License: none
+BuildArch: noarch
+Provides: /bin/sh /usr/sbin/useradd glibc = 2.41 iproute iptables nftables
+%description
+%files
+END
+rpmbuild -bb --define '_rpmdir /root' /root/base.spec
+rpm --install /root/noarch/base-1-1.noarch.rpm
+rm /usr/bin/apt*
+""")

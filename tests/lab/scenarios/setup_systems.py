@@ -6,7 +6,7 @@ from pathlib import Path
 from lab.check import scenario
 from lab.commands import require
 from lab.rented import Provider, RentedMachine, provider
-from lab.systems import BOOKWORM, INSTALL, TRIXIE, WITHOUT_APT
+from lab.systems import BOOKWORM, INSTALL, TRIXIE, WITH_DNF, WITHOUT_APT
 
 
 def withheld(package: str) -> str:
@@ -19,10 +19,21 @@ def init_without_apt(programs: Path) -> str:
         machine = site.rent(WITHOUT_APT)
         machine.run("mv", "/usr/bin/wg", "/root")
         site.require_refusal(["init", machine.login], "install wireguard-tools first")
-        machine.run("mv", "/root/wg", "/usr/bin")
+        machine.run("mv", "/root/wg", "/usr/local/bin")
         printed = site.kvctl("init", machine.login).stderr
         require("backups do not work on h1 until you install restic" in printed, f"init does not warn:\n{printed}")
         site.power_cycle()
+        require("installing" not in site.kvctl("init", machine.login).stderr, "a repeated init installs again")
+        site.require_cluster(hosts="h1", members="h1")
+        return ""
+
+
+@scenario("init-with-dnf", "a machine with dnf gets the RPM packages")
+def init_with_dnf(programs: Path) -> str:
+    with provider(programs, 0) as site:
+        machine = site.rent(WITH_DNF)
+        site.kvctl("init", machine.login)
+        machine.run("rpm", "--query", "keelson-server", "keelson-agent", "keelson-client")
         require("installing" not in site.kvctl("init", machine.login).stderr, "a repeated init installs again")
         site.require_cluster(hosts="h1", members="h1")
         return ""

@@ -17,8 +17,7 @@ namespace {
 absl::Status QuorumLives() {
   return absl::FailedPreconditionError(
       "the store has a quorum, so nothing was changed; `kvctl node add` and `kvctl node rm` "
-      "replace "
-      "lost machines");
+      "replace lost machines");
 }
 
 std::string KeptCopyOf(const Survivor& survivor) {
@@ -166,9 +165,9 @@ class QuorumRestorer {
     lines.push_back(absl::StrCat("The store will continue on ", plan.chosen.machine,
                                  ", which has the newest data. A copy of that data stays in ",
                                  KeptCopyOf(plan.chosen), "."));
-    lines.push_back(
-        absl::StrCat("Writes after revision ", plan.chosen.revision,
-                     " may be lost, including deployments, revocations and failovers of volumes."));
+    lines.push_back(absl::StrCat("Writes after revision ", plan.chosen.revision,
+                                 " may be lost, including deployments and revocations. A mirrored "
+                                 "volume may continue from a copy of that time."));
     lines.emplace_back(
         "Make sure that the lost machines are off. If they are only cut off, they keep running "
         "your services.");

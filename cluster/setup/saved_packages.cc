@@ -1,5 +1,6 @@
 #include "cluster/setup/saved_packages.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -9,6 +10,22 @@
 #include "cluster/setup/packages.h"
 
 namespace keelson::setup {
+namespace {
+
+absl::Status CopyPackage(const Machine& from, const Machine& to, const SavedPackage& package) {
+  std::string content;
+  for (int number = 0;; ++number) {
+    KEELSON_TRY_VALUE(encoded, from.Call({"read_saved", package.file(), absl::StrCat(number)}));
+    if (encoded.empty()) break;
+    std::string part;
+    if (!absl::Base64Unescape(encoded, &part))
+      return absl::FailedPreconditionError(from.label() + ": cannot read " + package.file());
+    content += part;
+  }
+  return to.Call({"receive_saved", package.file(), model::HexDigest(content)}, content).status();
+}
+
+}  // namespace
 
 absl::StatusOr<MachinePackages> ListPackages(const Machine& machine) {
   KEELSON_TRY_VALUE(output, machine.Call({"list_saved"}));
@@ -34,17 +51,36 @@ absl::Status SavePackage(const Machine& machine, const std::string& name, uint32
   return absl::OkStatus();
 }
 
-absl::Status CopyPackage(const Machine& from, const Machine& to, const SavedPackage& package) {
-  std::string content;
-  for (int number = 0;; ++number) {
-    KEELSON_TRY_VALUE(encoded, from.Call({"read_saved", package.file(), absl::StrCat(number)}));
-    if (encoded.empty()) break;
-    std::string part;
-    if (!absl::Base64Unescape(encoded, &part))
-      return absl::FailedPreconditionError(from.label() + ": cannot read " + package.file());
-    content += part;
+const SavedPackage* PreparedRollback::Find(const Machine& machine, const std::string& name) const {
+  const MachinePackages& packages = machines.at(machine.label());
+  return packages.installed.contains(name) ? packages.Find(name, version) : nullptr;
+}
+
+absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::optional<uint32_t> format,
+                                                 bool dry_run) {
+  std::map<std::string, MachinePackages> machines;
+  uint32_t last_format = 0;
+  for (const Machine& machine : fleet) {
+    KEELSON_TRY_VALUE(packages, ListPackages(machine));
+    for (const SavedPackage& one : packages.saved) last_format = std::max(last_format, one.format);
+    machines[machine.label()] = std::move(packages);
   }
-  return to.Call({"receive_saved", package.file(), model::HexDigest(content)}, content).status();
+  KEELSON_TRY_VALUE(plan, PlanRollback(machines, format.value_or(last_format)));
+  for (const RollbackPlan::Copy& copy : plan.copies)
+    machines[copy.to].saved.push_back(copy.package);
+  if (dry_run) return PreparedRollback{plan.version, machines};
+
+  for (const RollbackPlan::Copy& copy : plan.copies) {
+    KEELSON_TRY(CopyPackage(*std::ranges::find(fleet, copy.from, &Machine::label),
+                            *std::ranges::find(fleet, copy.to, &Machine::label), copy.package));
+  }
+  for (const Machine& machine : fleet) {
+    for (const SavedPackage& saved : machines[machine.label()].saved) {
+      if (IsOlder(plan.version, saved.version))
+        KEELSON_TRY(machine.Run({"forget_saved", saved.file()}));
+    }
+  }
+  return PreparedRollback{plan.version, machines};
 }
 
 }  // namespace keelson::setup

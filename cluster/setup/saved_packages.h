@@ -1,6 +1,8 @@
 // The former packages that each machine keeps, so that a rollback needs no files of the user.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 
 #include "cluster/setup/fleet.h"
@@ -13,6 +15,17 @@ absl::StatusOr<MachinePackages> ListPackages(const Machine& machine);
 // Saves the installed version of the package, and keeps one older version.
 absl::Status SavePackage(const Machine& machine, const std::string& name, uint32_t format);
 
-absl::Status CopyPackage(const Machine& from, const Machine& to, const SavedPackage& package);
+struct PreparedRollback {
+  std::string version = {};
+  std::map<std::string, MachinePackages> machines = {};  // By their labels.
+
+  // Returns null if the rollback leaves this package of the machine alone.
+  const SavedPackage* Find(const Machine& machine, const std::string& name) const;
+};
+
+// Chooses the version, and makes it the newest saved one on every machine, so that a repeated run
+// chooses it too. `format` is the store's present one, if that is known.
+absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::optional<uint32_t> format,
+                                                 bool dry_run);
 
 }  // namespace keelson::setup

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "client/keelson/upgrade.h"
+#include "cluster/setup/outage_rollback.h"
 #include "cluster/setup/replacer.h"
 #include "cluster/setup/saved_packages.h"
 
@@ -46,29 +47,27 @@ class Upgrader {
   }
 
   absl::StatusOr<Rollback> Back() {
-    std::map<std::string, MachinePackages> machines;
-    for (const Machine& machine : replacer_.fleet()) {
-      KEELSON_TRY_VALUE(packages, ListPackages(machine));
-      machines[machine.label()] = std::move(packages);
-    }
     KEELSON_TRY_VALUE(format, FormatOfStore(client_));
-    KEELSON_TRY_VALUE(plan, PlanRollback(machines, format));
-    if (!request_.dry_run) KEELSON_TRY(Prepare(plan, machines));
-    for (const RollbackPlan::Copy& copy : plan.copies)
-      machines[copy.to].saved.push_back(copy.package);
-    for (const char* const package : {kClientPackage, kAgentPackage, kServerPackage}) {
-      for (const Machine& machine : replacer_.fleet()) {
-        const SavedPackage* const saved = machines[machine.label()].Find(package, plan.version);
-        if (saved == nullptr || !machine.facts.packages.contains(package)) continue;
-        KEELSON_TRY(StoppedAt("rollback", machine, package, TakeBack(machine, *saved, format)));
-      }
+    KEELSON_TRY_VALUE(prepared, PrepareRollback(replacer_.fleet(), format, request_.dry_run));
+    for (const auto& [machine, package] : OrderOfRollback()) {
+      const SavedPackage* const saved = prepared.Find(*machine, package);
+      if (saved == nullptr) continue;
+      KEELSON_TRY(StoppedAt("rollback", *machine, package, TakeBack(*machine, *saved, format)));
     }
-    return Rollback{plan.version, steps_};
+    return Rollback{prepared.version, steps_};
   }
 
  private:
-  const Machine& MachineCalled(const std::string& label) const {
-    return *std::ranges::find(replacer_.fleet(), label, &Machine::label);
+  // A member that crashes comes before the agents, because the quorum may not last without it.
+  std::vector<std::pair<const Machine*, std::string>> OrderOfRollback() const {
+    std::vector<std::pair<const Machine*, std::string>> order;
+    for (const char* const package : {kClientPackage, kAgentPackage, kServerPackage}) {
+      for (const Machine& machine : replacer_.fleet()) order.emplace_back(&machine, package);
+    }
+    std::stable_partition(order.begin(), order.end(), [](const auto& step) {
+      return step.second == kServerPackage && !step.first->Run({"has_run_for", "kvd", "5"}).ok();
+    });
+    return order;
   }
 
   absl::Status InstallNew(const Machine& machine, const std::string& package) {
@@ -99,8 +98,7 @@ class Upgrader {
         steps_.size() > 1 ? " `kvctl upgrade --rollback` takes the earlier steps back." : ""));
   }
 
-  // Returns the restored version. It needs no quorum, because the broken member may be the only
-  // one.
+  // Returns the restored version. It needs no quorum: the broken member may be the only one.
   absl::StatusOr<std::string> RestoreAfterFailure(const Machine& machine,
                                                   const std::string& package,
                                                   uint32_t format) const {
@@ -117,25 +115,11 @@ class Upgrader {
     return saved->version;
   }
 
-  // Afterwards every machine has the planned version as its newest, so a repeated run chooses it.
-  absl::Status Prepare(const RollbackPlan& plan,
-                       const std::map<std::string, MachinePackages>& machines) const {
-    for (const RollbackPlan::Copy& copy : plan.copies)
-      KEELSON_TRY(CopyPackage(MachineCalled(copy.from), MachineCalled(copy.to), copy.package));
-    for (const auto& [label, packages] : machines) {
-      for (const SavedPackage& saved : packages.saved) {
-        if (!IsOlder(plan.version, saved.version)) continue;
-        KEELSON_TRY(MachineCalled(label).Run({"forget_saved", saved.file()}));
-      }
-    }
-    return absl::OkStatus();
-  }
-
   absl::Status TakeBack(const Machine& machine, const SavedPackage& saved, uint32_t format) {
     const std::string& installed = machine.facts.packages.at(saved.name);
     if (installed != saved.version) steps_.push_back({machine.label(), saved.name, installed});
     if (request_.dry_run) return absl::OkStatus();
-    KEELSON_TRY(replacer_.CheckMayRestart(machine, saved.name));
+    KEELSON_TRY(context_.Wait([&] { return replacer_.CheckMayRestart(machine, saved.name); }));
     KEELSON_TRY_VALUE(present, FormatOfStore(client_));
     if (present > format)
       return absl::FailedPreconditionError("the upgrade was finalized meanwhile");
@@ -167,8 +151,17 @@ absl::StatusOr<std::vector<UpgradeStep>> Upgrade(const Context& context,
 
 absl::StatusOr<Rollback> RollBack(const Context& context, const client::Client& client,
                                   const UpgradeRequest& request) {
+  std::vector<UpgradeStep> earlier;
+  const absl::Status store = client.cluster().List().status();
+  if (absl::IsUnavailable(store) || absl::IsDeadlineExceeded(store)) {
+    KEELSON_TRY_VALUE(members, RollBackMembersInOutage(context, client, request, store));
+    if (request.dry_run) return members;
+    earlier = std::move(members.steps);
+  }
   KEELSON_TRY_VALUE(replacer, Replacer::Open(context, client, request.destinations));
-  return Upgrader(context, client, request, replacer).Back();
+  KEELSON_TRY_VALUE(rollback, Upgrader(context, client, request, replacer).Back());
+  rollback.steps.insert(rollback.steps.begin(), earlier.begin(), earlier.end());
+  return rollback;
 }
 
 }  // namespace keelson::setup

@@ -34,7 +34,7 @@ struct Rollback {
 };
 
 // Installs the packages that Upgrade has saved on the machines, so `request` needs none. Refuses
-// after a finalize. Blocks. A repeated call continues.
+// after a finalize. Needs no quorum. Blocks. A repeated call continues.
 absl::StatusOr<Rollback> RollBack(const Context& context, const client::Client& client,
                                   const UpgradeRequest& request);
 

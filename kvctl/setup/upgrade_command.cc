@@ -80,8 +80,8 @@ one that does not become healthy, and gives that one its former version back. A 
 there. Containers keep running. Name the machines if the cluster was set up by hand.
 
 The machines save their former packages, and the store keeps writing the former formats, so
---rollback can take the upgrade back. --finalize ends this period, and cannot be undone. It needs
-no SSH, and refuses unless all members are upgraded and healthy.
+--rollback can take the upgrade back, even without a quorum. --finalize ends this period, and cannot
+be undone. It needs no SSH, and refuses unless all members are upgraded and healthy.
 )",
       .examples = R"(  kvctl upgrade --packages ~/Downloads
   kvctl upgrade root@10.0.0.1 root@10.0.0.2 root@10.0.0.3

@@ -172,6 +172,12 @@ HandshakeVerdict JudgeOffer(const PeerIdentity& self, const v1::PeerHandshake& o
                          : "another process runs under this member's id: was a data directory "
                            "copied?");
   }
+  // A removed member may dial the former member at this address, or have an old version. It must
+  // learn of its removal, or it could form a second cluster with other removed members.
+  if (same_cluster && admit(verdict.hello) == PeerRefusal::kRemovedMember) {
+    std::string advice = Advice(PeerRefusal::kRemovedMember, verdict.hello);
+    return Refuse(std::move(verdict), PeerRefusal::kRemovedMember, std::move(advice));
+  }
   if (same_cluster && offer.to() != self.id.value()) {
     return Refuse(
         std::move(verdict), PeerRefusal::kWrongMember,

@@ -56,6 +56,14 @@ TEST(Handshake, RefusesADiallerThatWantedAnotherMember) {
   EXPECT_EQ(OfferJudged(Member(1), 3).fault.reason, PeerRefusal::kWrongMember);
 }
 
+TEST(Handshake, ARemovedMemberLearnsOfItsRemovalFromASuccessorAndAfterAnUpgrade) {
+  const auto removed = [](const PeerHello&) { return PeerRefusal::kRemovedMember; };
+  EXPECT_EQ(OfferJudged(Member(1), 3, removed).fault.reason, PeerRefusal::kRemovedMember);
+  PeerIdentity outdated = Member(1);
+  outdated.entry_version = 0;
+  EXPECT_EQ(OfferJudged(outdated, 2, removed).fault.reason, PeerRefusal::kRemovedMember);
+}
+
 TEST(Handshake, TellsAMemberThatDialledItselfFromACopyOfIt) {
   const HandshakeVerdict itself = OfferJudged(Member(2));
   EXPECT_EQ(itself.fault.reason, PeerRefusal::kWrongMember);

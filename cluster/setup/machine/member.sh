@@ -6,9 +6,10 @@ hold_member() {
   put $drop_in 644 root "# Written by kvctl: only machines with the cluster's secret are members.
 [Unit]
 ConditionPathExists=$etc/cluster.secret
-[Service]
 # A removed member stays off, so that it never forms a second store with other removed ones.
-ExecStopPost=-+/bin/sh -c 'test x\$\$EXIT_STATUS != x3 || systemctl --no-reload disable kvd'"
+ConditionPathExists=!$data/removed
+[Service]
+ExecStopPost=-/bin/sh -c 'test x\$\$EXIT_STATUS != x3 || { touch $data/removed; sync $data; }'"
   systemctl daemon-reload
 }
 

@@ -17,7 +17,14 @@ peer_listens() {
 # Prints the JSON of `kvd inspect`, or its error. A member that ran runs again afterwards.
 inspect_member() {
   lock
-  ! systemctl --quiet is-active kvd || trap 'timeout 60 systemctl start kvd || true' EXIT
+  # Its log may be the longest, and yet lack all writes since an earlier restore.
+  if [ -f $data/removed ]; then
+    echo "the member was removed from the store; if no other data is left, delete $data/removed"
+    return
+  fi
+  # Intact data must not count as lost because of a broken program.
+  kvd --version >/dev/null || fail "kvd does not start; after an upgrade, run \`kvctl upgrade --rollback\`"
+  [[ $(systemctl is-active kvd) != activ* ]] || trap 'timeout 60 systemctl start kvd || true' EXIT
   stop kvd
   runuser -u keelson -- kvd inspect $data -o json 2>&1 || true
 }

@@ -94,3 +94,28 @@ install_saved() {
   fi
   is_installed "$1" "$2" || fail "$saved/$3 has not installed version $2"
 }
+
+# begin_trial VERSION FILE: installs a saved kvd that may refuse the data, and keeps the present one.
+begin_trial() {
+  local present
+  lock
+  present=$(version_of keelson-server)
+  if [ "$present" != "$1" ] && is_installed keelson-server "$present"; then
+    end_trial
+    save_package keelson-server "$present" ".trial_${present}_$(saved_kind)"
+  fi
+  install_saved keelson-server "$1" "$2"
+  run_installed kvd
+}
+
+undo_trial() {
+  local file
+  for file in "$saved"/.trial_*; do
+    [ -f "$file" ] || return 0
+    install_saved keelson-server "$(cut -d _ -f 2 <<<"$file")" "${file##*/}"
+  done
+  run_installed kvd
+  end_trial
+}
+
+end_trial() { rm -f "$saved"/.trial_*; }

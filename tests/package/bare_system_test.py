@@ -82,7 +82,16 @@ class BareSystemTest(unittest.TestCase):
                 self.assertIn("hello", done.stdout, done.stderr)
 
     def test_a_system_without_cas_trusts_no_server(self):
-        self.assertNotEqual(self.kvctl("--command-timeout=2s", "get", "greeting").returncode, 0)
+        # The client's own certificate is the server's here, and must not count as a CA.
+        for identity in ([], ["--cert=cert", "--key=key"]):
+            done = self.kvctl(*identity, "get", "greeting")
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("certificate", done.stderr)
+
+    def test_a_call_without_verification_needs_no_cas(self):
+        for identity in ([], ["--cert=cert", "--key=key"]):
+            done = self.kvctl(*identity, "--insecure-skip-tls-verify", "get", "greeting")
+            self.assertIn("hello", done.stdout, done.stderr)
 
 
 if __name__ == "__main__":

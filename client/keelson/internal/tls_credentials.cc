@@ -22,6 +22,18 @@ namespace {
 constexpr unsigned kSecondsBetweenLooks = 5;
 constexpr char kPem[] = "-----BEGIN ";
 
+// gRPC makes no handshake without a root certificate, even if it verifies nothing, and its own
+// search fails on some systems. This one has no key any more, and the verifier never sees it.
+constexpr char kUnusedRoot[] = R"(-----BEGIN CERTIFICATE-----
+MIIBCjCBsAIBATAKBggqhkjOPQQDAjARMQ8wDQYDVQQDDAZ1bnVzZWQwHhcNMjcw
+MTAyMDc0NDU2WhcNMjcwMTAzMDc0NDU2WjARMQ8wDQYDVQQDDAZ1bnVzZWQwWTAT
+BgcqhkjOPQIBBggqhkjOPQMBBwNCAATxIJtlv6etls0Fl2qdSGOiGdLJEEOba7od
+nbVJXwbY5evNMsc3+TD99/Dyy0vIwaou+4ZITi3AcgYln7SSjI/6MAoGCCqGSM49
+BAMCA0kAMEYCIQCZY9ZVNyQnuDbogASCupv1QBQ3CouSYdLVjP1FsA+lrQIhALiD
+WOvNSN979vNqabvBj/flvJ3gkO0cAKfivf96s2dU
+-----END CERTIFICATE-----
+)";
+
 }  // namespace
 
 absl::Status CheckTls(const TlsOptions& options) {

@@ -193,7 +193,7 @@ test_the_rest() {
   part 'against etcd' test_etcd
   part 'library from outside' test_outside -E fetch_content
   part 'containers' test_containers --brief --checks "$(IFS=,; echo "${ci_checks[*]}")"
-  part 'packages' test_release --check-part fields,scripts,systemd,files/permissions,control-files,conffiles
+  part 'packages' test_release --dont-check-part documentation/manual,binaries/spelling,libraries/embedded
   part 'build ASan, UBSan, fuzzers' build_quick_asan
   part 'sanitized tests' test_quick_asan
   part 'fuzz targets' test_fuzz 5

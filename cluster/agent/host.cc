@@ -1,11 +1,27 @@
 #include "cluster/agent/host.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "cluster/model/keys.h"
 
 namespace keelson::agent {
+namespace {
+
+// Needs no quorum.
+client::Future<client::GetResult> ProbeStore(const client::Client& client, absl::Duration timeout) {
+  return client.kv().GetAsync(client::KeyRange::Key(cluster_keys::kScheduler),
+                              {.serializable = true}, {.timeout = timeout});
+}
+
+bool SaysRevoked(const absl::Status& status) {
+  return absl::IsUnauthenticated(status) && absl::StrContains(status.message(), "was revoked");
+}
+
+}  // namespace
 
 Host::Host(const Parts& parts, Options options, Events events)
     : options_(std::move(options)),
@@ -120,7 +136,18 @@ void Host::Start() {
 
 Background Host::RunFromLocalState() {
   constexpr absl::Duration kStoreTimeout = absl::Seconds(5);
-  KEELSON_AWAIT(loop_.Sleep(kStoreTimeout));
+  constexpr absl::Duration kAskWhyFor = absl::Seconds(2);
+  KEELSON_AWAIT(loop_.Sleep(kStoreTimeout - kAskWhyFor));
+  const auto deadline = loop_.Now() + kAskWhyFor;
+  // The cluster has replaced the containers of a removed host, so its database would run twice.
+  if (desired_.rebooted() && !cache_.is_complete()) {
+    KEELSON_AWAIT_RESULT(read, ProbeStore(leader_context_.client, kAskWhyFor));
+    if (SaysRevoked(read.status())) {
+      events_.log.Warn("this host was revoked, so it starts no container until it joins again");
+      co_return;
+    }
+  }
+  KEELSON_AWAIT(loop_.Sleep(std::max(deadline - loop_.Now(), absl::ZeroDuration())));
   if (cache_.is_complete()) co_return;
   events_.log.Warn("the store does not respond; running the last known desired state");
   containers_.SetDesired(desired_.local().allocations, Containers::Source::kLocalState);

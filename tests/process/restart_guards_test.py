@@ -106,6 +106,14 @@ class RestartGuardsTest(TlsMembers):
         self.assertEqual(self.processes["m2"].wait(30), 3)
         self.assertIn("Keep --data-dir", self.log("m2"))
 
+    def test_a_member_that_has_joined_continues_alone_with_its_usual_flags(self):
+        self.serve("m1")
+        self.grow("m2")
+        self.must("m2", "put", "k", "kept")
+        self.end("m1")
+        self.serve("m2", {**FORCE, "initial-cluster-state": "existing"})
+        self.expect_value("m2", "kept")
+
     def test_a_repeated_force_new_cluster_removes_a_member_that_never_started(self):
         self.serve("m1")
         self.serve("m1", FORCE)

@@ -27,6 +27,16 @@ def await_lost(site: Provider, count: int) -> None:
                lambda: site.kvctl("node", "ls", check=False).stdout.count(" lost ") == count, 120, 2)
 
 
+def bring_back(lost: list[RentedMachine]) -> None:
+    for machine in lost:
+        machine.power_on()
+    wait_until("the former members know of their removal",
+               lambda: all(one.path("/var/lib/keelson/data/removed").exists() for one in lost), 60)
+    for machine in lost:
+        started = machine.sh("systemctl start kvd; systemctl show --value --property ConditionResult kvd").stdout
+        require(started.strip() == "no", f"the removed member {machine.name} starts again")
+
+
 def break_agent(part: str, root: Path) -> None:
     if part == "agent":
         (root / "usr/bin/kvagent").write_text("#!/bin/sh\necho this build is broken\nexit 1\n")
@@ -95,11 +105,19 @@ class Drill:
         self.replace([lost], volumes)
 
     def lose_the_majority(self) -> None:
-        volumes, lost = self.hosts_of_volumes(), self.members[:2]
+        volumes = self.hosts_of_volumes()
+        lost = sorted(self.members, key=lambda one: one.name != volumes["shop_orders"])[:2]
         for machine in lost:
             machine.power_off()
         self.shell(f"echo y | script -qec '{self.page.line('kvctl cluster restore-quorum')}' /dev/null")
         self.replace(lost, volumes)
+        bring_back(lost)
+        wait_until("the former host of the database knows of its removal",
+                   lambda: "starts no container" in lost[0].run("journalctl", "--unit", "kvagent").stdout, 90, 2)
+        require(not lost[0].docker("ps", "--quiet", "--filter", "label=com.docker.compose.service=db").strip(),
+                "a second database runs")
+        for machine in lost:
+            machine.power_off()
 
     def lose_a_members_data(self) -> None:
         self.enter("ssh root@b", self.members[1])
@@ -191,10 +209,7 @@ def quorum(programs: Path) -> str:
         require("hello" in site.kvctl("get", "greeting").stdout, "the newest write is lost")
         newest.sh("kvd inspect /var/lib/keelson/data.before-*")
         lagging.run("kvd", "inspect", "/var/lib/keelson/data.removed")
-        for machine in lost:
-            machine.power_on()
-        wait_until("the former members are off for good", lambda: all(
-            one.sh("systemctl is-enabled kvd || systemctl is-active kvd", check=False).returncode for one in lost), 60)
+        bring_back(lost)
         site.kvctl("node", "add", *(machine.login for machine in lost))
         require_members(site, *site.machines)
         return f"{kills} interruptions"

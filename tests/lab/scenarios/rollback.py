@@ -4,7 +4,7 @@ import shutil
 from pathlib import Path
 
 from lab.check import scenario
-from lab.commands import require, say
+from lab.commands import require, say, wait_until
 from lab.registry import start_registry
 from lab.released import PREVIOUS, released_packages, released_programs
 from lab.rented import Provider, provider
@@ -26,6 +26,24 @@ def version_of(site: Provider) -> str:
 def unchanging(site: Provider) -> tuple[object, ...]:
     settings = [machine.path("/etc/keelson/kvd.yaml").read_text() for machine in site.machines]
     return site.containers(), listening_ports(site), settings
+
+
+def roll_back_without_any_member(site: Provider) -> None:
+    """The new kvd has passed the upgrade's checks, and fails later on all members."""
+    for machine in site.machines:
+        machine.sh("systemctl stop kvd; cp /bin/false /usr/bin/kvd; systemctl --no-block start kvd")
+    site.require_refusal(["cluster", "restore-quorum", "--yes", *logins(site)], "--rollback")
+    site.require_refusal(["upgrade", "--rollback"], "name all machines")
+    site.kvctl("upgrade", "--rollback", *logins(site))
+
+
+def refuse_after_finalize(site: Provider) -> None:
+    site.kvctl("upgrade", "--finalize")
+    site.require_refusal(["upgrade", "--rollback"], "is finalized")
+    for machine in site.machines[:2]:
+        machine.run("systemctl", "stop", "kvd")
+    site.require_refusal(["upgrade", "--rollback", "--wait-timeout", "20s"], "may be finalized")
+    wait_until("the members serve", lambda: site.kvctl("endpoint", "health", check=False).returncode == 0, 60)
 
 
 @scenario("init-rollback", f"an upgrade from {PREVIOUS}, its rollback and the upgrade again lose no order or container")
@@ -57,7 +75,10 @@ def rollback(programs: Path) -> str:
                 require(unchanging(site) == before, "a container, a port or a setting has changed")
                 # A machine that has joined after the upgrade has saved nothing either.
                 site.machines[2].run("rm", "-rf", "/var/lib/keelson-rollback")
-            site.kvctl("upgrade", "--finalize")
-            site.require_refusal(["upgrade", "--rollback"], "is finalized")
+            roll_back_without_any_member(site)
+            require(version_of(site) == old, "the rollback without a quorum is not complete")
+            site.kvctl("upgrade")
+            refuse_after_finalize(site)
+            require(site.containers() == before[0], "a container was replaced")
         shop.require_no_errors()
         return f"{shop.verify_ledger()} orders, none failed"

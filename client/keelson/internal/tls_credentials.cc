@@ -34,6 +34,24 @@ WOvNSN979vNqabvBj/flvJ3gkO0cAKfivf96s2dU
 -----END CERTIFICATE-----
 )";
 
+std::shared_ptr<grpc::experimental::CertificateProviderInterface> CertificateProviderOf(
+    const TlsOptions& options) {
+  // A provider of files cannot hold kUnusedRoot, so the client's certificate takes its place.
+  const std::string& roots = options.ca_file.empty() ? options.cert_file : options.ca_file;
+  if (!roots.empty()) {
+    return std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
+        options.key_file, options.cert_file, roots, kSecondsBetweenLooks);
+  }
+#if GRPC_CPP_VERSION_MINOR >= 83
+  auto provider = std::make_shared<grpc::experimental::InMemoryCertificateProvider>();
+  (void)provider->UpdateRoot(kUnusedRoot);
+  return provider;
+#else
+  return std::make_shared<grpc::experimental::StaticDataCertificateProvider>(
+      std::string(kUnusedRoot));
+#endif
+}
+
 }  // namespace
 
 absl::Status CheckTls(const TlsOptions& options) {
@@ -75,20 +93,16 @@ absl::Status CheckTls(const TlsOptions& options) {
 }
 
 std::shared_ptr<grpc::ChannelCredentials> MakeTlsCredentials(const TlsOptions& options) {
-  using grpc::experimental::FileWatcherCertificateProvider;
   grpc::experimental::TlsChannelCredentialsOptions grpc_options;
-  if (!options.ca_file.empty() || !options.cert_file.empty()) {
-    const auto files = std::make_shared<FileWatcherCertificateProvider>(
-        options.key_file, options.cert_file, options.ca_file, kSecondsBetweenLooks);
+  const auto provider = CertificateProviderOf(options);
 #if GRPC_CPP_VERSION_MINOR >= 83
-    if (!options.ca_file.empty()) grpc_options.set_root_certificate_provider(files);
-    if (!options.cert_file.empty()) grpc_options.set_identity_certificate_provider(files);
+  grpc_options.set_root_certificate_provider(provider);
+  if (!options.cert_file.empty()) grpc_options.set_identity_certificate_provider(provider);
 #else
-    grpc_options.set_certificate_provider(files);
-    if (!options.ca_file.empty()) grpc_options.watch_root_certs();
-    if (!options.cert_file.empty()) grpc_options.watch_identity_key_cert_pairs();
+  grpc_options.set_certificate_provider(provider);
+  grpc_options.watch_root_certs();
+  if (!options.cert_file.empty()) grpc_options.watch_identity_key_cert_pairs();
 #endif
-  }
   // The verifier replaces gRPC's checks of the chain and the name, which differ from Go's.
   grpc_options.set_verify_server_certs(false);
   grpc_options.set_check_call_host(false);

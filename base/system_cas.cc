@@ -18,6 +18,7 @@ constexpr std::array kSystemCaBundles = {
     "/etc/ssl/cert.pem",                                  // macOS
 };
 
+// NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment meanwhile
 const char* CaFileOfEnvironment() { return std::getenv(X509_get_default_cert_file_env()); }
 
 }  // namespace

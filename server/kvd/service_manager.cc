@@ -15,6 +15,7 @@ namespace {
 // Sends one datagram, as sd_notify(3) specifies. Errors are ignored, because the member must serve
 // even if the service manager does not listen.
 void NotifyServiceManager(std::string_view state) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment meanwhile
   const char* const variable = std::getenv("NOTIFY_SOCKET");
   const std::string_view path = variable == nullptr ? "" : variable;
   sockaddr_un address{};

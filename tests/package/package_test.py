@@ -15,7 +15,7 @@ sys.path.insert(0, "deploy")
 import cluster as deploy  # noqa: E402: the path comes first
 
 # What an including program must not have to see.
-HIDDEN = ("/grpc", "/google/protobuf/", "/client/keelson/internal/", "/recipes/internal/", ".pb.h")
+HIDDEN = ("/grpc", "/google/protobuf/", "/client/keelson/internal/", "/recipes/internal/", ".pb.h", "/detour.h")
 
 
 def run(*command, **options):

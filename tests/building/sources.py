@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from lab.cache import cached
-from lab.commands import REPOSITORY, run
+from lab.commands import REPOSITORY, Failure, require, run
 from lab.debian import SOURCE
 
 BUILD = REPOSITORY / "build/release"
@@ -53,7 +53,7 @@ def units_of_build(only: str) -> list[Unit]:
 
 def debian_compiler(suite: str, packages: list[str]) -> list[str]:
     def make(_: Path, result: Path) -> None:
-        run("mmdebstrap", "--quiet", "--variant=extract", f"--include=base-files,{','.join(packages)}",
+        run("mmdebstrap", "--variant=extract", f"--include=base-files,{','.join(packages)}",
             suite, result, SOURCE.format(suite=suite), timeout=1800)
 
     digest = hashlib.sha256(" ".join(packages).encode()).hexdigest()[:12]
@@ -64,8 +64,7 @@ def debian_compiler(suite: str, packages: list[str]) -> list[str]:
 def newest_library_flags() -> list[str]:
     """Also generates the messages again, because they fit only their own version of protobuf."""
     def make(_: Path, result: Path) -> None:
-        if not shutil.which("micromamba"):
-            sys.exit("newest: install micromamba, which downloads the libraries from conda-forge")
+        require(shutil.which("micromamba"), "install micromamba, which downloads the libraries from conda-forge")
         run("micromamba", "create", "--yes", "--prefix", result / "env", "--override-channels",
             "--channel", "conda-forge", "libgrpc", "rocksdb", timeout=1800)
 
@@ -98,7 +97,11 @@ def compiles(compiler: list[str], unit: Unit) -> bool:
 
 
 def passes(system: str, units: list[Unit], packages: list[str], jobs: int) -> bool:
-    compiler = compiler_of(system, packages)
+    try:
+        compiler = compiler_of(system, packages)
+    except Failure as failure:
+        print(f"{system}: no source was checked, because the system could not be set up: {failure}")
+        return False
     if system in ("trixie", "alone"):
         compiler.append("-Werror")
     if system == "alone":

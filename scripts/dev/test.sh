@@ -27,7 +27,7 @@ run_ctest() {
     --output-log "build/$preset/ctest-$label.log" -j "$jobs" "$@"
 }
 
-test_fast() { need zsh fish rsync restic; build release --target fast_tests; run_ctest release fast; }
+test_fast() { need zsh fish rsync restic openssh-client; build release --target fast_tests; run_ctest release fast; }
 # They wait more than they compute.
 test_servers() { need_peers; need_browser; need python3-kazoo curl zstd restic openssh-client openssl iproute2 nftables iptables python3-dnspython; build release --target process_tests; run_ctest release process -j 3; }
 test_versions() { need openssh-client; build release --target rsync_test restic_test; python3 -B tests/versions.py build/release/bin "$@"; }

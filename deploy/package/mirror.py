@@ -37,9 +37,9 @@ class Mirror:
         run("apt-get", "--config-file=apt.conf", *(f"--option={key}={value}" for key, value in self._options.items()),
             *words, cwd=self._scratch)
 
-    def source(self, package: str) -> Path:
+    def source(self, package: str, version: str | None = None) -> Path:
         """Returns the package's source tree, with Debian's patches."""
-        self._apt_get("source", package)
+        self._apt_get("source", f"{package}={version}" if version else package)
         return next(self._scratch.glob(f"{package}-*/debian")).parent
 
     def packages(self, names: list[str]) -> list[Path]:

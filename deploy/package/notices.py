@@ -16,7 +16,14 @@ from release import COMPONENTS, Release
 
 # The linker never sees these libraries. Each program lists all of them.
 HEADER_ONLY = ["libasio-dev", "libkainjow-mustache-dev", "libxxhash-dev"]
+# These source packages put code under the LGPL into a program: see relink.py.
+UNDER_LGPL = {"acl", "libmicrohttpd", "libtsm", "libxcrypt"}
 COMMON_LICENCES = Path("/usr/share/common-licenses")
+RELINKING = """\
+The GNU Lesser General Public License 2.1 covers all or part of these libraries, and their use: {}.
+The release's file keelson-VERSION-relink-ARCH.tar.zst has their sources, and all that is needed to link
+this program to a changed version of them.
+"""
 
 
 @dataclass(frozen=True, order=True)
@@ -60,6 +67,10 @@ def write_notices(libraries: Iterable[Library], directory: Path) -> None:
     (directory / "LIBRARIES").write_text("".join(sorted({f"{title}\n" for title, _ in sections})))
     # Debian's notices refer to these texts, which other systems do not have.
     cited = {name for _, text in sections for name in re.findall(r"common-licenses/([\w.-]*\w)", text)}
+    under_lgpl = sorted(UNDER_LGPL & {title.split()[0] for title, _ in sections})
+    if under_lgpl:
+        cited.add("LGPL-2.1")
+        sections.insert(0, ("Libraries under the LGPL", RELINKING.format(", ".join(under_lgpl))))
     sections += [(str(path), path.read_text()) for path in sorted(COMMON_LICENCES.iterdir()) if path.name in cited]
     (directory / "NOTICES").write_text(
         "This software contains the following libraries. Each title names a source package of Debian and its\n"

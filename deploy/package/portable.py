@@ -1,4 +1,4 @@
-"""Packs the programs of a build into BUILD/packages: portable.py BUILD tarball|rpm|image...
+"""Packs the programs of a build into BUILD/packages: portable.py BUILD tarball|rpm|image|relink...
 
 The image is a file for `docker load`. SHA256SUMS is rewritten for all files of that directory.
 """
@@ -16,6 +16,7 @@ from pathlib import Path
 from commands import run
 from notices import library_of_package, write_notices
 from release import COMPONENTS, Release, needed_libraries
+from relink import make_relink_archive
 
 USER = 65532
 CERTIFICATES = Path("/etc/ssl/certs/ca-certificates.crt")
@@ -136,7 +137,7 @@ def write_checksums(directory: Path) -> None:
 
 
 def main() -> None:
-    makers = {"tarball": make_tarball, "rpm": make_rpms, "image": make_image}
+    makers = {"tarball": make_tarball, "rpm": make_rpms, "image": make_image, "relink": make_relink_archive}
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path)

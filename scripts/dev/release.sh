@@ -40,17 +40,17 @@ build_portable() {
   python3 -B deploy/package/notices.py "build/$1"
 }
 
-# make_packages PRESET: the manual pages always come from the native programs.
+# make_packages PRESET [FORMAT...]: the manual pages always come from the native programs.
 make_packages() {
   local directory=build/$1
-  need file rpm
+  need file rpm zstd
   build_portable "$1" keelson_archive
   [ "$1" = release ] || build release --target kvd kvagent kvctl
   python3 -B deploy/package/documents.py "$directory" build/release/bin
   rm -rf "$directory/packages"
   (cd "$directory" && cpack --config CPackConfig.cmake >packages.log) ||
     { tail -20 "$directory/packages.log"; return 1; }
-  python3 -B deploy/package/portable.py "$directory" tarball rpm
+  python3 -B deploy/package/portable.py "$directory" tarball rpm "${@:2}"
   ls -sh "$directory/packages"
 }
 
@@ -61,13 +61,19 @@ lint_packages() {
 }
 
 cmd_package() {
-  [[ $# -le 1 || $1 = --test ]] || die "package: takes one option, not '$*' (see ./dev --help)"
-  case ${1:-} in
-    "") make_packages release ;;
-    --arm64) make_packages arm64 ;;
-    --test) test_packages "${@:2}" ;;
-    *) die "package: unknown option '$1' (see ./dev --help)" ;;
-  esac
+  if [ "${1:-}" = --test ]; then
+    test_packages "${@:2}"
+    return
+  fi
+  local option preset=release formats=()
+  for option in "$@"; do
+    case $option in
+      --arm64) preset=arm64 ;;
+      --for-distribution) formats=(relink) ;;
+      *) die "package: unknown option '$option' (see ./dev --help)" ;;
+    esac
+  done
+  make_packages $preset "${formats[@]}"
 }
 
 cmd_image() {
@@ -92,8 +98,9 @@ test_release() {
 
 test_packages() {
   [ "$(id -u)" -eq 0 ] || die 'package --test: needs root, for its machines: sudo ./dev package --test'
-  need debootstrap systemd-container procps zstd
+  need debootstrap systemd-container procps
   test_release
+  python3 -B deploy/package/portable.py build/release relink
   python3 -B tests/package/bare_system_test.py build/release
   need_linters
   build/lint/bin/kubernetes-validate --strict deploy/examples/kubernetes.yaml
@@ -101,7 +108,7 @@ test_packages() {
 }
 
 test_arm64() {
-  need zsh fish rsync restic
+  need zsh fish rsync restic openssh-client
   make_packages arm64
   python3 -B tests/package/mixed_architectures_test.py build/release/bin \
     qemu-aarch64 -L $sysroot build/arm64/bin/kvd

@@ -1,5 +1,6 @@
 #include "cluster/targets/recovery_file.h"
 
+#include <sys/random.h>
 #include <unistd.h>
 
 #include <filesystem>

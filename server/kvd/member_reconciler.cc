@@ -28,7 +28,7 @@ void MemberReconciler::Tick() {
   for (const ListedMember& member : options_.listed) {
     if (member.name == node_.options().name) continue;
     if (node_.core().IsLeader()) Reconcile(member);
-    if (node_.core().leader().IsNone()) DialClusterOf(member);
+    if (node_.configuration().members.empty()) DialClusterOf(member);
   }
 
   if (stop_ == nullptr) return;
@@ -96,23 +96,16 @@ void MemberReconciler::Change(const ListedMember& member, MemberChange change, c
   });
 }
 
-// Only a handshake with a current member reveals a removal. A new member knows no peers until the
-// leader dials it, and all peers of a stale directory may have been replaced.
+// A new member knows no peers until the leader dials it. If it was removed before that, only a
+// handshake of its own can reveal the removal.
 void MemberReconciler::DialClusterOf(const ListedMember& member) {
   probes_.Ask(member, [this](const absl::StatusOr<ClusterMembers>& response) {
     if (!response.ok() || response->cluster_id != node_.identity().cluster_id) return;
+    if (response->members.empty() || !node_.configuration().members.empty()) return;
     // Replacing the peers could close the connection on which the first snapshot arrives.
-    if (response->members.empty() || !node_.core().leader().IsNone()) return;
-
-    const raft::Configuration& committed = node_.core().committed_configuration();
+    if (!node_.core().leader().IsNone()) return;
     std::map<raft::NodeId, std::vector<std::string>> peers;
-    for (const KnownMember& known : response->members) {
-      if (!committed.removed.contains(known.id)) peers[known.id] = known.peer_urls;
-    }
-    if (peers.contains(node_.identity().member) && !committed.members.empty()) return;
-    for (const raft::Configuration* own : {&committed, &node_.core().configuration()}) {
-      for (const auto& [id, info] : own->members) peers[id] = info.peer_urls;
-    }
+    for (const KnownMember& known : response->members) peers[known.id] = known.peer_urls;
     network_.SetPeers(peers);
   });
 }
@@ -135,8 +128,10 @@ raft::NodeSet MemberReconciler::OptionalVoters() const {
 
 bool MemberReconciler::FirstMembersAreActive() const {
   const raft::NodeSet optional = OptionalVoters();
-  return std::ranges::all_of(node_.core().View().peers, [&optional](const auto& peer) {
-    return peer.recently_active || peer.learner || optional.contains(peer.id);
+  // The leader keeps a removed member among its peers for a while.
+  return std::ranges::all_of(node_.core().View().peers, [this, &optional](const auto& peer) {
+    return peer.recently_active || !node_.configuration().IsVoter(peer.id) ||
+           optional.contains(peer.id);
   });
 }
 

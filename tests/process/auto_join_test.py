@@ -181,6 +181,7 @@ class AutoJoinTest(TlsMembers):
         self.assertTrue((self.dir / "m4/member.removed/identity").exists())
 
     def test_a_member_that_stops_right_after_scaling_down_leaves_a_quorum(self):
+        self.flags["optional-member-timeout"] = "7s"  # m3 waits for one such period, but not for two.
         self.start_cluster(FIRST + OPTIONAL)
         for name in ("m5", "m4", "m3"):
             self.end(name)

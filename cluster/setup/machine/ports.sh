@@ -4,8 +4,8 @@
 listen() {
   local port handler until=$((SECONDS + 60))
   for port in "${@:2}"; do
-    # The kernel completes a connection even if no program accepts it.
-    handler=(sleep 300)
+    # `ssh -W` ends only when the connection is closed.
+    handler=(--accept true)
     [[ $port = tcp/* ]] || handler=(--datagram bash -c "exec dd bs=256 count=100000 <&3 >>$datagrams")
     systemd-run --quiet --collect --unit "keelson-probe-${port/\//-}" --property RuntimeMaxSec=300 \
       systemd-socket-activate --listen "$1:${port#*/}" "${handler[@]}"

@@ -46,6 +46,8 @@ def nearly_full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
     yield
     try:
         advice.follow("member-problem", REVISION=str(lab.json("del", "/filler")["header"]["revision"]))
+        wait_until("the advice has freed the quota", lambda: re.search(
+            r"at most \d+ % are used", lab.kvctl("doctor", check=False).stdout), 90, 2)
     finally:
         restart_members(lab)
 
@@ -54,7 +56,7 @@ def nearly_full_quota(lab: Lab, advice: Advice) -> Iterator[None]:
 def throttled_member(lab: Lab, _: Advice) -> Iterator[None]:
     def is_far_behind() -> bool:
         lab.kvctl("check", "perf", "--load=m", "--duration=8s", f"--endpoints={lab['h1'].client_url}", check=False)
-        lag = re.search(r"h3: it is (\d+) entries behind", lab.kvctl("doctor", "-o", "plain", check=False).stdout)
+        lag = re.search(r"it is (\d+) entries behind", lab.kvctl("doctor", check=False).stdout)
         return lag is not None and int(lag[1]) > 14_000
 
     lab.kvctl("move-leader", "h1")

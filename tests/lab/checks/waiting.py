@@ -57,11 +57,13 @@ def add_foreign_volumes(lab: Lab) -> None:
 @check("download-bound", "beside 200 applications and 51 volumes, `up` downloads at most twice as much", spoils=True)
 def download_bound(lab: Lab, _: int) -> str:
     alone = downloads(lab, "shop", 8080)
-    add_foreign_volumes(lab)
     add_idle_applications(lab)
     beside = downloads(lab, "blog", 8081)
-    result = f"bytes of a first up and an update: {alone} alone, {beside} beside the others"
+    add_foreign_volumes(lab)
+    with_volumes = downloads(lab, "wiki", 8082)
+    result = f"bytes of a first up and an update: {alone} alone, {beside} beside others, {with_volumes} with volumes"
     require(all(many <= 2 * few for few, many in zip(alone, beside)), result)
+    require(all(many <= 2 * few for few, many in zip(alone, with_volumes)), result)
     return result
 
 

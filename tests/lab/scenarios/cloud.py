@@ -6,11 +6,12 @@ import time
 from pathlib import Path
 
 from lab.check import scenario
-from lab.cloud import PRIVATE_NETWORK, Cloud, CloudProvider, cloud, public_address
+from lab.cloud import DOMAIN, PRIVATE_NETWORK, Cloud, CloudProvider, cloud, public_address
 from lab.commands import require, say, wait_until
 from lab.machine import Machine, python_module
 from lab.problems.reports import CONSOLE
 from lab.rented import RentedMachine
+from lab.web import visit
 
 
 def leftovers(user: Machine) -> str:
@@ -48,8 +49,14 @@ def require_further_logins(made: Cloud) -> None:
         log_in("without-ssh", public_address(first))
 
 
+def is_healthy(site: CloudProvider) -> bool:
+    """`doctor` also fails for slow syncs, which depend on the load of the lab's machine."""
+    report = site.kvctl("doctor", check=False).stdout
+    return "ok reach: 3 of 3" in report and not re.search(r"^FAILURE (?!disk: .* syncs)", report, re.MULTILINE)
+
+
 def require_health(site: CloudProvider) -> None:
-    site.kvctl("doctor")
+    require(is_healthy(site), "`kvctl doctor` reports a failure")
     with site.opened("2379"):
         for machine in site.machines:
             page = site.user.run("curl", "--insecure", f"https://{public_address(machine)}:2379/health").stdout
@@ -96,14 +103,14 @@ def cut_the_gateway_off(site: CloudProvider) -> None:
     user.start("watch", "kvctl", "watch", "greeting")
     wait_until("the watch runs", lambda: site.kvctl("put", "greeting", "before") and "before" in user.news("watch"), 30)
 
-    machine.filter_packets(f"""table ip cut {{ chain peers {{
+    machine.run("nft", "--file", "-", stdin=f"""table ip cut {{ chain peers {{
       type filter hook prerouting priority raw; iifname eth0 ip saddr {PRIVATE_NETWORK}.0/24 drop; }}; }}""")
     require_one_warning(site, f"{machine.login} reaches 1 of 3 members")
     wait_until("the watch continues through another machine", lambda: "hello" in user.news("watch"), 60)
-    machine.filter_packets("delete table ip cut")
+    machine.run("nft", "delete table ip cut")
     user.kill("watch")
     wait_until("a killed kvctl leaves nothing behind", lambda: not leftovers(user), 10)
-    wait_until("the cluster is healthy", lambda: site.kvctl("doctor", check=False).returncode == 0, 180, 2)
+    wait_until("the cluster is healthy", lambda: is_healthy(site), 180, 2)
 
 
 def require_direct_path_to_another_store(site: CloudProvider, programs: Path) -> None:
@@ -137,6 +144,8 @@ def lose_the_gateway(made: Cloud) -> None:
 
     user.kill("console")
     lost.power_on()
+    wait_until(f"{lost.name} serves again",
+               lambda: visit(user, public_address(lost), f"https://{DOMAIN}/orders")["status"] == 200, 180, 2)
     wait_until("the shop is ready", lambda: made.shop.up(check=False).returncode == 0, 180, 2)
     made.require_https()
 

@@ -146,6 +146,15 @@ def uninstall(node: KubernetesNode) -> None:
     follow_manual(node, "helm uninstall")
 
 
+def failed_install(node: KubernetesNode) -> None:
+    """An upgrade completes an installation that named a wrong image."""
+    shell(node, "helm install keelson deploy/helm/keelson --set image.pullPolicy=Never --set image.tag=wrong")
+    shell(node, f"{UPGRADE} --set image.tag=latest")
+    shell(node, "kubectl delete pod keelson-0 keelson-1 keelson-2 --ignore-not-found")
+    shell(node, "kubectl wait --for condition=Complete job/keelson-init-2 --timeout 5m")
+    uninstall(node)
+
+
 def plain_example(node: KubernetesNode) -> None:
     follow_manual(node, "examples/kubernetes.yaml")
     shell(node, "kubectl exec keelson-0 -- kvctl put greeting hello")
@@ -157,7 +166,7 @@ def plain_example(node: KubernetesNode) -> None:
 
 
 STEPS = {step.__name__: step for step in (install, lost_volume, scale_with_kubectl, scale_and_upgrade_with_helm,
-                                          lost_majority, all_volumes_lost, uninstall, plain_example)}
+                                          lost_majority, all_volumes_lost, uninstall, failed_install, plain_example)}
 
 
 def main() -> None:

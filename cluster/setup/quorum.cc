@@ -124,9 +124,19 @@ class QuorumRestorer {
       if (survivor->voters.empty())
         KEELSON_TRY(
             WithLog(context_.Wait([&] { return AskForVoters(*survivor); }), machine, "kvd"));
+      NameVoters(*survivor);
       survivors.push_back(*std::move(survivor));
     }
     return survivors;
+  }
+
+  // The log's configuration lacks the name of a member that has joined later.
+  void NameVoters(Survivor& survivor) const {
+    for (Survivor::Voter& voter : survivor.voters) {
+      const auto machine = std::ranges::find(fleet_, voter.peer_url, &Machine::peer_url);
+      if (machine != fleet_.end()) voter.name = machine->label();
+      if (voter.name.empty()) voter.name = voter.id;
+    }
   }
 
   absl::Status AskForVoters(Survivor& survivor) const {

@@ -115,7 +115,8 @@ TEST_F(PendingFixesTest, AnnotationsAreReportedAsIgnoredIfAnEngineIsTooOld) {
 }
 
 TEST_F(PendingFixesTest, AStartIntervalIsReportedAsIgnoredIfAnEngineIsTooOld) {
-  Up(Shop(R"("web":{"healthcheck":{"start_interval":1000000000},"image":"good:1"})"));
+  const std::string web = R"("web":{"healthcheck":{"start_interval":1000000000},"image":"good:1"})";
+  Value(PlanDeployment(context_, {.package = Shop(web)}));
   EXPECT_THAT(Reported<KeyIgnored>(),
               ElementsAre(Field(&KeyIgnored::reason, HasSubstr("Docker 25"))));
 }

@@ -315,7 +315,7 @@ class Reset(WithBrowser):
         for _ in range(3):  # The new store will have a lower revision.
             self.kvctl("put", "/keelson/apps/former/wanted", "{")
         self.page.go("overview")
-        self.page.sees("former")
+        self.page.sees("apps/former")
         for member in self.store.members:
             member.kill()
             shutil.rmtree(member.data_dir)
@@ -323,7 +323,7 @@ class Reset(WithBrowser):
         self.store.wait_healthy(seconds=60)
         self.kvctl("put", "/keelson/apps/later/wanted", "{")
         self.page.sees("apps/later")
-        self.page.wait("the former record disappears", lambda: "former" not in self.page.text())
+        self.page.wait("the former record disappears", lambda: "apps/former" not in self.page.text())
 
 
 if __name__ == "__main__":

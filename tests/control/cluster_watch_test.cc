@@ -73,6 +73,8 @@ TEST_F(ClusterWatchTest, ARefreshWithoutAQuorumKeepsTheViewAndLaterCatchesUp) {
   EXPECT_TRUE(watch_.view().hosts().contains("h1"));
   for (const size_t member : {1U, 2U}) cluster_.members()[member]->Resume();
   Pass(30);
+  Value(watch_.Refresh());  // The client looks for the quorum beside this stale read.
+  Pass(5);
   StoreHost(client_.kv());
   EXPECT_TRUE(Value(watch_.Refresh()).linearizable);
   EXPECT_TRUE(watch_.view().hosts().contains("h9"));

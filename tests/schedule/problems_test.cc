@@ -298,9 +298,9 @@ TEST_F(ProblemsTest, AdviceKeepsADamagedVolumeRecordAndQuotesItsKey) {
 TEST_F(ProblemsTest, AStartThatFailsBesideALostHostDoesNotBlameTheRelease) {
   Up(Service("api", "", On("h1")) + "," + Service("db", "", On("h2")));
   Lose("h2");
-  Edit([](model::DesiredState&) {});
   Report({.health = model::Health::kFailing});
-  cluster_.Step();
+  cluster_.fails["api"] = 1;  // Its successor in the new attempt fails, too.
+  Edit([](model::DesiredState&) {});
   ASSERT_TRUE(cluster_.StatusOf("shop").is_degraded());
   EXPECT_THAT(Ids(), ElementsAre("host-lost/host h2", "service-failing/service shop/api",
                                  "service-unplaced/service shop/db"));

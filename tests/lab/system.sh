@@ -26,6 +26,7 @@ mount -t overlay -o "lowerdir=$image/root,upperdir=/srv/changes,workdir=/srv/wor
 mount --mkdir --bind /srv/docker $root/var/lib/docker  # Docker's layers cannot lie on an overlay.
 mount --mkdir --bind -o ro "$image/archive" $root/srv/archive
 mount -t proc proc $root/proc
+mount --bind /run/boot_id $root/proc/sys/kernel/random/boot_id  # The agent recognises a reboot by it.
 mount -t sysfs sysfs $root/sys
 mount -o remount,bind,ro $root/sys
 mount -t tmpfs -o mode=755 tmpfs $root/sys/fs/cgroup

@@ -138,7 +138,7 @@ class Drill:
         self.enter("kvctl init root@b", self.members[1])
 
     def return_to_a_snapshot(self) -> None:
-        self.site.kvctl("snapshot", "save", "backup.db")
+        self.site.kvctl("snapshot", "save", "backup.db", "--endpoints", f"https://{self.members[0].address}:2379")
         self.site.kvctl("backup", "verify", "backup.db")
         self.shell("head -c -100 backup.db >short.db; kvctl backup verify short.db | grep FAILED")
         self.site.kvctl("put", "mistake", "x")

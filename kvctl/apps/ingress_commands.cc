@@ -15,9 +15,10 @@ namespace {
 
 ExitCode RunIngressLs(Invocation& invocation) {
   const Session session(invocation);
-  KVCTL_TRY_VALUE(invocation, view, control::ReadCluster(session.context()).Get());
+  const auto view = control::ReadCluster(session.context()).Get();
+  if (!view.ok()) return session.ReportFailedChange(view.status());
   const std::vector<model::RouteState> states =
-      RouteStatesOf(view, std::nullopt, session.context().now());
+      RouteStatesOf(*view, std::nullopt, session.context().now());
   Answer answer{.columns = {"URL", "APPLICATION", "SERVICE", "ACCESS", "PROBLEM"},
                 .json = JsonObject().Raw("routes", RoutesJson(states)).Done()};
   for (const model::RouteState& state : states) {

@@ -86,10 +86,10 @@ std::string DataNoticeText(const control::DataNotice& notice) {
                       "directories of ", path, "; they stay on that host, unused");
 }
 
-// A wait for a lost host has no time limit.
+// The service or job waits for the host, but the command may not.
 const char* AdviceOnWait(const std::string& reason) {
   return absl::StrContains(reason, " is lost") || absl::StrContains(reason, " are lost")
-             ? "  This command keeps waiting. `kvctl doctor` shows how to recover a lost host.\n"
+             ? "  `kvctl doctor` shows how to recover a lost host.\n"
              : "";
 }
 

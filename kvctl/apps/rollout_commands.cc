@@ -1,6 +1,7 @@
 // rollout status, undo, pause, resume: the releases of an application.
 #include <ostream>
 
+#include "absl/algorithm/container.h"
 #include "base/escape.h"
 #include "base/json.h"
 #include "cluster/control/apps/lifecycle.h"
@@ -47,13 +48,24 @@ Answer ReleasesTable(const control::ReleaseHistory& history) {
   return answer;
 }
 
-// The rollout may have succeeded long ago. A replica that is merely starting is no failure.
+bool HasReadyReplica(const model::ClusterView& view, const model::AppId& app,
+                     const std::string& service) {
+  return absl::c_any_of(view.TasksOf(app), [&](const auto* entry) {
+    const model::Task& task = entry->second;
+    return task.allocation && task.allocation->service() == service && task.status &&
+           task.status->ready() && view.IsLive(entry->first.host);
+  });
+}
+
+// The rollout may have succeeded long ago. A replica that starts beside a ready one is no failure.
 ExitCode ReportServiceProblems(const Session& session, const model::AppId& app) {
   KVCTL_TRY_VALUE(session.invocation(), view, control::ReadAppView(session.context(), app).Get());
   ExitCode code = kOk;
   for (const auto& problem : status::ServiceProblemsOf(view, app, session.context().now())) {
+    const bool is_down =
+        problem.kind == status::Kind::kServiceDown && !HasReadyReplica(view, app, problem.service);
     // A group names the faulty host of a replica, also under a scheduler that marks none unplaced.
-    const bool fails = problem.kind == status::Kind::kServiceFailing ||
+    const bool fails = is_down || problem.kind == status::Kind::kServiceFailing ||
                        problem.kind == status::Kind::kServiceUnplaced || problem.group;
     if (fails) code = kFailed;
     session.invocation().err() << (fails ? "" : "Warning: ") << EscapeMessage(problem.cause) << ". "
@@ -65,13 +77,14 @@ ExitCode ReportServiceProblems(const Session& session, const model::AppId& app) 
 ExitCode RunRolloutStatus(Invocation& invocation) {
   KVCTL_PARSE_VALUE(invocation, app, ProjectName(invocation));
   Session session(invocation);
-  KVCTL_TRY_VALUE(invocation, history, control::ListReleases(session.context(), app).Get());
-  invocation.writer().Show(ReleasesTable(history));
+  const auto history = control::ListReleases(session.context(), app).Get();
+  if (!history.ok()) return session.ReportFailedChange(history.status());
+  invocation.writer().Show(ReleasesTable(*history));
   session.WarnIfStale();
-  const std::string& message = history.status.message;
+  const std::string& message = history->status.message;
   if (!message.empty()) invocation.err() << app.str() << ": " << message << "\n";
   if (!invocation.flags().Bool("wait")) return kOk;
-  const ExitCode code = FollowDeployment(session, history.latest);
+  const ExitCode code = FollowDeployment(session, history->latest);
   return code == kOk ? ReportServiceProblems(session, app) : code;
 }
 

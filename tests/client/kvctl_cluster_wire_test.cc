@@ -58,6 +58,62 @@ TEST_F(KvctlClusterTest, AFullStoreIsUnhealthyAsItsHealthPageSays) {
   EXPECT_NE(health.out.find("\"health\":false"), std::string::npos) << health.out;
 }
 
+TEST_F(KvctlClusterTest, RolloutStatusNamesALostQuorum) {
+  if (keelson::testing::FindServerBinary().value_or("").find("kvd") == std::string::npos)
+    GTEST_SKIP() << "applications need kvd";
+  auto cluster = TestCluster::Start({.members = 3});
+  ASSERT_TRUE(cluster.ok()) << cluster.status();
+  variables_ = {{"KVCTL_ENDPOINTS", (*cluster)->endpoints()[0]}};
+  (*cluster)->member(1).Kill();
+  (*cluster)->member(2).Kill();
+  Ran ran{};
+  EXPECT_TRUE(keelson::testing::WaitUntil(absl::Seconds(20), [&] {
+    ran = Kvctl({"rollout", "status", "-p", "shop"});
+    return ran.err.find("a quorum needs 2") != std::string::npos;
+  })) << ran.err;
+  EXPECT_EQ(ran.code, kUnavailable);
+}
+
+// The records of a service with one replica. No scheduler or agent runs.
+class KvctlOneReplicaTest : public KvctlClusterTest {
+ protected:
+  void SetUp() override {
+    if (keelson::testing::FindServerBinary().value_or("").find("kvd") == std::string::npos)
+      GTEST_SKIP() << "applications need kvd";
+    ASSERT_NO_FATAL_FAILURE(StartOne());
+    Store("scheduler", "h1");
+    Store("hosts/h1/info", R"({"address":"127.0.0.1"})");
+    Store("hosts/h1/live", "{}");
+    Store("apps/shop/wanted", R"({"release":1,"attempt":1})");
+    Store("apps/shop/releases/1",
+          R"({"number":1,"application":{"name":"shop","services":{"db":{"image":"db:1"}}}})");
+  }
+
+  void Store(const std::string& key, const std::string& value) {
+    ASSERT_EQ(Kvctl({"put", "/keelson/" + key, value}).code, kOk);
+  }
+};
+
+TEST_F(KvctlOneReplicaTest, TheWaitForARolloutFailsWithoutAReadyReplica) {
+  // The pause leaves the scheduler nothing to do.
+  Store("apps/shop/wanted", R"({"release":1,"attempt":1,"paused":true})");
+  Store("apps/shop/status", R"({"step":"ready","release":1,"good":1,"attempt":1})");
+  const Ran ran = Kvctl({"rollout", "status", "--wait", "-p", "shop"});
+  EXPECT_EQ(ran.code, kFailed);
+  EXPECT_NE(ran.err.find("shop/db has a replica that is not ready"), std::string::npos) << ran.err;
+}
+
+TEST_F(KvctlOneReplicaTest, StopWarnsOfAContainerOnALostHost) {
+  Store("hosts/h2/info", R"({"address":"127.0.0.2"})");
+  Store("hosts/h2/states/shop-db-1-a", R"({"seat":"shop/db/1","phase":"running","running":true})");
+  Store("apps/shop/status", R"({"step":"stopped","release":1,"good":1,"attempt":2,)"
+                            R"("waiting":[{"service":"db","slot":1,"reason":"h2 is lost"}]})");
+  const Ran ran = Kvctl({"stop", "-p", "shop"});
+  EXPECT_EQ(ran.code, kOk);
+  EXPECT_NE(ran.err.find("h2 is lost, so containers of db may run"), std::string::npos) << ran.err;
+  EXPECT_EQ(ran.err.find("keeps waiting"), std::string::npos) << ran.err;
+}
+
 class KvctlDeleteLimitTest : public KvctlClusterTest {
  protected:
   // The last values exceed the limit even alone.

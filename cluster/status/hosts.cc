@@ -1,6 +1,7 @@
 // The problems of hosts, of their proxies, and of the tunnel between them.
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/ingress_records.h"
@@ -60,9 +61,47 @@ Problem LossOf(const std::string& name, const model::HostView& host, model::Mill
           .why = "its agent does not report"};
 }
 
+// After an outage of the store, a dead host counts as live until its lease expires. Probes that
+// failed while a host was down also outlast its start by a few rounds.
+bool MayBeDownOrStarting(const model::ClusterView& view, const std::string& host,
+                         model::Millis failed_since, model::Millis now, const Problems& known) {
+  constexpr model::Millis kProbesRecoverWithin = 15'000;
+  const std::optional<model::HostInfo>& info = view.hosts().at(host).info;
+  if (info && failed_since < info->reporting_since &&
+      now - info->reporting_since < kProbesRecoverWithin)
+    return true;
+  return absl::c_any_of(known, [&host](const Problem& problem) {
+    return problem.kind == Kind::kMemberDown && problem.host == host;
+  });
+}
+
+// The host that does not respond to pings, if that is the problem of the host `name`.
+std::optional<std::string> SilentHostOf(const model::HostProblem& failed, const std::string& name,
+                                        const model::HostConditions& conditions) {
+  if (failed.kind == model::HostProblem::Kind::kIsolated) return name;
+  if (failed.kind != model::HostProblem::Kind::kPeer) return std::nullopt;
+  for (const auto& [peer, probe] : conditions.peers) {
+    if (failed.message.ends_with(absl::StrCat(" ", peer, ": ", probe.message))) return peer;
+  }
+  return std::nullopt;
+}
+
 void AddReported(const model::ClusterView& view, const std::string& name,
-                 const model::HostConditions& conditions, Problems& out) {
+                 const model::HostConditions& conditions, model::Millis now, Problems& out) {
   for (const model::HostProblem& failed : model::ProblemsOf(view, name)) {
+    const std::optional<std::string> silent = SilentHostOf(failed, name, conditions);
+    if (silent && MayBeDownOrStarting(view, *silent, failed.since, now, out)) {
+      const std::string message =
+          *silent == name
+              ? "does not respond to pings, and may be down or starting"
+              : absl::StrCat("cannot reach ", *silent, ", which may be down or starting");
+      out.push_back(OnHost(
+          Kind::kHostProblem, name, message,
+          absl::StrCat("If ", *silent, " runs and this lasts, check the firewalls and the MTU."),
+          failed.since));
+      out.back().severity = Severity::kWarning;
+      continue;
+    }
     const auto [check, advice] = CheckAndAdviceFor(failed.kind);
     out.push_back(OnHost(Kind::kHostProblem, name, failed.message, advice, failed.since));
     out.back().check = check;
@@ -99,7 +138,7 @@ void AddHostProblems(const model::ClusterView& view, model::Millis now, Problems
     const size_t first = out.size();
     if (!host.live) out.push_back(LossOf(name, host, now));
     if (!host.info) continue;
-    if (host.live) AddReported(view, name, host.info->conditions, out);
+    if (host.live) AddReported(view, name, host.info->conditions, now, out);
     for (const std::string& message : model::TunnelProblemsOf(view, name)) {
       out.push_back(OnHost(Kind::kTunnel, name, message, "`kvctl tunnel status` lists all hosts."));
       if (mode == model::TunnelMode::kOn) out.back().severity = Severity::kFailure;

@@ -1,8 +1,10 @@
 // The problems of routes and certificates.
 #include <algorithm>
 #include <map>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "cluster/model/host_health.h"
 #include "cluster/model/route_health.h"
 #include "cluster/status/sources.h"
 
@@ -18,8 +20,14 @@ class RouteCauses {
       if (!cause.app) continue;
       OfService& known = services_[{*cause.app, cause.service}];
       if (cause.group) known.group = cause.group;
+      known.starts |= cause.kind == Kind::kServiceDown && cause.alert_after == kSlowWorkAlertAfter;
       known.alert_after = std::max(known.alert_after, cause.alert_after);
     }
+  }
+
+  bool IsStarting(const model::ServiceId& service) const {
+    const auto found = services_.find(service);
+    return found != services_.end() && found->second.starts;
   }
 
   void Follow(const model::ServiceId& service, Problem& route) const {
@@ -38,10 +46,60 @@ class RouteCauses {
   struct OfService {
     std::optional<std::string> group;
     model::Millis alert_after = 0;
+    bool starts = false;
   };
   std::optional<std::string> failed_proxy_;
   std::map<model::ServiceId, OfService> services_;
 };
+
+std::vector<const model::Task*> ReadyTasksOf(const model::ClusterView& view,
+                                             const model::Route& route) {
+  std::vector<const model::Task*> ready;
+  for (const auto* const entry : view.TasksOf(route.app)) {
+    const model::Task& task = entry->second;
+    if (task.allocation && task.allocation->service() == route.service && task.status &&
+        task.status->ready() && view.IsLive(entry->first.host))
+      ready.push_back(&task);
+  }
+  return ready;
+}
+
+bool StaysRefused(const model::ClusterView& view, const model::Route& route, model::Millis now) {
+  constexpr model::Millis kPortOpensWithin = 120'000;  // `kvctl up` waits as long.
+  bool is_overdue = false;
+  for (const model::Task* const task : ReadyTasksOf(view, route)) {
+    const auto* const report =
+        view.records().Find<model::IngressReport>({.scope = task->allocation->host});
+    if (report == nullptr || !report->refused.contains(route.spec.name())) return false;
+    is_overdue |= now - task->status->since >= kPortOpensWithin;
+  }
+  return is_overdue;
+}
+
+// A rollout asks only whether a route serves all visitors yet. This tells delays from failures.
+model::RouteProblem JudgeRoute(const model::ClusterView& view, const model::RouteState& state,
+                               const RouteCauses& causes, model::Millis now) {
+  using Trouble = model::RouteProblem::Kind;
+  const model::Route& route = state.route;
+  const model::RouteProblem& found = *state.problem;
+  if (found.kind == Trouble::kPending && StaysRefused(view, route, now))
+    return {Trouble::kBroken, found.message};
+  if (found.kind != Trouble::kBroken ||
+      !found.message.starts_with(route.service + " has no ready container"))
+    return found;
+  // The fault is that of another host, or of the path to it, and is reported as such.
+  for (const model::Task* const task : ReadyTasksOf(view, route)) {
+    const std::string& host = task->allocation->host;
+    if (!model::OwnProblemsOf(view.hosts().at(host)).empty()) continue;
+    return {Trouble::kPending, absl::StrCat(route.service, " is ready on ", host,
+                                            ", but may not be reachable through every host")};
+  }
+  const auto& rollout = view.apps().at(route.app).status;
+  if (rollout && rollout->step == model::RolloutStatus::Step::kRolling &&
+      causes.IsStarting({route.app, route.service}))
+    return {Trouble::kPending, found.message};
+  return found;
+}
 
 }  // namespace
 
@@ -51,18 +109,18 @@ void AddRouteProblems(const model::ClusterView& view, model::Millis now, Problem
   const RouteCauses causes(out);
   for (const model::RouteState& state : RouteStatesOf(view, std::nullopt, now)) {
     if (!state.problem) continue;
+    const model::RouteProblem judged = JudgeRoute(view, state, causes, now);
     out.push_back(
         {.kind = Kind::kRouteBroken,
          .app = state.route.app,
          .service = state.route.service,
          .subject = "route " + state.url(),
-         .cause = state.url() + ": " + state.problem->message,
+         .cause = state.url() + ": " + judged.message,
          .advice = "`kvctl ingress ls` and `kvctl cert ls` list all routes and certificates.",
-         .quiet = state.problem->kind == Trouble::kWarning,
-         .severity =
-             state.problem->kind == Trouble::kBroken ? Severity::kFailure : Severity::kWarning,
-         .why = state.problem->message});
-    if (state.problem->kind == Trouble::kPending) out.back().alert_after = kSlowWorkAlertAfter;
+         .quiet = judged.kind == Trouble::kWarning,
+         .severity = judged.kind == Trouble::kBroken ? Severity::kFailure : Severity::kWarning,
+         .why = judged.message});
+    if (judged.kind == Trouble::kPending) out.back().alert_after = kSlowWorkAlertAfter;
     causes.Follow({state.route.app, state.route.service}, out.back());
   }
 

@@ -118,6 +118,7 @@ struct ServiceCheck {
 
   std::optional<Problem> Failing() const {
     for (const auto& [key, slot] : slots) {
+      if (StoppedNetworkOwner(slot)) continue;  // It cannot start, and Down() names the cause.
       for (const model::Task* const task : slot.tasks) {
         const std::string& host = task->allocation->host;
         if (!task->status || task->allocation->stopped || !view.IsLive(host)) continue;

@@ -39,6 +39,14 @@ void AddIfPassed(const char* prefix, Finding passed, std::vector<Finding>* findi
     findings->push_back(std::move(passed));
 }
 
+std::vector<status::MemberHealth> SilentMembers(Invocation& invocation) {
+  std::vector<status::MemberHealth> silent;
+  for (const MemberFacts& member : Survey(invocation, {})) {
+    if (!member.status) silent.push_back({.name = member.name(), .error = "it does not respond"});
+  }
+  return silent;
+}
+
 std::vector<Finding> DiagnoseCluster(Invocation& invocation) {
   const Session session(invocation);
   const model::Millis now = session.context().now();
@@ -62,7 +70,12 @@ std::vector<Finding> DiagnoseCluster(Invocation& invocation) {
   const auto access = invocation.client().access().Status();
   observed.access_control = access.ok() && access->enabled;
 
-  std::vector<Finding> findings = FindingsOf(status::ProblemsOf(*view, now, observed));
+  // A member that is down explains failed pings. The checks of the store have reported it.
+  if (view->has_failed_probes()) observed.members = SilentMembers(invocation);
+  status::Problems problems = status::ProblemsOf(*view, now, observed);
+  std::erase_if(problems, [](const auto& one) { return one.kind == status::Kind::kMemberDown; });
+
+  std::vector<Finding> findings = FindingsOf(problems);
   AddIfPassed("host",
               {.check = "hosts",
                .evidence = "no host reports a problem of its engine, network, ports or disk"},

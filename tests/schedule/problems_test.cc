@@ -4,6 +4,7 @@
 #include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/event.h"
+#include "cluster/model/route_health.h"
 #include "cluster/status/problem.h"
 #include "tests/schedule/data_fixture.h"
 
@@ -229,6 +230,17 @@ TEST_F(ProblemsTest, TheSidecarOfAStoppedServiceCausesNoAlert) {
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
 }
 
+TEST_F(ProblemsTest, TheSidecarOfAStoppedServiceMayFailToStartAfterAReboot) {
+  Up(R"("car":{"image":"a","network_mode":"service:web"},"web":{"image":"a"})");
+  Edit([](model::DesiredState& desired) { desired.stopped_services = {"web"}; });
+  model::TaskId car;
+  for (const auto& [id, task] : cluster_.view().tasks()) {
+    if (task.allocation && task.allocation->service() == "car") car = id;
+  }
+  cluster_.Say(car, {.phase = model::Phase::kFailed, .health = model::Health::kFailing});
+  EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
 TEST_F(ProblemsTest, AFoldedAlertDoesNotSplitWhenItsGroupShrinks) {
   const model::Volume volume{
       .host = "gone", .owner = {{model::AppId("shop"), "db"}, 1}, .generation = 1};
@@ -328,6 +340,71 @@ TEST_F(ProblemsTest, ADrainedHostAlertsForItsDiskAndProxyButNotForItsShutdown) {
   EXPECT_THAT(AlertsWithin(40), ElementsAre("+disk-low/host h2", "+proxy-down/host h2"));
   cluster_.Lose("h2");
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
+class RouteProblemsTest : public ProblemsTest {
+ protected:
+  static constexpr char kRouted[] =
+      R"("web":{"image":"a","routes":[{"host":"a.test","port":81,"protocol":"http"}],
+      "ports":[{"target":80,"published":8080,"protocol":"tcp"}]})";
+
+  void ApplyRoute(const std::set<std::string>& refused = {}) {
+    const model::Route route = model::RouteStatesOf(cluster_.view(), std::nullopt, 0).at(0).route;
+    cluster_.Put(model::KeyFor<model::Route>({route.spec.name()}), model::EncodeText(route));
+    for (const char* const host : {"h1", "h2", "h3"}) {
+      cluster_.Put(
+          model::KeyFor<model::IngressReport>({.scope = host}),
+          model::EncodeText(model::IngressReport{.revision = 1'000'000, .refused = refused}));
+    }
+  }
+  status::Problem OfKind(status::Kind kind) const {
+    status::Problems all = status::ProblemsOf(cluster_.view(), cluster_.now(), observed_);
+    std::erase_if(all, [kind](const status::Problem& one) { return one.kind != kind; });
+    return all.at(0);
+  }
+};
+
+TEST_F(RouteProblemsTest, APortThatStaysClosedIsAFailureWithAnAlertAfterTwoMinutes) {
+  Up(kRouted);
+  Report({.phase = model::Phase::kRunning,
+          .running = true,
+          .health = model::Health::kReady,
+          .since = cluster_.now()});
+  ApplyRoute({"a.test"});
+  EXPECT_THAT(AlertsWithin(119), IsEmpty());
+  EXPECT_EQ(OfKind(status::Kind::kRouteBroken).severity, status::Severity::kWarning);
+  EXPECT_THAT(AlertsWithin(3), ElementsAre("+route-broken/route http://a.test"));
+  EXPECT_EQ(OfKind(status::Kind::kRouteBroken).severity, status::Severity::kFailure);
+}
+
+TEST_F(RouteProblemsTest, OnlyTheFirstStartOfAServiceKeepsItsRoutePending) {
+  cluster_.Up("shop", std::string("{") + kRouted + "}");
+  cluster_.Step();
+  ApplyRoute();
+  EXPECT_EQ(OfKind(status::Kind::kRouteBroken).severity, status::Severity::kWarning);
+  cluster_.Settle();
+  Report({.phase = model::Phase::kStarting});
+  EXPECT_EQ(OfKind(status::Kind::kRouteBroken).severity, status::Severity::kFailure);
+}
+
+TEST_F(RouteProblemsTest, AFaultOfAnotherHostDoesNotHideAReadyContainer) {
+  Up(kRouted);
+  ApplyRoute();
+  cluster_.ChangeHost("h3", [](model::HostInfo& info) {
+    info.conditions.failed_ports = {{.port = 8080, .protocol = "tcp", .error = "held"}};
+  });
+  EXPECT_THAT(OfKind(status::Kind::kRouteBroken).cause, HasSubstr("web is ready on"));
+  EXPECT_EQ(OfKind(status::Kind::kRouteBroken).severity, status::Severity::kWarning);
+}
+
+TEST_F(RouteProblemsTest, NoFirewallIsBlamedForAHostWhoseMemberIsDown) {
+  cluster_.ChangeHost("h1", [&](model::HostInfo& info) {
+    info.conditions.peers["h3"] = model::Condition{false, "check firewalls", cluster_.now()};
+  });
+  EXPECT_EQ(OfKind(status::Kind::kHostProblem).severity, status::Severity::kFailure);
+  observed_.members.emplace().push_back({"h3", "timeout"});
+  EXPECT_EQ(OfKind(status::Kind::kHostProblem).severity, status::Severity::kWarning);
+  EXPECT_THAT(OfKind(status::Kind::kHostProblem).cause, HasSubstr("h3, which may be down"));
 }
 
 class MemberProblemsTest : public ProblemsTest {

@@ -94,6 +94,7 @@ model::RouteProblem JudgeRoute(const model::ClusterView& view, const model::Rout
     return {Trouble::kPending, absl::StrCat(route.service, " is ready on ", host,
                                             ", but may not be reachable through every host")};
   }
+  if (!view.apps().contains(route.app)) return found;
   const auto& rollout = view.apps().at(route.app).status;
   if (rollout && rollout->step == model::RolloutStatus::Step::kRolling &&
       causes.IsStarting({route.app, route.service}))

@@ -122,6 +122,7 @@ ExitCode ShowPreviousLogs(Session& session, const model::AppId& app,
     invocation.err() << "the logs on " << host << " are missing: " << cause.message() << "\n";
   }
   std::vector<TaskLocation> tasks;
+  tasks.reserve(removed.containers.size());
   for (const auto& container : removed.containers) tasks.push_back(container.task);
   if (tasks.empty()) invocation.err() << "No log of a removed container was found.\n";
   const ExitCode code = PrintMerged(session, tasks, options, style);

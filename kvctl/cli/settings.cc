@@ -61,6 +61,7 @@ absl::StatusOr<Settings> ChosenProfile(const std::string& asked, const Environme
   if (found != profiles.named.end()) return found->second;
   if (asked.empty()) return Settings{};
   std::vector<std::string> names;
+  names.reserve(profiles.named.size());
   for (const auto& [name, settings] : profiles.named) names.push_back(name);
   return absl::NotFoundError(
       absl::StrCat("there is no profile \"", asked, "\" in ",

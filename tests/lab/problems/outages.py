@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from lab.checks.health import dropping
 from lab.cluster import Lab
-from lab.commands import wait_until
+from lab.commands import require, wait_until
 from lab.host import Host
 from lab.problems.walk import Advice, fault
 
@@ -67,10 +67,13 @@ def throttled_member(lab: Lab, _: Advice) -> Iterator[None]:
 
 
 @fault({"no-quorum": ""})
-def two_dead_members(lab: Lab, _: Advice) -> Iterator[None]:
+def two_dead_members(lab: Lab, advice: Advice) -> Iterator[None]:
     for host in lab.hosts[1:]:
         host.kill("kvd")
     yield
+    # The advised command is for machines that are lost for good, which `init-quorum` covers.
+    text = advice.by_kind.pop("no-quorum")
+    require(text.startswith("Start members") and "restore-quorum" in text, f"unexpected advice: {text}")
     for host in lab.hosts[1:]:
         host.start_member()
     lab.on_all_hosts(Host.wait_for_member)

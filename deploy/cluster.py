@@ -24,12 +24,13 @@ HELD_PORTS = {}  # the lock of each, until this process ends
 
 
 def hold_port(port):
-    """False where another cluster or test is about to use it, though nobody listens yet."""
+    """False where this or another process is about to use it, though nobody listens yet."""
     if port in HELD_PORTS:
-        return True
+        return False
     try:
         lock = os.open(f"/tmp/keelson-port-{port}.lock", os.O_CREAT | os.O_RDWR, 0o666)
     except OSError:
+        HELD_PORTS[port] = None
         return True  # another user's, from before
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -41,16 +42,16 @@ def hold_port(port):
 
 
 def free_ports(preferred):
-    """The preferred ports, each raised by one until it is free and not taken by another of them."""
+    """The preferred ports, each raised by one until it is free. No port is returned twice."""
     ports = []
     for port in preferred:
-        assert port < 32768, f"an outgoing connection can take port {port} before its server listens"
         while True:
+            assert port < 32768, f"an outgoing connection can take port {port} before its server listens"
             with contextlib.closing(socket.socket()) as probe:
                 probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                 try:
                     probe.bind(("127.0.0.1", port))
-                    if port not in ports and hold_port(port):
+                    if hold_port(port):
                         break
                 except OSError:
                     pass
@@ -131,7 +132,6 @@ class Cluster:
         self.directory = tempfile.mkdtemp(prefix="keelson-cluster-")
         self.tls_flags = []  # with them clients are served by TLS, too
         self.awaits_version = server is None
-        # In one call: a client port that is raised may reach what would be a peer port.
         ports = free_ports(preferred)
         self.members = [Member(self, *each) for each in zip(NAMES, ports[:3], ports[3:])]
 

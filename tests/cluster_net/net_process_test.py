@@ -23,7 +23,8 @@ try:
 except ImportError:
     dns = None
 
-PUBLISHED, HELD, DNS, UPSTREAM, SILENT, DATAGRAMS = range(31310, 31316)
+# These lie outside the ranges from which other tests take free ports.
+PUBLISHED, HELD, DNS, UPSTREAM, SILENT, DATAGRAMS = range(9710, 9716)
 
 
 def state(**changes):

@@ -103,6 +103,31 @@ TEST_F(ContainersTest, ItsOwnHealthCheckDecidesWhetherAContainerIsReady) {
   EXPECT_TRUE(states_["a"].ready());
 }
 
+constexpr char kWithStartInterval[] = R"({"image":"nginx","healthcheck":{"test":["CMD","true"],)"
+                                      R"("start_interval":1000000000,"start_period":60000000000}})";
+
+TEST_F(ContainersTest, TheAgentChecksAtTheStartIntervalIfTheEngineDoesNot) {
+  engine_.EndProgramsWith(1, "");
+  Want({Web("a", kWithStartInterval)});
+  Run(absl::Seconds(10));
+  EXPECT_FALSE(states_["a"].ready());
+  engine_.EndProgramsWith(0, "");
+  Run(absl::Seconds(2));
+  EXPECT_TRUE(states_["a"].ready());
+  engine_.SetHealth(kWeb, "unhealthy");
+  SendEvent(kWeb);
+  EXPECT_FALSE(states_["a"].ready());
+}
+
+TEST_F(ContainersTest, OnlyTheEngineChecksAfterTheStartPeriod) {
+  engine_.EndProgramsWith(1, "");
+  Want({Web("a", kWithStartInterval)});
+  Run(absl::Seconds(61));
+  engine_.EndProgramsWith(0, "");
+  Run(absl::Seconds(10));
+  EXPECT_FALSE(states_["a"].ready());
+}
+
 TEST_F(ContainersTest, WhatRanWhenTheEngineWentAwayRunsAgainAfterwards) {
   Want({Web("a", R"({"image":"nginx"})")});
   engine_.SetAway(true);

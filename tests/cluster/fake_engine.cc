@@ -364,13 +364,18 @@ JsonValue FakeEngine::Inspect(const Container& container) const {
       }
     }
   }
+  JsonValue config = container.body;
+  for (auto& [name, value] : config.members) {
+    // Docker 20.10 drops this key.
+    if (name == "Healthcheck") value.Set("StartInterval", JsonValue::Int(0));
+  }
   return JsonValue::Object(
       {{"Id", JsonValue::Text(container.id)},
        {"Name", JsonValue::Text("/" + container.name)},
        {"Image", JsonValue::Text(images_.IdOf(container.body.TextOf("Image")))},
        {"RestartCount", JsonValue::Int(std::max<int64_t>(container.starts - 1, 0))},
        {"State", std::move(state)},
-       {"Config", container.body},
+       {"Config", std::move(config)},
        {"HostConfig", *container.body.Find("HostConfig")},
        {"NetworkSettings",
         JsonValue::Object({{"Networks", std::move(networks)}, {"Ports", std::move(ports)}})}});

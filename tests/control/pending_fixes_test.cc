@@ -114,13 +114,6 @@ TEST_F(PendingFixesTest, AnnotationsAreReportedAsIgnoredIfAnEngineIsTooOld) {
               ElementsAre(Field(&KeyIgnored::reason, HasSubstr("Docker 24"))));
 }
 
-TEST_F(PendingFixesTest, AStartIntervalIsReportedAsIgnoredIfAnEngineIsTooOld) {
-  const std::string web = R"("web":{"healthcheck":{"start_interval":1000000000},"image":"good:1"})";
-  Value(PlanDeployment(context_, {.package = Shop(web)}));
-  EXPECT_THAT(Reported<KeyIgnored>(),
-              ElementsAre(Field(&KeyIgnored::reason, HasSubstr("Docker 25"))));
-}
-
 TEST_F(PendingFixesTest, ARestartPolicyOverridesRestart) {
   Up(Shop(R"("web":{"deploy":{"restart_policy":{"condition":"on-failure","max_attempts":2}},)"
           R"("image":"good:1","restart":"always"})"));

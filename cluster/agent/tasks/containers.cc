@@ -291,7 +291,7 @@ Background Containers::ProbeOnce(Id id, Task& task) {
   task.probing = true;
   const std::string container = task.observed.container->id;
   const std::string started_at = task.observed.container->started_at;
-  KEELSON_AWAIT_RESULT(passed, Probe(task, parts_.loop.Now(), parts_.workers));
+  KEELSON_AWAIT_RESULT(passed, Probe(task, parts_.loop, parts_.link, parts_.workers));
   if (passed.value_or(false)) {
     // The event of an exit may be late, or lost.
     KEELSON_AWAIT_RESULT(refreshed, tasks_.Refresh(container));
@@ -301,7 +301,7 @@ Background Containers::ProbeOnce(Id id, Task& task) {
   if (passed.value_or(false)) {
     task.observed.probe_passed = true;
   } else {
-    KEELSON_AWAIT(parts_.loop.Sleep(ProbeInterval(parts_.loop.Now() - task.started_at)));
+    KEELSON_AWAIT(parts_.loop.Sleep(ProbeInterval(task, parts_.loop.Now() - task.started_at)));
     task.observed.probe_timed_out = parts_.loop.Now() - task.started_at >= kProbeTimeout;
   }
   task.probing = false;

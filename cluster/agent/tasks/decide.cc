@@ -93,7 +93,7 @@ void DescribeRunning(const Container& container, const Observed& observed,
     status.message = *observed.activity;
   } else if (observed.draining) {
     status.health = Health::kNotReady;
-  } else if (checked ? container.health == Container::Health::kHealthy : observed.probe_passed) {
+  } else if (container.health == Container::Health::kHealthy || observed.probe_passed) {
     status.health = Health::kReady;
   } else {
     status.message = checked ? "waiting for the health check to pass" : kNotResponding;

@@ -1,4 +1,5 @@
-// The agent's readiness probe, for containers that have no health check.
+// The agent's readiness probe, for containers that have no health check. The probe also runs a
+// health check at its `start_interval` if the engine cannot.
 #pragma once
 
 #include "cluster/agent/tasks/probed_ports.h"
@@ -7,16 +8,16 @@
 
 namespace keelson::agent {
 
-// Whether the task's container runs, has no health check, and has not passed the probe.
+// Whether the task's container runs, is one of those, and has not passed the probe.
 bool NeedsProbe(const Task& task);
 
 // The pause after a failed probe. It is short at first, since most programs listen at once.
-absl::Duration ProbeInterval(absl::Duration uptime);
+absl::Duration ProbeInterval(const Task& task, absl::Duration uptime);
 
-// Probes once. The probe passes if one of PortsToProbe accepts a connection. A container without
-// such a port passes once it has stayed up for a while.
+// Probes once. Without a health check, the probe passes if one of PortsToProbe accepts a
+// connection. A container without such a port passes once it has stayed up for a while.
 // REQUIRES: NeedsProbe(task).
-client::Future<bool> Probe(const Task& task, client::EventLoop::Instant now,
+client::Future<bool> Probe(const Task& task, const client::EventLoop& loop, engine::Link& link,
                            engine::Workers& workers);
 
 }  // namespace keelson::agent

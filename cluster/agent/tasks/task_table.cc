@@ -142,7 +142,9 @@ void TaskTable::Record(const Id& id, const Container& container) {
   const bool started = container.run == Container::Run::kRunning &&
                        (!before || before->started_at != container.started_at);
   if (started) {
-    observed.probe_passed = std::exchange(task.was_ready, false);
+    // A container with a health check may have restarted while no agent ran.
+    observed.probe_passed =
+        std::exchange(task.was_ready, false) && container.health == Container::Health::kNone;
     observed.probe_timed_out = false;
     observed.stable = false;
     observed.interrupted = false;

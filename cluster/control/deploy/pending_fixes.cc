@@ -152,20 +152,12 @@ absl::StatusOr<std::vector<PendingFix>> ApplyFixes(const model::ClusterView& vie
 void ReportIgnoredKeys(const Context& context, const model::ClusterView& view,
                        const model::ApplicationSpec& application) {
   constexpr int kHasAnnotations = 24;
-  constexpr int kHasStartInterval = 25;
   const auto without_annotations = HostWithEngineBefore(view, kHasAnnotations);
-  const auto without_start_interval = HostWithEngineBefore(view, kHasStartInterval);
   for (const auto& [name, spec] : application.services) {
     if (without_annotations && !spec->annotations.empty()) {
       context.Report(KeyIgnored{
           name, absl::StrCat("`annotations` need Docker ", kHasAnnotations,
                              " or later, and have no effect on ", *without_annotations)});
-    }
-    if (without_start_interval && spec->healthcheck && spec->healthcheck->start_interval) {
-      context.Report(
-          KeyIgnored{name, absl::StrCat("`start_interval` needs Docker ", kHasStartInterval,
-                                        " or later; on ", *without_start_interval,
-                                        ", the first check comes after a whole `interval`")});
     }
   }
 }

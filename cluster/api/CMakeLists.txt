@@ -12,7 +12,7 @@ if(KEELSON_WITH_GRPC)
          image_calls.cc image_client.cc layer_archive.cc layer_client.cc layer_store.cc
          outgoing_layers.cc spool_file.cc saved_image.cc tar_stream.cc log_calls.cc log_client.cc port_client.cc
          blob_stream.cc data_client.cc data_service.cc volume_creation.cc move_client.cc move_service.cc
-         discovery_calls.cc host_channels.cc relay_port.cc relay_service.cc trash_calls.cc
+         discovery_calls.cc host_channels.cc relay_port.cc relay_service.cc skopeo_pull.cc trash_calls.cc
     DEPS keelson_net_core keelson_registry keelson_content keelson_rsync keelson_agents_proto keelson_client keelson_engine absl::status absl::statusor absl::strings
          absl::synchronization absl::time PkgConfig::ARCHIVE)
 endif()

@@ -1,5 +1,6 @@
 #include "cluster/kvagent/host_agent.h"
 
+#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <thread>
@@ -9,6 +10,7 @@
 #include "absl/time/clock.h"
 #include "base/version.h"
 #include "cluster/agent/network/host_links.h"
+#include "cluster/api/skopeo_pull.h"
 #include "cluster/discovery/index_reads.h"
 #include "cluster/drivers/engine/logins.h"
 #include "cluster/kvagent/log.h"
@@ -108,11 +110,20 @@ HostAgent::HostAgent(const AgentFlags& flags, const client::Client& client,
                  network_) {}
 
 Images::Options HostAgent::ImageOptions() {
+  const std::string scratch = flags_.data_directory + "/pulls";
+  std::error_code ignored;
+  std::filesystem::remove_all(scratch, ignored);  // The last agent may have ended during a pull.
+  const auto pull_decompressed = [this, scratch](const ImageRequest& request) {
+    return workers_.Run([this, scratch, request] {
+      return api::PullWithSkopeo(docker_, request.name, request.pull, scratch);
+    });
+  };
   return {.path = flags_.data_directory + "/images.json",
           .logins = engine::LoginDirectory(),
           .find_copies = [this](const std::string& image) { return peers_.FindCopies(image); },
           .load_copy = [this](const auto& copy,
                               const auto& progress) { return peers_.LoadCopy(copy, progress); },
+          .pull_decompressed = pull_decompressed,
           .now = Now,
           .log = ProcessLog()};
 }

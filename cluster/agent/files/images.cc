@@ -81,9 +81,9 @@ client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
   Record(request, "", /*owned=*/true);
   KEELSON_AWAIT_RESULT(pulled, Pull(request));
   if (pulled.ok()) {
-    KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(request.name)));
+    KEELSON_AWAIT_VALUE(image, parts_.link.Run(engine::InspectImage(*pulled)));
     Record(request, image.id, /*owned=*/true);
-    co_return request.name;
+    co_return pulled;
   }
   if (absl::IsUnavailable(pulled.status())) co_return pulled.status();
   KEELSON_AWAIT_RESULT(copied, CopyFromPeer(request));
@@ -94,7 +94,8 @@ client::Future<std::string> Images::FindOrDownload(ImageRequest request) {
                                             copied.status().message()));
 }
 
-client::Future<Done> Images::Pull(ImageRequest request) {
+// Yields the name under which the engine has the image.
+client::Future<std::string> Images::Pull(ImageRequest request) {
   if (engine::IsImageId(request.name)) co_return absl::NotFoundError("it is in no registry");
   if (request.pull.login.empty()) {
     const auto read = [directory = options_.logins, name = request.name] {
@@ -106,7 +107,13 @@ client::Future<Done> Images::Pull(ImageRequest request) {
   }
   KEELSON_AWAIT_RESULT(
       pulled, parts_.link.Run(engine::PullImage(request.name, request.pull, request.progress)));
-  co_return pulled;
+  if (pulled.ok()) co_return request.name;
+  if (!absl::IsUnimplemented(pulled.status())) co_return pulled.status();
+  // The engine does not know the compression of a layer.
+  KEELSON_AWAIT_RESULT(id, options_.pull_decompressed(request));
+  if (id.ok() || absl::IsUnavailable(id.status())) co_return id;
+  co_return absl::UnknownError(
+      absl::StrCat(pulled.status().message(), "; ", id.status().message()));
 }
 
 client::Future<std::string> Images::CopyFromPeer(ImageRequest request) {

@@ -55,6 +55,8 @@ class Images {
     std::function<client::Future<std::string>(const ImageCopy& copy,
                                               const engine::ImageProgress& progress)>
         load_copy = {};
+    // Pulls an image whose compression the engine does not know, and yields its id.
+    std::function<client::Future<std::string>(const ImageRequest& request)> pull_decompressed = {};
     std::function<int64_t()> now = {};  // milliseconds since 1970
     AgentLog log = {};
   };
@@ -82,7 +84,7 @@ class Images {
   Background RunTransfer(ImageRequest request);
   client::Future<std::string> FindOrDownload(ImageRequest request);
   client::Future<std::optional<std::string>> FindHere(ImageRequest request);
-  client::Future<Done> Pull(ImageRequest request);
+  client::Future<std::string> Pull(ImageRequest request);
   client::Future<std::string> CopyFromPeer(ImageRequest request);
   client::Future<std::optional<std::string>> RemovalTarget(std::string name, ImageRecord record);
   client::Future<Done> Remove(std::string name);

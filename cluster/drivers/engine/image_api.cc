@@ -74,8 +74,8 @@ class PullReader {
 absl::Status PullFailure(const std::string& error) {
   // An engine that does not know a layer's compression takes the layer for a plain archive.
   if (!absl::StrContains(error, "invalid tar header")) return absl::UnknownError(error);
-  return absl::UnknownError(
-      error + "; if the image is compressed with zstd, this host needs Docker 23 or later");
+  return absl::UnimplementedError(
+      error + "; if the image is compressed with zstd, this host needs Docker 23 or skopeo");
 }
 
 absl::Time TimeOrEpoch(const std::string& text) {

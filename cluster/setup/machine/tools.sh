@@ -122,6 +122,17 @@ start_engine() {
   systemctl --quiet enable --now docker || fail "Docker does not start: $(last_message dockerd)"
 }
 
+# Docker before version 23 needs skopeo for images in zstd. If the installation fails, such a pull names the package.
+install_skopeo() {
+  local version packages=skopeo
+  version=$(engine_version)
+  if has skopeo || [[ ! $version =~ ^(19|20)\. ]]; then return; fi
+  lock
+  # These two are the smaller alternatives among its dependencies.
+  [ "$(package_manager)" != apt ] || packages+=" $(offered gpg netavark)"
+  install_packages $packages || true
+}
+
 # Prints what a new machine has and cannot get, for capabilities.cc.
 capabilities() {
   local program

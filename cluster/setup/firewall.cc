@@ -22,12 +22,18 @@ std::set<std::string> FirewallSources(const Machine& to, const Fleet& fleet,
   return sources;
 }
 
-absl::StatusOr<std::vector<std::string>> MissingRules(const Machine& to, const Fleet& fleet) {
-  if (!to.ssh) return std::vector<std::string>();
+enum class Between { kAllMachines, kEnrolledMachines };
+
+absl::StatusOr<std::vector<std::string>> MissingRules(const Machine& to, const Fleet& fleet,
+                                                      Between between) {
+  const auto counts = [between](const Machine& one) {
+    return between == Between::kAllMachines || !one.named || one.facts.enrolment.has_value();
+  };
+  if (!to.ssh || !counts(to)) return std::vector<std::string>();
   std::vector<std::string> words = {"missing_rules", to.place.address.Text()};
   if (!to.behind_nat) {
-    const std::set<std::string> sources =
-        FirewallSources(to, fleet, [&to](const Machine& from) { return from.named || to.named; });
+    const std::set<std::string> sources = FirewallSources(
+        to, fleet, [&](const Machine& from) { return counts(from) && (from.named || to.named); });
     words.insert(words.end(), sources.begin(), sources.end());
     if (to.named) words.emplace_back("visitors");
   }
@@ -41,7 +47,7 @@ absl::StatusOr<std::vector<std::string>> MissingRules(const Machine& to, const F
 
 void WarnOfFirewalls(const Fleet& fleet, const Progress& progress) {
   for (const Machine& machine : fleet) {
-    const auto rules = MissingRules(machine, fleet);
+    const auto rules = MissingRules(machine, fleet, Between::kAllMachines);
     if (!rules.ok()) progress(absl::StrCat("Warning: ", rules.status().message()));
     if (!rules.ok() || rules->empty()) continue;
     progress(absl::StrCat("Warning: ", machine.label(),
@@ -51,9 +57,18 @@ void WarnOfFirewalls(const Fleet& fleet, const Progress& progress) {
   }
 }
 
+absl::Status OpenFirewallsForProbes(Fleet& fleet) {
+  return ForEach(fleet, [&fleet](const Machine& machine) -> absl::Status {
+    KEELSON_TRY_VALUE(words, MissingRules(machine, fleet, Between::kAllMachines));
+    if (words.empty()) return absl::OkStatus();
+    words.insert(words.begin(), "open_for_probes");
+    return machine.Run(words);
+  });
+}
+
 absl::Status OpenFirewalls(Fleet& fleet, const Progress& progress) {
   return ForEach(fleet, [&](const Machine& machine) -> absl::Status {
-    KEELSON_TRY_VALUE(rules, MissingRules(machine, fleet));
+    KEELSON_TRY_VALUE(rules, MissingRules(machine, fleet, Between::kEnrolledMachines));
     for (const std::string& rule : rules) {
       progress(absl::StrCat(machine.label(), ": ", rule));
       KEELSON_TRY(machine.Run({"change_firewall", rule}));
@@ -64,7 +79,7 @@ absl::Status OpenFirewalls(Fleet& fleet, const Progress& progress) {
 
 void CloseFirewalls(const Fleet& fleet, const Machine& removed, const Progress& progress) {
   for (const Machine& to : fleet) {
-    if (!to.ssh) continue;
+    if (!to.ssh && &to == &removed) continue;
     // All hosts behind NAT share their rules.
     const std::set<std::string> needed = FirewallSources(
         to, fleet, [&](const Machine& from) { return &from != &removed && &to != &removed; });
@@ -72,6 +87,7 @@ void CloseFirewalls(const Fleet& fleet, const Machine& removed, const Progress& 
     for (const auto& source : FirewallSources(to, fleet, [](const Machine&) { return true; })) {
       if (!needed.contains(source)) words.push_back(source);
     }
+    if (words.size() == 2) continue;
     if (const absl::Status status = to.Run(words); !status.ok()) {
       progress(absl::StrCat("Warning: ", status.message(), ". Its firewall may still admit ",
                             absl::StrJoin(words.begin() + 2, words.end(), ", "), "."));

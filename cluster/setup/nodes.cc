@@ -94,7 +94,8 @@ absl::Status InstallNamed(const Context& context, Fleet& fleet, const Packages& 
     KEELSON_TRY(machine.Run({"hold_member"}));
     KEELSON_TRY(packages.Install(machine, {kServerPackage, kAgentPackage, kClientPackage},
                                  context.progress));
-    return machine.Run({"start_engine"});
+    KEELSON_TRY(machine.Run({"start_engine"}));
+    return machine.Run({"install_skopeo"});
   });
 }
 
@@ -104,12 +105,15 @@ absl::StatusOr<Nodes> JoinNamed(const Context& context, const client::Client& cl
   KEELSON_TRY_VALUE(members, Members::Plan(context, client, fleet));
   if (request.dry_run) return NodesOf(fleet, members);
   KEELSON_TRY(InstallNamed(context, fleet, request.packages));
-  for (const Machine& machine : fleet) {
+  for (Machine& machine : fleet) {
     if (!machine.named) continue;
     KEELSON_TRY(WarnOfMissingTools(machine, context.progress));
     KEELSON_TRY(Enrol(machine));
+    machine.facts.enrolment = machine.place;
     KEELSON_TRY(RecordMachine(client, machine));
   }
+  // From here on, `node rm` knows the machines, and deletes their rules.
+  if (request.settings.open_firewall) KEELSON_TRY(OpenFirewalls(fleet, context.progress));
   KEELSON_TRY_VALUE(store, Reconcile(context, client, fleet, members));
   KEELSON_TRY(CheckMembersOfNamed(context, *store, fleet));
   KEELSON_TRY(LabelPublicAddresses(context, *store, fleet));

@@ -105,8 +105,10 @@ void AddErrors(const absl::Status& status, Findings* findings) {
   }
 }
 
-void CheckPaths(Fleet& fleet, Findings* findings) {
-  const absl::Status listening = ForEach(fleet, ListenOnFreePorts);
+void CheckPaths(Fleet& fleet, const JoinSettings& settings, Findings* findings) {
+  absl::Status listening =
+      settings.open_firewall ? OpenFirewallsForProbes(fleet) : absl::OkStatus();
+  if (listening.ok()) listening = ForEach(fleet, ListenOnFreePorts);
   const absl::StatusOr<Senders> senders = listening.ok() ? ExchangeDatagrams(fleet) : listening;
   AddErrors(senders.status(), findings);
   if (senders.ok()) {
@@ -172,13 +174,17 @@ absl::Status Preflight(Fleet& fleet, const JoinSettings& settings, const Package
   if (opens) AddErrors(OpenFirewalls(fleet, progress), &findings);
   if (probes && !opens) WarnOfFirewalls(fleet, progress);
   if (probes && !settings.skipped.contains(Check::kPorts) && std::ranges::any_of(fleet, IsNew)) {
-    CheckPaths(fleet, &findings);
+    CheckPaths(fleet, settings, &findings);
   }
   for (const std::string& warning : findings.warnings) progress("Warning: " + warning);
   if (findings.problems.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the checks failed, and no machine was changed", opens ? " except for its firewall" : "",
-      ":\n  ", absl::StrJoin(findings.problems, "\n  ")));
+  const bool keeps_rules = opens && std::ranges::any_of(fleet, [](const Machine& one) {
+                             return one.named && !IsNew(one);
+                           });
+  return absl::FailedPreconditionError(absl::StrCat("the checks failed, and no machine was changed",
+                                                    keeps_rules ? " except for its firewall" : "",
+                                                    ":\n  ",
+                                                    absl::StrJoin(findings.problems, "\n  ")));
 }
 
 }  // namespace keelson::setup

@@ -62,10 +62,26 @@ missing_rules() {
   fi
 }
 
+run_rule() { eval "$1" </dev/null >>$log 2>&1 || fail "\`$1\` failed: $(tail -n 1 $log)"; }
+
 # change_firewall COMMAND: runs a line that a function of this file has printed.
 change_firewall() {
   lock
-  eval "$1" </dev/null >>$log 2>&1 || fail "\`$1\` failed: $(tail -n 1 $log)"
+  run_rule "$1"
+}
+
+# open_for_probes COMMAND...: runs lines of missing_rules. A unit reverts them when it ends, as the listeners do.
+open_for_probes() {
+  local command undo=/run/keelson-probe.undo
+  lock
+  : >$undo
+  systemd-run --quiet --collect --unit keelson-probe-firewall --property TimeoutStopSec=1200 \
+    --property "ExecStopPost=$(command -v flock) /run/keelson-setup.lock bash $undo" sleep 300
+  for command in "$@"; do
+    [[ $command != *--permanent* ]] || continue
+    sed -e 's/^ufw \(.*\) comment keelson$/ufw delete \1/' -e 's/--add-rich/--remove-rich/g' <<<"$command" >>$undo
+    run_rule "$command"
+  done
 }
 
 # delete_rules ADDRESS SOURCE...

@@ -4,9 +4,15 @@ import re
 from pathlib import Path
 
 from lab.check import scenario
-from lab.commands import require
+from lab.commands import require, wait_until
 from lab.rented import Provider, RentedMachine, provider
 from lab.systems import BOOKWORM, INSTALL, TRIXIE, WITH_DNF, WITHOUT_APT
+
+# Stands in for ssh, and kills kvctl once it probes the ports.
+KILLING_SSH = """#!/bin/bash
+grep -aq "^{ 'listen'" /dev/stdin || exec /usr/bin/ssh "$@"
+kill -KILL $PPID
+"""
 
 
 def withheld(package: str) -> str:
@@ -65,6 +71,24 @@ def require_closed_to_user(site: Provider, machine: RentedMachine) -> None:
         require((done.returncode == 0) == (port == 22), f"port {port} of {machine.name}:\n{rules_of(machine)}")
 
 
+def abandon_node_add(site: Provider, new: RentedMachine, *others: RentedMachine) -> None:
+    words = ["node", "add", new.login, "--open-firewall"]
+    before = [rules_of(machine) for machine in others]
+    new.write("/etc/apt/preferences", withheld("nftables"))
+    site.require_refusal(words, "apt failed")
+    new.run("rm", "/etc/apt/preferences")
+    require([rules_of(machine) for machine in others] == before, "a failed command has left rules behind")
+
+    site.user.write("/usr/local/sbin/ssh", KILLING_SSH, 0o755)
+    site.kvctl(*words, check=False)
+    site.user.run("rm", "/usr/local/sbin/ssh")
+    for machine in others:
+        require(new.address in rules_of(machine), f"{machine.name} was not open for the probes")
+        machine.run("systemctl", "kill", "--kill-whom=main", "keelson-probe-firewall")  # The five minutes are over.
+    wait_until("the rules of a killed command are gone",
+               lambda: [rules_of(machine) for machine in others] == before, 120, 2)
+
+
 @scenario("init-firewalls", "the rules for ufw and firewalld admit only the cluster's machines, as they come and go")
 def init_firewalls(programs: Path) -> str:
     with provider(programs, 0) as site:
@@ -78,6 +102,7 @@ def init_firewalls(programs: Path) -> str:
         site.power_cycle()
         require(not re.search("ufw|firewall-cmd", site.kvctl(*words).stderr), "a rule has not outlasted the restart")
 
+        abandon_node_add(site, h3, h1, h2)
         site.kvctl("node", "add", h3.login, "--open-firewall")
         site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
         for machine in (h1, h2):

@@ -12,6 +12,7 @@
 #include "kvctl/cli/password.h"
 #include "kvctl/cli/settings.h"
 #include "kvctl/cluster_choice.h"
+#include "kvctl/members/doctor.h"
 #include "kvctl/output/text.h"
 #include "kvctl/setup/gateway.h"
 
@@ -48,10 +49,14 @@ std::string InFlags(const std::string& message) {
                                        {"tls.key_file", "--key"}});
 }
 
-ExitCode ReportNoConnection(const Environment& environment, const absl::Status& status,
+ExitCode ReportNoConnection(const Command& command, const ParsedFlags& flags,
+                            const Environment& environment, const absl::Status& status,
                             const char* advice) {
   const std::string what(status.message());
   if (absl::IsInvalidArgument(status)) return UsageError(environment, what, "help flags");
+  if (command.name == "doctor")
+    ShowUnreachable(flags, what, advice,
+                    *MakeWriter(FormatOf(flags, command), {}, *environment.out));
   *environment.err << "kvctl: " << EscapeMessage(what) << "\n" << advice << "\n";
   return environment.dialect == Dialect::kCompose ? kFailed : kUnavailable;
 }
@@ -68,14 +73,14 @@ ExitCode RunCommand(const Command& command, const ParsedFlags& flags,
                     const Environment& environment) {
   const auto endpoints = ResolveEndpoints(flags);
   if (!endpoints.ok()) {
-    return ReportNoConnection(environment, endpoints.status(),
+    return ReportNoConnection(command, flags, environment, endpoints.status(),
                               "Name the members with --endpoints instead.");
   }
   AnnounceCluster(command, flags, *endpoints, environment);
   const absl::Cleanup end_detour = [] { client::SetDetour(nullptr); };
   const auto preferred = OpenGatewayFor(command, flags, *endpoints, environment);
   if (!preferred.ok()) {
-    return ReportNoConnection(environment, preferred.status(),
+    return ReportNoConnection(command, flags, environment, preferred.status(),
                               "kvctl reaches this cluster through SSH. --via USER@HOST names "
                               "another machine, and --via none connects directly.");
   }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/keelson/options.h"
 
@@ -18,9 +19,13 @@ using Detour = std::function<std::string(const std::string& address)>;
 void SetDetour(Detour detour);
 bool HasDetour();
 
+// Makes the connections to those of `endpoints` direct that are not among `own`, until the next
+// SetDetour. Both lists are as in ClientOptions.
+void ExemptFromDetour(const std::vector<std::string>& endpoints,
+                      const std::vector<std::string>& own);
+
 // Returns the socket for the address, or nothing if the connection is direct. A connection takes
 // the detour only if its TLS does not depend on the address, as with TlsOfIdentity and JoinCluster.
-// Other clusters, such as the destination of a mirror, are therefore reached directly.
 // REQUIRES: the connection uses TLS.
 std::optional<std::string> DetourTo(const std::string& address, const TlsOptions& tls);
 

@@ -7,8 +7,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
 #include "base/atomic_file.h"
+#include "base/bounded_read.h"
 #include "base/files.h"
 #include "base/try.h"
 #include "kvctl/cli/settings.h"
@@ -20,14 +20,16 @@ std::string SshRouteFile(const std::string& identity) { return identity + "/via"
 
 absl::Status AppendSavedRoute(const std::string& path, setup::SshRoute* route) {
   if (std::error_code error; !std::filesystem::exists(path, error)) return absl::OkStatus();
-  KEELSON_TRY_VALUE(text, ReadFileContent(path));
+  KEELSON_TRY_VALUE(text, ReadTextFile(path));
   for (absl::string_view line : absl::StrSplit(text, '\n', absl::SkipWhitespace())) {
     line = absl::StripAsciiWhitespace(line);
-    if (absl::ConsumePrefix(&line, "machine ")) {
-      route->machines.emplace_back(line);
-    } else if (absl::ConsumePrefix(&line, "option ")) {
-      if (std::ranges::count(route->options, std::string(line)) == 0)
-        route->options.emplace_back(line);
+    if (line.front() == '#') continue;
+    const absl::string_view keyword = line.substr(0, line.find_first_of(" \t"));
+    const std::string value(absl::StripAsciiWhitespace(line.substr(keyword.size())));
+    if (keyword == "machine" && !value.empty()) {
+      route->machines.push_back(value);
+    } else if (keyword == "option" && !value.empty()) {
+      if (std::ranges::count(route->options, value) == 0) route->options.push_back(value);
     } else {
       return absl::InvalidArgumentError(absl::StrCat(
           path, ": '", line, "' is neither `machine [USER@]HOST[:PORT]` nor `option NAME=VALUE`"));

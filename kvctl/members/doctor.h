@@ -28,6 +28,10 @@ struct Finding {
 std::vector<Finding> Diagnose(const std::vector<MemberFacts>& members,
                               const std::vector<client::Alarm>& alarms);
 
+// Shows a finding for a cluster that cannot be reached, if the output is for a program.
+void ShowUnreachable(const ParsedFlags& flags, const std::string& evidence,
+                     const std::string& advice, Writer& writer);
+
 // `more` adds the findings of other layers. It runs only if the store has a majority.
 ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocation&));
 Command DoctorCommand(ExitCode (*run)(Invocation&));

@@ -78,6 +78,12 @@ Answer ToAnswer(const std::vector<Finding>& findings) {
 
 }  // namespace
 
+void ShowUnreachable(const ParsedFlags& flags, const std::string& evidence,
+                     const std::string& advice, Writer& writer) {
+  if (flags.String("output") != "json" && flags.String("output") != "yaml") return;
+  writer.Show(ToAnswer({Finding{Level::kFailure, "reach", "", evidence, advice}}));
+}
+
 ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocation&)) {
   const std::vector<MemberFacts> members = Survey(invocation, {.health = true});
   const bool any = std::any_of(members.begin(), members.end(),
@@ -86,6 +92,9 @@ ExitCode RunDoctor(Invocation& invocation, std::vector<Finding> (*more)(Invocati
     for (const MemberFacts& one : members) {
       invocation.err() << "kvctl: " << FailureOf(one.name(), one.error) << "\n";
     }
+    ShowUnreachable(invocation.flags(), "no member could be reached",
+                    "Check that kvd runs, and that --endpoints names the members.",
+                    invocation.writer());
     return invocation.Report(client::WithOutcome(
         absl::UnavailableError("no member could be reached"), client::Outcome::kFailed));
   }

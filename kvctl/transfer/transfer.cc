@@ -297,8 +297,8 @@ absl::StatusOr<std::unique_ptr<client::Client>> ConnectTo(const Invocation& invo
                                   invocation.environment()));
   const bool has_tls = flags.Given(prefix + "cacert") || flags.Given(prefix + "cert");
   client::TlsOptions tls = TlsOf(flags, inherit_tls && !has_tls ? "" : prefix);
-  // Unverified members may belong to any cluster, so they must not take this cluster's detour.
-  if (tls.skip_verify && client::HasDetour()) tls.server_name.clear();
+  // Behind this cluster's SSH connection, the same addresses may belong to other machines.
+  client::ExemptFromDetour(endpoints, invocation.endpoints());
   return client::Client::Create({.endpoints = std::move(endpoints),
                                  .timeout = flags.Duration("command-timeout"),
                                  .dial_timeout = flags.Duration("dial-timeout"),

@@ -72,12 +72,30 @@ TEST_F(ViaTest, AFailedLoginNamesEveryMachine) {
   EXPECT_THAT(ran.err, HasSubstr("nor to ssh://b:2222 ("));
 }
 
+TEST_F(ViaTest, DoctorReportsAFailedLoginAsJson) {
+  const Ran ran = RunWith({"doctor", "-o", "json", "--identity", identity_.path()});
+  EXPECT_EQ(ran.code, kUnavailable);
+  EXPECT_THAT(ran.out, HasSubstr(R"("failure","check":"reach","evidence":"cannot log in to)"));
+}
+
+TEST_F(ViaTest, DoctorReportsUnreachableMembersAsJson) {
+  const Ran ran = RunWith({"doctor", "-o", "json", "--dial-timeout=50ms", "--endpoints",
+                           "unix://" + identity_.path() + "/socket"});
+  EXPECT_EQ(ran.code, kUnavailable);
+  EXPECT_THAT(ran.out, HasSubstr(R"("failure","check":"reach","evidence":"no member)"));
+}
+
 TEST_F(ViaTest, ACommandWithoutTheClusterDoesNotLogIn) {
   EXPECT_EQ(RunWith({"version", "--identity", identity_.path()}).code, kOk);
 }
 
 TEST_F(ViaTest, TheFlagIsRefusedWithoutALogin) {
   EXPECT_THAT(RunWith({"get", "a", "--via", "a"}).err, HasSubstr("--via needs the certificate"));
+}
+
+TEST_F(ViaTest, AFileThatWasEditedOnWindowsIsRead) {
+  std::ofstream(identity_.path() + "/via") << "\xEF\xBB\xBF# machine a\r\nmachine\t root@b \r\n";
+  EXPECT_THAT(Read({}).machines, ElementsAre("root@b"));
 }
 
 TEST_F(ViaTest, AnUnknownLineIsReportedWithItsFile) {
@@ -92,6 +110,14 @@ TEST(DetourTest, AnotherClusterIsReachedDirectly) {
   EXPECT_EQ(client::DetourTo("a:1", client::TlsOfIdentity("/identity")), "/sockets/a:1");
   EXPECT_EQ(client::DetourTo("a:1", {.ca_file = "/other.pem"}), std::nullopt);
   EXPECT_EQ(client::DetourTo("a:1", {.ca_file = "/own.pem", .skip_verify = true}), std::nullopt);
+}
+
+TEST(DetourTest, AnotherClusterWithTheSameIdentityIsReachedDirectly) {
+  const absl::Cleanup reset = [] { client::SetDetour(nullptr); };
+  client::SetDetour([](const std::string& address) { return "/sockets/" + address; });
+  client::ExemptFromDetour({"https://other:1/", "own:1"}, {"https://own:1"});
+  EXPECT_EQ(client::DetourTo("other:1", client::TlsOfIdentity("/identity")), std::nullopt);
+  EXPECT_EQ(client::DetourTo("own:1", client::TlsOfIdentity("/identity")), "/sockets/own:1");
 }
 
 }  // namespace

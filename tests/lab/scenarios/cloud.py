@@ -115,14 +115,17 @@ def cut_the_gateway_off(site: CloudProvider) -> None:
 
 def require_direct_path_to_another_store(site: CloudProvider, programs: Path) -> None:
     """Through SSH, this address would lead to a machine of the cluster."""
-    other = "http://127.0.0.1:12379"
+    plain, secure = "http://127.0.0.1:12379", "https://127.0.0.1:12379"
+    site.user.write("/root/secret", site.machines[0].path("/etc/keelson/cluster.secret").read_text(), 0o600)
     site.user.start("kvd", site.user.install(programs / "kvd"), "--data-dir=/root/other",
-                    f"--listen-client-urls={other}", f"--advertise-client-urls={other}")
+                    "--cluster-secret-file=/root/secret", f"--listen-client-urls={plain},{secure}",
+                    f"--advertise-client-urls={secure}")
     wait_until("the other store serves",
-               lambda: site.kvctl("put", "a", "b", "--endpoints", other, check=False).returncode == 0, 30)
-    site.kvctl("put", "copied/key", "value")
-    site.kvctl("export", "--prefix", "copied/", "--to", other)
-    require("value" in site.kvctl("get", "copied/key", "--endpoints", other).stdout, "the key was not copied")
+               lambda: site.kvctl("put", "a", "b", "--endpoints", plain, check=False).returncode == 0, 30)
+    for url in (plain, secure):
+        site.kvctl("put", "copied/key", url)
+        site.kvctl("export", "--prefix", "copied/", "--to", url)
+        require(url in site.kvctl("get", "copied/key", "--endpoints", plain).stdout, f"no key was copied to {url}")
     site.user.kill("kvd")
 
 

@@ -30,6 +30,10 @@ done
 mount --make-rshared /
 
 containerd --config /srv/containerd.toml &
-until ctr version >/dev/null 2>&1; do sleep 1; done
+until timeout 10 ctr version >/dev/null 2>&1; do
+  kill -0 $! 2>/dev/null || { echo 'containerd has exited' >&2; exit 1; }
+  ((SECONDS < 120)) || { echo 'containerd has not responded for two minutes' >&2; exit 1; }
+  sleep 1
+done
 for image in /srv/*.tar; do ctr --namespace k8s.io images import "$image"; done
 exec kubelet --config /srv/kubelet.json --kubeconfig /srv/config --node-ip "$2"

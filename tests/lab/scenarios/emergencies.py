@@ -1,6 +1,9 @@
 """The procedures of docs/emergencies.md, as printed, from a computer that has only kvctl and SSH."""
 
 import re
+import secrets
+import shlex
+import time
 from pathlib import Path
 
 from manual import Page
@@ -11,7 +14,9 @@ from lab.commands import REPOSITORY, Done, require, say, wait_until
 from lab.rented import Provider, RentedMachine, provider
 from lab.scenarios.setup import INTERRUPTING_SSH, logins
 from lab.scenarios.setup_by_hand import repack
+from lab.systems import TRIXIE
 
+SECRET = "/etc/keelson/cluster.secret"
 RESTORE_QUORUM = ["cluster", "restore-quorum"]
 
 
@@ -60,6 +65,9 @@ class Drill:
         return self.site.user.run("env", f"--chdir={self.site.directory}", "bash", "-c", line,
                                   check=check, timeout=1200)
 
+    def remote(self, machine: RentedMachine, script: str) -> None:
+        self.shell(shlex.join(["ssh", machine.login, script]))
+
     def back_up(self) -> None:
         """Only the machines reach the target, and the user's restic does not work."""
         with self.shop.ledger.ordering():
@@ -94,7 +102,7 @@ class Drill:
             self.shell(self.page.line("kvctl volume restore").replace("shop_orders", " ".join(names)))
         for machine in lost:
             self.members.remove(machine)
-            self.members.append(self.site.rent())
+            self.members.append(self.site.rent(machine.system))
             self.enter("kvctl node add root@d", self.members[-1])
             self.enter("kvctl node rm", machine)
 
@@ -111,6 +119,7 @@ class Drill:
             machine.power_off()
         self.shell(f"echo y | script -qec '{self.page.line('kvctl cluster restore-quorum')}' /dev/null")
         self.replace(lost, volumes)
+        self.shell("kvctl identity list")
         bring_back(lost)
         wait_until("the former host of the database knows of its removal",
                    lambda: "starts no container" in lost[0].run("journalctl", "--unit", "kvagent").stdout, 90, 2)
@@ -122,6 +131,27 @@ class Drill:
     def lose_a_members_data(self) -> None:
         self.enter("ssh root@b", self.members[1])
         self.enter("kvctl node add root@b", self.members[1])
+
+    def reinstall_a_machine(self) -> None:
+        machine = next(one for one in self.members if one.name not in self.hosts_of_volumes().values())
+        self.site.install_system(machine)
+        self.enter("kvctl node add root@b", machine)
+
+    def replace_stolen_keys(self) -> None:
+        """Follows docs/tls.md and docs/tunnel.md. The secret's old line would go after two weeks."""
+        self.shell("kvctl ca rotate --distrust-former")
+        old, new = self.members[0].path(SECRET).read_text().strip(), secrets.token_hex(32)
+        for lines in (f"{old} {new}", f"{new} {old}"):
+            for machine in self.members:
+                self.remote(machine, f"printf '%s\\n' {lines} >{SECRET}; systemctl restart kvd")
+        self.remote(self.members[1], "rm /var/lib/kvagent/tunnel.key; systemctl restart kvagent")
+
+    def lose_the_quorum_to_an_upgrade(self) -> None:
+        """The new kvd passes the upgrade's checks, and fails later on all members."""
+        self.site.require_refusal(["upgrade", "--packages", "9.0.0", "--wait-timeout", "40s"], "this build is broken")
+        for machine in self.members:
+            machine.sh("systemctl stop kvd; cp /bin/false /usr/bin/kvd; systemctl --no-block start kvd")
+        self.shell("kvctl upgrade --rollback " + " ".join(machine.login for machine in self.members))
 
     def fail_an_upgrade(self) -> None:
         before = self.site.containers()
@@ -146,15 +176,16 @@ class Drill:
         script = " && ".join(map(self.page.line, ("read", "mv", "kvd snapshot", "chown", "systemctl --no-block")))
         for machine in self.members:
             self.shell(f"scp backup.db {machine.login}:")
-            machine.sh(self.page.line("systemctl stop"))
+            self.remote(machine, self.page.line("systemctl stop"))
+        time.sleep(10)  # The page asks for this pause.
         for machine in self.members:
-            machine.sh("cd /root; " + re.sub(r"a=https\S*", peers, script))
+            self.remote(machine, re.sub(r"a=https\S*", peers, script))
         wait_until("the mistake is gone", lambda: self.site.kvctl("get", "mistake", check=False).returncode == 3, 60)
 
     def lose_everything(self) -> None:
         for machine in self.members:
             machine.power_off()
-        self.enter("kvctl init --context", self.site.rent())
+        self.enter("kvctl init --context", self.site.rent(TRIXIE))
         self.cloud.point_dns()
         self.enter("kvctl cluster recover")
         self.cloud.require_https()
@@ -170,7 +201,8 @@ def emergencies(programs: Path) -> str:
         drill = Drill(made)
         drill.fail_an_upgrade()
         drill.back_up()
-        for emergency in (drill.lose_the_login, drill.lose_a_members_data, drill.return_to_a_snapshot,
+        for emergency in (drill.lose_the_quorum_to_an_upgrade, drill.lose_the_login, drill.lose_a_members_data,
+                          drill.reinstall_a_machine, drill.return_to_a_snapshot, drill.replace_stolen_keys,
                           drill.lose_a_machine, drill.lose_the_majority):
             emergency()
             drill.require_well()

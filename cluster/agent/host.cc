@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/model/keys.h"
@@ -15,10 +14,6 @@ namespace {
 client::Future<client::GetResult> ProbeStore(const client::Client& client, absl::Duration timeout) {
   return client.kv().GetAsync(client::KeyRange::Key(cluster_keys::kScheduler),
                               {.serializable = true}, {.timeout = timeout});
-}
-
-bool SaysRevoked(const absl::Status& status) {
-  return absl::IsUnauthenticated(status) && absl::StrContains(status.message(), "was revoked");
 }
 
 }  // namespace
@@ -139,11 +134,11 @@ Background Host::RunFromLocalState() {
   constexpr absl::Duration kAskWhyFor = absl::Seconds(2);
   KEELSON_AWAIT(loop_.Sleep(kStoreTimeout - kAskWhyFor));
   const auto deadline = loop_.Now() + kAskWhyFor;
-  // The cluster has replaced the containers of a removed host, so its database would run twice.
-  if (desired_.rebooted() && !cache_.is_complete()) {
+  // The cluster may have replaced the containers of a host that it refuses.
+  if (!cache_.is_complete()) {
     KEELSON_AWAIT_RESULT(read, ProbeStore(leader_context_.client, kAskWhyFor));
-    if (SaysRevoked(read.status())) {
-      events_.log.Warn("this host was revoked, so it starts no container until it joins again");
+    if (absl::IsUnauthenticated(read.status())) {
+      events_.log.Warn("the store refuses this host, so it starts no container", read.status());
       co_return;
     }
   }

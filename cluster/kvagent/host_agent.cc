@@ -250,6 +250,17 @@ absl::Status HostAgent::Start() {
   return absl::OkStatus();
 }
 
+bool HostAgent::HasLease() const {
+  return ReadOnLoop(loop_, [this] { return host_.heartbeat().has_lease(); });
+}
+
+void HostAgent::AbandonContainers() {
+  ReadOnLoop(loop_, [this] {
+    host_.containers().SetDesired({}, Containers::Source::kLocalState);
+    return Done();
+  });
+}
+
 void HostAgent::OnChange() {
   if (revoked_ != host_.local_state().revoked) {
     revoked_ = host_.local_state().revoked;

@@ -49,6 +49,11 @@ class HostAgent {
   // The address at which other hosts reach this one. Call it before Start.
   const std::string& address() const { return host_network_.address; }
 
+  // These two block, on any thread but the loop's.
+  bool HasLease() const;
+  // Afterwards, the agent neither starts nor stops a container, unless the store tells it to.
+  void AbandonContainers();
+
  private:
   Images::Options ImageOptions();
   Host::Events HostEvents();

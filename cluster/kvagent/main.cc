@@ -18,6 +18,7 @@
 #include "cluster/kvagent/agent_flags.h"
 #include "cluster/kvagent/host_agent.h"
 #include "cluster/kvagent/host_mirrors.h"
+#include "cluster/kvagent/identity_keeper.h"
 #include "cluster/kvagent/log.h"
 #include "cluster/kvagent/network_keeper.h"
 #include "cluster/net/network.h"
@@ -26,10 +27,6 @@ namespace keelson::agent {
 namespace {
 
 constexpr int kUsage = 2;
-
-std::string IdentityDirectory(const AgentFlags& flags) {
-  return flags.data_directory + "/identity";
-}
 
 std::string MachineName() {
   std::array<char, 256> name{};
@@ -100,18 +97,6 @@ absl::Status Leave(const AgentFlags& flags) {
   return status;
 }
 
-// Renews the identity before it ends, for as long as the process lives.
-void KeepIdentity(const AgentFlags& flags) {
-  while (true) {
-    absl::SleepFor(absl::Minutes(1));
-    const auto renewed = client::RenewIdentity(IdentityDirectory(flags), flags.endpoints);
-    if (!renewed.ok()) {
-      Warn("can't renew this host's certificate",
-           JsonObject().Text("error", std::string(renewed.status().message())));
-    }
-  }
-}
-
 int Fail(const absl::Status& status) {
   std::cerr << "kvagent: " << status.message() << "\n";
   return EXIT_FAILURE;
@@ -128,6 +113,7 @@ int RunAgent(AgentFlags flags) {
   const bool known = client::LoadIdentity(IdentityDirectory(flags)).ok();
   if (known) StartNetwork(flags);
   const auto identity = ObtainIdentity(flags);
+  if (known && absl::IsUnauthenticated(identity.status())) RemoveContainersIfRevoked(flags);
   if (!identity.ok()) return Fail(identity.status());
   flags.name = identity->name;
   if (identity->clock_ahead != absl::ZeroDuration()) {
@@ -143,7 +129,11 @@ int RunAgent(AgentFlags flags) {
                      .Text("role", identity->role)
                      .Text("address", agent->address()));
   if (const absl::Status status = agent->Start(); !status.ok()) return Fail(status);
-  std::thread([flags] { KeepIdentity(flags); }).detach();
+  std::thread([&flags, &client, agent] {
+    KeepIdentity(flags, **client, *agent);
+    Warn("the store accepts this host again; exiting, so that the next start connects anew");
+    std::_Exit(EXIT_FAILURE);
+  }).detach();
   int signal = 0;
   sigwait(&ends, &signal);
   Info("exiting; the containers keep running", JsonObject().Int("signal", signal));

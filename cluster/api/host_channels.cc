@@ -113,14 +113,9 @@ HostChannels::Channel HostChannels::NewRelayed(const HostAddress& host, Channel 
 }
 
 std::vector<HostAddress> HostChannels::Gateways() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!gateways_.empty()) return gateways_;
-  }
-  std::vector<HostAddress> found = find_gateways_();
-  const std::lock_guard lock(mutex_);
-  gateways_ = found;
-  return found;
+  const std::lock_guard lock(gateways_mutex_);
+  if (gateways_.empty()) gateways_ = find_gateways_();
+  return gateways_;
 }
 
 HostChannels::Channel HostChannels::NewWatched(const HostAddress& host) const {

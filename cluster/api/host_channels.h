@@ -40,11 +40,13 @@ class HostChannels {
 
   const std::shared_ptr<grpc::ChannelCredentials> credentials_;
   const GatewayLookup find_gateways_;
-  std::mutex mutex_;  // guards what follows
+  std::mutex mutex_;  // guards the channels
   // By name and address: the incarnation, and the channel to it.
   std::map<std::string, std::pair<int64_t, Channel>> direct_;
   std::map<std::string, Relayed> relayed_;  // By name.
-  std::vector<HostAddress> gateways_;       // Empty until a lookup has found some.
+
+  std::mutex gateways_mutex_;          // Calls to several hosts share one lookup.
+  std::vector<HostAddress> gateways_;  // Empty until a lookup has found some.
 };
 
 }  // namespace keelson::api

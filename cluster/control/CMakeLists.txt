@@ -7,6 +7,7 @@ keelson_library(keelson_control
     application_store.cc
     cluster_reader.cc
     deploy_view.cc
+    range_cache.cc
     access/app_permissions.cc
     access/confine.cc
     access/sharing.cc

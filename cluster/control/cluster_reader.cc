@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "client/keelson/range_reader.h"
 #include "cluster/control/app_ranges.h"
+#include "cluster/control/range_cache.h"
 #include "cluster/model/keys.h"
 
 namespace keelson::control {
@@ -41,6 +42,14 @@ Future<Done> ClusterReader::ReadRange(KeyRange range) {
   KEELSON_CHECK(revision_ == 0 || revision_ == reader.revision(), "a view has one revision");
   ranges_.push_back(range);
   revision_ = reader.revision();
+  co_return Done();
+}
+
+Future<Done> ClusterReader::ReadCachedRange(KeyRange range) {
+  KEELSON_CHECK(revision_ != 0, "an earlier read has fixed the revision");
+  KEELSON_AWAIT_VALUE(pairs, context_.cache->Read(context_.client.kv(), range, revision_, call_));
+  for (const client::KeyValue& pair : pairs) Apply(pair);
+  ranges_.push_back(range);
   co_return Done();
 }
 
@@ -99,7 +108,8 @@ Future<Done> ClusterReader::Load(Extent extent, client::ReadOptions options) {
 Future<Done> ClusterReader::Add(std::vector<KeyRange> ranges) {
   std::vector<Future<Done>> reads;
   reads.reserve(ranges.size());
-  for (const KeyRange& range : ranges) reads.push_back(ReadRange(range));
+  for (const KeyRange& range : ranges)
+    reads.push_back(context_.cache ? ReadCachedRange(range) : ReadRange(range));
   absl::Status status;
   for (Future<Done>& read : reads) {
     KEELSON_AWAIT_RESULT(done, std::move(read));

@@ -66,6 +66,7 @@ class ClusterReader {
   Future<Done> ReadAll();
   Future<Done> ReadApp();
   Future<Done> ReadRange(client::KeyRange range);
+  Future<Done> ReadCachedRange(client::KeyRange range);
   void Apply(const client::KeyValue& pair);
   void ReportUnreadable(const std::string& key, const absl::Status& cause);
   Future<Done> ReadAllocations();

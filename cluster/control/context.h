@@ -23,6 +23,7 @@ enum class Disposal {
 class ContainerAgents;
 
 class DataAccess;
+class RangeCache;
 class TrashAccess;
 struct ClusterSnapshot;
 
@@ -52,6 +53,8 @@ struct Context {
   // If set, ClusterReader returns this state instead of reading the store. Changes and waits must
   // not use such a context.
   std::shared_ptr<const ClusterSnapshot> snapshot = {};
+  // Optional. It serves the reads of one application's view, which a command repeats.
+  std::shared_ptr<RangeCache> cache = {};
 
   Future<Done> Sleep(absl::Duration delay) const { return client::EventLoop(client).Sleep(delay); }
 

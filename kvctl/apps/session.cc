@@ -39,10 +39,12 @@ Session::Session(Invocation& invocation)
                .workstation = &workstation_,
                .data = &data_,
                .on_progress = [this](const control::Progress& event) { printer_.Print(event); },
-               .snapshot = invocation.environment().snapshot} {
+               .snapshot = invocation.environment().snapshot,
+               .cache = std::make_shared<control::RangeCache>()} {
   const std::string directory = IdentityOf(invocation.flags());
   if (directory.empty()) return;
-  context_.agents = &agents_.emplace(invocation.client(), client::TlsOfIdentity(directory));
+  context_.agents =
+      &agents_.emplace(invocation.client(), client::TlsOfIdentity(directory), context_.cache);
   context_.containers = &containers_.emplace(invocation.client(), *agents_);
   trash_ = std::make_shared<control::GrpcTrash>(invocation.client(), *agents_);
   context_.trash = trash_.get();

@@ -4,6 +4,7 @@
 
 #include "base/json_value.h"
 #include "client/keelson/internal/core.h"
+#include "cluster/control/range_cache.h"
 #include "tests/hosts/seed_clients.h"
 
 namespace keelson::control {
@@ -25,7 +26,8 @@ ControlTest::ControlTest()
                .authority = &authority_,
                .workstation = &workstation_,
                .user = "eve",
-               .on_progress = [this](const Progress& event) { progress_.push_back(event); }} {
+               .on_progress = [this](const Progress& event) { progress_.push_back(event); },
+               .cache = std::make_shared<RangeCache>()} {
   cluster_.truth().LetValuesRepeat();
   cluster_.on_applied_too = [this](sim::SimMember&, std::span<const storage::Change> changes) {
     rules_.OnApplied(changes);

@@ -17,15 +17,17 @@ namespace keelson::control {
 namespace {
 
 // A host with a public address is listed with both of its addresses.
-std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client) {
+std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client, RangeCache& cache) {
   const client::CallOptions call{.read = {.stale_ok = true}};
   // The pattern leaves out the tasks. Members of release 8a4b631 refuse it.
-  auto records = client.kv().Get(client::KeyRange::Glob(model::HostPrefix("*") + "*"), {}, call);
+  auto records =
+      cache.Read(client.kv(), client::KeyRange::Glob(model::HostPrefix("*") + "*"), 0, call).Get();
   if (absl::IsInvalidArgument(records.status()))
-    records = client.kv().Get(client::KeyRange::Prefix(cluster_keys::kHosts), {}, call);
+    records =
+        cache.Read(client.kv(), client::KeyRange::Prefix(cluster_keys::kHosts), 0, call).Get();
   if (!records.ok()) return {};
   model::ClusterView view;
-  for (const client::KeyValue& pair : records->kvs) {
+  for (const client::KeyValue& pair : *records) {
     view.Apply(pair.key, &pair.value, pair.mod_revision).IgnoreError();
   }
   std::vector<api::HostAddress> agents = LiveAgents(view);
@@ -45,8 +47,9 @@ std::vector<api::HostAddress> ReadLiveAgents(const client::Client& client) {
 }  // namespace
 
 api::HostClient& GrpcAgents::hosts() {
-  std::call_once(created_,
-                 [this] { hosts_.emplace(tls_, [this] { return ReadLiveAgents(client_); }); });
+  std::call_once(created_, [this] {
+    hosts_.emplace(tls_, [this] { return ReadLiveAgents(client_, *cache_); });
+  });
   return *hosts_;
 }
 

@@ -9,6 +9,7 @@
 
 #include "client/keelson/client.h"
 #include "cluster/api/host_client.h"
+#include "cluster/control/range_cache.h"
 #include "cluster/control/seams.h"
 
 namespace keelson::control {
@@ -17,8 +18,9 @@ namespace keelson::control {
 // outlive this object, and this object must outlive its calls.
 class GrpcAgents final : public Agents {
  public:
-  GrpcAgents(const client::Client& client, const client::TlsOptions& tls)
-      : client_(client), tls_(tls) {}
+  GrpcAgents(const client::Client& client, const client::TlsOptions& tls,
+             std::shared_ptr<RangeCache> cache = std::make_shared<RangeCache>())
+      : client_(client), tls_(tls), cache_(std::move(cache)) {}
 
   // For interactive streams, which belong to the caller's terminal: exec, attach and file copies.
   api::HostClient& hosts();
@@ -43,6 +45,7 @@ class GrpcAgents final : public Agents {
  private:
   const client::Client& client_;
   const client::TlsOptions tls_;
+  const std::shared_ptr<RangeCache> cache_;
   std::once_flag created_;
   std::optional<api::HostClient> hosts_;  // created on first use: most commands need no agent
   std::mutex callback_mutex_;             // held while a caller's callback runs

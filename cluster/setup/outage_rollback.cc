@@ -73,7 +73,7 @@ absl::StatusOr<Rollback> RollBackMembersInOutage(const Context& context,
     KEELSON_TRY_VALUE(state, machine.Call({"quorum_state"}));
     if (absl::StrContains(state, "quorum") && CheckKvdRuns(machine).ok()) return outage;
   }
-  KEELSON_TRY_VALUE(prepared, PrepareRollback(fleet, std::nullopt, request.dry_run));
+  KEELSON_TRY_VALUE(prepared, PrepareRollback(fleet, std::nullopt, request));
   const auto former_kvd = [&prepared](const Machine& machine) {
     return prepared.Find(machine, kServerPackage);
   };

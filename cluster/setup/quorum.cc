@@ -24,6 +24,16 @@ std::string KeptCopyOf(const Survivor& survivor) {
   return absl::StrCat("/var/lib/keelson/data.before-", survivor.term, "-", survivor.index);
 }
 
+// The user's certificate may have expired, and its renewal needs a quorum.
+absl::Status AskAsAgentForVoters(const Machine& machine, Survivor& survivor) {
+  KEELSON_TRY_VALUE(output, machine.Call({"list_voters", machine.client_url()}));
+  for (const absl::string_view line : absl::StrSplit(output, '\n')) {
+    const std::pair<std::string, std::string> voter = absl::StrSplit(line, ' ');
+    survivor.voters.push_back({.id = voter.first, .peer_url = voter.second});
+  }
+  return absl::OkStatus();
+}
+
 class QuorumRestorer {
  public:
   QuorumRestorer(const Context& context, const client::Client& client, const QuorumRequest& request)
@@ -37,12 +47,13 @@ class QuorumRestorer {
     KEELSON_TRY_VALUE(survivors, InspectMembers());
     KEELSON_TRY_VALUE(plan, PlanQuorum(survivors));
     const Machine& chosen = *std::ranges::find(fleet_, plan.chosen.machine, &Machine::label);
-    KEELSON_TRY(CheckLostAreSilent(plan, chosen));
+    KEELSON_TRY(CheckLostAreSilent(plan));
+    KEELSON_TRY(CheckFenced(plan, NamesOfUnreachable(plan), request_.fenced));
     if (!request_.confirm(Consequences(plan))) return absl::CancelledError("no data was changed");
 
     // The lost machines may have returned while the user was reading.
     KEELSON_TRY(CheckQuorumIsLost().status());
-    KEELSON_TRY(CheckLostAreSilent(plan, chosen));
+    KEELSON_TRY(CheckLostAreSilent(plan));
     context_.progress(chosen.label() + ": continuing as the only member");
     KEELSON_TRY(chosen.Run({"continue_alone", KeptCopyOf(plan.chosen)}));
     return Finish(chosen);
@@ -122,8 +133,8 @@ class QuorumRestorer {
       context_.progress(absl::StrCat(machine.label(), ": the log ends at entry ", survivor->index,
                                      " of term ", survivor->term));
       if (survivor->voters.empty())
-        KEELSON_TRY(
-            WithLog(context_.Wait([&] { return AskForVoters(*survivor); }), machine, "kvd"));
+        KEELSON_TRY(WithLog(context_.Wait([&] { return AskForVoters(machine, *survivor); }),
+                            machine, "kvd"));
       NameVoters(*survivor);
       survivors.push_back(*std::move(survivor));
     }
@@ -139,28 +150,46 @@ class QuorumRestorer {
     }
   }
 
-  absl::Status AskForVoters(Survivor& survivor) const {
-    KEELSON_TRY_VALUE(list, client_.cluster().List({.linearizable = false}));
-    for (const client::Member& member : list.members) {
+  absl::Status AskForVoters(const Machine& machine, Survivor& survivor) const {
+    const auto list = client_.cluster().List({.linearizable = false});
+    if (!list.ok()) return AskAsAgentForVoters(machine, survivor);
+    for (const client::Member& member : list->members) {
       if (member.is_learner) continue;
       survivor.voters.push_back({Hex(member.id), member.name, member.peer_urls.at(0)});
     }
     return absl::OkStatus();
   }
 
-  absl::Status CheckLostAreSilent(const QuorumPlan& plan, const Machine& chosen) const {
+  bool SshReaches(const Survivor::Voter& voter) const {
+    const auto machine = std::ranges::find(fleet_, voter.peer_url, &Machine::peer_url);
+    return machine != fleet_.end() && machine->ssh;
+  }
+
+  std::vector<std::string> NamesOfUnreachable(const QuorumPlan& plan) const {
+    std::vector<std::string> names;
     for (const Survivor::Voter& voter : plan.lost) {
-      const auto machine = std::ranges::find(fleet_, voter.peer_url, &Machine::peer_url);
-      if (machine != fleet_.end() && machine->ssh) continue;
-      const std::pair<std::string, std::string> address =
-          absl::StrSplit(voter.peer_url.substr(voter.peer_url.find("//") + 2), ':');
-      KEELSON_TRY_VALUE(listens, chosen.Call({"peer_listens", address.first, address.second}));
-      if (listens == "no") continue;
-      return absl::FailedPreconditionError(absl::StrCat(
-          "the member ", voter.name, " still responds at ", voter.peer_url,
-          ", and may have newer data; name its machine as SSH reaches it, or switch it off"));
+      if (!SshReaches(voter)) names.push_back(voter.name);
     }
-    return absl::OkStatus();
+    std::ranges::sort(names);
+    return names;
+  }
+
+  // All machines probe, because the survivor may be the one that is cut off.
+  absl::Status CheckLostAreSilent(const QuorumPlan& plan) {
+    return ForEach(fleet_, [&](const Machine& machine) {
+      for (const Survivor::Voter& voter : plan.lost) {
+        if (!machine.ssh || SshReaches(voter)) continue;
+        const std::pair<std::string, std::string> address =
+            absl::StrSplit(voter.peer_url.substr(voter.peer_url.find("//") + 2), ':');
+        KEELSON_TRY_VALUE(listens, machine.Call({"peer_listens", address.first, address.second}));
+        if (listens == "no") continue;
+        return absl::FailedPreconditionError(absl::StrCat(
+            "the member ", voter.name, " still responds to ", machine.label(), " at ",
+            voter.peer_url,
+            ", and may have newer data; name its machine as SSH reaches it, or switch it off"));
+      }
+      return absl::OkStatus();
+    });
   }
 
   std::vector<std::string> Consequences(const QuorumPlan& plan) const {

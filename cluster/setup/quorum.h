@@ -13,6 +13,7 @@ struct QuorumRequest {
   std::vector<Destination> destinations = {};  // In addition to those of the inventory.
   // Receives what will happen and what may be lost, before any data changes.
   std::function<bool(const std::vector<std::string>& sentences)> confirm = {};
+  std::vector<std::string> fenced = {};  // The user confirms that these members stay off.
 };
 
 // Blocks. Returns Cancelled if the user does not confirm. A repeated call continues.

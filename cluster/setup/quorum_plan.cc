@@ -67,4 +67,23 @@ absl::StatusOr<QuorumPlan> PlanQuorum(const std::vector<Survivor>& survivors) {
       ". Run `systemctl start kvd` there; `journalctl -u kvd` says why a member does not serve"));
 }
 
+absl::Status CheckFenced(const QuorumPlan& plan, const std::vector<std::string>& unreachable,
+                         const std::vector<std::string>& fenced) {
+  for (const std::string& name : fenced) {
+    if (std::ranges::count(plan.lost, name, &Survivor::Voter::name) > 0) continue;
+    return absl::FailedPreconditionError("--fenced: " + name + " is not a lost member");
+  }
+  const auto is_fenced = [&](const auto& name) { return std::ranges::count(fenced, name) > 0; };
+  if (unreachable.size() <= plan.chosen.voters.size() / 2 ||
+      std::ranges::all_of(unreachable, is_fenced))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the unreachable members are a majority. If they run without reaching ", plan.chosen.machine,
+      ", now or later, they form a second store and run your services twice. Delete their "
+      "machines, "
+      "or switch them off so that they cannot start by themselves. Then confirm that with "
+      "--fenced ",
+      absl::StrJoin(unreachable, ",")));
+}
+
 }  // namespace keelson::setup

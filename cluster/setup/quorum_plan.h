@@ -36,4 +36,9 @@ struct QuorumPlan {
 // Refuses if the survivors are a majority, since they can then continue without any loss.
 absl::StatusOr<QuorumPlan> PlanQuorum(const std::vector<Survivor>& survivors);
 
+// A majority that is only cut off continues the former store, and no probe can distinguish it from
+// one that is off. Refuses unless the user has named all `unreachable` members of such a majority.
+absl::Status CheckFenced(const QuorumPlan& plan, const std::vector<std::string>& unreachable,
+                         const std::vector<std::string>& fenced);
+
 }  // namespace keelson::setup

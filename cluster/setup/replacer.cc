@@ -4,8 +4,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "base/try.h"
+#include "cluster/model/keys.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/packages.h"
 #include "cluster/status/app_health.h"
@@ -22,6 +24,12 @@ bool IsAddressOf(const std::string& url, const Machine& machine) {
          std::ranges::any_of(machine.facts.addresses, [&url](net::Ipv4 address) {
            return absl::StrContains(url, "//" + address.Text() + ":");
          });
+}
+
+absl::StatusOr<std::optional<int64_t>> LeaseOfHost(const client::Client& client,
+                                                   const std::string& host) {
+  KEELSON_TRY_VALUE(live, client.kv().Get(client::KeyRange::Key(model::LiveKey(host))));
+  return live.kvs.empty() ? std::nullopt : std::optional(live.kvs.front().lease);
 }
 
 }  // namespace
@@ -118,13 +126,57 @@ absl::Status Replacer::CheckMayRestart(const Machine& machine, const std::string
   return absl::OkStatus();
 }
 
-absl::Status Replacer::AwaitHealthy(const Machine& machine, const std::string& package,
-                                    const std::string& version) const {
-  const client::Member* const member = package == kServerPackage ? MemberOf(machine) : nullptr;
-  if (member != nullptr)
+absl::Status Replacer::Replace(const Machine& machine, const std::string& package,
+                               const std::string& version,
+                               const std::function<absl::Status()>& install) const {
+  if (package != kAgentPackage || !IsHost(machine)) {
+    KEELSON_TRY(install());
+    const client::Member* const member = package == kServerPackage ? MemberOf(machine) : nullptr;
+    if (member == nullptr) return absl::OkStatus();
     return AwaitStable(machine, "kvd", [&] { return CheckMember(client_, *member); });
-  if (package != kAgentPackage || !IsHost(machine)) return absl::OkStatus();
-  return AwaitStable(machine, "kvagent", [&] { return CheckAgent(machine.label(), version); });
+  }
+
+  const std::string& host = machine.label();
+  KEELSON_TRY_VALUE(former_process, machine.Call({"main_pid", "kvagent"}));
+  // A failed read must not keep a machine from getting its former package back.
+  const auto former_lease = LeaseOfHost(client_, host).value_or(std::nullopt);
+  HoldLease(machine);
+  KEELSON_TRY(install());
+  return AwaitStable(machine, "kvagent", [&] {
+    KEELSON_TRY_VALUE(process, machine.Call({"main_pid", "kvagent"}));
+    KEELSON_TRY_VALUE(lease, LeaseOfHost(client_, host));
+    // The held lease says nothing about a new agent.
+    if (process != former_process && lease == former_lease)
+      return absl::FailedPreconditionError("the agent of " + host + " does not report");
+    return CheckAgent(host, version);
+  });
+}
+
+// The locks of exclusive containers have another lease, which is not held. Such a container ends
+// without its agent, and moves only once its host is lost, so that must not take long.
+void Replacer::HoldLease(const Machine& machine) const {
+  constexpr absl::Duration kInstallTime = absl::Minutes(5);
+  const auto is_exclusive = [](const auto* task) {
+    return task->second.allocation && task->second.allocation->spec->exclusive;
+  };
+  const absl::Duration limit = std::ranges::any_of(before_.TasksOn(machine.label()), is_exclusive)
+                                   ? absl::Minutes(1)
+                                   : kInstallTime + context_.timeout;
+  std::vector<std::string> endpoints;
+  for (const client::Member& member : members_)
+    endpoints.insert(endpoints.end(), member.client_urls.begin(), member.client_urls.end());
+
+  const absl::Status held =
+      machine.Run({"hold_lease", model::LiveKey(machine.label()), absl::StrJoin(endpoints, ","),
+                   absl::StrCat(absl::ToInt64Seconds(limit))});
+  if (held.ok()) return;
+  context_.progress(absl::StrCat("Warning: ", held.message(),
+                                 "; the host counts as lost if its agent restarts slowly"));
+}
+
+void Replacer::Finish(const Machine& machine, const std::string& package) const {
+  // After an error, the hold ends at its limit.
+  if (package == kAgentPackage) machine.Run({"release_lease"}).IgnoreError();
 }
 
 absl::Status Replacer::AwaitStable(const Machine& machine, const std::string& unit,

@@ -19,9 +19,13 @@ class Replacer {
 
   // Refuses to restart a running member while another one is not healthy.
   absl::Status CheckMayRestart(const Machine& machine, const std::string& package) const;
-  // Starts the installed program. Waits for it, and for the applications that were ready at Open.
-  absl::Status AwaitHealthy(const Machine& machine, const std::string& package,
-                            const std::string& version) const;
+  // Calls `install`, and starts the installed program. Waits for it, and for the applications that
+  // were ready at Open. A host keeps its lease without an agent, for a limited time or until
+  // Finish.
+  absl::Status Replace(const Machine& machine, const std::string& package,
+                       const std::string& version,
+                       const std::function<absl::Status()>& install) const;
+  void Finish(const Machine& machine, const std::string& package) const;
 
  private:
   Replacer(const Context& context, const client::Client& client)
@@ -31,6 +35,7 @@ class Replacer {
   absl::Status Identify(Machine& machine) const;
   void WarnOfOthers() const;
   void PutBrokenFirst();
+  void HoldLease(const Machine& machine) const;
   absl::Status AwaitStable(const Machine& machine, const std::string& unit,
                            const std::function<absl::Status()>& check) const;
   absl::Status CheckAgent(const std::string& host, const std::string& version) const;

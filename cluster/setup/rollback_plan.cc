@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "cluster/setup/packages.h"
 
@@ -80,7 +81,8 @@ bool MachinePackages::HasNewer(const std::string& name, const std::string& versi
 }
 
 absl::StatusOr<RollbackPlan> PlanRollback(const std::map<std::string, MachinePackages>& machines,
-                                          uint32_t format) {
+                                          uint32_t format,
+                                          const std::optional<std::string>& version) {
   std::vector<SavedPackage> targets;
   for (const auto& [machine, packages] : machines)
     targets.insert(targets.end(), packages.saved.begin(), packages.saved.end());
@@ -93,6 +95,15 @@ absl::StatusOr<RollbackPlan> PlanRollback(const std::map<std::string, MachinePac
   std::ranges::sort(targets, IsSavedLater);
   const auto same_version = [](const auto& a, const auto& b) { return a.version == b.version; };
   targets.erase(std::unique(targets.begin(), targets.end(), same_version), targets.end());
+  if (version) {
+    const auto named = std::ranges::find(targets, *version, &SavedPackage::version);
+    if (named != targets.end()) return PlanReturnTo(*named, machines, format);
+    const auto version_of = [](std::string* out, const SavedPackage& one) { *out += one.version; };
+    return absl::FailedPreconditionError(absl::StrCat("--to ", *version,
+                                                      ": the machines have saved only ",
+                                                      absl::StrJoin(targets, ", ", version_of)));
+  }
+
   // If an upgrade has stopped halfway and a later one has followed, no agent has had its version.
   absl::Status first_refusal;
   for (const SavedPackage& target : targets) {

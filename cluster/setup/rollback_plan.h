@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -47,7 +48,9 @@ struct RollbackPlan {
 
 // Returns the newest saved version that all machines can get. A rollback keeps the saved files of
 // that version, so a repeated one goes no further back. `format` is the store's present one.
+// A `version` replaces this choice.
 absl::StatusOr<RollbackPlan> PlanRollback(const std::map<std::string, MachinePackages>& machines,
-                                          uint32_t format);
+                                          uint32_t format,
+                                          const std::optional<std::string>& version = std::nullopt);
 
 }  // namespace keelson::setup

@@ -57,7 +57,7 @@ const SavedPackage* PreparedRollback::Find(const Machine& machine, const std::st
 }
 
 absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::optional<uint32_t> format,
-                                                 bool dry_run) {
+                                                 const UpgradeRequest& request) {
   std::map<std::string, MachinePackages> machines;
   uint32_t last_format = 0;
   for (const Machine& machine : fleet) {
@@ -65,10 +65,11 @@ absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::option
     for (const SavedPackage& one : packages.saved) last_format = std::max(last_format, one.format);
     machines[machine.label()] = std::move(packages);
   }
-  KEELSON_TRY_VALUE(plan, PlanRollback(machines, format.value_or(last_format)));
+  KEELSON_TRY_VALUE(plan,
+                    PlanRollback(machines, format.value_or(last_format), request.rollback_to));
   for (const RollbackPlan::Copy& copy : plan.copies)
     machines[copy.to].saved.push_back(copy.package);
-  if (dry_run) return PreparedRollback{plan.version, machines};
+  if (request.dry_run) return PreparedRollback{plan.version, machines};
 
   for (const RollbackPlan::Copy& copy : plan.copies) {
     KEELSON_TRY(CopyPackage(*std::ranges::find(fleet, copy.from, &Machine::label),

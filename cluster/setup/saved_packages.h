@@ -7,6 +7,7 @@
 
 #include "cluster/setup/fleet.h"
 #include "cluster/setup/rollback_plan.h"
+#include "cluster/setup/upgrade.h"
 
 namespace keelson::setup {
 
@@ -26,6 +27,6 @@ struct PreparedRollback {
 // Chooses the version, and makes it the newest saved one on every machine, so that a repeated run
 // chooses it too. `format` is the store's present one, if that is known.
 absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::optional<uint32_t> format,
-                                                 bool dry_run);
+                                                 const UpgradeRequest& request);
 
 }  // namespace keelson::setup

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "client/keelson/upgrade.h"
@@ -48,7 +49,7 @@ class Upgrader {
 
   absl::StatusOr<Rollback> Back() {
     KEELSON_TRY_VALUE(format, FormatOfStore(client_));
-    KEELSON_TRY_VALUE(prepared, PrepareRollback(replacer_.fleet(), format, request_.dry_run));
+    KEELSON_TRY_VALUE(prepared, PrepareRollback(replacer_.fleet(), format, request_));
     for (const auto& [machine, package] : OrderOfRollback()) {
       const SavedPackage* const saved = prepared.Find(*machine, package);
       if (saved == nullptr) continue;
@@ -84,8 +85,10 @@ class Upgrader {
     // An earlier kvctl has written an earlier version of the unit's drop-in.
     if (package == kServerPackage && machine.facts.enrolment)
       KEELSON_TRY(machine.Run({"hold_member"}));
-    absl::Status status = request_.packages.Install(machine, {package}, context_.progress);
-    if (status.ok()) status = replacer_.AwaitHealthy(machine, package, version);
+    const absl::Cleanup finish = [&] { replacer_.Finish(machine, package); };
+    absl::Status status = replacer_.Replace(machine, package, version, [&] {
+      return request_.packages.Install(machine, {package}, context_.progress);
+    });
     if (status.ok()) return status;
 
     const auto restored = RestoreAfterFailure(machine, package, format);
@@ -109,9 +112,8 @@ class Upgrader {
     if (saved == packages.saved.end() || saved->format < FormatOfStore(client_).value_or(format))
       return absl::FailedPreconditionError(
           "it has no former version that reads the store's format");
+    // The saved file stays. Otherwise a rollback would take back the upgrade before this one.
     KEELSON_TRY(InstallSaved(machine, *saved));
-    // Otherwise this failed attempt would hide the upgrade before it from a rollback.
-    KEELSON_TRY(machine.Run({"forget_saved", saved->file()}));
     return saved->version;
   }
 
@@ -123,14 +125,16 @@ class Upgrader {
     KEELSON_TRY_VALUE(present, FormatOfStore(client_));
     if (present > format)
       return absl::FailedPreconditionError("the upgrade was finalized meanwhile");
+    const absl::Cleanup finish = [&] { replacer_.Finish(machine, saved.name); };
     return InstallSaved(machine, saved);
   }
 
   absl::Status InstallSaved(const Machine& machine, const SavedPackage& saved) const {
     context_.progress(
         absl::StrCat(machine.label(), ": returning to ", saved.name, " ", saved.version));
-    KEELSON_TRY(machine.Run({"install_saved", saved.name, saved.version, saved.file()}));
-    return replacer_.AwaitHealthy(machine, saved.name, saved.version);
+    return replacer_.Replace(machine, saved.name, saved.version, [&] {
+      return machine.Run({"install_saved", saved.name, saved.version, saved.file()});
+    });
   }
 
   const Context& context_;

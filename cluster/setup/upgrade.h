@@ -2,6 +2,7 @@
 // A rollback takes the opposite order.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct UpgradeRequest {
   std::vector<Destination> destinations = {};  // If empty, the machines that kvctl has set up.
   Packages packages = {};
   bool dry_run = false;
+  std::optional<std::string> rollback_to = {};  // By default, the version before the last upgrade.
 };
 
 struct UpgradeStep {

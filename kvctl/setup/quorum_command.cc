@@ -21,7 +21,8 @@ ExitCode RunRestoreQuorum(Invocation& invocation) {
     declined = can_ask ? !Agreed(invocation, "Continue?") : !invocation.flags().Bool("yes");
     return !declined;
   };
-  const auto nodes = setup::RestoreQuorum(context, invocation.client(), {*destinations, confirm});
+  const auto nodes = setup::RestoreQuorum(
+      context, invocation.client(), {*destinations, confirm, invocation.flags().List("fenced")});
   if (declined) {
     invocation.err() << "kvctl: no data was changed; --yes continues without a question\n";
     return kFailed;
@@ -37,6 +38,8 @@ ExitCode RunRestoreQuorum(Invocation& invocation) {
 
 Command RestoreQuorumCommand() {
   std::vector<FlagSpec> flags = SshFlags();
+  flags.push_back({"fenced", FlagSpec::Kind::kList, "NAME,...",
+                   "Confirm that the machines of these members are off, and stay off"});
   flags.push_back({.name = "yes",
                    .help = "Continue without a question",
                    .fallback = "false",
@@ -51,9 +54,11 @@ the remaining members over SSH, says what may be lost, and asks. The store then 
 member with the newest data, which keeps a copy of that data. Containers keep running.
 The command refuses while the store has a quorum. After an interruption, run it again.
 If no member responds, name all machines that are left.
+A lost majority that still runs is a second store, so switch it off, and name it with --fenced.
 )",
       .examples =
-          "  kvctl cluster restore-quorum\n  kvctl cluster restore-quorum --yes root@10.0.0.1\n",
+          "  kvctl cluster restore-quorum --fenced b,c\n"
+          "  kvctl cluster restore-quorum --fenced b,c --yes root@10.0.0.1\n",
       .flags = flags,
       .max_arguments = -1,
       .default_output = OutputFormat::kTable,

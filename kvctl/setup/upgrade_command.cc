@@ -42,6 +42,8 @@ ExitCode RunUpgrade(Invocation& invocation) {
   const ParsedFlags& flags = invocation.flags();
   if (flags.Bool("finalize") && flags.Bool("rollback"))
     return invocation.Misused("pass either --finalize or --rollback");
+  if (flags.Given("to") && !flags.Bool("rollback"))
+    return invocation.Misused("--to needs --rollback");
   if (flags.Bool("finalize")) {
     if (flags.arguments().empty() && !flags.Given("packages") && !flags.Given("ssh-option") &&
         !flags.Given("wait-timeout")) {
@@ -54,6 +56,7 @@ ExitCode RunUpgrade(Invocation& invocation) {
   const auto destinations = ReadDestinations(flags);
   if (!destinations.ok()) return invocation.Misused(std::string(destinations.status().message()));
   setup::UpgradeRequest request{.destinations = *destinations, .dry_run = flags.Bool("dry-run")};
+  if (flags.Given("to")) request.rollback_to = flags.String("to");
   if (flags.Bool("rollback")) return RunUpgradeRollback(invocation, request);
 
   const auto packages = setup::Packages::Find(flags.String("packages"));
@@ -91,7 +94,9 @@ be undone. It needs no SSH, and refuses unless all members are upgraded and heal
       .flags = PackageFlags({{"finalize", FlagSpec::Kind::kBool, "",
                               "Switch to the new formats, and give up the way back", "false"},
                              {"rollback", FlagSpec::Kind::kBool, "",
-                              "Return to the version before the last upgrade", "false"}}),
+                              "Return to the version before the last upgrade", "false"},
+                             {"to", FlagSpec::Kind::kString, "VERSION",
+                              "With --rollback, return to this saved version instead"}}),
       .max_arguments = -1,
       .default_output = OutputFormat::kTable,
       .run = RunUpgrade};

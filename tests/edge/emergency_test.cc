@@ -38,6 +38,19 @@ TEST(QuorumPlanTest, TheLogsOfTwoStoresAreNotCompared) {
               HasSubstr("different stores"));
 }
 
+TEST(QuorumPlanTest, AnUnreachableMajorityMustBeConfirmedAsFenced) {
+  const QuorumPlan plan = PlanQuorum({OneOfFive("a", 1, 1)}).value();
+  const std::vector<std::string> majority = {"c", "d", "e"};
+  EXPECT_THAT(CheckFenced(plan, majority, {"c"}).ToString(), HasSubstr("--fenced c,d,e"));
+  EXPECT_EQ(CheckFenced(plan, majority, majority), absl::OkStatus());
+  EXPECT_EQ(CheckFenced(plan, {"d", "e"}, {}), absl::OkStatus());
+}
+
+TEST(QuorumPlanTest, ASurvivorCannotBeConfirmedAsFenced) {
+  const QuorumPlan plan = PlanQuorum({OneOfFive("a", 1, 1)}).value();
+  EXPECT_THAT(CheckFenced(plan, {}, {"a"}).ToString(), HasSubstr("a is not a lost member"));
+}
+
 // The machine runs 3.0. Each of `saved` is PART_VERSION_FORMAT.
 MachinePackages Upgraded(const std::vector<std::string>& saved,
                          const std::string& kind = "x86_64.deb") {
@@ -58,6 +71,14 @@ TEST(RollbackPlanTest, ARepeatedRollbackGoesNoFurtherBack) {
       Upgraded({"server_1.0_6", "agent_1.0_6", "server_2.0_6", "agent_2.0_6"});
   for (auto& [name, version] : machine.installed) version = "2.0";
   EXPECT_EQ(PlanRollback({{"a", machine}}, 6).value().version, "2.0");
+}
+
+TEST(RollbackPlanTest, TheUpgradeBeforeAFailedOneIsTakenBackOnlyOnRequest) {
+  const MachinePackages restored = Upgraded({"server_2.0_6", "agent_2.0_6", "server_3.0_6"});
+  EXPECT_EQ(PlanRollback({{"a", restored}}, 6).value().version, "3.0");
+  EXPECT_EQ(PlanRollback({{"a", restored}}, 6, "2.0").value().version, "2.0");
+  EXPECT_THAT(PlanRollback({{"a", restored}}, 6, "1.0").status().ToString(),
+              HasSubstr("saved only 3.0, 2.0"));
 }
 
 TEST(RollbackPlanTest, AVersionThatNoAgentHasHadIsSkipped) {

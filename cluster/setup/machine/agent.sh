@@ -29,3 +29,25 @@ leave() {
   fi
   rm -rf $identity $etc/kvagent.conf $etc/host.token $etc/cluster.id
 }
+
+# renew_lease KEY: follows the key to each new lease, because a new agent may crash again.
+renew_lease() {
+  local lease
+  while true; do
+    lease=$(kvctl get "$1" -o json | sed -n 's/.*"lease_hex":"\([0-9a-f]*\)".*/\1/p')
+    [ -z "$lease" ] || kvctl lease keep-alive "$lease" >/dev/null
+    sleep 1
+  done
+}
+
+# hold_lease KEY ENDPOINTS SECONDS: keeps the host live while its agent is replaced. The machine itself
+# renews the lease, so a machine that fails or is cut off meanwhile is lost as soon as ever.
+hold_lease() {
+  has kvctl && [ -f $identity/cert.pem ] || fail "the machine lacks kvctl or $identity"
+  put /run/keelson-lease.sh 644 root "$(declare -f renew_lease); renew_lease \"\$1\""
+  release_lease
+  systemd-run --quiet --collect --unit keelson-lease --property "RuntimeMaxSec=$3" \
+    --setenv "KVCTL_ENDPOINTS=$2" --setenv KVCTL_IDENTITY=$identity bash /run/keelson-lease.sh "$1"
+}
+
+release_lease() { stop keelson-lease; }

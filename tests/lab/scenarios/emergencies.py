@@ -3,6 +3,7 @@
 import re
 import secrets
 import shlex
+import shutil
 import time
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from manual import Page
 from lab.check import scenario
 from lab.cloud import Cloud, cloud
 from lab.commands import REPOSITORY, Done, require, say, wait_until
+from lab.released import PREVIOUS, released_packages, released_programs
 from lab.rented import Provider, RentedMachine, provider
 from lab.scenarios.setup import INTERRUPTING_SSH, logins
 from lab.scenarios.setup_by_hand import repack
@@ -18,6 +20,7 @@ from lab.systems import TRIXIE
 
 SECRET = "/etc/keelson/cluster.secret"
 RESTORE_QUORUM = ["cluster", "restore-quorum"]
+FENCED = ["--fenced", "h3,h4,h5"]
 
 
 def require_members(site: Provider, *machines: RentedMachine) -> None:
@@ -117,12 +120,13 @@ class Drill:
         lost = sorted(self.members, key=lambda one: one.name != volumes["shop_orders"])[:2]
         for machine in lost:
             machine.power_off()
-        self.shell(f"echo y | script -qec '{self.page.line('kvctl cluster restore-quorum')}' /dev/null")
+        line = self.page.line("kvctl cluster restore-quorum").replace("b,c", ",".join(one.name for one in lost))
+        self.shell(f"echo y | script -qec '{line}' /dev/null")
         self.replace(lost, volumes)
         self.shell("kvctl identity list")
         bring_back(lost)
         wait_until("the former host of the database knows of its removal",
-                   lambda: "starts no container" in lost[0].run("journalctl", "--unit", "kvagent").stdout, 90, 2)
+                   lambda: "runs no container" in lost[0].run("journalctl", "--unit", "kvagent").stdout, 90, 2)
         require(not lost[0].docker("ps", "--quiet", "--filter", "label=com.docker.compose.service=db").strip(),
                 "a second database runs")
         for machine in lost:
@@ -215,7 +219,7 @@ def restore_despite_interruptions(site: Provider) -> int:
     # After the last step, a further run would rightly refuse.
     site.user.write("/usr/local/sbin/ssh", INTERRUPTING_SSH.replace("*survey*", "*@(survey|end_restore)*"), 0o755)
     kills = 0
-    while (done := site.kvctl(*RESTORE_QUORUM, "--yes", check=False)).returncode != 0:
+    while (done := site.kvctl(*RESTORE_QUORUM, *FENCED, "--yes", check=False)).returncode != 0:
         require(done.returncode in (-9, 137), f"after {kills} interruptions, the command fails:\n{done.stderr}")
         kills += 1
     site.user.run("rm", "/usr/local/sbin/ssh")
@@ -236,7 +240,8 @@ def quorum(programs: Path) -> str:
         lost[2].power_off()
         site.require_refusal([*RESTORE_QUORUM, "--yes"], "the majority is not lost")
         lost[0].power_off()
-        site.require_refusal(RESTORE_QUORUM, "will continue on h2", "may be lost", "no data was changed")
+        site.require_refusal([*RESTORE_QUORUM, "--yes"], "second store", " ".join(FENCED))
+        site.require_refusal([*RESTORE_QUORUM, *FENCED], "will continue on h2", "may be lost", "no data was changed")
         kills = restore_despite_interruptions(site)
         require("hello" in site.kvctl("get", "greeting").stdout, "the newest write is lost")
         newest.sh("kvd inspect /var/lib/keelson/data.before-*")
@@ -245,3 +250,22 @@ def quorum(programs: Path) -> str:
         site.kvctl("node", "add", *(machine.login for machine in lost))
         require_members(site, *site.machines)
         return f"{kills} interruptions"
+
+
+@scenario("init-quorum-released", f"restore-quorum works on {PREVIOUS}, even with an expired certificate")
+def quorum_of_released(programs: Path) -> str:
+    with provider(programs, 3) as site:
+        *lost, survivor = site.machines
+        site.user.install(released_programs(PREVIOUS) / "kvctl")
+        site.kvctl("init", "--packages", shutil.copytree(released_packages(), site.directory / PREVIOUS), *logins(site))
+        site.user.install(programs / "kvctl")
+        site.kvctl("put", "greeting", "hello")
+        lost[0].sh("echo 'certificate-ttl: 10s' >>/etc/keelson/kvd.yaml; systemctl restart kvd")
+        site.kvctl("identity", "renew", "--endpoints", f"https://{lost[0].address}:2379")
+        for machine in lost:
+            machine.power_off()
+        wait_until("the certificate expires", lambda: site.user.sh(
+            "openssl x509 -checkend 0 -in /root/.config/keelson/default/cert.pem", check=False).returncode == 1, 30, 1)
+        site.kvctl(*RESTORE_QUORUM, "--fenced", "h1,h2", "--yes", survivor.login)
+        require("hello" in site.kvctl("get", "greeting").stdout, "a write is lost")
+        return ""

@@ -20,6 +20,8 @@ def version_of(site: Provider) -> str:
         found.update(machine.run("dpkg-query", "--show", "--showformat=${Version} ", "keelson-*").stdout.split())
     require(len(found) == 1, f"the machines have the versions {found}")
     site.require_cluster(hosts="h1 h2 h3", members="h1 h2 h3")
+    require(all(one.run("systemctl", "is-active", "keelson-lease", check=False).returncode for one in site.machines),
+            "a machine still renews the lease in place of its agent")
     return found.pop()
 
 
@@ -28,13 +30,29 @@ def unchanging(site: Provider) -> tuple[object, ...]:
     return site.containers(), listening_ports(site), settings
 
 
-def roll_back_without_any_member(site: Provider) -> None:
+def roll_back_without_any_member(site: Provider, version: str) -> None:
     """The new kvd has passed the upgrade's checks, and fails later on all members."""
     for machine in site.machines:
         machine.sh("systemctl stop kvd; cp /bin/false /usr/bin/kvd; systemctl --no-block start kvd")
     site.require_refusal(["cluster", "restore-quorum", "--yes", *logins(site)], "--rollback")
     site.require_refusal(["upgrade", "--rollback"], "name all machines")
-    site.kvctl("upgrade", "--rollback", *logins(site))
+    site.kvctl("upgrade", "--rollback", "--to", version, *logins(site))
+
+
+def slow_down_agents(site: Provider) -> None:
+    """Each restart then outlasts the host's lease."""
+    for machine in site.machines:
+        machine.write("/etc/systemd/system/kvagent.service.d/slow.conf", "[Service]\nExecStartPre=sleep 12\n")
+        machine.run("systemctl", "daemon-reload")
+
+
+def fail_an_upgrade(site: Provider, broken: Path) -> None:
+    present = version_of(site)
+    site.require_refusal(["upgrade", "--packages", str(broken), "--wait-timeout", "20s"],
+                         "this build is broken", f"runs keelson-server {present} again")
+    require(version_of(site) == present, "the broken build has stayed")
+    site.kvctl("upgrade", "--rollback")
+    require(version_of(site) == present, "the rollback has taken back the upgrade before the failed one")
 
 
 def refuse_after_finalize(site: Provider) -> None:
@@ -61,12 +79,11 @@ def rollback(programs: Path) -> str:
         old = version_of(site)
         site.require_refusal(["upgrade", "--rollback"], "no upgrade to roll back")
         broken = repack(site, "9.0.0", break_server)
+        slow_down_agents(site)
         with shop.ledger.ordering():
             shop.ledger.wait_for_orders()
             before = unchanging(site)
-            site.require_refusal(["upgrade", "--packages", str(broken), "--wait-timeout", "20s"],
-                                 "this build is broken", f"runs keelson-server {old} again")
-            require(version_of(site) == old, "the broken build has stayed")
+            fail_an_upgrade(site, broken)
             for flags in ([], ["--rollback"], ["--rollback"], []):
                 say(f"kvctl upgrade {' '.join(flags)}")
                 site.kvctl("upgrade", *flags)
@@ -75,7 +92,8 @@ def rollback(programs: Path) -> str:
                 require(unchanging(site) == before, "a container, a port or a setting has changed")
                 # A machine that has joined after the upgrade has saved nothing either.
                 site.machines[2].run("rm", "-rf", "/var/lib/keelson-rollback")
-            roll_back_without_any_member(site)
+            fail_an_upgrade(site, broken)
+            roll_back_without_any_member(site, old)
             require(version_of(site) == old, "the rollback without a quorum is not complete")
             site.kvctl("upgrade")
             refuse_after_finalize(site)

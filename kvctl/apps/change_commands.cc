@@ -1,10 +1,8 @@
 // stop, start, restart, scale: change a deployed application without its compose file.
 #include <ostream>
-#include <set>
 
 #include "base/try.h"
 #include "cluster/control/apps/lifecycle.h"
-#include "cluster/control/cluster_reader.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/edit_warning.h"
 #include "kvctl/apps/project_flags.h"
@@ -28,21 +26,6 @@ ExitCode RunForServices(Invocation& invocation) {
   if (const auto target = FindTarget(session, invocation.arguments()); target.ok())
     WarnOfUndeliveredEdits(session, *target);
   return code;
-}
-
-absl::Status WarnOfUnconfirmedStops(const Session& session, const Target& target) {
-  KEELSON_TRY_VALUE(view, control::ReadAppView(session.context(), target.app).Get());
-  std::set<std::pair<std::string, std::string>> unconfirmed;
-  for (const auto* const entry : view.TasksOf(target.app)) {
-    const std::string& service = entry->second.slot()->service.name;
-    if (target.selection.services.contains(service) && !view.IsLive(entry->first.host))
-      unconfirmed.emplace(entry->first.host, service);
-  }
-  for (const auto& [host, service] : unconfirmed) {
-    session.invocation().err() << "Warning: " << host << " is lost, so containers of " << service
-                               << " may run there until its agent returns\n";
-  }
-  return absl::OkStatus();
 }
 
 absl::StatusOr<int> StopAndWait(Session& session) {

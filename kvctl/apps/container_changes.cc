@@ -84,8 +84,8 @@ absl::StatusOr<int> StartContainers(Session& session) {
 absl::StatusOr<int> StopContainers(Session& session) {
   const auto target = TargetOfArguments(session);
   if (!target.ok() || !target->deployed) return CodeOf(target.status());
-  return CodeOf(
-      Await(session, control::StopInOrder(session.context(), target->selection)).status());
+  const auto stopped = Await(session, control::StopInOrder(session.context(), target->selection));
+  return CodeOf(stopped.ok() ? WarnOfUnconfirmedStops(session, *target) : stopped.status());
 }
 
 absl::StatusOr<int> RestartContainers(Session& session) {

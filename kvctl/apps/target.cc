@@ -134,6 +134,21 @@ absl::StatusOr<control::ServiceNames> OrphansToRemove(const Session& session,
   return control::ServiceNames();
 }
 
+absl::Status WarnOfUnconfirmedStops(const Session& session, const Target& target) {
+  KEELSON_TRY_VALUE(view, control::ReadAppView(session.context(), target.app).Get());
+  std::set<std::pair<std::string, std::string>> unconfirmed;
+  for (const auto* const entry : view.TasksOf(target.app)) {
+    const std::string& service = entry->second.slot()->service.name;
+    if (target.selection.services.contains(service) && !view.IsLive(entry->first.host))
+      unconfirmed.emplace(entry->first.host, service);
+  }
+  for (const auto& [host, service] : unconfirmed) {
+    session.invocation().err() << "Warning: " << host << " is lost, so containers of " << service
+                               << " may run there until its agent returns\n";
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Interrupted() { return absl::CancelledError("interrupted"); }
 
 ExitCode Conclude(const Session& session, const absl::StatusOr<int>& code) {

@@ -49,6 +49,9 @@ bool RemovesOrphans(const Invocation& invocation, const compose::Project& projec
 absl::StatusOr<control::ServiceNames> OrphansToRemove(const Session& session,
                                                       const compose::Project& project);
 
+// Names the lost hosts on which containers of the selected services may still run.
+absl::Status WarnOfUnconfirmedStops(const Session& session, const Target& target);
+
 // Returns the status of a wait that Ctrl-C has ended.
 absl::Status Interrupted();
 

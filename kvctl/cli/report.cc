@@ -209,6 +209,23 @@ std::string RenewedNow(const Invocation& invocation) {
              : absl::StrCat("The certificate could not be renewed: ", renewed.status().message());
 }
 
+// A member that still had a leader when the request arrived lets it time out, without a reason.
+bool RespondingMembersLackLeader(const Invocation& invocation) {
+  std::vector<client::Future<client::MemberStatus>> calls;
+  calls.reserve(invocation.endpoints().size());
+  for (const std::string& endpoint : invocation.endpoints())
+    calls.push_back(
+        invocation.client().maintenance().StatusAsync(endpoint, {.timeout = kPatience}));
+  bool responds = false;
+  bool has_leader = false;
+  for (auto& call : calls) {
+    const auto status = std::move(call).Get();
+    responds |= status.ok();
+    has_leader |= status.ok() && status->leader != 0;
+  }
+  return responds && !has_leader;
+}
+
 // Why no TLS connection was made to `endpoint`, and what to do.
 std::string TlsAdvice(const Invocation& invocation, const std::string& endpoint,
                       const std::string& why) {
@@ -264,6 +281,9 @@ ExitCode Invocation::Report(const absl::Status& status) const {
   }
   const auto limit = ExplainLimit(status, client(), endpoints());
   if (limit) err() << *limit << "\n";
+  if (advice.empty() && absl::StrContains(text, "no answer from ") &&
+      RespondingMembersLackLeader(*this))
+    err() << "No member that responds has a leader, so the store seems to have no quorum.\n";
   if (advice.empty()) advice = Advice(status, flags());
   if (!advice.empty()) err() << EscapeMessage(advice) << "\n";
   const auto& variables = environment().variables;

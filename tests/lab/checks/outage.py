@@ -1,12 +1,18 @@
 """What a cluster reports when its store fails."""
 
 import json
+import re
 
 from lab.check import check
 from lab.cluster import Lab
 from lab.commands import require, wait_until
 from lab.machine import python_module
 from lab.project import Project, on
+
+STALE_LISTINGS = ("ls", "ps -p idle", "node ls", "volume ls", "ingress ls", "cert ls", "service ls")
+OTHER_LISTINGS = ("rollout status -p idle", "events --since 1h", "webhook ls", "share ls", "network ls",
+                  "why -p idle idle", "images -p idle", "compose ls", "compose -p idle ps", "volume ls --deleted",
+                  "backup-target ls", "identity list", "member list", "user list")
 
 
 @check("outage", "a lost quorum reaches a webhook, fails /health and stops the heartbeat")
@@ -85,6 +91,33 @@ def pinned_lost(lab: Lab, _: int) -> str:
     for command, words, code in (("exec", ["db", "true"], 4), ("rollout status", ["--wait"], 1), ("down", [], 0)):
         done = project.kvctl(command, *words, check=False)
         require(done.returncode == code and "h3 is lost" in done.stderr, f"{command}: {done.returncode} {done.stderr}")
+    return ""
+
+
+@check("stop-lost", "both forms of `stop` warn that a container of a lost host may still run", spoils=True)
+def stop_lost(lab: Lab, _: int) -> str:
+    project = Project(lab, "data", f"  db: {{<<: *base, volumes: [rows:/rows], {on('h3')}}}\nvolumes: {{rows: {{}}}}\n")
+    project.up()
+    lab["h3"].power_off()
+    wait_until("the host is lost", lambda: lab.ready_hosts() == ["h1", "h2"], 60, 1)
+    for words in (("compose", "-p", "data", "stop"), ("stop", "-p", "data")):
+        said = lab.kvctl(*words).stderr
+        require("h3 is lost, so containers of db may run there" in said, f"{words}: {said}")
+    return ""
+
+
+@check("listings-in-outage", "with two of three hosts off, each listing names the lost quorum", spoils=True)
+def listings_in_outage(lab: Lab, _: int) -> str:
+    Project(lab, "idle", f"  idle: {{<<: *base, {on('h1')}}}\n").up()
+    for name in ("h2", "h3"):
+        lab[name].power_off()
+    wrong = []
+    for command in STALE_LISTINGS + OTHER_LISTINGS:
+        done = lab.kvctl(*command.split(), check=False)
+        is_named = re.search("no majority|no quorum|a quorum needs|no leader", done.stderr)
+        if not is_named or (command in STALE_LISTINGS and done.returncode == 4):
+            wrong.append(f"{command} exits with {done.returncode}: {done.stderr}")
+    require(not wrong, "\n".join(wrong))
     return ""
 
 

@@ -224,7 +224,8 @@ def interruptions_are_no_success(lab: Lab, _: int) -> str:
     shop = Project(lab, "slow", DATABASE.replace(
         "restart: always", "init: false\n    stop_grace_period: 30s\n    healthcheck: {test: 'false', interval: 1h}"))
     for words in (["up"], ["down", "--volumes"]):
-        done = lab.user.run("timeout", "--preserve-status", "8", "kvctl", *words, "--file",
+        # Without --foreground, timeout sends a second signal to the group, which ends kvctl at once.
+        done = lab.user.run("timeout", "--foreground", "--preserve-status", "8", "kvctl", *words, "--file",
                             shop.directory / "compose.yaml", check=False)
         require(done.returncode == 5 and "continues in the background" in done.stderr and not done.stdout,
                 f"`{words[0]}` exits with {done.returncode}: {done.stdout}{done.stderr}")

@@ -95,6 +95,8 @@ def wait_for_log(node: KubernetesNode, pod: str, *texts: str) -> None:
 
 def install(node: KubernetesNode) -> None:
     shell(node, "helm lint --strict deploy/helm/keelson")
+    for name in ("replicas", "storage.size"):  # An empty value in a file removes the default.
+        shell(node, f"helm template deploy/helm/keelson --set {name}=null 2>&1 | grep 'missing property'")
     follow_manual(node, "helm install")
     for file in ("ca.crt", "tls.crt", "tls.key"):
         template = '{{index .data "' + file + '" | base64decode}}'

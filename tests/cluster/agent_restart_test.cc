@@ -104,6 +104,20 @@ TEST_F(AgentRestartTest, AReadyContainerStaysReady) {
   EXPECT_TRUE(next_states_["a"].ready());
 }
 
+TEST_F(AgentRestartTest, AContainerThatHasPassedAStartCheckStaysReadyUnlessTheNextOneFails) {
+  const model::Allocation web =
+      Web("a", R"({"image":"nginx","healthcheck":{"test":["CMD","true"],)"
+               R"("start_interval":1000000000,"start_period":60000000000}})");
+  Want({web});
+  engine_.EndProgramsWith(1, "");
+  next_->MarkReady({Id("a")});
+  ResyncNext();
+  next_->SetDesired(ById({web}), Source::kStore);
+  EXPECT_TRUE(next_states_["a"].ready());
+  Run();
+  EXPECT_FALSE(next_states_["a"].ready());
+}
+
 TEST_F(AgentRestartTest, AContainerThatRanWhenTheMachineWentDownRunsAgain) {
   Want({web_});
   engine_.Exit(kWeb, 255);

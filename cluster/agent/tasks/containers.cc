@@ -193,6 +193,8 @@ void Containers::Reconcile(const Id& id) {
   task->observed.interrupted |=
       !task->observed.final_exit_code && ExitedWithoutNetwork(*task, tasks_);
   UpdateFinalExit(task->desired, task->observed);
+  // A container stays in service while a new agent repeats its check.
+  if (task->was_ready && NeedsProbe(*task)) task->observed.probe_passed = true;
   // Only the store can say that a container is no longer desired.
   if (task->desired || source_ == Source::kStore) tasks_.Report(id);
   if (task->progress != Task::Progress::kIdle || !engine_is_up()) return;
@@ -298,9 +300,9 @@ Background Containers::ProbeOnce(Id id, Task& task) {
     passed =
         refreshed.ok() && NeedsProbe(task) && task.observed.container->started_at == started_at;
   }
-  if (passed.value_or(false)) {
-    task.observed.probe_passed = true;
-  } else {
+  task.observed.probe_passed = passed.value_or(false);
+  if (std::exchange(task.was_ready, false)) tasks_.Report(id);
+  if (!task.observed.probe_passed) {
     KEELSON_AWAIT(parts_.loop.Sleep(ProbeInterval(task, parts_.loop.Now() - task.started_at)));
     task.observed.probe_timed_out = parts_.loop.Now() - task.started_at >= kProbeTimeout;
   }

@@ -83,7 +83,7 @@ bool NeedsProbe(const Task& task) {
   return task.desired && !task.desired->stopped && container &&
          container->run == engine::Container::Run::kRunning &&
          (container->health == engine::Container::Health::kNone || PendingStartInterval(task)) &&
-         !task.observed.probe_passed;
+         (!task.observed.probe_passed || task.was_ready);
 }
 
 absl::Duration ProbeInterval(const Task& task, absl::Duration uptime) {

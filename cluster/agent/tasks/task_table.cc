@@ -142,9 +142,9 @@ void TaskTable::Record(const Id& id, const Container& container) {
   const bool started = container.run == Container::Run::kRunning &&
                        (!before || before->started_at != container.started_at);
   if (started) {
-    // A container with a health check may have restarted while no agent ran.
-    observed.probe_passed =
-        std::exchange(task.was_ready, false) && container.health == Container::Health::kNone;
+    observed.probe_passed = task.was_ready && container.health == Container::Health::kNone;
+    // This container may have restarted while no agent ran, so a probe must confirm its readiness.
+    task.was_ready = task.was_ready && !before && container.health == Container::Health::kStarting;
     observed.probe_timed_out = false;
     observed.stable = false;
     observed.interrupted = false;

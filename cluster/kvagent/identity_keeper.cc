@@ -15,6 +15,23 @@
 namespace keelson::agent {
 namespace {
 
+// Files beside the certificate. They contain its expiry, so a new certificate voids them.
+constexpr char kOrphanedMark[] = "/orphaned";
+constexpr char kRevokedMark[] = "/revoked";
+
+std::string MarkOf(const client::Identity& identity) {
+  return std::to_string(absl::ToUnixSeconds(identity.expires));
+}
+
+bool HasIdentityMark(const std::string& file, const client::Identity& identity) {
+  return ReadTextFile(file).value_or("") == MarkOf(identity);
+}
+
+void SetIdentityMark(const std::string& file, const client::Identity& identity) {
+  const absl::Status saved = WriteFileAtomically(file, MarkOf(identity));
+  if (!saved.ok()) AgentLog(Log).Warn("can't record that the store refuses this host's key", saved);
+}
+
 // The status codes of two calls decide, and all released members send them. Neither call is enough
 // alone.
 //
@@ -36,40 +53,31 @@ IdentityState RenewAndCheck(const AgentFlags& flags, const client::Client& clien
   AgentLog(Log).Warn("can't renew this host's certificate", renewed.status());
   const auto identity = client::LoadIdentity(directory);
   if (!absl::IsUnauthenticated(renewed.status()) || !identity.ok()) return IdentityState::kUnknown;
-  if (refused) return IdentityState::kRevoked;
 
-  // An expired certificate permits no read, so a file records the second case for that time.
-  const std::string file = directory + "/orphaned";
-  const std::string expiry = std::to_string(absl::ToUnixSeconds(identity->expires));
   if (read.ok()) {
-    if (const absl::Status saved = WriteFileAtomically(file, expiry); !saved.ok())
-      AgentLog(Log).Warn("can't record that the store has lost this host's identity", saved);
-    return IdentityState::kAccepted;
+    SetIdentityMark(directory + kOrphanedMark, *identity);
+    return IdentityState::kUnknown;
   }
-  const bool revoked = identity->expires < absl::Now() && ReadTextFile(file).value_or("") != expiry;
-  return revoked ? IdentityState::kRevoked : IdentityState::kUnknown;
+  // An expired certificate permits no read, so the mark stands in for one.
+  const bool expired = identity->expires < absl::Now();
+  if (!refused && (!expired || HasIdentityMark(directory + kOrphanedMark, *identity)))
+    return IdentityState::kUnknown;
+  SetIdentityMark(directory + kRevokedMark, *identity);
+  return IdentityState::kRevoked;
 }
 
-// The engine would start a container that is only stopped at the next boot. Volumes stay.
-absl::Status StopAndRemoveAll(const engine::Docker& docker) {
+absl::Status StopAllContainers(const engine::Docker& docker) {
   KEELSON_TRY_VALUE(containers, docker.Run(engine::ListContainers(engine::kAllocationLabel)));
-  std::vector<std::future<absl::Status>> removals;
-  removals.reserve(containers.size());
+  std::vector<std::future<absl::Status>> stops;
+  stops.reserve(containers.size());
   for (const engine::ContainerSummary& container : containers) {
-    removals.push_back(std::async(std::launch::async, [&docker, &container] {
-      docker.Run(engine::StopContainer(container.id)).IgnoreError();
-      return docker.Run(engine::RemoveContainer(container.id, engine::IfRunning::kKill)).status();
+    stops.push_back(std::async(std::launch::async, [&docker, &container] {
+      return docker.Run(engine::StopContainer(container.id)).status();
     }));
   }
   absl::Status status;
-  for (auto& removal : removals) status.Update(removal.get());
+  for (auto& stop : stops) status.Update(stop.get());
   return status;
-}
-
-void RemoveContainersOfRevoked(const AgentFlags& flags) {
-  Warn("this host was revoked, so it runs no container until it joins again; its volumes stay");
-  const absl::Status removed = StopAndRemoveAll(engine::Docker(flags.engine));
-  if (!removed.ok()) AgentLog(Log).Warn("can't remove the containers of this host", removed);
 }
 
 }  // namespace
@@ -89,7 +97,7 @@ void KeepIdentity(const AgentFlags& flags, const client::Client& client, HostAge
     if (state == IdentityState::kRevoked) {
       was_revoked = true;
       agent.AbandonContainers();
-      RemoveContainersOfRevoked(flags);
+      StopContainersOfRevoked(flags);
     }
 
     // A refused host loses its lease.
@@ -100,11 +108,22 @@ void KeepIdentity(const AgentFlags& flags, const client::Client& client, HostAge
   }
 }
 
-void RemoveContainersIfRevoked(const AgentFlags& flags) {
+bool IsKnownAsRevoked(const AgentFlags& flags) {
+  const auto identity = client::LoadIdentity(IdentityDirectory(flags));
+  return identity.ok() && HasIdentityMark(IdentityDirectory(flags) + kRevokedMark, *identity);
+}
+
+void StopContainersOfRevoked(const AgentFlags& flags) {
+  Warn("this host was revoked, so it runs no container until it joins again with a new token");
+  const absl::Status stopped = StopAllContainers(engine::Docker(flags.engine));
+  if (!stopped.ok()) AgentLog(Log).Warn("can't stop the containers of this host", stopped);
+}
+
+void StopContainersIfRevoked(const AgentFlags& flags) {
   const auto client = client::Client::Create(
       {.endpoints = flags.endpoints, .tls = client::TlsOfIdentity(IdentityDirectory(flags))});
   if (client.ok() && RenewAndCheck(flags, **client) == IdentityState::kRevoked)
-    RemoveContainersOfRevoked(flags);
+    StopContainersOfRevoked(flags);
 }
 
 }  // namespace keelson::agent

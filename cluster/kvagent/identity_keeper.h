@@ -1,5 +1,6 @@
-// Renews the host's certificate, and removes the containers of a host that was revoked. The cluster
-// has replaced them, so a database would otherwise run twice.
+// Renews the host's certificate, and stops the containers of a host that was revoked. The cluster
+// has replaced them, so a database would otherwise run twice. Nothing is removed, because a store
+// that has lost the host's identity can look the same once the certificate is no longer valid.
 #pragma once
 
 #include <string>
@@ -15,7 +16,11 @@ std::string IdentityDirectory(const AgentFlags& flags);
 // Blocks. Returns only if the agent must restart to use the store again.
 void KeepIdentity(const AgentFlags& flags, const client::Client& client, HostAgent& agent);
 
-// For an agent that cannot start, because it has obtained no certificate. Blocks.
-void RemoveContainersIfRevoked(const AgentFlags& flags);
+// Whether an agent has found that the present certificate was revoked.
+bool IsKnownAsRevoked(const AgentFlags& flags);
+
+// These two block. The second asks the store, for an agent that has obtained no certificate.
+void StopContainersOfRevoked(const AgentFlags& flags);
+void StopContainersIfRevoked(const AgentFlags& flags);
 
 }  // namespace keelson::agent

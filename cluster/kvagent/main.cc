@@ -46,11 +46,11 @@ absl::StatusOr<client::Identity> ObtainIdentity(const AgentFlags& flags) {
   const auto known = client::LoadIdentity(directory);
   if (known.ok()) {
     // With a valid certificate the agent waits only briefly, because the store may be down.
-    const bool good = known->expires > absl::Now();
+    const bool good = known->expires > absl::Now() && !IsKnownAsRevoked(flags);
     // A token is for a host whose key was revoked, so the key is checked at once if there is one.
-    auto renewed =
-        client::RenewIdentity(directory, flags.endpoints,
-                              {.timeout = absl::Seconds(good ? 3 : 30), .early = !token.empty()});
+    auto renewed = client::RenewIdentity(
+        directory, flags.endpoints,
+        {.timeout = absl::Seconds(good ? 3 : 30), .early = !good || !token.empty()});
     if (renewed.ok()) return renewed;
     // An unreachable store does not invalidate the certificate.
     if (!absl::IsUnauthenticated(renewed.status())) {
@@ -109,11 +109,13 @@ int RunAgent(AgentFlags flags) {
   sigaddset(&ends, SIGTERM);
   // All threads inherit the mask, and this one waits for the signals.
   pthread_sigmask(SIG_BLOCK, &ends, nullptr);
+  // The engine starts some containers at each boot.
+  if (IsKnownAsRevoked(flags)) StopContainersOfRevoked(flags);
   // Names and ports work without the store.
   const bool known = client::LoadIdentity(IdentityDirectory(flags)).ok();
   if (known) StartNetwork(flags);
   const auto identity = ObtainIdentity(flags);
-  if (known && absl::IsUnauthenticated(identity.status())) RemoveContainersIfRevoked(flags);
+  if (known && absl::IsUnauthenticated(identity.status())) StopContainersIfRevoked(flags);
   if (!identity.ok()) return Fail(identity.status());
   flags.name = identity->name;
   if (identity->clock_ahead != absl::ZeroDuration()) {

@@ -22,13 +22,14 @@ volumes: {{rows: {{}}}}
     return project
 
 
-def require_removal_and_return(lab: Lab, project: Project) -> str:
-    seconds = wait_until("h3 has no container", lambda: not lab["h3"].containers(), 60, 0.5)
+def require_stop_and_return(lab: Lab, project: Project) -> str:
+    seconds = wait_until("h3 runs no container", lambda: not lab["h3"].docker("ps", "--quiet").strip(), 60, 0.5)
+    require(len(lab["h3"].containers()) == 2, "a container was removed")
     lab["h3"].kill("kvagent")
     lab.join(lab["h3"])
     wait_until("the database runs on its data again",
                lambda: project.kvctl("exec", "db", "ls", "/rows/mark", check=False).returncode == 0, 90, 1)
-    return f"removed after {seconds:.0f} s"
+    return f"stopped after {seconds:.0f} s"
 
 
 def shorten_certificate(host: Host, lifetime: str) -> None:
@@ -48,7 +49,7 @@ def start_agent_after_expiry(host: Host) -> None:
     wait_until("the agent ends", lambda: not host.runs("kvagent"), 60)
 
 
-@check("revoked-cut-off", "a host that is revoked while cut off removes its containers, and keeps its data")
+@check("revoked-cut-off", "a host that is revoked while cut off stops its containers, and keeps its data")
 def revoked_while_cut_off(lab: Lab, _: int) -> str:
     project = deploy(lab)
     lab["h3"].set_link("down")
@@ -56,26 +57,37 @@ def revoked_while_cut_off(lab: Lab, _: int) -> str:
     lab.kvctl("identity", "revoke", "h3")
     require(len(lab["h3"].docker("ps", "--quiet").split()) == 2, "the lost link alone has ended a container")
     lab["h3"].set_link("up")
-    return require_removal_and_return(lab, project)
+    return require_stop_and_return(lab, project)
 
 
-@check("revoked-reboot", "a removed host that boots again removes the containers that Docker has started")
+@check("revoked-reboot", "a removed host that boots again stops the containers that Docker has started")
 def revoked_while_off(lab: Lab, _: int) -> str:
     project = deploy(lab)
     lab["h3"].power_off()
-    wait_until("h3 is lost", lambda: lab.ready_hosts() == ["h1", "h2"], 60, 1)
+    wait_until("h3 is lost", lambda: " lost " in lab.kvctl("node", "ls", check=False).stdout, 60, 1)
     lab.kvctl("node", "rm", "h3")
     lab["h3"].power_on()
-    return require_removal_and_return(lab, project)
+    wait_until("h3 runs no container", lambda: not lab["h3"].docker("ps", "--quiet").strip(), 60, 0.5)
+
+    lab["h3"].power_off()
+    lab["h3"].boot()
+    lab["h3"].set_link("down")
+    lab["h3"].start_engine()
+    require(lab["h3"].docker("ps", "--quiet").strip(), "Docker has started no container")
+    lab["h3"].start_agent()
+    wait_until("h3 stops them without the store", lambda: not lab["h3"].docker("ps", "--quiet").strip(), 30, 0.5)
+    lab["h3"].set_link("up")
+    lab["h3"].start_member()
+    return require_stop_and_return(lab, project)
 
 
-@check("revoked-expired", "a revoked host removes its containers even if its certificate has expired")
+@check("revoked-expired", "a revoked host stops its containers even if its certificate has expired")
 def revoked_and_expired(lab: Lab, _: int) -> str:
     project = deploy(lab)
     shorten_certificate(lab["h3"], "10s")
     lab.kvctl("identity", "revoke", "h3")
     start_agent_after_expiry(lab["h3"])
-    require_removal_and_return(lab, project)
+    require_stop_and_return(lab, project)
     return ""
 
 

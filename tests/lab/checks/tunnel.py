@@ -180,6 +180,7 @@ def hosts_behind_nat(lab: Lab, count: int) -> str:
         require("behind NAT" in lab.kvctl("tunnel", "disable", check=False).stderr, "the tunnel was switched off")
         relayed = lose_relay(lab, four, five)
         subnet = five.address.rpartition(".")[0]
+        lab["h5"].kill("kvagent")  # It would stop the container that must be cut off.
         lab.kvctl("node", "rm", "h5", "--force")
         cut = wait_until("no host accepts h5", lambda: all(
             subnet not in host.sh("wg show keelson-wg allowed-ips", check=False).stdout for host in lab.hosts)

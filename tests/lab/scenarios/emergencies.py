@@ -127,8 +127,7 @@ class Drill:
         bring_back(lost)
         wait_until("the former host of the database knows of its removal",
                    lambda: "runs no container" in lost[0].run("journalctl", "--unit", "kvagent").stdout, 90, 2)
-        require(not lost[0].docker("ps", "--quiet", "--filter", "label=com.docker.compose.service=db").strip(),
-                "a second database runs")
+        wait_until("it runs no container", lambda: not lost[0].docker("ps", "--quiet").strip(), 60, 2)
         for machine in lost:
             machine.power_off()
 

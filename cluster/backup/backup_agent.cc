@@ -96,11 +96,14 @@ agent::Background BackupAgent::Reconcile() {
 }
 
 agent::Background BackupAgent::CheckPrograms() {
+  host_.SetFeature(model::kFileRestoreFeature, absl::OkStatus());
+  // The first check blocks, because a report without the feature means an old agent.
+  absl::Status found = FindPrograms();
   while (true) {
-    KEELSON_AWAIT_RESULT(found, parts_->workers.Run(FindPrograms));
-    host_.SetFeature(model::kFileRestoreFeature, absl::OkStatus());
-    host_.SetFeature(model::kBackupsFeature, found.status());
+    host_.SetFeature(model::kBackupsFeature, found);
     KEELSON_AWAIT(loop_.Sleep(found.ok() ? absl::Minutes(5) : absl::Seconds(10)));
+    KEELSON_AWAIT_RESULT(checked, parts_->workers.Run(FindPrograms));
+    found = checked.status();
   }
 }
 

@@ -19,10 +19,13 @@ MoveAgent::MoveAgent(const Parts& parts, const std::string& data_directory,
 }
 
 Background MoveAgent::ProbeRsync() {
+  // The first check blocks, because a report without the feature means an old agent.
+  absl::Status found = rsync::CheckInstalled();
   while (true) {
-    KEELSON_AWAIT_RESULT(found, parts_.workers.Run(&rsync::CheckInstalled));
-    parts_.host.SetFeature(model::kMovesFeature, found.status());
+    parts_.host.SetFeature(model::kMovesFeature, found);
     KEELSON_AWAIT(parts_.loop.Sleep(found.ok() ? absl::Minutes(5) : absl::Seconds(5)));
+    KEELSON_AWAIT_RESULT(checked, parts_.workers.Run(&rsync::CheckInstalled));
+    found = checked.status();
   }
 }
 

@@ -294,6 +294,25 @@ def agent_dies(lab: Lab, _: int) -> str:
     return "2 methods"
 
 
+@check("first-report", "a restarted agent never seems too old for backups and moves, even if rsync starts slowly")
+def first_report(lab: Lab, _: int) -> str:
+    host = lab["h2"]
+
+    def report() -> str:
+        return lab.kvctl("get", "--print-value-only", "/keelson/hosts/h2/info").stdout
+
+    host.kill("kvagent")
+    before = report()
+    host.write("/usr/local/sbin/rsync", '#!/bin/sh\nsleep 3\nexec /usr/bin/rsync "$@"\n', 0o755)
+    host.start_agent()
+    wait_until("the new agent reports", lambda: report() != before, 60)
+    first = report()
+    host.run("rm", "/usr/local/sbin/rsync")
+    require('"backups"' in first and '"moves"' in first, first)
+    lab.wait_until_ready()
+    return ""
+
+
 SHARED_PATH = """\
   db: {<<: *base, volumes: ["/srv/common:/path", "rows:/rows"], ON_H3}
   twin: {<<: *base, volumes: ["/srv/common:/path"], ON_H3}

@@ -31,7 +31,8 @@ pivot_root . mnt; umount --lazy /mnt; echo ready; cat; exit"""
 class System:
     def __init__(self, scratch: Path, first_process: str) -> None:
         self.scratch = scratch
-        self._enter = ["nsenter", "--target", first_process, "--mount", "--pid"]
+        # A test that runs in the background of a script inherits an ignored Ctrl-C.
+        self._enter = ["env", "--default-signal=INT", "nsenter", "--target", first_process, "--mount", "--pid"]
 
     def command(self, user: str, line: str) -> list[str]:
         return [*self._enter, "runuser", "--login", user, "--command", f"set -e; cd ~user/keelson\n{line}"]

@@ -15,7 +15,8 @@ AVAILABLE = ("docker.io", "nftables", "iptables", "apparmor", "ca-certificates",
 AVAILABLE_IN = {
     # The packages of the releases up to d3e5289 need these libraries.
     "bookworm": ("libgrpc++1.51", "librocksdb7.8", "libcurl4", "libarchive13", "libyaml-0-2", "libmicrohttpd12",
-                 "libtsm4", "libjemalloc2", "liburing2"),
+                 "libtsm4", "libjemalloc2", "liburing2",
+                 "skopeo", "gpg", "netavark"),  # The old engine needs these three.
     "trixie": ("docker-cli", "firewalld", "sudo-rs", "dnf", "rpm")}
 SETUP = """
 rm -f /var/lib/dbus/machine-id

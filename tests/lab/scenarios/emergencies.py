@@ -2,7 +2,6 @@
 
 import re
 import secrets
-import shlex
 import shutil
 import time
 from pathlib import Path
@@ -69,7 +68,7 @@ class Drill:
                                   check=check, timeout=1200)
 
     def remote(self, machine: RentedMachine, script: str) -> None:
-        self.shell(shlex.join(["ssh", machine.login, script]))
+        self.site.user.run("ssh", machine.login, script, timeout=1200)
 
     def back_up(self) -> None:
         """Only the machines reach the target, and the user's restic does not work."""

@@ -38,6 +38,14 @@ TEST(ImageChoiceTest, ARefusedLoginIsAnErrorAlthoughTheOldImageIsThere) {
   EXPECT_THAT(choice.message, HasSubstr("--pull never"));
 }
 
+TEST(ImageChoiceTest, AnEmptyTagIsNotBlamedOnTheLogin) {
+  FoundImage refusal = Answer(FoundImage::Registry::kRefuses);
+  refusal.registry_error = "invalid reference format";
+  const ImageChoice choice = ChooseImage(WebImage(), {.registry = refusal}, kNow);
+  EXPECT_EQ(choice.action, Choice::kFail);
+  EXPECT_THAT(choice.message, HasSubstr("check that its variables are set"));
+}
+
 TEST(ImageChoiceTest, WhatRunsStaysWhileItsRegistryIsDown) {
   const ImageFacts facts{.in_release = KnownImage{"shop/web@sha256:old", kNow - kHour},
                          .registry = Answer(FoundImage::Registry::kSilent)};

@@ -61,6 +61,8 @@ ImageChoice ChooseWithoutRegistry(const ImageRequest& request,
   const std::string login =
       server == "docker.io" ? "`docker login`" : absl::StrCat("`docker login ", server, "`");
   const std::string& error = registry.registry_error;
+  if (absl::StrContains(error, "invalid reference format"))
+    return {.message = error + "; correct `image`, and check that its variables are set"};
   // Agents of earlier versions report a rate limit as a refusal.
   const bool limited = engine::IsRateLimit(error);
   if (!limited && registry.registry != Registry::kSilent) {

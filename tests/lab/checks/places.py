@@ -66,7 +66,7 @@ IMPOSSIBLE = """
     ports: [{target: 80, published: 9109, mode: host}]
     volumes: ["rows:/data"]
     deploy: {placement: {constraints: [node.hostname == h1]}}
-  memory: {<<: *base, deploy: {resources: {reservations: {memory: 100000G}}}}
+  memory: {<<: *base, deploy: {resources: {reservations: {memory: 10000G}}}}
   port:
     <<: *base
     ports: [{target: 80, published: 9109, mode: host}]

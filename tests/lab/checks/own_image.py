@@ -45,4 +45,4 @@ def the_store_in_containers(lab: Lab, _: int) -> str:
             "exec", "as-kubeadm", "kvctl", "put", "hello", "x", check=False) == "OK\n", 20)
     finally:
         host.docker("rm", "--force", "as-kubeadm")
-    return f"{said.split('(')[1].split(')')[0]} image"
+    return f"{host.path('/tmp/keelson-image.tar').stat().st_size // 10**6} MB image"

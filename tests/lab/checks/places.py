@@ -168,12 +168,16 @@ def sizes_are_learnt(lab: Lab) -> str:
     shop.up()
     wait_until("the sizes are known", lambda: all(
         one["state"].get("memory") for one in shop.containers()), 60)
+    # The first measurement may be taken while a container still fills its memory.
+    wait_until("the four large services have grown", lambda: sum(
+        one["state"]["memory"] >= 150 << 20 for one in shop.containers()) == 4, 120, 1)
+    measured = {one["service"]: (one["state"]["memory"] >> 20, one["state"].get("cpus")) for one in shop.containers()}
     shop.set(VERSION="2")
     shop.up()
     taken = {host.name: 0 for host in lab.hosts}
     for one in shop.containers():
         taken[one["host"]] += 200 if int(one["service"].removeprefix("service")) % 3 == 0 else 2
-    require(max(taken.values()) <= 512, f"of 1 GiB each the hosts have {taken} MB taken")
+    require(max(taken.values()) <= 512, f"of 1 GiB each the hosts have {taken} MB taken; measured: {measured}")
     return ", ".join(f"{name} {megabytes} MB" for name, megabytes in taken.items())
 
 

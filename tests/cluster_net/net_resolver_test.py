@@ -127,10 +127,12 @@ class ResolverTest(WithHosts):
         wait_until("the redirect is removed", lambda: "keelson-dns" not in sh("web1", "nft list tables"))
 
     def test_the_redirect_does_not_open_the_loopback_addresses_of_a_container(self) -> None:
-        self.start_container("web1")
-        self.await_redirect("web1")
+        for space in ("web1", "web2"):
+            self.start_container(space)
+            self.await_redirect(space)
         sh("h1", "echo 0 > /proc/sys/net/bridge/bridge-nf-call-iptables || true")
-        sh("web2", "echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet; ip address flush dev lo; "
+        # The client's own rules would drop the responses.
+        sh("web2", "nft flush chain ip keelson-dns prerouting; ip address flush dev lo; "
                    f"ip route add 127.0.0.0/8 via {WEB1}")
         rules = sh("web1", "nft list chain ip keelson-dns prerouting")
 

@@ -17,6 +17,7 @@ namespace {
 class LeaderDutiesTest : public ControlTest {
  protected:
   using State = model::JobRun::State;
+  using SharedRound = std::shared_ptr<std::optional<agent::Leadership>>;
 
   LeaderDutiesTest() {
     context_.now = [this] { return 1'800'000'000'000 + cluster_.world().now().nanos / 1'000'000; };
@@ -50,13 +51,12 @@ class LeaderDutiesTest : public ControlTest {
     scope->Spawn(events::RunPruner(context));
     scope->Spawn(events::RunAlerter(context, parts.host.observations()));
     scope->Spawn(events::RunWebhooks(context, post));
-    scope->Spawn(
-        RunDuty(context, absl::Seconds(1), std::bind_front(&LeaderDutiesTest::NoteRound, this)));
+    scope->Spawn(RunDuty(context, absl::Seconds(1), std::bind_front(NoteRound, shared_round_)));
     return scope;
   }
 
-  agent::Background NoteRound(const agent::Leadership& leader) {
-    last_round_.emplace(leader);
+  static agent::Background NoteRound(const SharedRound& round, const agent::Leadership& leader) {
+    round->emplace(leader);
     co_return;
   }
 
@@ -83,7 +83,9 @@ class LeaderDutiesTest : public ControlTest {
 
   absl::StatusOr<Done> receiver_ = Done();
   std::vector<std::string> posted_;
-  std::optional<agent::Leadership> last_round_;
+  // The agents still run rounds in the destructor of the base class.
+  SharedRound shared_round_ = std::make_shared<SharedRound::element_type>();
+  std::optional<agent::Leadership>& last_round_ = *shared_round_;
 };
 
 TEST_F(LeaderDutiesTest, EachDueTimeGetsOneRunAndOneEventWhileLeadersAreKilled) {

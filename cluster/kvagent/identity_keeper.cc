@@ -11,34 +11,21 @@
 #include "cluster/drivers/engine/container_api.h"
 #include "cluster/kvagent/log.h"
 #include "proto/keelson/cluster_keys.h"
+#include "proto/keelson/revocation.h"
 
 namespace keelson::agent {
 namespace {
 
-// Files beside the certificate. They contain its expiry, so a new certificate voids them.
-constexpr char kOrphanedMark[] = "/orphaned";
-constexpr char kRevokedMark[] = "/revoked";
+// The file contains the certificate's expiry, so a new certificate voids it.
+std::string RevocationMarkFile(const AgentFlags& flags) {
+  return IdentityDirectory(flags) + "/revoked";
+}
 
 std::string MarkOf(const client::Identity& identity) {
   return std::to_string(absl::ToUnixSeconds(identity.expires));
 }
 
-bool HasIdentityMark(const std::string& file, const client::Identity& identity) {
-  return ReadTextFile(file).value_or("") == MarkOf(identity);
-}
-
-void SetIdentityMark(const std::string& file, const client::Identity& identity) {
-  const absl::Status saved = WriteFileAtomically(file, MarkOf(identity));
-  if (!saved.ok()) AgentLog(Log).Warn("can't record that the store refuses this host's key", saved);
-}
-
-// The status codes of two calls decide, and all released members send them. Neither call is enough
-// alone.
-//
-//   a read, by the certificate   a renewal, by the key   cause
-//   Unauthenticated              OK                      the CA's former key is distrusted
-//   OK                           Unauthenticated         the store was restored or reset
-//   Unauthenticated              Unauthenticated         the host was revoked
+// A renewal succeeds after a refused read if the CA's former key is distrusted.
 enum class IdentityState { kAccepted, kRenewedAfterRefusal, kRevoked, kUnknown };
 
 IdentityState RenewAndCheck(const AgentFlags& flags, const client::Client& client) {
@@ -52,17 +39,13 @@ IdentityState RenewAndCheck(const AgentFlags& flags, const client::Client& clien
 
   AgentLog(Log).Warn("can't renew this host's certificate", renewed.status());
   const auto identity = client::LoadIdentity(directory);
-  if (!absl::IsUnauthenticated(renewed.status()) || !identity.ok()) return IdentityState::kUnknown;
-
-  if (read.ok()) {
-    SetIdentityMark(directory + kOrphanedMark, *identity);
+  // A member of d3e5289 names a revocation only in response to the read.
+  if (!identity.ok() || !(revocation::IsError(renewed.status(), identity->name) ||
+                          revocation::IsError(read.status(), identity->name))) {
     return IdentityState::kUnknown;
   }
-  // An expired certificate permits no read, so the mark stands in for one.
-  const bool expired = identity->expires < absl::Now();
-  if (!refused && (!expired || HasIdentityMark(directory + kOrphanedMark, *identity)))
-    return IdentityState::kUnknown;
-  SetIdentityMark(directory + kRevokedMark, *identity);
+  const absl::Status saved = WriteFileAtomically(RevocationMarkFile(flags), MarkOf(*identity));
+  if (!saved.ok()) AgentLog(Log).Warn("can't record that this host was revoked", saved);
   return IdentityState::kRevoked;
 }
 
@@ -110,7 +93,7 @@ void KeepIdentity(const AgentFlags& flags, const client::Client& client, HostAge
 
 bool IsKnownAsRevoked(const AgentFlags& flags) {
   const auto identity = client::LoadIdentity(IdentityDirectory(flags));
-  return identity.ok() && HasIdentityMark(IdentityDirectory(flags) + kRevokedMark, *identity);
+  return identity.ok() && ReadTextFile(RevocationMarkFile(flags)).value_or("") == MarkOf(*identity);
 }
 
 void StopContainersOfRevoked(const AgentFlags& flags) {

@@ -1,6 +1,6 @@
 // Renews the host's certificate, and stops the containers of a host that was revoked. The cluster
-// has replaced them, so a database would otherwise run twice. Nothing is removed, because a store
-// that has lost the host's identity can look the same once the certificate is no longer valid.
+// has replaced them, so a database would otherwise run twice. A host that a restored store does
+// not know keeps its containers.
 #pragma once
 
 #include <string>

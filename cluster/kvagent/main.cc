@@ -133,7 +133,7 @@ int RunAgent(AgentFlags flags) {
   if (const absl::Status status = agent->Start(); !status.ok()) return Fail(status);
   std::thread([&flags, &client, agent] {
     KeepIdentity(flags, **client, *agent);
-    Warn("the store accepts this host again; exiting, so that the next start connects anew");
+    Warn("the store accepts this host again; exiting, so that the next start reconnects");
     std::_Exit(EXIT_FAILURE);
   }).detach();
   int signal = 0;

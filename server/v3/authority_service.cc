@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "base/sha256.h"
+#include "proto/keelson/revocation.h"
 #include "server/api/methods.h"
 #include "server/apply/errors.h"
 #include "server/node/node.h"
@@ -127,9 +128,7 @@ absl::Status AuthorityService::Admit(const CallerCertificate* certificate, Right
   if (certificate == nullptr || right == Right::kOpen) return absl::OkStatus();
   if (!state_->loaded()) return errors::Corrupt();
   if (state_->IsRevoked(certificate->key)) {
-    return absl::UnauthenticatedError(
-        absl::StrCat("keelson: the certificate of ", certificate->name,
-                     " was revoked; run `kvctl login` with a new token"));
+    return revocation::Error(certificate->name, "run `kvctl login` with a new token");
   }
   if (!state_->keys().former.empty() && authority_.Distrusts(certificate->issuers)) {
     return absl::UnauthenticatedError(
@@ -293,7 +292,9 @@ void AuthorityService::Renew(const CallPtr& call, const v1::RenewRequest& reques
       const auto known = state_->Find(*node_.View(), name);
       if (!known.ok()) return Answer(*call, known.status());
       if (!*known || !HasKey((*known)->identity, key.digest)) {
-        return Answer(*call, NoLongerKnown(name));
+        const bool revoked = state_->IsRevoked(DigestOf(key.key.get()));
+        return Answer(*call, revoked ? revocation::Error(name, "join again with a new token")
+                                     : NoLongerKnown(name));
       }
       Issue(call, (*known)->identity, key);
     });

@@ -125,7 +125,10 @@ void AuthorityState::Revoke(const v1::JoinedIdentity& identity, int64_t until, i
   }
   v1::RevokedKey revoked;
   revoked.set_name(identity.name());
-  revoked.set_until(until);
+  // A machine that returns long after its certificate has expired must still learn of this.
+  constexpr int64_t kYearInSeconds = int64_t{365} * 24 * 3600;
+  const bool is_host = identity.role() == kHostRole || identity.role() == kManagerRole;
+  revoked.set_until(is_host ? until + kYearInSeconds : until);
   for (const std::string& key : own) PutStored(codec_, key, revoked, transaction);
   size_t forgotten = 0;
   for (const auto& [key, end] : revoked_until_) {

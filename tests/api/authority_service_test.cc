@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "client/keelson/internal/identity_files.h"
 #include "proto/etcd/v3lock.pb.h"
+#include "proto/keelson/revocation.h"
 #include "server/api/methods.h"
 #include "server/tls/certificate.h"
 #include "server/tls/pem.h"
@@ -198,8 +199,21 @@ TEST_F(AuthorityServiceTest, WhoIsRevokedIsRefusedByAllAndComesBackByATokenOnly)
   EXPECT_TRUE(Join(0, "h1", NewPrivateKey()).ok());
 }
 
-TEST_F(AuthorityServiceTest, EachRevocationClosesConnectionsAlsoWhileOlderOnesAreForgotten) {
+TEST_F(AuthorityServiceTest, ARenewalNamesAHostsRevocationMonthsLaterButNotForAnUnknownKey) {
   ASSERT_TRUE(Join(0, "h1", key_).ok());
+  ASSERT_TRUE(Join(0, "h2", NewPrivateKey()).ok());
+  ASSERT_EQ(Revoke("h1"), absl::OkStatus());
+  now_ += int64_t{300} * 24 * 3600;
+  ASSERT_EQ(Revoke("h2"), absl::OkStatus());
+  EXPECT_TRUE(revocation::IsError(Renew(0, "h1", key_).status(), "h1"));
+
+  const absl::Status unknown = Renew(0, "h1", NewPrivateKey()).status();
+  EXPECT_EQ(unknown.code(), absl::StatusCode::kUnauthenticated);
+  EXPECT_FALSE(revocation::IsError(unknown, "h1"));
+}
+
+TEST_F(AuthorityServiceTest, EachRevocationClosesConnectionsAlsoWhileOlderOnesAreForgotten) {
+  ASSERT_TRUE(Join(0, "h1", key_, "admin").ok());
   ASSERT_TRUE(Join(0, "h2", NewPrivateKey()).ok());
   ASSERT_EQ(Revoke("h1"), absl::OkStatus());
   cluster_.RunFor(std::chrono::milliseconds(1100));
@@ -321,8 +335,8 @@ TEST_F(AuthorityServiceTest, AUserLogsInTwiceWithOneTokenAndReplacesNobody) {
 }
 
 TEST_F(AuthorityServiceTest, AKeyIsRefusedUntilItsLongestCertificateHasEnded) {
-  const CallerCertificate host = Shown(*Join(2, "h1", key_));  // for 5000 seconds
-  ASSERT_EQ(Revoke("h1"), absl::OkStatus());                   // by a member that gives 1000
+  const CallerCertificate host = Shown(*Join(2, "h1", key_, "admin"));  // for 5000 seconds
+  ASSERT_EQ(Revoke("h1"), absl::OkStatus());  // by a member that gives 1000
   now_ += 4000;
   cluster_.RunFor(std::chrono::milliseconds(1100));  // the revocation has ended the tokens
   ASSERT_TRUE(Join(0, "h2", NewPrivateKey()).ok());

@@ -96,14 +96,11 @@ def unknown_to_a_reset_store(lab: Lab, _: int) -> str:
     deploy(lab)
     h3 = lab["h3"]
     before = h3.docker("ps", "--quiet")
-    shorten_certificate(h3, "60s")
+    shorten_certificate(h3, "10s")
     lab.on_all_hosts(lambda host: host.kill("kvd"))
     lab.on_all_hosts(lambda host: host.run("rm", "-r", MEMBER_DATA))
     lab.on_all_hosts(Host.start_member)
     lab.on_all_hosts(Host.wait_for_member)
-    h3.run("touch", "--date", "1 hour ago", f"{IDENTITY}/cert.pem")  # The renewal is due.
-    h3.start_agent()
-    wait_until("the renewal is refused", lambda: not h3.runs("kvagent"), 60)
     start_agent_after_expiry(h3)
     require(h3.docker("ps", "--quiet") == before, "the host has ended a container")
     return ""

@@ -11,7 +11,9 @@ cmd_containers() {
   [[ "$*" != *console* && "$*" != *--checks && "$*" != *"--checks -"* ]] || need_browser
   [[ "$*" != *kafka* && "$*" != *--checks ]] || need maven  # It fetches Kafka.
   [[ "$*" != *registry-readers* && "$*" != *--checks ]] || command -v go >/dev/null || need golang-go
-  build release --target kvd kvctl kvagent containers_test
+  local programs=(kvd kvctl kvagent)
+  [[ "$*" != *--checks* ]] || programs+=(containers_test)
+  build release --target "${programs[@]}"
   if [[ "$*" =~ [\ ,]init || "$*" = *--checks ]]; then  # These scenarios install the packages.
     need mmdebstrap
     cmd_package

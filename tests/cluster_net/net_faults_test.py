@@ -94,7 +94,8 @@ class FirewallTest(WithHosts):
         wait_until("the network is repaired", condition, seconds=10)
 
     def test_containers_are_reachable_again_after_iptables_is_flushed(self) -> None:
-        sh("h1", "iptables -F; iptables -X")
+        # This is one transaction, because -X fails if a repair has filled a chain since -F.
+        sh("h1", "iptables-restore --noflush", "*filter\n-F\n-X\nCOMMIT\n")
         self.assert_repaired(lambda: connects("db", CONTAINERS["web1"][1]))
         self.assertEqual(seen_from("web1", DB), CONTAINERS["web1"][1])
         self.assertEqual(seen_from("web1", CONTAINERS["web2"][1]), CONTAINERS["web1"][1])

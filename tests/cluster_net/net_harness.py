@@ -55,8 +55,11 @@ class Host:
         def answer():
             with self.call() as connection:
                 connection.settimeout(30)
-                connection.sendall(json.dumps(state).encode() + b"\n")
-                return connection.makefile().readline()
+                try:
+                    connection.sendall(json.dumps(state).encode() + b"\n")
+                    return connection.makefile().readline()
+                except ConnectionError:  # It has left before it read the state.
+                    return ""
         return json.loads(wait_until("the network process answers", answer))
 
     def remove(self):

@@ -37,7 +37,9 @@ class Follower:
         wait_until(lambda: text in "\n" + self.log.read_text(), text)
 
     def wait_until_stored(self, value):
-        wait_until(lambda: value.encode() in newest_changes(self.directory).read_bytes(), value)
+        """A full backup may have begun a newer file since the value was stored."""
+        wait_until(lambda: any(value.encode() in changes.read_bytes()
+                               for changes in self.directory.glob("*.changes")), value)
 
     def stop(self):
         self.process.terminate()

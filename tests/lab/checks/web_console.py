@@ -126,7 +126,8 @@ def releases(lab: Lab, _: int) -> str:
         scale_and_restart(page, app)
         page.click("Usage")
         page.sees("B\npeak", within=".memory", seconds=120)
-        require("peak 0 B" not in page.text(), "a service uses no memory")
+        # A container that ends during a measurement has no memory, and that may be the only sample so far.
+        page.wait("every service uses memory", lambda: "peak" in (text := page.text()) and "peak 0 B" not in text, 120)
         page.inspect("usage")
         for name, text in (("Applications", "journal"), ("Data", "journal_rows"), ("Edge", "web")):
             page.click(name)

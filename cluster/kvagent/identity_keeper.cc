@@ -3,6 +3,7 @@
 #include <future>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/time/clock.h"
 #include "base/atomic_file.h"
 #include "base/bounded_read.h"
@@ -39,11 +40,15 @@ IdentityState RenewAndCheck(const AgentFlags& flags, const client::Client& clien
 
   AgentLog(Log).Warn("can't renew this host's certificate", renewed.status());
   const auto identity = client::LoadIdentity(directory);
+  if (!identity.ok()) return IdentityState::kUnknown;
+  const auto names_revocation = [&identity](const absl::Status& status) {
+    return absl::IsUnauthenticated(status) &&
+           absl::StrContains(status.message(), RevocationText(identity->name));
+  };
   // A member of d3e5289 names a revocation only in response to the read.
-  if (!identity.ok() || !(revocation::IsError(renewed.status(), identity->name) ||
-                          revocation::IsError(read.status(), identity->name))) {
+  if (!names_revocation(renewed.status()) && !names_revocation(read.status()))
     return IdentityState::kUnknown;
-  }
+
   const absl::Status saved = WriteFileAtomically(RevocationMarkFile(flags), MarkOf(*identity));
   if (!saved.ok()) AgentLog(Log).Warn("can't record that this host was revoked", saved);
   return IdentityState::kRevoked;

@@ -28,6 +28,10 @@ absl::Status NoLongerKnown(const std::string& name) {
                    " has joined with this key, or it was revoked; join again with a new token"));
 }
 
+absl::Status RevokedKeyError(const std::string& name, const char* advice) {
+  return absl::UnauthenticatedError(absl::StrCat("keelson: ", RevocationText(name), "; ", advice));
+}
+
 // Who joins as `name` by a token for `role`.
 absl::StatusOr<v1::JoinedIdentity> IdentityFor(const std::string& role, const std::string& name) {
   v1::JoinedIdentity identity;
@@ -128,7 +132,7 @@ absl::Status AuthorityService::Admit(const CallerCertificate* certificate, Right
   if (certificate == nullptr || right == Right::kOpen) return absl::OkStatus();
   if (!state_->loaded()) return errors::Corrupt();
   if (state_->IsRevoked(certificate->key)) {
-    return revocation::Error(certificate->name, "run `kvctl login` with a new token");
+    return RevokedKeyError(certificate->name, "run `kvctl login` with a new token");
   }
   if (!state_->keys().former.empty() && authority_.Distrusts(certificate->issuers)) {
     return absl::UnauthenticatedError(
@@ -293,7 +297,7 @@ void AuthorityService::Renew(const CallPtr& call, const v1::RenewRequest& reques
       if (!known.ok()) return Answer(*call, known.status());
       if (!*known || !HasKey((*known)->identity, key.digest)) {
         const bool revoked = state_->IsRevoked(DigestOf(key.key.get()));
-        return Answer(*call, revoked ? revocation::Error(name, "join again with a new token")
+        return Answer(*call, revoked ? RevokedKeyError(name, "join again with a new token")
                                      : NoLongerKnown(name));
       }
       Issue(call, (*known)->identity, key);

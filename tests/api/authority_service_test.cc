@@ -205,11 +205,11 @@ TEST_F(AuthorityServiceTest, ARenewalNamesAHostsRevocationMonthsLaterButNotForAn
   ASSERT_EQ(Revoke("h1"), absl::OkStatus());
   now_ += int64_t{300} * 24 * 3600;
   ASSERT_EQ(Revoke("h2"), absl::OkStatus());
-  EXPECT_TRUE(revocation::IsError(Renew(0, "h1", key_).status(), "h1"));
+  EXPECT_THAT(Renew(0, "h1", key_).status().ToString(), HasSubstr(RevocationText("h1")));
 
   const absl::Status unknown = Renew(0, "h1", NewPrivateKey()).status();
   EXPECT_EQ(unknown.code(), absl::StatusCode::kUnauthenticated);
-  EXPECT_FALSE(revocation::IsError(unknown, "h1"));
+  EXPECT_THAT(unknown.ToString(), Not(HasSubstr(RevocationText("h1"))));
 }
 
 TEST_F(AuthorityServiceTest, EachRevocationClosesConnectionsAlsoWhileOlderOnesAreForgotten) {

@@ -80,7 +80,10 @@ class BackupFollower {
     auto backups = ListBackups(options_.directory);
     for (; backups.ok() && !backups->empty(); backups->pop_back()) {
       auto file = ChangeFile::Resume(backups->back());
-      if (absl::IsNotFound(file.status())) continue;
+      if (absl::IsNotFound(file.status())) {
+        ++newer_without_changes_;
+        continue;
+      }
       if (absl::IsDataLoss(file.status())) {
         Break(std::string(file.status().message()), KeepOneMore());
         break;
@@ -122,7 +125,9 @@ class BackupFollower {
   void Say(const std::string& text) const { invocation_.err() << "kvctl: " << text << std::endl; }
 
  private:
-  size_t KeepOneMore() const { return options_.keep == 0 ? 0 : options_.keep + 1; }
+  size_t KeepOneMore() const {
+    return options_.keep == 0 ? 0 : options_.keep + 1 + newer_without_changes_;
+  }
 
   // A cluster that was replaced may be empty, so its first backup must not displace another one.
   void BreakAt(v1::ReadLogResponse::Result result) {
@@ -189,6 +194,7 @@ class BackupFollower {
     full_due_ = absl::Now() + options_.every;
     retry_delay_ = absl::Seconds(1);
     hashed_index_ = 0;
+    newer_without_changes_ = 0;
     const size_t keep = std::exchange(keep_, options_.keep);
     const absl::Status removed =
         keep == 0 ? absl::OkStatus()
@@ -226,6 +232,8 @@ class BackupFollower {
   std::unique_ptr<ChangeFile> current_;
   std::unique_ptr<NextBackup> next_;
   size_t keep_;  // after the next full backup
+  // A stop just after a download leaves such a backup, which must not displace the followed one.
+  size_t newer_without_changes_ = 0;
   absl::Time full_due_ = absl::InfinitePast();
   absl::Duration retry_delay_ = absl::Seconds(1);
   absl::Time mark_due_ = absl::InfinitePast();

@@ -117,6 +117,10 @@ def random_moments_equal_the_model_across_a_killed_follower_and_member(members, 
                *model.random.sample(revisions, MOMENTS // 2)]:
         found = restore(directory, at, members.root)
         assert found == model.moments[at], (at, found, model.moments[at])
+    # A stop just after a download leaves a full backup without changes. The next scenarios count files.
+    for full in directory.glob("*.db"):
+        if not full.with_suffix(".db.changes").exists():
+            full.unlink()
 
 
 def a_moment_outside_of_the_backups_is_refused_with_their_range(members, model, directory):
@@ -240,6 +244,19 @@ def damage_fails_verify_and_leaves_earlier_moments(members, model, directory):
     assert len(list(copied.iterdir())) == 4 and changes.exists(), list(copied.iterdir())
 
 
+def a_newer_backup_without_changes_does_not_displace_the_damaged_one(members, model, directory):
+    copied = Path(shutil.copytree(directory, directory.with_name("interrupted")))
+    changes = newest_changes(copied)
+    value = model.state["keys"]["marker"][0].encode()
+    changes.write_bytes(changes.read_bytes().replace(value, value.upper()))
+    assert kvctl(members.clients[1:], "backup", copied).returncode == 0
+    follower = Follower(members.stack, members.clients, copied, "--keep=1")
+    follower.wait_for("is damaged; taking a new full backup")
+    follower.wait_for(FULL_BACKUP)
+    follower.stop()
+    assert changes.exists(), list(copied.iterdir())
+
+
 def a_full_backup_that_is_cut_short_or_missing_is_named(members, _, directory):
     copied = Path(shutil.copytree(directory, directory.with_name("incomplete")))
     full = newest_changes(copied).with_suffix("")
@@ -308,6 +325,7 @@ def main():
         for scenario in (random_moments_equal_the_model_across_a_killed_follower_and_member,
                          a_moment_outside_of_the_backups_is_refused_with_their_range,
                          damage_fails_verify_and_leaves_earlier_moments,
+                         a_newer_backup_without_changes_does_not_displace_the_damaged_one,
                          verify_finds_keys_and_users_that_differ_from_the_recorded_hash,
                          a_follower_loses_nothing_while_it_cannot_write,
                          a_full_backup_that_is_cut_short_or_missing_is_named,

@@ -25,6 +25,19 @@ absl::Status CopyPackage(const Machine& from, const Machine& to, const SavedPack
   return to.Call({"receive_saved", package.file(), model::HexDigest(content)}, content).status();
 }
 
+// A machine that has joined since may run a system that lacks the former version's libraries.
+absl::Status CheckCopyInstalls(const Machine& from, const Machine& to,
+                               const SavedPackage& package) {
+  KEELSON_TRY_VALUE(needed, from.Call({"dependencies_of_saved", package.file()}));
+  if (needed.empty()) return absl::OkStatus();
+  KEELSON_TRY_VALUE(satisfiable, to.Call({"can_satisfy", needed}));
+  if (satisfiable == "yes") return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      to.label(), " cannot install the dependencies of ", package.name, " ", package.version,
+      ". To leave it at its version, name the other machines: kvctl upgrade --rollback "
+      "USER@HOST..."));
+}
+
 }  // namespace
 
 absl::StatusOr<MachinePackages> ListPackages(const Machine& machine) {
@@ -67,13 +80,17 @@ absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::option
   }
   KEELSON_TRY_VALUE(plan,
                     PlanRollback(machines, format.value_or(last_format), request.rollback_to));
-  for (const RollbackPlan::Copy& copy : plan.copies)
+  const auto named = [&fleet](const std::string& label) -> const Machine& {
+    return *std::ranges::find(fleet, label, &Machine::label);
+  };
+  for (const RollbackPlan::Copy& copy : plan.copies) {
+    KEELSON_TRY(CheckCopyInstalls(named(copy.from), named(copy.to), copy.package));
     machines[copy.to].saved.push_back(copy.package);
+  }
   if (request.dry_run) return PreparedRollback{plan.version, machines};
 
   for (const RollbackPlan::Copy& copy : plan.copies) {
-    KEELSON_TRY(CopyPackage(*std::ranges::find(fleet, copy.from, &Machine::label),
-                            *std::ranges::find(fleet, copy.to, &Machine::label), copy.package));
+    KEELSON_TRY(CopyPackage(named(copy.from), named(copy.to), copy.package));
   }
   for (const Machine& machine : fleet) {
     for (const SavedPackage& saved : machines[machine.label()].saved) {

@@ -62,6 +62,12 @@ receive_saved() {
   keep_saved "$1"
 }
 
+dependencies_of_saved() { [[ $1 != *.deb ]] || dpkg-deb --field "$saved/$1" Depends; }
+
+can_satisfy() {
+  if apt-get --simulate --no-remove --no-install-recommends satisfy "$1" >/dev/null 2>&1; then echo yes; else echo no; fi
+}
+
 forget_saved() { lock; rm -f "$saved/$1"; }
 
 # The program comes last, because it reports the installed version.

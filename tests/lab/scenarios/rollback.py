@@ -11,6 +11,7 @@ from lab.rented import Provider, provider
 from lab.scenarios.setup import logins
 from lab.scenarios.setup_by_hand import break_server, listening_ports, repack
 from lab.shop import Shop
+from lab.systems import TRIXIE
 
 
 def version_of(site: Provider) -> str:
@@ -100,3 +101,24 @@ def rollback(programs: Path) -> str:
             require(site.containers() == before[0], "a container was replaced")
         shop.require_no_errors()
         return f"{shop.verify_ledger()} orders, none failed"
+
+
+@scenario("init-rollback-mixed", f"a rollback to {PREVIOUS} refuses a machine with Debian 13, and can leave it out")
+def rollback_with_a_newer_system(programs: Path) -> str:
+    with provider(programs, 2) as site:
+        first, second = site.machines
+        site.user.install(released_programs(PREVIOUS) / "kvctl")
+        site.kvctl("init", "--packages", shutil.copytree(released_packages(), site.directory / PREVIOUS), first.login)
+        site.user.install(programs / "kvctl")
+        old = first.run("dpkg-query", "--show", "keelson-*").stdout
+        site.kvctl("upgrade")
+        site.kvctl("node", "add", second.login, site.rent(TRIXIE).login)
+        new = version_of(site)
+        for flags in (["--dry-run"], []):
+            site.require_refusal(["upgrade", "--rollback", *flags], "h3 cannot install", "name the other machines")
+        require(version_of(site) == new, "a refused rollback has changed a package")
+        site.kvctl("upgrade", "--rollback", first.login, second.login)
+        for machine in (first, second):
+            require(machine.run("dpkg-query", "--show", "keelson-*").stdout == old, f"{machine.name} is not back")
+        site.kvctl("endpoint", "health")
+        return ""

@@ -25,10 +25,12 @@ absl::Status StartAgent(const Context& context, const client::Client& client,
   std::vector<std::string> words = {"configure_agent", place.name, address, place.network.Text(),
                                     absl::StrJoin(members.endpoints(), ",")};
   KEELSON_TRY_VALUE(former, RoleOf(client, place.name));
-  if (machine.facts.has_identity && !former && !machine.named) {
-    context.progress("Warning: the certificate of " + place.name +
-                     " was revoked; `kvctl node add` admits it again");
-    return absl::OkStatus();
+  if (machine.facts.has_identity && !former) {
+    context.progress(absl::StrCat("Warning: ", place.name,
+                                  " was removed or revoked, or the store was restored; ",
+                                  machine.named ? "it joins again, because you have named it"
+                                                : "`kvctl node add` admits it again"));
+    if (!machine.named) return absl::OkStatus();
   }
   const std::string role = members.Includes(machine) || former == "manager" ? "manager" : "host";
   if (former != role || !machine.facts.has_identity) {

@@ -22,10 +22,11 @@ absl::Status RefuseUnknownMembers(const std::vector<client::Member>& members, co
     if (std::ranges::any_of(fleet,
                             [&](const Machine& one) { return MemberOn(members, one) == &member; }))
       continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("the member at ", absl::StrJoin(member.peer_urls, ","),
-                     " was added by hand, so kvctl cannot "
-                     "choose the members; remove it with `kvctl member remove`"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the member at ", absl::StrJoin(member.peer_urls, ","),
+        " belongs to no machine that the store lists, so kvctl cannot choose the members. If the "
+        "store was restored from an earlier state, name all such machines in one `kvctl node add`. "
+        "If the member was added by hand, remove it with `kvctl member remove`"));
   }
   return absl::OkStatus();
 }

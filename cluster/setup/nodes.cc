@@ -152,10 +152,9 @@ absl::StatusOr<Nodes> RemoveNode(const Context& context, const client::Client& c
   KEELSON_TRY(remove_host());
   KEELSON_TRY_VALUE(store, Reconcile(context, client, fleet, members));
   if (const absl::Status left = machine.Run({"leave"}); !left.ok()) {
-    context.progress(
-        absl::StrCat("Warning: ", left.message(),
-                     ". The machine keeps its containers and, if it was a member, "
-                     "may keep the cluster's secret. Erase its disk before you give it away."));
+    context.progress(absl::StrCat("Warning: ", left.message(),
+                                  ". The machine keeps its containers and its data. If it was a "
+                                  "member, its disk may still hold the cluster's secret."));
   }
   KEELSON_TRY(ForgetMachine(*store, machine));
   CloseFirewalls(fleet, machine, context.progress);

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/logger.h"
 #include "base/try.h"
@@ -65,9 +66,12 @@ class QuorumRestorer {
     Connect(fleet_, context_.ssh, context_.progress);
     for (Machine& machine : fleet_) {
       if (!machine.facts.enrolment) {
+        const bool may_be_fenced = !machine.ssh && !request_.fenced.empty();
         return absl::FailedPreconditionError(absl::StrCat(
             machine.label(), ": ",
-            machine.ssh ? "`kvctl init` has not set up this machine" : machine.error.message()));
+            machine.ssh ? "`kvctl init` has not set up this machine" : machine.error.message(),
+            may_be_fenced ? "\nIf this machine is lost, add its name to --fenced with a comma."
+                          : ""));
       }
       const Enrolment& place = *machine.facts.enrolment;
       if (std::ranges::count(fleet_, place, &Machine::place) > 0)
@@ -207,9 +211,11 @@ class QuorumRestorer {
     lines.push_back(absl::StrCat("Writes after revision ", plan.chosen.revision,
                                  " may be lost, including deployments and revocations. A mirrored "
                                  "volume may continue from a copy of that time."));
-    lines.emplace_back(
-        "Make sure that the lost machines are off. If they are only cut off, they keep running "
-        "your services.");
+    if (const auto names = NamesOfUnreachable(plan); !names.empty()) {
+      lines.push_back(
+          absl::StrCat("Make sure that these machines are off: ", absl::StrJoin(names, ", "),
+                       ". If they are only cut off, they keep running your services."));
+    }
     return lines;
   }
 

@@ -38,8 +38,14 @@ void WarnOfDataOn(const model::ClusterView& view, const std::string& host, std::
          "`kvctl volume rm` gives a volume up.\n";
 }
 
-bool LeavesOneMember(const setup::Fleet& fleet, const std::string& host) {
-  return std::ranges::count(fleet, false, &setup::Machine::behind_nat) == 3 &&
+bool LeavesOneMember(const setup::Fleet& fleet, const std::vector<client::Member>& members,
+                     const std::string& host) {
+  // A restored store may not list the machine of every member. RemoveNode then explains that.
+  const auto is_listed = [&fleet](const client::Member& member) {
+    return std::ranges::count(fleet, member.peer_urls.at(0), &setup::Machine::peer_url) > 0;
+  };
+  return members.size() > 1 && std::ranges::all_of(members, is_listed) &&
+         std::ranges::count(fleet, false, &setup::Machine::behind_nat) == 3 &&
          !std::ranges::find(fleet, host, &setup::Machine::label)->behind_nat;
 }
 
@@ -54,7 +60,7 @@ ExitCode RemoveMachine(const Session& session, const model::ClusterView& view, s
   }
   const auto list = invocation.client().cluster().List();
   if (!list.ok()) return invocation.Report(list.status());
-  if (!view.IsLive(host) && list->members.size() > 1 && LeavesOneMember(fleet, host) &&
+  if (!view.IsLive(host) && LeavesOneMember(fleet, list->members, host) &&
       ForceOf(invocation) == control::Force::kNo) {
     return invocation.Misused(absl::StrCat("without ", host,
                                            ", the store would shrink to one member; add a machine "
@@ -116,7 +122,8 @@ Command NodeRmCommand() {
   std::vector<FlagSpec> flags = SshFlags();
   flags.push_back(
       {.name = "force",
-       .help = "Remove it even if it is live, still has data, or is lost and has no replacement",
+       .help =
+           "Remove it even if it is live, is drained with data left, or is lost and not replaced",
        .fallback = "false"});
   return {
       .name = "node rm",

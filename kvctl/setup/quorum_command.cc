@@ -29,8 +29,8 @@ ExitCode RunRestoreQuorum(Invocation& invocation) {
   }
   if (!nodes.ok()) return ReportSetupFailure(invocation, nodes.status());
   ShowNodes(invocation, *nodes);
-  invocation.err() << "Next, run `kvctl doctor`, and replace the lost machines with `kvctl node "
-                      "add` and `kvctl node rm`.\n";
+  invocation.err() << "Next, run `kvctl doctor`. If it reports lost hosts, leave them off, and "
+                      "replace them with `kvctl node add` and `kvctl node rm`.\n";
   return kOk;
 }
 

@@ -175,13 +175,15 @@ class Drill:
         self.shell("head -c -100 backup.db >short.db; kvctl backup verify short.db | grep FAILED")
         self.site.kvctl("put", "mistake", "x")
         peers = ",".join(f"{one.name}=https://{one.address}:2380" for one in self.members)
-        script = " && ".join(map(self.page.line, ("read", "mv", "kvd snapshot", "chown", "systemctl --no-block")))
+        restore = " && ".join(map(self.page.line, ("kvd snapshot", "chown", "systemctl --no-block")))
+        script = "; ".join([self.page.line("read"), self.page.line("mv"), re.sub(r"a=https\S*", peers, restore)])
         for machine in self.members:
             self.shell(f"scp backup.db {machine.login}:")
             self.remote(machine, self.page.line("systemctl stop"))
         time.sleep(10)  # The page asks for this pause.
+        self.remote(self.members[0], f"! ({script.replace('backup.db', 'mistyped.db')})")
         for machine in self.members:
-            self.remote(machine, re.sub(r"a=https\S*", peers, script))
+            self.remote(machine, script)
         wait_until("the mistake is gone", lambda: self.site.kvctl("get", "mistake", check=False).returncode == 3, 60)
 
     def lose_everything(self) -> None:

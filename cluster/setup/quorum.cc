@@ -28,9 +28,14 @@ std::string KeptCopyOf(const Survivor& survivor) {
 // The user's certificate may have expired, and its renewal needs a quorum.
 absl::Status AskAsAgentForVoters(const Machine& machine, Survivor& survivor) {
   KEELSON_TRY_VALUE(output, machine.Call({"list_voters", machine.client_url()}));
+  survivor.voters.clear();
   for (const absl::string_view line : absl::StrSplit(output, '\n')) {
-    const std::pair<std::string, std::string> voter = absl::StrSplit(line, ' ');
-    survivor.voters.push_back({.id = voter.first, .peer_url = voter.second});
+    const std::vector<std::string> words = absl::StrSplit(line, ' ');
+    if (words.size() != 3) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(machine.label(), " lists an invalid member: ", line));
+    }
+    survivor.voters.push_back({.id = words[0], .name = words[1], .peer_url = words[2]});
   }
   return absl::OkStatus();
 }

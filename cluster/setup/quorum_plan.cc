@@ -71,7 +71,12 @@ absl::Status CheckFenced(const QuorumPlan& plan, const std::vector<std::string>&
                          const std::vector<std::string>& fenced) {
   for (const std::string& name : fenced) {
     if (std::ranges::count(plan.lost, name, &Survivor::Voter::name) > 0) continue;
-    return absl::FailedPreconditionError("--fenced: " + name + " is not a lost member");
+    const auto describe = [](std::string* text, const Survivor::Voter& voter) {
+      absl::StrAppend(text, voter.name, " at ", voter.peer_url);
+    };
+    return absl::FailedPreconditionError(absl::StrCat("--fenced: ", name,
+                                                      " is not a lost member; those are ",
+                                                      absl::StrJoin(plan.lost, ", ", describe)));
   }
   const auto is_fenced = [&](const auto& name) { return std::ranges::count(fenced, name) > 0; };
   if (unreachable.size() <= plan.chosen.voters.size() / 2 ||

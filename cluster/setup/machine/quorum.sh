@@ -29,10 +29,10 @@ inspect_member() {
   runuser -u keelson -- kvd inspect $data -o json 2>&1 || true
 }
 
-# list_voters URL: prints the id and the peer URL of each voter.
+# list_voters URL: prints the id, the name and the peer URL of each voter.
 list_voters() {
   kvctl member list --serializable -o simple --identity $identity --endpoints "$1" |
-    awk -F ', ' '$6 == "false" { print $1, $4 }' | grep .
+    awk -F ', ' '$6 == "false" { print $1, $3, $4 }' | grep .
 }
 
 keep_copy_of_data() {

@@ -76,10 +76,11 @@ absl::Status ReconcileAgents(const Context& context, const client::Client& clien
       KEELSON_TRY(StartAgent(context, client, machine, members));
       continue;
     }
-    context.progress(absl::StrCat("Warning: ", machine.label(),
-                                  " keeps its former list of members (", machine.error.message(),
-                                  "). Once it is back, run `kvctl node add ",
-                                  machine.destination.ssh, "`."));
+    context.progress(
+        absl::StrCat("Warning: ", machine.label(), " keeps its former list of members (",
+                     machine.error.message(), "). Once it is back, run `kvctl node add ",
+                     machine.destination.ssh, "`. If it has left for good, run `kvctl node rm ",
+                     machine.label(), "`."));
   }
   for (const Machine& machine : fleet) {
     if (!machine.named) continue;

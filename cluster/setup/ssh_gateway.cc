@@ -79,7 +79,9 @@ class SshGateway {
     for (size_t machine = 0; machine < machines().size(); ++machine) {
       const absl::Status status = SwitchTo(machine);
       if (status.ok()) {
-        for (const std::string& failure : failures) options_.warn("cannot log in to " + failure);
+        for (const std::string& failure : failures)
+          options_.warn("cannot log in to " + failure + "; continuing through " +
+                        machines()[machine]);
         return absl::OkStatus();
       }
       failures.push_back(absl::StrCat(machines()[machine], " (", status.message(), ")"));

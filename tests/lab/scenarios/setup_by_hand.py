@@ -10,7 +10,7 @@ from manual import Page
 from lab.check import scenario
 from lab.commands import REPOSITORY, require, run, say, wait_until
 from lab.registry import start_registry
-from lab.released import RELEASED, released_programs
+from lab.released import RELEASED, released_packages, released_programs
 from lab.rented import Provider, provider
 from lab.shop import Shop
 
@@ -35,6 +35,11 @@ def repack(site: Provider, version: str, change: Callable[[str, Path], None]) ->
 def make_released(part: str, root: Path) -> None:
     program = PROGRAMS[part]
     run("strip", "-o", root / "usr/bin" / program, released_programs() / program)
+    # The released programs need shared libraries, on which today's packages do not depend.
+    (previous,) = released_packages().glob(f"keelson-{part}_*.deb")
+    needed = run("dpkg-deb", "--field", previous, "Depends").stdout.strip()
+    control = root / "DEBIAN/control"
+    control.write_text(re.sub(r"(?m)^Depends: .*", f"Depends: {needed}", control.read_text()))
     if part == "client":
         return
     files = {f"{part}/{script}": f"DEBIAN/{script}" for script in ("postinst", "prerm", "postrm")}

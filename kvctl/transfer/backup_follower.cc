@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -19,6 +20,7 @@
 #include "kvctl/transfer/change_file.h"
 #include "kvctl/transfer/log_poller.h"
 #include "kvctl/transfer/save_file.h"
+#include "proto/keelson/backup_files.h"
 
 namespace keelson::kvctl {
 namespace {
@@ -80,10 +82,7 @@ class BackupFollower {
     auto backups = ListBackups(options_.directory);
     for (; backups.ok() && !backups->empty(); backups->pop_back()) {
       auto file = ChangeFile::Resume(backups->back());
-      if (absl::IsNotFound(file.status())) {
-        ++newer_without_changes_;
-        continue;
-      }
+      if (absl::IsNotFound(file.status())) continue;
       if (absl::IsDataLoss(file.status())) {
         Break(std::string(file.status().message()), KeepOneMore());
         break;
@@ -125,8 +124,14 @@ class BackupFollower {
   void Say(const std::string& text) const { invocation_.err() << "kvctl: " << text << std::endl; }
 
  private:
+  // Newer backups without a change file must not displace the followed one.
   size_t KeepOneMore() const {
-    return options_.keep == 0 ? 0 : options_.keep + 1 + newer_without_changes_;
+    const auto backups = ListBackups(options_.directory);
+    if (options_.keep == 0 || !backups.ok()) return 0;
+    const auto followed = std::find_if(backups->rbegin(), backups->rend(), [](const auto& path) {
+      return ::access((path + backup_files::kChangesSuffix).c_str(), F_OK) == 0;
+    });
+    return options_.keep + 1 + static_cast<size_t>(followed - backups->rbegin());
   }
 
   // A cluster that was replaced may be empty, so its first backup must not displace another one.
@@ -194,7 +199,6 @@ class BackupFollower {
     full_due_ = absl::Now() + options_.every;
     retry_delay_ = absl::Seconds(1);
     hashed_index_ = 0;
-    newer_without_changes_ = 0;
     const size_t keep = std::exchange(keep_, options_.keep);
     const absl::Status removed =
         keep == 0 ? absl::OkStatus()
@@ -232,8 +236,6 @@ class BackupFollower {
   std::unique_ptr<ChangeFile> current_;
   std::unique_ptr<NextBackup> next_;
   size_t keep_;  // after the next full backup
-  // A stop just after a download leaves such a backup, which must not displace the followed one.
-  size_t newer_without_changes_ = 0;
   absl::Time full_due_ = absl::InfinitePast();
   absl::Duration retry_delay_ = absl::Seconds(1);
   absl::Time mark_due_ = absl::InfinitePast();

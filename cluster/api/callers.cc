@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/keelson/host_credentials.h"
+#include "proto/keelson/revocation.h"
 
 namespace keelson::api {
 
@@ -13,8 +14,8 @@ absl::Status Callers::Admit(const client::HostCaller& caller) {
   const std::lock_guard lock(mutex_);
   ++count_;
   if (!refused_.contains(caller.key)) return absl::OkStatus();
-  return absl::UnauthenticatedError(absl::StrCat(
-      "the certificate of ", caller.name, " was revoked; run `kvctl login` with a new token"));
+  return absl::UnauthenticatedError(
+      absl::StrCat(RevocationText(caller.name), "; run `kvctl login` with a new token"));
 }
 
 void Callers::Refuse(std::set<std::string> keys) {

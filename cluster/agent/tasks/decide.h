@@ -40,7 +40,7 @@ struct Failure {
 // The state of one container: what the engine reports, and what the agent has noted.
 struct Observed {
   std::optional<engine::Container> container = {};
-  bool probe_passed = false;  // counts only if the container has no health check
+  bool probe_passed = false;  // the agent's probe, or its own run of the health check
   bool stable = false;        // it has run for a while since its last start
   bool interrupted = false;   // its last exit was not its own doing, so it is to be started again
   bool draining = false;      // it must get no new requests

@@ -64,7 +64,7 @@ if(KEELSON_WITH_GRPC)
       COMMAND ${Python3_EXECUTABLE} tests/process/${name}_test.py ${CMAKE_BINARY_DIR}/bin
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   endforeach()
-  foreach(name auto_join backup continuous_backup input_files restart_guards)
+  foreach(name auto_join backup continuous_backup input_files restart_guards ssh_commands)
     add_test(NAME ${name}_process_test
       COMMAND ${Python3_EXECUTABLE} tests/process/${name}_test.py ${CMAKE_BINARY_DIR}/bin
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <ostream>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "base/escape.h"
 #include "base/try.h"
@@ -51,6 +53,17 @@ std::vector<std::string> MembersWithTls(const std::vector<std::string>& endpoint
   return members;
 }
 
+// The command goes on, because the members may be starting, and a rollback needs none of them.
+void WarnOfUnreachedMembers(const std::string& machine, const std::vector<std::string>& members,
+                            std::ostream& err) {
+  err << EscapeMessage(absl::StrCat("kvctl: ", machine, " reaches no member at ",
+                                    absl::StrJoin(members, ", "))) +
+             "\nThe members are down, or these are public addresses, which a machine behind NAT or "
+             "a firewall may not reach. Through SSH, pass the members' private addresses as "
+             "--endpoints; `hostname -I` on a member prints its own.\n"
+      << std::flush;
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> OpenGatewayFor(const Command& command,
@@ -67,7 +80,9 @@ absl::StatusOr<std::vector<std::string>> OpenGatewayFor(const Command& command,
     if (options.members.empty())
       return absl::InvalidArgumentError("--via needs endpoints of the form https://HOST:PORT");
   }
-  KEELSON_TRY_VALUE(gateway, StartDetour(std::move(options), environment));
+  KEELSON_TRY_VALUE(gateway, StartDetour(options, environment));
+  if (!options.members.empty() && gateway.responding.empty())
+    WarnOfUnreachedMembers(route.machines[gateway.machine], options.members, *environment.err);
 
   // The order only saves time, and the directory may be read-only.
   if (is_saved && gateway.machine > 0)

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/try.h"
 #include "client/keelson/upgrade.h"
+#include "cluster/setup/capabilities.h"
 #include "cluster/setup/outage_rollback.h"
 #include "cluster/setup/replacer.h"
 #include "cluster/setup/saved_packages.h"
@@ -44,6 +45,7 @@ class Upgrader {
       for (const Machine& machine : replacer_.fleet())
         KEELSON_TRY(StoppedAt("upgrade", machine, package, InstallNew(machine, package)));
     }
+    for (const Machine& machine : replacer_.fleet()) KEELSON_TRY(CompleteTools(machine));
     return steps_;
   }
 
@@ -99,6 +101,14 @@ class Upgrader {
     return absl::FailedPreconditionError(absl::StrCat(
         status.message(), "\n", machine.label(), " runs ", package, " ", *restored, " again.",
         steps_.size() > 1 ? " `kvctl upgrade --rollback` takes the earlier steps back." : ""));
+  }
+
+  // The installation of the agent has brought the tools that do not depend on the engine.
+  absl::Status CompleteTools(const Machine& machine) const {
+    if (request_.dry_run || !machine.facts.packages.contains(kAgentPackage))
+      return absl::OkStatus();
+    KEELSON_TRY(machine.Run({"install_skopeo"}));
+    return WarnOfMissingTools(machine, context_.progress);
   }
 
   // Returns the restored version. It needs no quorum: the broken member may be the only one.

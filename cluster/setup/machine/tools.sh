@@ -29,7 +29,11 @@ missing_tools() {
 }
 
 missing_required_tools() { missing_tools | awk 'NF == 1 { print $1 }'; }
-missing_optional_tools() { missing_tools | awk 'NF > 1 && $2 != "-"'; }
+
+missing_optional_tools() {
+  missing_tools | awk 'NF > 1 && $2 != "-"'
+  ! lacks_skopeo || echo skopeo images in zstd
+}
 
 # Prints apt, dnf or files. Either family of systems also offers the other's tools, and some have a read-only /usr.
 package_manager() {
@@ -122,14 +126,19 @@ start_engine() {
   systemctl --quiet enable --now docker || fail "Docker does not start: $(last_message dockerd)"
 }
 
-# Docker before version 23 needs skopeo for images in zstd. If the installation fails, such a pull names the package.
+# Docker before version 23 needs skopeo for images in zstd.
+lacks_skopeo() { ! has skopeo && [[ $(engine_version) =~ ^(19|20)\. ]]; }
+
+# missing_optional_tools reports a failure.
 install_skopeo() {
-  local version packages=skopeo
-  version=$(engine_version)
-  if has skopeo || [[ ! $version =~ ^(19|20)\. ]]; then return; fi
+  local packages=skopeo
+  lacks_skopeo || return 0
   lock
   # These two are the smaller alternatives among its dependencies.
   [ "$(package_manager)" != apt ] || packages+=" $(offered gpg netavark)"
+  if install_packages $packages; then return; fi
+  # The lists of apt may be old if this run has installed nothing else.
+  prepare_package_manager
   install_packages $packages || true
 }
 

@@ -48,9 +48,9 @@ def init_old_engine(programs: Path) -> str:
         service = {"image": f"{REGISTRY}/zstd:1", "healthcheck": CHECK}
         (site.directory / "compose.yaml").write_text(json.dumps({"services": {"cache": service}}))
 
-        machine.run("mv", "/usr/bin/skopeo", "/root")
+        machine.run("dpkg", "--remove", "skopeo")
         site.require_refusal(["up"], "skopeo is not installed")
-        machine.run("mv", "/root/skopeo", "/usr/bin")
+        site.kvctl("upgrade")
         site.kvctl("up")
         require("health: starting" in machine.docker("ps"), "the engine itself has checked the container")
         require(not any(machine.path("/var/lib/kvagent/pulls").iterdir()), "the downloaded layers have stayed")

@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/try.h"
 #include "cluster/model/digest.h"
 #include "cluster/setup/packages.h"
@@ -25,17 +26,44 @@ absl::Status CopyPackage(const Machine& from, const Machine& to, const SavedPack
   return to.Call({"receive_saved", package.file(), model::HexDigest(content)}, content).status();
 }
 
-// A machine that has joined since may run a system that lacks the former version's libraries.
-absl::Status CheckCopyInstalls(const Machine& from, const Machine& to,
-                               const SavedPackage& package) {
-  KEELSON_TRY_VALUE(needed, from.Call({"dependencies_of_saved", package.file()}));
-  if (needed.empty()) return absl::OkStatus();
-  KEELSON_TRY_VALUE(satisfiable, to.Call({"can_satisfy", needed}));
-  if (satisfiable == "yes") return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      to.label(), " cannot install the dependencies of ", package.name, " ", package.version,
-      ". To leave it at its version, name the other machines: kvctl upgrade --rollback "
-      "USER@HOST..."));
+const Machine& MachineWithLabel(const Fleet& fleet, const std::string& label) {
+  return *std::ranges::find(fleet, label, &Machine::label);
+}
+
+// Returns apt's reason, or an empty text. `packages` includes the copies that the machine will get.
+absl::StatusOr<std::string> WhyUnsatisfiable(const Fleet& fleet, const RollbackPlan& plan,
+                                             const std::string& label,
+                                             const MachinePackages& packages) {
+  std::vector<std::string> needed;
+  for (const auto& [name, installed] : packages.installed) {
+    const SavedPackage* const saved = packages.Find(name, plan.version);
+    if (saved == nullptr || installed == plan.version) continue;
+    const auto copy = std::ranges::find_if(plan.copies, [&](const RollbackPlan::Copy& one) {
+      return one.to == label && one.package.name == saved->name;
+    });
+    const Machine& holder = MachineWithLabel(fleet, copy == plan.copies.end() ? label : copy->from);
+    KEELSON_TRY_VALUE(dependencies, holder.Call({"dependencies_of_saved", saved->file()}));
+    if (!dependencies.empty()) needed.push_back(std::move(dependencies));
+  }
+  if (needed.empty()) return std::string();
+  return MachineWithLabel(fleet, label).Call({"why_unsatisfiable", absl::StrJoin(needed, ", ")});
+}
+
+// A machine that has joined since, or has got a new system, may lack the former libraries.
+absl::Status CheckRollbackInstalls(const Fleet& fleet, const RollbackPlan& plan,
+                                   const std::map<std::string, MachinePackages>& machines) {
+  std::string refusals;
+  for (const auto& [label, packages] : machines) {
+    KEELSON_TRY_VALUE(reason, WhyUnsatisfiable(fleet, plan, label, packages));
+    if (reason.empty()) continue;
+    absl::StrAppend(&refusals, label, " cannot install the dependencies of version ", plan.version,
+                    ": ", reason, "\n");
+  }
+  if (refusals.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      refusals +
+      "Check the package sources with `apt-get update` there. To leave a machine at its version, "
+      "name the other machines: kvctl upgrade --rollback USER@HOST...");
 }
 
 }  // namespace
@@ -80,17 +108,14 @@ absl::StatusOr<PreparedRollback> PrepareRollback(const Fleet& fleet, std::option
   }
   KEELSON_TRY_VALUE(plan,
                     PlanRollback(machines, format.value_or(last_format), request.rollback_to));
-  const auto named = [&fleet](const std::string& label) -> const Machine& {
-    return *std::ranges::find(fleet, label, &Machine::label);
-  };
-  for (const RollbackPlan::Copy& copy : plan.copies) {
-    KEELSON_TRY(CheckCopyInstalls(named(copy.from), named(copy.to), copy.package));
+  for (const RollbackPlan::Copy& copy : plan.copies)
     machines[copy.to].saved.push_back(copy.package);
-  }
+  KEELSON_TRY(CheckRollbackInstalls(fleet, plan, machines));
   if (request.dry_run) return PreparedRollback{plan.version, machines};
 
   for (const RollbackPlan::Copy& copy : plan.copies) {
-    KEELSON_TRY(CopyPackage(named(copy.from), named(copy.to), copy.package));
+    KEELSON_TRY(CopyPackage(MachineWithLabel(fleet, copy.from), MachineWithLabel(fleet, copy.to),
+                            copy.package));
   }
   for (const Machine& machine : fleet) {
     for (const SavedPackage& saved : machines[machine.label()].saved) {

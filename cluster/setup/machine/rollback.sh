@@ -64,8 +64,13 @@ receive_saved() {
 
 dependencies_of_saved() { [[ $1 != *.deb ]] || dpkg-deb --field "$saved/$1" Depends; }
 
-can_satisfy() {
-  if apt-get --simulate --no-remove --no-install-recommends satisfy "$1" >/dev/null 2>&1; then echo yes; else echo no; fi
+# why_unsatisfiable DEPENDENCIES: prints apt's reason, or nothing if apt can install them.
+why_unsatisfiable() {
+  local output
+  if output=$(apt-get --simulate --no-remove --no-install-recommends satisfy "$1" 2>&1); then return; fi
+  # apt plans nothing beside a half-installed package, which the rollback may be about to replace.
+  [[ $output != *'package keelson-'*' needs to be reinstalled'* ]] || return 0
+  errors_of_output <<<"$output" || echo "apt failed: ${output##*$'\n'}"
 }
 
 forget_saved() { lock; rm -f "$saved/$1"; }
@@ -94,7 +99,7 @@ install_saved() {
     # apt fetches the libraries of the former version if they have been removed since.
     patiently dpkg --force-confold --configure --pending || true
     patiently apt-get install --yes --reinstall --allow-downgrades --no-remove --no-install-recommends \
-      --option Dpkg::Options::=--force-confold "$saved/$3" || fail "apt cannot install $saved/$3, see $log"
+      --option Dpkg::Options::=--force-confold "$saved/$3" || fail "apt cannot install $saved/$3, see $log: $(last_errors)"
   else
     unpack_saved "$saved/$3"
   fi

@@ -58,9 +58,12 @@ patiently() {
   cat $log.last >>$log
 }
 
-last_errors() {
-  grep -Ei '^E: |Depends: |^(dpkg: )?error|is needed by|needs .* space' $log.last | head -n 4 | tr -s ' \t\n' ' '
+# Filters the output of a package manager into one line.
+errors_of_output() {
+  grep -Ei -m 4 '^E: |Depends: |^(dpkg: )?error|is needed by|needs .* space' | tr -s ' \t\n' ' '
 }
+
+last_errors() { errors_of_output <$log.last; }
 
 # If a command fails in a way that matters, the installation reports it.
 prepare_package_manager() {

@@ -29,8 +29,8 @@ absl::Status CheckModule() {
   std::string version = FirstLine("/sys/module/drbd/version");
   if (version.empty() && !RunProgram({"modinfo", "--field=version", "drbd"}, &version).ok()) {
     return absl::FailedPreconditionError(
-        "the kernel has no module drbd; install linux-image-amd64 on Debian, or "
-        "linux-modules-extra on Ubuntu, and drbd-utils");
+        "the kernel has no module drbd; install linux-image-amd64 or linux-image-arm64 on Debian, "
+        "or linux-modules-extra on Ubuntu, and drbd-utils");
   }
   if (version.starts_with("8.4.")) return absl::OkStatus();
   return absl::FailedPreconditionError(

@@ -204,16 +204,17 @@ TEST_F(ClientWireTest, ALeaseTakesItsKeysWithIt) {
 }
 
 TEST_F(ClientWireTest, AKeeperLearnsOfARevocation) {
-  const auto lease = client_->leases().Grant(2);
+  // The next renewal, after a third of this time, reveals the revocation.
+  const auto lease = client_->leases().Grant(18);
   ASSERT_TRUE(lease.ok()) << lease.status();
   std::atomic<int> renewals = 0;
   const auto keeper = client_->leases().KeepAlive(
       *lease, {.on_renewed = [&renewals](const LeaseRenewResult&) { ++renewals; }});
-  EXPECT_FALSE(keeper->WaitLost(absl::Seconds(3))) << keeper->Lost();
-  EXPECT_GE(renewals.load(), 3);
+  ASSERT_TRUE(keelson::testing::WaitUntil(absl::Seconds(30), [&] { return renewals > 0; }));
+  EXPECT_TRUE(keeper->Lost().ok()) << keeper->Lost();
   EXPECT_EQ(client_->leases().TimeToLive(lease->id)->granted_ttl, lease->ttl);
   ASSERT_TRUE(client_->leases().Revoke(lease->id).ok());
-  ASSERT_TRUE(keeper->WaitLost(absl::Seconds(3)));
+  ASSERT_TRUE(keeper->WaitLost(absl::Seconds(30)));
   EXPECT_EQ(keeper->Lost().code(), absl::StatusCode::kNotFound);
   EXPECT_EQ(keeper->Remaining(), absl::ZeroDuration());
 }

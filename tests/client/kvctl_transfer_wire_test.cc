@@ -225,7 +225,10 @@ TEST_F(KvctlTransferTest, CheckPerfJudgesAndCleansUp) {
   // Whether a busy machine passes is not the test's to say; that the verdict fits the code is.
   EXPECT_EQ(checked.code, json->Find("passed")->text == "true" ? kOk : kFailed);
   EXPECT_EQ(json->Find("failed")->text, "0");
-  EXPECT_EQ(json->Find("writes")->text, "150");
+  // The load ends after twice its duration, even if writes remain.
+  const int writes = std::stoi(json->Find("writes")->text);
+  const bool ran_out_of_time = 2 * std::stoi(json->Find("writes_per_second")->text) <= writes;
+  EXPECT_TRUE(writes == 150 || (writes > 0 && writes < 150 && ran_out_of_time)) << checked.out;
   EXPECT_EQ(Pairs("perf/"), "");
   Put("perf/x", "mine");
   EXPECT_EQ(Kvctl(check).code, kFailed);

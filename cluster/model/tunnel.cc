@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/mirror.h"
+#include "cluster/model/restore_marks.h"
 
 namespace keelson::model {
 namespace {
@@ -119,6 +120,7 @@ std::vector<std::string> TunnelProblemsOf(const ClusterView& view, const std::st
   }
   if (!view.IsLive(host)) {
     if (report != nullptr && report->encrypts) return {};
+    if (IsFenced(view, host)) return {"is fenced; remove it with `kvctl node rm`"};
     return {"is lost, and may send clear text; bring it back, or remove it with `kvctl node rm`"};
   }
   if (report == nullptr) return {"has not set up WireGuard; its agent may need an upgrade"};

@@ -15,6 +15,7 @@
 #include "cluster/model/keys.h"
 #include "cluster/model/mirror.h"
 #include "cluster/model/public_address.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/model/tunnel.h"
 #include "cluster/recovery/app_plan.h"
 #include "cluster/recovery/app_recovery.h"
@@ -32,7 +33,7 @@ namespace {
 bool IsCopied(const std::string& key) {
   if (!IsClusterKey(key) || key == model::kDefaultCopiesKey) return true;
   return key.starts_with(absl::StrCat(cluster_keys::kSettings, "_/")) &&
-         !key.starts_with(model::BackupTarget::kKeys) &&
+         !key.starts_with(model::BackupTarget::kKeys) && !key.starts_with(model::kFencedKeys) &&
          !key.starts_with(cluster_keys::kWebhooks) && key != model::RecoveryState::kKeys &&
          key != model::StoreBackupRequest::kKeys && key != model::TunnelSetting::kKeys;
 }

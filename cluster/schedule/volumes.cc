@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/schedule/eligible.h"
 #include "cluster/schedule/mutants.h"
 
@@ -20,7 +21,8 @@ std::string MissingText(const model::ClusterView& view, const std::string& name,
   return absl::StrCat(
       "the data of ", name, " was on ", host,
       view.hosts().contains(host) ? ", which no longer has it" : ", which has left the cluster",
-      "; bring it back, restore a backup with `kvctl volume restore`, or start empty with `kvctl "
+      model::IsFenced(view, host) ? "; " : "; bring it back, ",
+      "restore a backup with `kvctl volume restore`, or start empty with `kvctl "
       "up --new-volume ",
       name, "`");
 }

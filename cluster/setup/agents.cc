@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/try.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/model/tunnel.h"
 
 namespace keelson::setup {
@@ -72,8 +73,15 @@ absl::Status ReconcileAgents(const Context& context, const client::Client& clien
                              const Fleet& fleet, const Members& members) {
   for (const Machine& machine : fleet) {
     if (machine.leaving) continue;
+    const auto fence = client::KeyRange::Key(model::kFencedKeys + machine.label());
     if (machine.ssh) {
       KEELSON_TRY(StartAgent(context, client, machine, members));
+      if (machine.named) KEELSON_TRY(client.kv().Delete(fence).status());
+      continue;
+    }
+    KEELSON_TRY_VALUE(fenced, client.kv().Get(fence));
+    if (!fenced.kvs.empty()) {
+      context.progress(machine.label() + " is fenced, and must stay off");
       continue;
     }
     context.progress(

@@ -9,6 +9,7 @@
 #include "base/logger.h"
 #include "base/try.h"
 #include "client/keelson/identity.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/setup/inventory.h"
 #include "cluster/setup/quorum_plan.h"
 
@@ -61,7 +62,9 @@ class QuorumRestorer {
     KEELSON_TRY(CheckQuorumIsLost().status());
     KEELSON_TRY(CheckLostAreSilent(plan));
     context_.progress(chosen.label() + ": continuing as the only member");
-    KEELSON_TRY(chosen.Run({"continue_alone", KeptCopyOf(plan.chosen)}));
+    KEELSON_TRY(chosen.Run({"continue_alone", KeptCopyOf(plan.chosen), chosen.client_url(),
+                            model::RestoringKey(chosen.label()),
+                            absl::StrJoin(PeerUrlsOf(plan, request_.fenced), ",")}));
     return Finish(chosen);
   }
 
@@ -221,7 +224,30 @@ class QuorumRestorer {
           absl::StrCat("Make sure that these machines are off: ", absl::StrJoin(names, ", "),
                        ". If they are only cut off, they keep running your services."));
     }
+    if (const auto names = OtherUnreachableHosts(plan, fleet_); !names.empty()) {
+      lines.push_back(absl::StrCat(
+          "SSH does not reach these hosts either: ", absl::StrJoin(names, ", "),
+          ". They keep the former list of members, and would follow a second store. Switch them "
+          "off, or name them in `kvctl node add` afterwards."));
+    }
     return lines;
+  }
+
+  // A revoked host that returns stops its containers, and the other agents refuse its calls.
+  absl::Status RevokeFenced(const client::Client& store, const Machine& chosen) const {
+    KEELSON_TRY_VALUE(listed, chosen.Call({"list_fenced"}));
+    const std::vector<std::string> urls = absl::StrSplit(listed, ',');
+    for (const Machine& machine : fleet_) {
+      // ReconcileNodes retires the former member of a machine that SSH reaches.
+      if (machine.ssh || machine.behind_nat || std::ranges::count(urls, machine.peer_url()) == 0)
+        continue;
+      context_.progress(machine.label() + ": revoking the certificate of this fenced machine");
+      KEELSON_TRY(store.kv().Put(model::kFencedKeys + machine.label(), "").status());
+      const absl::Status revoked = store.authority().Revoke(machine.label());
+      if (!absl::IsNotFound(revoked)) KEELSON_TRY(revoked);
+    }
+    // A repeated run must not revoke a machine that `node add` has admitted since.
+    return chosen.Run({"forget_fenced"});
   }
 
   absl::StatusOr<Nodes> Finish(const Machine& chosen) {
@@ -233,9 +259,18 @@ class QuorumRestorer {
     const auto serves = [&] { return store->cluster().List().status(); };
     KEELSON_TRY(WithLog(context_.Wait(serves), chosen, "kvd"));
     context_.progress(chosen.label() + ": the store accepts writes again");
+    const std::string restoring = model::RestoringKey(chosen.label());
+    KEELSON_TRY(store->kv().Put(restoring, "").status());
+    // If a later step fails, the user's commands must not reach a former member.
+    KEELSON_TRY(context_.save_endpoints(endpoints));
+
     KEELSON_TRY_VALUE(recorded, ReadInventory(*store));
     KEELSON_TRY(AddRecorded(std::move(recorded)));
+    KEELSON_TRY(RevokeFenced(*store, chosen));
     KEELSON_TRY_VALUE(nodes, ReconcileNodes(context_, *store, fleet_));
+
+    // The chosen member has left the store again if its machine was being removed.
+    if (!chosen.leaving) KEELSON_TRY(store->kv().Delete(client::KeyRange::Key(restoring)).status());
     KEELSON_TRY(chosen.Run({"end_restore"}));
     return nodes;
   }

@@ -91,4 +91,23 @@ absl::Status CheckFenced(const QuorumPlan& plan, const std::vector<std::string>&
       absl::StrJoin(unreachable, ",")));
 }
 
+std::vector<std::string> PeerUrlsOf(const QuorumPlan& plan, const std::vector<std::string>& names) {
+  std::vector<std::string> urls;
+  for (const Survivor::Voter& voter : plan.lost) {
+    if (std::ranges::count(names, voter.name) > 0) urls.push_back(voter.peer_url);
+  }
+  return urls;
+}
+
+std::vector<std::string> OtherUnreachableHosts(const QuorumPlan& plan, const Fleet& fleet) {
+  std::vector<std::string> names;
+  for (const Machine& machine : fleet) {
+    const bool is_member =
+        !machine.behind_nat &&
+        std::ranges::count(plan.lost, machine.peer_url(), &Survivor::Voter::peer_url) > 0;
+    if (!machine.error.ok() && !is_member) names.push_back(machine.label());
+  }
+  return names;
+}
+
 }  // namespace keelson::setup

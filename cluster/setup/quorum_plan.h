@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cluster/setup/fleet.h"
 
 namespace keelson::setup {
 
@@ -40,5 +41,11 @@ absl::StatusOr<QuorumPlan> PlanQuorum(const std::vector<Survivor>& survivors);
 // one that is off. Refuses unless the user has named all `unreachable` members of such a majority.
 absl::Status CheckFenced(const QuorumPlan& plan, const std::vector<std::string>& unreachable,
                          const std::vector<std::string>& fenced);
+
+// The peer URLs of the lost members with these names.
+std::vector<std::string> PeerUrlsOf(const QuorumPlan& plan, const std::vector<std::string>& names);
+
+// The names of the machines that SSH does not reach, and that have no lost member.
+std::vector<std::string> OtherUnreachableHosts(const QuorumPlan& plan, const Fleet& fleet);
 
 }  // namespace keelson::setup

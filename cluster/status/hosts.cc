@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "cluster/model/host_health.h"
 #include "cluster/model/ingress_records.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/model/tunnel.h"
 #include "cluster/status/sources.h"
 
@@ -46,17 +47,23 @@ std::pair<const char*, const char*> CheckAndAdviceFor(model::HostProblem::Kind k
   return {"host network", "Check the firewalls and the MTU on and between the hosts."};
 }
 
-Problem LossOf(const std::string& name, const model::HostView& host, model::Millis now) {
+std::string AdviceOnLoss(const model::ClusterView& view, const std::string& name) {
+  return absl::StrCat(
+      model::IsFenced(view, name)
+          ? "Leave the machine off: it is fenced, and could form the former store again. Add"
+          : "Start the machine and its kvagent. If it is gone for good, add",
+      " a new one, and then run `kvctl node rm ", name, "`.");
+}
+
+Problem LossOf(const model::ClusterView& view, const std::string& name, const model::HostView& host,
+               model::Millis now) {
   // A starting agent writes its report before it has a lease.
   constexpr model::Millis kLeaseFollowsWithin = 5000;
   return {.kind = Kind::kHostLost,
           .host = name,
           .subject = "host " + name,
           .cause = name + " is lost: its agent does not report",
-          .advice =
-              "Start the machine and its kvagent. If it is gone for good, add a new one, and then "
-              "run `kvctl node rm " +
-              name + "`.",
+          .advice = AdviceOnLoss(view, name),
           .quiet = !host.info || now - host.info->reporting_since <= kLeaseFollowsWithin,
           .why = "its agent does not report"};
 }
@@ -136,7 +143,7 @@ void AddHostProblems(const model::ClusterView& view, model::Millis now, Problems
   }
   for (const auto& [name, host] : view.hosts()) {
     const size_t first = out.size();
-    if (!host.live) out.push_back(LossOf(name, host, now));
+    if (!host.live) out.push_back(LossOf(view, name, host, now));
     if (!host.info) continue;
     if (host.live) AddReported(view, name, host.info->conditions, now, out);
     for (const std::string& message : model::TunnelProblemsOf(view, name)) {

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cluster/status/restore.h"
 #include "cluster/status/sources.h"
 
 namespace keelson::status {
@@ -71,6 +72,7 @@ Problems ProblemsOf(const model::ClusterView& view, model::Millis now,
   AddHostProblems(view, now, problems);
   AddApplicationProblems(view, now, problems);
   AddVolumeProblems(view, observed, problems);
+  AddUnfinishedRestore(view, problems);
   AddBackupProblems(view, now, problems);
   AddRouteProblems(view, now, problems);
   AddRegistryProblems(view, observed, problems);

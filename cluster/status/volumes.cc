@@ -4,6 +4,7 @@
 #include "cluster/model/backup_records.h"
 #include "cluster/model/backup_target.h"
 #include "cluster/model/inventory.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/status/sources.h"
 
 namespace keelson::status {
@@ -31,8 +32,9 @@ void AddIfUnavailable(const model::ClusterView& view, const model::VolumeCopy& c
   const bool is_out_of_reach = copy.state == State::kValid && !view.IsLive(copy.host) &&
                                !record.mirror && !record.removed && !record.owner.is_global();
   if (!is_missing && !is_out_of_reach) return;
-  std::string advice =
-      "Bring the host or its disk back. " + AdviceOnBackup(view, record.owner.app(), copy.name);
+  std::string advice = model::IsFenced(view, copy.host) ? "Leave the fenced host off. "
+                                                        : "Bring the host or its disk back. ";
+  advice += AdviceOnBackup(view, record.owner.app(), copy.name);
   if (is_missing)
     absl::StrAppend(&advice, " To give the data up, run `kvctl volume rm ", ShellWord(copy.name),
                     "`.");

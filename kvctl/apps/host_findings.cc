@@ -1,10 +1,13 @@
 // doctor: adds the problems of the cluster to the checks of the store.
 #include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
+#include "base/try.h"
 #include "cluster/control/cluster_reader.h"
 #include "cluster/mirror/controllers/survival.h"
 #include "cluster/model/mirror.h"
+#include "cluster/setup/inventory.h"
 #include "cluster/status/problem.h"
+#include "cluster/status/restore.h"
 #include "kvctl/apps/backup_output.h"
 #include "kvctl/apps/commands.h"
 #include "kvctl/apps/display.h"
@@ -47,6 +50,18 @@ std::vector<status::MemberHealth> SilentMembers(Invocation& invocation) {
   return silent;
 }
 
+absl::StatusOr<status::Problems> FindUnlistedMembers(const client::Client& store) {
+  KEELSON_TRY_VALUE(fleet, setup::ReadInventory(store));
+  std::set<std::string> machines;
+  for (const setup::Machine& machine : fleet) machines.insert(machine.peer_url());
+
+  KEELSON_TRY_VALUE(list, store.cluster().List());
+  std::vector<std::string> members;
+  for (const client::Member& member : list.members)
+    members.insert(members.end(), member.peer_urls.begin(), member.peer_urls.end());
+  return status::UnlistedMembersOf(members, machines);
+}
+
 std::vector<Finding> DiagnoseCluster(Invocation& invocation) {
   const Session session(invocation);
   const model::Millis now = session.context().now();
@@ -72,7 +87,11 @@ std::vector<Finding> DiagnoseCluster(Invocation& invocation) {
 
   // A member that is down explains failed pings. The checks of the store have reported it.
   if (view->has_failed_probes()) observed.members = SilentMembers(invocation);
+  const auto unlisted = FindUnlistedMembers(invocation.client());
+  if (!unlisted.ok() && !absl::IsPermissionDenied(unlisted.status()))
+    observed.failed_reads.emplace_back(unlisted.status().message());
   status::Problems problems = status::ProblemsOf(*view, now, observed);
+  if (unlisted.ok()) problems.insert(problems.end(), unlisted->begin(), unlisted->end());
   std::erase_if(problems, [](const auto& one) { return one.kind == status::Kind::kMemberDown; });
 
   std::vector<Finding> findings = FindingsOf(problems);

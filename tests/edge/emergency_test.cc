@@ -51,6 +51,23 @@ TEST(QuorumPlanTest, ASurvivorCannotBeConfirmedAsFenced) {
   EXPECT_THAT(CheckFenced(plan, {}, {"a"}).ToString(), HasSubstr("a is not a lost member"));
 }
 
+TEST(QuorumPlanTest, OnlyTheMembersThatTheUserNamesAreFenced) {
+  const QuorumPlan plan{.lost = {{"1", "b", "https://b"}, {"2", "c", "https://c"}}};
+  EXPECT_THAT(PeerUrlsOf(plan, {"c"}), ::testing::ElementsAre("https://c"));
+}
+
+TEST(QuorumPlanTest, AnUnreachableHostWithoutAMemberIsNamedToo) {
+  Fleet fleet;
+  for (const std::string number : {"1", "2", "3"}) {
+    Machine& machine = fleet.emplace_back();
+    machine.place.name = "h" + number;
+    machine.place.address = net::Ipv4::Parse("10.0.0." + number).value();
+    if (number != "1") machine.error = absl::UnavailableError("no route");
+  }
+  const QuorumPlan plan{.lost = {{"2", "h2", "https://10.0.0.2:2380"}}};
+  EXPECT_THAT(OtherUnreachableHosts(plan, fleet), ::testing::ElementsAre("h3"));
+}
+
 // The machine runs 3.0. Each of `saved` is PART_VERSION_FORMAT.
 MachinePackages Upgraded(const std::vector<std::string>& saved,
                          const std::string& kind = "x86_64.deb") {

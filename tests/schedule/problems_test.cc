@@ -4,8 +4,10 @@
 #include "cluster/model/backup_records.h"
 #include "cluster/model/codec.h"
 #include "cluster/model/event.h"
+#include "cluster/model/restore_marks.h"
 #include "cluster/model/route_health.h"
 #include "cluster/status/problem.h"
+#include "cluster/status/restore.h"
 #include "tests/schedule/data_fixture.h"
 
 namespace keelson::testing {
@@ -340,6 +342,49 @@ TEST_F(ProblemsTest, ADrainedHostAlertsForItsDiskAndProxyButNotForItsShutdown) {
   EXPECT_THAT(AlertsWithin(40), ElementsAre("+disk-low/host h2", "+proxy-down/host h2"));
   cluster_.Lose("h2");
   EXPECT_THAT(AlertsWithin(100), IsEmpty());
+}
+
+class RestoreProblemsTest : public ProblemsTest {
+ protected:
+  RestoreProblemsTest() {
+    const model::Volume volume{
+        .host = "h2", .owner = {{model::AppId("shop"), "db"}, 1}, .generation = 1};
+    cluster_.Put(model::VolumeKey("shop_rows"), ToJson(volume));
+    cluster_.Lose("h2");
+    cluster_.Lose("h3");
+  }
+
+  Texts AdviceOn(const std::string& host) const {
+    Texts advice;
+    for (const status::Problem& one : status::ProblemsOf(cluster_.view(), cluster_.now())) {
+      if (one.host == host) advice.push_back(one.advice);
+    }
+    return advice;
+  }
+};
+
+TEST_F(RestoreProblemsTest, OnlyALostHostThatIsNotFencedIsToBeStarted) {
+  cluster_.Put(std::string(model::kFencedKeys) + "h2", "");
+  EXPECT_THAT(AdviceOn("h2"), ElementsAre(HasSubstr("Leave the machine off"),
+                                          HasSubstr("Leave the fenced host off")));
+  EXPECT_THAT(AdviceOn("h3"), ElementsAre(HasSubstr("Start the machine")));
+}
+
+TEST_F(RestoreProblemsTest, AllLostHostsStayOffUntilTheRestoreIsFinished) {
+  cluster_.Put(model::RestoringKey("h1"), "");
+  const auto stays_off = HasSubstr("Leave lost machines off");
+  EXPECT_THAT(AdviceOn("h2"), ElementsAre(stays_off, stays_off));
+  EXPECT_THAT(AlertsWithin(62), Contains("+member-problem/the store"));
+  cluster_.Delete(model::RestoringKey("h1"));
+  EXPECT_THAT(AdviceOn("h1"), IsEmpty());
+}
+
+TEST(UnlistedProblemsTest, AMemberNeedsAMachineUnlessTheClusterWasSetUpByHand) {
+  const std::vector<std::string> members = {"https://a", "https://b"};
+  const status::Problems problems = status::UnlistedMembersOf(members, {"https://a"});
+  ASSERT_EQ(problems.size(), 1U);
+  EXPECT_EQ(problems[0].id(), "member-problem/member at https://b");
+  EXPECT_TRUE(status::UnlistedMembersOf(members, {}).empty());
 }
 
 class RouteProblemsTest : public ProblemsTest {

@@ -6,6 +6,7 @@
 #include "cluster/mirror/controllers/conversions.h"
 #include "cluster/mirror/controllers/placement.h"
 #include "cluster/mirror/controllers/transitions.h"
+#include "cluster/model/restore_marks.h"
 
 namespace keelson::mirror {
 namespace {
@@ -123,16 +124,23 @@ class MirrorWarnings {
       if (view_.IsLive(host) && report != nullptr && IsCompleteCopy(mirror_, host, *report))
         commands.push_back(absl::StrCat("`kvctl volume use ", volumes_[0], " ", host, " --force`"));
     }
+    const bool fenced = absl::c_any_of(
+        mirror_.hosts(), [this](const std::string& host) { return model::IsFenced(view_, host); });
+    if (commands.empty() && fenced)
+      return "No live host has a complete copy. Bring back a host that is not fenced, or restore a "
+             "backup.";
     if (commands.empty())
       return "No live host has a complete copy. Bring a host back, or restore a backup.";
-    return absl::StrCat(
-        "Bring the host back. To continue from a copy and lose the writes that it lacks, run ",
-        absl::StrJoin(commands, " or "), ". Without --force, the command only describes the loss.");
+    return absl::StrCat(fenced ? "Leave the fenced host off." : "Bring the host back.",
+                        " To continue from a copy and lose the writes that it lacks, run ",
+                        absl::StrJoin(commands, " or "),
+                        ". Without --force, the command only describes the loss.");
   }
 
   std::string AdviceIfNotCurrent(State state) const {
     if (state == State::kSyncing) return "Wait for the copy; `kvctl volume ls` shows its progress.";
-    if (!mirror_.copy) return "Add or uncordon a host that can hold the second copy.";
+    if (!mirror_.copy || model::IsFenced(view_, *mirror_.copy))
+      return "Add or uncordon a host that can hold the second copy.";
     if (!view_.IsLive(*mirror_.copy))
       return "Bring " + *mirror_.copy + " back, or add a host that can hold the second copy.";
     return absl::StrCat("Check that both hosts allow TCP port ", mirror_.port(),

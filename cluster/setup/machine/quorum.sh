@@ -54,13 +54,14 @@ end_forcing() {
   timeout 60 systemctl restart kvd || true
 }
 
-# continue_alone COPY: the setting is only in /run, so a start after a power loss never has it.
+# continue_alone COPY CLIENT_URL RESTORING_KEY FENCED_PEER_URLS
+# The setting is only in /run, so a start after a power loss never has it.
 continue_alone() {
   lock
   trap end_forcing EXIT
   stop kvd
   keep_copy_of_data "$1"
-  put $data.restoring 644 root "$1"
+  put $data.restoring 644 root "$4"
   # The kvd of 0.1.1090 refuses force-new-cluster beside initial-cluster-state.
   put /run/keelson-force.yaml 600 keelson "$(sed -E '/^(initial-cluster-state|force-new-cluster):/d' $etc/kvd.yaml)
 force-new-cluster: true"
@@ -70,6 +71,10 @@ ExecStart=$(command -v kvd) --config-file /run/keelson-force.yaml
 Restart=no"
   systemctl daemon-reload
   timeout 600 systemctl start kvd || fail "kvd does not continue alone: $(last_message kvd)"
+  # The agent's certificate may have expired. The user's kvctl writes the key too.
+  kvctl put "$3" '' --identity $identity --endpoints "$2" >/dev/null || true
 }
 
+list_fenced() { lock; cat $data.restoring; }
+forget_fenced() { lock; put $data.restoring 644 root ''; }
 end_restore() { lock; rm -f $data.restoring; }

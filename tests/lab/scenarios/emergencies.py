@@ -222,9 +222,22 @@ def restore_despite_interruptions(site: Provider) -> int:
     while (done := site.kvctl(*RESTORE_QUORUM, *FENCED, "--yes", check=False)).returncode != 0:
         require(done.returncode in (-9, 137), f"after {kills} interruptions, the command fails:\n{done.stderr}")
         kills += 1
+        if "continue_alone" in site.user.run("tail", "-n", "1", "/root/steps").stdout:
+            wait_until("doctor names the unfinished restore",
+                       lambda: "restore-quorum` is unfinished" in site.kvctl("doctor", check=False).stdout, 90, 2)
     site.user.run("rm", "/usr/local/sbin/ssh")
     require(kills > 5, f"the command was interrupted only {kills} times")
     return kills
+
+
+def require_fenced(site: Provider, lost: list[RentedMachine]) -> None:
+    await_lost(site, len(lost))
+    report = site.kvctl("doctor", check=False).stdout
+    require(report.count("Leave the machine off") == len(lost) and "unfinished" not in report,
+            f"doctor does not name the fenced machines:\n{report}")
+    bring_back(lost)
+    wait_until("a fenced host knows of its revocation",
+               lambda: "runs no container" in lost[0].run("journalctl", "--unit", "kvagent").stdout, 120, 2)
 
 
 @scenario("init-quorum", "restore-quorum chooses the newest survivor, and the lost majority returns without a store")
@@ -246,9 +259,12 @@ def quorum(programs: Path) -> str:
         require("hello" in site.kvctl("get", "greeting").stdout, "the newest write is lost")
         newest.sh("kvd inspect /var/lib/keelson/data.before-*")
         lagging.run("kvd", "inspect", "/var/lib/keelson/data.removed")
-        bring_back(lost)
+        require_fenced(site, lost)
         site.kvctl("node", "add", *(machine.login for machine in lost))
         require_members(site, *site.machines)
+        require(site.kvctl("get", "/keelson/settings/_/fenced/h3", check=False).returncode == 3, "h3 is still fenced")
+        site.kvctl("del", "/keelson/machines/h3")
+        require("belongs to no machine" in site.kvctl("doctor", check=False).stdout, "doctor misses an unlisted member")
         return f"{kills} interruptions"
 
 

@@ -5,7 +5,7 @@ import json
 from lab.check import check
 from lab.checks.people import Person, authentication
 from lab.cluster import Lab
-from lab.commands import require
+from lab.commands import require, wait_until
 from lab.project import Project
 
 OWNER = """\
@@ -19,6 +19,20 @@ JOINS = "  c: {<<: *base, networks: [n]}\nnetworks: {n: {name: landlord_default,
 def deploys(person: Person, project: Project, refusal: str = "") -> None:
     done = person.kvctl("up", "--wait-timeout", "60", "-f", project.directory / "compose.yaml")
     require(done.returncode == (1 if refusal else 0) and refusal in done.stderr, f"expected {refusal or 'success'}: {done}")
+
+
+def reports_of_hosts(lab: Lab, since: int) -> str:
+    """Returns all that the hosts have written from this revision until now."""
+    keys = lab.json("get", "/keelson/hosts/", "--prefix", "--keys-only")["kvs"]
+    last = max(int(key["mod_revision"]) for key in keys)
+    lab.user.start("reports", "kvctl", "watch", "--prefix", f"--rev={since}", "/keelson/hosts/",
+                   "--", "printenv", "ETCD_WATCH_VALUE", "ETCD_WATCH_REVISION")
+    try:
+        wait_until("the watch has caught up",
+                   lambda: all(text in lab.user.news("reports") for text in (f"\n{last}\n", "check fails")), 60)
+    finally:
+        lab.user.kill("reports")
+    return lab.user.news("reports")
 
 
 @check("owners", "a deployer uses the volume or network of another application only once it is shared")
@@ -47,7 +61,7 @@ def owners(lab: Lab, count: int) -> str:
         failing = "  c: {<<: *base, healthcheck: {test: 'echo private; false', interval: 1s, retries: 1}}\n"
         since = lab.json("get", "/keelson/hosts/", "--prefix", "--keys-only")["header"]["revision"]
         deploys(dan, Project(lab, "lodger", failing), "the health check fails: private")
-        public = lab.user.sh(f"timeout 2 kvctl watch --prefix --rev {since} /keelson/hosts/", check=False).stdout
+        public = reports_of_hosts(lab, since)
         require("check fails: ..." in public and "private" not in public, f"all users can read the output: {public}")
     return "refused, shared and listed"
 

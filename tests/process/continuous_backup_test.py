@@ -193,16 +193,17 @@ def a_follower_leaves_a_member_that_hangs(members, model, directory):
     members.kill(0)
 
 
+def fill_a_segment_and_flush(single):
+    for _ in range(22):
+        call(single.clients[0], "kv/put", key=encode("large"), value=encode("x" * 1000000))
+    assert kvctl(single.clients[:1], "snapshot", "save", single.root / "flushed.db").returncode == 0
+
+
 def a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup(members, _, directory):
     directory = directory.with_name("gap")
     directory.mkdir()
     single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31710)
     single.peers, url = single.peers[:1], single.clients[0]
-
-    def fill_a_segment_and_flush():
-        for _ in range(22):
-            call(url, "kv/put", key=encode("large"), value=encode("x" * 1000000))
-        assert kvctl([url], "snapshot", "save", single.root / "flushed.db").returncode == 0
 
     def follow(expected):
         follower = Follower(members.stack, [url], directory)
@@ -217,14 +218,39 @@ def a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup(members,
     single.start(0, "--snapshot-catchup-entries=1")
     single.wait_until_ready(0)
     assert follow(FULL_BACKUP) == 1
-    fill_a_segment_and_flush()
+    fill_a_segment_and_flush(single)
     assert follow("continuing") == 1
     single.kill(0)
     single.start(0, "--snapshot-catchup-entries=1")
     single.wait_until_ready(0)
-    fill_a_segment_and_flush()
+    fill_a_segment_and_flush(single)
     assert follow("the backup has a gap") == 2
     assert [report["ok"] for report in verify(single, directory)] == [True, True]
+
+
+def a_backup_between_the_start_and_a_gap_does_not_displace_the_followed_one(members, _, directory):
+    directory = directory.with_name("between")
+    directory.mkdir()
+    single = Members(Path(tempfile.mkdtemp(dir=members.root)), members.stack, 31720)
+    single.peers = single.peers[:1]
+    single.start(0)
+    single.wait_until_ready(0)
+    follower = Follower(members.stack, single.clients[:1], directory, "--keep=1")
+    follower.wait_for(FULL_BACKUP)
+    changes = newest_changes(directory)
+    assert kvctl(single.clients[:1], "backup", directory).returncode == 0
+
+    follower.process.send_signal(signal.SIGSTOP)
+    single.kill(0)  # The member forgets for whom it keeps its log.
+    single.start(0, "--snapshot-catchup-entries=1")
+    single.wait_until_ready(0)
+    fill_a_segment_and_flush(single)
+    follower.process.send_signal(signal.SIGCONT)
+    follower.wait_for("the backup has a gap")
+    wait_until(lambda: FULL_BACKUP in follower.log.read_text().split("has a gap")[-1], "a new backup")
+    follower.stop()
+    single.kill(0)
+    assert changes.exists() and changes.with_suffix("").exists(), list(directory.iterdir())
 
 
 def damage_fails_verify_and_leaves_earlier_moments(members, model, directory):
@@ -332,6 +358,7 @@ def main():
                          a_backup_in_the_format_of_etcd_is_verified_and_is_a_latest_moment,
                          a_follower_leaves_a_member_that_hangs,
                          a_member_keeps_its_log_for_a_follower_and_a_gap_begins_a_new_backup,
+                         a_backup_between_the_start_and_a_gap_does_not_displace_the_followed_one,
                          a_second_follower_is_refused_and_keep_spares_the_followed_backup,
                          a_wiped_cluster_with_the_same_id_begins_a_new_backup_and_removes_none):
             scenario(members, model, directory)

@@ -15,6 +15,8 @@ from tls_members import DEADLINE, TlsMembers  # noqa: E402: the path comes first
 
 
 SECRET = "a-secret-that-all-members-of-a-test-share\n"
+# A renewal has only the dial timeout, which is 2 s by default.
+TIMEOUTS = (f"--dial-timeout={DEADLINE}s", f"--command-timeout={DEADLINE}s")
 
 
 class IdentityTest(TlsMembers):
@@ -29,7 +31,7 @@ class IdentityTest(TlsMembers):
             "--token-file", "m2/admin.token").returncode == 0)
 
     def kvctl(self, *arguments: str, ok: bool = True) -> str:
-        run = self.run_kvctl(*arguments)
+        run = self.run_kvctl(*(TIMEOUTS if ok else ()), *arguments)
         self.assertEqual(run.returncode == 0, ok, run.stderr)
         return run.stdout if ok else run.stderr
 
@@ -38,7 +40,7 @@ class IdentityTest(TlsMembers):
         self.kvctl("login", "--token", token, "--name", name, "--directory", name)
 
     def test_a_host_writes_on_while_its_certificates_end_and_the_authority_changes(self) -> None:
-        self.start_all("4s")
+        self.start_all("12s")  # A command may start with half of this time left.
         self.join("h1")
         over = threading.Event()
         written: list[int] = []
@@ -48,7 +50,7 @@ class IdentityTest(TlsMembers):
             number = 0
             while not over.is_set():
                 number += 1
-                run = self.run_kvctl("--identity=h1", "put", f"k{number:05}", "v")
+                run = self.run_kvctl(*TIMEOUTS, "--identity=h1", "put", f"k{number:05}", "v")
                 if run.returncode == 0:
                     written.append(number)
                 else:
@@ -69,12 +71,19 @@ class IdentityTest(TlsMembers):
         self.assertEqual({f"k{number:05}" for number in written} - set(keys), set())
 
     def test_who_was_away_until_his_certificate_had_ended_comes_back_by_his_key(self) -> None:
-        self.start_all("2s")
-        self.join("h1")
+        self.start_all("1h")
+        token = self.kvctl("token", "create", "--role", "host").strip()
+        # Only the host's first certificate is short, so no other one can end during a command.
+        self.end("m1")
+        self.start("m1", "https", "https", "https", self.flags | {"certificate-ttl": "2s"})
+        self.wait("the host joins", lambda: self.run_kvctl(
+            f"--endpoints={self.endpoints('https', ['m1'])}", "login", "--token", token,
+            "--name", "h1", "--directory", "h1").returncode == 0)
+        self.end("m1")
         self.wait("it has ended", lambda: subprocess.run(
             ["openssl", "x509", "-checkend", "0", "-noout", "-in", "h1/cert.pem"], cwd=self.dir,
             capture_output=True).returncode == 1)
-        self.kvctl("--identity=h1", "put", "a", "1")
+        self.kvctl(f"--endpoints={self.endpoints('https', ['m2', 'm3'])}", "--identity=h1", "put", "a", "1")
 
     def test_who_is_revoked_is_cut_off(self) -> None:
         self.start_all("1h")

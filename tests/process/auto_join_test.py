@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import unittest
+from datetime import datetime
 from pathlib import Path
 
 from tls_members import DEADLINE, TlsMembers, deploy
@@ -67,6 +68,13 @@ class AutoJoinTest(TlsMembers):
         self.wait(f"{name} logs {texts}", lambda: any(
             all(text in line for text in texts) for line in (self.dir / f"{name}.log").read_text().splitlines()))
         self.assertFalse((self.dir / name / "member/identity").exists())
+
+    def seconds_between_removals(self):
+        """Returns 0 if different leaders have removed the absent members."""
+        logs = [(self.dir / f"{name}.log").read_text().splitlines() for name in FIRST]
+        times = [[datetime.fromisoformat(json.loads(line)["ts"]).timestamp() for line in log
+                  if "changed the membership" in line and "remove an absent member" in line] for log in logs]
+        return max(one[-1] - one[0] for one in times if one)
 
     def test_a_first_start_waits_for_a_member_that_is_cut_off(self):
         self.launch("m3")
@@ -181,12 +189,14 @@ class AutoJoinTest(TlsMembers):
         self.assertTrue((self.dir / "m4/member.removed/identity").exists())
 
     def test_a_member_that_stops_right_after_scaling_down_leaves_a_quorum(self):
-        self.flags["optional-member-timeout"] = "7s"  # m3 waits for one such period, but not for two.
+        # An election restarts the 7 s. m3 waits 20 election timeouts longer, which is enough for two restarts.
+        self.flags |= {"optional-member-timeout": "7s", "election-timeout": "1000"}
         self.start_cluster(FIRST + OPTIONAL)
         for name in ("m5", "m4", "m3"):
             self.end(name)
         self.write_key()
         self.assertEqual(sorted(one["name"] for one in self.members()), FIRST)
+        self.assertLess(self.seconds_between_removals(), 7, "the first removal has restarted the other's timeout")
 
     def test_an_unlisted_member_waits_and_exits_with_0_on_sigterm(self):
         self.launch("m4", flags={"optional-members": ""})

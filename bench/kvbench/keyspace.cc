@@ -1,9 +1,11 @@
 #include "bench/kvbench/keyspace.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstring>
 
+#include "absl/strings/str_format.h"
 #include "base/check.h"
 
 namespace keelson::kvbench {
@@ -12,6 +14,40 @@ namespace {
 constexpr size_t kPoolSize = 1 << 20;
 
 size_t DigitsOf(uint64_t number) { return std::to_string(number).size(); }
+
+const char* RandomWord(Random& random) {
+  static constexpr std::array kWords = {
+      "frontend", "payments", "search",  "gateway",  "worker", "billing", "metrics", "session",
+      "catalog",  "ingress",  "staging", "database", "orders", "canary",  "archive", "identity"};
+  return kWords[random.Below(kWords.size())];
+}
+
+// Appends an object like those of Kubernetes.
+void AppendJsonObject(Random& random, std::string& text) {
+  const char* const app = RandomWord(random);
+  const char* const team = RandomWord(random);
+  std::array<uint64_t, 8> ids{};
+  for (uint64_t& id : ids) id = random.Next();
+  absl::StrAppendFormat(
+      &text,
+      R"({"metadata":{"name":"%s-%x","namespace":"%s","uid":"%016x%016x",)"
+      R"("resourceVersion":"%d","labels":{"app":"%s"}},)"
+      R"("spec":{"image":"registry.example.com/%s/%s@sha256:%016x%016x%016x%016x","env":[)",
+      app, ids[0] >> 24, team, ids[1], ids[2], ids[3] >> 36, app, team, app, ids[4], ids[5], ids[6],
+      ids[7]);
+  for (uint64_t left = 2 + random.Below(5); left > 0; --left) {
+    const char* const service = RandomWord(random);
+    const char* const domain = RandomWord(random);
+    absl::StrAppendFormat(&text, R"({"name":"%s_url","value":"http://%s.%s:%d"}%s)", service,
+                          service, domain, random.Below(32768), left > 1 ? "," : "");
+  }
+  const uint64_t state = random.Next();
+  absl::StrAppendFormat(&text,
+                        R"(]},"status":{"phase":"Running","ready":true,"podIP":"10.42.%d.%d",)"
+                        R"("startTime":"2026-03-%02dT%02d:%02d:%02dZ"}},)",
+                        state % 251, state % 241, 1 + state % 31, state % 23, state % 59,
+                        state % 53);
+}
 
 }  // namespace
 
@@ -65,7 +101,12 @@ std::string_view KeySpace::Key(uint64_t index) {
   return buffer_;
 }
 
-ValueSource::ValueSource(size_t size, uint64_t seed) : size_(size), random_(seed ^ 0x76616c7565) {
+ValueSource::ValueSource(size_t size, uint64_t seed, ValueKind kind)
+    : size_(size), random_(seed ^ 0x76616c7565) {
+  if (kind == ValueKind::kJson) {
+    while (pool_.size() < kPoolSize + size) AppendJsonObject(random_, pool_);
+    return;
+  }
   pool_.resize(kPoolSize + size);
   for (size_t at = 0; at < pool_.size(); at += sizeof(uint64_t)) {
     const uint64_t word = random_.Next();

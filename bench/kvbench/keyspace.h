@@ -50,10 +50,15 @@ class KeySpace {
   std::string buffer_;
 };
 
-// Values that do not compress: windows at random places of a random pool.
+enum class ValueKind {
+  kRandom,  // Bytes that do not compress.
+  kJson,    // Pieces of JSON text, with recurring names and unique ids.
+};
+
+// Values are windows at random places of a pool.
 class ValueSource {
  public:
-  ValueSource(size_t size, uint64_t seed);
+  ValueSource(size_t size, uint64_t seed, ValueKind kind = ValueKind::kRandom);
 
   // View into the pool or a buffer, valid until the next call.
   std::string_view Next();

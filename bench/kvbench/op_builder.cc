@@ -25,7 +25,7 @@ OpBuilder::OpBuilder(const Options& options, uint64_t worker, uint64_t workers)
       total_weight_(static_cast<uint32_t>(TotalWeight(options))),
       random_(options.seed * 1'000'003 + worker),
       keys_(options.keys, random_.Next(), worker, workers),
-      values_(std::max(options.value_size, options.max_value_size), random_.Next()),
+      values_(std::max(options.value_size, options.max_value_size), random_.Next(), options.values),
       range_end_(PrefixEnd(options.keys.prefix)) {
   if (Uses(options, OpKind::kTxn)) mod_revisions_.resize(keys_.keys(), 0);
 }

@@ -48,6 +48,7 @@ struct Options {
   uint64_t seed = 1;
 
   KeySpaceOptions keys;
+  ValueKind values = ValueKind::kRandom;
   size_t value_size = 256;
   size_t max_value_size = 0;  // 0: all values have value_size
   bool stamped = false;       // values begin with the time of sending (set by the watch load)

@@ -42,6 +42,11 @@ bool SetTarget(Options& options, std::string_view text) {
   return text == "all" || text == "leader" || text == "followers";
 }
 
+bool SetValues(Options& options, std::string_view text) {
+  options.values = text == "json" ? ValueKind::kJson : ValueKind::kRandom;
+  return text == "json" || text == "random";
+}
+
 bool SetPrefix(Options& options, std::string_view text) {
   options.keys.prefix = std::string(text);
   return !text.empty();
@@ -129,8 +134,9 @@ void AddDataOptions(std::vector<OptionSpec>& table) {
       {kData, "keys", "N", "size of the key space (10000)", SetKeyNumber<&KeySpaceOptions::keys>},
       {kData, "prefix", "TEXT", "what every key begins with (bench/)", SetPrefix},
       {kData, "key-size", "BYTES", "size of a key (24)", SetKeyNumber<&KeySpaceOptions::key_size>},
-      {kData, "value-size", "BYTES", "size of a value; values do not compress (256)",
-       SetNumber<&Options::value_size>},
+      {kData, "values", "random|json", "bytes that do not compress, or pieces of JSON (random)",
+       SetValues},
+      {kData, "value-size", "BYTES", "size of a value (256)", SetNumber<&Options::value_size>},
       {kData, "max-value-size", "BYTES", "choose each size between --value-size and this",
        SetNumber<&Options::max_value_size>},
       {kData, "zipfian", "", "prefer some keys, as YCSB does (exponent 0.99)", SetZipfian},

@@ -20,7 +20,7 @@ Load::Load(const kvbench::Options& options, Operation operation, kvbench::Poller
       operation_(operation),
       stats_(stats),
       keys_(options.keys, options.seed, 0, 1),
-      values_(options.value_size, options.seed) {
+      values_(options.value_size, options.seed, options.values) {
   slots_.resize(options.connections * options.streams);
   for (uint64_t i = 0; i < options.connections; ++i) {
     const std::string host = options.endpoints[i % options.endpoints.size()].ToString();

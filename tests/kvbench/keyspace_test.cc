@@ -62,6 +62,14 @@ TEST(ValueSourceTest, ValuesHaveTheirSizeAndDiffer) {
   EXPECT_NE(first, second);
 }
 
+TEST(ValueSourceTest, JsonValuesRepeatTheirNamesAndStillDiffer) {
+  ValueSource values(6000, 3, ValueKind::kJson);
+  const std::string first(values.Next());
+  EXPECT_EQ(first.size(), 6000u);
+  EXPECT_LT(first.find(R"("uid":)"), first.rfind(R"("uid":)"));
+  EXPECT_NE(first, values.Next());
+}
+
 TEST(ValueSourceTest, AStampComesBack) {
   ValueSource values(20, 3);
   EXPECT_EQ(StampOf(values.NextStamped(123456789012345)), 123456789012345);

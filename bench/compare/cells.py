@@ -1,4 +1,4 @@
-"""The measurements. A group starts a fresh cluster and yields (cell name, metrics) one by one."""
+"""The measurements. A group yields (cell name, metrics) one by one."""
 
 import contextlib
 import os
@@ -6,12 +6,13 @@ import time
 from dataclasses import dataclass
 
 import procstat
+import rows
 from idle import idle
 from kvbench_tool import KvbenchError, children_cpu_seconds, first_error
 from servers import Cluster, ClusterError
 
-SHAPES = (("1x1", 1, 1), ("50x1", 50, 1), ("10x100", 10, 100))
 SETTLE_SECONDS = 0.3
+SHARING_A_CLUSTER = ("put", "get", "sget", "txn", "hot", "locks", "new", "znodes")
 
 
 @dataclass
@@ -20,7 +21,9 @@ class Settings:
 
     seconds: float = 5
     warmup: float = 1
-    keys: int = 10_000
+    keys: int = 200_000
+    cache_mib: int = 128  # kvd's caches and its write buffer together
+    values: str = "json"
     value_size: int = 256
     big_keys: int = 1_000_000
     lag_writes: int = 210_000
@@ -81,24 +84,22 @@ def op_metrics(report, meter):
     }
 
 
-def throughput(command, flags):
-    """A group of one operation in all shapes, sent to the leader."""
+def group_of_rows(group_name):
+    """The group that measures the selected rows of rows.py with this name."""
 
     def group(env, kind):
-        settings = env.settings
-        with env.cluster(kind) as cluster:
-            env.preload(cluster, settings.keys)
-            for shape, connections, streams in SHAPES:
-                settle()
-                with Meter(cluster.pids) as meter:
-                    report = cluster.kvbench.load(
-                        command, cluster.endpoints, target="leader", connections=connections,
-                        streams=streams, duration=settings.seconds, warmup=settings.warmup,
-                        keys=settings.keys, value_size=settings.value_size, seed=env.seed, **flags)
-                metrics = op_metrics(report, meter)
-                metrics["rss_mb"] = procstat.largest_memory(cluster.pids)["rss"] / 1e6
-                yield shape, metrics
-                cluster.check_alive()
+        timing = {"duration": env.settings.seconds, "warmup": env.settings.warmup}
+        for name, row in rows.table(env.settings, env.seed).items():
+            if not name.startswith(group_name + "/") or not env.wants(name):
+                continue
+            cluster = env.warmed_cluster(kind, row.dataset)
+            rows.wait_until_quiet(cluster)
+            settle()
+            with Meter(cluster.pids) as meter:
+                report = rows.run(cluster, row, timing)
+            metrics = op_metrics(report, meter)
+            metrics["rss_mb"] = procstat.largest_memory(cluster.pids)["rss"] / 1e6
+            yield name.split("/")[1], metrics
 
     return group
 
@@ -107,16 +108,16 @@ def syncs(env, kind):
     """Syncs per put: system calls of the members and flushes that reached the device."""
     settings = env.settings
     with env.cluster(kind) as cluster:
-        env.preload(cluster, settings.keys)
+        env.preload(cluster, rows.HOT_KEYS)
         device = procstat.device_of(cluster.work_dir)
-        for shape, connections, streams in SHAPES:
+        for shape, connections, streams in rows.SHAPES:
             settle()
             flushes = procstat.device_flushes(device)
             counter = procstat.SyncCounter(cluster.pids)
             with counter:
                 report = cluster.kvbench.load(
                     "put", cluster.endpoints, target="leader", connections=connections,
-                    streams=streams, duration=settings.sync_seconds, warmup=0, keys=settings.keys,
+                    streams=streams, duration=settings.sync_seconds, warmup=0, keys=rows.HOT_KEYS,
                     value_size=settings.value_size)
             counts = counter.counts()
             puts = report["ok_total"]
@@ -199,7 +200,10 @@ class Environment:
         self.base_port = base_port
         self.certificates = certificates  # None: without TLS
         self.seed = 1
+        self.wants = lambda cell: True  # whether GROUP/CELL is selected
         self._next_slot = 0
+        self._warmed = None  # (kind, dataset, cluster)
+        self._warmed_stack = contextlib.ExitStack()
 
     @contextlib.contextmanager
     def cluster(self, kind):
@@ -211,34 +215,39 @@ class Environment:
                 self.certificates.enable_users(cluster.leader().endpoint)
             yield cluster
 
+    def warmed_cluster(self, kind, dataset):
+        """A cluster that holds the dataset. It stays for further rows, until another one is needed."""
+        if self._warmed is None or self._warmed[:2] != (kind, dataset):
+            self.stop_warmed_cluster()
+            cluster = self._warmed_stack.enter_context(self.cluster(kind))
+            rows.warm_up(cluster, dataset)
+            self._warmed = (kind, dataset, cluster)
+        return self._warmed[2]
+
+    def stop_warmed_cluster(self):
+        self._warmed = None
+        self._warmed_stack.close()
+
     def admin_flags(self) -> dict[str, str]:
         """The flags of kvbench for a call that only root may make."""
         return self.certificates.client_flags("root-") if self.settings.users else {}
 
     def preload(self, cluster, keys):
         """One put per key, in order; returns the report."""
-        report = cluster.kvbench.load(
-            "put", cluster.endpoints, target="leader", connections=10, streams=50, count=keys,
-            keys=keys, sequential=True, value_size=self.settings.value_size)
-        if report["error_total"]:
-            raise ClusterError(f"preload: {first_error(report)}")
-        return report
+        return rows.put_all(cluster, streams=50, count=keys, keys=keys, sequential=True,
+                            value_size=self.settings.value_size)
 
 
 def groups():
     """Name -> generator function, in the order in which they run."""
     from big import big  # here, because big.py needs this file
     from tls import connections
-    from workloads import kubernetes, leases, locks, ycsb
+    from workloads import kubernetes, leases, ycsb
 
     return {
-        "put": throughput("put", {}),
-        "get": throughput("get", {}),
-        "sget": throughput("get", {"serializable": True}),
-        "txn": throughput("txn", {}),
+        **{name: group_of_rows(name) for name in (*SHARING_A_CLUSTER, "large", "cold")},
         "ycsb": ycsb,
         "kubernetes": kubernetes,
-        "locks": locks,
         "leases": leases,
         "syncs": syncs,
         "watch": watch,

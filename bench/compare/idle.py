@@ -5,6 +5,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from rows import HOT_KEYS
+
 
 def cpu_seconds(pid: int) -> float:
     """By the process's clock: /proc counts hundredths of a second, too coarse for an idle one."""
@@ -16,7 +18,7 @@ def cpu_seconds(pid: int) -> float:
 
 def idle(env: Any, kind: Any) -> Iterator[tuple[str, dict[str, float]]]:
     with env.cluster(kind) as cluster:
-        env.preload(cluster, env.settings.keys)
+        env.preload(cluster, HOT_KEYS)
         # Members flush what was loaded and compare it with each other: that is not idle yet.
         time.sleep(4 * env.settings.seconds)
         pids = cluster.pids

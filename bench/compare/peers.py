@@ -36,6 +36,9 @@ def zookeeper_classpath() -> str:
 
 
 def kvd_of(commit: str) -> str:
+    """Also takes the path of a program that is already built."""
+    if "/" in commit and os.path.isfile(commit):
+        return commit
     found = subprocess.run(["git", "-C", ROOT, "rev-parse", "--verify", "--short=8", "--end-of-options",
                             f"{commit}^{{commit}}"], capture_output=True, text=True, check=False)
     if found.returncode != 0:

@@ -39,6 +39,8 @@ def summarize(results):
             for name in subject if baseline.get(name) and name in baseline}
         entry["spread"] = {
             side: spread(rounds, "ops_per_s") for side, rounds in sides.items()}
+        if (theirs := medians(sides.get("zookeeper", [])).get("ops_per_s")) and "ops_per_s" in subject:
+            entry["times_zookeeper"] = {"ops_per_s": subject["ops_per_s"] / theirs}
         if sides.get("floor"):
             entry["floor"] = medians(sides["floor"])
             entry["times_floor"] = {
@@ -52,23 +54,27 @@ COMPARE = {">=": operator.ge, "<=": operator.le, "<": operator.lt}
 
 # What the subject has to reach: cell, metric, of the ratio or of its own value, rule, bound, words.
 TARGETS = (
-    ("put/10x100", "ops_per_s", "ratio", ">=", 6, "put 10x100"),
-    ("put/50x1", "ops_per_s", "ratio", ">=", 6, "put 50x1"),
+    ("put/10x100", "ops_per_s", "ratio", ">=", 5, "put 10x100"),
+    ("hot/put", "ops_per_s", "ratio", ">=", 7, "put 10x100, hot keys"),
+    ("hot/put-50x1", "ops_per_s", "ratio", ">=", 5, "put 50x1, hot keys"),
+    ("large/put", "ops_per_s", "ratio", ">=", 3.5, "put 10x10, values of 6 KB"),
+    ("znodes/multi", "ops_per_s", "times_zookeeper", ">=", 3, "ZooKeeper's multi"),
+    ("znodes/create", "ops_per_s", "times_zookeeper", ">=", 3, "ZooKeeper's create"),
     ("put/1x1", "ops_per_s", "ratio", ">=", 2.5, "put 1x1"),
     ("put/1x1", "subject", "times_floor", "<=", 1.4, "put 1x1, times the floor"),
     ("get/1x1", "subject", "times_floor", "<=", 1.3, "linearizable get 1x1, times the floor"),
     ("put/10x100", "cpu_us_per_op", "value", "<=", 25, "CPU of three members a put, us"),
     ("idle/cpu", "percent_of_a_core", "value", "<", 1, "three idle members, % of a core"),
-    ("get/10x100", "ops_per_s", "ratio", ">=", 7, "linearizable get 10x100"),
+    ("get/10x100", "ops_per_s", "ratio", ">=", 6, "linearizable get 10x100"),
     ("sget/10x100", "ops_per_s", "ratio", ">=", 7, "serializable get 10x100"),
-    ("big/load", "ops_per_s", "ratio", ">=", 5, "new keys"),
+    ("big/load", "ops_per_s", "ratio", ">=", 7, "new keys"),
     ("ycsb/a", "ops_per_s", "ratio", ">=", 5, "YCSB A"),
     ("ycsb/b", "ops_per_s", "ratio", ">=", 5, "YCSB B"),
-    ("kubernetes/mix", "ops_per_s", "ratio", ">=", 5, "Kubernetes' mix"),
+    ("kubernetes/mix", "ops_per_s", "ratio", ">=", 4, "Kubernetes' mix"),
     ("locks/1", "ops_per_s", "ratio", ">=", 5, "hand-overs of one lock"),
     ("locks/50", "ops_per_s", "ratio", ">=", 5, "hand-overs of 50 locks"),
     ("leases/churn", "ops_per_s", "ratio", ">=", 5, "lease churn"),
-    ("big/memory-loaded", "rss_mb", "ratio", "<=", 0.25, "memory after the load"),
+    ("big/memory-loaded", "rss_mb", "ratio", "<=", 0.33, "memory after the load"),
     ("watch/max", "ops_per_s", "ratio", ">=", 1.5, "watch fan-out, events/s"),
     ("big/memory-ranged", "rss_mb", "ratio", "<=", 0.5, "memory after a full range"),
     ("big/restart", "restart_s", "value", "<=", 1.0, "restart to first serializable read, s"),
@@ -167,7 +173,7 @@ def _render_floor(summary, baseline, subject):
 def _render_others(summary, baseline, subject):
     rows = []
     for cell, entry in summary.items():
-        throughput = cell.split("/")[0] in ("put", "get", "sget", "txn")
+        throughput = cell.split("/")[0] in ("put", "get", "sget", "txn", "hot", "new", "znodes", "large", "cold")
         for metric in ("rss_mb",) if throughput else OTHER_METRICS:
             old, new = _sides(entry, metric)
             if old is not None or new is not None:

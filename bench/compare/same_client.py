@@ -15,25 +15,14 @@ from typing import Any
 
 import cells
 import procstat
+import rows
 from kvbench_tool import Kvbench, first_error
-from servers import Cluster, Member, ServerKind
-from zookeeper import Zkbench, ZooKeeper
+from servers import Cluster, ServerKind
+from zookeeper import KvdAsZooKeeper, ZooKeeper
 
 BIN = "build/release/bin"
 SESSIONS = 10_000
 Figures = Iterator[tuple[str, float]]
-
-
-class KvdAsZooKeeper(ServerKind):
-    """Serves ZooKeeper's protocol on the member's client port, and etcd's on another."""
-
-    def argv(self, member: Member, cluster_flag: str, quota_bytes: int) -> list[str]:
-        other = f"http://127.0.0.1:{member.client_port + 100}"
-        words = [other if word == member.client_url else word for word in super().argv(member, cluster_flag, quota_bytes)]
-        return [*words, "--listen-zookeeper-urls", f"tcp://{member.endpoint}"]
-
-    def load_tool(self, kvbench: Kvbench) -> Zkbench:
-        return Zkbench(f"{BIN}/zkbench")
 
 
 def rate_of(cluster: Cluster, command: str, **flags: Any) -> float:
@@ -46,7 +35,7 @@ def rate_of(cluster: Cluster, command: str, **flags: Any) -> float:
 
 def requests(env: cells.Environment, kind: ServerKind) -> Figures:
     with env.cluster(kind) as cluster:
-        env.preload(cluster, env.settings.keys)
+        rows.warm_up(cluster, rows.dataset_of(env.settings))
         for name, command, connections, streams in (
                 ("set 10 x 100", "put", 10, 100), ("set 50 x 1", "put", 50, 1), ("set 1 x 1", "put", 1, 1),
                 ("multi of 5 sets, 10 x 20", "txn", 10, 20), ("get 10 x 100", "get", 10, 100), ("get 50 x 1", "get", 50, 1)):
@@ -95,7 +84,7 @@ def main() -> None:
     figures: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
     with tempfile.TemporaryDirectory(dir="build") as directory:
         settings = cells.Settings(seconds=options.seconds, warmup=3, big_keys=options.nodes, failover_kills=1)
-        env = cells.Environment(Kvbench(f"{BIN}/kvbench"), settings, directory, 21200)
+        env = cells.Environment(Kvbench(f"{BIN}/kvbench", {"values": settings.values}), settings, directory, 21200)
         for group in options.only or GROUPS:
             for number in range(options.rounds):
                 for kind in reversed(kinds) if number % 2 else kinds:

@@ -14,11 +14,15 @@ PR_SET_PDEATHSIG = 1
 class ServerKind:
     """How to start one member of a server. Subclass it where a server needs other flags."""
 
-    groups = None  # of cells that it can be measured in; None: all
+    max_batch = 100  # puts in one transaction, while a store is filled
 
     def __init__(self, name, binary):
         self.name = name
         self.binary = binary
+
+    def for_group(self, group):
+        """The kind that runs a group of cells, or None if this server lacks the protocol."""
+        return None if group == "znodes" else self
 
     def extra_flags(self):
         return []
@@ -63,6 +67,11 @@ class Etcd(ServerKind):
 
 class Kvd(ServerKind):
     """Keelson; nothing beyond the common flags."""
+
+    def for_group(self, group):
+        from zookeeper import KvdAsZooKeeper  # here, because zookeeper.py needs this file
+
+        return KvdAsZooKeeper(self.name, self.binary) if group == "znodes" else self
 
 
 def kind_of(binary, name):

@@ -1,9 +1,10 @@
-"""The loads of real users: YCSB, Kubernetes, locks and short leases."""
+"""The loads of real users: YCSB, Kubernetes and short leases."""
 
 import time
 from collections.abc import Iterator
 from typing import Any
 
+import rows
 from cells import Environment, Meter, op_metrics, settle
 from servers import Cluster, ClusterError, ServerKind
 
@@ -17,7 +18,7 @@ SECONDS_BETWEEN_LISTS = 2
 
 
 def timing_of(env: Environment) -> dict[str, Any]:
-    return {"target": "leader", "duration": env.settings.seconds, "warmup": env.settings.warmup, "seed": env.seed}
+    return {"target": "leader", "duration": env.settings.seconds, "warmup": env.settings.warmup, "seed": 1000 * env.seed}
 
 
 def measure(env: Environment, cluster: Cluster, command: str, **flags: Any) -> Metrics:
@@ -32,8 +33,10 @@ def measure(env: Environment, cluster: Cluster, command: str, **flags: Any) -> M
 def ycsb(env: Environment, kind: ServerKind) -> Cells:
     """YCSB's workloads A and B: linearizable reads and updates of keys with a zipfian popularity."""
     with env.cluster(kind) as cluster:
-        env.preload(cluster, env.settings.big_keys)
+        rows.warm_up(cluster, rows.dataset_of(env.settings, keys=env.settings.big_keys))
         for name, mix in (("a", "put=50,get=50"), ("b", "put=5,get=95")):
+            if not env.wants(f"ycsb/{name}"):
+                continue
             yield name, measure(env, cluster, "mixed", mix=mix, zipfian=True, keys=env.settings.big_keys,
                                 value_size=env.settings.value_size, connections=10, streams=100)
 
@@ -55,8 +58,12 @@ def list_and_compact(env: Environment, cluster: Cluster) -> None:
 def kubernetes(env: Environment, kind: ServerKind) -> Cells:
     """Compare-and-put of objects that the API servers watch, beside paged lists and compactions."""
     with env.cluster(kind) as cluster:
-        cluster.kvbench.load("put", cluster.endpoints, target="leader", streams=100, sequential=True,
-                             count=OBJECTS["keys"], **OBJECTS)
+        rows.warm_up(cluster, rows.dataset_of(env.settings, **OBJECTS))
+        # The first measured compaction must not pay for the history of the warm-up.
+        leader = cluster.leader().endpoint
+        cluster.kvbench.tool("compact", leader, revision=cluster.kvbench.status(leader)[0]["revision"] - 1,
+                             physical=True, timeout=120, **env.admin_flags())
+        rows.wait_until_quiet(cluster)
         settle()
         with Meter(cluster.pids) as meter, cluster.kvbench.start(
                 "watch", cluster.endpoints, compare=True, connections=API_SERVERS, streams=32, max_lag=500,
@@ -65,14 +72,6 @@ def kubernetes(env: Environment, kind: ServerKind) -> Cells:
             report = cluster.kvbench.finish(load)
         faults = sum(report["watch"][name] for name in ("missing", "out_of_order", "broken"))
         yield "mix", op_metrics(report, meter) | {"errors": report["error_total"] + faults}
-
-
-def locks(env: Environment, kind: ServerKind) -> Cells:
-    """Ten clients compete for each lock."""
-    ttl = int(env.settings.warmup + env.settings.seconds) + 60
-    with env.cluster(kind) as cluster:
-        for count in (1, 50):
-            yield str(count), measure(env, cluster, "lock", keys=count, connections=10, streams=count, lease_ttl=ttl)
 
 
 def leases(env: Environment, kind: ServerKind) -> Cells:

@@ -27,10 +27,20 @@ clientPortAddress=127.0.0.1
 JAVA = ["java", "-Xms1g", "-Xmx1g", "-cp"]
 
 
-class ZooKeeper(ServerKind):
+class ZooKeeperProtocol(ServerKind):
+    """A server that zkbench loads."""
+
+    max_batch = 1
+
+    def load_tool(self, kvbench: Kvbench) -> "Zkbench":
+        return Zkbench(os.path.join(os.path.dirname(kvbench.binary), "zkbench"), {"values": kvbench.shared.get("values")})
+
+
+class ZooKeeper(ZooKeeperProtocol):
     """The version that bench/peers/zookeeper names."""
 
-    groups = ("put", "get", "sget", "watch", "failover")
+    def for_group(self, group: str) -> ServerKind | None:
+        return self if group in ("put", "get", "sget", "hot", "znodes", "large", "watch", "failover") else None
 
     def argv(self, member: Member, cluster_flag: str, quota_bytes: int) -> list[str]:
         del quota_bytes  # it has none
@@ -60,8 +70,14 @@ class ZooKeeper(ServerKind):
             raise SystemExit(f"cannot run ZooKeeper: {result.stderr.strip()}; {advice}")
         return lines[0]
 
-    def load_tool(self, kvbench: Kvbench) -> "Zkbench":
-        return Zkbench(os.path.join(os.path.dirname(kvbench.binary), "zkbench"))
+
+class KvdAsZooKeeper(ZooKeeperProtocol):
+    """Serves ZooKeeper's protocol on the member's client port, and etcd's on another."""
+
+    def argv(self, member: Member, cluster_flag: str, quota_bytes: int) -> list[str]:
+        other = f"http://127.0.0.1:{member.client_port + 100}"
+        words = [other if word == member.client_url else word for word in super().argv(member, cluster_flag, quota_bytes)]
+        return [*words, "--listen-zookeeper-urls", f"tcp://{member.endpoint}"]
 
 
 class Zkbench(Kvbench):
@@ -100,4 +116,4 @@ def role_of(endpoint: str) -> str:
     except OSError:
         return ""
     found = re.search(rb"^Mode: (\w+)", answer, re.MULTILINE)
-    return found[1].decode() if found else ""
+    return found[1].decode().replace("standalone", "leader") if found else ""

@@ -37,9 +37,10 @@ cmd_bench() {
   need_peers
   need strace python3
   build release --target kvd kvctl kvbench floor_bench
-  if [[ " $* " == *" zookeeper "* || $* == *--summary* || ${1:-} == --zookeeper-port ]]; then
+  if [[ $* =~ zookeeper|znodes|--summary|--goals|--against|--baseline.*kvd ]]; then
     [[ $* != *--summary* ]] || need gnuplot-nox
-    need maven libzookeeper-st-dev default-jre-headless
+    [[ $* =~ --against|--put-cpu|--baseline.*kvd ]] || need maven default-jre-headless
+    need libzookeeper-st-dev
     cmake build/release >/dev/null  # it may not have found the library before
     build release --target zkbench
   fi
@@ -52,7 +53,8 @@ cmd_bench() {
   [ "${1:-}" != --repair ] || exec python3 bench/repair_time.py "${@:2}"
   [ "${1:-}" != --greedy ] || exec python3 bench/greedy.py "${@:2}"
   [ "${1:-}" != --lock-history ] || exec python3 bench/lock_history.py "${@:2}"
-  [[ " $* " != *" --instructions "* ]] || need valgrind
+  [[ ! $* =~ --instructions|--counts ]] || need valgrind
+  [ "${1:-}" != --counts ] || exec python3 bench/counts.py "${@:2}"
   [ "${1:-}" != --put-cpu ] || exec python3 bench/put_cpu.py "${@:2}"
   if [ "${1:-}" = --scale ]; then
     shift

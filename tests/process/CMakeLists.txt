@@ -59,12 +59,12 @@ if(KEELSON_WITH_GRPC)
   add_test(NAME two_disks_test
     COMMAND ${Python3_EXECUTABLE} tests/process/two_disks_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  foreach(name tls certificate_rules identity users)
+  foreach(name tls certificate_rules users)
     add_test(NAME ${name}_process_test
       COMMAND ${Python3_EXECUTABLE} tests/process/${name}_test.py ${CMAKE_BINARY_DIR}/bin
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   endforeach()
-  foreach(name auto_join backup continuous_backup input_files restart_guards ssh_commands)
+  foreach(name auto_join backup continuous_backup identity input_files restart_guards ssh_commands)
     add_test(NAME ${name}_process_test
       COMMAND ${Python3_EXECUTABLE} tests/process/${name}_test.py ${CMAKE_BINARY_DIR}/bin
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -98,7 +98,7 @@ if(KEELSON_WITH_GRPC)
   add_test(NAME rolling_upgrade_test
     COMMAND ${Python3_EXECUTABLE} tests/process/rolling_upgrade_test.py ${CMAKE_BINARY_DIR}/bin
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(readme_session_test kvd_process_test two_disks_test tls_process_test identity_process_test users_process_test cluster_smoke rolling_upgrade_test
+  set_tests_properties(readme_session_test kvd_process_test two_disks_test tls_process_test users_process_test cluster_smoke rolling_upgrade_test
     certificate_rules_process_test history_process_test examples_test PROPERTIES LABELS process TIMEOUT 120)
   # The longest start first.
   set_tests_properties(error_texts_test identity_process_test metrics_test PROPERTIES COST 30)
